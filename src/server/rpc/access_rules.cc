@@ -23,7 +23,7 @@ using Who = AccessRule::Who;
 using Kind = etcd::Permission::Kind;
 
 // How requests of etcd's API write a range without an end, and one that begins at the first key.
-constexpr std::string_view kOpen("\0", 1);
+constexpr std::string_view kUnbounded("\0", 1);
 
 template <typename... Denials>
 Denial FirstOf(Denial first, Denials... rest) {
@@ -68,11 +68,11 @@ Denial CheckBatch(const AccessQuery& query, const v1::BatchWriteRequest& request
 // up to it is of nothing.
 Denial CheckScan(const AccessQuery& query, const v1::ScanRequest& request) {
   const std::string_view end = request.end();
-  if (end == kOpen) {
+  if (end == kUnbounded) {
     return query.access().IsKnown();
   }
-  return query.MayRead(
-      {.key = request.start().empty() ? kOpen : request.start(), .end = end.empty() ? kOpen : end});
+  return query.MayRead({.key = request.start().empty() ? kUnbounded : request.start(),
+                        .end = end.empty() ? kUnbounded : end});
 }
 
 template <typename Request>
@@ -148,7 +148,7 @@ Denial CheckWatch(const AccessQuery& query, const etcdserverpb::WatchRequest& re
   }
   const etcdserverpb::WatchCreateRequest& create = request.create_request();
   return query.MayRead(
-      {.key = create.key().empty() ? kOpen : create.key(), .end = create.range_end()});
+      {.key = create.key().empty() ? kUnbounded : create.key(), .end = create.range_end()});
 }
 
 // --- Leases. They belong to those who may write the keys that are attached to them.
