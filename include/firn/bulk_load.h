@@ -7,11 +7,13 @@
 //   load.Finish().value();
 //
 // Nobody sees any of it before Finish, and then all of it; it replaces what the keys had before.
-// One that is not finished has never been. One thread; others may read and write meanwhile. Of a
-// key that somebody else writes meanwhile either value may stay.
+// Destroying a load before Finish discards it. One thread; others may read and write meanwhile. Of
+// a key that somebody else writes meanwhile either value may stay.
 //
-// With Options::keep_changes_for, or if a snapshot taken meanwhile is still open, the keys are
-// written like all others: slower, and beyond 64 MiB seen part by part.
+// With Options::keep_changes_for, or if a snapshot or transaction that began after the load is
+// still open, Finish writes the keys like all others, which is slower. Beyond 64 MiB other writers
+// then wait until all of it is written, so that readers still see all or nothing; if the process is
+// killed or the disk is full before that, a part of the load stays.
 #pragma once
 
 #include <memory>

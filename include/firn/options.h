@@ -176,7 +176,8 @@ struct KeyspaceOptions {
   // Instead of that of the database.
   std::optional<Compression> compression{};
 
-  // Puts that do not say when they end are gone after so long. 0 ends that for later puts.
+  // Values expire so long after they are written, unless the write says otherwise. 0 ends that for
+  // later writes.
   std::optional<std::chrono::milliseconds> expire_after{};
 };
 
@@ -194,7 +195,10 @@ struct WriteOptions {
   // Overrides Options::durability for this write.
   std::optional<Durability> durability{};
 
-  // Of Put: the entry is gone after so long, by the machine's clock. A later put without it stays.
+  // The value expires after so long, by the machine's clock. A later put without it stays. Add,
+  // Append and Merge set it for a value that they create; one that is there keeps its expiry.
+  // Commit sets it for all that the transaction writes. Deletes ignore it, and Write refuses it: a
+  // batch has it for each put.
   std::optional<std::chrono::milliseconds> expire_after{};
 
   // Where this write stands in the log that replaces the WAL. Only with Options::wal off; must not

@@ -27,6 +27,7 @@ enum class Kind : std::uint8_t {
   kMerge = 3,          // Its value is an operand: values/operand.h.
   kPutWithExpiry = 4,  // values/expiry.h
   kReservedBlobReference = 5,
+  kMergeWithTimes = 6,  // In the log alone: kMerge whose operand has times, for earlier versions.
 };
 
 // Whether a memtable or table can hold such an entry.

@@ -8,6 +8,7 @@
 // Number 0 is the list of keyspaces itself: a row for each name.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -23,6 +24,12 @@ inline constexpr std::string_view kKeyspacesEnd("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE
 inline constexpr std::size_t kKeyspacePrefixBytes = 12;
 
 inline bool IsOfKeyspaces(std::string_view key) { return key.starts_with(kKeyspaceMark); }
+
+// The key as the program knows it.
+inline std::string_view UserKeyOf(std::string_view stored) {
+  return IsOfKeyspaces(stored) ? stored.substr(std::min(stored.size(), kKeyspacePrefixBytes))
+                               : stored;
+}
 
 // What the keys of a keyspace begin with.
 inline std::string KeyspacePrefix(std::uint32_t number) {

@@ -20,7 +20,9 @@ firn_test_group(deleted_runs_test FILTER "-DeletedRunsOnThreads.*" LABELS unit T
 firn_test(range_deletes_test SOURCES range_deletes_test.cc LINKS firn_engine)
 firn_test(keyspaces_test SOURCES keyspaces_test.cc LINKS firn_engine)
 firn_test(database_test SOURCES database_test.cc LINKS firn_engine)
+firn_test(bulk_load_test SOURCES bulk_load_test.cc LINKS firn_engine)
 firn_test(callbacks_test SOURCES callbacks_test.cc LINKS firn_engine)
+firn_test(expiry_test SOURCES expiry_test.cc LINKS firn_engine)
 firn_test(merge_test SOURCES merge_test.cc LINKS firn_engine)
 firn_test(transaction_test SOURCES transaction_test.cc LINKS firn_engine LABELS unit concurrent)
 firn_test(concurrent_test SOURCES concurrent_test.cc LINKS firn_engine LABELS concurrent)
@@ -39,6 +41,7 @@ if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
   endforeach()
 endif()
 firn_test(quota_test SOURCES quota_test.cc LINKS firn_engine LABELS crash)
+firn_test(version_order_test SOURCES version_order_test.cc LINKS firn_engine)
 firn_test(visibility_test SOURCES visibility_test.cc LINKS firn_engine LABELS unit concurrent)
 firn_test(memory_budget_test SOURCES memory_budget_test.cc LINKS firn_engine
   FILTER "MemoryBudget.*" LABELS crash plain TIMEOUT 300)

@@ -239,6 +239,32 @@ TEST(Changes, AreNotAmongTheKeys) {
   EXPECT_EQ(iterator.key(), "a");
 }
 
+TEST(Backup, OfADatabaseInMemoryIsOnDisk) {
+  const TemporaryDirectory folder;
+  Options options;
+  options.in_memory = true;
+  Database database = Database::Open("anywhere", options).value();
+  database.Put("a", "1").value();
+  database.Flush().value();
+  database.Put("b", "2").value();
+  const std::string checkpoint = folder.path() + "/checkpoint";
+  const std::string backups = folder.path() + "/backups";
+  database.Checkpoint(checkpoint).value();
+  database.Backup(backups).value();
+  database.Put("c", "3").value();
+  const BackupInfo second = database.Backup(backups).value();
+  EXPECT_GT(second.tables_shared, 0u);
+  const std::string restored = folder.path() + "/restored";
+  Database::Restore(second.directory, restored).value();
+  EXPECT_EQ(Database::Open(checkpoint)->Get("b").value(), "2");
+  Database copy = Database::Open(restored).value();
+  EXPECT_EQ(copy.Get("a").value(), "1");
+  EXPECT_EQ(copy.Get("c").value(), "3");
+  copy.Put("d", "4").value();
+  copy.Close().value();
+  EXPECT_EQ(Database::Open(restored)->Get("d").value(), "4");
+}
+
 TEST(Backup, SharesWhatHasNotChangedAndIsRestored) {
   const TemporaryDirectory directory;
   const TemporaryDirectory folder;

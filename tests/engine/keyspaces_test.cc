@@ -250,6 +250,32 @@ TEST_F(KeyspacesTest, TheirMarkIsRefusedInTheDatabaseItself) {
   EXPECT_EQ(ReadAll(database_->Keyspace("users").value()), (Content{{marked, "1"}}));
 }
 
+TEST_F(KeyspacesTest, MergeFunctionsGetTheKeyOfTheProgram) {
+  Options options;
+  options.callbacks.merge = [](std::string_view key, auto, std::string_view operand) {
+    return std::string(key).append(operand);
+  };
+  Open(options);
+  Database users = database_->Keyspace("users").value();
+  for (const bool is_in_tables : {false, true}) {
+    for (Database* each : {&*database_, &users}) {
+      each->Merge("abc", "!").value();
+      if (is_in_tables) {
+        each->CompactRange().value();
+      }
+      EXPECT_EQ(each->Get("abc").value(), "abc!");
+      EXPECT_EQ(ReadAll(*each), (Content{{"abc", "abc!"}}));
+      Transaction transaction = each->Begin();
+      transaction.Merge("abc", "?");
+      EXPECT_EQ(transaction.Get("abc").value(), "abc?");
+    }
+  }
+  Open();
+  EXPECT_NE(database_->Keyspace("users")->Merge("abc", "!").has_value(), false);
+  EXPECT_NE(database_->Keyspace("users")->Get("abc").error().context.find("key \"abc\""),
+            std::string::npos);
+}
+
 TEST_F(KeyspacesTest, ABulkLoadEndsWithItsKeyspace) {
   Open();
   Database users = database_->Keyspace("users").value();

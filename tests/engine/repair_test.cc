@@ -294,6 +294,59 @@ TEST(Repair, ReadsTheLogBehindDamageThatLooksLikeItsEnd) {
   EXPECT_EQ(report->losses.size(), 1u);
 }
 
+// Counters, lists and values that end, in tables and in the log: with the manifest, and without it.
+TEST(Repair, KeepsOperandsAndValuesThatExpire) {
+  for (const bool has_manifest : {true, false}) {
+    SCOPED_TRACE(has_manifest);
+    const auto memory = std::make_shared<MemoryFileSystem>();
+    TestEngine engine(1, memory);
+    Options options = SmallOptions();
+    options.auto_compaction = false;
+    options.compact_when_idle = false;
+    engine.Open(options).value();
+    const std::chrono::system_clock::time_point end(engine.engine().UnixNow() +
+                                                    std::chrono::hours(1));
+    for (int round = 0; round < 4; ++round) {
+      for (int i = 0; i < 3; ++i) {
+        WriteBatch batch;
+        batch.Add("visits", 1);
+        batch.Append("list", std::to_string(round));
+        if (round == 1) {
+          batch.Put("session", "s", end);
+          batch.Put("replaced", "old");
+          batch.Delete("gone");
+        } else {
+          batch.Append("session", "+");
+          batch.Add("replaced", 1);
+          batch.Add("gone", 1);
+        }
+        engine.Write(batch).value();
+      }
+      if (round < 3) {
+        engine.engine().Flush().value();
+      }
+    }
+    const History::Content before = ReadAll(engine.engine()).value();
+    EXPECT_EQ(before.at("visits"), "12");
+    engine.Close().value();
+    if (!has_manifest) {
+      memory->Delete(Specimen::PathOf("SUPER")).value();
+      for (const std::string& name : memory->List(kTestDirectory).value()) {
+        if (name.starts_with("MANIFEST")) {
+          memory->Delete(Specimen::PathOf(name)).value();
+        }
+      }
+    }
+    const auto report = Repair({.files = memory, .from = kTestDirectory, .to = kNew});
+    ASSERT_TRUE(report.has_value()) << report.error().Describe();
+    EXPECT_TRUE(report->is_whole());
+    const auto repaired = OpenNew(memory, false).value();
+    EXPECT_EQ(ReadAll(*repaired).value(), before);
+    repaired->CompactRange({}).value();
+    EXPECT_EQ(ReadAll(*repaired).value(), before);
+  }
+}
+
 // A tombstone in a damaged block hid an older value: it is told that such may be back.
 TEST(Repair, SaysWhereOlderValuesMayShow) {
   const auto memory = std::make_shared<MemoryFileSystem>();

@@ -5,6 +5,8 @@
 // that a seed decides. The same seed gives the same run.
 #pragma once
 
+#include <gtest/gtest.h>
+
 #include <functional>
 #include <memory>
 #include <optional>
@@ -13,6 +15,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 #include "io/stepped_scheduler.h"
+#include "storage/compaction/version_order.h"
 #include "storage/engine/engine.h"
 
 namespace firn {
@@ -42,12 +45,17 @@ class TestEngine {
 
   Result<void> Open(const Options& options) {
     scheduler_ = std::make_shared<SteppedScheduler>(seed_);
-    auto engine = Engine::Open({.files = files_,
-                                .scheduler = scheduler_,
-                                .seed = seed_,
-                                .manifest_bytes_max = manifest_bytes_max_,
-                                .retention = retention_},
-                               kTestDirectory, options);
+    auto engine =
+        Engine::Open({.files = files_,
+                      .scheduler = scheduler_,
+                      .seed = seed_,
+                      .manifest_bytes_max = manifest_bytes_max_,
+                      .retention = retention_,
+                      .after_change =
+                          [memory = memory_](const Version& version, const VersionEdit& change) {
+                            CheckOrder(memory, version, change);
+                          }},
+                     kTestDirectory, options);
     if (!engine) {
       return std::move(engine).error();
     }
@@ -105,6 +113,37 @@ class TestEngine {
   FaultyFileSystem& files() { return *files_; }
 
  private:
+  // After every change of the tree, where it has added tables; of a large tree after one in 16.
+  // Reads past the planted faults, and past what a test has damaged.
+  static void CheckOrder(std::shared_ptr<MemoryFileSystem> memory, const Version& version,
+                         const VersionEdit& change) {
+    constexpr std::uint64_t kEntriesOfLarge = 10'000;
+    std::uint64_t entries = 0;
+    version.ForEachTable(
+        [&entries](int, const TableMeta& table) { entries += table.properties.entry_count; });
+    if (change.added.empty() ||
+        (entries > kEntriesOfLarge && change.added.front().table.name.number.value % 16 != 0)) {
+      return;
+    }
+    KeyRange range;
+    for (const VersionEdit::Added& added : change.added) {
+      if (!added.table.empty()) {
+        range.Extend(added.table);
+      }
+    }
+    if (!range.is_extended) {
+      return;
+    }
+    const auto tables = std::make_shared<TableDirectory>(
+        std::move(memory), kTestDirectory, std::make_shared<BlockCache>(std::size_t{1} << 20));
+    const Result<void> ordered = CheckVersionOrder(
+        {.version = version,
+         .open = [&](const TableFile& table) { return TableFile(table.meta(), tables).Open(); },
+         .range = &range,
+         .tolerates_damage = true});
+    EXPECT_TRUE(ordered.has_value()) << ordered.error().Describe() << "\n" << Describe(version);
+  }
+
   // The dead engine goes on with its own files, where nobody sees what its end does.
   void Replace(std::shared_ptr<MemoryFileSystem> memory) {
     engine_.reset();

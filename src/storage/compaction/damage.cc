@@ -25,7 +25,9 @@ bool IsOlder(const TableFile& a, const TableFile& b) {
 }  // namespace
 
 bool HoldsLostBlocks(const TableProperties& table) {
-  return table.block_count > 0 && table.key_bytes == 0;
+  const bool holds_empty_key_alone =
+      table.largest_key.empty() && table.tombstone_count <= table.entry_count;
+  return table.block_count > 0 && table.key_bytes == 0 && !holds_empty_key_alone;
 }
 
 bool IsDamaged(const TableFile& table) {
@@ -39,6 +41,17 @@ std::size_t CountDamagedTables(const Version& version) {
         version.tables(level), [](const auto& table) { return IsDamaged(*table); }));
   }
   return count;
+}
+
+bool MeetsDamage(const Version& version, int deepest_level, const KeyRange& range) {
+  for (int level = 0; level <= deepest_level; ++level) {
+    for (const auto& table : version.tables(level)) {
+      if (IsDamaged(*table) && range.Overlaps(table->meta())) {
+        return true;
+      }
+    }
+  }
+  return false;
 }
 
 TableList WithoutDamaged(TableList tables) {

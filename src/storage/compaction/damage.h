@@ -21,7 +21,8 @@
 namespace firn {
 
 // Whether a table consists of nothing but blocks that could not be read when it was written. Its
-// keys are not known, so it has entries without any key bytes.
+// keys are not known, so it has entries without any key bytes; and more tombstones than entries
+// where the empty key would explain that.
 bool HoldsLostBlocks(const TableProperties& table);
 
 // Whether merges have to leave the table where it is.
@@ -29,6 +30,8 @@ bool IsDamaged(const TableFile& table);
 // How many of those there are.
 std::size_t CountDamagedTables(const Version& version);
 TableList WithoutDamaged(TableList tables);
+// Whether one overlaps the range, in a level down to this one.
+bool MeetsDamage(const Version& version, int deepest_level, const KeyRange& range);
 
 // What a merge has to respect because of one damaged table: versions newer than `newest`, of keys
 // in `range`, stay above it.

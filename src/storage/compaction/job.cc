@@ -217,7 +217,10 @@ class Job {
   }
 
   Result<void> Take(const Entry& merged) {
-    has_met_operand_ = has_met_operand_ || merged.kind == Kind::kMerge;
+    if (merged.kind == Kind::kMerge) {
+      has_met_operand_ = true;
+      operand_key_.assign(merged.key);
+    }
     if (fold_.holds_any() && merged.key != fold_.key()) {
       FIRN_TRY(EndFold());
     }
@@ -225,8 +228,11 @@ class Job {
       held_.Enter(merged.key);
     }
     bool is_left_out = merge_.value_is_left_out();
-    FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged));
-    if (setup_.filter && !fold_.holds_any()) {  // Else the value is about to be another.
+    bool is_over = false;
+    FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_over));
+    is_left_out = is_left_out && !is_over;
+    // Under an operand the value is about to be another.
+    if (setup_.filter && !is_over && !fold_.holds_any()) {
       FIRN_TRY_ASSIGN(entry, Filtered(entry, is_left_out));
     }
     const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
@@ -280,21 +286,27 @@ class Job {
     return filtered;
   }
 
-  // An entry whose time is over is a tombstone.
-  Result<Entry> Unexpired(const Entry& entry) const {
+  // An entry whose time is over is a tombstone. Where an operand may change it that was written
+  // before that, its value goes alone.
+  Result<Entry> Unexpired(const Entry& entry, bool& is_over) {
     if (entry.kind != Kind::kPutWithExpiry) [[likely]] {
       return entry;
     }
-    std::string expiry(entry.value.substr(0, kExpiryBytes));
+    expiry_.assign(entry.value.substr(0, kExpiryBytes));
     if (merge_.value_is_left_out()) {
-      expiry.resize(kExpiryBytes);
-      FIRN_TRY(merge_.OpenValue()->Read(expiry));
+      expiry_.resize(kExpiryBytes);
+      FIRN_TRY(merge_.OpenValue()->Read(expiry_));
     }
-    return IsExpired(expiry, setup_.now) ? Entry{.key = entry.key,
-                                                 .sequence = entry.sequence,
-                                                 .kind = Kind::kDelete,
-                                                 .value = {}}
-                                         : entry;
+    if (!IsExpired(expiry_, setup_.now)) {
+      return entry;
+    }
+    is_over = true;
+    const bool is_changed = (has_met_operand_ && entry.key == operand_key_) ||
+                            (setup_.has_operand_above && setup_.has_operand_above(entry.key));
+    return Entry{.key = entry.key,
+                 .sequence = entry.sequence,
+                 .kind = is_changed ? Kind::kPutWithExpiry : Kind::kDelete,
+                 .value = is_changed ? std::string_view(expiry_) : std::string_view()};
   }
 
   // `is_left_out`: its value is the one that the merge has left out.
@@ -396,6 +408,8 @@ class Job {
   const SequenceNumber seen_by_all_;
   OperandFold fold_;
   bool has_met_operand_ = false;
+  std::string operand_key_;     // Of the last operand.
+  std::string expiry_;          // Of the last entry that has one.
   std::string replaced_value_;  // By the program.
   DeeperTables deeper_;
   OutputCutter cutter_;

@@ -41,7 +41,9 @@ struct CompactionSetup {
   // An output ends when its filter to be has taken as much.
   std::size_t filter_memory_bytes = SIZE_MAX;
   MergeFunction merge{};  // Callbacks::merge
-  UnixTime now{0};        // Entries that expire by then are tombstones.
+  UnixTime now{0};        // Entries that have expired by then are dropped,
+  // but for those that an operand above the inputs may change (docs/invariants.md I-C10).
+  std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null: all is kept.
   // Called every few thousand entries with the bytes written so far; an error ends the job with it.
   std::function<Result<void>(std::uint64_t written)> pause;

@@ -48,9 +48,9 @@ class OperandFold {
     }
     if (holds_any()) {
       if (is_seen && entry.kind != Kind::kMerge) {
-        const Entry changed = Unexpired(entry);
-        if (const auto value = Apply(changed)) {
-          return WriteValue(*value, changed.kind, write);
+        ChangingValue value = ChangingValue::Of(entry.kind, entry.value);
+        if (Apply(value)) {
+          return WriteValue(value, write);
         }
       }
       FIRN_TRY(WriteOperands(write));
@@ -72,9 +72,9 @@ class OperandFold {
   template <typename Write>
   Result<void> End(bool nothing_below, Write&& write) {
     if (nothing_below) {
-      if (const auto value =
-              Apply({.key = key_, .sequence = {}, .kind = Kind::kDelete, .value = {}})) {
-        return WriteValue(*value, Kind::kDelete, write);
+      ChangingValue value;
+      if (Apply(value)) {
+        return WriteValue(value, write);
       }
     }
     Combine();
@@ -90,21 +90,20 @@ class OperandFold {
     std::string bytes;
   };
 
-  // What has ended is not there any more.
-  Entry Unexpired(const Entry& entry) const;
-  // What the operands make of the version that they change; nothing where that can't be done here.
-  std::optional<std::string> Apply(const Entry& changed) const;
+  // Applies the operands to the version that they change. False where that can't be done here.
+  bool Apply(ChangingValue& value) const;
   // Neighbours that are one operand together become one.
   void Combine();
 
   template <typename Write>
-  Result<void> WriteValue(const std::string& value, Kind changed, Write&& write) {
+  Result<void> WriteValue(const ChangingValue& value, Write&& write) {
     const SequenceNumber sequence = operands_.front().sequence;
     Clear();
+    const std::string stored = value.expires ? WithExpiry(*value.expires, *value.bytes) : "";
     return write(Entry{.key = key_,
                        .sequence = sequence,
-                       .kind = changed == Kind::kPutWithExpiry ? Kind::kPutWithExpiry : Kind::kPut,
-                       .value = value});
+                       .kind = value.expires ? Kind::kPutWithExpiry : Kind::kPut,
+                       .value = value.expires ? std::string_view(stored) : *value.bytes});
   }
   template <typename Write>
   Result<void> WriteOperands(Write&& write) {

@@ -529,7 +529,6 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   std::vector<CompactionInput> inputs;
   std::optional<KeyRange> hull = range;
   int target_level = 1;
-  bool meets_damage = false;
   for (int level = 0; level < kLevelCount; ++level) {
     TableList tables = hull ? version.Overlapping(level, *hull) : version.tables(level);
     if (level == 0 && !tables.empty()) {
@@ -545,15 +544,23 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
         hull->Extend(table->meta());
       }
     }
-    const std::size_t count = tables.size();
-    inputs.push_back({.level = level, .tables = WithoutDamaged(std::move(tables))});
-    meets_damage = meets_damage || inputs.back().tables.size() < count;
+    inputs.push_back({.level = level, .tables = std::move(tables)});
     target_level = std::max(1, level);
   }
-  std::erase_if(inputs, [](const CompactionInput& input) { return input.tables.empty(); });
-  if (inputs.empty()) {
+  KeyRange all;
+  bool holds_intact_table = false;
+  for (const CompactionInput& input : inputs) {
+    for (const auto& table : input.tables) {
+      all.Extend(table->meta());
+      holds_intact_table = holds_intact_table || !IsDamaged(*table);
+    }
+  }
+  if (!holds_intact_table) {
     return std::nullopt;
   }
+  // Also damage that only the widened range meets: what a merge of several levels holds above it
+  // would come to lie above newer versions in the levels between.
+  const bool meets_damage = MeetsDamage(version, target_level, all);
   CompactionPlan plan = Finish(version, std::move(inputs), target_level);
   plan.meets_damage = meets_damage;
   return plan;

@@ -54,6 +54,7 @@ class DamagedTable {
   std::vector<BlockPlace>& blocks() { return blocks_; }
   const std::vector<BlockPlace>& blocks() const { return blocks_; }
   const std::string& filter() const { return filter_; }
+  std::uint32_t features() const { return footer_.features; }
   std::uint32_t filter_probes() const { return filter_.empty() ? 0 : description_.filter_probes; }
 
   // Fills `bytes` with the block as it is stored. kIo.
@@ -347,13 +348,16 @@ class Salvage {
     section.clear();
     table_format::PutDescription(section, description);
     const table_format::Extent properties = StoreSection(section, id, bytes);
-    table_format::PutFooter(bytes, {.table_id = id, .properties = properties}, bytes.size());
+    table_format::PutFooter(
+        bytes, {.table_id = id, .features = table_.features(), .properties = properties},
+        bytes.size());
     FIRN_TRY(file.Append(bytes));
     FIRN_TRY(file.Keep());
     description.properties.file_bytes = bytes.size();
-    edit_.added.push_back(
-        {.level = level_,
-         .table = {.name = name, .properties = std::move(description.properties)}});
+    edit_.added.push_back({.level = level_,
+                           .table = {.name = name,
+                                     .properties = std::move(description.properties),
+                                     .holds_operands = meta_.holds_operands}});
     return {};
   }
 
@@ -388,7 +392,7 @@ class Salvage {
     return {.offset = start, .stored_bytes = bytes.size() - start};
   }
 
-  // Without key bytes: by that such a table is known.
+  // Such a table is known by these: HoldsLostBlocks in damage.h.
   TableProperties PropertiesOf(const Stretch& stretch) const {
     const std::vector<BlockPlace>& blocks = table_.blocks();
     TableProperties properties{.block_count = stretch.end - stretch.first,
@@ -403,6 +407,9 @@ class Salvage {
     if (stretch.first > 0) {
       // The first key that can come after all of the block before.
       properties.smallest_key = blocks[stretch.first - 1].separator + '\0';
+    }
+    if (properties.largest_key.empty()) {
+      properties.tombstone_count = properties.entry_count + 1;
     }
     return properties;
   }

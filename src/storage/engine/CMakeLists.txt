@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(engine
   SOURCES backup.cc change_log.cc checkpoint.cc commit_queue.cc compactor.cc compactor_pace.cc conflict.cc database.cc database_handle.cc destroy.cc engine.cc estimate.cc event_log.cc flusher.cc
-          insert_operation.cc keyspaces.cc open.cc open_bulk_load.cc open_transaction.cc
+          insert_operation.cc keyspaces.cc open.cc open_bulk_load.cc open_transaction.cc operands_above.cc
           options_check.cc read_only.cc read_path.cc shared_resources.cc statistics.cc transaction.cc write_path.cc
           memory/memory_budget.cc
           repair/known_tables.cc repair/repair.cc repair/repair_log.cc repair/repair_merge.cc

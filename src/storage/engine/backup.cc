@@ -18,8 +18,6 @@
 namespace firn {
 namespace {
 
-constexpr std::size_t kCopyBytes = std::size_t{1} << 20;
-
 // Names of backups are numbers of six digits.
 std::optional<std::uint64_t> NumberIn(const std::string& name) {
   std::uint64_t number = 0;
@@ -32,20 +30,6 @@ std::optional<std::uint64_t> NumberIn(const std::string& name) {
 std::string NameOf(std::uint64_t number) {
   const std::string digits = std::to_string(number);
   return std::string(6 - std::min<std::size_t>(6, digits.size()), '0') + digits;
-}
-
-Result<std::uint64_t> CopyFile(FileSystem& files, const std::string& from, const std::string& to) {
-  FIRN_TRY_ASSIGN(const auto source, files.OpenReadable(from));
-  FIRN_TRY_ASSIGN(const auto copy, files.CreateAppendable(to));
-  std::string buffer(kCopyBytes, '\0');
-  std::uint64_t offset = 0;
-  for (std::size_t got = buffer.size(); got == buffer.size(); offset += got) {
-    FIRN_TRY_ASSIGN(got, source->Read(offset, buffer));
-    FIRN_TRY(copy->Append(std::string_view(buffer).substr(0, got)));
-  }
-  FIRN_TRY(copy->Sync());
-  FIRN_TRY(copy->Close());
-  return offset;
 }
 
 // The end of a table has its identity and the checksums of all that says where the rest is.
@@ -66,7 +50,7 @@ Result<void> LinkOrCopy(FileSystem& files, const std::string& from, const std::s
   if (files.Link(from, to)) {
     return {};
   }
-  FIRN_TRY(CopyFile(files, from, to));
+  FIRN_TRY(CopyFile(files, from, files, to));
   return {};
 }
 
@@ -77,17 +61,17 @@ Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::s
   }
   for (const ManifestNumber manifest : listing.manifests) {
     const std::string name = ManifestFileName(manifest);
-    FIRN_TRY(CopyFile(files, JoinPath(from, name), JoinPath(to, name)));
+    FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
   }
   FIRN_TRY(files.SyncDirectory(to));
-  FIRN_TRY(CopyFile(files, JoinPath(from, kSuperFileName), JoinPath(to, kSuperFileName)));
+  FIRN_TRY(CopyFile(files, JoinPath(from, kSuperFileName), files, JoinPath(to, kSuperFileName)));
   return files.SyncDirectory(to);
 }
 
 }  // namespace
 
 Result<BackupInfo> Engine::Backup(const std::string& folder) {
-  FileSystem& files = setup_.files();
+  FileSystem& files = *setup_.copies();
   const std::string whole_name = files.WholeName(folder);
   if (!files.List(whole_name)) {
     FIRN_TRY(files.CreateDirectory(whole_name));
@@ -109,12 +93,12 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
     const std::string before = JoinPath(previous, name);
     if (!previous.empty()) {
       const auto end = EndOf(files, before);
-      if (end && end == EndOf(files, from) && files.Link(before, to)) {
+      if (end && end == EndOf(setup_.files(), from) && files.Link(before, to)) {
         ++info.tables_shared;
         return {};
       }
     }
-    FIRN_TRY_ASSIGN(const std::uint64_t bytes, CopyFile(files, from, to));
+    FIRN_TRY_ASSIGN(const std::uint64_t bytes, CopyFile(setup_.files(), from, files, to));
     info.bytes_copied += bytes;
     return {};
   };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/propagate.h"
+#include "storage/compaction/version_order.h"
 #include "storage/engine/engine.h"
 #include "storage/engine/tree/directory_listing.h"
 
@@ -26,14 +27,19 @@ TableList AllTables(const Version& version) {
 // copied: a live segment must never be linked, for its bytes go on changing. The version that is
 // held keeps the files from being deleted meanwhile.
 Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
-  return CopyInto(directory, [this](const std::string& from, const std::string& to) {
-    return setup_.files().Link(from, to);
-  });
+  return CopyInto(directory,
+                  [this](const std::string& from, const std::string& to) -> Result<void> {
+                    if (setup_.copies() == setup_.environment.files) {
+                      return setup_.files().Link(from, to);
+                    }
+                    FIRN_TRY(CopyFile(setup_.files(), from, *setup_.copies(), to));
+                    return {};
+                  });
 }
 
 Result<AppliedPoint> Engine::CopyInto(const std::string& directory, const TableCopier& copy) {
   FIRN_TRY(CheckOpen());
-  FileSystem& files = setup_.files();
+  FileSystem& files = *setup_.copies();
   const std::string whole_name = files.WholeName(directory);
   if (Result<std::vector<std::string>> names = files.List(whole_name); names) {
     return Error{ErrorCode::kAlreadyExists, whole_name + ": a checkpoint needs a new directory"};
@@ -57,7 +63,7 @@ Result<AppliedPoint> Engine::CopyInto(const std::string& directory, const TableC
 // SUPER comes last: without it the copy is no database.
 Result<void> Engine::CopyTo(const std::string& directory, const Version& version,
                             const TableCopier& copy) const {
-  FileSystem& files = setup_.files();
+  const std::shared_ptr<FileSystem>& files = setup_.copies();
   VersionEdit edit = version.Snapshot();
   edit.last_sequence = version.newest_range_tombstone();
   for (const auto& table : AllTables(version)) {
@@ -67,10 +73,9 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
     edit.last_sequence =
         std::max(edit.last_sequence.value_or(SequenceNumber{}), meta.properties.largest_sequence);
   }
-  FIRN_TRY(files.SyncDirectory(directory));
+  FIRN_TRY(files->SyncDirectory(directory));
   const auto catalog = Catalog::Fresh(
-      setup_.environment.files, directory,
-      std::make_shared<TableDirectory>(setup_.environment.files, directory, memory_->cache()));
+      files, directory, std::make_shared<TableDirectory>(files, directory, memory_->cache()));
   return catalog->StartManifestFrom(edit);
 }
 
@@ -92,6 +97,8 @@ Result<std::uint64_t> Engine::Verify() const {
                                                ": is not the table that the manifest describes"};
     }
   }
+  FIRN_TRY(CheckVersionOrder(
+      {.version = *version, .open = [](const TableFile& table) { return table.Open(); }}));
   return bytes;
 }
 

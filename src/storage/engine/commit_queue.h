@@ -44,10 +44,12 @@ struct CommitRequest {
   const ReplicaWrite* replica = nullptr;
   bool may_wait =
       true;  // For memory, and to be slowed. Else memtables may grow beyond their limit.
-  bool is_for_disk = false;  // Nobody sees it before the log is synced.
+  bool is_for_disk = false;     // Nobody sees it before the log is synced.
+  bool returns_unseen = false;  // Its writer holds back what readers see (WritePath::HoldBack).
   const std::function<Result<void>()>* exclusive = nullptr;
 
   bool deletes_ranges = false;  // One of its operations does.
+  bool has_operands = false;
   // That the operations write to. When one of them was dropped, nothing is written.
   std::span<const std::shared_ptr<internal::Keyspace>> keyspaces{};
 

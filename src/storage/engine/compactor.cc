@@ -9,6 +9,7 @@
 #include "storage/compaction/forgotten.h"
 #include "storage/compaction/job.h"
 #include "storage/compaction/salvage.h"
+#include "storage/engine/operands_above.h"
 
 namespace firn {
 namespace {
@@ -326,9 +327,13 @@ Result<CompactionResult> Compactor::Forget(const CompactionPlan& plan) {
 Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   FIRN_TRY_ASSIGN(CompactionPlan plan, FitToRoom(std::move(planned)));
   const auto start = setup_.Now();
+  const UnixTime now = setup_.UnixNow();
+  std::vector<TableNumber> inputs = NumbersOf(plan);
+  std::ranges::sort(inputs);
   const Readers readers = snapshots_.CurrentReaders();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = tree_.output_setup();
+  output.now = now;
   output.clean_up_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
   const bool is_early = lane == Lane::kFlush && !IsLevel0Full();
@@ -342,7 +347,12 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
       .read_memory_bytes = memory_.MergeReadBytes(),
       .filter_memory_bytes = memory_.MergeFilterBytes(),
       .merge = setup_.options.callbacks.merge,
-      .now = setup_.UnixNow(),
+      .now = now,
+      .has_operand_above =
+          [this, inputs = std::move(inputs),
+           target_level = plan.target_level](std::string_view key) {
+            return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
+          },
       .filter = filter_,
       .pause =
           [this, lane, start, throttle = is_early ? &throttle : nullptr](std::uint64_t written) {

@@ -34,7 +34,7 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
                           .seed = EntropySeed()};
   Options used = options;
   if (options.in_memory) {
-    environment.files = std::make_shared<VolatileFileSystem>();
+    environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
     used.wal = false;
     used.durability = Durability::kProcess;
   }
@@ -76,9 +76,7 @@ Result<void> Database::Put(std::string_view key, std::string_view value,
                            const WriteOptions& options) {
   if (options.expire_after) [[unlikely]] {
     WriteBatch batch;
-    batch.Put(
-        key, value,
-        std::chrono::system_clock::time_point(handle_->engine().UnixNow() + *options.expire_after));
+    batch.Put(key, value);
     return handle_->Write(batch, options);
   }
   CommitRequest request;
@@ -124,7 +122,7 @@ Result<void> Database::DeleteRange(std::string_view lower, std::optional<std::st
 Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& options) {
   if (options.expire_after) {
     return Error{ErrorCode::kInvalidArgument,
-                 "write option expire_after is for Put: a batch tells it of each entry"};
+                 "write option expire_after is for single writes: a batch tells it of each entry"};
   }
   return batch.empty() ? Result<void>() : handle_->Write(batch, options);
 }

@@ -6,6 +6,7 @@
 
 #include "base/propagate.h"
 #include "storage/values/expiry.h"
+#include "storage/values/operand.h"
 #include "storage/wal/operations.h"
 
 namespace firn::internal {
@@ -24,7 +25,11 @@ namespace {
 // Puts the keys of operations where they are stored.
 class Placement {
  public:
-  Placement(std::size_t bytes, UnixTime now) : now_(now) { operations_.reserve(bytes + bytes / 4); }
+  // With a lifetime, values that are written expire after it, whatever their keyspace says.
+  Placement(std::size_t bytes, UnixTime now, std::optional<std::chrono::milliseconds> lifetime)
+      : now_(now), lifetime_(lifetime) {
+    operations_.reserve(bytes + bytes / 4);
+  }
 
   // Null: they are keys of the database itself.
   Result<void> Add(std::string_view operations, const Keyspace* keyspace) {
@@ -44,14 +49,7 @@ class Placement {
             operations_, key,
             operation.reaches_end ? keyspace.end : keyspace.prefix + std::string(operation.value));
         break;
-      case Kind::kPut:
-        if (const UnixTime after(keyspace.expire_after_ms); after.count() > 0) {
-          EncodePut(operations_, key, WithExpiry(now_ + after, operation.value),
-                    Kind::kPutWithExpiry);
-          break;
-        }
-        [[fallthrough]];
-      default: EncodePut(operations_, key, operation.value, operation.kind);
+      default: AddValue(key, operation, LifetimeIn(keyspace));
     }
     return {};
   }
@@ -67,9 +65,29 @@ class Placement {
     if (operation.kind == Kind::kDelete) {
       EncodeDelete(operations_, operation.key);
     } else {
-      EncodePut(operations_, operation.key, operation.value, operation.kind);
+      AddValue(operation.key, operation, lifetime_);
     }
     return {};
+  }
+
+  std::optional<std::chrono::milliseconds> LifetimeIn(const Keyspace& keyspace) const {
+    const std::chrono::milliseconds after(keyspace.expire_after_ms);
+    return lifetime_ || after.count() <= 0 ? lifetime_ : after;
+  }
+
+  // One that says itself when it expires keeps to that.
+  void AddValue(std::string_view key, const BatchOperation& operation,
+                std::optional<std::chrono::milliseconds> lifetime) {
+    if (lifetime && operation.kind == Kind::kPut) {
+      EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
+                Kind::kPutWithExpiry);
+    } else if (lifetime && operation.kind == Kind::kMerge) {
+      // A transaction reads it before the engine notes when it is written.
+      const std::string operand = WithLifetime(operation.value, *lifetime);
+      EncodePut(operations_, key, WithWritingTime(operand, now_), Kind::kMerge);
+    } else {
+      EncodePut(operations_, key, operation.value, operation.kind);
+    }
   }
 
   // The parts before and behind the keys of keyspaces.
@@ -85,6 +103,7 @@ class Placement {
 
   std::string operations_;
   const UnixTime now_;
+  const std::optional<std::chrono::milliseconds> lifetime_;
 };
 
 }  // namespace
@@ -112,18 +131,20 @@ Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& o
 Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& options) const {
   CommitRequest request;
   request.operations = batch.encoded();
-  if (keyspace_ == nullptr && batch.sections_.empty() && !batch.meets_keyspaces_) [[likely]] {
+  if (keyspace_ == nullptr && batch.sections_.empty() && !batch.meets_keyspaces_ &&
+      !options.expire_after) [[likely]] {
     return engine_->Write(request, options);
   }
-  FIRN_TRY_ASSIGN(const PlacedBatch placed, Place(batch));
+  FIRN_TRY_ASSIGN(const PlacedBatch placed, Place(batch, options.expire_after));
   request.operations = placed.operations;
   request.keyspaces = placed.keyspaces;
   return engine_->Write(request, options);
 }
 
-Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch) const {
+Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
+                                          std::optional<std::chrono::milliseconds> lifetime) const {
   const std::string_view operations = batch.encoded();
-  Placement placement(operations.size(), engine_->UnixNow());
+  Placement placement(operations.size(), engine_->UnixNow(), lifetime);
   std::vector<Keyspaces::Reference> keyspaces;
   const auto add = [&](std::size_t begin, std::size_t end, const Keyspaces::Reference& keyspace) {
     if (keyspace != nullptr && begin < end) {

@@ -73,7 +73,9 @@ class DatabaseHandle {
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options) const;
   Iterator NewIterator(const ScanOptions& options) const;
-  [[gnu::visibility("hidden")]] Result<PlacedBatch> Place(const WriteBatch& batch) const;
+  [[gnu::visibility("hidden")]] Result<PlacedBatch> Place(
+      const WriteBatch& batch,
+      std::optional<std::chrono::milliseconds> lifetime = std::nullopt) const;
   ScanScope scope() const {
     return keyspace_ == nullptr ? ScanScope::kAllButKeyspaces : ScanScope::kOneKeyspace;
   }

@@ -327,6 +327,7 @@ Result<void> Engine::CheckRequest(const CommitRequest& request, const WriteOptio
 Result<void> Engine::CheckOperations(CommitRequest& request) {
   const Result<void> sound =
       VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
+        request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
         if (operation.kind == Kind::kRangeDelete) {
           request.deletes_ranges = true;
           if (!operation.reaches_end && operation.value < operation.key) {
@@ -357,6 +358,17 @@ void Engine::FreeDeletedRanges(std::string_view operations) {
   }
 }
 
+// Operands say when they were written, for values that expire.
+[[gnu::noinline]] Result<void> Engine::WriteOperands(CommitRequest& request,
+                                                     Durability durability) {
+  const std::string_view given = request.operations;
+  const std::string stamped = WithWritingTimes(given, setup_.UnixNow());
+  request.operations = stamped;
+  Result<void> written = write_path_.Write(request, durability);
+  request.operations = given;
+  return written;
+}
+
 Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) {
   FIRN_TRY(CheckOpen());
   FIRN_TRY(CheckRequest(request, options));
@@ -365,7 +377,9 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
   }
   FIRN_TRY(space_reserve_.Check(request, setup_.directory));
   request.applied_index = options.applied_index;
-  FIRN_TRY(write_path_.Write(request, options.durability.value_or(setup_.live->durability)));
+  const Durability durability = options.durability.value_or(setup_.live->durability);
+  FIRN_TRY(request.has_operands ? WriteOperands(request, durability)
+                                : write_path_.Write(request, durability));
   if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
     FreeDeletedRanges(request.operations);
   }

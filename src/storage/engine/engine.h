@@ -102,10 +102,15 @@ class Engine : public std::enable_shared_from_this<Engine> {
                                                                 Result<void> usable) const;
 
   // For a bulk load: the sequence of all its entries, and what puts its tables into the tree where
-  // they belong. False: they can be nowhere, and have to be written like others.
+  // they belong. False: they can be nowhere, and have to be written like others. `tables` is
+  // emptied when the tree has them, or may have them after an error: then their files are not the
+  // caller's.
   Result<SequenceNumber> ReserveSequence();
-  Result<bool> InstallLoaded(const std::vector<TableMeta>& tables, SequenceNumber sequence,
+  Result<bool> InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
                              const Keyspaces::Reference& keyspace);
+  // As those of WritePath.
+  Result<std::uint64_t> HoldBack() { return write_path_.HoldBack(); }
+  Result<void> Show(std::uint64_t hold) { return write_path_.Show(hold); }
   TableOutput::Setup output_setup() const { return tree_.output_setup(); }
   std::string PathOf(const TableName& table) const { return tree_.PathOf(table); }
   Result<std::shared_ptr<const Table>> OpenTable(const TableName& table) const {
@@ -199,6 +204,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> CheckReadable(const Snapshot* snapshot) const;
   Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& options) const;
   static Result<void> CheckOperations(CommitRequest& request);
+  Result<void> WriteOperands(CommitRequest& request, Durability durability);
   void FreeDeletedRanges(std::string_view operations);
 
   const ProcessMark mark_;

@@ -18,33 +18,25 @@ struct Changed {
   std::string value;
 };
 
-// What the operand makes of the newest version that the memtable has of its key. A value that ends
-// keeps its end; once that has come, there is none.
+// What the operand makes of the newest version that the memtable has of its key. The program's
+// function is not called here.
 std::optional<Changed> ChangeNewest(const KeyState& newest, const BatchOperation& operation,
                                     const Clock& clock) {
-  const auto changed = [](Kind kind, std::optional<std::string> value) {
-    return value ? std::optional(Changed{kind, *std::move(value)}) : std::nullopt;
-  };
   if (newest.value.size() + operation.value.size() > kChangedAtOnceMax) {
     return std::nullopt;
   }
-  switch (newest.kind) {
-    case Kind::kMerge:
-      return changed(Kind::kMerge, CombineOperands(newest.value, newest.sequence, operation.value));
-    case Kind::kPut:
-      return changed(Kind::kPut, ApplyOperand(operation.key, newest.value, operation.value, {}));
-    case Kind::kPutWithExpiry:
-      if (!IsExpired(newest.value, clock.UnixNow())) {
-        auto value = ApplyOperand(operation.key, WithoutExpiry(newest.value), operation.value, {});
-        return changed(
-            Kind::kPutWithExpiry,
-            value ? std::optional(WithExpiry(ExpiryOf(newest.value), *value)) : std::nullopt);
-      }
-      [[fallthrough]];
-    case Kind::kDelete:
-      return changed(Kind::kPut, ApplyOperand(operation.key, std::nullopt, operation.value, {}));
-    default: return std::nullopt;
+  if (newest.kind == Kind::kMerge) {
+    auto both = CombineOperands(newest.value, newest.sequence, operation.value);
+    return both ? std::optional(Changed{Kind::kMerge, *std::move(both)}) : std::nullopt;
   }
+  ChangingValue value = ChangingValue::Of(newest.kind, newest.value);
+  const UnixTime now = HasTimes(operation.value) ? UnixTime{0} : clock.UnixNow();
+  const MergeFunction none;
+  if (!ApplyOperand(operation.key, value, operation.value, {.function = none, .now = now})) {
+    return std::nullopt;
+  }
+  return value.expires ? Changed{Kind::kPutWithExpiry, WithExpiry(*value.expires, *value.bytes)}
+                       : Changed{Kind::kPut, *std::move(value.bytes)};
 }
 
 }  // namespace

@@ -14,6 +14,8 @@
 namespace firn {
 namespace {
 
+constexpr std::size_t kBatchBytes = std::size_t{64} << 20;
+
 // Where tables of this range belong whose entries all have `sequence`: as deep as there is nothing
 // in the way. Nothing: newer entries lie too deep for that.
 std::optional<int> LevelFor(const Version& version, const KeyRange& range,
@@ -48,8 +50,10 @@ Result<SequenceNumber> Engine::ReserveSequence() {
   return reserved;
 }
 
-// Memtables are flushed first: what they hold is older, and would lie above.
-Result<bool> Engine::InstallLoaded(const std::vector<TableMeta>& tables, SequenceNumber sequence,
+// Memtables are flushed first: what they hold is older, and would lie above. A snapshot that was
+// taken since the load began would see it from one moment to the next: with one that is open when
+// the load is to be shown, it is not.
+Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
                                    const Keyspaces::Reference& keyspace) {
   FIRN_TRY(CheckOpen());
   if (setup_.options.keep_changes_for.count() > 0) {
@@ -74,8 +78,14 @@ Result<bool> Engine::InstallLoaded(const std::vector<TableMeta>& tables, Sequenc
     if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Nobody could delete its keys.
       return DroppedKeyspace(*keyspace);
     }
-    FIRN_TRY(tree_.Install(change));
-    is_installed = true;
+    change.show_if = [&](const std::function<void()>& show) {
+      return snapshots_.ShowUnlessAnySince(sequence, show);
+    };
+    std::vector<TableMeta> installed = std::exchange(tables, {});
+    FIRN_TRY_ASSIGN(is_installed, tree_.Install(change));
+    if (!is_installed) {
+      tables = std::move(installed);
+    }
     return std::optional<CompactionPlan>();
   }));
   return is_installed;
@@ -114,7 +124,7 @@ Result<void> OpenBulkLoad::Put(std::string_view key, std::string_view value) {
   }
   const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
   const std::string ending =
-      after.count() > 0 ? WithExpiry(engine_->UnixNow() + after, value) : std::string();
+      after.count() > 0 ? WithExpiry(EndAfter(engine_->UnixNow(), after), value) : std::string();
   const Entry entry{.key = key_,
                     .sequence = sequence_,
                     .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
@@ -141,20 +151,31 @@ Result<void> OpenBulkLoad::Finish() {
     return {};
   }
   FIRN_TRY_ASSIGN(const bool is_installed, engine_->InstallLoaded(tables_, sequence_, keyspace_));
-  if (is_installed) {
-    tables_.clear();
-    return {};
-  }
-  return WriteAgain();
+  return is_installed ? Result<void>() : WriteAgain();
 }
 
-// In one batch, if it is not too large for that.
+// In one batch, or in several that are shown together.
 Result<void> OpenBulkLoad::WriteAgain() {
-  constexpr std::size_t kBatchBytes = std::size_t{64} << 20;
+  std::uint64_t bytes = 0;
+  for (const TableMeta& table : tables_) {
+    bytes += table.properties.key_bytes + table.properties.value_bytes +
+             kOperationHeadBytesMax * table.properties.entry_count;
+  }
+  if (bytes <= kBatchBytes) {
+    return WriteBatches(false);
+  }
+  FIRN_TRY_ASSIGN(const std::uint64_t hold, engine_->HoldBack());
+  const Result<void> written = WriteBatches(true);
+  const Result<void> shown = engine_->Show(hold);
+  return written ? shown : written;
+}
+
+Result<void> OpenBulkLoad::WriteBatches(bool returns_unseen) {
   std::string operations;
   const auto write = [&]() -> Result<void> {
     CommitRequest request;
     request.operations = operations;
+    request.returns_unseen = returns_unseen;
     request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
     FIRN_TRY(engine_->Write(request, {}));
     operations.clear();
@@ -165,7 +186,9 @@ Result<void> OpenBulkLoad::WriteAgain() {
     Table::Scan scan(std::move(opened));
     for (scan.Seek(""); scan.valid(); scan.Next()) {
       const Entry entry = scan.entry();
-      if (!operations.empty() && operations.size() + entry.value.size() > kBatchBytes) {
+      if (!operations.empty() &&
+          operations.size() + entry.key.size() + entry.value.size() + kOperationHeadBytesMax >
+              kBatchBytes) {
         FIRN_TRY(write());
       }
       EncodePut(operations, entry.key, entry.value, entry.kind);

@@ -30,6 +30,7 @@ class OpenBulkLoad {
  private:
   [[gnu::visibility("hidden")]] Result<void> EndTable();
   [[gnu::visibility("hidden")]] Result<void> WriteAgain();
+  [[gnu::visibility("hidden")]] Result<void> WriteBatches(bool returns_unseen);
 
   const std::shared_ptr<Engine> engine_;
   const Keyspaces::Reference keyspace_;

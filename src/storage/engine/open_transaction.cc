@@ -116,6 +116,9 @@ Result<void> OpenTransaction::Commit(const WriteOptions& options) {
   }
   const std::function<Result<void>()> check = [this] { return CheckReads(); };
   CommitRequest request;
+  if (options.expire_after) {
+    operations_ = WithLifetimes(operations_, engine_->UnixNow(), *options.expire_after);
+  }
   request.operations = operations_;
   request.keyspaces = keyspaces_;
   request.precondition = &check;

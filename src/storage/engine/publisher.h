@@ -9,6 +9,7 @@
 // holds the mutex.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -46,6 +47,30 @@ class Publisher {
     unsynced_.push_back({.log_position = log_position, .before = before});
     committed_ = last;
     is_holding_back_.store(true, std::memory_order_relaxed);
+  }
+
+  // Readers see nothing that is committed from now on before Release is called with what this
+  // returns. With the right to commit.
+  std::uint64_t HoldBack() FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    if (unsynced_.empty()) {
+      committed_ = visible_.load(std::memory_order_relaxed);
+    }
+    const std::uint64_t hold = ++last_hold_;
+    unsynced_.push_back({.log_position = kHeld, .before = committed_, .hold = hold});
+    is_holding_back_.store(true, std::memory_order_relaxed);
+    return hold;
+  }
+  // `log_position`: up to there the log is synced.
+  void Release(std::uint64_t hold, std::uint64_t log_position) FIRN_EXCLUDES(mutex_) {
+    {
+      MutexLock lock(mutex_);
+      std::ranges::find(unsynced_, hold, &Unsynced::hold)->log_position = 0;
+    }
+    NoteSynced(log_position);
+  }
+  bool IsSeen(std::uint64_t sequence) const {
+    return visible_.load(std::memory_order_acquire) >= sequence;
   }
 
   // The log is synced up to there. Any thread.
@@ -92,7 +117,9 @@ class Publisher {
   struct Unsynced {
     std::uint64_t log_position = 0;
     std::uint64_t before = 0;  // Sequence.
+    std::uint64_t hold = 0;    // Of HoldBack; 0: of a sync.
   };
+  static constexpr std::uint64_t kHeld = UINT64_MAX;
 
   std::atomic<std::uint64_t>& visible_;
   std::atomic<bool> is_holding_back_{false};  // Set with the right to commit.
@@ -101,6 +128,7 @@ class Publisher {
   ConditionVariable changed_;
   std::deque<Unsynced> unsynced_ FIRN_GUARDED_BY(mutex_);  // In the order of the log.
   std::uint64_t committed_ FIRN_GUARDED_BY(mutex_) = 0;    // While there are any.
+  std::uint64_t last_hold_ FIRN_GUARDED_BY(mutex_) = 0;
   int awaiting_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
 };

@@ -93,8 +93,12 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
   }
   if (newest->kind == Kind::kMerge) {
     const ValueContext context{.merge = setup_.options.callbacks.merge, .now = setup_.UnixNow()};
-    FIRN_TRY_ASSIGN(std::string merged, MergedValue(view, {lookup, *newest}, context, scope));
-    value.value = scope.KeepValue(std::move(merged));
+    FIRN_TRY_ASSIGN(std::optional<std::string> merged,
+                    MergedValue(view, {lookup, *newest}, context, scope));
+    if (!merged) {
+      return Found{};
+    }
+    value.value = scope.KeepValue(*std::move(merged));
     return Found(value);
   }
   return Found{};

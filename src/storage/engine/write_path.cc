@@ -46,7 +46,9 @@ Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
   }
   if (request.is_for_disk) {
     FIRN_TRY(SyncLog());
-  } else if (request.seen_from > 0) [[unlikely]] {
+  }
+  if (request.seen_from > 0 && !request.returns_unseen && !publisher_.IsSeen(request.seen_from))
+      [[unlikely]] {
     FIRN_TRY(publisher_.Await(request.seen_from));
   }
   if (controller_.under_pressure() && request.may_wait) [[unlikely]] {
@@ -363,6 +365,26 @@ Result<void> WritePath::FlushSoon() {
     }
     return {};
   });
+}
+
+Result<std::uint64_t> WritePath::HoldBack() {
+  std::uint64_t hold = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    hold = publisher_.HoldBack();
+    return {};
+  }));
+  return hold;
+}
+
+Result<void> WritePath::Show(std::uint64_t hold) {
+  std::uint64_t last = 0;
+  const Result<void> ran = RunExclusively([&]() -> Result<void> {
+    last = last_sequence_;
+    return {};
+  });
+  publisher_.Release(hold, log_ != nullptr ? log_->synced_position() : UINT64_MAX - 1);
+  FIRN_TRY(ran);
+  return publisher_.Await(last);
 }
 
 Result<void> WritePath::NoteApplied(AppliedPoint applied) {

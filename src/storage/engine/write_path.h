@@ -63,6 +63,12 @@ class WritePath {
   // The next write begins a memtable. Returns its sequence. With the right to commit.
   Result<SequenceNumber> BeginMemtable();
 
+  // Readers see nothing that is committed from now on before Show. Other writers wait meanwhile:
+  // for writes that have to be seen together and are too large for one batch.
+  Result<std::uint64_t> HoldBack();
+  // Returns once readers see all that was committed before.
+  Result<void> Show(std::uint64_t hold);
+
   // Whether a write would find room in memory without waiting for a flush.
   bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
   // Without a WAL: the log that stands in for it was applied up to there, with or without writes.

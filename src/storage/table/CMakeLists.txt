@@ -3,7 +3,7 @@ firn_part(table
   SOURCES block.cc block_builder.cc block_cache.cc block_memory.cc block_reader.cc bloom_filter.cc
           codec.cc index_columns.cc large_value.cc page_runs.cc partitioned_table.cc table.cc table_cursor.cc table_format.cc
           table_index.cc table_scan.cc table_sections.cc table_verify.cc table_writer.cc
-  USES base io
+  USES values base io
   LINKS PkgConfig::lz4 PkgConfig::zstd)
 if(FIRN_TESTS)
   firn_test(table_test

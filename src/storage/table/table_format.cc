@@ -27,7 +27,7 @@ enum class Tag : std::uint8_t {
   kSection = 12,
 };
 
-constexpr std::array<std::string_view, 6> kReservedFeatures = {
+constexpr std::array<std::string_view, 6> kFeatures = {
     "range tombstones", "merge operands",         "expiring entries",
     "blob references",  "compression dictionary", "partitioned index"};
 
@@ -73,8 +73,8 @@ void PutSection(std::string& out, SectionKind kind, const Extent& extent) {
 
 std::string FeatureName(unsigned bit) {
   std::string name = "feature bit " + std::to_string(bit);
-  if (bit < kReservedFeatures.size()) {
-    name.append(" (").append(kReservedFeatures[bit]).append(")");
+  if (bit < kFeatures.size()) {
+    name.append(" (").append(kFeatures[bit]).append(")");
   }
   return name;
 }
@@ -177,9 +177,9 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
     return Error{ErrorCode::kUnsupported, "table format version " + std::to_string(footer.version) +
                                               ", this version reads " + std::to_string(kVersion)};
   }
-  if (footer.features != 0) {
-    const auto bit = static_cast<unsigned>(std::countr_zero(footer.features));
-    return Error{ErrorCode::kUnsupported, FeatureName(bit) + ", this version knows none"};
+  if (const std::uint32_t unknown = footer.features & ~kMergeOperands; unknown != 0) {
+    const auto bit = static_cast<unsigned>(std::countr_zero(unknown));
+    return Error{ErrorCode::kUnsupported, FeatureName(bit) + ", this version knows bit 1 alone"};
   }
   if (footer.properties.offset > offset ||
       footer.properties.stored_bytes != offset - footer.properties.offset) {

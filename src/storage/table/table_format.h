@@ -69,6 +69,9 @@ enum class SectionKind : std::uint8_t {
   kReservedBlobReferences = 5,
 };
 
+// Bits of Footer::features that this version knows.
+inline constexpr std::uint32_t kMergeOperands = 2;  // Some have times (values/operand.h).
+
 struct Footer {
   std::uint64_t table_id = 0;
   std::uint32_t version = kVersion;

@@ -11,6 +11,7 @@
 #include "storage/table/block_format.h"
 #include "storage/table/bloom_filter.h"
 #include "storage/table/table_format.h"
+#include "storage/values/operand.h"
 
 namespace firn {
 
@@ -36,6 +37,7 @@ TableWriter::TableWriter(TableWriterOptions options, std::unique_ptr<AppendableF
     : options_(std::move(options)),
       file_(options_.files, options_.path, std::move(file)),
       compressor_(options_.compression),
+      expiries_(options_.now),
       last_shrank_(compressor_.codec() != Codec::kNone) {
   buffer_.reserve(kAppendBytes + 4 * options_.block_bytes);
   if (options_.bloom_bits_per_key != 0) {
@@ -66,6 +68,8 @@ Result<void> TableWriter::Add(const Entry& entry) {
   last_stands_alone_ = stands_alone;
   if (entry.kind == Kind::kPutWithExpiry) {
     expiries_.Add(ExpiryOf(entry.value));
+  } else if (entry.kind == Kind::kMerge) {
+    holds_operands_ = holds_operands_ || HasTimes(entry.value);
   }
   Count(entry, new_key);
   return {};
@@ -81,6 +85,7 @@ Result<void> TableWriter::AddLarge(const Entry& entry, std::unique_ptr<ValueSour
   large_value_ = std::move(value);
   large_value_bytes_ = entry.value.size();
   large_value_expires_ = entry.kind == Kind::kPutWithExpiry;
+  holds_operands_ = holds_operands_ || entry.kind == Kind::kMerge;  // Which may have times.
   last_stands_alone_ = true;
   Count(entry, new_key);
   return {};
@@ -290,8 +295,12 @@ Result<void> TableWriter::StoreDescription() {
   raw_.clear();
   table_format::PutDescription(raw_, description);
   const Extent properties = StoreSection(raw_);
-  table_format::PutFooter(buffer_, {.table_id = options_.table_id, .properties = properties},
-                          offset());
+  table_format::PutFooter(
+      buffer_,
+      {.table_id = options_.table_id,
+       .features = holds_operands_ ? table_format::kMergeOperands : std::uint32_t{0},
+       .properties = properties},
+      offset());
   return Append(buffer_.size());
 }
 

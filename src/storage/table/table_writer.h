@@ -43,6 +43,7 @@ struct TableWriterOptions {
   const KeyspaceCodecs* codecs = nullptr;  // Of keyspaces that have others. May be null.
   // Room for filter hashes is set aside at once when this is known. 0: it is not.
   std::size_t expected_entries = 0;
+  UnixTime now{0};  // ExpiryCensus
 };
 
 class TableWriter {
@@ -78,6 +79,9 @@ class TableWriter {
   // When at least half of the entries of the completed table have expired; 0: never.
   UnixTime half_is_over() const { return expiries_.HalfIsOver(properties_.entry_count); }
 
+  // Whether there are operands that have times, which earlier versions do not know.
+  bool holds_operands() const { return holds_operands_; }
+
   // Closes and deletes the partial file. Harmless when repeated or after Finish succeeded.
   void Abandon() { file_.Abandon(); }
 
@@ -110,6 +114,7 @@ class TableWriter {
   TableIndexBuilder index_;
   TableProperties properties_;
   ExpiryCensus expiries_;
+  bool holds_operands_ = false;
   std::vector<std::uint64_t, block_memory::Allocator<std::uint64_t>> hashes_;
   std::string buffer_;  // Bytes for the file, from written_bytes_ on.
   std::string raw_;     // A block before it is compressed.

@@ -5,6 +5,7 @@
 // included, and merges drop them.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -19,6 +20,11 @@ inline constexpr std::size_t kExpiryBytes = 8;
 
 // Milliseconds since 1970.
 using UnixTime = std::chrono::milliseconds;
+
+// The end of what is written now and lives so long. What ends after all time never does.
+inline UnixTime EndAfter(UnixTime now, std::chrono::milliseconds lifetime) {
+  return lifetime > UnixTime::max() - now ? UnixTime::max() : now + lifetime;
+}
 
 inline std::string WithExpiry(UnixTime expires, std::string_view value) {
   std::string stored;
@@ -40,12 +46,17 @@ inline std::string_view WithoutExpiry(std::string_view stored) {
   return stored.substr(kExpiryBytes);
 }
 
-// When half of what a table holds is over: then it is worth writing again.
+// When half of what a table holds is over: then it is worth writing again. What is over already
+// when it is written has to stay, and does not count.
 class ExpiryCensus {
  public:
+  explicit ExpiryCensus(UnixTime now) : now_(now) {}
+
   void Add(UnixTime expires) {
-    ++count_;
-    latest_ = std::max(latest_, expires);
+    if (expires > now_ || now_.count() == 0) {
+      ++count_;
+      latest_ = std::max(latest_, expires);
+    }
   }
   // Of so many entries, or never: 0.
   UnixTime HalfIsOver(std::uint64_t entries) const {
@@ -53,6 +64,7 @@ class ExpiryCensus {
   }
 
  private:
+  const UnixTime now_;
   std::uint64_t count_ = 0;
   UnixTime latest_{0};
 };

@@ -39,6 +39,8 @@ struct TableMeta {
   SequenceNumber clean_up_to{};
   // When at least half of its entries have expired; 0: never.
   UnixTime half_is_over{0};
+  // Whether it may hold operands that have times; earlier versions must not read it.
+  bool holds_operands = false;
 
   // Whether the tombstone, which overlaps the table, may hide something of it.
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {

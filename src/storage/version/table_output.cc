@@ -20,6 +20,7 @@ Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries) {
                                .compression = setup_.options.compression,
                                .codecs = setup_.codecs,
                                .expected_entries = expected_entries,
+                               .now = setup_.now,
                            }));
   return {};
 }
@@ -38,7 +39,8 @@ Result<UnsyncedTable> TableOutput::Complete() {
   return UnsyncedTable{.meta = {.name = name_,
                                 .properties = std::move(properties),
                                 .clean_up_to = setup_.clean_up_to,
-                                .half_is_over = writer->half_is_over()},
+                                .half_is_over = writer->half_is_over(),
+                                .holds_operands = writer->holds_operands()},
                        .file = writer->TakeFile()};
 }
 

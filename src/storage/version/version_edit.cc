@@ -7,6 +7,7 @@
 
 #include "base/coding.h"
 #include "base/propagate.h"
+#include "storage/table/table_format.h"
 
 namespace firn {
 namespace {
@@ -23,6 +24,7 @@ enum class Field : std::uint8_t {
   kRangeTombstone = 8,
   kCleanUpTo = 9,
   kHalfIsOver = 10,
+  kFeatures = 11,
 };
 
 void PutField(std::string& out, Field field) { out.push_back(static_cast<char>(field)); }
@@ -143,6 +145,19 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
       }
       edit.added.back().table.half_is_over = UnixTime(in.Varint());
       return {};
+    case Field::kFeatures: {
+      const std::uint64_t features = in.Varint();
+      if (features != table_format::kMergeOperands) {
+        return Error{ErrorCode::kUnsupported, "edit: a table with features " +
+                                                  std::to_string(features) +
+                                                  ", this version knows bit 1 alone"};
+      }
+      if (edit.added.empty()) {
+        return Malformed("a table that is not there has features");
+      }
+      edit.added.back().table.holds_operands = true;
+      return {};
+    }
   }
   return Error{ErrorCode::kUnsupported,
                "edit: field " + std::to_string(field) + " is unknown to this version"};
@@ -244,6 +259,9 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   }
   if (table.half_is_over.count() > 0) {
     PutNumber(out, Field::kHalfIsOver, static_cast<std::uint64_t>(table.half_is_over.count()));
+  }
+  if (table.holds_operands) {
+    PutNumber(out, Field::kFeatures, table_format::kMergeOperands);
   }
 }
 

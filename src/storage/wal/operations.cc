@@ -3,7 +3,9 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/coding.h"
+#include "storage/values/operand.h"
 
 namespace firn {
 namespace {
@@ -20,7 +22,8 @@ Error UnknownKind(std::uint8_t kind) {
     case Kind::kDelete:
     case Kind::kRangeDelete:
     case Kind::kMerge:
-    case Kind::kPutWithExpiry: break;
+    case Kind::kPutWithExpiry:
+    case Kind::kMergeWithTimes: break;
   }
   return {ErrorCode::kUnsupported, std::string("operation: kind ")
                                        .append(std::to_string(kind))
@@ -32,6 +35,22 @@ Error UnknownKind(std::uint8_t kind) {
 void EncodeHead(std::string& out, Kind kind, std::string_view key) {
   out.push_back(static_cast<char>(kind));
   PutVarint(out, key.size());
+}
+
+// The same batch with what `replace(operation, out)` appends; false: the operation as it is.
+template <typename Replace>
+std::string WithValues(std::string_view operations, Replace&& replace) {
+  std::string replaced;
+  replaced.reserve(operations.size() + operations.size() / 2);
+  while (!operations.empty()) {
+    const std::string_view before = operations;
+    const Result<BatchOperation> operation = DecodeOperation(operations);
+    FIRN_CHECK(operation.has_value());
+    if (!replace(*operation, replaced)) {
+      replaced.append(before.substr(0, before.size() - operations.size()));
+    }
+  }
+  return replaced;
 }
 
 Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& rest) {
@@ -56,9 +75,37 @@ Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& res
 }  // namespace
 
 void EncodePut(std::string& out, std::string_view key, std::string_view value, Kind kind) {
-  EncodeHead(out, kind, key);
+  EncodeHead(out, kind == Kind::kMerge && HasTimes(value) ? Kind::kMergeWithTimes : kind, key);
   PutVarint(out, value.size());
   out.append(key).append(value);
+}
+
+std::string WithWritingTimes(std::string_view operations, UnixTime now) {
+  return WithValues(operations, [now](const BatchOperation& operation, std::string& out) {
+    if (operation.kind != Kind::kMerge) {
+      return false;
+    }
+    EncodePut(out, operation.key, WithWritingTime(operation.value, now), Kind::kMerge);
+    return true;
+  });
+}
+
+std::string WithLifetimes(std::string_view operations, UnixTime now,
+                          std::chrono::milliseconds lifetime) {
+  return WithValues(operations, [&](const BatchOperation& operation, std::string& out) {
+    if (operation.kind == Kind::kMerge) {
+      EncodePut(out, operation.key, WithLifetime(operation.value, lifetime), Kind::kMerge);
+      return true;
+    }
+    const bool expires = operation.kind == Kind::kPutWithExpiry;
+    if (expires || operation.kind == Kind::kPut) {
+      const std::string_view value = expires ? WithoutExpiry(operation.value) : operation.value;
+      EncodePut(out, operation.key, WithExpiry(EndAfter(now, lifetime), value),
+                Kind::kPutWithExpiry);
+      return true;
+    }
+    return false;
+  });
 }
 
 void EncodeDelete(std::string& out, std::string_view key) {
@@ -76,9 +123,14 @@ void EncodeRangeDelete(std::string& out, std::string_view lower,
 
 Result<BatchOperation> DecodeOperation(std::string_view& rest) {
   Decoder decoder(rest);
-  const auto kind = decoder.Little<std::uint8_t>();
+  auto kind = decoder.Little<std::uint8_t>();
   if (kind == static_cast<std::uint8_t>(Kind::kRangeDelete)) {
     return DecodeRangeDelete(decoder, rest);
+  }
+  std::size_t value_bytes_max = kValueBytesMax;
+  if (kind == static_cast<std::uint8_t>(Kind::kMergeWithTimes)) {
+    kind = static_cast<std::uint8_t>(Kind::kMerge);
+    value_bytes_max = kStoredValueBytesMax;
   }
   if (!IsOfEntries(static_cast<Kind>(kind))) {
     return UnknownKind(kind);
@@ -89,7 +141,7 @@ Result<BatchOperation> DecodeOperation(std::string_view& rest) {
   if (decoder.ok() && key_bytes > kKeyBytesMax) {
     return Damaged("key of " + std::to_string(key_bytes) + " bytes");
   }
-  if (decoder.ok() && value_bytes > kValueBytesMax) {
+  if (decoder.ok() && value_bytes > value_bytes_max) {
     return Damaged("value of " + std::to_string(value_bytes) + " bytes");
   }
   const BatchOperation operation = {.kind = static_cast<Kind>(kind),

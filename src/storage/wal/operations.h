@@ -16,6 +16,7 @@
 #include "firn/result.h"
 #include "storage/entry.h"
 #include "storage/ranges/range_tombstone.h"
+#include "storage/values/expiry.h"
 
 namespace firn {
 
@@ -36,6 +37,12 @@ struct BatchOperation {
 // A put; with another kind that has a value that one.
 void EncodePut(std::string& out, std::string_view key, std::string_view value,
                Kind kind = Kind::kPut);
+// The same batch, whose operands say that they were written now. Requires a sound one.
+std::string WithWritingTimes(std::string_view operations, UnixTime now);
+// The same batch, whose values expire so long after now, whatever it says itself. Requires a sound
+// one.
+std::string WithLifetimes(std::string_view operations, UnixTime now,
+                          std::chrono::milliseconds lifetime);
 void EncodeDelete(std::string& out, std::string_view key);
 void EncodeRangeDelete(std::string& out, std::string_view lower,
                        const std::optional<std::string_view>& upper);

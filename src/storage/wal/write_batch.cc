@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "firn/write_batch.h"
 
+#include <algorithm>
+#include <chrono>
+
 #include "storage/keyspace.h"
 #include "storage/values/expiry.h"
 #include "storage/values/operand.h"
@@ -8,6 +11,16 @@
 #include "storage/wal/operations.h"
 
 namespace firn {
+namespace {
+
+// What lies beyond the clock's range ends with it.
+std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
+  using Clock = std::chrono::system_clock;
+  const auto last = std::chrono::duration_cast<UnixTime>(Clock::duration::max());
+  return Clock::time_point(std::min(time, last));
+}
+
+}  // namespace
 
 BatchEntry EntryOf(const BatchOperation& operation) {
   using Shown = BatchEntry::Kind;
@@ -20,13 +33,14 @@ BatchEntry EntryOf(const BatchOperation& operation) {
       entry.value = {};
       break;
     case Kind::kPutWithExpiry:
-      entry.expires = std::chrono::system_clock::time_point(ExpiryOf(operation.value));
+      entry.expires = TimePointOf(ExpiryOf(operation.value));
       entry.value = WithoutExpiry(operation.value);
       break;
     case Kind::kMerge: {
       constexpr Shown kKinds[] = {Shown::kMerge, Shown::kAdd, Shown::kAppend};
-      entry.kind = kKinds[static_cast<std::uint8_t>(operation.value.front())];
-      entry.value.remove_prefix(1);
+      const PlainOperand operand = WithoutTimes(operation.value);
+      entry.kind = kKinds[static_cast<std::uint8_t>(operand.kind)];
+      entry.value = operand.bytes;
       break;
     }
     default: break;

@@ -210,8 +210,11 @@ class Repairer {
       return {};
     }
     FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
-    edit_.added.push_back(
-        {.level = added.level, .table = {.name = meta.name, .properties = std::move(properties)}});
+    edit_.added.push_back({.level = added.level,
+                           .table = {.name = meta.name,
+                                     .properties = std::move(properties),
+                                     .half_is_over = writer->half_is_over(),
+                                     .holds_operands = writer->holds_operands()}});
     const std::uint64_t lost =
         meta.properties.entry_count - std::min(kept, meta.properties.entry_count);
     if (lost == 0) {
@@ -275,7 +278,7 @@ class Repairer {
     report_.notes.push_back(
         known_.damage +
         ": which tables count is not known, so all that are there were merged. Keys "
-        "that were deleted long ago may be back");
+        "that were deleted long ago may be back, and count in what was added to them since");
     std::vector<MergeInput> inputs;
     for (const TableName& table : listing_.tables) {
       if (!known_.removed.contains(table.number)) {

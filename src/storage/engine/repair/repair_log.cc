@@ -49,13 +49,15 @@ Result<void> LogTables::WriteTable() {
   });
   const TableName name{.birth_level = 0, .number = std::exchange(next_, next_.Next())};
   FIRN_TRY_ASSIGN(const auto writer, output_.BeginTable(name));
-  std::optional<std::string_view> last_key;
+  std::optional<std::string_view> complete_key;  // Its older versions do not count any more.
   for (const Write& write : writes_) {
     const std::string_view key = KeyOf(write);
-    if (key == last_key) {
+    if (key == complete_key) {
       continue;
     }
-    last_key = key;
+    if (write.kind != Kind::kMerge) {
+      complete_key = key;
+    }
     FIRN_TRY(writer->Add({.key = key,
                           .sequence = write.sequence,
                           .kind = write.kind,
@@ -63,7 +65,10 @@ Result<void> LogTables::WriteTable() {
                                                                    write.value_bytes)}));
   }
   FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
-  tables_.push_back({.name = name, .properties = std::move(properties)});
+  tables_.push_back({.name = name,
+                     .properties = std::move(properties),
+                     .half_is_over = writer->half_is_over(),
+                     .holds_operands = writer->holds_operands()});
   writes_.clear();
   bytes_.clear();
   return {};

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Makes tables of what the log of a damaged database holds. Writes gather in memory and are sorted
-// when they are many; of a key the newest is kept. One thread.
+// when they are many; of a key the newest value is kept, and all operands that change it. One
+// thread.
 #pragma once
 
 #include <cstddef>

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/propagate.h"
+#include "storage/values/operand.h"
 
 namespace firn {
 namespace {
@@ -76,10 +77,22 @@ std::vector<std::unique_ptr<Run>> RunsOf(std::vector<MergeInput> inputs) {
   return runs;
 }
 
-// For a heap whose front comes first in entry order.
+// The oldest write whose work the entry does; a value does the work of all before it.
+SequenceNumber FirstIn(const Entry& entry) {
+  return entry.kind == Kind::kMerge ? FirstOf(entry.value, entry.sequence) : SequenceNumber{};
+}
+
+// For a heap whose front comes first in entry order. The same write may be there as an operand and,
+// in a table that was made later, as what the operand has made of older versions: that comes first.
 bool ComesLater(const std::unique_ptr<Run>& a, const std::unique_ptr<Run>& b) {
-  const int order = a->entry().key.compare(b->entry().key);
-  return order != 0 ? order > 0 : a->entry().sequence < b->entry().sequence;
+  const Entry& left = a->entry();
+  const Entry& right = b->entry();
+  const int order = left.key.compare(right.key);
+  if (order != 0) {
+    return order > 0;
+  }
+  return left.sequence != right.sequence ? left.sequence < right.sequence
+                                         : FirstIn(left) > FirstIn(right);
 }
 
 class Outputs {
@@ -87,7 +100,8 @@ class Outputs {
   explicit Outputs(const MergeSetup& setup) : setup_(setup), next_(setup.next) {}
 
   Result<void> Add(const Entry& entry) {
-    if (writer_ != nullptr && writer_->estimated_file_bytes() >= kTableBytes) {
+    const bool is_new_key = std::exchange(last_key_, std::string(entry.key)) != entry.key;
+    if (writer_ != nullptr && is_new_key && writer_->estimated_file_bytes() >= kTableBytes) {
       FIRN_TRY(End());
     }
     if (writer_ == nullptr) {
@@ -100,8 +114,11 @@ class Outputs {
   Result<void> End() {
     if (writer_ != nullptr) {
       FIRN_TRY_ASSIGN(TableProperties properties, writer_->Finish());
+      tables_.push_back({.name = name_,
+                         .properties = std::move(properties),
+                         .half_is_over = writer_->half_is_over(),
+                         .holds_operands = writer_->holds_operands()});
       writer_.reset();
-      tables_.push_back({.name = name_, .properties = std::move(properties)});
     }
     return {};
   }
@@ -113,6 +130,7 @@ class Outputs {
   TableNumber next_;
   TableName name_;
   std::unique_ptr<TableWriter> writer_;
+  std::string last_key_;
   std::vector<TableMeta> tables_;
 };
 
@@ -132,14 +150,19 @@ Result<std::vector<TableMeta>> MergeRemains(std::vector<MergeInput> inputs,
   std::ranges::make_heap(runs, ComesLater);
   Outputs outputs(setup);
   std::optional<std::string> last_key;
+  SequenceNumber first_done;  // What was taken of the key does the work of all from here on.
   std::uint64_t bytes = 0;
   for (std::uint64_t count = 1; !runs.empty(); ++count) {
     std::ranges::pop_heap(runs, ComesLater);
     Run& first = *runs.back();
     const Entry& entry = first.entry();
-    if (entry.key != last_key) {
+    const bool is_new_key = entry.key != last_key;
+    if (is_new_key) {
       last_key.emplace(entry.key);
-      if (entry.kind == Kind::kPut) {
+    }
+    if (is_new_key || entry.sequence < first_done) {
+      first_done = FirstIn(entry);
+      if (entry.kind != Kind::kDelete) {
         FIRN_TRY(outputs.Add(entry));
       }
     }

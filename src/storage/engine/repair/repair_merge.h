@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Merges tables of which nobody knows how they lay: all that can be read of them, the newest
-// version of each key alone, becomes one sorted level. Tables that follow each other in key order
-// are read one after the other, so memory is that of a few.
+// Merges tables of which nobody knows how they lay: of all that can be read of them, the newest
+// value of each key and the operands that change it become one sorted level. Tables that follow
+// each other in key order are read one after the other, so memory is that of a few.
 #pragma once
 
 #include <cstdint>

@@ -37,14 +37,17 @@ bool DatabaseIterator::TakeOwnValue() {
     KeyState newest = state;
     newest.value = merge_->value();
     const Lookup lookup(merge_->key(), setup_->sequence);
-    Result<std::string> value =
+    Result<std::optional<std::string>> value =
         MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, scope);
     if (!value) {
       usable_ = std::move(value).error();  // Ends the walk here.
       lacks_value_ = true;
       return true;
     }
-    own_value_ = *std::move(value);
+    if (!*value) {
+      return false;
+    }
+    own_value_ = **std::move(value);
   }
   has_own_value_ = true;
   return true;

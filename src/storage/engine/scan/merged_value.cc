@@ -11,12 +11,11 @@
 
 namespace firn {
 
-Result<std::string> MergedValue(const View& view, const FoundOperand& operand,
-                                const ValueContext& context, ReadScope& scope) {
+Result<std::optional<std::string>> MergedValue(const View& view, const FoundOperand& operand,
+                                               const ValueContext& context, ReadScope& scope) {
   const auto& [lookup, newest] = operand;
   std::vector<std::string> operands = {std::string(newest.value)};
   scope.LeaveEpoch();  // Each of the reads below has one of its own.
-  std::optional<std::string> value;
   for (SequenceNumber below = FirstOf(newest.value, newest.sequence);;) {
     ReadScope older_scope;
     older_scope.SetOwner(&view);
@@ -34,13 +33,11 @@ Result<std::string> MergedValue(const View& view, const FoundOperand& operand,
       below = FirstOf((*older)->value, (*older)->sequence);
       continue;
     }
-    if (*older && (*older)->kind == Kind::kPut) {
-      value.emplace((*older)->value);
-    } else if (*older && (*older)->kind == Kind::kPutWithExpiry &&
-               !IsExpired((*older)->value, context.now)) {
-      value.emplace(WithoutExpiry((*older)->value));
-    }
-    return ApplyOperands(lookup.key, std::move(value), operands, context.merge);
+    ChangingValue value =
+        *older ? ChangingValue::Of((*older)->kind, (*older)->value) : ChangingValue{};
+    FIRN_TRY(ApplyOperands(lookup.key, value, operands,
+                           {.function = context.merge, .now = context.now}));
+    return value.IsExpired(context.now) ? std::nullopt : std::move(value.bytes);
   }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,10 +26,10 @@ struct FoundOperand {
   const KeyState& newest;
 };
 
-// The value of its key: reads on to the value that all operands change. `scope` belongs to the
-// reader. kUnsupported where the function is missing that the program gave before; what reading
-// fails with.
-Result<std::string> MergedValue(const View& view, const FoundOperand& operand,
-                                const ValueContext& context, ReadScope& scope);
+// The value of its key, or nothing once that has expired: reads on to the value that all operands
+// change. `scope` belongs to the reader. kUnsupported where the function is missing that the
+// program gave before; what reading fails with.
+Result<std::optional<std::string>> MergedValue(const View& view, const FoundOperand& operand,
+                                               const ValueContext& context, ReadScope& scope);
 
 }  // namespace firn

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,10 @@ struct DirectoryListing {
   std::vector<std::string> notes;  // LOCK and what tells of the past: nothing depends on them.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
+
+// Copies a file and syncs it; returns its bytes. Its name is the caller's to sync.
+Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
+                               FileSystem& to_files, const std::string& to);
 
 // Of a copy of a database that failed. What cannot be deleted stays, and is in the way of the next.
 void DeleteCopy(FileSystem& files, const std::string& directory);

@@ -32,6 +32,10 @@ struct Environment {
   // forgotten never go back, nor does the prefix change. Null: nothing is kept.
   std::function<Result<Retention>(const AppliedPoint& applied)> retention{};
   bool logs_events = false;  // In the directory, for people.
+  // Where checkpoints and backups go. Null: to `files`.
+  std::shared_ptr<FileSystem> copies{};
+  // Called after every change of the tree, before the next one. Tests check the tree in it.
+  std::function<void(const Version& version, const VersionEdit& change)> after_change{};
 };
 
 // Options that may change while the database is open.
@@ -57,6 +61,9 @@ struct EngineSetup {
   std::shared_ptr<LiveOptions> live = std::make_shared<LiveOptions>(options);
 
   FileSystem& files() const { return *environment.files; }
+  const std::shared_ptr<FileSystem>& copies() const {
+    return environment.copies != nullptr ? environment.copies : environment.files;
+  }
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
   std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }

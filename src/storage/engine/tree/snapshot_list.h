@@ -48,7 +48,17 @@ class SnapshotList {
   // Whether a snapshot is open that was taken at this sequence or later.
   bool HasAnySince(SequenceNumber sequence) const {
     MutexLock lock(mutex_);
-    return !open_.empty() && *open_.rbegin() >= sequence;
+    return HasSince(sequence);
+  }
+  // Calls `show` unless there is one; none is taken meanwhile. Returns whether it did.
+  template <typename Show>
+  bool ShowUnlessAnySince(SequenceNumber sequence, Show&& show) {
+    MutexLock lock(mutex_);
+    if (HasSince(sequence)) {
+      return false;
+    }
+    show();
+    return true;
   }
 
   // A state of the past, for keys that have one. Nothing when it is no longer kept, or not there
@@ -90,6 +100,9 @@ class SnapshotList {
   }
 
  private:
+  bool HasSince(SequenceNumber sequence) const FIRN_REQUIRES(mutex_) {
+    return !open_.empty() && *open_.rbegin() >= sequence;
+  }
   // An open snapshot keeps the past after it too: who waits for an answer takes one before he asks,
   // and finds the states that the answer speaks of. It never goes back, since no snapshot is taken
   // below it.

@@ -86,7 +86,7 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
   });
 }
 
-Result<void> Tree::Install(const TreeChange& change) {
+Result<bool> Tree::Install(const TreeChange& change) {
   OpenTables opened = OpenAhead(*tables_, change.edit);  // Before others have to wait for this.
   {
     MutexLock lock(mutex_);
@@ -95,9 +95,26 @@ Result<void> Tree::Install(const TreeChange& change) {
   }
   const std::shared_ptr<const Version> before = catalog_->version();
   const VersionEdit edit = WithoutWhatIsGone(change.edit, *before);
-  Result<void> logged = catalog_->Log(edit);
-  if (logged) {
+  Result<bool> installed = true;
+  if (Result<void> logged = catalog_->Log(edit); logged) {
     HandOver(std::move(opened), *catalog_->version());
+    installed = Show(change, edit, *before);
+  } else {
+    installed = logged.error();
+    if (logged.error().code == ErrorCode::kNoSpace) {
+      DeleteOutputs(edit);
+    } else {
+      health_.Stop(logged.error());
+    }
+  }
+  MutexLock lock(mutex_);
+  installing_ = false;
+  free_.NotifyOne();
+  return installed;
+}
+
+Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const Version& before) {
+  const auto show = [&] {
     view_->Change([&](View& view) {
       view.version = catalog_->version();
       view.oldest_readable = std::max(view.oldest_readable, change.oldest_readable);
@@ -105,17 +122,27 @@ Result<void> Tree::Install(const TreeChange& change) {
         view.frozen_newest_first.pop_back();
       }
     });
-    MarkRemoved(*before, edit);
-    after_install_(change);
-  } else if (logged.error().code == ErrorCode::kNoSpace) {
-    DeleteOutputs(edit);
-  } else {
-    health_.Stop(logged.error());
+  };
+  if (change.show_if && !change.show_if(show)) {
+    VersionEdit reverse;
+    for (const VersionEdit::Added& added : edit.added) {
+      reverse.removed.push_back({.level = added.level, .table = added.table.name});
+    }
+    if (Result<void> logged = catalog_->Log(reverse); !logged) {
+      health_.Stop(logged.error());  // The next change would show it.
+      return std::move(logged).error();
+    }
+    return false;
   }
-  MutexLock lock(mutex_);
-  installing_ = false;
-  free_.NotifyOne();
-  return logged;
+  if (!change.show_if) {
+    show();
+  }
+  MarkRemoved(before, edit);
+  if (setup_.environment.after_change) {
+    setup_.environment.after_change(*catalog_->version(), edit);
+  }
+  after_install_(change);
+  return true;
 }
 
 void Tree::MarkRemoved(const Version& before, const VersionEdit& edit) {

@@ -27,6 +27,9 @@ struct TreeChange {
   bool drops_oldest_frozen = false;
   // Versions that readers at or above this sequence cannot see may be missing from now on.
   SequenceNumber oldest_readable;
+  // Called once the edit is durable: shows the change to readers by calling `show`, or returns
+  // false and the edit is taken back. Null: it is shown.
+  std::function<bool(const std::function<void()>& show)> show_if = nullptr;
 };
 
 class Tree {
@@ -53,8 +56,9 @@ class Tree {
 
   // One at a time; blocks on the disk. After an error nothing has changed in memory. kNoSpace: the
   // new tables are deleted, and a later change may succeed. Anything else: the database is
-  // read-only, and all files are left where they are.
-  Result<void> Install(const TreeChange& change);
+  // read-only, and all files are left where they are. False: TreeChange::show_if has refused, and
+  // the new tables are the caller's again.
+  Result<bool> Install(const TreeChange& change);
 
   // Deletes tables that edits have removed and nobody reads any more. One that cannot be deleted
   // yet is tried again later, ever less often: it takes space, and nothing depends on it.
@@ -79,6 +83,8 @@ class Tree {
   void Unlock();
 
  private:
+  // What is logged already. Returns whether readers see it.
+  Result<bool> Show(const TreeChange& change, const VersionEdit& edit, const Version& before);
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
 

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A bulk load is seen wholly or not at all, whenever a snapshot or transaction begins.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "engine/test_engine.h"
+#include "firn/database.h"
+#include "io/temporary_directory.h"
+#include "storage/engine/open_bulk_load.h"
+#include "storage/engine/open_transaction.h"
+
+namespace firn {
+namespace {
+
+// Of a load over "k" that is finished while others begin to read.
+class FinishingLoad {
+ public:
+  FinishingLoad() {
+    engine_.Open(SmallOptions()).value();
+    engine_.Put("k", "old").value();
+    engine_.engine().Flush().value();
+    const std::shared_ptr<Engine> engine = engine_.engine().shared_from_this();
+    load_.emplace(engine, nullptr, engine->ReserveSequence().value());
+    load_->Put("k", "loaded").value();
+  }
+
+  // Calls `action` before the operation on files that has this number. False: there are fewer.
+  template <typename Action>
+  bool FinishWith(int number, Action&& action) {
+    int seen = 0;
+    engine_.files().SetHook([&](const Operation&) {
+      if (++seen == number) {
+        action();
+      }
+    });
+    load_->Finish().value();
+    engine_.files().SetHook(nullptr);
+    return seen >= number;
+  }
+
+  TestEngine& engine() { return engine_; }
+
+ private:
+  TestEngine engine_;
+  std::optional<internal::OpenBulkLoad> load_;
+};
+
+TEST(BulkLoad, ASnapshotSeesAllOfItOrNothingWhenItFinishes) {
+  for (int number = 1;; ++number) {
+    SCOPED_TRACE(number);
+    FinishingLoad load;
+    TestEngine& engine = load.engine();
+    std::optional<Snapshot> snapshot;
+    std::optional<std::string> first;
+    const bool was_taken = load.FinishWith(number, [&] {
+      snapshot = engine.engine().TakeSnapshot();
+      first = engine.Get("k", {.snapshot = &*snapshot}).value();
+    });
+    if (!was_taken) {
+      EXPECT_GT(number, 5);
+      break;
+    }
+    EXPECT_EQ(engine.Get("k", {.snapshot = &*snapshot}).value(), first);
+    EXPECT_EQ(engine.Get("k").value(), "loaded");
+    snapshot.reset();
+    engine.engine().CompactRange({}).value();
+    EXPECT_EQ(engine.Get("k").value(), "loaded");
+    engine.engine().Verify().value();
+    engine.Close().value();
+    engine.Open(SmallOptions()).value();
+    EXPECT_EQ(engine.Get("k").value(), "loaded");
+  }
+}
+
+TEST(BulkLoad, ATransactionThatReadWhatItReplacesConflicts) {
+  for (int number = 1;; ++number) {
+    SCOPED_TRACE(number);
+    FinishingLoad load;
+    std::optional<internal::OpenTransaction> transaction;
+    std::optional<std::string> read;
+    if (!load.FinishWith(number, [&] {
+          transaction.emplace(load.engine().engine().shared_from_this(), nullptr);
+          read = transaction->Get("k").value();
+        })) {
+      break;
+    }
+    EXPECT_EQ(transaction->Get("k").value(), read);
+    WriteBatch batch;
+    batch.Put("made of it", *read);
+    transaction->Write(batch);
+    EXPECT_EQ(transaction->Commit({}).has_value(), read == "loaded");
+  }
+}
+
+// Larger than one batch, with a snapshot open, so that it is written like other writes.
+TEST(BulkLoad, ALargeOneBesideASnapshotIsSeenWhole) {
+  const TemporaryDirectory directory;
+  Database database = Database::Open(directory.path()).value();
+  BulkLoad load = database.BeginBulkLoad().value();
+  const Snapshot snapshot = database.TakeSnapshot();
+  constexpr int kRows = 72;
+  for (int i = 0; i < kRows; ++i) {
+    load.Put(std::to_string(100 + i), std::string(std::size_t{1} << 20, 'v')).value();
+  }
+  std::atomic<bool> is_finished{false};
+  std::thread reader([&] {
+    for (bool is_last = false; !is_last;) {
+      is_last = is_finished;
+      const Snapshot now = database.TakeSnapshot();
+      const bool has_first = database.GetPinned("100", {.snapshot = &now}).value().has_value();
+      const bool has_last = database.GetPinned("171", {.snapshot = &now}).value().has_value();
+      EXPECT_EQ(has_first, has_last);
+      EXPECT_TRUE(has_last || !is_last);
+    }
+  });
+  load.Finish().value();
+  is_finished = true;
+  reader.join();
+  EXPECT_EQ(database.Get("100", {.snapshot = &snapshot}).value(), std::nullopt);
+  database.Put("after", "it").value();
+  EXPECT_EQ(database.Get("after").value(), "it");
+}
+
+}  // namespace
+}  // namespace firn

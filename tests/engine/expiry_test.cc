@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Values that expire and the operands that change them, compared with a model in which everything
+// happens at the time at which it was written: whenever a flush, a compaction or another opening
+// applies an operand, the answer is the same.
+#include <gtest/gtest.h>
+
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "engine/test_engine.h"
+#include "engine/test_run.h"
+#include "firn/database.h"
+#include "io/temporary_directory.h"
+#include "storage/engine/database_handle.h"
+#include "storage/values/operand.h"
+
+namespace firn {
+namespace {
+
+using std::chrono::milliseconds;
+
+class ExpiryRun {
+ public:
+  explicit ExpiryRun(std::uint64_t seed) : random_(seed), engine_(seed), options_(SmallOptions()) {
+    options_.auto_compaction = !random_.OneIn(3);
+  }
+
+  void Run(int steps) {
+    engine_.Open(options_).value();
+    for (int step = 0; step < steps && !testing::Test::HasFailure(); ++step) {
+      Step();
+      Check();
+    }
+  }
+
+ private:
+  struct Value {
+    std::string bytes;
+    std::optional<milliseconds> expires;
+  };
+
+  void Step() {
+    switch (random_.Below(16)) {
+      case 0: engine_.engine().Flush().value(); break;
+      case 1: engine_.engine().CompactLevel(static_cast<int>(random_.Below(3))).value(); break;
+      case 2: engine_.engine().CompactRange({}).value(); break;
+      case 3: Reopen(); break;
+      case 4:
+      case 5:
+      case 6: engine_.scheduler().Advance(milliseconds(1 + random_.Below(40))); break;
+      default: Write();
+    }
+  }
+
+  void Reopen() {
+    // A clock of its own begins with every opening.
+    const milliseconds now = engine_.engine().UnixNow();
+    if (random_.OneIn(2)) {
+      engine_.CrashByKill();
+    } else {
+      engine_.Close().value();
+    }
+    engine_.Open(options_).value();
+    if (const milliseconds behind = now - engine_.engine().UnixNow(); behind.count() > 0) {
+      engine_.scheduler().Advance(behind);
+    }
+  }
+
+  void Write() {
+    const std::string key(1, static_cast<char>('a' + random_.Below(4)));
+    const milliseconds now = engine_.engine().UnixNow();
+    const std::optional<milliseconds> lifetime =
+        random_.OneIn(2) ? std::optional(milliseconds(random_.Below(100))) : std::nullopt;
+    const std::shared_ptr<Engine> engine = engine_.engine().shared_from_this();
+    const internal::DatabaseHandle handle(engine, nullptr,
+                                          internal::DatabaseHandle::Ending::kLeavesOpen);
+    if (const auto found = model_.find(key);
+        found != model_.end() && found->second.expires && *found->second.expires <= now) {
+      model_.erase(found);
+    }
+    const bool is_new = !model_.contains(key);
+    const auto expires = lifetime ? std::optional(now + *lifetime) : std::nullopt;
+    WriteBatch batch;
+    switch (random_.Below(5)) {
+      case 0:
+        batch.Delete(key);
+        model_.erase(key);
+        break;
+      case 1:
+        batch.Put(key, "7");
+        model_[key] = {"7", expires};
+        break;
+      case 2:
+        batch.Append(key, "1");
+        model_[key].bytes += "1";
+        break;
+      default: {
+        batch.Add(key, 3);
+        const std::string& before = model_[key].bytes;
+        std::int64_t number = 0;  // Stays so where the text has become too long for one.
+        std::from_chars(before.data(), before.data() + before.size(), number);
+        model_[key].bytes = std::to_string(number + 3);
+      }
+    }
+    if (is_new && model_.contains(key)) {
+      model_[key].expires = expires;
+    }
+    handle.Write(batch, {.expire_after = lifetime}).value();
+  }
+
+  void Check() {
+    const milliseconds now = engine_.engine().UnixNow();
+    std::map<std::string, std::string> living;
+    for (const auto& [key, value] : model_) {
+      if (!value.expires || *value.expires > now) {
+        living[key] = value.bytes;
+      }
+    }
+    std::map<std::string, std::string> got;
+    Iterator rows = engine_.engine().NewIterator({});
+    for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
+      got.emplace(rows.key(), rows.value());
+    }
+    ASSERT_EQ(got, living);
+    for (const std::string key : {"a", "b", "c", "d"}) {
+      const auto want = living.find(key);
+      ASSERT_EQ(engine_.Get(key).value(),
+                want == living.end() ? std::nullopt : std::optional(want->second));
+    }
+  }
+
+  Random random_;
+  TestEngine engine_;
+  Options options_;
+  std::map<std::string, Value> model_;
+};
+
+TEST(Expiry, OfChangedValuesIsThatOfAModel) {
+  ForSeeds(1, 60, [](std::uint64_t seed) { ExpiryRun(seed).Run(800); });
+}
+
+TEST(Expiry, IsKeptByAHotCounterToTheSecond) {
+  OperandCombiner combiner;
+  constexpr int kAdds = 100'000;  // One in each millisecond.
+  for (int i = 0; i < kAdds; ++i) {
+    ASSERT_TRUE(combiner.Take(
+        WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1'000'000 + i)),
+        SequenceNumber{static_cast<std::uint64_t>(i) + 1}));
+  }
+  EXPECT_LT(combiner.part_count(), 130u);
+  const std::string operand = combiner.Finish();
+  const MergeFunction none;
+  ChangingValue value{.bytes = "5", .expires = UnixTime(1'000'000 + kAdds - 7)};
+  ASSERT_TRUE(ApplyOperand("k", value, operand, {.function = none, .now = UnixTime{0}}));
+  EXPECT_EQ(value.bytes, "7");  // Since then.
+  value = {.bytes = "5", .expires = UnixTime(1'000'000 + kAdds)};
+  ASSERT_TRUE(ApplyOperand("k", value, operand, {.function = none, .now = UnixTime{0}}));
+  EXPECT_EQ(value.bytes, "100005");
+}
+
+// Of a table most of which has expired merges write nothing again and again.
+TEST(Expiry, WhatHasToStayIsNotCompactedForEver) {
+  TestEngine engine;
+  engine.Open(SmallOptions()).value();
+  WriteBatch put;
+  put.Put("k", std::string(1'000, 'v'),
+          std::chrono::system_clock::time_point(engine.engine().UnixNow() + milliseconds(50)));
+  engine.Write(put).value();
+  engine.engine().CompactRange({}).value();
+  WriteBatch add;
+  add.Append("k", "+");
+  engine.Write(add).value();
+  engine.scheduler().Advance(std::chrono::minutes(1));
+  engine.scheduler().RunUntilIdle();
+  const std::uint64_t compactions = engine.engine().GetStatistics().compactions;
+  engine.scheduler().Advance(std::chrono::minutes(1));
+  engine.scheduler().RunUntilIdle();
+  EXPECT_EQ(engine.engine().GetStatistics().compactions, compactions);
+  EXPECT_EQ(engine.Get("k").value(), std::nullopt);
+  engine.engine().CompactRange({}).value();
+  EXPECT_EQ(engine.Get("k").value(), std::nullopt);
+}
+
+TEST(ExpireAfter, IsHonouredOrRefusedByEveryWrite) {
+  const TemporaryDirectory directory;
+  Database database = Database::Open(directory.path()).value();
+  Database sessions = database.Keyspace("sessions", {.expire_after = milliseconds(0)}).value();
+  const WriteOptions over{.expire_after = milliseconds(0)};
+  const WriteOptions never{.expire_after = milliseconds::max()};
+  database.Put("put", "1", over).value();
+  database.Add("add", 1, over).value();
+  database.Append("append", "1", over).value();
+  for (const char* key : {"put", "add", "append"}) {
+    EXPECT_EQ(database.Get(key).value(), std::nullopt) << key;
+  }
+  database.Put("put", "1", never).value();
+  database.Add("add", 1, never).value();
+  EXPECT_EQ(database.Get("put").value(), "1");
+  EXPECT_EQ(database.Get("add").value(), "1");
+  database.Delete("put", over).value();
+
+  for (const WriteOptions& options : {over, never}) {
+    Transaction transaction = database.Begin();
+    transaction.Put("commit", "1");
+    transaction.Add("sum", 1);
+    transaction.Commit(options).value();
+    const auto put = [](Transaction& each) -> Result<void> {
+      each.Put("transact", "1");
+      return {};
+    };
+    database.Transact(put, options).value();
+    for (const char* key : {"commit", "sum", "transact"}) {
+      EXPECT_EQ(database.Get(key).value().has_value(), options.expire_after == never.expire_after)
+          << key;
+    }
+  }
+  WriteBatch batch;
+  batch.Put("batch", "1");
+  EXPECT_EQ(database.Write(batch, over).error().code, ErrorCode::kInvalidArgument);
+
+  sessions.Add("0 sets none", 1).value();
+  EXPECT_EQ(sessions.Get("0 sets none").value(), "1");
+  Database brief = database.Keyspace("sessions", {.expire_after = milliseconds(1)}).value();
+  brief.Add("counter", 1).value();
+  Transaction counting =
+      database.Keyspace("days", {.expire_after = std::chrono::hours(24)})->Begin();
+  counting.Add("counter", 1);
+  EXPECT_EQ(counting.Get("counter").value(), "1");
+  counting.For(brief);
+  counting.Append("list", "1");
+  counting.Commit().value();
+  std::string seen = "x";
+  while (!seen.empty()) {  // It ends by the machine's clock.
+    seen = brief.Get("counter").value().value_or("") + brief.Get("list").value().value_or("");
+  }
+  brief.Put("stays", "1", never).value();
+  EXPECT_EQ(brief.Get("stays").value(), "1");
+}
+
+// Earlier versions must not take an operand for something else.
+TEST(Expiry, OperandsOfEarlierVersionsAreApplied) {
+  const MergeFunction none;
+  const MergeContext context{.function = none, .now = UnixTime(50)};
+  ChangingValue value{.bytes = "5", .expires = UnixTime(60)};
+  ASSERT_TRUE(ApplyOperand("k", value, EncodeOperand(OperandKind::kAdd, "1"), context));
+  EXPECT_EQ(value.bytes, "6");
+  const std::string combined = std::string("\x81\x03\0\0\0\0\0\0\0", 9) + "10";
+  ASSERT_TRUE(ApplyOperand("k", value, combined, context));
+  EXPECT_EQ(value.bytes, "16");
+  EXPECT_EQ(FirstOf(combined, SequenceNumber{9}), SequenceNumber{3});
+  EXPECT_EQ(CombineOperands(combined, SequenceNumber{9},
+                            WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1))),
+            std::nullopt);
+}
+
+}  // namespace
+}  // namespace firn

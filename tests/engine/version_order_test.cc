@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A newer version of a key never lies below an older one (docs/invariants.md I-V3): the check of
+// it, and what once broke it. TestEngine checks it after every change of every tree.
+#include "storage/compaction/version_order.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "engine/test_engine.h"
+#include "storage/compaction/damage.h"
+
+namespace firn {
+namespace {
+
+constexpr const char* kWrong = "/wrong";
+
+Options ManualOptions() {
+  Options options = SmallOptions();
+  options.auto_compaction = false;
+  options.compact_when_idle = false;
+  options.table_bytes = 4 << 10;
+  return options;
+}
+
+const Version& VersionOf(TestEngine& engine) {
+  return *engine.engine().CurrentViewReference()->version;
+}
+
+// A database whose manifest has two tables of one key in the wrong order.
+TEST(VersionOrder, VerifyNamesWhatLiesInTheWrongOrder) {
+  const auto files = std::make_shared<MemoryFileSystem>();
+  TestEngine engine(1, files);
+  engine.Open(ManualOptions()).value();
+  VersionEdit edit;
+  int level = 1;
+  for (const char* value : {"old", "new"}) {
+    engine.Put("k", value).value();
+    engine.engine().Flush().value();
+    edit.added.push_back({.level = level++, .table = VersionOf(engine).tables(0).front()->meta()});
+  }
+  files->CreateDirectory(kWrong).value();
+  for (const VersionEdit::Added& added : edit.added) {
+    const std::string name = Describe(added.table.name);
+    files->Link(JoinPath(kTestDirectory, name), JoinPath(kWrong, name)).value();
+    edit.last_sequence = added.table.properties.largest_sequence;
+  }
+  const auto cache = std::make_shared<BlockCache>(std::size_t{1} << 20);
+  Catalog::Fresh(files, kWrong, std::make_shared<TableDirectory>(files, kWrong, cache))
+      ->StartManifestFrom(edit)
+      .value();
+  const auto wrong =
+      Engine::Open({.files = files, .scheduler = std::make_shared<SteppedScheduler>(1)}, kWrong,
+                   ManualOptions());
+  ASSERT_TRUE(wrong.has_value()) << wrong.error().Describe();
+  EXPECT_EQ((*wrong)->Verify().error().Describe(),
+            "corruption: key \"k\": version 2 in L0_002.sst lies below the older version 1 in "
+            "L0_001.sst");
+  engine.engine().Verify().value();
+}
+
+// The range grows to the left by a table of level 2, and meets a table of level 1 that it did not.
+TEST(VersionOrder, CompactingARangeLeavesTheEmptyKeyAsItWas) {
+  TestEngine engine;
+  engine.Open(ManualOptions()).value();
+  engine.Put("", "old").value();
+  engine.Put("a", "1").value();
+  engine.engine().CompactRange({}).value();
+  engine.engine().CompactLevel(1).value();
+  const std::string newer = "new" + std::string(5'000, '.');
+  engine.Put("", newer).value();
+  engine.Put("b", "1").value();
+  engine.engine().Flush().value();
+  engine.engine().CompactLevel(0).value();
+  ASSERT_EQ(VersionOf(engine).tables(1).size(), 2u);
+  EXPECT_EQ(CountDamagedTables(VersionOf(engine)), 0u);
+  engine.Put("a", "2").value();
+  ScanOptions range;
+  range.lower = "a";
+  range.upper = "b";
+  engine.engine().CompactRange(range).value();
+  EXPECT_EQ(engine.Get("").value(), newer);
+  EXPECT_EQ(engine.Get("a").value(), "2");
+  engine.engine().Verify().value();
+}
+
+// The same with a damaged table in level 1: what it hides stays hidden.
+TEST(VersionOrder, CompactingARangeBesideDamageShowsNothingOlder) {
+  TestEngine engine;
+  engine.Open(ManualOptions()).value();
+  engine.Put("a", "old").value();
+  engine.Put("c", "1").value();
+  engine.engine().CompactRange({}).value();
+  engine.engine().CompactLevel(1).value();
+  engine.Put("a", "new" + std::string(5'000, '.')).value();
+  engine.Put("d", "1").value();
+  engine.engine().Flush().value();
+  engine.engine().CompactLevel(0).value();
+  ASSERT_EQ(VersionOf(engine).tables(1).size(), 2u);
+  const TableFile& damaged = *VersionOf(engine).tables(1).front();
+  const std::string path = JoinPath(kTestDirectory, Describe(damaged.meta().name));
+  std::string bytes = ReadWholeFile(engine.memory(), path).value();
+  bytes[100] = static_cast<char>(bytes[100] ^ 1);
+  engine.Close().value();
+  engine.memory().SetContent(path, bytes);
+  engine.Open(ManualOptions()).value();
+  EXPECT_EQ(engine.Get("a").error().code, ErrorCode::kCorruption);
+  VersionOf(engine).tables(1).front()->MarkDamaged();
+  engine.Put("c", "2").value();
+  ScanOptions range;
+  range.lower = "c";
+  range.upper = "d";
+  static_cast<void>(engine.engine().CompactRange(range));
+  EXPECT_EQ(engine.Get("a").error().code, ErrorCode::kCorruption);
+  EXPECT_EQ(engine.Get("c").value(), "2");
+}
+
+TEST(VersionOrder, TablesOfTheEmptyKeyAreCompactedLikeOthers) {
+  for (const std::string value : {"v", ""}) {
+    TestEngine engine;
+    engine.Open(ManualOptions()).value();
+    for (int i = 0; i < 20; ++i) {
+      engine.Put("", value).value();
+      engine.engine().Flush().value();
+    }
+    EXPECT_EQ(CountDamagedTables(VersionOf(engine)), 0u);
+    engine.engine().CompactRange({}).value();
+    EXPECT_EQ(VersionOf(engine).table_count(), 1u);
+    EXPECT_EQ(engine.Get("").value(), value);
+  }
+}
+
+// A table of which nothing but the empty key was lost stays known for what it is.
+TEST(VersionOrder, ALostBlockOfTheEmptyKeyStaysDamaged) {
+  TestEngine engine;
+  engine.Open(ManualOptions()).value();
+  engine.Put("", "old").value();
+  engine.engine().CompactRange({}).value();
+  engine.Put("", "new").value();
+  engine.engine().Flush().value();
+  const std::string path =
+      JoinPath(kTestDirectory, Describe(VersionOf(engine).tables(0).front()->meta().name));
+  std::string bytes = ReadWholeFile(engine.memory(), path).value();
+  bytes[10] = static_cast<char>(bytes[10] ^ 1);
+  engine.Close().value();
+  engine.memory().SetContent(path, bytes);
+  engine.Open(ManualOptions()).value();
+  for (int round = 0; round < 3; ++round) {
+    static_cast<void>(engine.engine().CompactRange({}));
+    EXPECT_EQ(CountDamagedTables(VersionOf(engine)), 1u);
+    EXPECT_EQ(engine.Get("").error().code, ErrorCode::kCorruption);
+    engine.Close().value();
+    engine.Open(ManualOptions()).value();
+  }
+  engine.Put("", "newest").value();
+  engine.engine().Flush().value();
+  static_cast<void>(engine.engine().CompactRange({}));
+  EXPECT_EQ(engine.Get("").value(), "newest");
+}
+
+}  // namespace
+}  // namespace firn
