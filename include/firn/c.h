@@ -86,6 +86,11 @@ typedef void (*firn_merge_function)(void* context, const char* key, size_t key_s
                                     size_t operand_size, char** result, size_t* result_size);
 FIRN_API void firn_options_set_merge(firn_options* options, firn_merge_function function,
                                      void* context);
+/* The merge operator of one keyspace ("" is the database itself), in place of the function above.
+ * If `associative` is not 0, `value` may also be an older operand. */
+FIRN_API void firn_options_set_merge_operator(firn_options* options, const char* keyspace,
+                                              firn_merge_function function, void* context,
+                                              int associative);
 enum { FIRN_KEEP = 0, FIRN_DELETE = 1, FIRN_REPLACE = 2 };
 /* `keyspace` is empty for the database itself. Returns one of the above; with the last, `result`.
  */

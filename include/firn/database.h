@@ -119,6 +119,9 @@ class Database {
   // another handle or process writes to it, also for a read-only opening; kCorruption names file
   // and offset; kIo, also when the system refuses a thread; kNoSpace.
   static Result<Database> Open(const std::string& directory, const Options& options = {});
+  // The same, with a merge operator for each keyspace. The keyspaces need not exist yet.
+  static Result<Database> Open(const std::string& directory, const Options& options,
+                               const MergeOperators& merge_operators);
 
   // Deletes the database in `directory`, and the directory if nothing else is in it. kNotFound
   // where there is none; kBusy while somebody has it open.
@@ -155,7 +158,8 @@ class Database {
                            const WriteOptions& options = {});
   // Changes of a value that is not read first, so that they cost what a put does. Add counts: the
   // value is a number as text, and what is no number counts as 0. Append puts bytes behind it.
-  // Merge leaves it to Callbacks::merge.
+  // Merge calls the keyspace's merge operator. The 64 MiB limit applies to each write: a value that
+  // grows beyond it is kept in pieces and still read whole.
   Result<void> Merge(std::string_view key, std::string_view operand,
                      const WriteOptions& options = {});
   Result<void> Add(std::string_view key, std::int64_t number, const WriteOptions& options = {});

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,11 +51,25 @@ enum class Compression : std::uint8_t {
 using MergeFunction = std::function<std::string(
     std::string_view key, std::optional<std::string_view> value, std::string_view operand)>;
 
+// The merge function of one keyspace.
+struct MergeOperator {
+  MergeFunction merge{};
+
+  // Set this if operands and values have the same format, and merging two operands first gives the
+  // same result as applying them in turn (sums, maxima, unions, concatenation). `merge` is then
+  // also called with an older operand in place of the value, and operands are folded in pairs.
+  bool associative = false;
+};
+
+// Merge operators by keyspace name; the empty name is the database itself. Callbacks::merge serves
+// the keyspaces that are not listed.
+using MergeOperators = std::map<std::string, MergeOperator, std::less<>>;
+
 // What a merge of tables is to do with an entry.
 struct FilterVerdict {
   enum class Action : std::uint8_t { kKeep, kDelete, kReplace };
   Action action = Action::kKeep;
-  std::string value{};  // To put in place of the old one.
+  std::string value{};  // The replacement. One above 64 MiB is ignored.
 };
 
 // Asked for every value that a merge of tables writes, unless it is newer than an open snapshot:

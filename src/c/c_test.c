@@ -229,6 +229,7 @@ int main(int argc, char** argv) {
   OK(firn_options_set(options, "keep_changes_for", 3600 * 1000));
   FAILS(firn_options_set(options, "no_such_option", 1), FIRN_INVALID_ARGUMENT);
   firn_options_set_merge(options, Longer, NULL);
+  firn_options_set_merge_operator(options, "unmerged", NULL, NULL, 0);
   firn_options_set_filter(options, DropOld, NULL);
   firn_options_set_event(options, CountEvent, &opened);
   firn_options_set_resources(options, resources);
@@ -269,6 +270,11 @@ int main(int argc, char** argv) {
   OK(firn_drop_keyspace(database, "users", 5));
   FAILS(firn_put(users, "k", 1, "1", 1, NULL), FIRN_NOT_FOUND);
   firn_database_free(users);
+  firn_database* unmerged = NULL;
+  OK(firn_keyspace(database, "unmerged", 8, NULL, &unmerged));
+  OK(firn_merge(unmerged, "m", 1, "abc", 3, NULL));
+  FAILS(firn_get(unmerged, "m", 1, NULL, &names), FIRN_UNSUPPORTED);
+  firn_database_free(unmerged);
   OK(firn_close(database));
   firn_database_free(database);
   firn_options_free(options);

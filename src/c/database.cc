@@ -31,7 +31,9 @@ void firn_value_free(firn_value* value) { delete value; }
 
 firn_error* firn_open(const char* directory, const firn_options* options,
                       firn_database** database) {
-  return Give(Database::Open(directory, options == nullptr ? Options() : options->options),
+  return Give(options == nullptr
+                  ? Database::Open(directory)
+                  : Database::Open(directory, options->options, options->merge_operators),
               database, [](Database opened) { return new firn_database{std::move(opened)}; });
 }
 firn_error* firn_close(firn_database* database) { return ErrorOf(database->database.Close()); }

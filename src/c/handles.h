@@ -27,6 +27,7 @@ struct firn_value {
 struct firn_options {
   firn::Options options;
   firn::KeyspaceOptions keyspace;
+  firn::MergeOperators merge_operators;
 };
 struct firn_write_options {
   firn::WriteOptions options;

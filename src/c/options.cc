@@ -18,6 +18,22 @@ std::string Taken(char* bytes, std::size_t size) {
   return taken;
 }
 
+MergeFunction MergeFunctionOf(firn_merge_function function, void* context) {
+  if (function == nullptr) {
+    return nullptr;
+  }
+  return
+      [=](std::string_view key, std::optional<std::string_view> value, std::string_view operand) {
+        char* result = nullptr;
+        std::size_t size = 0;
+        // An empty value is there, and not NULL.
+        const char* const bytes = value ? (value->data() == nullptr ? "" : value->data()) : nullptr;
+        function(context, key.data(), key.size(), bytes, value.value_or("").size(), operand.data(),
+                 operand.size(), &result, &size);
+        return Taken(result, size);
+      };
+}
+
 using SetOption = std::function<void(firn_options&, std::uint64_t)>;
 
 template <typename T>
@@ -101,16 +117,13 @@ void firn_options_set_resources(firn_options* options, const firn_resources* res
 }
 
 void firn_options_set_merge(firn_options* options, firn_merge_function function, void* context) {
-  options->options.callbacks.merge =
-      [=](std::string_view key, std::optional<std::string_view> value, std::string_view operand) {
-        char* result = nullptr;
-        std::size_t size = 0;
-        // An empty value is there, and not NULL.
-        const char* const bytes = value ? (value->data() == nullptr ? "" : value->data()) : nullptr;
-        function(context, key.data(), key.size(), bytes, value.value_or("").size(), operand.data(),
-                 operand.size(), &result, &size);
-        return Taken(result, size);
-      };
+  options->options.callbacks.merge = MergeFunctionOf(function, context);
+}
+
+void firn_options_set_merge_operator(firn_options* options, const char* keyspace,
+                                     firn_merge_function function, void* context, int associative) {
+  options->merge_operators[keyspace] = {.merge = MergeFunctionOf(function, context),
+                                        .associative = associative != 0};
 }
 
 void firn_options_set_filter(firn_options* options, firn_filter_function function, void* context) {

@@ -9,6 +9,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -77,6 +78,9 @@ struct KeyState {
   std::string_view value;
 };
 using Found = std::optional<KeyState>;
+
+// Receives one version of a key. Returns the sequence below which to continue, or 0 to stop.
+using VersionVisitor = std::function<SequenceNumber(const KeyState& version)>;
 
 // Walks one sorted source in both directions as one reader sees it: each key once, with its newest
 // version at or below the reader's sequence (given when the cursor is made), tombstones included;

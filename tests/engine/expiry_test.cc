@@ -58,17 +58,12 @@ class ExpiryRun {
   }
 
   void Reopen() {
-    // A clock of its own begins with every opening.
-    const milliseconds now = engine_.engine().UnixNow();
     if (random_.OneIn(2)) {
       engine_.CrashByKill();
     } else {
       engine_.Close().value();
     }
     engine_.Open(options_).value();
-    if (const milliseconds behind = now - engine_.engine().UnixNow(); behind.count() > 0) {
-      engine_.scheduler().Advance(behind);
-    }
   }
 
   void Write() {
@@ -144,23 +139,24 @@ TEST(Expiry, OfChangedValuesIsThatOfAModel) {
   ForSeeds(1, 60, [](std::uint64_t seed) { ExpiryRun(seed).Run(800); });
 }
 
-TEST(Expiry, IsKeptByAHotCounterToTheSecond) {
-  OperandCombiner combiner;
-  constexpr int kAdds = 100'000;  // One in each millisecond.
-  for (int i = 0; i < kAdds; ++i) {
-    ASSERT_TRUE(combiner.Take(
-        WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1'000'000 + i)),
-        SequenceNumber{static_cast<std::uint64_t>(i) + 1}));
+TEST(Expiry, IsExactForAHotCounterWhoseBaseIsInATable) {
+  TestEngine engine;
+  engine.Open({}).value();
+  Database database = engine.Handle();
+  database.Put("hits", "5", {.expire_after = milliseconds(100)}).value();
+  database.Put("log", "old", {.expire_after = milliseconds(100)}).value();
+  database.CompactRange().value();
+  for (int i = 0; i < 300; ++i) {
+    database.Add("hits", 1).value();
+    database.Append("log", "x").value();
+    engine.scheduler().Advance(milliseconds(1));
   }
-  EXPECT_LT(combiner.part_count(), 130u);
-  const std::string operand = combiner.Finish();
-  const MergeFunction none;
-  ChangingValue value{.bytes = "5", .expires = UnixTime(1'000'000 + kAdds - 7)};
-  ASSERT_TRUE(ApplyOperand("k", value, operand, {.function = none, .now = UnixTime{0}}));
-  EXPECT_EQ(value.bytes, "7");  // Since then.
-  value = {.bytes = "5", .expires = UnixTime(1'000'000 + kAdds)};
-  ASSERT_TRUE(ApplyOperand("k", value, operand, {.function = none, .now = UnixTime{0}}));
-  EXPECT_EQ(value.bytes, "100005");
+  // Reads of the counter stay cheap: the memtable holds a plain value.
+  const Lookup newest("hits", kSequenceMax);
+  EXPECT_EQ(engine.engine().CurrentViewReference()->active->Find(newest)->kind, Kind::kPut);
+  database.Flush().value();
+  EXPECT_EQ(database.Get("hits").value(), "200");
+  EXPECT_EQ(database.Get("log").value(), std::string(200, 'x'));
 }
 
 // Of a table most of which has expired merges write nothing again and again.
@@ -244,18 +240,20 @@ TEST(ExpireAfter, IsHonouredOrRefusedByEveryWrite) {
 
 // Earlier versions must not take an operand for something else.
 TEST(Expiry, OperandsOfEarlierVersionsAreApplied) {
-  const MergeFunction none;
-  const MergeContext context{.function = none, .now = UnixTime(50)};
   ChangingValue value{.bytes = "5", .expires = UnixTime(60)};
-  ASSERT_TRUE(ApplyOperand("k", value, EncodeOperand(OperandKind::kAdd, "1"), context));
+  const auto apply = [&value](std::string_view operand) {
+    ApplyOperands(value, {&operand, 1}, {.now = UnixTime(50)}).value();
+  };
+  apply(EncodeOperand(OperandKind::kAdd, "1"));
   EXPECT_EQ(value.bytes, "6");
   const std::string combined = std::string("\x81\x03\0\0\0\0\0\0\0", 9) + "10";
-  ASSERT_TRUE(ApplyOperand("k", value, combined, context));
+  apply(combined);
   EXPECT_EQ(value.bytes, "16");
   EXPECT_EQ(FirstOf(combined, SequenceNumber{9}), SequenceNumber{3});
-  EXPECT_EQ(CombineOperands(combined, SequenceNumber{9},
-                            WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1))),
-            std::nullopt);
+  OperandCombiner combiner;
+  combiner.AddNewer(combined, {9});
+  EXPECT_FALSE(
+      combiner.AddNewer(WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1)), {10}));
 }
 
 }  // namespace

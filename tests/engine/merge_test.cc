@@ -164,13 +164,7 @@ TEST(Merge, ACounterIsOneEntryHoweverOftenItWasAddedTo) {
   }
   engine.engine().CompactRange({}).value();
   EXPECT_EQ(engine.Get("visits").value(), "20000");
-  std::uint64_t entries = 0;
-  for (const LevelInfo& level : engine.engine().Levels()) {
-    for (const TableInfo& table : level.tables) {
-      entries += table.entries;
-    }
-  }
-  EXPECT_EQ(entries, 1u);
+  EXPECT_EQ(engine.EntriesInTables(), 1u);
 }
 
 TEST(Merge, NeedsTheFunctionThatItWasWrittenFor) {
@@ -264,6 +258,92 @@ TEST(Expiry, EndsWhatAPutSaidAndItsSpaceComesBack) {
     bytes += level.total_bytes;
   }
   EXPECT_LT(bytes, 10'000u);
+}
+
+MergeFunction JoinWith(char separator) {
+  return [separator](auto, std::optional<std::string_view> value, std::string_view operand) {
+    return (value ? std::string(*value) + separator : std::string()).append(operand);
+  };
+}
+
+TEST(Merge, EachKeyspaceUsesItsOwnOperatorAlsoBeforeItIsOpened) {
+  Options options = SmallOptions();
+  options.callbacks.merge = JoinWith('?');
+  const MergeOperators operators = {{"", {.merge = JoinWith('.')}},
+                                    {"tags", {.merge = JoinWith(','), .associative = true}}};
+  TestEngine engine;
+  engine.Open(options, operators).value();
+  for (const char* operand : {"a", "b", "c"}) {
+    Database database = engine.Handle();
+    database.Merge("k", operand).value();
+    database.Keyspace("tags")->Merge("k", operand).value();
+    database.Keyspace("other")->Merge("k", operand).value();
+  }
+  engine.CrashByKill();
+  engine.Open(options, operators).value();
+  engine.engine().CompactRange({}).value();  // The names of keyspaces are not loaded yet.
+  Database database = engine.Handle();
+  database.CompactRange().value();
+  EXPECT_EQ(database.Get("k").value(), "a.b.c");
+  EXPECT_EQ(database.Keyspace("tags")->Get("k").value(), "a,b,c");
+  EXPECT_EQ(database.Keyspace("other")->Get("k").value(), "a?b?c");
+}
+
+TEST(Merge, AnAssociativeOperatorFoldsInPairs) {
+  constexpr std::size_t kOperands = 100'000;
+  std::size_t calls = 0;
+  std::size_t bytes_copied = 0;
+  const auto concatenate = [&](auto, std::optional<std::string_view> value, auto operand) {
+    ++calls;
+    bytes_copied += value.value_or("").size() + operand.size();
+    return std::string(value.value_or("")).append(operand);
+  };
+  TestEngine engine;
+  engine.Open({}, {{"", {.merge = concatenate, .associative = true}}}).value();
+  std::string expected;
+  WriteBatch batch;
+  for (std::size_t i = 0; i < kOperands; ++i) {
+    expected.push_back(static_cast<char>('a' + i % 26));
+    batch.Merge("k", expected.substr(i));
+  }
+  engine.Write(batch).value();
+  EXPECT_TRUE(engine.Get("k").value() == expected);
+  EXPECT_LT(bytes_copied, 20 * kOperands);
+  engine.engine().Flush().value();
+  calls = 0;
+  EXPECT_TRUE(engine.Get("k").value() == expected);
+  EXPECT_LT(calls, 10u);
+}
+
+TEST(Merge, AFlushPacksOperandsOnBothSidesOfASnapshot) {
+  TestEngine engine;
+  engine.Open({}, {{"", {.merge = PutInFront}}}).value();
+  WriteBatch batch;
+  for (int i = 0; i < 10'000; ++i) {
+    batch.Merge("merged", "m");
+    batch.Append("appended", std::string(72, 'a'));
+  }
+  engine.Write(batch).value();
+  const Snapshot snapshot = engine.engine().TakeSnapshot();
+  engine.Write(batch).value();
+  engine.engine().Flush().value();
+  EXPECT_LT(engine.EntriesInTables(), 20u);
+  EXPECT_EQ(engine.Get("merged", {.snapshot = &snapshot}).value()->size(), 10'001u);
+  EXPECT_EQ(engine.Get("merged").value()->size(), 20'001u);
+  EXPECT_EQ(engine.Get("appended", {.snapshot = &snapshot}).value()->size(), 720'000u);
+  EXPECT_EQ(engine.Get("appended").value()->size(), 1'440'000u);
+}
+
+TEST(Merge, AResultAboveTheValueLimitSurvivesCompaction) {
+  const auto inflate = [](auto, auto, auto) { return std::string(kStoredValueBytesMax + 1, 'v'); };
+  TestEngine engine;
+  engine.Open({}, {{"", {.merge = inflate}}}).value();
+  Database database = engine.Handle();
+  database.Merge("k", "").value();
+  database.Append("k", "more").value();
+  database.CompactRange().value();
+  database.Verify().value();
+  EXPECT_EQ(database.GetPinned("k").value()->view().size(), kStoredValueBytesMax + 5);
 }
 
 }  // namespace

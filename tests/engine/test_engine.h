@@ -16,6 +16,7 @@
 #include "io/memory_file_system.h"
 #include "io/stepped_scheduler.h"
 #include "storage/compaction/version_order.h"
+#include "storage/engine/database_handle.h"
 #include "storage/engine/engine.h"
 
 namespace firn {
@@ -43,8 +44,11 @@ class TestEngine {
         memory_(memory != nullptr ? std::move(memory) : std::make_shared<MemoryFileSystem>()),
         files_(std::make_shared<FaultyFileSystem>(memory_)) {}
 
-  Result<void> Open(const Options& options) {
+  // The clock continues where the previous opening left it.
+  Result<void> Open(const Options& options, const MergeOperators& merge_operators = {}) {
+    const auto elapsed = scheduler_ ? scheduler_->clock().Now() : std::chrono::nanoseconds(0);
     scheduler_ = std::make_shared<SteppedScheduler>(seed_);
+    scheduler_->Advance(elapsed);
     auto engine =
         Engine::Open({.files = files_,
                       .scheduler = scheduler_,
@@ -54,7 +58,8 @@ class TestEngine {
                       .after_change =
                           [memory = memory_](const Version& version, const VersionEdit& change) {
                             CheckOrder(memory, version, change);
-                          }},
+                          },
+                      .merge_operators = merge_operators},
                      kTestDirectory, options);
     if (!engine) {
       return std::move(engine).error();
@@ -101,11 +106,25 @@ class TestEngine {
     return std::move(read->value);
   }
 
+  // The public API on top of this engine. Destroy the handle before closing or crashing.
+  Database Handle() {
+    engine_->LookForKeyspaces();
+    return Database(std::make_unique<internal::DatabaseHandle>(
+        engine_, nullptr, internal::DatabaseHandle::Ending::kLeavesOpen));
+  }
+
   // From the next Open on.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
   void set_retention(std::function<Result<Retention>(const AppliedPoint&)> retention) {
     retention_ = std::move(retention);
   }
+  std::uint64_t EntriesInTables() const {
+    std::uint64_t entries = 0;
+    engine_->CurrentViewReference()->version->ForEachTable(
+        [&entries](int, const TableMeta& table) { entries += table.properties.entry_count; });
+    return entries;
+  }
+
   bool is_open() const { return engine_ != nullptr; }
   Engine& engine() { return *engine_; }
   SteppedScheduler& scheduler() { return *scheduler_; }

@@ -12,7 +12,7 @@
 #include "base/propagate.h"
 #include "storage/compaction/held_outputs.h"
 #include "storage/compaction/merge.h"
-#include "storage/compaction/operand_fold.h"
+#include "storage/compaction/merge_helper.h"
 
 namespace firn {
 namespace {
@@ -172,7 +172,8 @@ class Job {
         merge_(plan, setup_.read_memory_bytes),
         filter_(setup_.readers, setup_.version->range_tombstones()),
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
-        fold_(seen_by_all_, setup_.merge, setup_.now),
+        fold_(setup_.merges, setup_.now,
+              [this](const Entry& entry) { return Write(entry, false); }),
         deeper_(*setup_.version, plan.target_level),
         cutter_(ExtentsOf(plan.grandparents), setup_.output.options.table_bytes),
         output_(setup_.output),
@@ -208,7 +209,7 @@ class Job {
             setup_.pause(outcome_.result.bytes_written + (output_.begun() ? output_.bytes() : 0)));
       }
     }
-    if (fold_.holds_any()) {
+    if (fold_.has_pending()) {
       FIRN_TRY(EndFold());
     }
     FIRN_TRY(FinishOutput());
@@ -221,7 +222,7 @@ class Job {
       has_met_operand_ = true;
       operand_key_.assign(merged.key);
     }
-    if (fold_.holds_any() && merged.key != fold_.key()) {
+    if (fold_.has_pending() && merged.key != fold_.key()) {
       FIRN_TRY(EndFold());
     }
     if (!held_.empty()) {
@@ -232,7 +233,7 @@ class Job {
     FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_over));
     is_left_out = is_left_out && !is_over;
     // Under an operand the value is about to be another.
-    if (setup_.filter && !is_over && !fold_.holds_any()) {
+    if (setup_.filter && !is_over && !fold_.has_pending()) {
       FIRN_TRY_ASSIGN(entry, Filtered(entry, is_left_out));
     }
     const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
@@ -240,23 +241,19 @@ class Job {
       ++outcome_.result.entries_dropped;
       return {};
     }
-    const auto write = [this](const Entry& folded) { return Write(folded, false); };
-    if (!held_.empty() || (entry.kind != Kind::kMerge && !fold_.holds_any())) [[likely]] {
+    if (!held_.empty() || (entry.kind != Kind::kMerge && !fold_.has_pending())) [[likely]] {
       return Write(entry, is_left_out);
     }
     if (is_left_out) {
-      FIRN_TRY(fold_.GiveUp(write));
+      FIRN_TRY(fold_.WritePending());
       return Write(entry, true);
     }
-    return fold_.Take(entry, write);
+    return fold_.AddEntry(entry, filter_.stripe());
   }
 
   bool NoneBelow(std::string_view key) { return !held_.MayBeInDamaged() && deeper_.NoneHolds(key); }
 
-  Result<void> EndFold() {
-    return fold_.End(NoneBelow(fold_.key()),
-                     [this](const Entry& entry) { return Write(entry, false); });
-  }
+  Result<void> EndFold() { return fold_.FinishKey(NoneBelow(fold_.key())); }
 
   // What the program makes of a value that every reader sees. A large one is read for that, and
   // once more if it stays.
@@ -278,7 +275,8 @@ class Job {
     if (verdict.action == FilterVerdict::Action::kDelete) {
       filtered.kind = Kind::kDelete;
       filtered.value = {};
-    } else if (verdict.action == FilterVerdict::Action::kReplace) {
+    } else if (verdict.action == FilterVerdict::Action::kReplace &&
+               verdict.value.size() <= kValueBytesMax) {
       replaced_value_.assign(value, 0, head).append(verdict.value);
       filtered.value = replaced_value_;
       is_left_out = false;
@@ -406,7 +404,7 @@ class Job {
   CompactionMerge merge_;
   VersionFilter filter_;
   const SequenceNumber seen_by_all_;
-  OperandFold fold_;
+  MergeHelper fold_;
   bool has_met_operand_ = false;
   std::string operand_key_;     // Of the last operand.
   std::string expiry_;          // Of the last entry that has one.

@@ -27,6 +27,7 @@
 #include "storage/compaction/picker.h"
 #include "storage/compaction/version_filter.h"
 #include "storage/values/expiry.h"
+#include "storage/values/merge_registry.h"
 #include "storage/version/table_output.h"
 
 namespace firn {
@@ -40,8 +41,8 @@ struct CompactionSetup {
   std::size_t read_memory_bytes = 0;
   // An output ends when its filter to be has taken as much.
   std::size_t filter_memory_bytes = SIZE_MAX;
-  MergeFunction merge{};  // Callbacks::merge
-  UnixTime now{0};        // Entries that have expired by then are dropped,
+  const MergeRegistry* merges = nullptr;
+  UnixTime now{0};  // Entries that have expired by then are dropped,
   // but for those that an operand above the inputs may change (docs/invariants.md I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
   StoredFilter filter{};  // Null: all is kept.

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +63,12 @@ class VersionFilter {
       return false;
     }
     return entry.kind != Kind::kDelete || reader != 0 || !nothing_below(entry.key);
+  }
+
+  // Identifies the interval between two snapshots that holds the entry kept last. Versions in the
+  // same stripe have the same readers. Empty for an entry that is not visible yet.
+  std::optional<std::size_t> stripe() const {
+    return last_reader_ < sequences_->size() ? std::optional(last_reader_) : std::nullopt;
   }
 
  private:

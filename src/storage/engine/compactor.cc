@@ -346,7 +346,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
       .readers = readers,
       .read_memory_bytes = memory_.MergeReadBytes(),
       .filter_memory_bytes = memory_.MergeFilterBytes(),
-      .merge = setup_.options.callbacks.merge,
+      .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =
           [this, inputs = std::move(inputs),

@@ -27,11 +27,17 @@ Snapshot::Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle)
 std::uint64_t Snapshot::sequence() const { return handle_->sequence().value; }
 
 Result<Database> Database::Open(const std::string& directory, const Options& options) {
+  return Open(directory, options, {});
+}
+
+Result<Database> Database::Open(const std::string& directory, const Options& options,
+                                const MergeOperators& merge_operators) {
   Environment environment{.files = PosixFileSystem(),
                           .scheduler = options.resources != nullptr
                                            ? options.resources->shared().MakeScheduler()
                                            : MakeThreadScheduler(),
-                          .seed = EntropySeed()};
+                          .seed = EntropySeed(),
+                          .merge_operators = merge_operators};
   Options used = options;
   if (options.in_memory) {
     environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());

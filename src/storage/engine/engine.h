@@ -221,7 +221,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Flusher flusher_;
   Compactor compactor_;
   WritePath write_path_;
-  Keyspaces keyspaces_{*setup_.codecs};
+  Keyspaces keyspaces_{*setup_.codecs, setup_.merges.get()};
   ReadPath read_path_;
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 

@@ -7,7 +7,7 @@
 
 #include "base/epoch.h"
 #include "base/propagate.h"
-#include "storage/compaction/operand_fold.h"
+#include "storage/compaction/merge_helper.h"
 #include "storage/compaction/version_filter.h"
 #include "storage/engine/flush_cut.h"
 #include "storage/value_source.h"
@@ -234,17 +234,15 @@ Result<std::vector<UnsyncedTable>> Flusher::WriteTables(const FrozenMemtable& fr
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);
-  OperandFold fold(readers.SeenByAll(kSequenceMax), setup_.options.callbacks.merge,
-                   setup_.UnixNow());
-  const auto write = [&](const Entry& entry) -> Result<void> {
+  MergeHelper fold(setup_.merges.get(), setup_.UnixNow(), [&](const Entry& entry) {
     return entry.value.size() < kLargeValueBytes
                ? output.Add(entry)
                : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
-  };
+  });
   for (Memtable::Scan scan(*frozen.memtable); scan.valid(); scan.Next()) {
     const Entry entry = scan.entry();
-    if (fold.holds_any() && entry.key != fold.key()) {
-      FIRN_TRY(fold.End(false, write));
+    if (fold.has_pending() && entry.key != fold.key()) {
+      FIRN_TRY(fold.FinishKey(false));
     }
     if (cut.Before(entry.key, entry.sequence) && !is_one_table) [[unlikely]] {
       FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
@@ -255,15 +253,17 @@ Result<std::vector<UnsyncedTable>> Flusher::WriteTables(const FrozenMemtable& fr
       continue;
     }
     if (entry.value.size() >= kLargeValueBytes) {
-      FIRN_TRY(fold.GiveUp(write));
+      FIRN_TRY(fold.WritePending());
       // The memtable outlives the output.
       FIRN_TRY(output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
+    } else if (entry.kind == Kind::kMerge || fold.has_pending()) {
+      FIRN_TRY(fold.AddEntry(entry, filter.stripe()));
     } else {
-      FIRN_TRY(fold.Take(entry, write));
+      FIRN_TRY(output.Add(entry));
     }
   }
-  if (fold.holds_any()) {
-    FIRN_TRY(fold.End(false, write));
+  if (fold.has_pending()) {
+    FIRN_TRY(fold.FinishKey(false));
   }
   FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
   tables.push_back(std::move(table));

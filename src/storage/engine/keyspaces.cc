@@ -99,6 +99,9 @@ void Keyspaces::LookFor(const Engine& engine) {
   if (rows->valid()) {
     for (const std::string& name : Names(engine).value_or(std::vector<std::string>())) {
       const auto row = ReadRow(engine, name);
+      if (row && *row && merges_ != nullptr) {
+        merges_->BindKeyspace((*row)->number, name);
+      }
       if (row && *row && (*row)->compression) {
         codecs_.Set((*row)->number, *(*row)->compression);
       }
@@ -123,6 +126,9 @@ Result<Keyspaces::Reference> Keyspaces::Open(Engine& engine, std::string_view na
     }
     FIRN_TRY_ASSIGN(const std::uint32_t number, Create(engine, name));
     row = Row{.number = number};
+  }
+  if (merges_ != nullptr) {
+    merges_->BindKeyspace(row->number, name);
   }
   auto keyspace = std::make_shared<internal::Keyspace>(std::string(name), row->number);
   keyspace->expire_after_ms = row->expire_after_ms;

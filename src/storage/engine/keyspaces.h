@@ -18,6 +18,7 @@
 #include "firn/result.h"
 #include "storage/codecs.h"
 #include "storage/keyspace.h"
+#include "storage/values/merge_registry.h"
 
 namespace firn {
 
@@ -25,7 +26,7 @@ class Engine;
 
 class Keyspaces {
  public:
-  explicit Keyspaces(KeyspaceCodecs& codecs) : codecs_(codecs) {}
+  Keyspaces(KeyspaceCodecs& codecs, MergeRegistry* merges) : codecs_(codecs), merges_(merges) {}
 
   using Reference = std::shared_ptr<internal::Keyspace>;
 
@@ -50,6 +51,7 @@ class Keyspaces {
   Result<std::uint32_t> Create(Engine& engine, std::string_view name) FIRN_REQUIRES(mutex_);
 
   KeyspaceCodecs& codecs_;
+  MergeRegistry* const merges_;  // May be null.
   std::atomic<bool> exist_{false};
   Mutex mutex_;
   std::map<std::string, Reference, std::less<>> opened_ FIRN_GUARDED_BY(mutex_);

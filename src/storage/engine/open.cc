@@ -249,7 +249,7 @@ class Opener {
           // What tables hold already is met again when a crash came between a flush and the release
           // of its log segment.
           if (next > last_sequence_) {
-            InsertOperation(operation, next, *insertions_, setup_.scheduler().clock());
+            InsertOperation(operation, next, *insertions_, {.clock = setup_.scheduler().clock()});
             last_sequence_ = next;
           }
           next = next.Next();

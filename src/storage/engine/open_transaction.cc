@@ -77,7 +77,7 @@ void OpenTransaction::Write(const WriteBatch& batch) {
   const Result<void> sound =
       VisitOperations(placed->operations, [&](const BatchOperation& operation) -> Result<void> {
         last_own_ = last_own_.Next();
-        InsertOperation(operation, last_own_, insertions, engine_->clock());
+        InsertOperation(operation, last_own_, insertions, {.clock = engine_->clock()});
         return {};
       });
   insertions.Drain();

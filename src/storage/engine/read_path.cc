@@ -92,13 +92,12 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
     return Found(value);
   }
   if (newest->kind == Kind::kMerge) {
-    const ValueContext context{.merge = setup_.options.callbacks.merge, .now = setup_.UnixNow()};
-    FIRN_TRY_ASSIGN(std::optional<std::string> merged,
-                    MergedValue(view, {lookup, *newest}, context, scope));
-    if (!merged) {
+    const ValueContext context{.merges = setup_.merges, .now = setup_.UnixNow()};
+    FIRN_TRY_ASSIGN(ChangingValue merged, MergedValue(view, {lookup, *newest}, context, scope));
+    if (!merged.IsLive(context.now)) {
       return Found{};
     }
-    value.value = scope.KeepValue(*std::move(merged));
+    value.value = scope.KeepValue(*std::move(merged.bytes));
     return Found(value);
   }
   return Found{};
@@ -237,7 +236,7 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::MakeIterator(HeldReadPoint
           .snapshot = options.snapshot != nullptr ? std::optional(*options.snapshot) : std::nullopt,
           .fill_cache = options.fill_cache,
           .scope = scope,
-          .values = {.merge = setup_.options.callbacks.merge, .now = setup_.UnixNow()}},
+          .values = {.merges = setup_.merges, .now = setup_.UnixNow()}},
       std::move(usable));
 }
 

@@ -225,7 +225,8 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
   InsertionQueue insertions(*active_);
   const Result<void> decoded =
       VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
-        InsertOperation(operation, {++last_sequence_}, insertions, setup_.scheduler().clock());
+        InsertOperation(operation, {++last_sequence_}, insertions,
+                        {.clock = setup_.scheduler().clock(), .view = &tree_.view()});
         return {};
       });
   insertions.Drain();

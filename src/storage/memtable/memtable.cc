@@ -37,6 +37,10 @@ Found Memtable::Find(const Lookup& lookup) const {
              ? KeyState{.sequence = deleted, .kind = Kind::kDelete, .value = {}}
              : found;
 }
+void Memtable::VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const {
+  tree_->VisitVersions(lookup, visit);
+}
+
 void Memtable::Prefetch(const Lookup& lookup) const { tree_->Prefetch(lookup); }
 std::size_t Memtable::memory_bytes() const {
   return sizeof(MemtableTree) + tree_->memory_bytes() + ranges_.memory_bytes();

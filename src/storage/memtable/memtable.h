@@ -48,6 +48,8 @@ class Memtable {
   // The newest version at or below the lookup's sequence, or the tombstone of a range that hides
   // it and all before this memtable. The value holds while the memtable lives.
   Found Find(const Lookup& lookup) const;
+  // Visits the versions at or below the lookup's sequence, newest first. Ignores range tombstones.
+  void VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const;
   // Asks for the memory that says whether Find has to look any further.
   void Prefetch(const Lookup& lookup) const;
 

@@ -63,23 +63,52 @@ void PushVersion(Arena& arena, KeyRecord& record, const Entry& entry) {
   record.newest.store(ref, std::memory_order_release);
 }
 
-Found FindVersion(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
-                  ArenaRef newest) {
-  ArenaRef ref = newest;
+namespace {
+
+// Returns the newest overwrite at or below `as_of`, starting at `ref`, or kNoRef.
+ArenaRef SeekVersion(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
+                     ArenaRef ref) {
   while (ref != kNoRef) {
     const auto* version = arena.At<const VersionRecord>(ref);
     if (TagSequence(version->tag) <= as_of) {
-      return version->state();
+      break;
     }
     const ArenaRef jump = version->jump;
     const std::uint64_t jump_tag =
         jump == kNoRef ? record.tag : arena.At<const VersionRecord>(jump)->tag;
     ref = TagSequence(jump_tag) > as_of ? jump : version->older;
   }
+  return ref;
+}
+
+}  // namespace
+
+Found FindVersion(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
+                  ArenaRef newest) {
+  if (const ArenaRef ref = SeekVersion(arena, record, as_of, newest); ref != kNoRef) {
+    return arena.At<const VersionRecord>(ref)->state();
+  }
   if (TagSequence(record.tag) > as_of) {
     return std::nullopt;
   }
   return record.first();
+}
+
+void WalkVersions(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
+                  const VersionVisitor& visit) {
+  ArenaRef ref = SeekVersion(arena, record, as_of, record.newest.load(std::memory_order_acquire));
+  while (ref != kNoRef) {
+    const auto* version = arena.At<const VersionRecord>(ref);
+    const SequenceNumber below = visit(version->state());
+    if (below.value == 0) {
+      return;
+    }
+    as_of = {below.value - 1};
+    ref = SeekVersion(arena, record, as_of, version->older);
+  }
+  if (TagSequence(record.tag) <= as_of) {
+    visit(record.first());
+  }
 }
 
 }  // namespace firn

@@ -75,6 +75,10 @@ void PushVersion(Arena& arena, KeyRecord& record, const Entry& entry);
 Found FindVersion(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
                   ArenaRef newest);
 
+// Visits the versions at or below `as_of`, newest first.
+void WalkVersions(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
+                  const VersionVisitor& visit);
+
 // The newest version with a sequence at or below `as_of`.
 inline Found VisibleVersion(const Arena& arena, const KeyRecord& record, SequenceNumber as_of) {
   const ArenaRef newest = record.newest.load(std::memory_order_acquire);

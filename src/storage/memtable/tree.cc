@@ -144,9 +144,9 @@ std::optional<double> MemtableTree::TryShare(std::string_view key) const {
 }
 
 // Flat, as are the searches of a block: they are most of a point read, and have other callers.
-[[gnu::flatten]] Found MemtableTree::Find(const Lookup& lookup) const {
+inline const KeyRecord* MemtableTree::FindRecord(const Lookup& lookup) const {
   if (!filter_.MayContain(lookup.hash)) {
-    return std::nullopt;
+    return nullptr;
   }
   while (true) {
     const auto leaf = TryDescend(lookup.key);
@@ -157,10 +157,18 @@ std::optional<double> MemtableTree::TryShare(std::string_view key) const {
     if (!slot || !IsUnchanged(*leaf->node, leaf->version)) {
       continue;
     }
-    if (slot->exact == nullptr) {
-      return std::nullopt;
-    }
-    return VisibleVersion(records_, *slot->exact, lookup.sequence);
+    return slot->exact;
+  }
+}
+
+[[gnu::flatten]] Found MemtableTree::Find(const Lookup& lookup) const {
+  const KeyRecord* record = FindRecord(lookup);
+  return record == nullptr ? std::nullopt : VisibleVersion(records_, *record, lookup.sequence);
+}
+
+void MemtableTree::VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const {
+  if (const KeyRecord* record = FindRecord(lookup)) {
+    WalkVersions(records_, *record, lookup.sequence, visit);
   }
 }
 

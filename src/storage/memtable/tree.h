@@ -36,6 +36,7 @@ class MemtableTree {
   InsertionPoint Expect(std::string_view key) const;
   void Insert(const Entry& entry, const InsertionPoint& expected);
   Found Find(const Lookup& lookup) const;
+  void VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const;
   void Prefetch(const Lookup& lookup) const { filter_.Prefetch(lookup.hash); }
   std::size_t memory_bytes() const { return nodes_.allocated_bytes() + records_.allocated_bytes(); }
   std::size_t filter_bytes() const { return filter_.bytes(); }
@@ -74,6 +75,8 @@ class MemtableTree {
   void CheckInvariants() const;
 
  private:
+  const KeyRecord* FindRecord(const Lookup& lookup) const;
+
   static constexpr unsigned kLevelsMax = 12;
   static constexpr std::uint32_t kPrefixGainMin = 3;
 

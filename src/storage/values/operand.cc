@@ -18,11 +18,7 @@ constexpr std::uint8_t kCombined = 0x80;
 constexpr std::size_t kCombinedHeadBytes = 1 + sizeof(std::uint64_t);
 // One that has times has this bit. They follow, and in a combined one parts of it after them.
 constexpr std::uint8_t kHasTimes = 0x40;
-
-// So many parts of a combined operand were written at times known to the millisecond.
-constexpr std::size_t kExactParts = 16;
-// An operand with more is not copied for every one that follows.
-constexpr std::size_t kPartsAtOnceMax = 32;
+constexpr std::size_t kTimesBytesMax = 18;
 
 // Text that is no number counts as 0.
 std::int64_t NumberIn(std::string_view text) {
@@ -92,34 +88,65 @@ bool VisitParts(const Operand& operand, UnixTime now, Visit&& visit) {
   if (!operand.has_times || !operand.is_combined) {
     return visit(operand.has_times ? operand.written : now, operand.body);
   }
+  UnixTime written = operand.written;
   for (Decoder in(operand.body); !in.done();) {
-    const UnixTime age(in.Varint());
+    written = UnixTime(static_cast<std::uint64_t>(written.count()) + in.Varint());
     const std::string_view bytes = in.String();
-    if (!in.ok() || !visit(operand.written - age, bytes)) {
+    if (!in.ok() || !visit(written, bytes)) {
       return false;
     }
   }
   return true;
 }
 
-bool ApplyPart(std::string_view key, ChangingValue& value, OperandKind kind, std::string_view bytes,
-               const MergeFunction& function) {
-  switch (kind) {
-    case OperandKind::kFunction:
-      if (function) {
-        value.bytes = function(
-            UserKeyOf(key),
-            value.bytes ? std::optional<std::string_view>(*value.bytes) : std::nullopt, bytes);
-      }
-      return static_cast<bool>(function);
-    case OperandKind::kAdd: value.bytes = Sum(value.bytes.value_or(""), bytes); return true;
-    case OperandKind::kAppend:
-      value.bytes = std::move(value.bytes).value_or(std::string());
-      value.bytes->append(bytes);
-      return true;
+// Applies the parts of operands to one value, oldest first.
+class PartApplier {
+ public:
+  PartApplier(ChangingValue& value, const MergeContext& context)
+      : value_(value), context_(context) {}
+
+  bool Apply(const Operand& operand, UnixTime written, std::string_view part) {
+    if (value_.IsExpired(written)) {
+      value_ = {};
+      pending_ = {};
+    }
+    if (!value_.bytes && pending_.empty() && operand.lifetime > 0) {
+      value_.expires = EndAfter(written, std::chrono::milliseconds(operand.lifetime - 1));
+    }
+    switch (operand.kind) {
+      case OperandKind::kFunction:
+        if (context_.merge_operator == nullptr) {
+          return false;
+        }
+        context_.merge_operator->associative ? pending_.AddNewer(part, context_) : Merge(part);
+        return true;
+      case OperandKind::kAdd:
+        ApplyPending();
+        value_.bytes = Sum(value_.bytes ? *value_.bytes : std::string_view(), part);
+        return true;
+      case OperandKind::kAppend:
+        ApplyPending();
+        (value_.bytes ? *value_.bytes : value_.bytes.emplace()).append(part);
+        return true;
+    }
+    return false;
   }
-  return false;
-}
+
+  void ApplyPending() {
+    if (!pending_.empty()) {
+      Merge(pending_.Finish(context_));
+    }
+  }
+
+ private:
+  void Merge(std::string_view operand) {
+    value_.bytes = context_.merge_operator->merge(UserKeyOf(context_.key), value_.bytes, operand);
+  }
+
+  ChangingValue& value_;
+  const MergeContext& context_;
+  PairwiseFolder pending_;
+};
 
 }  // namespace
 
@@ -159,110 +186,126 @@ ChangingValue ChangingValue::Of(Kind kind, std::string_view stored) {
   }
 }
 
-bool ApplyOperand(std::string_view key, ChangingValue& value, std::string_view bytes,
-                  const MergeContext& context) {
-  const Operand operand = Parse(bytes);
-  return VisitParts(operand, context.now, [&](UnixTime written, std::string_view part) {
-    if (value.IsExpired(written)) {
-      value = {};
-    }
-    if (!value.bytes && operand.lifetime > 0) {
-      value.expires = EndAfter(written, std::chrono::milliseconds(operand.lifetime - 1));
-    }
-    return ApplyPart(key, value, operand.kind, part, context.function);
-  });
-}
-
-Result<void> ApplyOperands(std::string_view key, ChangingValue& value,
-                           const std::vector<std::string>& newest_first,
+Result<void> ApplyOperands(ChangingValue& value, std::span<const std::string_view> newest_first,
                            const MergeContext& context) {
-  for (auto operand = newest_first.rbegin(); operand != newest_first.rend(); ++operand) {
-    if (!ApplyOperand(key, value, *operand, context)) {
+  PartApplier applier(value, context);
+  for (auto bytes = newest_first.rbegin(); bytes != newest_first.rend(); ++bytes) {
+    const Operand operand = Parse(*bytes);
+    if (!VisitParts(operand, context.now, [&](UnixTime written, std::string_view part) {
+          return applier.Apply(operand, written, part);
+        })) {
       return Error{
           ErrorCode::kUnsupported,
-          "key \"" + Printable(UserKeyOf(key), 64) +
+          "key \"" + Printable(UserKeyOf(context.key), 64) +
               "\": its value needs Callbacks::merge, without which the database was opened"};
     }
   }
+  applier.ApplyPending();
   return {};
 }
 
-bool OperandCombiner::Take(std::string_view bytes, SequenceNumber sequence) {
+void PairwiseFolder::AddNewer(std::string_view operand, const MergeContext& context) {
+  subtrees_.emplace_back(operand);
+  for (std::uint64_t carries = count_++; carries % 2 == 1; carries /= 2) {
+    FoldLastPair(context);
+  }
+}
+
+std::string PairwiseFolder::Finish(const MergeContext& context) {
+  while (subtrees_.size() > 1) {
+    FoldLastPair(context);
+  }
+  std::string folded = std::move(subtrees_.front());
+  subtrees_.clear();
+  count_ = 0;
+  return folded;
+}
+
+void PairwiseFolder::FoldLastPair(const MergeContext& context) {
+  std::string& older = subtrees_[subtrees_.size() - 2];
+  older = context.merge_operator->merge(UserKeyOf(context.key), older, subtrees_.back());
+  subtrees_.pop_back();
+}
+
+bool OperandCombiner::IsAssociative() const {
+  return kind_ == OperandKind::kFunction
+             ? context_.merge_operator != nullptr && context_.merge_operator->associative
+             : kind_ == OperandKind::kAdd || kind_ == OperandKind::kAppend;
+}
+
+bool OperandCombiner::AddNewer(std::string_view bytes, SequenceNumber sequence) {
   const Operand operand = Parse(bytes);
   if (count_ == 0) {
-    only_.assign(bytes);
+    count_ = 1;
+    oldest_ = bytes;
+    first_ = FirstOf(bytes, sequence);
     kind_ = operand.kind;
     has_times_ = operand.has_times;
     lifetime_ = operand.lifetime;
-    first_ = FirstOf(bytes, sequence);
-  } else if (operand.kind != kind_ || operand.has_times != has_times_ ||
-             operand.lifetime != lifetime_ ||
-             (kind_ != OperandKind::kAdd && kind_ != OperandKind::kAppend)) {
+    closed_time_ = open_time_ = operand.written;
+    return true;
+  }
+  // An operand without times has a single part.
+  if (operand.kind != kind_ || operand.has_times != has_times_ || operand.lifetime != lifetime_ ||
+      (!has_times_ && !IsAssociative())) {
     return false;
   }
-  ++count_;
-  return VisitParts(operand, {}, [this](UnixTime written, std::string_view part) {
-    Add({.written = written, .bytes = std::string(part)});
+  if (count_++ == 1) {
+    AddParts(oldest_);
+  }
+  AddParts(bytes);
+  return true;
+}
+
+void OperandCombiner::AddParts(std::string_view operand) {
+  VisitParts(Parse(operand), {}, [this](UnixTime written, std::string_view part) {
+    if (part_count_ == 0 || written > open_time_ || !IsAssociative()) {
+      if (part_count_++ > 0) {
+        ClosePart();
+      }
+      open_time_ = std::max(open_time_, written);  // The clock may have been set back.
+    }
+    if (kind_ == OperandKind::kFunction && IsAssociative()) {
+      open_folder_.AddNewer(part, context_);
+    } else if (kind_ == OperandKind::kAdd && !open_part_.empty()) {
+      open_part_ = Sum(open_part_, part);
+    } else {
+      open_part_.append(part);
+    }
     return true;
   });
 }
 
-void OperandCombiner::Join(Part& older, Part newer) const {
-  older.written = std::max(older.written, newer.written);
-  if (kind_ == OperandKind::kAdd) {
-    older.bytes = Sum(older.bytes, newer.bytes);
-  } else {
-    older.bytes.append(newer.bytes);
+void OperandCombiner::ClosePart() {
+  if (!open_folder_.empty()) {
+    open_part_ = open_folder_.Finish(context_);
   }
-}
-
-void OperandCombiner::Add(Part part) {
-  if (!parts_.empty() && part.written <= parts_.back().written) {  // Clocks may be set back.
-    Join(parts_.back(), std::move(part));
-    return;
+  if (has_times_) {
+    PutVarint(closed_parts_, static_cast<std::uint64_t>((open_time_ - closed_time_).count()));
+    PutVarint(closed_parts_, open_part_.size());
   }
-  parts_.push_back(std::move(part));
-  if (parts_.size() <= kExactParts + 1) {
-    return;
-  }
-  using std::chrono::floor;
-  using std::chrono::seconds;
-  const auto newer = parts_.end() - static_cast<std::ptrdiff_t>(kExactParts) - 1;
-  const auto older = newer - 1;
-  if (floor<seconds>(older->written) == floor<seconds>(newer->written)) {
-    Join(*older, std::move(*newer));
-    parts_.erase(newer);
-  }
+  closed_parts_.append(open_part_);
+  closed_time_ = open_time_;
+  open_part_.clear();
 }
 
 std::string OperandCombiner::Finish() {
-  const std::vector<Part> parts = std::exchange(parts_, {});
-  if (std::exchange(count_, 0) < 2) {
-    return std::move(only_);
+  if (std::exchange(count_, 0) == 1) {
+    return std::string(oldest_);
   }
+  ClosePart();
   const int flags = static_cast<int>(kind_) | kCombined | (has_times_ ? kHasTimes : 0);
-  std::string out(1, static_cast<char>(flags));
+  std::string out;
+  out.reserve(kCombinedHeadBytes + kTimesBytesMax + closed_parts_.size());
+  out.push_back(static_cast<char>(flags));
   PutLittle(out, first_.value);
-  if (!has_times_) {
-    return out.append(parts.front().bytes);
+  if (has_times_) {
+    PutTimes(out, Parse(oldest_).written, lifetime_);
   }
-  const UnixTime written = parts.back().written;
-  PutTimes(out, written, lifetime_);
-  for (const Part& part : parts) {
-    PutVarint(out, static_cast<std::uint64_t>((written - part.written).count()));
-    PutString(out, part.bytes);
-  }
+  out.append(closed_parts_);
+  closed_parts_.clear();
+  part_count_ = 0;
   return out;
-}
-
-std::optional<std::string> CombineOperands(std::string_view older, SequenceNumber sequence,
-                                           std::string_view newer) {
-  OperandCombiner combiner;
-  if (!combiner.Take(older, sequence) || combiner.part_count() >= kPartsAtOnceMax ||
-      !combiner.Take(newer, sequence.Next())) {
-    return std::nullopt;
-  }
-  return combiner.Finish();
 }
 
 }  // namespace firn

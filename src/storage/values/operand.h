@@ -11,8 +11,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/strong_id.h"
@@ -57,53 +59,73 @@ struct ChangingValue {
   // Of an entry that is no operand.
   static ChangingValue Of(Kind kind, std::string_view stored);
   bool IsExpired(UnixTime now) const { return expires && *expires <= now; }
+  bool IsLive(UnixTime now) const { return bytes && !IsExpired(now); }
+
+  // The entry that stores the value. Requires `bytes`.
+  Kind kind() const { return expires ? Kind::kPutWithExpiry : Kind::kPut; }
+  std::string Encode() && { return expires ? WithExpiry(*expires, *bytes) : *std::move(bytes); }
 };
 
-// What operands are applied with.
+// What the operands of one key are applied with.
 struct MergeContext {
-  const MergeFunction& function;
-  UnixTime now;  // Stands in for the time of operands of earlier versions, which have none.
+  std::string_view key{};  // As stored; the operator receives the user's key.
+  const MergeOperator* merge_operator = nullptr;
+  UnixTime now{0};  // The write time of operands from earlier releases, which carry none.
 };
 
-// The key is as it is stored; a function is given the program's. False where that takes a function
-// that is not there, or another version of Firn.
-bool ApplyOperand(std::string_view key, ChangingValue& value, std::string_view operand,
-                  const MergeContext& context);
-// Applies all, the newest of which comes first. kUnsupported where one cannot be.
-Result<void> ApplyOperands(std::string_view key, ChangingValue& value,
-                           const std::vector<std::string>& newest_first,
+// Applies the operands from last to first. Fails with kUnsupported if one needs a missing operator.
+Result<void> ApplyOperands(ChangingValue& value, std::span<const std::string_view> newest_first,
                            const MergeContext& context);
 
-// Makes one operand that does what several do, one after the other. It keeps apart what was written
-// at different times, the last few to the millisecond and what is older to the second.
-class OperandCombiner {
+// Folds operands with an associative operator as a balanced tree. Where the result grows with each
+// operand, this copies O(n log n) bytes instead of O(n^2).
+class PairwiseFolder {
  public:
-  // The next newer operand. False where only the value tells what both do: nothing has changed.
-  bool Take(std::string_view operand, SequenceNumber sequence);
-  std::size_t part_count() const { return parts_.size(); }
-  // The operand, which has the sequence of the last one taken. Begins anew.
-  std::string Finish();
+  bool empty() const { return count_ == 0; }
+  void AddNewer(std::string_view operand, const MergeContext& context);
+  // Requires !empty(). Resets the folder.
+  std::string Finish(const MergeContext& context);
 
  private:
-  struct Part {
-    UnixTime written;
-    std::string bytes;
-  };
-  void Add(Part part);
-  void Join(Part& older, Part newer) const;
+  void FoldLastPair(const MergeContext& context);
 
-  std::string only_;  // Until there is a second one.
-  std::size_t count_ = 0;
-  OperandKind kind_ = OperandKind::kFunction;
-  bool has_times_ = false;
-  std::uint64_t lifetime_ = 0;  // As it is stored.
-  SequenceNumber first_;
-  std::vector<Part> parts_;  // Oldest first.
+  std::vector<std::string> subtrees_;  // Oldest first; one for each bit set in count_.
+  std::uint64_t count_ = 0;
 };
 
-// One operand that does what both do; `sequence` is that of the older. Nothing where only the value
-// tells, or where they are better left apart.
-std::optional<std::string> CombineOperands(std::string_view older, SequenceNumber sequence,
-                                           std::string_view newer);
+// Builds one operand with the effect of several consecutive ones. Operands written at different
+// times stay separate parts of it, because the value below may expire between them.
+class OperandCombiner {
+ public:
+  explicit OperandCombiner(const MergeContext& context = {}) : context_(context) {}
+
+  // Adds the next newer operand. Returns false, and changes nothing, if it cannot be combined with
+  // the previous ones. The first is always accepted, and its bytes must stay valid until Finish.
+  bool AddNewer(std::string_view operand, SequenceNumber sequence);
+  // Returns the combined operand, which takes the sequence of the newest. Resets the combiner.
+  std::string Finish();
+
+  std::size_t part_count() const { return part_count_; }
+
+ private:
+  bool IsAssociative() const;
+  void AddParts(std::string_view operand);
+  void ClosePart();
+
+  MergeContext context_;
+  std::size_t count_ = 0;
+  std::string_view oldest_;
+  SequenceNumber first_;
+  OperandKind kind_ = OperandKind::kFunction;
+  bool has_times_ = false;
+  std::uint64_t lifetime_ = 0;  // As stored.
+
+  std::size_t part_count_ = 0;
+  std::string closed_parts_;  // Encoded.
+  UnixTime closed_time_{0};   // Write time of the last closed part.
+  std::string open_part_;
+  PairwiseFolder open_folder_;  // Replaces open_part_ for an associative operator.
+  UnixTime open_time_{0};
+};
 
 }  // namespace firn

@@ -37,17 +37,17 @@ bool DatabaseIterator::TakeOwnValue() {
     KeyState newest = state;
     newest.value = merge_->value();
     const Lookup lookup(merge_->key(), setup_->sequence);
-    Result<std::optional<std::string>> value =
+    Result<ChangingValue> value =
         MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, scope);
     if (!value) {
       usable_ = std::move(value).error();  // Ends the walk here.
       lacks_value_ = true;
       return true;
     }
-    if (!*value) {
+    if (!value->IsLive(setup_->values.now)) {
       return false;
     }
-    own_value_ = **std::move(value);
+    own_value_ = *std::move(value->bytes);
   }
   has_own_value_ = true;
   return true;

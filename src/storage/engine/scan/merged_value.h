@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,12 +12,14 @@
 #include "storage/entry.h"
 #include "storage/read_scope.h"
 #include "storage/values/expiry.h"
+#include "storage/values/merge_registry.h"
+#include "storage/values/operand.h"
 
 namespace firn {
 
 // What the program and the time say about values.
 struct ValueContext {
-  MergeFunction merge{};
+  std::shared_ptr<const MergeRegistry> merges{};  // May be null.
   UnixTime now{0};
 };
 
@@ -26,10 +29,9 @@ struct FoundOperand {
   const KeyState& newest;
 };
 
-// The value of its key, or nothing once that has expired: reads on to the value that all operands
-// change. `scope` belongs to the reader. kUnsupported where the function is missing that the
-// program gave before; what reading fails with.
-Result<std::optional<std::string>> MergedValue(const View& view, const FoundOperand& operand,
-                                               const ValueContext& context, ReadScope& scope);
+// Reads down to the key's base value and applies all operands to it. The result may have expired.
+// `scope` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
+Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
+                                  const ValueContext& context, ReadScope& scope);
 
 }  // namespace firn

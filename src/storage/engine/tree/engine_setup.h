@@ -17,6 +17,7 @@
 #include "storage/codecs.h"
 #include "storage/compaction/picker.h"
 #include "storage/compaction/retention.h"
+#include "storage/values/merge_registry.h"
 #include "storage/version/catalog.h"
 
 namespace firn {
@@ -36,6 +37,7 @@ struct Environment {
   std::shared_ptr<FileSystem> copies{};
   // Called after every change of the tree, before the next one. Tests check the tree in it.
   std::function<void(const Version& version, const VersionEdit& change)> after_change{};
+  MergeOperators merge_operators{};
 };
 
 // Options that may change while the database is open.
@@ -59,6 +61,9 @@ struct EngineSetup {
   LevelLimits limits;  // Of the options.
   std::shared_ptr<KeyspaceCodecs> codecs = std::make_shared<KeyspaceCodecs>();
   std::shared_ptr<LiveOptions> live = std::make_shared<LiveOptions>(options);
+  // Null if the program has no merge function.
+  std::shared_ptr<MergeRegistry> merges =
+      MergeRegistry::Create(options.callbacks.merge, environment.merge_operators);
 
   FileSystem& files() const { return *environment.files; }
   const std::shared_ptr<FileSystem>& copies() const {
