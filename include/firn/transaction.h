@@ -46,7 +46,8 @@ class Transaction {
   Transaction& For(const Database& keyspace);
 
   // As those of Database, with the transaction's own writes. An iterator shows those that were
-  // there when it was made.
+  // there when it was made. A scan conflicts only with writes to the part that it has passed. A
+  // value that expires before the commit counts as changed.
   Result<std::optional<std::string>> Get(std::string_view key);
   Iterator NewIterator(const ScanOptions& options = {});
   ScanRange Scan(const ScanOptions& options = {});

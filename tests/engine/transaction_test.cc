@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "engine/test_engine.h"
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
@@ -153,6 +154,81 @@ TEST_F(Transactions, WriteSkewIsImpossible) {
     thread.join();
   }
   EXPECT_EQ(database_.Get("changes").value(), std::to_string(kThreads * kRounds));
+}
+
+TEST_F(Transactions, ConflictOnlyWithThePartOfAScanThatTheyPassed) {
+  const auto conflicts = [this](auto&& move, std::string_view written) {
+    database_.DeleteRange("", std::nullopt).value();
+    for (const char* key : {"c", "e", "g"}) {
+      database_.Put(key, "job").value();
+    }
+    Transaction transaction = database_.Begin();
+    Iterator rows = transaction.NewIterator({.lower = "b", .upper = "i"});
+    move(rows);
+    transaction.Put("result", "");
+    database_.Put(written, "new").value();
+    return !transaction.Commit();
+  };
+  const auto conflicting_keys = [&](auto&& move) {
+    std::string keys;
+    for (char key = 'a'; key <= 'j'; ++key) {
+      keys.append(conflicts(move, {&key, 1}) ? 1 : 0, key);
+    }
+    return keys;
+  };
+  EXPECT_EQ(conflicting_keys([](Iterator&) {}), "");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.SeekToFirst(); }), "bc");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.SeekToLast(); }), "gh");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.Seek("h"); }), "h");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.Seek("z"); }), "");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.SeekForPrev("f"); }), "ef");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.Seek("f"), rows.Prev(); }), "efg");
+  EXPECT_EQ(conflicting_keys([](Iterator& rows) { rows.Seek("a"), rows.Seek("g"); }), "bcg");
+}
+
+TEST_F(Transactions, ConflictWithADeleteAnywhereInALongScan) {
+  for (int i = 100; i < 300; ++i) {
+    database_.Put(std::to_string(i), "").value();
+  }
+  for (const std::string key : {"100", "101", "250", "251"}) {
+    Transaction transaction = database_.Begin();
+    ReadAll(transaction.Scan());
+    transaction.Put("result", "");
+    (key.ends_with('0') ? database_.Delete(key) : database_.DeleteRange(key, key + "!")).value();
+    EXPECT_FALSE(transaction.Commit()) << key;
+  }
+}
+
+TEST_F(Transactions, ConflictWithARangeDeleteThatWasFlushedAlone) {
+  database_.Put("a", "1").value();
+  database_.Flush().value();
+  Transaction transaction = database_.Begin();
+  transaction.Put("copy", *transaction.Get("a").value());
+  database_.DeleteRange("a", "b").value();
+  database_.Flush().value();
+  EXPECT_FALSE(transaction.Commit());
+}
+
+TEST_F(Transactions, CannotScanADroppedKeyspace) {
+  const Database jobs = database_.Keyspace("jobs").value();
+  database_.DropKeyspace("jobs").value();
+  EXPECT_EQ(database_.Begin().For(jobs).Scan().status().error().code, ErrorCode::kNotFound);
+}
+
+TEST(TransactionsWithExpiry, ConflictWhenAValueThatTheyReadExpires) {
+  TestEngine engine;
+  engine.Open({}).value();
+  Database database = engine.Handle();
+  for (const bool scans : {false, true}) {
+    for (const int waited : {9, 10}) {
+      database.Put("lock", "mine", {.expire_after = std::chrono::milliseconds(10)}).value();
+      Transaction transaction = database.Begin();
+      transaction.Put(
+          "work", scans ? ReadAll(transaction.Scan())["lock"] : *transaction.Get("lock").value());
+      engine.scheduler().Advance(std::chrono::milliseconds(waited));
+      EXPECT_EQ(transaction.Commit().has_value(), waited < 10);
+    }
+  }
 }
 
 }  // namespace

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(engine
-  SOURCES backup.cc change_log.cc checkpoint.cc commit_queue.cc compactor.cc compactor_pace.cc conflict.cc database.cc database_handle.cc destroy.cc engine.cc estimate.cc event_log.cc flusher.cc
+  SOURCES backup.cc change_log.cc checkpoint.cc commit_queue.cc compactor.cc compactor_pace.cc database.cc database_handle.cc destroy.cc engine.cc estimate.cc event_log.cc flusher.cc
           insert_operation.cc keyspaces.cc open.cc open_bulk_load.cc open_transaction.cc operands_above.cc
           options_check.cc read_only.cc read_path.cc shared_resources.cc statistics.cc transaction.cc write_path.cc
           memory/memory_budget.cc
           repair/known_tables.cc repair/repair.cc repair/repair_log.cc repair/repair_merge.cc
           repair/repair_output.cc repair/table_remains.cc
-          scan/database_iterator.cc scan/iterator.cc scan/merged_value.cc scan/merging_cursor.cc scan/run_cursor.cc
+          scan/database_iterator.cc scan/iterator.cc scan/merged_value.cc scan/merging_cursor.cc scan/read_set.cc scan/run_cursor.cc
           scan/scan_bounds.cc
           tree/directory_listing.cc tree/directory_lock.cc tree/empty_ranges.cc
           tree/original_files.cc tree/point_read.cc tree/tree.cc tree/view.cc

@@ -85,9 +85,10 @@ class DatabaseHandle {
   // Of the whole database; that of a keyspace only syncs.
   Result<void> Close() const;
 
- private:
+  // Fails with kNotFound if the keyspace was dropped.
   [[gnu::visibility("hidden")]] Result<void> CheckKeyspace() const;
 
+ private:
   const std::shared_ptr<Engine> engine_;
   const Keyspaces::Reference keyspace_;
   const Ending ending_;

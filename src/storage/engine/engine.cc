@@ -493,10 +493,10 @@ std::unique_ptr<internal::DatabaseIterator> Engine::NewScopedIterator(const Scan
 }
 
 Result<std::optional<std::string>> Engine::GetIn(const std::shared_ptr<const View>& view,
-                                                 std::string_view key,
-                                                 const Snapshot& snapshot) const {
+                                                 std::string_view key, const Snapshot& snapshot,
+                                                 ReadSet& reads) const {
   FIRN_TRY(CheckReadable(&snapshot));
-  return read_path_.GetIn(*view, key, {snapshot.sequence()});
+  return read_path_.GetIn(*view, key, {snapshot.sequence()}, reads);
 }
 
 std::unique_ptr<internal::DatabaseIterator> Engine::NewIteratorIn(std::shared_ptr<const View> view,

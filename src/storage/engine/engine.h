@@ -120,7 +120,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // In a view that a transaction has made; its snapshot is in the options. With an error in
   // `usable` the iterator stays empty and shows that.
   Result<std::optional<std::string>> GetIn(const std::shared_ptr<const View>& view,
-                                           std::string_view key, const Snapshot& snapshot) const;
+                                           std::string_view key, const Snapshot& snapshot,
+                                           ReadSet& reads) const;
   std::unique_ptr<internal::DatabaseIterator> NewIteratorIn(std::shared_ptr<const View> view,
                                                             const ScanOptions& options,
                                                             ScanScope scope,

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/propagate.h"
-#include "storage/engine/conflict.h"
 #include "storage/engine/insert_operation.h"
 #include "storage/wal/operations.h"
 
@@ -32,8 +31,7 @@ Result<std::optional<std::string>> OpenTransaction::Get(std::string_view key) {
   FIRN_TRY(failure_);
   const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::Ending::kLeavesOpen);
   return handle.WithKey(key, [&](std::string_view stored) -> Result<std::optional<std::string>> {
-    keys_read_.emplace_back(stored);
-    return engine_->GetIn(ViewWithOwnWrites(), stored, snapshot_);
+    return engine_->GetIn(ViewWithOwnWrites(), stored, snapshot_, *reads_);
   });
 }
 
@@ -41,26 +39,10 @@ Iterator OpenTransaction::NewIterator(const ScanOptions& options) {
   const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::Ending::kLeavesOpen);
   ScanOptions stored = handle.Stored(options);
   stored.snapshot = &snapshot_;
-  if (Result<ScanBounds> bounds = BoundsOf(stored)) {
-    NoteRead(*std::move(bounds), handle.scope());
-  }
-  return Iterator(engine_->NewIteratorIn(ViewWithOwnWrites(), stored, handle.scope(), failure_));
-}
-
-// A scan of the database itself passes over the keys of keyspaces.
-void OpenTransaction::NoteRead(ScanBounds range, ScanScope scope) {
-  const bool meets_keyspaces =
-      range.lower < kKeyspacesEnd && (!range.upper || *range.upper > kKeyspaceMark);
-  if (scope != ScanScope::kAllButKeyspaces || !meets_keyspaces) {
-    ranges_read_.push_back(std::move(range));
-    return;
-  }
-  if (range.lower < kKeyspaceMark) {
-    ranges_read_.push_back({range.lower, std::string(kKeyspaceMark)});
-  }
-  if (!range.upper || *range.upper > kKeyspacesEnd) {
-    ranges_read_.push_back({std::string(kKeyspacesEnd), std::move(range.upper)});
-  }
+  auto iterator = engine_->NewIteratorIn(ViewWithOwnWrites(), stored, handle.scope(),
+                                         failure_ ? handle.CheckKeyspace() : failure_);
+  iterator->TrackReads(reads_);
+  return Iterator(std::move(iterator));
 }
 
 void OpenTransaction::Write(const WriteBatch& batch) {
@@ -86,26 +68,6 @@ void OpenTransaction::Write(const WriteBatch& batch) {
   keyspaces_.insert(keyspaces_.end(), placed->keyspaces.begin(), placed->keyspaces.end());
 }
 
-Result<void> OpenTransaction::CheckReads() const {
-  const std::shared_ptr<const View> view = engine_->CurrentViewReference();
-  const SequenceNumber since{snapshot_.sequence()};
-  const Error conflict{ErrorCode::kConflict,
-                       "somebody has changed what the transaction has read: begin it again"};
-  for (const std::string& key : keys_read_) {
-    FIRN_TRY_ASSIGN(const bool was_written, WasWrittenSince(view, key, since));
-    if (was_written) {
-      return conflict;
-    }
-  }
-  for (const ScanBounds& range : ranges_read_) {
-    FIRN_TRY_ASSIGN(const bool was_written, WasWrittenSince(view, range, since));
-    if (was_written) {
-      return conflict;
-    }
-  }
-  return {};
-}
-
 Result<void> OpenTransaction::Commit(const WriteOptions& options) {
   if (std::exchange(has_ended_, true)) {
     return Error{ErrorCode::kInvalidArgument, "the transaction has ended: begin another"};
@@ -114,7 +76,10 @@ Result<void> OpenTransaction::Commit(const WriteOptions& options) {
   if (operations_.empty()) {
     return {};  // What it has read was so at one moment.
   }
-  const std::function<Result<void>()> check = [this] { return CheckReads(); };
+  const std::function<Result<void>()> check = [this] {
+    return reads_->Validate(*engine_->CurrentViewReference(), {snapshot_.sequence()},
+                            engine_->UnixNow());
+  };
   CommitRequest request;
   if (options.expire_after) {
     operations_ = WithLifetimes(operations_, engine_->UnixNow(), *options.expire_after);

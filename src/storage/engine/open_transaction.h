@@ -3,7 +3,7 @@
 // What stands behind firn::Transaction. Its writes are a batch to be, and besides a memtable of its
 // own that lies above all others in the View that it reads: so every kind of read and write works
 // as it does in the database (tree/view.h). What it reads is noted, and looked at again when it
-// commits (conflict.h).
+// commits (scan/read_set.h).
 #pragma once
 
 #include <memory>
@@ -35,8 +35,6 @@ class OpenTransaction {
 
  private:
   [[gnu::visibility("hidden")]] std::shared_ptr<const View> ViewWithOwnWrites();
-  [[gnu::visibility("hidden")]] void NoteRead(ScanBounds range, ScanScope scope);
-  [[gnu::visibility("hidden")]] Result<void> CheckReads() const;
 
   const std::shared_ptr<Engine> engine_;
   const Snapshot snapshot_;
@@ -46,8 +44,7 @@ class OpenTransaction {
   std::vector<Keyspaces::Reference> keyspaces_;  // That they are for.
   std::shared_ptr<Memtable> own_writes_;         // Null before the first.
   SequenceNumber last_own_ = kFirstOwnSequence;
-  std::vector<std::string> keys_read_;
-  std::vector<ScanBounds> ranges_read_;
+  const std::shared_ptr<ReadSet> reads_ = std::make_shared<ReadSet>();
   Result<void> failure_;  // The first of a write.
   bool has_ended_ = false;
 };

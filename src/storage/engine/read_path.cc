@@ -194,16 +194,27 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(const ScanOpti
 }
 
 Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
-                                                   SequenceNumber as_of) const {
+                                                   SequenceNumber as_of, ReadSet& reads) const {
+  reads.AddKey(key);
   ReadScope scope;
   scope.SetOwner(&view);
   ReadTrace trace;
   Lookup lookup(key, kSequenceMax);
   lookup.reader = as_of;
   FIRN_TRY_ASSIGN(const Found newest, FindWithOwnWrites(view, lookup, scope, trace));
-  FIRN_TRY_ASSIGN(const Found found, ValueOf(view, lookup, newest, scope));
-  Count(trace, found.has_value());
-  return found ? std::optional<std::string>(found->value) : std::nullopt;
+  const UnixTime now = setup_.UnixNow();
+  ChangingValue value = newest ? ChangingValue::Of(newest->kind, newest->value) : ChangingValue{};
+  if (newest && newest->kind == Kind::kMerge) {
+    FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, {setup_.merges, now}, scope));
+  }
+  Count(trace, value.IsLive(now));
+  if (!value.IsLive(now)) {
+    return std::optional<std::string>();
+  }
+  if (value.expires) {
+    reads.AddExpiry(*newest, *value.expires);
+  }
+  return std::move(value.bytes);
 }
 
 std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIteratorIn(ViewHold hold,

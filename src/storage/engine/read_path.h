@@ -52,7 +52,7 @@ class ReadPath {
 
   // The same in a view that a transaction has made, as of its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
-                                           SequenceNumber as_of) const;
+                                           SequenceNumber as_of, ReadSet& reads) const;
   std::unique_ptr<internal::DatabaseIterator> NewIteratorIn(ViewHold hold,
                                                             const ScanOptions& options,
                                                             Result<void> usable,

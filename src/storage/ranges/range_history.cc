@@ -86,4 +86,9 @@ RangeCover RangeHistory::At(std::string_view key, SequenceNumber as_of) const {
 
 std::vector<RangeTombstone> RangeHistory::All() const { return tombstones_; }
 
+std::span<const RangeTombstone> RangeHistory::NewerThan(SequenceNumber sequence) const {
+  return {std::ranges::upper_bound(tombstones_, sequence, {}, &RangeTombstone::sequence),
+          tombstones_.end()};
+}
+
 }  // namespace firn

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstddef>
 #include <deque>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,8 @@ class RangeHistory {
 
   // Oldest first. The keys hold as long as the history.
   std::vector<RangeTombstone> All() const;
+  // The tail of All(), without a copy. Valid until the next Add.
+  std::span<const RangeTombstone> NewerThan(SequenceNumber sequence) const;
   std::size_t memory_bytes() const { return memory_bytes_.load(std::memory_order_relaxed); }
 
  private:

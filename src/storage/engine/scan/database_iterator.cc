@@ -14,6 +14,23 @@ constexpr std::uint64_t kManyPairs = 8;
 
 }  // namespace
 
+void DatabaseIterator::StartReadRange(std::optional<std::string_view> target, bool forward) {
+  const ScanBounds& bounds = setup_->bounds;
+  std::optional<std::string> position = bounds.upper;
+  if (target && (!bounds.upper || *target < *bounds.upper)) {
+    position = std::max(std::string(*target).append(forward ? 0 : 1, '\0'), bounds.lower);
+  }
+  read_range_ = reads_->StartRange(std::move(position), setup_->scope);
+}
+
+void DatabaseIterator::ExtendReadRange(bool forward) {
+  if (merge_->valid()) {
+    reads_->ExtendToKey(read_range_, merge_->key());
+  } else {
+    reads_->ExtendToBound(read_range_, setup_->bounds, forward);
+  }
+}
+
 // From an entry that is hidden towards the next that is not. May stop before it.
 void DatabaseIterator::Pass(bool forward) {
   if (AtTombstone()) {
@@ -26,10 +43,12 @@ void DatabaseIterator::Pass(bool forward) {
 // Of an entry that may have expired, or that changes an older one. False: there is no value.
 bool DatabaseIterator::TakeOwnValue() {
   const KeyState state = merge_->state();
+  std::optional<UnixTime> expires;
   if (state.kind == Kind::kPutWithExpiry) {
     if (IsExpired(merge_->value(), setup_->values.now)) {
       return false;
     }
+    expires = ExpiryOf(merge_->value());
     own_value_.assign(WithoutExpiry(merge_->value()));
   } else {
     ReadScope scope;
@@ -48,6 +67,10 @@ bool DatabaseIterator::TakeOwnValue() {
       return false;
     }
     own_value_ = *std::move(value->bytes);
+    expires = value->expires;
+  }
+  if (reads_ != nullptr && expires) {
+    reads_->AddExpiry(state, *expires);
   }
   has_own_value_ = true;
   return true;

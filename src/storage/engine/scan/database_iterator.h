@@ -20,6 +20,7 @@
 #include "storage/engine/scan/merged_value.h"
 #include "storage/engine/scan/merging_cursor.h"
 #include "storage/engine/scan/range_deletions.h"
+#include "storage/engine/scan/read_set.h"
 #include "storage/engine/scan/scan_bounds.h"
 #include "storage/engine/tree/empty_ranges.h"
 #include "storage/engine/tree/view.h"
@@ -50,17 +51,32 @@ class DatabaseIterator {
         ranges_(*setup_->hold.view, setup_->sequence, setup_->scope == ScanScope::kAllButKeyspaces),
         prefix_bytes_(setup_->scope == ScanScope::kOneKeyspace ? kKeyspacePrefixBytes : 0) {}
 
+  // Records in `reads` which keys the iterator passes. Call before the first seek.
+  void TrackReads(std::shared_ptr<ReadSet> reads) { reads_ = std::move(reads); }
+
   void SeekToFirst() {
-    MoveForward([](MergingCursor& merge) { merge.SeekToFirst(); });
+    MoveForward([this](MergingCursor& merge) {
+      NoteSeek("", true);
+      merge.SeekToFirst();
+    });
   }
   void SeekToLast() {
-    MoveBackward([](MergingCursor& merge) { merge.SeekToLast(); });
+    MoveBackward([this](MergingCursor& merge) {
+      NoteSeek(std::nullopt, false);
+      merge.SeekToLast();
+    });
   }
   void Seek(std::string_view target) {
-    MoveForward([this, target](MergingCursor& merge) { merge.Seek(Stored(target)); });
+    MoveForward([this, stored = Stored(target)](MergingCursor& merge) {
+      NoteSeek(stored, true);
+      merge.Seek(stored);
+    });
   }
   void SeekForPrev(std::string_view target) {
-    MoveBackward([this, target](MergingCursor& merge) { merge.SeekForPrev(Stored(target)); });
+    MoveBackward([this, stored = Stored(target)](MergingCursor& merge) {
+      NoteSeek(stored, false);
+      merge.SeekForPrev(stored);
+    });
   }
   void Next() {
     MoveForward([](MergingCursor& merge) { merge.Next(); });
@@ -110,6 +126,11 @@ class DatabaseIterator {
     target_.assign(setup_->bounds.lower, 0, prefix_bytes_).append(target);
     return target_;
   }
+  void NoteSeek(std::optional<std::string_view> target, bool forward) {
+    if (reads_ != nullptr) [[unlikely]] {
+      StartReadRange(target, forward);
+    }
+  }
   bool AtTombstone() const { return merge_->state().kind == Kind::kDelete; }
   bool AtHidden() {
     has_own_value_ = false;
@@ -130,8 +151,11 @@ class DatabaseIterator {
       for (move(*merge_); AtHidden(); Pass(true)) {
         if (++steps == kShortWalk) {
           PassManyTombstones(true);
-          return;
+          break;
         }
+      }
+      if (reads_ != nullptr) [[unlikely]] {
+        ExtendReadRange(true);
       }
     }
   }
@@ -142,8 +166,11 @@ class DatabaseIterator {
       for (move(*merge_); AtHidden(); Pass(false)) {
         if (++steps == kShortWalk) {
           PassManyTombstones(false);
-          return;
+          break;
         }
+      }
+      if (reads_ != nullptr) [[unlikely]] {
+        ExtendReadRange(false);
       }
     }
   }
@@ -152,6 +179,9 @@ class DatabaseIterator {
   [[gnu::visibility("hidden")]] void Pass(bool forward);
   [[gnu::visibility("hidden")]] bool LeaveDeletedRange();
   [[gnu::visibility("hidden")]] bool TakeOwnValue();
+  [[gnu::visibility("hidden")]] void StartReadRange(std::optional<std::string_view> target,
+                                                    bool forward);
+  [[gnu::visibility("hidden")]] void ExtendReadRange(bool forward);
   [[gnu::visibility("hidden")]] bool IsOutdated(const EmptyRange& range) const;
   [[gnu::visibility("hidden")]] void Remember(std::string from, bool forward);
 
@@ -167,6 +197,8 @@ class DatabaseIterator {
   bool lacks_value_ = false;           // Why is in usable_, until the next move.
   std::uint64_t passed_in_range_ = 0;  // Entries that range tombstones hide, one by one.
   std::uint64_t long_walk_steps_ = 0;
+  std::shared_ptr<ReadSet> reads_;  // Null outside transactions.
+  std::size_t read_range_ = 0;
 };
 
 }  // namespace firn::internal
