@@ -25,7 +25,7 @@ class ChangeReader;
 }  // namespace internal
 
 struct Change {
-  std::uint64_t sequence = 0;  // Of this operation; they ascend.
+  std::uint64_t sequence = 0;  // Of this operation; they ascend, with gaps.
   BatchEntry entry{};          // Holds until the next call. A dropped keyspace is a range delete.
   bool ends_batch = false;  // What came before it since the last one took effect together with it.
 };
@@ -39,7 +39,8 @@ class ChangeStream {
   ~ChangeStream();
 
   // Nothing when there is none yet. kNotFound when some since then are no longer kept, or were not
-  // kept at all: begin with all there is.
+  // kept at all, or when the follower has seen writes that a restore or a power loss took back. It
+  // then has to copy all keys again.
   Result<std::optional<Change>> Next();
 
  private:

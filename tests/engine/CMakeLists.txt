@@ -19,7 +19,7 @@ firn_test(deleted_runs_test SOURCES deleted_runs_test.cc LINKS firn_engine
 firn_test_group(deleted_runs_test FILTER "-DeletedRunsOnThreads.*" LABELS unit TIMEOUT 300)
 firn_test(range_deletes_test SOURCES range_deletes_test.cc LINKS firn_engine)
 firn_test(keyspaces_test SOURCES keyspaces_test.cc LINKS firn_engine)
-firn_test(database_test SOURCES database_test.cc LINKS firn_engine)
+firn_test(database_test SOURCES changes_test.cc database_test.cc LINKS firn_engine)
 firn_test(bulk_load_test SOURCES bulk_load_test.cc LINKS firn_engine)
 firn_test(callbacks_test SOURCES callbacks_test.cc LINKS firn_engine)
 firn_test(expiry_test SOURCES expiry_test.cc LINKS firn_engine)

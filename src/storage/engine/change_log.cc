@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "storage/engine/change_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -43,6 +44,13 @@ RowEnd EndOfRow(std::string_view operations) {
   return row;
 }
 
+Error LostWrite(SequenceNumber seen) {
+  return {ErrorCode::kNotFound,
+          "write " + std::to_string(seen.value) +
+              " is not in this database, which was restored or lost unsynced writes: copy all keys "
+              "again from a snapshot"};
+}
+
 SequenceNumber FirstIn(std::string_view key) {
   SequenceNumber first;
   for (const char byte : key.substr(kKeyspacePrefixBytes)) {
@@ -53,7 +61,10 @@ SequenceNumber FirstIn(std::string_view key) {
 
 }  // namespace
 
-void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime expires) {
+void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
+                  std::chrono::seconds retention) {
+  const UnixTime expires =
+      EndAfter(now, std::min(retention, std::chrono::floor<std::chrono::seconds>(UnixTime::max())));
   std::string_view rest = batch.operations;
   SequenceNumber first = batch.first;
   while (!rest.empty()) {
@@ -63,6 +74,21 @@ void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime expire
     rest.remove_prefix(row.bytes);
     first.value += row.operations;
   }
+}
+
+// The next sequence comes from the clock, so that two restores of one backup differ as well. It
+// stays below 2^53, exact as a double, until the year 2088.
+SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTime now) {
+  constexpr UnixTime kYear2019 = std::chrono::seconds(1'546'300'800);
+  constexpr std::int64_t kSequencesPerMillisecond = 4096;
+  constexpr std::int64_t kMillisecondsMax = (std::int64_t{1} << 53) / kSequencesPerMillisecond;
+  constexpr std::uint64_t kSkippedMin = std::uint64_t{1} << 24;
+  const auto by_clock = static_cast<std::uint64_t>(
+      std::clamp<std::int64_t>((now - kYear2019).count(), 0, kMillisecondsMax) *
+      kSequencesPerMillisecond);
+  const SequenceNumber skipped_to{std::max(last.value + kSkippedMin, by_clock)};
+  memtable.Insert(skipped_to, Kind::kPut, KeyOf(last.Next()), "");
+  return skipped_to;
 }
 
 namespace internal {
@@ -77,12 +103,16 @@ Result<bool> ChangeReader::TakeRow() {
   const auto rows = engine_->NewSequencedIterator(options);
   rows->SeekForPrev(KeyOf(wanted));
   FIRN_TRY(rows->status());
-  if (!rows->valid()) {
-    rows->SeekToFirst();
+  if (rows->valid() && rows->value().empty() && wanted <= rows->sequence()) {
+    if (FirstIn(rows->key()) < wanted) {
+      return LostWrite(seen_);
+    }
+    seen_ = batch_end_ = rows->sequence();
+    return true;
   }
-  if (rows->valid() && FirstIn(rows->key()) <= wanted) {
-    operations_.assign(rows->value());
-    rest_ = operations_;
+  if (rows->valid()) {
+    row_ = std::make_shared<const std::string>(rows->value());
+    rest_ = *row_;
     for (SequenceNumber next = FirstIn(rows->key()); next < wanted && !rest_.empty();
          next = next.Next()) {
       FIRN_TRY(DecodeOperation(rest_));
@@ -97,31 +127,30 @@ Result<bool> ChangeReader::TakeRow() {
                                          "Options::keep_changes_for"};
 }
 
-// Nothing for what changes nothing or is of the database's own making, and of keyspaces that are
-// gone.
-std::optional<BatchEntry> ChangeReader::EntryFor(const BatchOperation& operation) {
+// Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.
+bool ChangeReader::IsHidden(const BatchOperation& operation) const {
+  if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
+    return true;
+  }
+  if (!IsOfKeyspaces(operation.key)) {
+    return false;
+  }
+  const std::uint32_t number = NumberOf(operation.key);
+  return number == 0 ? operation.kind != Kind::kDelete : engine_->KeyspaceName(number).empty();
+}
+
+BatchEntry ChangeReader::EntryFor(const BatchOperation& operation) {
   BatchEntry entry = EntryOf(operation);
   entry.keyspace = "";
-  if (entry.upper && *entry.upper <= entry.key) {
-    return std::nullopt;
-  }
   if (!IsOfKeyspaces(operation.key)) {
     return entry;
   }
   entry.key.remove_prefix(kKeyspacePrefixBytes);
   const std::uint32_t number = NumberOf(operation.key);
-  if (number == 0) {
-    if (operation.kind != Kind::kDelete) {
-      return std::nullopt;
-    }
-    keyspace_.assign(entry.key);
-    return BatchEntry{
-        .kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = keyspace_};
+  if (number == 0) {  // A keyspace was dropped.
+    return {.kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
   }
   keyspace_ = engine_->KeyspaceName(number);
-  if (keyspace_.empty()) {
-    return std::nullopt;
-  }
   entry.keyspace = keyspace_;
   if (entry.upper) {
     entry.upper = NumberOf(*entry.upper) == number
@@ -131,23 +160,49 @@ std::optional<BatchEntry> ChangeReader::EntryFor(const BatchOperation& operation
   return entry;
 }
 
-Result<std::optional<Change>> ChangeReader::Next() {
-  for (;;) {
+// Returns whether the current batch has another visible operation, which `rest_` then starts with.
+Result<bool> ChangeReader::SkipHiddenOperations() {
+  while (seen_ < batch_end_) {
     if (rest_.empty()) {
-      FIRN_TRY_ASSIGN(const bool has_row, TakeRow());
-      if (!has_row) {
-        return std::optional<Change>();
-      }
+      FIRN_TRY(TakeRow());
     }
-    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(rest_));
+    std::string_view after = rest_;
+    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(after));
+    if (!IsHidden(operation)) {
+      return true;
+    }
+    rest_ = after;
     seen_ = seen_.Next();
-    if (const auto entry = EntryFor(operation)) {
-      // Of a dropped keyspace, whose batch goes on with what nobody is told.
-      const bool is_drop = IsOfKeyspaces(operation.key) && NumberOf(operation.key) == 0;
-      return std::optional(Change{
-          .sequence = seen_.value, .entry = *entry, .ends_batch = is_drop || seen_ == batch_end_});
+  }
+  return false;
+}
+
+Result<std::optional<Change>> ChangeReader::Next() {
+  if (is_ahead_) {
+    return LostWrite(seen_);
+  }
+  for (;;) {
+    FIRN_TRY_ASSIGN(const bool has_operation, SkipHiddenOperations());
+    if (has_operation) {
+      break;
+    }
+    FIRN_TRY_ASSIGN(const bool has_row, TakeRow());
+    if (!has_row) {
+      return std::optional<Change>();
     }
   }
+  FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(rest_));
+  seen_ = seen_.Next();
+  entry_row_ = row_;
+  Change change{.sequence = seen_.value, .entry = EntryFor(operation)};
+  const Result<bool> continues = SkipHiddenOperations();
+  if (!continues) {  // A retry returns this change.
+    seen_ = {change.sequence - 1};
+    rest_ = {};
+    return continues.error();
+  }
+  change.ends_batch = !*continues;
+  return std::optional(change);
 }
 
 }  // namespace internal

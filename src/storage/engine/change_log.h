@@ -30,7 +30,12 @@ struct WrittenBatch {
 };
 
 // Comes behind the operations themselves.
-void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime expires);
+void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
+                  std::chrono::seconds retention);
+
+// After a restore or a power loss, followers may have seen writes after `last` that are lost. Skips
+// all sequences that those could have had (docs/invariants.md I-E22), and returns the last one.
+SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTime now);
 
 namespace internal {
 
@@ -38,21 +43,26 @@ namespace internal {
 class ChangeReader {
  public:
   ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen)
-      : engine_(std::move(engine)), seen_(seen) {}
+      : engine_(std::move(engine)), seen_(seen), is_ahead_(seen > engine_->LatestSequence()) {}
 
   Result<std::optional<Change>> Next();
 
  private:
   // Takes the row with the operation after `seen_`. False: there is none yet.
   [[gnu::visibility("hidden")]] Result<bool> TakeRow();
-  [[gnu::visibility("hidden")]] std::optional<BatchEntry> EntryFor(const BatchOperation& operation);
+  [[gnu::visibility("hidden")]] Result<bool> SkipHiddenOperations();
+  [[gnu::visibility("hidden")]] bool IsHidden(const BatchOperation& operation) const;
+  [[gnu::visibility("hidden")]] BatchEntry EntryFor(const BatchOperation& operation);
 
   const std::shared_ptr<Engine> engine_;
   SequenceNumber seen_;
-  std::string operations_;  // Of the row.
+  const bool is_ahead_;  // The follower saw writes that this database does not have.
+  std::shared_ptr<const std::string> row_;
   std::string_view rest_;
   SequenceNumber batch_end_;
-  std::string keyspace_;  // Of the last entry.
+  // What the last entry points into.
+  std::shared_ptr<const std::string> entry_row_;
+  std::string keyspace_;
 };
 
 }  // namespace internal

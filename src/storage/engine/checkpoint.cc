@@ -66,6 +66,9 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
   const std::shared_ptr<FileSystem>& files = setup_.copies();
   VersionEdit edit = version.Snapshot();
   edit.last_sequence = version.newest_range_tombstone();
+  if (setup_.options.keep_changes_for.count() > 0) {
+    edit.change_retention = setup_.options.keep_changes_for;
+  }
   for (const auto& table : AllTables(version)) {
     FIRN_TRY(CheckOpen());  // Closing ends what copies the database.
     const TableMeta& meta = table->meta();

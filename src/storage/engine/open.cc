@@ -55,10 +55,42 @@ class Opener {
       FIRN_TRY(CompareTables());
     }
     FIRN_TRY(ReplayIntoMemtables());
-    if (!setup_.options.read_only) {
-      FIRN_TRY(StartManifest());
+    if (setup_.options.read_only) {
+      return StartEngine();
     }
-    return StartEngine();
+    const bool skips = ChangeRetention().count() > 0 && !is_new_ && !catalog_->clean_end();
+    if (skips) {
+      last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
+    }
+    const std::chrono::seconds stored_retention = catalog_->change_retention();
+    FIRN_TRY(StartManifest());
+    FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, StartEngine());
+    // A full disk must not prevent opening: deletes free space.
+    if (Result<void> stored = PersistChangeLog(*engine, stored_retention, skips);
+        !stored && stored.error().code != ErrorCode::kNoSpace) {
+      return std::move(stored).error();
+    }
+    return engine;
+  }
+
+  // Changes in the log are retained as their writer asked, even if this opening does not ask.
+  std::chrono::seconds ChangeRetention() const {
+    return std::max(setup_.options.keep_changes_for, catalog_->change_retention());
+  }
+
+  // Flushes the rows of the change log that the next replay could not rebuild.
+  Result<void> PersistChangeLog(Engine& engine, std::chrono::seconds stored,
+                                bool has_skipped) const {
+    const std::chrono::seconds wanted = setup_.options.keep_changes_for;
+    if (has_skipped || (wanted < stored && engine.UnflushedBytes() > 0)) {
+      FIRN_TRY(engine.FlushActive());
+    }
+    if (wanted != stored) {
+      TreeChange change;
+      change.edit.change_retention = wanted;
+      FIRN_TRY(engine.tree_.Install(change));
+    }
+    return {};
   }
 
   FileSystem& files() { return setup_.files(); }
@@ -77,7 +109,8 @@ class Opener {
   }
 
   Result<void> RecoverCatalog() {
-    FIRN_TRY(WasNeverMade() ? CreateCatalog() : ReadCatalog());
+    is_new_ = WasNeverMade();
+    FIRN_TRY(is_new_ ? CreateCatalog() : ReadCatalog());
     catalog_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
     return {};
   }
@@ -255,10 +288,10 @@ class Opener {
           next = next.Next();
           return {};
         }));
-    if (setup_.options.keep_changes_for.count() > 0 && last_sequence_ > before) {
+    if (ChangeRetention().count() > 0 && last_sequence_ > before) {
       insertions_->Drain();
-      InsertChange(*active_, {first, last_sequence_, operations},
-                   setup_.UnixNow() + setup_.options.keep_changes_for);
+      InsertChange(*active_, {first, last_sequence_, operations}, setup_.UnixNow(),
+                   ChangeRetention());
     }
     if (!is_kept) {
       DrainReplayed();
@@ -402,6 +435,7 @@ class Opener {
   std::unique_ptr<Catalog> catalog_;
   std::shared_ptr<const FileLock> lock_;
   DirectoryListing listing_;
+  bool is_new_ = false;
   std::vector<TableName> orphans_;  // Tables that are there and not live.
   ReplayReport replay_;
   WalNumber first_new_segment_;

@@ -237,8 +237,8 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
 }
 
 void WritePath::KeepChange(SequenceNumber first, std::string_view operations) {
-  InsertChange(*active_, {first, {last_sequence_}, operations},
-               setup_.UnixNow() + setup_.options.keep_changes_for);
+  InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
+               setup_.options.keep_changes_for);
 }
 
 // A log that found no space has lost nothing and may find some the next time.

@@ -160,6 +160,7 @@ Result<Catalog::State> Catalog::After(VersionEdit edit) const {
   State next = state_;
   next.min_wal = std::max(next.min_wal, edit.min_wal.value_or(next.min_wal));
   next.last_sequence = std::max(next.last_sequence, edit.last_sequence.value_or(SequenceNumber{}));
+  next.change_retention = edit.change_retention.value_or(next.change_retention);
   FIRN_TRY_ASSIGN(next.version, state_.version->Apply(std::move(edit), tables_));
   return next;
 }
@@ -212,6 +213,9 @@ std::string Catalog::SnapshotOfEverything() const {
   rest.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
   rest.min_wal = state_.min_wal;
   rest.last_sequence = state_.last_sequence;
+  if (state_.change_retention.count() > 0) {
+    rest.change_retention = state_.change_retention;
+  }
   rest.applied_index = state_.version->applied().index;
   rest.replica_state = state_.version->applied().state;
   return snapshot.append(Encode(rest));

@@ -67,6 +67,7 @@ class Catalog {
   const std::shared_ptr<const Version>& version() const { return state_.version; }
   WalNumber min_wal() const { return state_.min_wal; }
   SequenceNumber last_sequence() const { return state_.last_sequence; }
+  std::chrono::seconds change_retention() const { return state_.change_retention; }
 
   // Any thread.
   TableNumber NewTableNumber() { return {next_table_.fetch_add(1, std::memory_order_relaxed)}; }
@@ -80,6 +81,7 @@ class Catalog {
     std::shared_ptr<const Version> version = std::make_shared<Version>();
     WalNumber min_wal;
     SequenceNumber last_sequence;
+    std::chrono::seconds change_retention{0};
   };
   Result<State> After(VersionEdit edit) const;
   Result<void> ApplyInMemory(VersionEdit edit);

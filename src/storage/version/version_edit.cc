@@ -25,6 +25,7 @@ enum class Field : std::uint8_t {
   kCleanUpTo = 9,
   kHalfIsOver = 10,
   kFeatures = 11,
+  kChangeRetention = 12,
 };
 
 void PutField(std::string& out, Field field) { out.push_back(static_cast<char>(field)); }
@@ -126,6 +127,7 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
     case Field::kNextTable: edit.next_table = TableNumber{in.Varint()}; return {};
     case Field::kMinWal: edit.min_wal = WalNumber{in.Varint()}; return {};
     case Field::kLastSequence: edit.last_sequence = SequenceNumber{in.Varint()}; return {};
+    case Field::kChangeRetention: edit.change_retention.emplace(in.Varint()); return {};
     case Field::kAppliedIndex: edit.applied_index = in.Varint(); return {};
     case Field::kReplicaState: edit.replica_state = std::string(in.String()); return {};
     case Field::kRangeTombstone: {
@@ -238,6 +240,9 @@ Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
     Raise(sum.min_wal, edit.min_wal);
     Raise(sum.last_sequence, edit.last_sequence);
     Raise(sum.applied_index, edit.applied_index);
+    if (edit.change_retention) {
+      sum.change_retention = edit.change_retention;
+    }
     if (edit.replica_state) {
       sum.replica_state = std::move(edit.replica_state);
     }
@@ -284,6 +289,10 @@ std::string Encode(const VersionEdit& edit) {
   }
   if (edit.last_sequence) {
     PutNumber(out, Field::kLastSequence, edit.last_sequence->value);
+  }
+  if (edit.change_retention) {
+    PutNumber(out, Field::kChangeRetention,
+              static_cast<std::uint64_t>(edit.change_retention->count()));
   }
   if (edit.applied_index) {
     PutNumber(out, Field::kAppliedIndex, *edit.applied_index);

@@ -4,6 +4,7 @@
 // manifest (docs/format/manifest.md).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -49,8 +50,10 @@ struct VersionEdit {
   std::optional<TableNumber> next_table;  // Every number below has been given out.
   std::optional<WalNumber> min_wal;       // Log segments below hold nothing that is not in tables.
   std::optional<SequenceNumber> last_sequence;  // Of all writes in tables.
-  std::optional<std::uint64_t> applied_index;   // Of the log that stands in for the WAL.
-  std::optional<std::string> replica_state;     // Opaque to the engine; stored with applied_index.
+  // Options::keep_changes_for of the process that wrote the log.
+  std::optional<std::chrono::seconds> change_retention;
+  std::optional<std::uint64_t> applied_index;  // Of the log that stands in for the WAL.
+  std::optional<std::string> replica_state;    // Opaque to the engine; stored with applied_index.
 };
 
 std::string Encode(const VersionEdit& edit);
