@@ -29,13 +29,17 @@ class NumberSet {
   void Add(int number) {
     if (number < kNumbers) {
       WordOf(number).fetch_or(BitOf(number), std::memory_order_relaxed);
+      size_.fetch_add(1, std::memory_order_relaxed);
     }
   }
+  std::size_t size() const { return size_.load(std::memory_order_relaxed); }
   // Whether it was there.
   bool Remove(int number) {
-    return number < kNumbers &&
-           (WordOf(number).fetch_and(~BitOf(number), std::memory_order_relaxed) & BitOf(number)) !=
-               0;
+    const bool removed =
+        number < kNumbers &&
+        (WordOf(number).fetch_and(~BitOf(number), std::memory_order_relaxed) & BitOf(number)) != 0;
+    size_.fetch_sub(removed ? 1 : 0, std::memory_order_relaxed);
+    return removed;
   }
   template <typename Visit>
   void RemoveAll(Visit visit) {
@@ -58,6 +62,7 @@ class NumberSet {
   static std::uint64_t BitOf(int number) { return std::uint64_t{1} << (number % kWordBits); }
 
   std::array<std::atomic<std::uint64_t>, kNumbers / kWordBits> words_{};
+  std::atomic<std::size_t> size_{0};
 };
 
 constinit NumberSet open_numbers;
@@ -156,6 +161,8 @@ int CloseInTable(int number, const std::function<int()>& close) {
   errno = error_number;
   return result;
 }
+
+std::size_t OpenDescriptorCount() { return open_numbers.size(); }
 
 void BetweenForks(const std::function<void()>& call) {
   Table& table = TheTable();

@@ -8,6 +8,7 @@
 // Thread-safe. A fork waits for calls that are under way.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 
 namespace firn::posix {
@@ -17,6 +18,8 @@ int OpenInTable(const std::function<int()>& open);
 
 // Runs `close`, which closes `number`, from the table or not, and returns what it does, with errno.
 int CloseInTable(int number, const std::function<int()>& close);
+
+std::size_t OpenDescriptorCount();
 
 // Runs `call` while no child is being forked: for what takes several steps until a child does not
 // inherit it.

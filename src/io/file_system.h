@@ -52,6 +52,8 @@ class AppendableFile {
   virtual Result<void> Append(std::string_view bytes) = 0;
   virtual Result<void> Sync() = 0;   // Content and size survive power loss.
   virtual Result<void> Close() = 0;  // Reports errors that only closing can show.
+  // Frees the descriptor of a synced file until the next write, which may then fail with kNoSpace.
+  virtual void ReleaseDescriptor() {}
 };
 
 // A small file rewritten in place: SUPER.
@@ -60,6 +62,7 @@ class SlottedFile {
   virtual ~SlottedFile() = default;
   virtual Result<void> Write(std::uint64_t offset, std::string_view bytes) = 0;
   virtual Result<void> Sync() = 0;
+  virtual void ReleaseDescriptor() {}  // As for AppendableFile.
 };
 
 // A log segment: allocated once at its full size, filled from front to back through lent memory.

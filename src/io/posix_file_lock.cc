@@ -10,7 +10,6 @@
 #include "io/posix_file_lock.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <map>
@@ -34,53 +33,39 @@ struct flock FromFarBehind(short type) {
   return request;
 }
 
-// The directories that locks keep open, by the names that locks and syncs are given.
-class KeptDirectories {
+// The descriptor of one locked file in each directory that this process has locked.
+class LockedFiles {
  public:
-  Result<SharedDescriptor> Keep(const std::string& path) {
-    if (SharedDescriptor kept = Find(path); kept != nullptr && IsStill(path, *kept)) {
-      return kept;
-    }
-    FIRN_TRY_ASSIGN(Descriptor opened, OpenDescriptor("open", path, O_RDONLY | O_DIRECTORY));
-    auto directory = std::make_shared<const Descriptor>(std::move(opened));
+  void Add(const std::string& directory, const SharedDescriptor& file) {
     MutexLock lock(mutex_);
-    std::erase_if(directories_, [](const auto& entry) { return entry.second.expired(); });
-    directories_[path] = directory;
-    return SharedDescriptor(std::move(directory));
+    std::erase_if(files_, [](const auto& entry) { return entry.second.expired(); });
+    files_[directory] = file;
   }
 
-  // Null when none is kept.
-  SharedDescriptor Find(const std::string& path) {
+  // Null if the directory is not locked.
+  SharedDescriptor Find(const std::string& directory) {
     MutexLock lock(mutex_);
-    const auto found = directories_.find(path);
-    return found == directories_.end() ? nullptr : found->second.lock();
+    const auto found = files_.find(directory);
+    return found == files_.end() ? nullptr : found->second.lock();
   }
 
  private:
-  // Somebody may have made another directory of that name.
-  static bool IsStill(const std::string& path, const Descriptor& directory) {
-    struct stat now;
-    struct stat kept;
-    return ::stat(path.c_str(), &now) == 0 && ::fstat(directory.get(), &kept) == 0 &&
-           now.st_dev == kept.st_dev && now.st_ino == kept.st_ino;
-  }
-
   Mutex mutex_;
-  std::map<std::string, std::weak_ptr<const Descriptor>> directories_ FIRN_GUARDED_BY(mutex_);
+  std::map<std::string, std::weak_ptr<const Descriptor>> files_ FIRN_GUARDED_BY(mutex_);
 };
 
-constinit OncePerProcess<KeptDirectories> kept_directories;
+constinit OncePerProcess<LockedFiles> locked_files;
 
 class PosixFileLock final : public FileLock {
  public:
-  PosixFileLock(Descriptor file, SharedDescriptor directory)
-      : file_(std::move(file)), directory_(std::move(directory)) {}
+  explicit PosixFileLock(SharedDescriptor file) : file_(std::move(file)) {}
+
   // A forked child has none of the descriptors any more. One that is a copy of this process by
   // other means than fork(3) has them, but must not unlock.
   ~PosixFileLock() override {
     if (process_ == ::getpid()) {
       struct flock request = FromFarBehind(F_UNLCK);
-      ::fcntl(file_->get(), F_OFD_SETLK, &request);  // If it fails, closing the file does it.
+      ::fcntl((*file_)->get(), F_OFD_SETLK, &request);  // If it fails, closing the file does it.
     }
   }
   PosixFileLock(const PosixFileLock&) = delete;
@@ -88,14 +73,12 @@ class PosixFileLock final : public FileLock {
 
  private:
   const pid_t process_ = ::getpid();
-  const LeftToParent<Descriptor> file_;
-  const LeftToParent<SharedDescriptor> directory_;
+  const LeftToParent<SharedDescriptor> file_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<FileLock>> LockFile(const std::string& path) {
-  FIRN_TRY_ASSIGN(SharedDescriptor directory, kept_directories.Get().Keep(ParentOf(path)));
   FIRN_TRY_ASSIGN(Descriptor file, OpenDescriptor("lock", path, O_RDWR | O_CREAT));
   struct flock request = FromFarBehind(F_WRLCK);
   if (Uninterrupted([&] { return ::fcntl(file.get(), F_OFD_SETLK, &request); }) != 0) {
@@ -104,8 +87,9 @@ Result<std::unique_ptr<FileLock>> LockFile(const std::string& path) {
     }
     return SystemError("lock", path, errno);
   }
-  return std::unique_ptr<FileLock>(
-      std::make_unique<PosixFileLock>(std::move(file), std::move(directory)));
+  auto shared = std::make_shared<const Descriptor>(std::move(file));
+  locked_files.Get().Add(ParentOf(path), shared);
+  return std::unique_ptr<FileLock>(std::make_unique<PosixFileLock>(std::move(shared)));
 }
 
 // Asks whether a reader's lock would be possible, which needs no right to write. Where the file
@@ -120,10 +104,18 @@ Result<bool> IsFileLocked(const std::string& path) {
 }
 
 Result<void> SyncNamesIn(const std::string& directory) {
-  if (const SharedDescriptor kept = kept_directories.Get().Find(directory); kept != nullptr) {
-    return SyncDirectory(*kept, directory);
+  Result<Descriptor> opened = OpenDescriptor("sync directory", directory, O_RDONLY | O_DIRECTORY);
+  if (opened) {
+    return SyncDirectory(*opened, directory);
   }
-  return SyncDirectoryAt(directory);
+  const SharedDescriptor locked = locked_files.Get().Find(directory);
+  if (opened.error().code != ErrorCode::kNoSpace || locked == nullptr) {
+    return Error{ErrorCode::kIo, std::move(opened).error().context};
+  }
+  if (::syncfs(locked->get()) != 0) {
+    return SyncError("sync directory", directory, errno);
+  }
+  return {};
 }
 
 }  // namespace firn::posix

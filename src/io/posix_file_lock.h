@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locks by which processes agree on who writes to a directory. Who holds one also keeps a
-// descriptor of the directory, so that a sync of its names needs no new one: it would be final if
-// the process had none left at that moment. Thread-safe.
+// Locks by which processes agree on who writes to a directory. Thread-safe.
 #pragma once
 
 #include <memory>
@@ -16,7 +14,8 @@ namespace firn::posix {
 Result<std::unique_ptr<FileLock>> LockFile(const std::string& path);
 Result<bool> IsFileLocked(const std::string& path);
 
-// Syncs the names in a directory, by the descriptor that is kept where a file in it is locked.
+// Syncs the names in a directory. A failed sync is final, so if the process is out of descriptors,
+// this syncs the whole file system through the descriptor of a lock in that directory.
 Result<void> SyncNamesIn(const std::string& directory);
 
 }  // namespace firn::posix

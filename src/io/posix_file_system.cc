@@ -30,6 +30,47 @@ using posix::SystemError;
 constexpr std::size_t kAppendBufferBytes = 64 << 10;
 constexpr std::uint64_t kWriteBackBytes = 1 << 20;
 
+// A descriptor for writing that can be closed between uses and reopened by path.
+class ReopenableDescriptor {
+ public:
+  explicit ReopenableDescriptor(Descriptor descriptor) : descriptor_(std::move(descriptor)) {}
+
+  int get() const { return descriptor_.get(); }
+  int Close() { return descriptor_.valid() ? descriptor_.Close() : 0; }
+
+  void Release() {
+    if (descriptor_.valid() && (released_ = IdentityOf(descriptor_))) {
+      descriptor_.Close();
+    }
+  }
+
+  Result<void> Reopen(const std::string& path) {
+    if (!released_) {
+      return {};
+    }
+    FIRN_TRY_ASSIGN(Descriptor reopened, OpenDescriptor("open", path, O_WRONLY));
+    if (IdentityOf(reopened) != released_) {
+      return Error{ErrorCode::kIo, path + ": was replaced while the database was open"};
+    }
+    descriptor_ = std::move(reopened);
+    released_.reset();
+    return {};
+  }
+
+ private:
+  // The size catches a new file that reuses the inode number.
+  using Identity = std::pair<ino_t, off_t>;
+  static std::optional<Identity> IdentityOf(const Descriptor& descriptor) {
+    struct stat status;
+    return ::fstat(descriptor.get(), &status) == 0
+               ? std::optional(Identity(status.st_ino, status.st_size))
+               : std::nullopt;
+  }
+
+  Descriptor descriptor_;
+  std::optional<Identity> released_;
+};
+
 // Buffers small appends. Every MiB the kernel is told to start writing, so that the sync at the end
 // does not find hundreds of them. The first error stays: what follows it has a hole before it.
 class PosixAppendableFile final : public AppendableFile {
@@ -59,14 +100,13 @@ class PosixAppendableFile final : public AppendableFile {
 
   Result<void> Close() override {
     FIRN_TRY(WriteBuffer());
-    if (!descriptor_.valid()) {
-      return {};
-    }
     if (descriptor_.Close() != 0 && errno != EINTR) {
       return Keep(SystemError("close", path_, errno));
     }
     return {};
   }
+
+  void ReleaseDescriptor() override { descriptor_.Release(); }
 
  private:
   Result<void> WriteBuffer() {
@@ -79,6 +119,7 @@ class PosixAppendableFile final : public AppendableFile {
     if (failure_) {
       return *failure_;
     }
+    FIRN_TRY(Keep(descriptor_.Reopen(path_)));
     FIRN_TRY(Keep(posix::WriteAt(descriptor_.get(), path_, size_, bytes)));
     size_ += bytes.size();
     if (size_ - write_back_from_ >= kWriteBackBytes) {
@@ -97,7 +138,7 @@ class PosixAppendableFile final : public AppendableFile {
   }
 
   const std::string path_;
-  Descriptor descriptor_;
+  ReopenableDescriptor descriptor_;
   std::string buffer_;
   std::uint64_t size_ = 0;
   std::uint64_t write_back_from_ = 0;
@@ -110,13 +151,18 @@ class PosixSlottedFile final : public SlottedFile {
       : path_(std::move(path)), descriptor_(std::move(descriptor)) {}
 
   Result<void> Write(std::uint64_t offset, std::string_view bytes) override {
+    FIRN_TRY(descriptor_.Reopen(path_));
     return posix::WriteAt(descriptor_.get(), path_, offset, bytes);
   }
-  Result<void> Sync() override { return posix::SyncData(descriptor_.get(), path_); }
+  Result<void> Sync() override {
+    FIRN_TRY(descriptor_.Reopen(path_));
+    return posix::SyncData(descriptor_.get(), path_);
+  }
+  void ReleaseDescriptor() override { descriptor_.Release(); }
 
  private:
   const std::string path_;
-  const Descriptor descriptor_;
+  ReopenableDescriptor descriptor_;
 };
 
 class PosixFiles final : public FileSystem {

@@ -27,6 +27,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/propagate.h"
+#include "io/descriptor_table.h"
 #include "io/posix_descriptor.h"
 
 namespace firn::posix {
@@ -39,14 +40,17 @@ std::atomic<std::uint64_t> files_opened{0};
 constinit OncePerProcess<std::atomic<std::size_t>> files_open;  // With a descriptor.
 
 // Half of the descriptors that the process may have are for others than us, and of our half some
-// are for files that are written.
+// are for locks and files that are written. Reads get a sixteenth however many databases are open.
 std::size_t OpenFilesMax() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) {
     return SIZE_MAX;
   }
   constexpr rlim_t kForWritingMax = 32;
-  return limit.rlim_cur / 2 - std::min(limit.rlim_cur / 8, kForWritingMax);
+  const std::size_t all = OpenDescriptorCount();
+  const rlim_t others = all - std::min(all, files_open.Get().load(std::memory_order_relaxed));
+  const rlim_t half = limit.rlim_cur / 2;
+  return half - std::clamp(others, std::min(half / 4, kForWritingMax), half - half / 8);
 }
 
 bool CloseIdle(std::size_t count);

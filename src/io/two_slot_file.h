@@ -61,6 +61,7 @@ class TwoSlotFile {
   // Durable once this returns; blocks on the disk. After kNoSpace either this or the slot before
   // counts until a later call succeeds. One thread at a time.
   Result<void> Write(const Encoder& encode);
+  void ReleaseDescriptor() { file_->ReleaseDescriptor(); }
 
  private:
   TwoSlotFile(std::unique_ptr<SlottedFile> file, std::uint64_t generation)

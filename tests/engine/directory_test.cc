@@ -5,6 +5,7 @@
 // one writer has it, and what it has acknowledged is there.
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -254,6 +255,31 @@ TEST(Checkpoint, ThatFailedIsNotInTheWayOfTheNext) {
       }
     }
   }
+}
+
+TEST_F(DatabaseDirectory, TwoHundredFitInto1024DescriptorsAndLeaveRoomForTheProgram) {
+  const auto open_descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  const auto open_many = [&] {
+    const rlimit limit{1024, 1024};
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+    const auto before = open_descriptors();
+    std::vector<Database> databases;
+    for (int i = 0; i < 200; ++i) {
+      databases.push_back(Database::Open(path_ + std::to_string(i)).value());
+    }
+    const bool hold_three_each = open_descriptors() - before <= 600;
+    for (Database& database : databases) {
+      database.Put("k", "v").value();
+      database.Flush().value();
+      database.Sync().value();
+    }
+    const bool all_answer = std::ranges::all_of(
+        databases, [](const Database& database) { return database.Get("k").value() == "v"; });
+    return hold_three_each && all_answer && open_descriptors() - before < 750 ? kRight : kWrong;
+  };
+  EXPECT_EQ(RunInChild(open_many), kRight);
 }
 
 }  // namespace

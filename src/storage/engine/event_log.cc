@@ -64,36 +64,28 @@ void EventLog::Report(const Event& event) {
     return;
   }
   MutexLock lock(mutex_);
-  has_failed_ = has_failed_ || !Write(AsLine(event, setup_.UnixNow()));
+  static_cast<void>(Write(AsLine(event, setup_.UnixNow())));
 }
 
+// Events are rare, so the file is opened for each and an idle database holds no descriptor for it.
 Result<void> EventLog::Write(const std::string& line) {
-  if (file_ == nullptr || end_ + line.size() > kFileBytesMax) {
-    FIRN_TRY(BeginFile());
-  }
-  FIRN_TRY(file_->Write(end_, line));
-  end_ += line.size();
-  return {};
-}
-
-Result<void> EventLog::BeginFile() {
   FileSystem& files = setup_.files();
   const std::string path = JoinPath(setup_.directory, kEventsFileName);
-  const bool is_first = file_ == nullptr;
-  file_.reset();
-  end_ = 0;
-  if (const auto before = files.OpenReadable(path)) {
-    FIRN_TRY_ASSIGN(end_, (*before)->Size());
+  std::uint64_t end = 0;
+  if (const auto existing = files.OpenReadable(path)) {
+    FIRN_TRY_ASSIGN(end, (*existing)->Size());
+  } else if (existing.error().code != ErrorCode::kNotFound) {
+    return existing.error();
   }
-  if (!is_first || end_ > kFileBytesMax / 2) {
+  if (end + line.size() > kFileBytesMax) {
     const std::string older = JoinPath(setup_.directory, kOlderEventsFileName);
     static_cast<void>(files.Delete(older));
     static_cast<void>(files.Link(path, older));
     FIRN_TRY(files.Delete(path));
-    end_ = 0;
+    end = 0;
   }
-  FIRN_TRY_ASSIGN(file_, files.OpenSlotted(path));
-  return {};
+  FIRN_TRY_ASSIGN(const auto file, files.OpenSlotted(path));
+  return file->Write(end, line);
 }
 
 }  // namespace firn

@@ -25,15 +25,11 @@ class EventLog {
  private:
   // The next line goes behind what is there, or to the start of a new file.
   Result<void> Write(const std::string& line) FIRN_REQUIRES(mutex_);
-  Result<void> BeginFile() FIRN_REQUIRES(mutex_);
 
   static constexpr std::uint64_t kFileBytesMax = std::uint64_t{1} << 20;
 
   const EngineSetup& setup_;
   Mutex mutex_;
-  std::unique_ptr<SlottedFile> file_ FIRN_GUARDED_BY(mutex_);
-  std::uint64_t end_ FIRN_GUARDED_BY(mutex_) = 0;
-  bool has_failed_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 // "12.3 MiB"

@@ -158,6 +158,7 @@ Result<void> ManifestWriter::AppendEncoded(std::span<const std::string> edits) {
   }
   FIRN_TRY(file_->Append(frames));
   FIRN_TRY(file_->Sync());
+  file_->ReleaseDescriptor();
   bytes_ += frames.size();
   position_.edit += edits.size();
   return {};

@@ -80,10 +80,12 @@ Result<std::unique_ptr<Superblock>> Superblock::Open(FileSystem& files,
 }
 
 Result<void> Superblock::Write(ManifestPosition durable, std::optional<CleanEnd> clean_end) {
-  return file_->Write([&](std::uint64_t generation, std::size_t slot_index) {
+  Result<void> written = file_->Write([&](std::uint64_t generation, std::size_t slot_index) {
     return Encode({.generation = generation, .durable = durable, .clean_end = clean_end},
                   slot_index);
   });
+  file_->ReleaseDescriptor();
+  return written;
 }
 
 }  // namespace firn
