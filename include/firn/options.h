@@ -100,7 +100,8 @@ struct Options {
 
   // Open without a lock, without background work, and without changing a byte. Turn on to look at a
   // copy or a checkpoint. While a writer has the database this is kBusy: open a checkpoint of it.
-  // If one comes later, reads that need a table which it has deleted are kBusy too. Of a damaged
+  // A writer that comes later does not disturb reads, unless it deletes a table that could not be
+  // kept open (beyond 1,024, or half the descriptor limit): those reads are kBusy. Of a damaged
   // database it serves what is whole: reads that need a damaged or missing table fail with
   // kCorruption. Of a damaged log it shows the state before the damage; keys known to be newer,
   // every scan at its end, and Verify say so.

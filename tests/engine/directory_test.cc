@@ -18,6 +18,7 @@
 #include "base/child_process_testing.h"
 #include "engine/test_engine.h"
 #include "firn/database.h"
+#include "io/posix_readable_file.h"
 #include "io/temporary_directory.h"
 
 namespace firn {
@@ -220,9 +221,11 @@ TEST_F(DatabaseDirectory, ShowsAReaderOneStateOrSaysThatItHasChanged) {
     if (!is_open) {
       ASSERT_TRUE(writer.Close().has_value());
     }
+    while (!is_open && posix::CloseIdleReadableFiles()) {  // As when descriptors run out.
+    }
     int refused = 0;
     for (int number = 0; number < kKeys; ++number) {
-      const auto value = reader.Get(Key(number));
+      const auto value = reader.Get(Key(number), {.fill_cache = false});
       if (value) {
         ASSERT_EQ(value->value(), std::string(1'000, 'a')) << Key(number);
       } else {
@@ -230,7 +233,7 @@ TEST_F(DatabaseDirectory, ShowsAReaderOneStateOrSaysThatItHasChanged) {
         ++refused;
       }
     }
-    EXPECT_GT(refused, 0);
+    EXPECT_EQ(refused == 0, is_open);
   }
 }
 

@@ -5,11 +5,13 @@
 // has been read until then is one state of the database.
 #include "storage/engine/read_only.h"
 
+#include <map>
 #include <optional>
 #include <utility>
 
 #include "base/propagate.h"
 #include "storage/engine/open.h"
+#include "storage/engine/tree/directory_listing.h"
 #include "storage/engine/tree/directory_lock.h"
 #include "storage/version/superblock.h"
 
@@ -63,7 +65,7 @@ class Unchanged {
 
 class ExplainedFile final : public ReadableFile {
  public:
-  ExplainedFile(std::shared_ptr<const Unchanged> state, std::unique_ptr<ReadableFile> base)
+  ExplainedFile(std::shared_ptr<const Unchanged> state, std::shared_ptr<ReadableFile> base)
       : state_(std::move(state)), base_(std::move(base)) {}
 
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
@@ -80,15 +82,30 @@ class ExplainedFile final : public ReadableFile {
 
  private:
   const std::shared_ptr<const Unchanged> state_;
-  const std::unique_ptr<ReadableFile> base_;
+  const std::shared_ptr<ReadableFile> base_;
 };
 
 // The files of a database that somebody else may begin to write.
 class FilesToRead final : public FileSystem {
  public:
-  explicit FilesToRead(std::shared_ptr<const Unchanged> state) : state_(std::move(state)) {}
+  // Opens the tables at once, so that they stay readable after a writer has deleted them.
+  FilesToRead(std::shared_ptr<const Unchanged> state, const std::string& directory)
+      : state_(std::move(state)) {
+    constexpr std::size_t kPinnedTablesMax = 1024;
+    DirectoryListing listing = ListDirectory(base(), directory).value_or(DirectoryListing{});
+    listing.tables.resize(std::min(listing.tables.size(), kPinnedTablesMax));
+    for (const TableName& table : listing.tables) {
+      const std::string path = JoinPath(directory, Describe(table));
+      if (auto file = base().OpenReadable(path)) {
+        pinned_.emplace(path, *std::move(file));
+      }
+    }
+  }
 
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
+    if (const auto pinned = pinned_.find(path); pinned != pinned_.end()) {
+      return std::unique_ptr<ReadableFile>(std::make_unique<ExplainedFile>(state_, pinned->second));
+    }
     Result<std::unique_ptr<ReadableFile>> file = base().OpenReadable(path);
     if (!file) {
       return state_->Explain(std::move(file).error());
@@ -142,6 +159,7 @@ class FilesToRead final : public FileSystem {
   FileSystem& base() const { return state_->files(); }
 
   const std::shared_ptr<const Unchanged> state_;
+  std::map<std::string, std::shared_ptr<ReadableFile>> pinned_;
 };
 
 }  // namespace
@@ -150,7 +168,7 @@ Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std:
                                              const Options& options) {
   const auto state = std::make_shared<const Unchanged>(environment.files, directory);
   FIRN_TRY(state->Check());
-  environment.files = std::make_shared<FilesToRead>(state);
+  environment.files = std::make_shared<FilesToRead>(state, directory);
   Result<std::shared_ptr<Engine>> engine = Recover(std::move(environment), directory, options);
   FIRN_TRY(state->Check());  // Before any error: it may be the writer's doing.
   return engine;

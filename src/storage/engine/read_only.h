@@ -3,7 +3,7 @@
 // Opening a database to read it only, which takes no lock and writes nothing. Whoever writes to the
 // database deletes files and changes others while they are read here, so the two exclude each
 // other: what has a writer is not opened, and what gets one later is served from the files that are
-// still there, or not at all.
+// still there or still open, or not at all.
 #pragma once
 
 #include <memory>
@@ -14,7 +14,7 @@
 namespace firn {
 
 // As Engine::Open, for options that say read_only. kBusy while a writer has the database, and when
-// one came meanwhile. A later read that needs a table which a writer has deleted is kBusy too.
+// one came meanwhile. A later read of a deleted table that was not kept open is kBusy too.
 Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std::string& directory,
                                              const Options& options);
 
