@@ -216,7 +216,7 @@ class Database {
   Result<void> Checkpoint(const std::string& directory);
   // A backup in `folder`, which may be on another file system: a new directory in it, with a number
   // for a name, that shares with the one before what has not changed. Each can be opened, restored,
-  // and destroyed by itself.
+  // and destroyed by itself. Backups may run concurrently; each deletes what killed ones left.
   Result<BackupInfo> Backup(const std::string& folder);
   // Makes a database of a backup in a new directory.
   static Result<void> Restore(const std::string& backup, const std::string& directory);

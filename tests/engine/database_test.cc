@@ -7,13 +7,16 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <fstream>
 #include <limits>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/random.h"
 #include "firn/resources.h"
 #include "firn/tuple_key.h"
+#include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
 
 namespace firn {
@@ -320,6 +323,52 @@ TEST(Reopening, SucceedsAfterWritesThatChangeNothing) {
     database.Close().value();
   }
   EXPECT_EQ(Database::Open(directory.path()).value().Get("a").value(), std::nullopt);
+}
+
+TEST(Backup, DeletesWhatAKilledOneLeftAndNothingElse) {
+  const TemporaryDirectory folder;
+  Database database = Database::Open("", {.in_memory = true}).value();
+  database.Put("k", "v").value();
+  std::array<std::string, 4> backups;
+  for (std::string& backup : backups) {
+    backup = database.Backup(folder.path())->directory;
+  }
+  const auto& [killed, running, damaged, foreign] = backups;
+  for (const std::string& backup : backups) {
+    std::filesystem::remove(backup + "/SUPER");
+  }
+  for (const std::string& file : {killed + "/LOCK", foreign + "/LOCK", foreign + "/notes.txt"}) {
+    std::ofstream(file).flush();
+  }
+  const auto lock = PosixFileSystem()->Lock(running + "/LOCK").value();
+  database.Backup(folder.path()).value();
+  for (const std::string& backup : backups) {
+    EXPECT_EQ(std::filesystem::exists(backup), backup != killed) << backup;
+  }
+}
+
+TEST(Backup, RunsBesideOthersInTheSameFolder) {
+  const TemporaryDirectory folder;
+  Database database = Database::Open(folder.path() + "/database").value();
+  std::vector<std::jthread> threads;
+  for (int thread = 0; thread < 4; ++thread) {
+    threads.emplace_back([&] {
+      for (int i = 0; i < 5; ++i) {
+        database.Put("k", "v").value();
+        const Result<BackupInfo> backup = database.Backup(folder.path() + "/backups");
+        ASSERT_TRUE(backup) << backup.error().Describe();
+        EXPECT_TRUE(std::filesystem::exists(backup->directory + "/SUPER"));
+      }
+    });
+  }
+}
+
+TEST(Destroy, RemovesACheckpointThatWasNeverOpened) {
+  const TemporaryDirectory folder;
+  const std::string checkpoint = folder.path() + "/checkpoint";
+  Database::Open(folder.path() + "/database")->Checkpoint(checkpoint).value();
+  Database::Destroy(checkpoint).value();
+  EXPECT_FALSE(std::filesystem::exists(checkpoint));
 }
 
 }  // namespace

@@ -54,6 +54,56 @@ Result<void> LinkOrCopy(FileSystem& files, const std::string& from, const std::s
   return {};
 }
 
+// Whether the directory holds part of a backup and nothing else. A complete backup has no LOCK, so
+// one that lost its SUPER later, and can be repaired, does not count.
+bool IsPartialBackup(FileSystem& files, const std::string& directory) {
+  const Result<SuperSlot> super = Superblock::Read(files, directory);
+  if (super || (super.error().code != ErrorCode::kNotFound &&
+                super.error().code != ErrorCode::kCorruption)) {
+    return false;
+  }
+  bool has_table = false;
+  bool has_lock = false;
+  bool has_metadata = false;
+  for (const std::string& name : files.List(directory).value_or(std::vector<std::string>())) {
+    if (ParseTableName(name)) {
+      has_table = true;
+    } else if (name == kLockFileName) {
+      has_lock = true;
+    } else if (name == kSuperFileName || ParseManifestName(name)) {
+      has_metadata = true;
+    } else {
+      return false;
+    }
+  }
+  return has_table && (has_lock || !has_metadata);
+}
+
+// A running backup locks its directory before it copies the first table.
+void DeleteIfAbandoned(FileSystem& files, const std::string& directory) {
+  if (IsPartialBackup(files, directory)) {
+    const auto lock = files.Lock(JoinPath(directory, kLockFileName));
+    if (lock && IsPartialBackup(files, directory)) {
+      DeleteCopy(files, directory);
+    }
+  }
+}
+
+// Creates the first free directory after `last`. Concurrent backups each get their own.
+Result<std::string> CreateNextDirectory(FileSystem& files, const std::string& folder,
+                                        std::uint64_t last) {
+  for (;;) {
+    std::string directory = JoinPath(folder, NameOf(++last));
+    const Result<void> created = files.CreateDirectory(directory);
+    if (created) {
+      return directory;
+    }
+    if (created.error().code != ErrorCode::kAlreadyExists) {
+      return created.error();
+    }
+  }
+}
+
 Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::string& to) {
   FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(files, from));
   for (const TableName& table : listing.tables) {
@@ -71,10 +121,12 @@ Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::s
 }  // namespace
 
 Result<BackupInfo> Engine::Backup(const std::string& folder) {
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
   FileSystem& files = *setup_.copies();
   const std::string whole_name = files.WholeName(folder);
-  if (!files.List(whole_name)) {
-    FIRN_TRY(files.CreateDirectory(whole_name));
+  if (Result<void> created = files.CreateDirectory(whole_name);
+      !created && !files.List(whole_name)) {
+    return std::move(created).error();
   }
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(whole_name));
   std::uint64_t last = 0;
@@ -83,10 +135,15 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
     if (const auto number = NumberIn(name); number && *number > last) {
       last = *number;
       const std::string directory = JoinPath(whole_name, name);
-      previous = files.OpenReadable(JoinPath(directory, kSuperFileName)) ? directory : previous;
+      DeleteIfAbandoned(files, directory);
+      previous = Superblock::Read(files, directory) ? directory : previous;
     }
   }
-  BackupInfo info{.directory = JoinPath(whole_name, NameOf(last + 1))};
+  BackupInfo info;
+  FIRN_TRY_ASSIGN(info.directory, CreateNextDirectory(files, whole_name, last));
+  // On a file system without locks the backup goes ahead, and nothing there counts as abandoned.
+  const std::string lock_path = JoinPath(info.directory, kLockFileName);
+  const auto lock = files.Lock(lock_path);
   const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
     ++info.tables;
     const std::string name = from.substr(from.find_last_of('/') + 1);
@@ -102,7 +159,11 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
     info.bytes_copied += bytes;
     return {};
   };
-  FIRN_TRY(CopyInto(info.directory, copy));
+  if (Result<void> copied = CopyTo(info.directory, *version, copy); !copied) {
+    DeleteCopy(files, info.directory);
+    return std::move(copied).error();
+  }
+  static_cast<void>(files.Delete(lock_path));
   return info;
 }
 
@@ -113,6 +174,7 @@ Result<void> Database::Restore(const std::string& backup, const std::string& dir
   if (!files->OpenReadable(JoinPath(from, kSuperFileName))) {
     return Error{ErrorCode::kNotFound, from + ": no backup in it"};
   }
+  FIRN_TRY(Superblock::Read(*files, from));
   if (const auto names = files->List(to); names && !names->empty()) {
     return Error{ErrorCode::kAlreadyExists, to + ": a restored database needs a new directory"};
   } else if (!names) {

@@ -26,24 +26,8 @@ TableList AllTables(const Version& version) {
 // The flush puts everything acknowledged before the call into tables, so that no log has to be
 // copied: a live segment must never be linked, for its bytes go on changing. The version that is
 // held keeps the files from being deleted meanwhile.
-Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
-  return CopyInto(directory,
-                  [this](const std::string& from, const std::string& to) -> Result<void> {
-                    if (setup_.copies() == setup_.environment.files) {
-                      return setup_.files().Link(from, to);
-                    }
-                    FIRN_TRY(CopyFile(setup_.files(), from, *setup_.copies(), to));
-                    return {};
-                  });
-}
-
-Result<AppliedPoint> Engine::CopyInto(const std::string& directory, const TableCopier& copy) {
+Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
   FIRN_TRY(CheckOpen());
-  FileSystem& files = *setup_.copies();
-  const std::string whole_name = files.WholeName(directory);
-  if (Result<std::vector<std::string>> names = files.List(whole_name); names) {
-    return Error{ErrorCode::kAlreadyExists, whole_name + ": a checkpoint needs a new directory"};
-  }
   // Also what was applied without a write, such as a change of membership, has to be in an edit.
   FIRN_TRY_ASSIGN(const std::uint64_t applied, write_path_.AppliedIndex());
   if (const auto view = CurrentViewReference(); !view->active->empty() ||
@@ -51,7 +35,24 @@ Result<AppliedPoint> Engine::CopyInto(const std::string& directory, const TableC
                                                 view->version->applied().index < applied) {
     FIRN_TRY(Flush());
   }
-  const std::shared_ptr<const Version> version = CurrentViewReference()->version;
+  return CurrentViewReference()->version;
+}
+
+Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
+  FIRN_TRY(CheckOpen());
+  FileSystem& files = *setup_.copies();
+  const std::string whole_name = files.WholeName(directory);
+  if (files.List(whole_name)) {
+    return Error{ErrorCode::kAlreadyExists, whole_name + ": a checkpoint needs a new directory"};
+  }
+  const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
+    if (&files == &setup_.files()) {
+      return files.Link(from, to);
+    }
+    FIRN_TRY(CopyFile(setup_.files(), from, files, to));
+    return {};
+  };
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
   FIRN_TRY(files.CreateDirectory(whole_name));
   if (Result<void> copied = CopyTo(whole_name, *version, copy); !copied) {
     DeleteCopy(files, whole_name);

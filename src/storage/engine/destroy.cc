@@ -18,11 +18,12 @@ namespace firn {
 Result<void> Database::Destroy(const std::string& directory) {
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   const std::string path = files->WholeName(directory);
-  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(*files, path));
+  FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(*files, path));
   if (!listing.has_super) {
     return Error{ErrorCode::kNotFound, path + ": no database in it"};
   }
   FIRN_TRY_ASSIGN(const auto lock, LockDirectory(*files, path, {.create_if_missing = false}));
+  FIRN_TRY_ASSIGN(listing, ListDirectory(*files, path));  // Locking may have created LOCK.
   std::vector<std::string> names;
   names.reserve(listing.tables.size() + listing.segments.size() + listing.manifests.size());
   for (const TableName& table : listing.tables) {

@@ -197,7 +197,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> FlushActive();
   // Links or copies a table under another path.
   using TableCopier = std::function<Result<void>(const std::string& from, const std::string& to)>;
-  Result<AppliedPoint> CopyInto(const std::string& directory, const TableCopier& copy);
+  // Returns a version that holds every acknowledged write.
+  Result<std::shared_ptr<const Version>> FlushForCopy();
   Result<void> CopyTo(const std::string& directory, const Version& version,
                       const TableCopier& copy) const;
   bool IsOpen() const;
