@@ -127,10 +127,14 @@ class Database {
   // where there is none; kBusy while somebody has it open.
   static Result<void> Destroy(const std::string& directory);
 
+  // An empty handle, to be assigned later. Like a moved-from one, it behaves as a closed database.
+  Database() noexcept;
   explicit Database(std::unique_ptr<internal::DatabaseHandle> handle);
   Database(Database&&) noexcept;
   Database& operator=(Database&&) noexcept;
   ~Database();  // Closes; an error of closing is lost, so call Close to see it.
+
+  bool is_open() const;
 
   // A keyspace of the database: all of this class, with keys of its own, which no other sees. It is
   // made if it is not there; there may be thousands. Batches and snapshots span them. Flushes,
@@ -237,6 +241,8 @@ class Database {
  private:
   friend class Transaction;
   friend class WriteBatch;
+  [[gnu::visibility("hidden")]] const internal::DatabaseHandle& handle() const;
+
   std::unique_ptr<internal::DatabaseHandle> handle_;
 };
 

@@ -371,5 +371,21 @@ TEST(Destroy, RemovesACheckpointThatWasNeverOpened) {
   EXPECT_FALSE(std::filesystem::exists(checkpoint));
 }
 
+TEST(EmptyHandle, BehavesAsAClosedDatabaseUntilItIsAssigned) {
+  Database database;
+  EXPECT_FALSE(database.is_open());
+  EXPECT_EQ(database.Put("k", "v").error().code, ErrorCode::kClosed);
+  EXPECT_EQ(database.Scan().status().error().code, ErrorCode::kClosed);
+  EXPECT_EQ(database.Begin().Get("k").error().code, ErrorCode::kClosed);
+  EXPECT_EQ(database.Keyspace("users").error().code, ErrorCode::kClosed);
+  EXPECT_EQ(database.ChangesSince(0).error().code, ErrorCode::kClosed);
+  EXPECT_EQ(database.GetStatistics().gets, 0u);
+  database.Close().value();
+  database = Database::Open("", {.in_memory = true}).value();
+  const Database other = std::move(database);
+  EXPECT_TRUE(other.is_open());
+  EXPECT_EQ(database.Get("k").error().code, ErrorCode::kClosed);
+}
+
 }  // namespace
 }  // namespace firn

@@ -60,6 +60,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   ~Engine();
 
   Result<void> Close();
+  bool IsOpen() const;
+  Result<void> CheckOpen() const;
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
   Result<void> Sync();
@@ -201,8 +203,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<std::shared_ptr<const Version>> FlushForCopy();
   Result<void> CopyTo(const std::string& directory, const Version& version,
                       const TableCopier& copy) const;
-  bool IsOpen() const;
-  Result<void> CheckOpen() const;
   Result<void> CheckReadable(const Snapshot* snapshot) const;
   Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& options) const;
   static Result<void> CheckOperations(CommitRequest& request);

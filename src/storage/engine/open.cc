@@ -46,6 +46,12 @@ class Opener {
             " --to NEW' makes a new database of all that can be read"};
   }
 
+  std::shared_ptr<Engine> MakeClosed() {
+    catalog_ = Catalog::Fresh(setup_.environment.files, setup_.directory, tables_);
+    active_ = std::make_shared<Memtable>();
+    return MakeEngine();
+  }
+
  private:
   Result<std::shared_ptr<Engine>> Open() {
     FIRN_TRY_ASSIGN(lock_, LockDirectory(files(), setup_.directory, setup_.options));
@@ -351,22 +357,26 @@ class Opener {
                                      .applied = {}});
   }
 
-  Result<std::shared_ptr<Engine>> StartEngine() {
+  std::shared_ptr<Engine> MakeEngine() {
     auto view = std::make_shared<View>();
     view->active = active_;
     view->frozen_newest_first = std::move(frozen_);
     view->version = catalog_->version();
     view->oldest_readable = last_sequence_;
     view->not_shown = std::move(not_shown_);
+    return {new Engine(setup_, std::move(memory_),
+                       {.tables = std::move(tables_),
+                        .catalog = std::move(catalog_),
+                        .view = std::move(view),
+                        .lock = std::move(lock_)}),
+            Engine::Ending()};
+  }
+
+  Result<std::shared_ptr<Engine>> StartEngine() {
     const AppliedPoint applied = catalog_->version()->applied();
     LogSetup log = SetupOfLog();
     const std::vector<std::string> orphans = Orphans();
-    const std::shared_ptr<Engine> engine(new Engine(setup_, std::move(memory_),
-                                                    {.tables = std::move(tables_),
-                                                     .catalog = std::move(catalog_),
-                                                     .view = std::move(view),
-                                                     .lock = std::move(lock_)}),
-                                         Engine::Ending());
+    const std::shared_ptr<Engine> engine = MakeEngine();
     Engine::Start start;  // Goes before the engine, of which the log asks things.
     start.writing.last_sequence = last_sequence_;
     start.writing.applied = applied;
@@ -451,6 +461,10 @@ class Opener {
 Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
                                         const Options& options) {
   return Opener(std::move(environment), directory, options).Run();
+}
+
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
+  return Opener(std::move(environment), "", {}).MakeClosed();
 }
 
 }  // namespace firn

@@ -25,4 +25,7 @@ namespace firn {
 Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
                                         const Options& options);
 
+// An engine that never starts: it has no files or threads, and fails every call with kClosed.
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
+
 }  // namespace firn
