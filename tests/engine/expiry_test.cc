@@ -256,5 +256,19 @@ TEST(Expiry, OperandsOfEarlierVersionsAreApplied) {
       combiner.AddNewer(WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1)), {10}));
 }
 
+TEST(Expiry, AFewLongLivedEntriesDoNotKeepExpiredOnesOnDisk) {
+  TestEngine engine;
+  engine.Open({}).value();
+  Database database = engine.Handle();
+  for (int i = 0; i < 1'000; ++i) {
+    const milliseconds lifetime = i % 500 == 0 ? std::chrono::days(30) : milliseconds(5'000);
+    database.Put(std::to_string(i), "value", {.expire_after = lifetime}).value();
+  }
+  database.CompactRange().value();
+  engine.scheduler().Advance(std::chrono::minutes(1));
+  engine.scheduler().RunUntilIdle();
+  EXPECT_EQ(engine.EntriesInTables(), 2u);
+}
+
 }  // namespace
 }  // namespace firn

@@ -334,6 +334,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = tree_.output_setup();
   output.now = now;
+  output.needs_expired_entries = true;
   output.clean_up_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
   const bool is_early = lane == Lane::kFlush && !IsLevel0Full();

@@ -67,7 +67,9 @@ Result<void> TableWriter::Add(const Entry& entry) {
   }
   last_stands_alone_ = stands_alone;
   if (entry.kind == Kind::kPutWithExpiry) {
-    expiries_.Add(ExpiryOf(entry.value));
+    if (!options_.needs_expired_entries || !IsExpired(entry.value, options_.now)) {
+      expiries_.Add(ExpiryOf(entry.value), entry.key.size() + entry.value.size());
+    }
   } else if (entry.kind == Kind::kMerge) {
     holds_operands_ = holds_operands_ || HasTimes(entry.value);
   }
@@ -163,7 +165,7 @@ Result<BlockExtent> TableWriter::StoreLargeValue() {
     buffer_.resize(piece_start + bytes);
     FIRN_TRY(value->Read({buffer_.data() + piece_start, bytes}));
     if (std::exchange(large_value_expires_, false)) {
-      expiries_.Add(ExpiryOf(std::string_view(buffer_).substr(piece_start)));
+      expiries_.Add(ExpiryOf(std::string_view(buffer_).substr(piece_start)), large_value_bytes_);
     }
     content.Add(std::string_view(buffer_).substr(piece_start));
     left -= bytes;

@@ -43,7 +43,9 @@ struct TableWriterOptions {
   const KeyspaceCodecs* codecs = nullptr;  // Of keyspaces that have others. May be null.
   // Room for filter hashes is set aside at once when this is known. 0: it is not.
   std::size_t expected_entries = 0;
-  UnixTime now{0};  // ExpiryCensus
+  UnixTime now{0};
+  // Entries that expired before `now` are needed: compacting the table again would not drop them.
+  bool needs_expired_entries = false;
 };
 
 class TableWriter {
@@ -76,8 +78,10 @@ class TableWriter {
   Result<TableProperties> Complete();
   ProvisionalFile TakeFile() { return std::move(file_); }
 
-  // When at least half of the entries of the completed table have expired; 0: never.
-  UnixTime half_is_over() const { return expiries_.HalfIsOver(properties_.entry_count); }
+  // When at least half of the bytes of the completed table have expired; 0: never.
+  UnixTime half_is_over() const {
+    return expiries_.HalfExpiredAt(properties_.key_bytes + properties_.value_bytes);
+  }
 
   // Whether there are operands that have times, which earlier versions do not know.
   bool holds_operands() const { return holds_operands_; }

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -46,27 +48,41 @@ inline std::string_view WithoutExpiry(std::string_view stored) {
   return stored.substr(kExpiryBytes);
 }
 
-// When half of what a table holds is over: then it is worth writing again. What is over already
-// when it is written has to stay, and does not count.
+// Finds the time at which half of a table's bytes have expired, which makes it worth compacting.
+// Remaining lifetimes are rounded up by at most a quarter, so that entries that expire at about the
+// same time are dropped by one compaction.
 class ExpiryCensus {
  public:
   explicit ExpiryCensus(UnixTime now) : now_(now) {}
 
-  void Add(UnixTime expires) {
-    if (expires > now_ || now_.count() == 0) {
-      ++count_;
-      latest_ = std::max(latest_, expires);
-    }
+  void Add(UnixTime expires, std::uint64_t bytes) {
+    const auto remaining = static_cast<std::uint64_t>((std::max(expires, now_) - now_).count());
+    const auto shift = static_cast<unsigned>(std::bit_width(remaining >> 3));
+    Bucket& bucket = buckets_[4 * shift + (remaining >> shift)];
+    bucket.bytes += bytes;
+    bucket.latest = std::max({bucket.latest, expires, UnixTime(1)});
   }
-  // Of so many entries, or never: 0.
-  UnixTime HalfIsOver(std::uint64_t entries) const {
-    return count_ > 0 && 2 * count_ >= entries ? latest_ : UnixTime{0};
+
+  // Returns 0 if less than half ever expires.
+  UnixTime HalfExpiredAt(std::uint64_t table_bytes) const {
+    std::uint64_t expired = 0;
+    for (const Bucket& bucket : buckets_) {
+      expired += bucket.bytes;
+      if (expired * 2 >= table_bytes) {
+        return bucket.latest;
+      }
+    }
+    return UnixTime{0};
   }
 
  private:
+  struct Bucket {
+    std::uint64_t bytes = 0;
+    UnixTime latest{0};
+  };
+
   const UnixTime now_;
-  std::uint64_t count_ = 0;
-  UnixTime latest_{0};
+  std::array<Bucket, 256> buckets_{};
 };
 
 }  // namespace firn

@@ -21,6 +21,7 @@ Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries) {
                                .codecs = setup_.codecs,
                                .expected_entries = expected_entries,
                                .now = setup_.now,
+                               .needs_expired_entries = setup_.needs_expired_entries,
                            }));
   return {};
 }

@@ -34,7 +34,8 @@ class TableOutput {
     const KeyspaceCodecs* codecs = nullptr;  // Null: all blocks have the codec of the options.
     std::uint64_t seed = 0;
     SequenceNumber clean_up_to{};  // TableMeta
-    UnixTime now{0};               // Entries that have expired by then were kept for a reason.
+    UnixTime now{0};
+    bool needs_expired_entries = false;  // TableWriterOptions
   };
 
   // Destruction deletes the file of a table that was begun and not finished.

@@ -191,7 +191,8 @@ TableOutput::Setup Tree::output_setup() const {
           .catalog = *catalog_,
           .options = setup_.options,
           .codecs = setup_.codecs.get(),
-          .seed = setup_.environment.seed};
+          .seed = setup_.environment.seed,
+          .now = setup_.UnixNow()};
 }
 
 // What cannot be deleted now, the next opening deletes.
