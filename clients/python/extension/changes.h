@@ -73,6 +73,9 @@ class HeldTransaction final : public Reader {
   bool has_ended() const { return state_->has_ended(); }
 
  private:
+  // Entries that are read ahead can conflict too.
+  std::size_t FirstFetch() const override { return 1; }
+
   // One thread of Python at a time.
   struct State {
     explicit State(Transaction begun) : transaction(std::move(begun)) {}

@@ -59,7 +59,7 @@ bool HasAny(const Reader& reader) {
 
 std::unique_ptr<Scan> Reader::NewScan(const ScanOptions& options, Scan::Yields yields) const {
   return std::make_unique<Scan>(family_->Add(NewIterator(options), "scan's database"),
-                                options.reverse, yields);
+                                options.reverse, yields, FirstFetch());
 }
 
 py::object ReadOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot) {

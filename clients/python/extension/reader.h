@@ -26,6 +26,8 @@ class Reader {
   std::unique_ptr<Scan> NewScan(const ScanOptions& options, Scan::Yields yields) const;
 
  protected:
+  // How many entries a scan reads before it yields the first. Each later fetch doubles that.
+  virtual std::size_t FirstFetch() const { return 16; }
   const std::shared_ptr<Family>& family() const { return family_; }
 
  private:

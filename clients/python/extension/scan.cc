@@ -59,15 +59,19 @@ void Scan::Fetch() {
 
 Result<void> Scan::FetchFrom(Iterator& iterator) {
   bytes_.clear();
-  if (!std::exchange(has_begun_, true)) {
-    reverse_ ? iterator.SeekToLast() : iterator.SeekToFirst();
-  }
-  while (iterator.valid() && entries_.size() < fetches_ && bytes_.size() < kFetchBytes) {
+  while (entries_.size() < fetches_ && bytes_.size() < kFetchBytes) {
+    if (!std::exchange(has_begun_, true)) {
+      reverse_ ? iterator.SeekToLast() : iterator.SeekToFirst();
+    } else if (iterator.valid()) {
+      reverse_ ? iterator.Prev() : iterator.Next();
+    }
+    if (!iterator.valid()) {
+      break;
+    }
     bytes_.append(yields_ == Yields::kValues ? std::string_view() : iterator.key());
     const std::size_t key = bytes_.size();
     bytes_.append(yields_ == Yields::kKeys ? std::string_view() : iterator.value());
     entries_.push_back({key, bytes_.size()});
-    reverse_ ? iterator.Prev() : iterator.Next();
   }
   fetches_ = std::min(2 * fetches_, kFetchMax);
   // What was read before a failure is good: the failure comes after it.

@@ -18,8 +18,9 @@ class Scan {
  public:
   enum class Yields : std::uint8_t { kEntries, kKeys, kValues };
 
-  Scan(std::shared_ptr<Held<Iterator>> iterator, bool reverse, Yields yields)
-      : iterator_(std::move(iterator)), reverse_(reverse), yields_(yields) {}
+  Scan(std::shared_ptr<Held<Iterator>> iterator, bool reverse, Yields yields,
+       std::size_t first_fetch)
+      : iterator_(std::move(iterator)), reverse_(reverse), yields_(yields), fetches_(first_fetch) {}
 
   // StopIteration at the end.
   py::object Next();
@@ -40,7 +41,7 @@ class Scan {
   const Yields yields_;
   bool has_begun_ = false;
   bool is_fetching_ = false;
-  std::size_t fetches_ = 16;  // Entries: a short scan reads little in vain, a long one goes fast.
+  std::size_t fetches_;  // Entries: a short scan reads little in vain, a long one goes fast.
 
   // What was fetched, back to back.
   std::string bytes_;

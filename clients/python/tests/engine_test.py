@@ -108,6 +108,15 @@ def test_snapshots_show_one_moment(database):
         snapshot["a"]  # pylint: disable=pointless-statement
 
 
+def test_taking_the_first_job_does_not_conflict_with_a_producer(database):
+    database["job:1"] = "first"
+    with database.transaction() as transaction:
+        key = next(iter(transaction))
+        database["job:2"] = "second"
+        del transaction[key]
+    assert list(database) == [b"job:2"]
+
+
 def test_a_transaction_conflicts_with_whoever_changes_what_it_reads(database):
     database["seats"] = "2"
     with pytest.raises(firn.Conflict), database.transaction() as transaction:
