@@ -16,7 +16,7 @@
 #include "storage/engine/open_bulk_load.h"
 #include "storage/engine/open_transaction.h"
 
-namespace firn {
+namespace firn::bulk_load_test {
 namespace {
 
 // Of a load over "k" that is finished while others begin to read.
@@ -128,5 +128,27 @@ TEST(BulkLoad, ALargeOneBesideASnapshotIsSeenWhole) {
   EXPECT_EQ(database.Get("after").value(), "it");
 }
 
+TEST(BulkLoad, IsVisibleInARangeThatAScanFoundEmptyMeanwhile) {
+  TestEngine engine;
+  engine.Open({.auto_compaction = false}).value();
+  Database database = engine.Handle();
+  for (const bool deletes : {false, true}) {
+    for (int i = 1'000; i < 2'000; ++i) {
+      (deletes ? database.Delete(std::to_string(i)) : database.Put(std::to_string(i), "")).value();
+    }
+    database.Flush().value();
+  }
+  const auto first_key = [&database] {
+    Iterator rows = database.NewIterator();
+    rows.SeekToFirst();
+    return std::string(rows.valid() ? rows.key() : "none");
+  };
+  BulkLoad load = database.BeginBulkLoad().value();
+  load.Put("1900", "loaded").value();
+  EXPECT_EQ(first_key(), "none");
+  load.Finish().value();
+  EXPECT_EQ(first_key(), "1900");
+}
+
 }  // namespace
-}  // namespace firn
+}  // namespace firn::bulk_load_test

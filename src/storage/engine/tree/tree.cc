@@ -117,6 +117,9 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
   const auto show = [&] {
     view_->Change([&](View& view) {
       view.version = catalog_->version();
+      if (change.show_if) {  // A bulk load fills ranges that later scans may have found empty.
+        view.empty_ranges = std::make_shared<EmptyRanges>();
+      }
       view.oldest_readable = std::max(view.oldest_readable, change.oldest_readable);
       if (change.drops_oldest_frozen) {
         view.frozen_newest_first.pop_back();

@@ -52,7 +52,7 @@ struct View final : ReadOwner {
   // that chose an older sequence chooses again (docs/invariants.md I-E2).
   SequenceNumber oldest_readable;
   std::shared_ptr<const NotShown> not_shown;  // Mostly null.
-  // What scans have learnt; the same for all Views of a database.
+  // What scans have learnt; shared by all Views between two bulk loads.
   std::shared_ptr<EmptyRanges> empty_ranges = std::make_shared<EmptyRanges>();
 
   // Of a transaction, which alone sees it, above all else: its writes, with sequences that no other
