@@ -18,8 +18,9 @@
 #include "firn/tuple_key.h"
 #include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
+#include "storage/keyspace.h"
 
-namespace firn {
+namespace firn::database_test {
 namespace {
 
 std::string Number(int number) { return std::to_string(1'000'000 + number); }
@@ -387,5 +388,30 @@ TEST(EmptyHandle, BehavesAsAClosedDatabaseUntilItIsAssigned) {
   EXPECT_EQ(database.Get("k").error().code, ErrorCode::kClosed);
 }
 
+TEST(Checkpoint, KeepsRangeDeletesThatAreWrittenToIt) {
+  const TemporaryDirectory folder;
+  Database database = Database::Open(folder.path() + "/database").value();
+  for (const char* key : {"a", "b", "c", "d"}) {
+    database.Put(key, "").value();
+  }
+  database.DeleteRange("c", "z").value();
+  database.CompactRange().value();
+  // The second copy no longer knows the sequence of the range delete that its table has applied.
+  for (const char* copy : {"/first", "/second"}) {
+    database.Checkpoint(folder.path() + copy).value();
+    database = Database::Open(folder.path() + copy).value();
+  }
+  database.DeleteRange("a", "b").value();
+  database.Flush().value();
+  EXPECT_EQ(database.Get("a").value(), std::nullopt);
+}
+
+TEST(EmptyKey, IsNotWrittenByARangeDeleteThatCoversNothing) {
+  Database database = Database::Open("", {.in_memory = true}).value();
+  database.Put("", "kept").value();
+  database.DeleteRange(kKeyspaceMark, kKeyspacesEnd).value();
+  EXPECT_EQ(database.Get("").value(), "kept");
+}
+
 }  // namespace
-}  // namespace firn
+}  // namespace firn::database_test

@@ -136,6 +136,9 @@ Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& 
     return engine_->Write(request, options);
   }
   FIRN_TRY_ASSIGN(const PlacedBatch placed, Place(batch, options.expire_after));
+  if (placed.operations.empty()) {  // A request without operations would put the empty key.
+    return engine_->CheckOpen();
+  }
   request.operations = placed.operations;
   request.keyspaces = placed.keyspaces;
   return engine_->Write(request, options);

@@ -327,7 +327,7 @@ class Opener {
   Result<void> StartManifest() {
     constexpr std::size_t kSegmentsMax = 8;
     const std::size_t segments = NeededSegments().size();
-    if (segments > 0 && active_->empty() && frozen_.empty()) {
+    if (active_->empty() && frozen_.empty() && (SkipAppliedRangeDeletes() || segments > 0)) {
       VersionEdit edit;
       edit.min_wal = first_new_segment_;
       edit.last_sequence = last_sequence_;  // Also of writes that have changed nothing.
@@ -338,6 +338,16 @@ class Opener {
       frozen_.front().next_wal = first_new_segment_;
     }
     return catalog_->StartManifest();
+  }
+
+  // Checkpoints and backups of release 3a37f27 may record a last sequence below the range
+  // tombstones that their tables have applied. Returns whether this is one.
+  bool SkipAppliedRangeDeletes() {
+    const SequenceNumber recorded = last_sequence_;
+    catalog_->version()->ForEachTable([this](int, const TableMeta& table) {
+      last_sequence_ = std::max(last_sequence_, table.clean_up_to);
+    });
+    return last_sequence_ > recorded;
   }
 
   std::vector<WalNumber> NeededSegments() const {
