@@ -40,12 +40,7 @@ set_target_properties(firn_bench PROPERTIES
 target_link_libraries(firn_bench PRIVATE firn_build_flags firn_bench_parts)
 
 if(FIRN_TESTS)
-  firn_test(bench_test SOURCES options_test.cc report_test.cc rows_test.cc LINKS firn_bench_parts
-    LABELS unit plain)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME smoke.bench COMMAND Python3::Interpreter
-    ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py)
-  set_tests_properties(smoke.bench PROPERTIES LABELS smoke TIMEOUT 300
-    COST ${FIRN_COST_OF_LONG_TESTS}
-    ENVIRONMENT "FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>;PYTHONDONTWRITEBYTECODE=1")
+  firn_test(bench_test SOURCES options_test.cc report_test.cc rows_test.cc LINKS firn_bench_parts)
+  firn_python_test(smoke.bench extended SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
+    ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
 endif()

@@ -23,7 +23,7 @@ bool WriteFile(const std::string& path, const std::string& text) {
 }
 
 // Where groups for memory are made, and the file of the limit in each.
-struct Place {
+struct GroupPlace {
   std::string directory;
   std::string limit_file;
 };
@@ -40,7 +40,7 @@ std::string OwnGroup() {
   return "";
 }
 
-Result<Place> FindPlace() {
+Result<GroupPlace> FindPlace() {
   std::ifstream mounts("/proc/mounts");
   for (std::string line; std::getline(mounts, line);) {
     std::istringstream words(line);
@@ -51,15 +51,15 @@ Result<Place> FindPlace() {
     words >> device >> directory >> type >> flags;
     if (type == "cgroup" && ("," + flags + ",").find(",memory,") != std::string::npos) {
       const std::string own = directory + OwnGroup();
-      return Place{.directory = ::access(own.c_str(), W_OK) == 0 ? own : directory,
-                   .limit_file = "memory.limit_in_bytes"};
+      return GroupPlace{.directory = ::access(own.c_str(), W_OK) == 0 ? own : directory,
+                        .limit_file = "memory.limit_in_bytes"};
     }
     std::string controllers;
     if (type == "cgroup2" &&
         std::getline(std::ifstream(directory + "/cgroup.controllers"), controllers) &&
         (" " + controllers + " ").find(" memory ") != std::string::npos) {
       WriteFile(directory + "/cgroup.subtree_control", "+memory");  // As a rule it is there.
-      return Place{.directory = directory, .limit_file = "memory.max"};
+      return GroupPlace{.directory = directory, .limit_file = "memory.max"};
     }
   }
   return Unsupported("no cgroup with a memory controller is mounted");
@@ -69,7 +69,7 @@ Result<Place> FindPlace() {
 
 Result<MemoryGroup> MemoryGroup::Make(std::uint64_t limit_bytes) {
   static int count = 0;
-  Result<Place> place = FindPlace();
+  Result<GroupPlace> place = FindPlace();
   if (!place) {
     return place.error();
   }

@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace firn::bench {
+namespace firn::bench::options_test {
 namespace {
 
 BenchOptions Parsed(const std::vector<std::string>& arguments) {
@@ -104,4 +104,4 @@ TEST(BenchOptions, RefuseWhatMakesNoSense) {
 }
 
 }  // namespace
-}  // namespace firn::bench
+}  // namespace firn::bench::options_test

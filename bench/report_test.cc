@@ -5,7 +5,7 @@
 
 #include "svg_plot.h"
 
-namespace firn::bench {
+namespace firn::bench::report_test {
 namespace {
 
 class ReportTest : public testing::Test {
@@ -143,4 +143,4 @@ TEST(Plots, DrawOnePointWithoutDividingByZero) {
 }
 
 }  // namespace
-}  // namespace firn::bench
+}  // namespace firn::bench::report_test

@@ -10,7 +10,7 @@
 #include "workload.h"
 #include "zipfian.h"
 
-namespace firn::bench {
+namespace firn::bench::rows_test {
 namespace {
 
 TEST(EntryMaker, MakesKeysThatSortAsTheirNumbers) {
@@ -149,4 +149,4 @@ TEST(Families, MixesAddUpToAHundred) {
 }
 
 }  // namespace
-}  // namespace firn::bench
+}  // namespace firn::bench::rows_test

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# How every target of the project is compiled, and the three kinds of target there are.
+# How every target of the project is compiled.
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -21,11 +21,17 @@ endif()
 # The parts that parse bytes from outside are the ones whose branches guide the fuzzer.
 set(FIRN_FUZZED_PARTS wal table version backup node replica peer connections http)
 
+# Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
+# 2.5 times faster under sanitizers.
+set(FIRN_HOT_PARTS base io io_testing ranges values wal memtable table version compaction engine)
+
 # Headers of others that cost most of what a small file costs are parsed once for all of a kind. A
 # file that lacks an include of its own is found by the preset lint and by a release, where parts
 # have none.
-set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <cstdint> <functional> <map> <memory>
-  <optional> <span> <string> <string_view> <utility> <variant> <vector>)
+set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque>
+  <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <string_view>
+  <thread> <unordered_map> <unordered_set> <utility> <variant> <vector>)
+set(FIRN_HEADERS_hot_part ${FIRN_HEADERS_part})
 set(FIRN_HEADERS_fuzzed_part ${FIRN_HEADERS_part})
 set(FIRN_HEADERS_test ${FIRN_HEADERS_part} <gtest/gtest.h>)
 set(FIRN_HEADERS_rpc <grpcpp/grpcpp.h>
@@ -49,8 +55,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
     -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 
-# firn_precompile(TARGET KIND): gives TARGET the precompiled headers of its KIND: part, fuzzed_part,
-# test or rpc.
+# firn_precompile(TARGET KIND): gives TARGET the precompiled headers of its KIND: part, hot_part,
+# fuzzed_part, test or rpc.
 function(firn_precompile target kind)
   set(owner firn_precompiled_${kind})
   if(NOT TARGET ${owner})
@@ -64,6 +70,8 @@ function(firn_precompile target kind)
     endif()
     if(kind STREQUAL rpc)
       target_link_libraries(${owner} PRIVATE firn_proto)
+    elseif(kind STREQUAL hot_part)
+      target_compile_options(${owner} PRIVATE -O1)
     elseif(kind STREQUAL fuzzed_part)
       target_compile_options(${owner} PRIVATE -fsanitize=fuzzer-no-link)
     endif()
@@ -87,6 +95,9 @@ function(firn_part name)
   if(FIRN_FUZZ AND name IN_LIST FIRN_FUZZED_PARTS)
     target_compile_options(firn_${name} PRIVATE -fsanitize=fuzzer-no-link)
     firn_precompile(firn_${name} fuzzed_part)
+  elseif(FIRN_OPTIMIZE_HOT_PARTS AND name IN_LIST FIRN_HOT_PARTS)
+    target_compile_options(firn_${name} PRIVATE -O1)
+    firn_precompile(firn_${name} hot_part)
   elseif(PART_PRECOMPILED)
     firn_precompile(firn_${name} ${PART_PRECOMPILED})
   elseif(FIRN_TESTS)
@@ -102,73 +113,6 @@ function(firn_part name)
       BASE_DIRS ${PROJECT_SOURCE_DIR}/src FILES ${headers})
     set_target_properties(firn_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
   endif()
-endfunction()
-
-# ./dev test builds and runs each test once: with the sanitizers, if it can run there, else without.
-# The targets below are what the sanitizers' presets build, and are not in "all". Programs that
-# stand on gRPC, labelled "rpc", are not among them: it is not instrumented and takes long to
-# compile. Nor are those labelled "plain", which look at what a sanitizer changes. ./dev soak runs
-# all in both ways.
-add_custom_target(sanitized_tests)
-add_custom_target(concurrent_tests)
-
-# CTest begins with what costs most, so that no long test is left to run alone at the end.
-set(FIRN_COST_OF_LONG_TESTS 1000)
-
-# firn_test(NAME SOURCES… LINKS LIBRARIES… [LABELS LABELS…] [TIMEOUT SECONDS] [FILTER PATTERN]
-# [PLAIN PATTERN]): a GoogleTest program, one CTest test per TEST; with a pattern only for those
-# that match it. Those that match PLAIN look at what a sanitizer changes. The program has the golden
-# runner and the simulated seams of io besides what it names. The source folder of the caller is
-# FIRN_TEST_SOURCE_DIR, the root of the tree FIRN_SOURCE_ROOT.
-function(firn_test name)
-  cmake_parse_arguments(TEST "" "TIMEOUT;FILTER;PLAIN" "SOURCES;LINKS;LABELS" ${ARGN})
-  if(NOT TEST_TIMEOUT)
-    set(TEST_TIMEOUT 300)
-  endif()
-  if(NOT TEST_LABELS)
-    set(TEST_LABELS unit)
-  endif()
-  add_executable(${name} EXCLUDE_FROM_ALL ${TEST_SOURCES})
-  if(NOT rpc IN_LIST TEST_LABELS AND NOT plain IN_LIST TEST_LABELS)
-    add_dependencies(sanitized_tests ${name})
-    if(concurrent IN_LIST TEST_LABELS)
-      add_dependencies(concurrent_tests ${name})
-    endif()
-  endif()
-  target_link_libraries(${name} PRIVATE
-    firn_build_flags ${TEST_LINKS} firn_io_testing firn_golden GTest::gtest_main)
-  firn_precompile(${name} test)
-  target_compile_definitions(${name} PRIVATE
-    FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}" FIRN_SOURCE_ROOT="${PROJECT_SOURCE_DIR}")
-  if(TEST_PLAIN)
-    set(TEST_FILTER "-${TEST_PLAIN}")
-    firn_test_group(${name} FILTER "${TEST_PLAIN}" LABELS unit plain TIMEOUT ${TEST_TIMEOUT})
-  endif()
-  firn_test_group(${name} FILTER "${TEST_FILTER}" LABELS ${TEST_LABELS} TIMEOUT ${TEST_TIMEOUT})
-endfunction()
-
-# firn_test_group(NAME FILTER PATTERN LABELS LABELS… TIMEOUT SECONDS): more tests of a program made
-# by firn_test, those that match the pattern, under labels of their own.
-function(firn_test_group name)
-  cmake_parse_arguments(TEST "" "TIMEOUT;FILTER" "LABELS" ${ARGN})
-  # One label, "unit.concurrent": a list does not survive gtest_discover_tests, and ctest -L matches
-  # parts of a label.
-  list(JOIN TEST_LABELS "." labels)
-  if(NOT TEST_FILTER)
-    set(TEST_FILTER "*")
-  endif()
-  if(labels MATCHES "unit|crash|concurrent|simulation" AND NOT labels MATCHES "soak|long|rpc|plain")
-    string(APPEND labels ".sanitized")
-  elseif(NOT labels STREQUAL soak)
-    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL OFF)
-  endif()
-  set(cost 0)
-  if(labels MATCHES "long|simulation")
-    set(cost ${FIRN_COST_OF_LONG_TESTS})
-  endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
-    TEST_PREFIX "${name}." TEST_FILTER "${TEST_FILTER}"
-    PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS "${labels}" COST ${cost})
 endfunction()
 
 # firn_literal(FILE SOURCE): what SOURCE includes as FILE.inc is the text of FILE, a literal of C++.

@@ -24,6 +24,7 @@ set_target_properties(firn_bench_cluster_program PROPERTIES
 target_link_libraries(firn_bench_cluster_program PRIVATE firn_build_flags firn_bench_cluster)
 
 if(FIRN_TESTS)
-  firn_test(bench_cluster_test SOURCES histogram_test.cc key_chooser_test.cc options_test.cc
-    LINKS firn_bench_plan LABELS unit plain)
+  firn_test(bench_cluster_test
+    SOURCES histogram_test.cc key_chooser_test.cc options_test.cc
+    LINKS firn_bench_plan)
 endif()

@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 
-namespace firn::bench {
+namespace firn::bench::histogram_test {
 namespace {
 
 using std::chrono::nanoseconds;
@@ -77,4 +77,4 @@ TEST(Histogram, MergesAsIfAllHadBeenAddedToOne) {
 }
 
 }  // namespace
-}  // namespace firn::bench
+}  // namespace firn::bench::histogram_test

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace firn::bench {
+namespace firn::bench::key_chooser_test {
 namespace {
 
 std::vector<std::uint64_t> CountsOf(Distribution distribution, std::uint64_t keys, int draws) {
@@ -67,4 +67,4 @@ TEST(KeyText, IsAsLongAsAsked) {
 }
 
 }  // namespace
-}  // namespace firn::bench
+}  // namespace firn::bench::key_chooser_test

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace firn::bench {
+namespace firn::bench::options_test {
 namespace {
 
 Options Parsed(const std::vector<std::string>& arguments) {
@@ -82,4 +82,4 @@ TEST(Options, NameWhatTheyTake) {
 }
 
 }  // namespace
-}  // namespace firn::bench
+}  // namespace firn::bench::options_test

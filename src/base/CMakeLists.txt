@@ -3,7 +3,5 @@ firn_part(base
   SOURCES crc32c.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc striped_counter.cc
   LINKS PkgConfig::xxhash Threads::Threads)
 if(FIRN_TESTS)
-  firn_test(base_test SOURCES base_test.cc LINKS firn_base LABELS unit concurrent)
-  firn_test(striped_counter_test SOURCES striped_counter_test.cc LINKS firn_base
-    LABELS unit concurrent)
+  firn_test(base_test SOURCES base_test.cc striped_counter_test.cc LINKS firn_base CONCURRENT *)
 endif()

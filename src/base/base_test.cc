@@ -23,7 +23,7 @@
 #include "base/random.h"
 #include "firn/result.h"
 
-namespace firn {
+namespace firn::base_test {
 namespace {
 
 TEST(Crc32c, MatchesThePublishedVectors) {
@@ -216,4 +216,4 @@ TEST(Epoch, NothingIsDestroyedWhileReadersCannotBeSeen) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::base_test

@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-namespace firn {
+namespace firn::striped_counter_test {
 namespace {
 
 enum class Event { kOne, kTwo, kCount };
@@ -58,4 +58,4 @@ TEST(StripedCounters, LoseNothingWhenMoreThreadsLiveThanThereAreStripes) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::striped_counter_test

@@ -12,5 +12,5 @@ if(FIRN_TESTS)
   # It leaves what it made.
   add_test(NAME c_test COMMAND sh -c
     [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db"]] $<TARGET_FILE:c_test>)
-  set_tests_properties(c_test PROPERTIES LABELS unit.plain)
+  set_tests_properties(c_test PROPERTIES LABELS quick)
 endif()

@@ -10,11 +10,11 @@ firn_part(client_verbs
   LINKS CLI11::CLI11 PRECOMPILED rpc)
 firn_literal(levels_page.html levels_page.cc)
 if(FIRN_TESTS)
-  firn_test(client_verbs_test SOURCES batch_lines_test.cc client_verbs_golden_test.cc demo_script_test.cc draft_file_test.cc notation_test.cc
-      private_files_test.cc
-    LINKS firn_client_verbs LABELS unit rpc)
-  firn_test(client_against_server_test SOURCES client_against_server_test.cc
-    LINKS firn_client_verbs firn_server LABELS unit concurrent rpc)
+  firn_test(cli_test
+    SOURCES batch_lines_test.cc client_against_server_test.cc client_verbs_golden_test.cc
+      demo_script_test.cc draft_file_test.cc notation_test.cc private_files_test.cc
+    LINKS firn_client_verbs firn_server
+    CONCURRENT *)
 endif()
 find_path(LEVELDB_HEADERS leveldb/db.h REQUIRED)
 find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 
-namespace firn::cli {
+namespace firn::cli::batch_lines_test {
 namespace {
 
 using Entries = std::map<std::string, std::string>;
@@ -98,4 +98,4 @@ TEST(BatchLines, AMisspeltOperationIsNoKey) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::batch_lines_test

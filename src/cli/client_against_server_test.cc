@@ -4,7 +4,7 @@
 #include "client/client.h"
 #include "server/startup/server_testing.h"
 
-namespace firn::cli {
+namespace firn::cli::client_against_server_test {
 namespace {
 
 class ClientAgainstServerTest : public server::ServerTest {
@@ -56,4 +56,4 @@ TEST_F(ClientAgainstServerTest, AStreamThatIsGivenUpLeavesTheServerAsItWas) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::client_against_server_test

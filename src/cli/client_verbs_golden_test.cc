@@ -21,7 +21,7 @@
 #include "client/testing_surroundings.h"
 #include "golden/golden.h"
 
-namespace firn::cli {
+namespace firn::cli::client_verbs_golden_test {
 namespace {
 
 namespace proto = google::protobuf;
@@ -250,4 +250,4 @@ TEST(ClientVerbs, AskAndAnswerAsBefore) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::client_verbs_golden_test

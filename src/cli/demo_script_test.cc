@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::cli {
+namespace firn::cli::demo_script_test {
 namespace {
 
 using Deed = DemoStep::Deed;
@@ -33,4 +33,4 @@ TEST(DemoScript, NamesTheStepThatMakesNoSense) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::demo_script_test

@@ -8,7 +8,7 @@
 #include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
 
-namespace firn::cli {
+namespace firn::cli::draft_file_test {
 namespace {
 
 class DraftFileTest : public testing::Test {
@@ -70,4 +70,4 @@ TEST_F(DraftFileTest, LeavesNothingWhenASignalEndsTheProcess) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::draft_file_test

@@ -5,7 +5,7 @@
 
 #include "base/random.h"
 
-namespace firn::cli {
+namespace firn::cli::notation_test {
 namespace {
 
 TEST(Notation, WhatIsWrittenReadsBackAsTheSameBytes) {
@@ -57,4 +57,4 @@ TEST(Notation, RefusesTextThatIsNotInTheNotation) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::notation_test

@@ -9,7 +9,7 @@
 
 #include "io/temporary_directory.h"
 
-namespace firn::cli {
+namespace firn::cli::private_files_test {
 namespace {
 
 mode_t ModeOf(const std::string& path) {
@@ -88,4 +88,4 @@ TEST_F(PrivateFilesTest, LeavesAloneWhatLinksPointAtAndWhatIsAnothers) {
 }
 
 }  // namespace
-}  // namespace firn::cli
+}  // namespace firn::cli::private_files_test

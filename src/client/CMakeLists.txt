@@ -4,8 +4,9 @@ firn_part(client
     retry_policy.cc scan_stream.cc sessions.cc
   USES proto base PRECOMPILED rpc)
 if(FIRN_TESTS)
-  firn_test(client_test SOURCES backup_stream_test.cc caller_test.cc concurrent_test.cc endpoint_text_test.cc policy_test.cc
-    scan_stream_test.cc sessions_test.cc
-    LINKS firn_client LABELS unit rpc)
-  firn_test(client_grpc_test SOURCES client_test.cc LINKS firn_client LABELS unit concurrent rpc)
+  firn_test(client_test
+    SOURCES backup_stream_test.cc caller_test.cc client_test.cc concurrent_test.cc
+      endpoint_text_test.cc policy_test.cc scan_stream_test.cc sessions_test.cc
+    LINKS firn_client
+    CONCURRENT *)
 endif()

@@ -9,7 +9,7 @@
 #include "client/testing_surroundings.h"
 #include "firn/v1/storage.pb.h"
 
-namespace firn::client {
+namespace firn::client::backup_stream_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -100,4 +100,4 @@ TEST_F(BackupStreamTest, OfAnOlderNodeSaysWhatToDo) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::backup_stream_test

@@ -10,7 +10,7 @@
 #include "client/client.h"
 #include "client/testing_surroundings.h"
 
-namespace firn::client {
+namespace firn::client::caller_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -402,4 +402,4 @@ TEST_F(CallerTest, OptionsThatMakeNoSenseAreRefused) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::caller_test

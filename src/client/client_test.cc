@@ -18,7 +18,7 @@
 #include "client/grpc_transport.h"
 #include "firn/v1/kv.grpc.pb.h"
 
-namespace firn::client {
+namespace firn::client::client_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -404,4 +404,4 @@ TEST(ClientOverGrpc, ManyWritesAtOnceHaveIdsOfTheirOwn) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::client_test

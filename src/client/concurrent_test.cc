@@ -12,7 +12,7 @@
 #include "client/client.h"
 #include "client/testing_surroundings.h"
 
-namespace firn::client {
+namespace firn::client::concurrent_test {
 namespace {
 
 // Runs what it is given on two threads of its own.
@@ -162,4 +162,4 @@ TEST(ConcurrentClient, ClosesWhileOthersStillAsk) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::concurrent_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::client {
+namespace firn::client::endpoint_text_test {
 namespace {
 
 TEST(Endpoint, IsReadAsPeopleWriteIt) {
@@ -27,4 +27,4 @@ TEST(Endpoint, ThatCannotBeMeantIsNamed) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::endpoint_text_test

@@ -5,7 +5,7 @@
 #include "client/retry_policy.h"
 #include "client/testing_surroundings.h"
 
-namespace firn::client {
+namespace firn::client::policy_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -75,4 +75,4 @@ TEST(Endpoints, CallsThatFailTogetherMoveOnByOne) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::policy_test

@@ -8,7 +8,7 @@
 #include "client/client.h"
 #include "client/testing_surroundings.h"
 
-namespace firn::client {
+namespace firn::client::scan_stream_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -173,4 +173,4 @@ TEST_F(ScanStreamTest, OutlivesItsClientButYieldsNoMore) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::scan_stream_test

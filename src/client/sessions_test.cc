@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::client {
+namespace firn::client::sessions_test {
 namespace {
 
 class SessionsTest : public ::testing::Test {
@@ -71,4 +71,4 @@ TEST_F(SessionsTest, ExpiryOfASessionThatIsNoLongerUsedChangesNothing) {
 }
 
 }  // namespace
-}  // namespace firn::client
+}  // namespace firn::client::sessions_test

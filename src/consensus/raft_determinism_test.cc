@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "consensus/raft_testing.h"
 
-namespace firn {
+namespace firn::raft_determinism_test {
 namespace {
 
 constexpr const char* kSeedVariable = "FIRN_RAFT_TRACE_SEED";
@@ -126,11 +126,12 @@ TEST(RaftDeterminism, TheTraceIsOfACommittingCluster) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::raft_determinism_test
 
 int main(int argc, char** argv) {
-  if (const char* seed = std::getenv(firn::kSeedVariable)) {
-    std::fputs(firn::TraceOf(std::strtoull(seed, nullptr, 10)).c_str(), stdout);
+  if (const char* seed = std::getenv(firn::raft_determinism_test::kSeedVariable)) {
+    std::fputs(firn::raft_determinism_test::TraceOf(std::strtoull(seed, nullptr, 10)).c_str(),
+               stdout);
     return 0;
   }
   testing::InitGoogleTest(&argc, argv);

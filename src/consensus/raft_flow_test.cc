@@ -5,7 +5,7 @@
 
 #include "consensus/raft_testing.h"
 
-namespace firn {
+namespace firn::raft_flow_test {
 namespace {
 
 constexpr std::uint64_t kMegabyte = std::uint64_t{1} << 20;
@@ -140,4 +140,4 @@ TEST_F(ReturningPeerTest, IsSentNoSnapshotInPlaceOfWhatItHas) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::raft_flow_test

@@ -12,7 +12,7 @@
 #include "base/sanitized.h"
 #include "consensus/raft_testing.h"
 
-namespace firn {
+namespace firn::raft_test {
 namespace {
 
 std::vector<std::string> DataOf(const std::vector<LogEntry>& entries) {
@@ -335,4 +335,4 @@ TEST(Raft, NodesOfManyThreadsTakeTurns) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::raft_test

@@ -7,6 +7,7 @@ firn_part(etcd
 if(FIRN_TESTS)
   target_compile_definitions(firn_etcd PUBLIC FIRN_PLANTED_DEFECTS)
   firn_test(etcd_test
-    SOURCES auth_test.cc bolt_test.cc lessor_test.cc range_test.cc store_test.cc txn_test.cc watch_hub_test.cc
+    SOURCES auth_test.cc bolt_test.cc lessor_test.cc range_test.cc store_test.cc txn_test.cc
+      watch_hub_test.cc
     LINKS firn_etcd)
 endif()

@@ -6,7 +6,7 @@
 #include "etcd/command.h"
 #include "etcd/testing_rows.h"
 
-namespace firn::etcd {
+namespace firn::etcd::auth_test {
 namespace {
 
 class AuthTest : public testing::Test {
@@ -90,4 +90,4 @@ TEST_F(AuthTest, ACommandThatWasPermittedByOlderRolesIsVoid) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::auth_test

@@ -14,7 +14,7 @@ using namespace bolt;
 
 namespace {
 
-constexpr int kDepthMax = 32;
+constexpr int kTreeDepthMax = 32;
 constexpr std::uint64_t kPageBytesMax = std::uint64_t{64} << 10;
 
 Error Damaged(const std::string& what) {
@@ -80,7 +80,7 @@ Result<std::string> BoltReader::ReadPage(std::uint64_t id) const {
 
 Result<void> BoltReader::VisitPages(std::uint64_t root, int depth,
                                     const VisitElement& visit) const {
-  if (depth > kDepthMax) {
+  if (depth > kTreeDepthMax) {
     return Damaged("its pages lead in a circle");
   }
   FIRN_TRY_ASSIGN(const std::string page, ReadPage(root));

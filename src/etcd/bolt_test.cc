@@ -10,7 +10,7 @@
 #include "etcd/bolt_reader.h"
 #include "etcd/bolt_writer.h"
 
-namespace firn::etcd {
+namespace firn::etcd::bolt_test {
 namespace {
 
 class TextFile final : public ReadableFile {
@@ -97,4 +97,4 @@ TEST(BoltFile, ThatIsDamagedIsAnErrorAndNothingWorse) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::bolt_test

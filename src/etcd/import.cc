@@ -8,7 +8,7 @@
 namespace firn::etcd {
 namespace {
 
-constexpr std::uint64_t kRowsPerKey = 4;
+constexpr std::uint64_t kRowsPerImportedKey = 4;
 
 Result<void> Write(const ImportedKey& key, std::uint64_t revision, RowStore& rows) {
   const std::string name = KeyRowName(key.key);
@@ -99,7 +99,7 @@ Result<Refusal> Run(const Import& import, RowStore& rows, StoreState& state) {
   std::uint64_t last = state.revision;
   std::uint64_t room = rows.room();
   for (const Import::Revision& revision : import.revisions) {
-    const std::uint64_t needed = 1 + revision.keys.size() * kRowsPerKey;
+    const std::uint64_t needed = 1 + revision.keys.size() * kRowsPerImportedKey;
     if (revision.number <= last) {
       return Refusal::kRevisionExists;
     }

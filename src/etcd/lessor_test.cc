@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::etcd {
+namespace firn::etcd::lessor_test {
 namespace {
 
 using Leases = std::vector<std::uint64_t>;
@@ -58,4 +58,4 @@ TEST(Lessor, GivesAllTheirWholeTimeWhenItComesToLead) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::lessor_test

@@ -8,7 +8,7 @@
 #include "etcd/store.h"
 #include "etcd/testing_rows.h"
 
-namespace firn::etcd {
+namespace firn::etcd::range_test {
 namespace {
 
 class RangeTest : public testing::Test {
@@ -72,4 +72,4 @@ TEST_F(RangeTest, FiltersByRevisionBeforeItCuts) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::range_test

@@ -11,7 +11,7 @@
 #include "base/propagate.h"
 #include "etcd/testing_rows.h"
 
-namespace firn::etcd {
+namespace firn::etcd::store_test {
 namespace {
 
 const KeyInterval kAll{.key = std::string_view("\0", 1), .end = std::string_view("\0", 1)};
@@ -205,4 +205,4 @@ TEST_F(StoreTest, ValuesAndLeasesCanBeKept) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::store_test

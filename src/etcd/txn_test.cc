@@ -5,7 +5,7 @@
 
 #include "etcd/command.h"
 
-namespace firn::etcd {
+namespace firn::etcd::txn_test {
 namespace {
 
 Txn Sample() {
@@ -67,4 +67,4 @@ TEST(EtcdCommand, AndItsResultAreReadAsTheyWereWritten) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::txn_test

@@ -9,7 +9,7 @@
 #include "etcd/testing_rows.h"
 #include "io/stepped_scheduler.h"
 
-namespace firn::etcd {
+namespace firn::etcd::watch_hub_test {
 namespace {
 
 // As "a=1", "a=1<0" with what was before, "-a" when it was deleted.
@@ -219,4 +219,4 @@ TEST_F(WatchHubTest, TellsNothingAfterAWatchWasRemoved) {
 }
 
 }  // namespace
-}  // namespace firn::etcd
+}  // namespace firn::etcd::watch_hub_test

@@ -8,13 +8,13 @@
 namespace firn::etcd {
 namespace {
 
-constexpr std::string_view kOpenEnd("\0", 1);
+constexpr std::string_view kUnboundedEnd("\0", 1);
 
 // Whether the range holds exactly the keys that begin with the returned text.
 std::optional<std::string_view> PrefixOf(const WatchRequest& request) {
   const std::string_view key = request.key;
   const std::string_view end = request.end;
-  if (end == kOpenEnd && key == kOpenEnd) {
+  if (end == kUnboundedEnd && key == kUnboundedEnd) {
     return "";  // All keys: none is empty, nor does any lie before a zero byte.
   }
   const bool is_prefix =
@@ -25,7 +25,7 @@ std::optional<std::string_view> PrefixOf(const WatchRequest& request) {
 }
 
 bool Holds(const std::pair<std::string, std::string>& range, std::string_view key) {
-  return range.first <= key && (range.second == kOpenEnd || key < range.second);
+  return range.first <= key && (range.second == kUnboundedEnd || key < range.second);
 }
 
 }  // namespace

@@ -12,12 +12,13 @@ if(FIRN_TESTS OR FIRN_FUZZ)
     USES io base)
 endif()
 if(FIRN_TESTS)
-  firn_test(posix_file_system_test SOURCES posix_file_system_test.cc LINKS firn_io
-    LABELS unit concurrent PLAIN "PreparedLog.*:*CannotBeMapped*:*Descriptor*")
+  firn_test(io_test
+    SOURCES memory_file_system_test.cc posix_file_system_test.cc repeating_task_test.cc
+      scheduler_test.cc
+    LINKS firn_io
+    CONCURRENT *
+    EXTENDED PreparedLog.* *CannotBeMapped* *Descriptor*)
   if(NOT FIRN_SANITIZE)  # It has a fallocate of its own.
-    firn_test(posix_log_hole_test SOURCES posix_log_hole_test.cc LINKS firn_io LABELS unit plain)
+    firn_test(posix_log_hole_test SOURCES posix_log_hole_test.cc LINKS firn_io)
   endif()
-  firn_test(memory_file_system_test SOURCES memory_file_system_test.cc LINKS firn_io)
-  firn_test(repeating_task_test SOURCES repeating_task_test.cc LINKS firn_io)
-  firn_test(scheduler_test SOURCES scheduler_test.cc LINKS firn_io LABELS unit concurrent)
 endif()

@@ -9,7 +9,7 @@
 
 #include "io/faulty_file_system.h"
 
-namespace firn {
+namespace firn::memory_file_system_test {
 namespace {
 
 void Append(FileSystem& files, const std::string& path, std::string_view bytes, bool sync) {
@@ -308,4 +308,4 @@ TEST_F(FaultyFiles, TheHookSeesEachOperationBeforeItHappens) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::memory_file_system_test

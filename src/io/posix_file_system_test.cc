@@ -36,7 +36,7 @@ extern "C" int fsync(int descriptor) {
   return static_cast<int>(::syscall(SYS_fsync, descriptor));
 }
 
-namespace firn {
+namespace firn::posix_file_system_test {
 namespace {
 
 class PosixFiles : public ::testing::Test {
@@ -525,4 +525,4 @@ TEST_F(PosixFiles, ReadersNeverNoticeThatDescriptorsAreTakenAway) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::posix_file_system_test

@@ -8,7 +8,7 @@
 
 #include "io/stepped_scheduler.h"
 
-namespace firn {
+namespace firn::repeating_task_test {
 namespace {
 
 class RepeatingTaskThatCounts : public testing::Test {
@@ -75,4 +75,4 @@ TEST(RepeatingTask, LetsOthersOfItsLaneThroughBeforeItRunsAgain) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::repeating_task_test

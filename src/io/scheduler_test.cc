@@ -19,7 +19,7 @@
 
 #include "io/stepped_scheduler.h"
 
-namespace firn {
+namespace firn::scheduler_test {
 namespace {
 
 using std::chrono::hours;
@@ -252,4 +252,4 @@ TEST(SteppedSchedulerDeathTest, AWaitThatNothingCanEndAborts) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::scheduler_test

@@ -5,7 +5,7 @@
 find_path(LEVELDB_HEADERS leveldb/db.h)
 find_library(LEVELDB_ARCHIVE libleveldb.a)
 find_library(SNAPPY_LIBRARY snappy)
-if(NOT LEVELDB_HEADERS OR NOT LEVELDB_ARCHIVE OR NOT SNAPPY_LIBRARY OR FIRN_SANITIZE)
+if(NOT LEVELDB_HEADERS OR NOT LEVELDB_ARCHIVE OR NOT SNAPPY_LIBRARY)
   return()
 endif()
 add_library(firn_leveldb SHARED classes.cc database.cc open.cc)
@@ -18,7 +18,12 @@ target_include_directories(firn_leveldb PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJ
 target_compile_options(firn_leveldb PRIVATE -fvisibility=default)
 target_link_libraries(firn_leveldb PRIVATE firn_build_flags firn
   -Wl,--allow-multiple-definition -Wl,--whole-archive ${LEVELDB_ARCHIVE} -Wl,--no-whole-archive
-  ${SNAPPY_LIBRARY} -Wl,--no-undefined -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+  ${SNAPPY_LIBRARY} -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+if(FIRN_SANITIZE)
+  target_compile_options(firn_leveldb PRIVATE -fno-sanitize=vptr)  # Programs may lack RTTI.
+else()
+  target_link_options(firn_leveldb PRIVATE -Wl,--no-undefined)
+endif()
 if(FIRN_INSTALL AND FIRN_SERVER)
   install(TARGETS firn_leveldb LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT leveldb)
 endif()

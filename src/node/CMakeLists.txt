@@ -7,9 +7,8 @@ firn_part(node
   USES engine io base
   LINKS nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
-  firn_test(node_golden_test SOURCES node_golden_test.cc LINKS firn_node LABELS unit golden)
   firn_test(node_test
     SOURCES data_directory_test.cc json_message_test.cc json_writer_test.cc line_splitter_test.cc
-            node_test.cc plain_log_test.cc stdio_loop_test.cc
+      node_golden_test.cc node_test.cc plain_log_test.cc stdio_loop_test.cc
     LINKS firn_node)
 endif()

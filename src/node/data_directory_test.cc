@@ -9,7 +9,7 @@
 #include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
 
-namespace firn::node {
+namespace firn::node::data_directory_test {
 namespace {
 
 // Points TMPDIR elsewhere while it lives.
@@ -77,4 +77,4 @@ TEST(DataDirectory, SaysWhichFileItCouldNotRemove) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::data_directory_test

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::node {
+namespace firn::node::json_message_test {
 namespace {
 
 std::string WithBody(const std::string& field) {
@@ -124,4 +124,4 @@ TEST(JsonMessage, SurvivesEveryFlippedByte) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::json_message_test

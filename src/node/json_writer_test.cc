@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::node {
+namespace firn::node::json_writer_test {
 namespace {
 
 std::string Quoted(std::string_view text) {
@@ -68,4 +68,4 @@ TEST(JsonWriter, PrintsRealsThatReadAsReals) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::json_writer_test

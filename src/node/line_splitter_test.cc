@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 
-namespace firn::node {
+namespace firn::node::line_splitter_test {
 namespace {
 
 // "1:first", "2!" for one that was too long.
@@ -93,4 +93,4 @@ TEST(LineSplitter, HoldsLinesOfAnyLengthInAnyPieces) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::line_splitter_test

@@ -15,7 +15,7 @@
 #include "golden/golden.h"
 #include "node/testing_node.h"
 
-namespace firn::node {
+namespace firn::node::node_golden_test {
 namespace {
 
 using golden::Command;
@@ -101,4 +101,4 @@ INSTANTIATE_TEST_SUITE_P(
                     "src/node/testdata/logs.golden", "src/node/testdata/failures.golden"));
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::node_golden_test

@@ -8,7 +8,7 @@
 #include "firn/limits.h"
 #include "node/testing_node.h"
 
-namespace firn::node {
+namespace firn::node::node_test {
 namespace {
 
 TEST(Node, TakesBackWhatAHandlerWroteBeforeItFailed) {
@@ -111,4 +111,4 @@ TEST(Node, KeepsEveryAcknowledgedWriteThroughKills) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::node_test

@@ -9,7 +9,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace firn::node {
+namespace firn::node::plain_log_test {
 namespace {
 
 constexpr const char* kDirectory = "/data";
@@ -154,4 +154,4 @@ TEST_F(PlainLogTest, TriesAgainToOpenWhatItCouldNot) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::plain_log_test

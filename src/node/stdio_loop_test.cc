@@ -16,7 +16,7 @@
 #include "base/check.h"
 #include "base/propagate.h"
 
-namespace firn::node {
+namespace firn::node::stdio_loop_test {
 namespace {
 
 class Pipe {
@@ -155,4 +155,4 @@ TEST_F(StdioLoopTest, SaysThatItsOutputFailed) {
 }
 
 }  // namespace
-}  // namespace firn::node
+}  // namespace firn::node::stdio_loop_test

@@ -57,7 +57,7 @@ Result<void> LookUp(Engine& engine, const Request& request, JsonWriter& reply) {
   scope.SetOwner(view.get());
   TableReadTrace trace;
   FIRN_TRY_ASSIGN(const Found found, table->Find(Lookup(key, latest), scope, trace));
-  const bool is_there = found && found->kind == Kind::kPut;
+  const bool is_there = found && found->kind == firn::Kind::kPut;
   reply.Boolean("found", is_there);
   TextOrNull(reply, "value", is_there ? std::optional<std::string>(found->value) : std::nullopt);
   reply.Boolean("bloom_checked", trace.filter_checked);

@@ -8,7 +8,7 @@
 
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::auditor_test {
 namespace {
 
 constexpr int kRows = 400;
@@ -85,4 +85,4 @@ TEST(HashRows, IsOfWhatTheSnapshotSees) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::auditor_test

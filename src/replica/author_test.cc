@@ -5,7 +5,7 @@
 
 #include "replica/state_machine_testing.h"
 
-namespace firn {
+namespace firn::author_test {
 namespace {
 
 // With users enabled, and members that know authors.
@@ -133,4 +133,4 @@ TEST_F(StateMachineTest, MembersThatDoNotKnowAuthorsWriteWithoutThem) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::author_test

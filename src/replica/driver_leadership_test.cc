@@ -5,7 +5,7 @@
 
 #include "replica/client_testing.h"
 
-namespace firn {
+namespace firn::driver_leadership_test {
 namespace {
 
 bool SeesAllActive(TestReplica& leader) {
@@ -134,4 +134,4 @@ TEST(Leadership, AChangeThatRaftTakesBackIsAnsweredAtOnce) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::driver_leadership_test

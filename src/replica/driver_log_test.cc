@@ -5,7 +5,7 @@
 
 #include "replica/client_testing.h"
 
-namespace firn {
+namespace firn::driver_log_test {
 namespace {
 
 // What has to be applied at a start is read back from the log.
@@ -139,4 +139,4 @@ TEST(DriverLog, EntriesStayUntilRaftKnowsThatTheyAreApplied) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::driver_log_test

@@ -5,7 +5,7 @@
 
 #include "replica/client_testing.h"
 
-namespace firn {
+namespace firn::driver_test {
 namespace {
 
 TEST(Driver, ASingleNodeElectsItselfAndApplies) {
@@ -429,4 +429,4 @@ TEST(DriverStorm, WhatWasAcknowledgedSurvivesLossDelayIsolationAndPowerLoss) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::driver_test

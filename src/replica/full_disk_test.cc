@@ -5,7 +5,7 @@
 
 #include "replica/client_testing.h"
 
-namespace firn {
+namespace firn::full_disk_test {
 namespace {
 
 // Its log has to get new segments, and finds no space for them.
@@ -76,4 +76,4 @@ TEST_F(FullDisk, AStateThatWasFetchedMakesRoomForTheLog) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::full_disk_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn {
+namespace firn::gathering_test {
 namespace {
 
 TEST(Gathering, OneAloneNeverWaits) {
@@ -46,4 +46,4 @@ TEST(Gathering, SmallGroupsWearOffTheMemoryOfALargeOne) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::gathering_test

@@ -6,7 +6,7 @@
 #include "base/random.h"
 #include "io/memory_file_system.h"
 
-namespace firn {
+namespace firn::identity_test {
 namespace {
 
 constexpr Identity kIdentity{.cluster = 0xC0FFEE00C0FFEE, .node = {3}, .directory = 77};
@@ -48,4 +48,4 @@ TEST(Identity, IdsAreShownAsSixteenDigits) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::identity_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn {
+namespace firn::membership_rules_test {
 namespace {
 
 // Three voters and a learner that has caught up; node 1 leads.
@@ -72,4 +72,4 @@ TEST_F(MembershipRulesTest, AMemberThatHasMovedIsChangedInItsPlace) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::membership_rules_test

@@ -5,7 +5,7 @@
 
 #include "storage/wal/operations.h"
 
-namespace firn {
+namespace firn::proposals_test {
 namespace {
 
 class ProposalsTest : public testing::TestWithParam<bool> {
@@ -157,4 +157,4 @@ TEST_P(ProposalsTest, ManyBytesDoNotWait) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::proposals_test

@@ -11,7 +11,7 @@
 #include "replica/vote_file.h"
 #include "storage/wal/operations.h"
 
-namespace firn {
+namespace firn::raft_log_test {
 namespace {
 
 constexpr LogStart kBootstrap{.index = {1}, .term = {1}};
@@ -442,4 +442,4 @@ TEST(RaftLog, AgreesWithAVectorThroughPowerLoss) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::raft_log_test

@@ -7,7 +7,7 @@
 
 #include "replica/client_testing.h"
 
-namespace firn {
+namespace firn::recovery_test {
 namespace {
 
 constexpr const char* kOld = "/node";
@@ -140,4 +140,4 @@ TEST_F(RecoveryTest, RefusesWhatIsNoNodeAndANodeThatRuns) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::recovery_test

@@ -13,7 +13,7 @@
 #include "replica/unsynced_mark.h"
 #include "storage/wal/operations.h"
 
-namespace firn {
+namespace firn::replica_test {
 namespace {
 
 // Hands messages to the other replicas of the process.
@@ -262,4 +262,4 @@ TEST_F(ReplicaTest, ADirectoryIsMadeOnceAndOpenedOnce) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::replica_test

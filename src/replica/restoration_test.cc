@@ -8,7 +8,7 @@
 #include "replica/backup_source.h"
 #include "replica/client_testing.h"
 
-namespace firn {
+namespace firn::restoration_test {
 namespace {
 
 constexpr const char* kNew = "/new";
@@ -225,4 +225,4 @@ TEST_F(RestorationTest, DamageOfTheNodeIsFoundWhenTheBackupIsMade) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::restoration_test

@@ -9,7 +9,7 @@
 #include "golden/golden.h"
 #include "replica/state_machine_testing.h"
 
-namespace firn {
+namespace firn::state_machine_test {
 namespace {
 
 TEST_F(StateMachineTest, TheRevisionOfAnOperationIsItsPlaceInTheLogAndItsSequence) {
@@ -494,4 +494,4 @@ TEST_F(EtcdCommands, AreAppliedAgainAfterMergesThatFollowedCompactions) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::state_machine_test

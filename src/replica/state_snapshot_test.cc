@@ -6,7 +6,7 @@
 #include "replica/client_testing.h"
 #include "replica/forwarder.h"
 
-namespace firn {
+namespace firn::state_snapshot_test {
 namespace {
 
 class Cluster {
@@ -463,4 +463,4 @@ TEST(DiskWatchdog, ALeaderWithAStuckDiskHandsOver) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::state_snapshot_test

@@ -9,7 +9,7 @@
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 
-namespace firn {
+namespace firn::vote_file_test {
 namespace {
 
 constexpr const char* kPath = "/n/VOTE";
@@ -86,4 +86,4 @@ TEST_F(VoteFileTest, AFailedSyncIsAnError) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::vote_file_test

@@ -16,7 +16,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::callbacks_test {
 namespace {
 
 std::string ReadFile(const std::string& path) {
@@ -170,4 +170,4 @@ TEST(BackgroundRate, IsKeptByMerges) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::callbacks_test

@@ -7,7 +7,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::changes_test {
 namespace {
 
 Options RetainingChanges() { return {.keep_changes_for = std::chrono::hours(1)}; }
@@ -175,4 +175,4 @@ TEST(Changes, EndABatchWhoseLastOperationsAreHidden) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::changes_test

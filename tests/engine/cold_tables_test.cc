@@ -15,7 +15,7 @@
 #include "engine/test_engine.h"
 #include "storage/engine/scan/database_iterator.h"
 
-namespace firn {
+namespace firn::cold_tables_test {
 namespace {
 
 class ColdTables : public testing::Test {
@@ -122,4 +122,4 @@ TEST_F(ColdTables, AreSoughtBothWays) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::cold_tables_test

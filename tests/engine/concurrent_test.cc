@@ -21,7 +21,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::concurrent_test {
 namespace {
 
 constexpr int kGroups = 40;
@@ -366,4 +366,4 @@ TEST(Concurrent, WhatOutlivesTheDatabaseStaysReadable) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::concurrent_test

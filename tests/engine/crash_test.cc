@@ -14,7 +14,7 @@
 #include "engine/test_run.h"
 #include "storage/engine/tree/directory_listing.h"
 
-namespace firn {
+namespace firn::crash_test {
 namespace {
 
 // The deepest crash inside the recovery from a crash inside a recovery.
@@ -309,4 +309,4 @@ TEST(CrashSoak, LeavesAPrefixOfTheHistoryThatHoldsWhatWasAcknowledged) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::crash_test

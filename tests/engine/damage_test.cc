@@ -17,7 +17,7 @@
 #include "engine/damage_specimen.h"
 #include "engine/test_run.h"
 
-namespace firn {
+namespace firn::damage_test {
 namespace {
 
 struct Damage {
@@ -511,4 +511,4 @@ TEST(DamageSoak, NeverGivesAWrongValue) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::damage_test

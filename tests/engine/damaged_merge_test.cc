@@ -18,7 +18,7 @@
 #include "storage/compaction/damage.h"
 #include "storage/table/table_format.h"
 
-namespace firn {
+namespace firn::damaged_merge_test {
 namespace {
 
 constexpr std::uint64_t kKeys = 400;
@@ -297,4 +297,4 @@ TEST(DamagedMerge, NothingOlderEverComesUp) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::damaged_merge_test

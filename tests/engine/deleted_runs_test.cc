@@ -19,7 +19,7 @@
 #include "io/temporary_directory.h"
 #include "storage/engine/scan/database_iterator.h"
 
-namespace firn {
+namespace firn::deleted_runs_test {
 namespace {
 
 std::string Job(std::uint64_t number) { return "job:" + std::to_string(10'000'000 + number); }
@@ -330,4 +330,4 @@ TEST(DeletedRunsOnThreads, EveryReaderFindsTheFrontOfItsState) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::deleted_runs_test

@@ -21,7 +21,7 @@
 #include "io/posix_readable_file.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::directory_test {
 namespace {
 
 constexpr int kKeys = 3'000;
@@ -286,4 +286,4 @@ TEST_F(DatabaseDirectory, TwoHundredFitInto1024DescriptorsAndLeaveRoomForTheProg
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::directory_test

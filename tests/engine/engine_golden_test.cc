@@ -22,7 +22,7 @@
 #include "golden/golden.h"
 #include "storage/engine/open.h"
 
-namespace firn {
+namespace firn::engine_golden_test {
 namespace {
 
 using golden::Command;
@@ -307,4 +307,4 @@ INSTANTIATE_TEST_SUITE_P(Documents, EngineGolden, testing::ValuesIn(Documents())
                          [](const auto& name) { return name.param; });
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::engine_golden_test

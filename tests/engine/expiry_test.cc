@@ -19,7 +19,7 @@
 #include "storage/engine/database_handle.h"
 #include "storage/values/operand.h"
 
-namespace firn {
+namespace firn::expiry_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -271,4 +271,4 @@ TEST(Expiry, AFewLongLivedEntriesDoNotKeepExpiredOnesOnDisk) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::expiry_test

@@ -12,7 +12,7 @@
 #include "engine/scripts.h"
 #include "engine/test_run.h"
 
-namespace firn {
+namespace firn::fault_test {
 namespace {
 
 bool NamesAFile(const Error& error) { return error.context.find('/') != std::string::npos; }
@@ -243,4 +243,4 @@ TEST(Fault, TooFewFileDescriptorsAreAnErrorOfTheOperationThatNeededOne) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::fault_test

@@ -26,9 +26,10 @@
 #include "io/temporary_directory.h"
 
 // Threads that a child does not have held the last pointers to some memory: no leak that matters.
-extern "C" int __lsan_is_turned_off() { return 1; }
+static const pid_t test_process = ::getpid();
+extern "C" int __lsan_is_turned_off() { return ::getpid() != test_process; }
 
-namespace firn {
+namespace firn::fork_test {
 namespace {
 
 constexpr int kForks = 30;
@@ -364,4 +365,4 @@ TEST_F(Forked, ThreadsForkAtTheSameTimeAndExecutePrograms) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::fork_test

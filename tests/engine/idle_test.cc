@@ -11,7 +11,7 @@
 
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::idle_test {
 namespace {
 
 constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
@@ -285,4 +285,4 @@ TEST_F(EarlyMerge, HurriesAsSoonAsLevel0IsFull) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::idle_test

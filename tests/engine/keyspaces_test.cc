@@ -13,7 +13,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::keyspaces_test {
 namespace {
 
 using Content = std::map<std::string, std::string>;
@@ -305,4 +305,4 @@ TEST_F(KeyspacesTest, WhatIsLoadedEndsAsWhatIsPut) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::keyspaces_test

@@ -29,7 +29,7 @@
 #include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::kill_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -375,4 +375,4 @@ TEST(KillSoak, LosesNothingThatWasAcknowledged) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::kill_test

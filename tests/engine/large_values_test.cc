@@ -20,7 +20,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::large_values_test {
 namespace {
 
 constexpr std::size_t kMebi = std::size_t{1} << 20;
@@ -152,4 +152,4 @@ TEST_F(LargeValues, KeepTheBudgetWhenManyWriteThem) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::large_values_test

@@ -25,7 +25,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::memory_budget_test {
 namespace {
 
 constexpr std::size_t kMebi = std::size_t{1} << 20;
@@ -292,4 +292,4 @@ TEST(LongMemoryBudget, IsKeptWhenItIsSmall) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::memory_budget_test

@@ -13,7 +13,7 @@
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
 
-namespace firn {
+namespace firn::merge_test {
 namespace {
 
 using Content = History::Content;
@@ -347,4 +347,4 @@ TEST(Merge, AResultAboveTheValueLimitSurvivesCompaction) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::merge_test

@@ -14,7 +14,7 @@
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
 
-namespace firn {
+namespace firn::model_test {
 namespace {
 
 Options RandomOptions(std::uint64_t seed) {
@@ -541,4 +541,4 @@ TEST(ModelSoak, AnswersAsTheModelDoesUnderAllOptions) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::model_test

@@ -11,7 +11,7 @@
 #include "base/propagate.h"
 #include "engine/story.h"
 
-namespace firn {
+namespace firn::quota_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -305,4 +305,4 @@ TEST_F(SmallVolume, ThatIsFullTakesDeletesAndIsFreedByThem) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::quota_test

@@ -13,7 +13,7 @@
 #include "storage/engine/repair/repair.h"
 #include "storage/engine/scan/database_iterator.h"
 
-namespace firn {
+namespace firn::range_deletes_test {
 namespace {
 
 std::string User(std::uint64_t number) { return "user:" + std::to_string(1'000'000 + number); }
@@ -170,4 +170,4 @@ TEST_F(RangeDeletes, AreInCheckpointsAndRepairedCopies) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::range_deletes_test

@@ -9,7 +9,7 @@
 
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::reopen_test {
 namespace {
 
 class Reopened : public testing::Test {
@@ -229,4 +229,4 @@ TEST_F(Reopened, ItLosesNothingSyncedWhenThePowerGoesAtAnOpening) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::reopen_test

@@ -12,7 +12,7 @@
 #include "engine/damage_specimen.h"
 #include "engine/test_run.h"
 
-namespace firn {
+namespace firn::repair_test {
 namespace {
 
 constexpr const char* kNew = "/new";
@@ -377,4 +377,4 @@ TEST(Repair, SaysWhereOlderValuesMayShow) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::repair_test

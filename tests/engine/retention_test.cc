@@ -11,7 +11,7 @@
 
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::retention_test {
 namespace {
 
 using State = std::map<std::string, std::string>;
@@ -164,4 +164,4 @@ TEST_F(PastOfOneKey, WhatIsForgottenGoesTableByTable) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::retention_test

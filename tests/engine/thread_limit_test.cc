@@ -14,7 +14,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::thread_limit_test {
 namespace {
 
 constexpr int kCannotTry = 77;
@@ -80,4 +80,4 @@ TEST_F(WithoutThreads, AnOpenDatabaseIsWrittenFlushedMergedAndClosed) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::thread_limit_test

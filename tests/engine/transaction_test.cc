@@ -16,7 +16,7 @@
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
-namespace firn {
+namespace firn::transaction_test {
 namespace {
 
 std::map<std::string, std::string> ReadAll(ScanRange range) {
@@ -232,4 +232,4 @@ TEST(TransactionsWithExpiry, ConflictWhenAValueThatTheyReadExpires) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::transaction_test

@@ -13,7 +13,7 @@
 #include "engine/test_engine.h"
 #include "storage/compaction/damage.h"
 
-namespace firn {
+namespace firn::version_order_test {
 namespace {
 
 constexpr const char* kWrong = "/wrong";
@@ -162,4 +162,4 @@ TEST(VersionOrder, ALostBlockOfTheEmptyKeyStaysDamaged) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::version_order_test

@@ -12,7 +12,7 @@
 
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::visibility_test {
 namespace {
 
 constexpr WriteOptions kToDisk = {.durability = Durability::kDisk, .applied_index = {}};
@@ -119,4 +119,4 @@ INSTANTIATE_TEST_SUITE_P(BothWays, Visibility,
                          });
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::visibility_test

@@ -2,7 +2,10 @@
 add_library(firn_history STATIC history.cc)
 target_include_directories(firn_history PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(firn_history PRIVATE firn_build_flags)
-firn_test(history_test SOURCES history_test.cc LINKS firn_history)
+firn_test(simulation_test SHARDS 2
+  SOURCES history_test.cc planted_defect_test.cc simulation_test.cc
+  LINKS firn_history firn_simulation
+  EXTENDED */PlantedDefectTest.*)
 # What clients of real processes note is checked by the same code.
 find_package(nlohmann_json REQUIRED)
 add_executable(history_check history_check.cc)
@@ -12,7 +15,3 @@ target_link_libraries(history_check
 add_library(firn_simulation STATIC client.cc etcd_clients.cc etcd_watchers.cc simulation.cc told_events.cc users.cc)
 target_link_libraries(firn_simulation
   PRIVATE firn_build_flags PUBLIC firn_history firn_replica firn_io_testing GTest::gtest)
-firn_test(simulation_test SOURCES simulation_test.cc LINKS firn_simulation LABELS simulation
-  TIMEOUT 900)
-firn_test(planted_defect_test SOURCES planted_defect_test.cc LINKS firn_simulation
-  LABELS simulation plain TIMEOUT 600)

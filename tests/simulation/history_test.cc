@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::simulation {
+namespace firn::simulation::history_test {
 namespace {
 
 using Kind = Operation::Kind;
@@ -87,4 +87,4 @@ TEST(Linearizability, ManyUnknownWritesAreNoHindrance) {
 }
 
 }  // namespace
-}  // namespace firn::simulation
+}  // namespace firn::simulation::history_test

@@ -9,7 +9,7 @@
 
 #include "simulation/simulation.h"
 
-namespace firn::simulation {
+namespace firn::simulation::planted_defect_test {
 namespace {
 
 struct Planted {
@@ -75,4 +75,4 @@ INSTANTIATE_TEST_SUITE_P(All, PlantedDefectTest, testing::ValuesIn(kPlanted),
                          [](const auto& planted) { return std::string(planted.param.name); });
 
 }  // namespace
-}  // namespace firn::simulation
+}  // namespace firn::simulation::planted_defect_test

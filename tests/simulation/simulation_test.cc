@@ -11,7 +11,7 @@
 
 #include "engine/test_run.h"
 
-namespace firn::simulation {
+namespace firn::simulation::simulation_test {
 namespace {
 
 struct Seeds {
@@ -78,4 +78,4 @@ TEST(Simulation, OfOneSeedIsAlwaysTheSame) {
 }
 
 }  // namespace
-}  // namespace firn::simulation
+}  // namespace firn::simulation::simulation_test

@@ -11,6 +11,14 @@ target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_AP
   NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS)
 target_link_libraries(firn_node_module PRIVATE firn
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+if(FIRN_SANITIZE)
+  target_compile_options(firn_node_module PRIVATE -fsanitize=address)
+endif()
+if(FIRN_TESTS)
+  add_test(NAME node_client COMMAND node node_modules/.bin/tape test/*-test.js
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/..)
+  set_tests_properties(node_client PROPERTIES LABELS quick COST 2 ENVIRONMENT "${FIRN_HOST_ENVIRONMENT}")
+endif()
 string(TOLOWER "${CMAKE_SYSTEM_NAME}" system)
 string(REPLACE x86_64 x64 processor "${CMAKE_SYSTEM_PROCESSOR}")
 string(REPLACE aarch64 arm64 processor "${processor}")

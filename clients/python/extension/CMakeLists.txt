@@ -16,6 +16,9 @@ set_target_properties(firn_python PROPERTIES OUTPUT_NAME _engine LIBRARY_OUTPUT_
 target_compile_options(firn_python PRIVATE -fvisibility=hidden)
 target_link_libraries(firn_python PRIVATE firn
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+if(FIRN_SANITIZE)
+  target_compile_options(firn_python PRIVATE -fsanitize=address)
+endif()
 
 if(SKBUILD)
   # The messages of the client of a cluster.

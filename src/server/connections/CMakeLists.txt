@@ -5,9 +5,8 @@ firn_part(connections
     protocol_sorter.cc server_tls.cc socket_address.cc stream_socket.cc
   USES support tls io base LINKS OpenSSL::SSL)
 if(FIRN_TESTS)
-  firn_test(connection_table_test SOURCES connection_table_test.cc protocol_sorter_test.cc
-    LINKS firn_connections LABELS unit concurrent)
-  # Beside a whole server.
-  firn_test(connection_flood_test SOURCES connection_flood_test.cc
-    LINKS firn_server LABELS unit concurrent rpc)
+  firn_test(connections_test
+    SOURCES connection_flood_test.cc connection_table_test.cc protocol_sorter_test.cc
+    LINKS firn_connections firn_server
+    CONCURRENT *)
 endif()

@@ -17,7 +17,7 @@
 #include "server/connections/socket_address.h"
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::connection_flood_test {
 namespace {
 
 bool Reaches(const posix::Descriptor& socket, const SocketAddress& to) {
@@ -184,4 +184,4 @@ TEST(ClientListener, NamesWhatItCannotListenOn) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::connection_flood_test

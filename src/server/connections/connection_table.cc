@@ -21,7 +21,7 @@ constexpr std::chrono::nanoseconds kEndSilentInterval = std::chrono::millisecond
 constexpr std::size_t kPartForOthers = 10;
 constexpr std::size_t kNetworkBytes = 8;
 
-sockaddr_storage AddressOfPeer(int descriptor) {
+sockaddr_storage SocketAddressOfPeer(int descriptor) {
   sockaddr_storage address{};
   socklen_t size = sizeof address;
   static_cast<void>(::getpeername(descriptor, reinterpret_cast<sockaddr*>(&address), &size));
@@ -37,7 +37,7 @@ Address As(const sockaddr_storage& address) {
 
 // The bytes that tell one client from another; nothing for a socket of another family.
 std::string ClientOf(int descriptor) {
-  const sockaddr_storage address = AddressOfPeer(descriptor);
+  const sockaddr_storage address = SocketAddressOfPeer(descriptor);
   if (address.ss_family == AF_INET) {
     const in_addr host = As<sockaddr_in>(address).sin_addr;
     return {reinterpret_cast<const char*>(&host), sizeof host};
@@ -54,7 +54,7 @@ std::string ClientOf(int descriptor) {
 
 // A peer as gRPC writes it; nothing for a socket of another family.
 std::string PeerOf(int descriptor) {
-  const sockaddr_storage address = AddressOfPeer(descriptor);
+  const sockaddr_storage address = SocketAddressOfPeer(descriptor);
   std::array<char, INET6_ADDRSTRLEN> text{};
   if (address.ss_family == AF_INET) {
     const auto four = As<sockaddr_in>(address);

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "io/posix_descriptor.h"
 
-namespace firn::server {
+namespace firn::server::connection_table_test {
 namespace {
 
 using posix::Descriptor;
@@ -170,4 +170,4 @@ TEST(ConnectionTable, WhatIsHeldBackIsLetGo) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::connection_table_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-namespace firn::server {
+namespace firn::server::protocol_sorter_test {
 namespace {
 
 using enum ClientProtocol;
@@ -102,4 +102,4 @@ TEST_F(SortingTest, ClosesConnectionsThatSayTooLittle) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::protocol_sorter_test

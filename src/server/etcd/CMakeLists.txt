@@ -5,8 +5,8 @@ firn_part(etcd_api
     kv_request.cc lease_methods.cc lock_methods.cc login_throttle.cc maintenance_methods.cc method_table.cc open_streams.cc password.cc password_work.cc queue_member.cc snapshot_export.cc snapshot_methods.cc watch_stream.cc
   USES rpc http connections etcd replica engine io base LINKS firn_etcd_messages crypt PRECOMPILED rpc)
 if(FIRN_TESTS)
-  firn_test(auto_compaction_test SOURCES auto_compaction_test.cc LINKS firn_etcd_api
-    LABELS unit plain)
-  firn_test(password_test SOURCES login_throttle_test.cc password_test.cc LINKS firn_etcd_api
-    LABELS unit concurrent)
+  firn_test(etcd_api_test
+    SOURCES auto_compaction_test.cc login_throttle_test.cc password_test.cc
+    LINKS firn_etcd_api
+    CONCURRENT *)
 endif()

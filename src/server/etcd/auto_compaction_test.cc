@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server {
+namespace firn::server::auto_compaction_test {
 namespace {
 
 using std::chrono::minutes;
@@ -34,4 +34,4 @@ TEST(AutoCompaction, KeepsAllIfNothingIsSaid) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::auto_compaction_test

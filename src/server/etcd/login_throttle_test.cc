@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server {
+namespace firn::server::login_throttle_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -84,4 +84,4 @@ TEST_F(LoginThrottleTest, MemoryIsBounded) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::login_throttle_test

@@ -8,7 +8,7 @@ namespace firn::server {
 namespace {
 
 // Three election timeouts of an ordinary cluster: to begin anew costs a client more than to wait.
-constexpr std::chrono::milliseconds kPatience{1'500};
+constexpr std::chrono::milliseconds kLeaderlessTimeout{1'500};
 constexpr std::size_t kSweptMin = 64;
 
 }  // namespace
@@ -46,7 +46,7 @@ void OpenStreams::NoteLeader(bool has_leader, const grpc::Status& without) {
       return;
     }
     leaderless_since_ = leaderless_since_.value_or(clock_.Now());
-    if (clock_.Now() - *leaderless_since_ < kPatience) {
+    if (clock_.Now() - *leaderless_since_ < kLeaderlessTimeout) {
       return;
     }
     std::erase_if(streams_, [&ended](const Stream& stream) {

@@ -11,7 +11,7 @@
 
 #include "server/etcd/password_work.h"
 
-namespace firn::server {
+namespace firn::server::password_test {
 namespace {
 
 using grpc::StatusCode;
@@ -99,4 +99,4 @@ TEST_F(PasswordWorkTest, AStopEndsWhatWaits) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::password_test

@@ -11,7 +11,9 @@ firn_part(http
 firn_literal(node_page.html node_page.cc)
 if(FIRN_TESTS)
   find_package(nlohmann_json REQUIRED)
-  firn_test(http_parser_test SOURCES request_parser_test.cc slowness_test.cc LINKS firn_http)
-  firn_test(http_server_test SOURCES http_server_test.cc http_tls_test.cc node_pages_test.cc
-    LINKS firn_http nlohmann_json::nlohmann_json LABELS unit concurrent)
+  firn_test(http_test
+    SOURCES http_server_test.cc http_tls_test.cc node_pages_test.cc request_parser_test.cc
+      slowness_test.cc
+    LINKS firn_http nlohmann_json::nlohmann_json
+    CONCURRENT *)
 endif()

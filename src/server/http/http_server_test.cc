@@ -8,7 +8,7 @@
 
 #include "server/http/http_testing.h"
 
-namespace firn::server {
+namespace firn::server::http_server_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -297,4 +297,4 @@ TEST(HttpServer, WaitsForNobodyWhenItStops) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::http_server_test

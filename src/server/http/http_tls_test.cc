@@ -10,7 +10,7 @@
 #include "server/http/http_testing.h"
 #include "server/tls/certificates.h"
 
-namespace firn::server {
+namespace firn::server::http_tls_test {
 namespace {
 
 const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -107,4 +107,4 @@ TEST_F(HttpTlsTest, ShowsTheCertificateThatItsFilesHoldNow) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::http_tls_test

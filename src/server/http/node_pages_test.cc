@@ -13,7 +13,7 @@
 #include "io/temporary_directory.h"
 #include "server/peer/peer_testing.h"
 
-namespace firn::server {
+namespace firn::server::node_pages_test {
 namespace {
 
 NodeReport ReportOfALeader() {
@@ -222,4 +222,4 @@ TEST_F(NodePagesTest, ListensAgainWhenItsListenerHasFailed) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::node_pages_test

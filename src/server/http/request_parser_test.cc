@@ -10,7 +10,7 @@
 #include "server/http/connection_quota.h"
 #include "server/http/origin.h"
 
-namespace firn::server {
+namespace firn::server::request_parser_test {
 namespace {
 
 using State = RequestParser::State;
@@ -193,4 +193,4 @@ TEST(ConnectionQuota, KeepsSomeForMonitorsWhileAllAreAnswered) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::request_parser_test

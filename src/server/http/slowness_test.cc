@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server {
+namespace firn::server::slowness_test {
 namespace {
 
 constexpr std::chrono::seconds kTime{30};
@@ -63,4 +63,4 @@ TEST(Slowness, OnlyTheLastHalfMinuteCounts) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::slowness_test

@@ -13,13 +13,10 @@ target_compile_definitions(firn_peer PUBLIC
   ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_SEPARATE_COMPILATION
   ASIO_DISABLE_STD_ALIGNED_ALLOC ASIO_DISABLE_FENCED_BLOCK)
 if(FIRN_TESTS)
-  firn_test(peer_protocol_test
-    SOURCES frame_test.cc handshake_test.cc network_address_test.cc peer_protocol_test.cc
-      peer_queues_test.cc
-    LINKS firn_peer)
-  firn_test(peer_transport_test
-    SOURCES peer_transport_test.cc peer_hostile_test.cc peer_move_test.cc peer_tls_test.cc
-    LINKS firn_peer LABELS unit concurrent)
-  firn_test(peer_replica_test SOURCES peer_replica_test.cc
-    LINKS firn_peer LABELS unit concurrent)
+  firn_test(peer_test
+    SOURCES frame_test.cc handshake_test.cc network_address_test.cc peer_hostile_test.cc
+      peer_move_test.cc peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc
+      peer_tls_test.cc peer_transport_test.cc
+    LINKS firn_peer
+    CONCURRENT *)
 endif()

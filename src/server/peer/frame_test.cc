@@ -9,7 +9,7 @@
 #include "base/crc32c.h"
 #include "base/random.h"
 
-namespace firn {
+namespace firn::frame_test {
 namespace {
 
 using Messages = std::vector<std::pair<PeerMessageKind, std::string>>;
@@ -110,4 +110,4 @@ TEST(FrameDecoder, NoticesEveryFlippedBit) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::frame_test

@@ -6,7 +6,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 
-namespace firn {
+namespace firn::handshake_test {
 namespace {
 
 constexpr Identity kSelf{.cluster = 0xC0FFEE, .node = {2}, .directory = 0xB2};
@@ -153,4 +153,4 @@ TEST(Handshake, HasANameForEachRefusal) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::handshake_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn {
+namespace firn::network_address_test {
 namespace {
 
 TEST(NetworkAddress, IsReadAndWritten) {
@@ -22,4 +22,4 @@ TEST(NetworkAddress, IsRefusedWithAReason) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::network_address_test

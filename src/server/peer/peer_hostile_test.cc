@@ -9,7 +9,7 @@
 #include "base/crc32c.h"
 #include "server/peer/peer_testing.h"
 
-namespace firn {
+namespace firn::peer_hostile_test {
 namespace {
 
 constexpr std::chrono::milliseconds kMoment{1};
@@ -286,4 +286,4 @@ TEST(PeerFrames, ForAPeerThatDoesNotReadAreDropped) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_hostile_test

@@ -7,7 +7,7 @@
 
 #include "server/peer/peer_testing.h"
 
-namespace firn {
+namespace firn::peer_move_test {
 namespace {
 
 TEST(PeerMove, AMemberThatHasMovedIsFoundWhereItSaysItIs) {
@@ -76,4 +76,4 @@ TEST(PeerMove, WhoIsTakenForAMemberOfAnotherClusterIsToldByWhom) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_move_test

@@ -21,7 +21,7 @@
 #include "server/peer/handshake.h"
 #include "storage/wal/operations.h"
 
-namespace firn {
+namespace firn::peer_protocol_test {
 namespace {
 
 std::uint64_t Number(const golden::Command& command, const char* name) {
@@ -149,4 +149,4 @@ TEST(PeerProtocol, IsTheDocumentedOne) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_protocol_test

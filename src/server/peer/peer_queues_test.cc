@@ -5,7 +5,7 @@
 
 #include "server/peer/send_queue.h"
 
-namespace firn {
+namespace firn::peer_queues_test {
 namespace {
 
 using Frames = std::deque<std::string>;
@@ -116,4 +116,4 @@ TEST(PeerQueues, KeepStrangersAsLongAsTheyAreKnown) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_queues_test

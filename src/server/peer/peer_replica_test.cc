@@ -15,7 +15,7 @@
 #include "server/tls/certificates.h"
 #include "storage/wal/operations.h"
 
-namespace firn {
+namespace firn::peer_replica_test {
 namespace {
 
 constexpr std::uint64_t kNodes = 3;
@@ -181,4 +181,4 @@ TEST_P(PeerReplicaTest, AClusterOutlivesItsLeader) {
 INSTANTIATE_TEST_SUITE_P(WithAndWithoutTls, PeerReplicaTest, testing::Bool());
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_replica_test

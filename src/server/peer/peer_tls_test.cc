@@ -12,7 +12,7 @@
 #include "server/peer/peer_testing.h"
 #include "server/tls/certificates.h"
 
-namespace firn {
+namespace firn::peer_tls_test {
 namespace {
 
 class PeerTlsTest : public testing::Test {
@@ -229,4 +229,4 @@ TEST_F(PeerTlsTest, FilesThatCannotServeAreNamed) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_tls_test

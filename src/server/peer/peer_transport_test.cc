@@ -11,7 +11,7 @@
 
 #include "server/peer/peer_testing.h"
 
-namespace firn {
+namespace firn::peer_transport_test {
 namespace {
 
 TEST(PeerTransport, CarriesMessagesBothWays) {
@@ -248,4 +248,4 @@ TEST(PeerTransport, NeedNotBeStarted) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::peer_transport_test

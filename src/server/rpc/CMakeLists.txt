@@ -10,13 +10,12 @@ firn_part(rpc
   USES connections http peer support tls replica etcd engine io base
   LINKS firn_proto firn_etcd_messages firn_reflection OpenSSL::Crypto PRECOMPILED rpc)
 if(FIRN_TESTS)
-  firn_test(rpc_unit_test
-    SOURCES access_log_test.cc access_rules_test.cc member_authority_test.cc node_key_test.cc node_proof_test.cc operator_validation_test.cc refusal_golden_test.cc scan_bounds_test.cc user_token_test.cc vacancy_test.cc
-      write_validation_test.cc
-    LINKS firn_rpc LABELS unit rpc)
-  firn_test(cluster_level_test SOURCES cluster_level_test.cc LINKS firn_rpc LABELS unit concurrent rpc)
-  # Calls to a whole server.
   firn_test(rpc_test
-    SOURCES access_control_test.cc backup_call_test.cc health_service_test.cc kv_service_test.cc scan_service_test.cc
-    LINKS firn_server LABELS unit concurrent rpc)
+    SOURCES access_control_test.cc access_log_test.cc access_rules_test.cc backup_call_test.cc
+      cluster_level_test.cc health_service_test.cc kv_service_test.cc member_authority_test.cc
+      node_key_test.cc node_proof_test.cc operator_validation_test.cc refusal_golden_test.cc
+      scan_bounds_test.cc scan_service_test.cc user_token_test.cc vacancy_test.cc
+      write_validation_test.cc
+    LINKS firn_rpc firn_server
+    CONCURRENT *)
 endif()

@@ -14,7 +14,7 @@
 #include "server/rpc/user_token.h"
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::access_control_test {
 namespace {
 
 using grpc::StatusCode;
@@ -281,4 +281,4 @@ TEST_F(UsersTest, TheRoleOfRootShowsAllKeys) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::access_control_test

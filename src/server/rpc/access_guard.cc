@@ -37,7 +37,7 @@ std::string_view ReasonOf(Access::Denial denial) {
   return refusal_reason::kPermissionDenied;
 }
 
-Refusal RefusalOf(Method method, const std::string& user, Access::Denial denial) {
+Refusal DenialOf(Method method, const std::string& user, Access::Denial denial) {
   if (denial == Access::Denial::kNobody && method == Method::kAddMember) {
     return {.code = grpc::StatusCode::UNAUTHENTICATED,
             .text =
@@ -198,7 +198,7 @@ AccessGuard::Verdict AccessGuard::Refuse(const Question& question, const std::st
                                          Access::Denial denial) const {
   setup_.log.NoteRefusal(question.method, user, question.credentials.address, ReasonOf(denial));
   return IsEtcdApi(question.method) ? Verdict{.status = setup_.etcd_status_of_denial(denial)}
-                                    : VerdictOf(RefusalOf(question.method, user, denial));
+                                    : VerdictOf(DenialOf(question.method, user, denial));
 }
 
 AccessGuard::Verdict AccessGuard::Refuse(const Question& question, CommandStatus status) const {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace firn::server {
+namespace firn::server::access_log_test {
 namespace {
 
 class AccessLogTest : public testing::Test {
@@ -79,4 +79,4 @@ TEST_F(AccessLogTest, CountersCountWhatIsLeftOutToo) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::access_log_test

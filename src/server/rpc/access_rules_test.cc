@@ -12,7 +12,7 @@
 #include "firn/v1/storage.pb.h"
 #include "golden/golden.h"
 
-namespace firn::server {
+namespace firn::server::access_rules_test {
 namespace {
 
 // "KVService/Get          by request       read the key"
@@ -57,4 +57,4 @@ TEST(AccessRules, CoverEveryMethodOfTheProtocolFiles) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::access_rules_test

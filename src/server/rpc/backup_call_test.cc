@@ -7,7 +7,7 @@
 #include "replica/restoration.h"
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::backup_call_test {
 namespace {
 
 using grpc::StatusCode;
@@ -122,4 +122,4 @@ TEST_F(BackupCallTest, WhoTakesNothingForTooLongLosesIt) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::backup_call_test

@@ -11,7 +11,7 @@
 #include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
 
-namespace firn::server {
+namespace firn::server::cluster_level_test {
 namespace {
 
 class NoPeers final : public PeerSender {
@@ -120,4 +120,4 @@ TEST_F(ClusterLevelTest, IsLeftAloneWhileUsersAreDisabled) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::cluster_level_test

@@ -6,7 +6,7 @@
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::health_service_test {
 namespace {
 
 namespace health = grpc::health::v1;
@@ -136,4 +136,4 @@ TEST_F(HealthTest, ReflectionIsOffWhereItIsTurnedOffAndNowhereElse) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::health_service_test

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::kv_service_test {
 namespace {
 
 using grpc::StatusCode;
@@ -217,4 +217,4 @@ TEST_F(KvServiceTest, EverythingAcknowledgedIsThereAfterARestart) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::kv_service_test

@@ -7,7 +7,7 @@
 #include "server/tls/certificates.h"
 #include "server/tls/certified_signature.h"
 
-namespace firn::server {
+namespace firn::server::member_authority_test {
 namespace {
 
 using Kind = MembershipRequest::Kind;
@@ -80,4 +80,4 @@ TEST_F(MemberAuthorityTest, ACertificateIsGoodForTheNodeThatItNames) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::member_authority_test

@@ -11,7 +11,7 @@
 #include "io/posix_file_system.h"
 #include "io/temporary_directory.h"
 
-namespace firn::server {
+namespace firn::server::node_key_test {
 namespace {
 
 // Keys of the nodes of one cluster, whose store is a map.
@@ -146,4 +146,4 @@ TEST_F(NodeKeysTest, ALostKeyIsReplacedAndADamagedOneNamesItsFile) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::node_key_test

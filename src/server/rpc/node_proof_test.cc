@@ -10,7 +10,7 @@
 #include "io/temporary_directory.h"
 #include "server/tls/certificates.h"
 
-namespace firn::server {
+namespace firn::server::node_proof_test {
 namespace {
 
 // A cluster of one, whose store is a map.
@@ -113,4 +113,4 @@ TEST_F(NodeProofTest, ANewcomerProvesItselfToOneCluster) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::node_proof_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server {
+namespace firn::server::operator_validation_test {
 namespace {
 
 v1::AddMemberRequest Joiner() {
@@ -67,4 +67,4 @@ TEST(OperatorDemand, CompactsNoLevelThatHasNoneBelow) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::operator_validation_test

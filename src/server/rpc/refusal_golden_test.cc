@@ -9,7 +9,7 @@
 #include "server/rpc/refusal.h"
 #include "server/rpc/rpc_counts.h"
 
-namespace firn::server {
+namespace firn::server::refusal_golden_test {
 namespace {
 
 std::string Describe(const Refusal& refusal) {
@@ -109,4 +109,4 @@ TEST(Refusals, CarryTheirReasonInTheDetailsOfTheStatus) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::refusal_golden_test

@@ -12,7 +12,7 @@
 #include "server/rpc/stream_watch.h"
 #include "server/support/worker_pool.h"
 
-namespace firn::server {
+namespace firn::server::scan_bounds_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -154,4 +154,4 @@ TEST(WorkerPool, SaysWhenTooMuchWaits) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::scan_bounds_test

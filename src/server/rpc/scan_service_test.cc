@@ -3,7 +3,7 @@
 
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::scan_service_test {
 namespace {
 
 using grpc::StatusCode;
@@ -250,4 +250,4 @@ TEST_F(ScanServiceTest, AReaderThatTakesNothingLosesItsStream) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::scan_service_test

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace firn::server {
+namespace firn::server::user_token_test {
 namespace {
 
 TEST(UserToken, IsReadAsItWasWritten) {
@@ -50,4 +50,4 @@ TEST(UserToken, TheFormerKindStaysAsItWas) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::user_token_test

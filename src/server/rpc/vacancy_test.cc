@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server {
+namespace firn::server::vacancy_test {
 namespace {
 
 Member At(const std::string& directory, const std::string& peer_address) {
@@ -13,7 +13,7 @@ Member At(const std::string& directory, const std::string& peer_address) {
 class VacancyTest : public testing::Test {
  protected:
   VacancyTest() {
-    for (const std::uint64_t id : {1, 2}) {
+    for (const std::uint64_t id : {1U, 2U}) {
       MemberStatus& member = members_.emplace_back();
       member.id = {id};
       member.member = At("d" + std::to_string(id), "n" + std::to_string(id) + ":1");
@@ -56,4 +56,4 @@ TEST_F(VacancyTest, AMemberMovesUnlessItIsStillElsewhere) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::vacancy_test

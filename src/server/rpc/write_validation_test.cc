@@ -5,7 +5,7 @@
 
 #include "storage/wal/operations.h"
 
-namespace firn::server {
+namespace firn::server::write_validation_test {
 namespace {
 
 Limits SmallLimits() {
@@ -150,4 +150,4 @@ TEST(Answers, SayWhetherAConditionHeldAndAreOthersMistakes) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::write_validation_test

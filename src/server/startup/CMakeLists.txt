@@ -7,8 +7,8 @@ firn_part(server
   USES client etcd_api rpc connections http peer support tls replica engine io base PRECOMPILED rpc)
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)
-  firn_test(server_unit_test
-    SOURCES config_test.cc founding_rules_test.cc service_notice_test.cc
-    LINKS firn_server LABELS unit concurrent rpc)
-  firn_test(server_test SOURCES server_test.cc LINKS firn_server LABELS unit concurrent rpc)
+  firn_test(server_test
+    SOURCES config_test.cc founding_rules_test.cc server_test.cc service_notice_test.cc
+    LINKS firn_server
+    CONCURRENT *)
 endif()

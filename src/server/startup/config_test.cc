@@ -9,7 +9,7 @@
 #include "io/temporary_directory.h"
 #include "server/startup/setting_text.h"
 
-namespace firn::server {
+namespace firn::server::config_test {
 namespace {
 
 std::string ErrorOf(const ConfigSources& sources) {
@@ -223,4 +223,4 @@ TEST(SettingText, RefusesNumbersThatDoNotFit) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::config_test

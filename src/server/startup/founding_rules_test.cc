@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::server {
+namespace firn::server::founding_rules_test {
 namespace {
 
 using Kind = Encounter::Kind;
@@ -63,4 +63,4 @@ TEST(FoundingRules, ListsAreWrittenWithCommas) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::founding_rules_test

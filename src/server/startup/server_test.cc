@@ -10,7 +10,7 @@
 #include "server/startup/join_file.h"
 #include "server/startup/server_testing.h"
 
-namespace firn::server {
+namespace firn::server::server_test {
 namespace {
 
 using grpc::StatusCode;
@@ -305,4 +305,4 @@ TEST_F(WholeServerTest, TheStoreIsFlushedAndCompactedOnRequest) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::server_test

@@ -12,7 +12,7 @@
 #include "io/posix_descriptor.h"
 #include "io/temporary_directory.h"
 
-namespace firn::server {
+namespace firn::server::service_notice_test {
 namespace {
 
 TEST(ServiceNotice, WaitsUntilTheManagerHasRoomForIt) {
@@ -40,4 +40,4 @@ TEST(ServiceNotice, WaitsUntilTheManagerHasRoomForIt) {
 }
 
 }  // namespace
-}  // namespace firn::server
+}  // namespace firn::server::service_notice_test

@@ -15,7 +15,7 @@
 #include "io/temporary_directory.h"
 #include "server/tls/node_name.h"
 
-namespace firn {
+namespace firn::certificates_test {
 namespace {
 
 using Certificate = std::unique_ptr<X509, decltype(&X509_free)>;
@@ -152,4 +152,4 @@ TEST(PemFiles, LeaveNoKeyWithoutItsCertificate) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::certificates_test

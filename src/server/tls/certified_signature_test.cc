@@ -5,7 +5,7 @@
 
 #include "server/tls/node_name.h"
 
-namespace firn {
+namespace firn::certified_signature_test {
 namespace {
 
 const PemPair& Signers() {
@@ -49,4 +49,4 @@ TEST(CertifiedSignature, GarbageIsRefused) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::certified_signature_test

@@ -17,7 +17,7 @@
 #include "storage/compaction/picker.h"
 #include "storage/compaction/write_controller.h"
 
-namespace firn {
+namespace firn::endless_load_test {
 namespace {
 
 using std::chrono::nanoseconds;
@@ -202,4 +202,4 @@ TEST(EndlessLoad, LeavesTheTreeBoundedAndTheWriterMoving) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::endless_load_test

@@ -16,7 +16,7 @@
 #include "storage/table/table_scan.h"
 #include "storage/values/operand.h"
 
-namespace firn {
+namespace firn::job_test {
 namespace {
 
 constexpr int kKeys = 8000;
@@ -238,4 +238,4 @@ TEST_F(JobTest, DeeperLevelsAreReplacedPartByPartToo) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::job_test

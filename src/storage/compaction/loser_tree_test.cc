@@ -8,7 +8,7 @@
 
 #include "base/random.h"
 
-namespace firn {
+namespace firn::loser_tree_test {
 namespace {
 
 // Merges random sorted lists of every count and checks winner and runner-up at each step.
@@ -51,4 +51,4 @@ TEST(LoserTree, AlwaysNamesTheSmallestAndTheNext) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::loser_tree_test

@@ -11,7 +11,7 @@
 #include "golden/golden.h"
 #include "storage/compaction/write_controller.h"
 
-namespace firn {
+namespace firn::picker_test {
 namespace {
 
 // A tree made of text, and the questions one can ask of it:
@@ -165,4 +165,4 @@ TEST(Picker, DecidesAsTheDocumentSays) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::picker_test

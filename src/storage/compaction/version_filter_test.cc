@@ -7,7 +7,7 @@
 
 #include "golden/golden.h"
 
-namespace firn {
+namespace firn::version_filter_test {
 namespace {
 
 // filter readers=10,20 [below=k,…] [past=PREFIX since=SEQUENCE] [forgotten=FROM..TO]
@@ -52,4 +52,4 @@ TEST(VersionFilter, KeepsWhatSomeReaderNeeds) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::version_filter_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn {
+namespace firn::write_controller_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -141,4 +141,4 @@ TEST(WriteController, WhatLeavesALevelIsItsShareOfWhatMergesRead) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::write_controller_test

@@ -12,14 +12,10 @@ firn_part(engine
           tree/original_files.cc tree/point_read.cc tree/tree.cc tree/view.cc
   USES compaction version table memtable wal values io base)
 if(FIRN_TESTS)
-  firn_test(commit_queue_test SOURCES commit_queue_test.cc LINKS firn_engine
-    LABELS unit concurrent)
-  firn_test(empty_ranges_test SOURCES tree/empty_ranges_test.cc LINKS firn_engine)
-  firn_test(flush_cut_test SOURCES flush_cut_test.cc LINKS firn_engine)
-  firn_test(flusher_test SOURCES flusher_test.cc LINKS firn_engine)
-  firn_test(options_check_test SOURCES options_check_test.cc LINKS firn_engine LABELS unit)
-  firn_test(prepared_memory_test SOURCES prepared_memory_test.cc LINKS firn_engine)
-  firn_test(publisher_test SOURCES publisher_test.cc LINKS firn_engine LABELS unit concurrent)
-  firn_test(tree_test SOURCES tree/tree_test.cc LINKS firn_engine)
-  firn_test(view_test SOURCES tree/view_test.cc LINKS firn_engine LABELS unit concurrent)
+  firn_test(engine_test
+    SOURCES commit_queue_test.cc flush_cut_test.cc flusher_test.cc options_check_test.cc
+      prepared_memory_test.cc publisher_test.cc tree/empty_ranges_test.cc tree/tree_test.cc
+      tree/view_test.cc
+    LINKS firn_engine
+    CONCURRENT CommitQueue.* CurrentView.* Publisher.*)
 endif()

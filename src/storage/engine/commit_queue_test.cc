@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-namespace firn {
+namespace firn::commit_queue_test {
 namespace {
 
 // Writers on many threads commit into state that nothing but the queue protects.
@@ -60,4 +60,4 @@ TEST(CommitQueue, ALoneWriterCommitsOnItsOwnThread) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::commit_queue_test

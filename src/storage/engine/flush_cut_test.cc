@@ -12,7 +12,7 @@
 #include "base/random.h"
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::flush_cut_test {
 namespace {
 
 std::string Key(std::uint64_t number) {
@@ -143,4 +143,4 @@ TEST(FlushCut, LeavesNoTableOfAFlushThatFails) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::flush_cut_test

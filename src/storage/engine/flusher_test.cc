@@ -13,7 +13,7 @@
 #include "engine/test_engine.h"
 #include "storage/memtable/arena.h"
 
-namespace firn {
+namespace firn::flusher_test {
 namespace {
 
 // Of memtables so large that most of their chunks are of the size that is kept, and of records for
@@ -189,4 +189,4 @@ TEST(Flusher, AndAMergeMayRemoveTheSameEmptyTables) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::flusher_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn {
+namespace firn::options_check_test {
 namespace {
 
 constexpr std::uint64_t kMebi = std::uint64_t{1} << 20;
@@ -37,4 +37,4 @@ TEST(LimitsOf, LevelOneCanBeChosen) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::options_check_test

@@ -6,7 +6,7 @@
 #include "engine/test_engine.h"
 #include "storage/memtable/arena.h"
 
-namespace firn {
+namespace firn::prepared_memory_test {
 namespace {
 
 // A small database gets nothing prepared; one that goes on writing does, part after part of the
@@ -103,4 +103,4 @@ TEST(PreparedMemory, IsWantedByACacheThatGrowsUntilTheDatabaseIsClosed) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::prepared_memory_test

@@ -5,7 +5,7 @@
 
 #include <thread>
 
-namespace firn {
+namespace firn::publisher_test {
 namespace {
 
 TEST(Publisher, ShowsWhatWaitsForTheLogInOrder) {
@@ -87,4 +87,4 @@ TEST(Publisher, LosesNobodyWhoWaits) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::publisher_test

@@ -16,7 +16,7 @@
 #include "base/random.h"
 #include "base/sanitized.h"
 
-namespace firn {
+namespace firn::arena_test {
 namespace {
 
 TEST(Arena, KeepsEveryByteOfAllocationsOfAllSizes) {
@@ -311,4 +311,4 @@ TEST(ChunkPool, IsThreadSafe) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::arena_test

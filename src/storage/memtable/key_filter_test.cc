@@ -9,7 +9,7 @@
 
 #include "base/hash.h"
 
-namespace firn {
+namespace firn::key_filter_test {
 namespace {
 
 std::uint64_t HashOf(std::uint64_t i) { return Hash64("user" + std::to_string(i)); }
@@ -79,4 +79,4 @@ TEST(KeyFilter, TakesItsShareAndNoMore) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::key_filter_test

@@ -20,7 +20,7 @@
 #include "storage/memtable/key_shapes.h"
 #include "storage/memtable/tree.h"
 
-namespace firn {
+namespace firn::memtable_test {
 namespace {
 
 // The memtable's promise, written with a map: key to sequence, newest first, to what was written.
@@ -552,4 +552,4 @@ TEST(MemtableDeathTest, RefusesWhatBreaksItsContract) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::memtable_test

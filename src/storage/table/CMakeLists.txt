@@ -6,13 +6,11 @@ firn_part(table
   USES values base io
   LINKS PkgConfig::lz4 PkgConfig::zstd)
 if(FIRN_TESTS)
-  firn_test(table_test
-    SOURCES block_test.cc bloom_filter_test.cc table_damage_test.cc table_format_test.cc
-            page_runs_test.cc table_index_test.cc table_test.cc
-    LINKS firn_table)
-  firn_test(partitioned_table_test SOURCES partitioned_table_test.cc LINKS firn_table
-    FILTER "*Threads*" LABELS unit concurrent)
-  firn_test_group(partitioned_table_test FILTER "-*Threads*" LABELS unit TIMEOUT 300)
-  firn_test(block_cache_test SOURCES block_cache_test.cc LINKS firn_table
-    LABELS unit concurrent PLAIN "BlockMemory.WhatWasPreparedIsTakenFirst")
+  firn_test(table_test SHARDS 2
+    SOURCES block_cache_test.cc block_test.cc bloom_filter_test.cc page_runs_test.cc
+      partitioned_table_test.cc table_damage_test.cc table_format_test.cc table_index_test.cc
+      table_test.cc
+    LINKS firn_table
+    CONCURRENT *Threads* BlockCache.* BlockCacheConcurrency.* BlockMemory.*
+    EXTENDED BlockMemory.WhatWasPreparedIsTakenFirst)
 endif()

@@ -20,7 +20,7 @@
 #include "storage/table/table_cursor.h"
 #include "storage/table/table_testing.h"
 
-namespace firn {
+namespace firn::block_cache_test {
 namespace {
 
 using namespace table_testing;
@@ -393,4 +393,4 @@ TEST(BlockCacheConcurrency, ReadersAlwaysSeeWhatWasWritten) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::block_cache_test

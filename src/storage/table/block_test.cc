@@ -11,7 +11,7 @@
 #include "storage/table/block_builder.h"
 #include "storage/table/table_testing.h"
 
-namespace firn {
+namespace firn::block_test {
 namespace {
 
 using table_testing::Entries;
@@ -246,4 +246,4 @@ TEST(Block, NeverLeavesItsBytesWhateverTheySay) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::block_test

@@ -9,7 +9,7 @@
 
 #include "base/hash.h"
 
-namespace firn {
+namespace firn::bloom_filter_test {
 namespace {
 
 std::vector<std::uint64_t> HashesOf(std::uint64_t first, std::size_t count) {
@@ -77,4 +77,4 @@ TEST(Bloom, ReadsWhatItStored) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::bloom_filter_test

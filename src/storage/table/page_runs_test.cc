@@ -11,7 +11,7 @@
 #include "base/page.h"
 #include "base/random.h"
 
-namespace firn {
+namespace firn::page_runs_test {
 namespace {
 
 std::ptrdiff_t Mappings() {
@@ -68,4 +68,4 @@ TEST(PageRuns, NeverShareAByteAndServeAgain) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::page_runs_test

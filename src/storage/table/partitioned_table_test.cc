@@ -14,7 +14,7 @@
 #include "storage/table/table_cursor.h"
 #include "storage/table/table_testing.h"
 
-namespace firn {
+namespace firn::partitioned_table_test {
 namespace {
 
 using namespace table_testing;
@@ -183,4 +183,4 @@ TEST(PartitionedTable, IsReadByThreadsWhileItsPartitionsComeAndGo) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::partitioned_table_test

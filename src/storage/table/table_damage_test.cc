@@ -15,7 +15,7 @@
 #include "storage/table/table_testing.h"
 #include "storage/value_source.h"
 
-namespace firn {
+namespace firn::table_damage_test {
 namespace {
 
 using namespace table_testing;
@@ -421,4 +421,4 @@ TEST(ForgedTable, NeverMakesAReaderLeaveItsMemory) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::table_damage_test

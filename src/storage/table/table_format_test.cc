@@ -18,7 +18,7 @@
 #include "storage/table/table_index.h"
 #include "storage/table/table_testing.h"
 
-namespace firn {
+namespace firn::table_format_test {
 namespace {
 
 namespace layout = block_format;
@@ -169,4 +169,4 @@ TEST(TableFormat, IsWhatItsSpecificationShows) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::table_format_test

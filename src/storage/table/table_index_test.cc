@@ -8,7 +8,7 @@
 
 #include "storage/table/table_testing.h"
 
-namespace firn {
+namespace firn::table_index_test {
 namespace {
 
 using table_testing::RandomBytes;
@@ -132,4 +132,4 @@ TEST(TableIndex, LeadsEachVersionOfASplitKeyToItsBlock) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::table_index_test

@@ -21,7 +21,7 @@
 #include "storage/table/table_testing.h"
 #include "storage/value_source.h"
 
-namespace firn {
+namespace firn::table_test {
 namespace {
 
 using namespace table_testing;
@@ -536,4 +536,4 @@ TEST(TableWriterDeathTest, RefusesEntriesOutOfOrder) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::table_test

@@ -4,5 +4,7 @@ firn_part(version
           table_output.cc version_edit.cc
   USES ranges table wal io base)
 if(FIRN_TESTS)
-  firn_test(version_test SOURCES manifest_test.cc table_file_test.cc version_test.cc LINKS firn_version)
+  firn_test(version_test
+    SOURCES manifest_test.cc table_file_test.cc version_test.cc
+    LINKS firn_version)
 endif()

@@ -15,7 +15,7 @@
 #include "io/memory_file_system.h"
 #include "storage/version/catalog.h"
 
-namespace firn {
+namespace firn::manifest_test {
 namespace {
 
 TableMeta Meta(std::uint64_t number) {
@@ -396,4 +396,4 @@ TEST(ManifestFormat, TheWorkedExamplesOfTheSpecificationHold) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::manifest_test

@@ -6,7 +6,7 @@
 #include "io/memory_file_system.h"
 #include "storage/table/table_writer.h"
 
-namespace firn {
+namespace firn::table_file_test {
 namespace {
 
 class TableFileTest : public testing::Test {
@@ -62,4 +62,4 @@ TEST_F(TableFileTest, RefusesATableOfAnotherDatabaseThatHasTheSameNumber) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::table_file_test

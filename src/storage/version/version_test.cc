@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 
-namespace firn {
+namespace firn::version_test {
 namespace {
 
 TableMeta Meta(std::uint64_t number, std::string smallest, std::string largest) {
@@ -160,4 +160,4 @@ TEST(Version, LevelZeroIsNewestFirst) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::version_test

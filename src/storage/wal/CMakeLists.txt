@@ -4,10 +4,10 @@ firn_part(wal
     segment_reader.cc write_batch.cc
   USES ranges values io base)
 if(FIRN_TESTS)
-  firn_test(operations_test SOURCES operations_test.cc LINKS firn_wal)
-  firn_test(sync_group_test SOURCES sync_group_test.cc LINKS firn_wal)
-  firn_test(log_format_test SOURCES log_format_test.cc LINKS firn_wal)
-  firn_test(log_test SOURCES large_record_test.cc log_test.cc log_replay_test.cc log_crash_test.cc
-    log_salvage_test.cc segment_pool_test.cc LINKS firn_wal FILTER "-ThreeSegments.*:*/Crashes.*" LABELS unit concurrent)
-  firn_test_group(log_test FILTER "ThreeSegments.*:*/Crashes.*" LABELS unit TIMEOUT 300)
+  firn_test(wal_test SHARDS 2
+    SOURCES large_record_test.cc log_crash_test.cc log_format_test.cc log_replay_test.cc
+      log_salvage_test.cc log_test.cc operations_test.cc segment_pool_test.cc sync_group_test.cc
+    LINKS firn_wal
+    CONCURRENT */LargeRecords.* */LogWays.* */PosixLogWays.* Damage.* LogSync.* PreparedSegments.*
+      RaftEntries.* Salvage.* SalvageAfterARecovery.* WalFileName.*)
 endif()

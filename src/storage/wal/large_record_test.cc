@@ -17,7 +17,7 @@
 #include "storage/wal/log.h"
 #include "storage/wal/log_testing.h"
 
-namespace firn {
+namespace firn::large_record_test {
 namespace {
 
 class LargeRecords : public ::testing::TestWithParam<WalAppend> {};
@@ -64,4 +64,4 @@ INSTANTIATE_TEST_SUITE_P(Ways, LargeRecords,
                          [](const auto& way) { return Name(way.param); });
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::large_record_test

@@ -8,7 +8,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/wal/log_testing.h"
 
-namespace firn {
+namespace firn::log_crash_test {
 namespace {
 
 // One machine's life: runs of a log, each ended by a kill or a power loss.
@@ -136,4 +136,4 @@ INSTANTIATE_TEST_SUITE_P(BothWays, Crashes,
                          [](const auto& way) { return Name(way.param); });
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::log_crash_test

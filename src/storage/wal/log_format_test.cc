@@ -9,7 +9,7 @@
 #include "golden/golden.h"
 #include "storage/wal/log_testing.h"
 
-namespace firn::wal {
+namespace firn::wal::log_format_test {
 namespace {
 
 struct Field {
@@ -190,4 +190,4 @@ TEST(LogFormat, ZerosAreNeverARecordHeader) {
 }
 
 }  // namespace
-}  // namespace firn::wal
+}  // namespace firn::wal::log_format_test

@@ -10,7 +10,7 @@
 #include "storage/wal/log_format.h"
 #include "storage/wal/log_testing.h"
 
-namespace firn {
+namespace firn::log_replay_test {
 namespace {
 
 using wal::kFirstRecord;
@@ -396,4 +396,4 @@ TEST_F(ThreeSegments, SegmentsBelowTheLiveOnesAreNotLookedAt) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::log_replay_test

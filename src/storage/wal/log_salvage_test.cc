@@ -13,7 +13,7 @@
 #include "storage/wal/log_testing.h"
 #include "storage/wal/operations.h"
 
-namespace firn {
+namespace firn::log_salvage_test {
 namespace {
 
 constexpr std::uint64_t kWrites = 200;
@@ -211,4 +211,4 @@ TEST(SalvageAfterARecovery, WhatItCutStaysCut) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::log_salvage_test

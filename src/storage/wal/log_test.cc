@@ -13,7 +13,7 @@
 #include "io/temporary_directory.h"
 #include "storage/wal/log_testing.h"
 
-namespace firn {
+namespace firn::log_test {
 namespace {
 
 std::vector<ReplayedRecord> Expected(std::uint64_t count, std::size_t scale = 100) {
@@ -571,4 +571,4 @@ TEST(WalFileName, IsReadBackExactly) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::log_test

@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "firn/write_batch.h"
 
-namespace firn {
+namespace firn::operations_test {
 namespace {
 
 std::string Describe(std::string_view encoded) {
@@ -85,4 +85,4 @@ TEST(Operations, GarbageNeverYieldsAnOperationOutsideItsBytes) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::operations_test

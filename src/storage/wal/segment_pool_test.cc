@@ -18,7 +18,7 @@
 #include "io/temporary_directory.h"
 #include "storage/wal/log_testing.h"
 
-namespace firn {
+namespace firn::segment_pool_test {
 namespace {
 
 // Pages of the file's first part that are in memory.
@@ -115,4 +115,4 @@ TEST(PreparedSegments, AreNotReleasedWhileOneIsBeingPrepared) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::segment_pool_test

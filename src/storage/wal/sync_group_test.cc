@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace firn::wal {
+namespace firn::wal::sync_group_test {
 namespace {
 
 // How often the next sync pauses when one writer asks, and another after `arrives_after` pauses.
@@ -79,4 +79,4 @@ TEST(SyncGroup, PausesInVainBecomeRare) {
 }
 
 }  // namespace
-}  // namespace firn::wal
+}  // namespace firn::wal::sync_group_test

@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 
-namespace firn {
+namespace firn::empty_ranges_test {
 namespace {
 
 ReadHorizon At(std::uint64_t sequence) { return {.complete = {sequence}, .as_of = {sequence}}; }
@@ -100,4 +100,4 @@ TEST(EmptyRanges, AreForgottenWhereNobodyAsksForThem) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::empty_ranges_test

@@ -9,7 +9,7 @@
 
 #include "engine/test_engine.h"
 
-namespace firn {
+namespace firn::tree_test {
 namespace {
 
 // A tree of several levels, and how many of its tables are open.
@@ -66,4 +66,4 @@ TEST_F(OpeningAhead, KeepsWholeOnlyWhatThereIsMemoryFor) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::tree_test

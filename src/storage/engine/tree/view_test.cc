@@ -16,7 +16,7 @@
 #include "base/epoch.h"
 #include "storage/memtable/chunk_pool.h"
 
-namespace firn {
+namespace firn::view_test {
 namespace {
 
 class Lock final : public FileLock {};
@@ -102,4 +102,4 @@ TEST(CurrentView, KeepsNoViewThatNobodyHolds) {
 }
 
 }  // namespace
-}  // namespace firn
+}  // namespace firn::view_test

@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: Apache-2.0
+# Test programs, and the lanes that run them (docs/testing.md). Each CTest test has one label:
+#
+#   quick       ./dev test, and again with GCC in ./dev soak
+#   extended    ./dev soak: too slow for every commit, or meaningless under a sanitizer
+#   concurrent  ./dev soak, under ThreadSanitizer
+#   timed       ./dev soak: runs for FIRN_SOAK_MINUTES
+#   outside     ./dev soak: other projects' suites, packages, upgrades
+enable_testing()
+find_package(GTest REQUIRED)
+include(GoogleTest)
+# Debian's Python has the packages that tests import; PATH may begin with another.
+find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
+
+add_custom_target(concurrent_tests)
+
+# The environment in which an uninstrumented program can load a library of this build.
+set(FIRN_HOST_ENVIRONMENT "")
+if(FIRN_SANITIZE MATCHES address)
+  execute_process(OUTPUT_VARIABLE FIRN_SANITIZER_RUNTIME OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND
+    ${CMAKE_CXX_COMPILER} -print-file-name=libclang_rt.asan-${CMAKE_SYSTEM_PROCESSOR}.so)
+  set(FIRN_HOST_ENVIRONMENT LD_PRELOAD=${FIRN_SANITIZER_RUNTIME} ASAN_OPTIONS=detect_leaks=0)
+endif()
+
+# firn_test(NAME SOURCES … LINKS … [SHARDS N] [EXTENDED PATTERN…] [CONCURRENT PATTERN…]
+# [TIMED PATTERN…]): the GoogleTest program of a folder. Its cases are quick and run in N processes,
+# except for those that match EXTENDED or TIMED, which get a process each. The sources are compiled
+# as one unit, so each has a namespace of its own.
+function(firn_test name)
+  cmake_parse_arguments(TEST "" "SHARDS" "SOURCES;LINKS;EXTENDED;CONCURRENT;TIMED" ${ARGN})
+  add_executable(${name} ${TEST_SOURCES})
+  target_link_libraries(${name} PRIVATE
+    firn_build_flags ${TEST_LINKS} firn_io_testing firn_golden GTest::gtest_main)
+  firn_precompile(${name} test)
+  target_compile_definitions(${name} PRIVATE
+    FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}" FIRN_SOURCE_ROOT="${PROJECT_SOURCE_DIR}")
+  string(JOIN ":" not_quick ${TEST_EXTENDED} ${TEST_TIMED})
+
+  if(FIRN_SANITIZE STREQUAL thread)
+    if(TEST_CONCURRENT)
+      string(JOIN ":" filter ${TEST_CONCURRENT})
+      add_dependencies(concurrent_tests ${name})
+      add_test(NAME ${name} COMMAND ${name} "--gtest_filter=${filter}-${not_quick}")
+      set_tests_properties(${name} PROPERTIES LABELS concurrent TIMEOUT 1800)
+    endif()
+    return()
+  endif()
+
+  if(NOT TEST_SHARDS)
+    set(TEST_SHARDS 1)
+  endif()
+  foreach(shard RANGE 1 ${TEST_SHARDS})
+    math(EXPR index "${shard} - 1")
+    add_test(NAME ${name}.${shard} COMMAND ${name} "--gtest_filter=-${not_quick}")
+    # CTest starts with the most costly tests, so that no long one runs alone at the end.
+    set_tests_properties(${name}.${shard} PROPERTIES LABELS quick TIMEOUT 900 COST ${TEST_SHARDS}
+      ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${index}")
+  endforeach()
+  foreach(lane EXTENDED TIMED)
+    if(TEST_${lane})
+      string(JOIN ":" filter ${TEST_${lane}})
+      string(TOLOWER ${lane} label)
+      gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
+        TEST_PREFIX "${name}." TEST_FILTER "${filter}" PROPERTIES LABELS ${label})
+    endif()
+  endforeach()
+endfunction()
+
+# firn_python_test(NAME LABEL (PYTEST | SCRIPT) ARGUMENT… [ENVIRONMENT …]): a test in Python, with
+# the program, the client package and the generated messages at hand.
+function(firn_python_test name label)
+  cmake_parse_arguments(TEST "" "" "PYTEST;SCRIPT;ENVIRONMENT" ${ARGN})
+  if(TEST_PYTEST)
+    set(TEST_SCRIPT -m pytest -q -rs -p no:cacheprovider ${TEST_PYTEST})
+  endif()
+  add_test(NAME ${name} COMMAND ${FIRN_PYTHON} ${TEST_SCRIPT}
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  # Tests fork nodes while grpcio is at work. Its fork handlers can hang, and with epoll it crashes
+  # on events of a closed socket that the child still holds.
+  set_property(TEST ${name} PROPERTY ENVIRONMENT GRPC_ENABLE_FORK_SUPPORT=0 GRPC_POLL_STRATEGY=poll
+    PYTHONDONTWRITEBYTECODE=1 FIRN_PROGRAM=${PROJECT_BINARY_DIR}/bin/firn
+    PYTHONPATH=${PROJECT_SOURCE_DIR}/clients/python:${PROJECT_BINARY_DIR}/proto/python
+    ${TEST_ENVIRONMENT})
+  set_tests_properties(${name} PROPERTIES LABELS ${label} COST 2)
+endfunction()
