@@ -98,12 +98,17 @@ Result<Refusal> Run(const Import& import, RowStore& rows, StoreState& state) {
   }
   std::uint64_t last = state.revision;
   std::uint64_t room = rows.room();
+  std::uint64_t bytes = 0;
   for (const Import::Revision& revision : import.revisions) {
     const std::uint64_t needed = 1 + revision.keys.size() * kRowsPerKey;
     if (revision.number <= last) {
       return Refusal::kRevisionExists;
     }
-    if (needed > room) {
+    bytes += BytesOfDelete({});  // Covers the name of the history row.
+    for (const ImportedKey& key : revision.keys) {
+      bytes += key.is_delete ? BytesOfDelete(key.key) : BytesOfPut(key.key, key.value);
+    }
+    if (needed > room || bytes > rows.byte_budget().per_command) {
       return Refusal::kTooManyKeys;
     }
     last = revision.number;

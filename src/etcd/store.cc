@@ -96,27 +96,34 @@ Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes) const {
 
 // --- Whether they can be. One that cannot keeps all of the command from being carried out.
 
-Result<Refusal> Store::CheckDelete(const KeyInterval& keys, std::uint64_t& room) const {
+bool Store::Room::Deduct(const Room& cost) {
+  if (cost.rows > rows || cost.bytes > bytes) {
+    return false;
+  }
+  rows -= cost.rows;
+  bytes -= cost.bytes;
+  return true;
+}
+
+Result<Refusal> Store::CheckDelete(const KeyInterval& keys, Room& room) const {
   if (keys.is_one_key()) {
-    room -= std::min(room, kRowsPerKey);
-    return Refusal::kNone;
+    const Room cost{.rows = std::min(room.rows, kRowsPerKey), .bytes = BytesOfDelete(keys.key)};
+    return room.Deduct(cost) ? Refusal::kNone : Refusal::kTooManyKeys;
   }
   bool fits = true;
-  FIRN_TRY(rows_.ScanKeys(keys, [&](std::string_view, std::string_view bytes) -> Result<bool> {
+  FIRN_TRY(rows_.ScanKeys(keys, [&](std::string_view name, std::string_view bytes) -> Result<bool> {
     FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(bytes));
     const std::uint64_t rows = 1 + (row.has_value_row ? 1 : 0) + (row.lease != 0 ? 1 : 0);
-    fits = room >= rows;
-    room -= fits ? rows : 0;
+    fits = room.Deduct({.rows = rows, .bytes = BytesOfDelete(KeyOfRow(name), rows)});
     return fits;
   }));
   return fits ? Refusal::kNone : Refusal::kTooManyKeys;
 }
 
-Result<Refusal> Store::CheckPut(const Put& put, std::uint64_t& room) const {
-  if (room < kRowsPerKey) {
+Result<Refusal> Store::CheckPut(const Put& put, Room& room) const {
+  if (!room.Deduct({.rows = kRowsPerKey, .bytes = BytesOfPut(put.key, put.value)})) {
     return Refusal::kTooManyKeys;
   }
-  room -= kRowsPerKey;
   if (put.keeps_value || put.keeps_lease) {
     FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(KeyRowName(put.key)));
     if (!row) {
@@ -155,7 +162,7 @@ Result<Refusal> Store::Check(const Txn& txn, const std::vector<bool>& successes,
 
 // Writes first: of two reasons clients are told the one that etcd would name.
 Result<Refusal> Store::CheckAll(const Txn& txn, const std::vector<bool>& successes) const {
-  std::uint64_t room = RoomForKeys();
+  Room room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
   std::size_t next = 0;
   FIRN_TRY_ASSIGN(const Refusal of_writes,
                   Check(txn, successes, next, [&](const Operation& operation) -> Result<Refusal> {
@@ -316,16 +323,21 @@ Result<Refusal> Store::Revoke(std::uint64_t lease) {
   if (!present) {
     return Refusal::kLeaseNotFound;
   }
-  const std::uint64_t keys_max = RoomForKeys() / kRowsPerLeasedKey;
+  const ByteBudget budget = rows_.byte_budget();
+  Room room{.rows = RoomForKeys(), .bytes = budget.per_command};
   std::vector<std::string> keys;
   bool has_more = false;
   FIRN_TRY(rows_.Scan(LeaseKeyRowsOf(lease), [&](std::string_view row, std::string_view) {
-    has_more = keys.size() == keys_max;
+    has_more =
+        !room.Deduct({.rows = kRowsPerLeasedKey, .bytes = BytesOfDelete(KeyOfLeaseRow(row))});
     if (!has_more) {
       keys.emplace_back(KeyOfLeaseRow(row));
     }
     return Result<bool>(!has_more);
   }));
+  if (budget.per_command - room.bytes > budget.left_in_entry) {
+    return Refusal::kTooManyKeys;
+  }
   for (const std::string& key : keys) {
     FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(KeyRowName(key)));
     if (row) {

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,21 @@
 
 namespace firn::etcd {
 
+// How many bytes of rows may be written. A log entry must fit into one write of the engine.
+struct ByteBudget {
+  std::uint64_t per_command = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t left_in_entry = std::numeric_limits<std::uint64_t>::max();
+};
+
+// Upper bounds of the bytes written for one key, including its share of the history row. They
+// decide what is refused, so they are part of the log's format.
+constexpr std::uint64_t BytesOfDelete(std::string_view key, std::uint64_t rows = 3) {
+  return (rows + 1) * (key.size() + 12);
+}
+constexpr std::uint64_t BytesOfPut(std::string_view key, std::string_view value) {
+  return BytesOfDelete(key, 5) + std::max(value.size(), kInlineValueBytesMax) + 64;
+}
+
 // The rows as the command finds them, and what it makes of them. Reads see what was written before.
 class RowStore : public RowReader {
  public:
@@ -31,6 +47,7 @@ class RowStore : public RowReader {
   virtual std::uint64_t moment() const = 0;
   // How many more rows may be written.
   virtual std::uint64_t room() const = 0;
+  virtual ByteBudget byte_budget() const { return {}; }
 };
 
 struct StoreState {
@@ -96,8 +113,9 @@ class Store {
   Result<TxnResult> Run(const Txn& txn);
   // kLeaseExists.
   Result<Refusal> Grant(std::uint64_t lease, std::uint64_t seconds);
-  // Deletes the lease and all its keys. kLeaseNotFound. kTooManyKeys: as many as may go at once are
-  // gone, the lease and the others stay.
+  // Deletes the lease and all its keys in one revision. kLeaseNotFound. kTooManyKeys: the lease
+  // remains, and the caller retries in a later entry. Some keys are gone then only if the lease is
+  // too large for any entry.
   Result<Refusal> Revoke(std::uint64_t lease);
   // States before `revision` may go. kCompacted, kFutureRevision.
   Result<Refusal> Compact(std::int64_t revision);
@@ -111,9 +129,16 @@ class Store {
   static Result<Refusal> Check(const Txn& txn, const std::vector<bool>& successes,
                                std::size_t& next, const CheckOperation& check);
   Result<Refusal> CheckAll(const Txn& txn, const std::vector<bool>& successes) const;
-  // These take what is written off `room`, a number of rows.
-  Result<Refusal> CheckPut(const Put& put, std::uint64_t& room) const;
-  Result<Refusal> CheckDelete(const KeyInterval& keys, std::uint64_t& room) const;
+  // What a transaction may still write. The checks below deduct from it.
+  struct Room {
+    std::uint64_t rows = 0;
+    std::uint64_t bytes = 0;
+
+    // False if that much is not left.
+    bool Deduct(const Room& cost);
+  };
+  Result<Refusal> CheckPut(const Put& put, Room& room) const;
+  Result<Refusal> CheckDelete(const KeyInterval& keys, Room& room) const;
   Refusal CheckRange(const Range& range) const;
   Result<void> RunChosen(const Txn& txn, std::size_t& next, TxnResult& result);
   Result<void> RunPut(const Put& put);

@@ -204,5 +204,21 @@ TEST_F(StoreTest, ValuesAndLeasesCanBeKept) {
   EXPECT_FALSE(rows_.Get(ValueRowName("a")).value()) << "a row that nothing names";
 }
 
+TEST_F(StoreTest, SplitsARevocationOnlyIfNoEntryCouldHoldIt) {
+  store_.Grant(7, 30).value();
+  for (const char* key : {"a", "b", "c"}) {
+    Run({Put{.key = key, .value = "v", .lease = 7}});
+  }
+  const std::uint64_t one = BytesOfDelete("a");
+  rows_.set_byte_budget({.per_command = 3 * one, .left_in_entry = 2 * one});
+  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kTooManyKeys);
+  EXPECT_EQ(state_.revision, 4u) << "deferred as a whole";
+  rows_.set_byte_budget({.per_command = 2 * one, .left_in_entry = 2 * one});
+  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kTooManyKeys);
+  EXPECT_EQ(Now("b"), "-");
+  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kNone);
+  EXPECT_EQ(Now("c"), "-");
+}
+
 }  // namespace
 }  // namespace firn::etcd

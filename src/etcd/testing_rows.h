@@ -49,6 +49,8 @@ class MemoryRows final : public RowStore {
   std::uint64_t moment() const override { return moment_; }
   std::uint64_t room() const override { return room_; }
   void set_room(std::uint64_t room) { room_ = room; }
+  ByteBudget byte_budget() const override { return budget_; }
+  void set_byte_budget(const ByteBudget& budget) { budget_ = budget; }
 
  private:
   using Rows =
@@ -111,6 +113,7 @@ class MemoryRows final : public RowStore {
   Rows rows_;
   std::uint64_t moment_ = 0;
   std::uint64_t room_ = 60'000;
+  ByteBudget budget_;
 };
 
 }  // namespace firn::etcd

@@ -7,7 +7,7 @@ firn_part(replica
   USES etcd engine version wal consensus backup io base)
 if(FIRN_TESTS)
   firn_test(auditor_test SOURCES auditor_test.cc LINKS firn_replica)
-  firn_test(driver_test SOURCES driver_test.cc LINKS firn_replica)
+  firn_test(driver_test SOURCES driver_test.cc driver_etcd_test.cc LINKS firn_replica)
   firn_test(driver_leadership_test SOURCES driver_leadership_test.cc LINKS firn_replica)
   firn_test(driver_log_test SOURCES driver_log_test.cc LINKS firn_replica)
   firn_test(full_disk_test SOURCES full_disk_test.cc LINKS firn_replica)

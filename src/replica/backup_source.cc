@@ -24,7 +24,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
   source->head_.cluster = cluster;
   source->head_.index = state.index.value;
   source->head_.term = state.term.value;
-  source->head_.revision = (state.index.Next().value << kOrdinalBits) - 1;
+  source->head_.revision = FirstRevisionAfter(state) - 1;
   FIRN_TRY(source->List());
   return source;
 }

@@ -56,6 +56,27 @@ inline std::optional<std::string> ValueAt(TestReplica& node, const std::string& 
   return node.machine().engine().Get(key, {}).value().value;
 }
 
+// Steps the cluster until the command is applied.
+inline Outcome Execute(TestCluster& cluster, TestReplica& node, const Command& command) {
+  std::optional<CommandReply> reply;
+  node.driver().Submit(command, true, [&reply](const CommandReply& given) { reply = given; });
+  cluster.StepUntil([&reply] { return reply.has_value(); });
+  FIRN_CHECK(reply && reply->status == CommandStatus::kDone);
+  return reply->outcome;
+}
+
+inline etcd::TxnResult ExecuteEtcd(TestCluster& cluster, TestReplica& node,
+                                   const etcd::Command& command) {
+  const std::string bytes = etcd::Encode(command);
+  const Outcome outcome =
+      Execute(cluster, node, {.kind = Command::Kind::kEtcd, .operations = bytes});
+  return etcd::DecodeResult(outcome.details).value();
+}
+
+inline etcd::Txn TxnWith(const etcd::Operation& operation) {
+  return {.compares = {}, .success = {operation}, .failure = {}};
+}
+
 inline TestReplica& ElectLeader(TestCluster& cluster) {
   EXPECT_TRUE(cluster.StepUntil([&] { return cluster.Leader() != nullptr; }));
   return *cluster.Leader();

@@ -12,6 +12,7 @@ namespace firn {
 namespace {
 
 constexpr std::uint8_t kGroupVersion = 1;
+constexpr std::uint8_t kWideGroupVersion = 2;
 constexpr std::uint8_t kAuthorKind = 5;  // Precedes a command, among whose kinds it is counted.
 
 Error Corrupt(std::string_view what) {
@@ -106,10 +107,12 @@ std::uint64_t DecodeClusterLevel(std::string_view value) {
 }
 
 GroupBuilder::GroupBuilder(const GroupHeader& header) {
-  bytes_.push_back(static_cast<char>(kGroupVersion));
+  bytes_.push_back(static_cast<char>(header.is_wide ? kWideGroupVersion : kGroupVersion));
   PutLittle(bytes_, header.proposal);
   PutVarint(bytes_, header.elapsed_ms);
 }
+
+void GroupBuilder::MakeWide() { bytes_.front() = static_cast<char>(kWideGroupVersion); }
 
 void GroupBuilder::Add(const Command& command) {
   if (command.author != Author{}) {
@@ -138,10 +141,11 @@ Result<GroupHeader> VisitGroup(std::string_view bytes,
   if (!in.ok()) {
     return Corrupt("shorter than its header");
   }
-  if (version != kGroupVersion) {
+  header.is_wide = version == kWideGroupVersion;
+  if (version != kGroupVersion && !header.is_wide) {
     return Error{ErrorCode::kUnsupported, "group: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kGroupVersion)};
+                                              std::to_string(kWideGroupVersion)};
   }
   if (in.done()) {
     return Corrupt("without a command");

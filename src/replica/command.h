@@ -61,6 +61,8 @@ struct Command {
 struct GroupHeader {
   std::uint64_t proposal = 0;    // Unique for ever: by it the leader knows its own.
   std::uint64_t elapsed_ms = 0;  // On the leader's clock since its group before; capped.
+  // Commands of etcd's API may write more rows than the entry has revisions of its own.
+  bool is_wide = false;
 };
 
 // What every member of the cluster is known to understand: a number in a row of the store, 0 while
@@ -68,6 +70,7 @@ struct GroupHeader {
 // what came with it (docs/format/replica-state.md, "Cluster level").
 inline constexpr std::uint64_t kClusterLevel = 1;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
+inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";
@@ -86,6 +89,7 @@ class GroupBuilder {
   explicit GroupBuilder(const GroupHeader& header);
 
   void Add(const Command& command);
+  void MakeWide();  // See GroupHeader::is_wide.
   std::size_t size() const { return bytes_.size(); }
   std::string Take() { return std::move(bytes_); }
 

@@ -307,7 +307,7 @@ Proposals::Reply Driver::OnceAppliedHere(Proposals::Reply reply) {
     if (given.status != CommandStatus::kDone) {
       return reply(given);
     }
-    // The last revision of the entry; one less than its first, if it wrote nothing.
+    // For a command of etcd's API the revision identifies the entry (StateMachine::RunEtcd).
     const LogIndex index{(given.outcome.revision + 1) >> kOrdinalBits};
     reads_.AwaitIndex(index, [reply, given](CommandStatus status) {
       reply({.status = status, .outcome = given.outcome});
@@ -503,6 +503,7 @@ void Driver::ProposeGroup() {
     return;
   }
   has_input_ = true;
+  proposals_.AllowWideGroups(allows_wide_groups());
   proposals_.ProposeGroup([this](const std::string& group) {
     if (raft_->Propose(group)) {
       return Proposals::Answered::kTaken;

@@ -168,6 +168,7 @@ class Driver final : private RaftStorage {
   Driver(const DriverConfig& config, const DriverParts& parts);
 
   StateMachine& machine() const { return *parts_.node.machine; }
+  bool allows_wide_groups() const { return machine().cluster_level() >= kLevelOfWideGroups; }
   RaftLog& log() const { return *parts_.node.log; }
 
   // RaftStorage.

@@ -2,13 +2,39 @@
 #include "replica/etcd_rows.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/propagate.h"
+#include "firn/limits.h"
 #include "replica/etcd_history.h"
 #include "storage/wal/operations.h"
 
 namespace firn {
+namespace {
+
+// Part of the log's format. The rest of a batch is left for the small commands of the group.
+constexpr std::uint64_t kCommandBytesMax = std::uint64_t{96} << 20;
+constexpr std::uint64_t kWideEntryBytesMax = std::uint64_t{104} << 20;
+static_assert(kWideEntryBytesMax + (std::uint64_t{24} << 20) <= kBatchBytesMax);
+static_assert(kCommandBytesMax / 2 <= kValueBytesMax, "the history row is up to half of it");
+
+}  // namespace
+
+std::uint64_t EtcdRows::room() const {
+  return operations_.is_wide
+             ? std::numeric_limits<std::uint64_t>::max()
+             : operations_.count_max - std::min(operations_.count_max, operations_.count);
+}
+
+etcd::ByteBudget EtcdRows::byte_budget() const {
+  if (!operations_.is_wide) {
+    return {};
+  }
+  const std::uint64_t used = operations_.encoded.size();
+  return {.per_command = kCommandBytesMax,
+          .left_in_entry = kWideEntryBytesMax - std::min(kWideEntryBytesMax, used)};
+}
 
 Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) const {
   if (const auto found = written_.find(name); found != written_.end()) {

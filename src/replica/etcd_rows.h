@@ -25,6 +25,7 @@ class EtcdRows final : public etcd::RowStore {
     std::uint64_t& count;
     std::uint64_t first_revision = 0;  // The engine's sequence of the first.
     std::uint64_t count_max = 0;
+    bool is_wide = false;  // Limited in bytes instead of by `count_max`.
   };
 
   EtcdRows(const Engine& engine, const Operations& operations)
@@ -37,9 +38,8 @@ class EtcdRows final : public etcd::RowStore {
   std::uint64_t moment() const override {
     return operations_.first_revision + operations_.count - 1;
   }
-  std::uint64_t room() const override {
-    return operations_.count_max - std::min(operations_.count_max, operations_.count);
-  }
+  std::uint64_t room() const override;
+  etcd::ByteBudget byte_budget() const override;
 
  private:
   struct Written {

@@ -66,6 +66,9 @@ std::vector<Proposals::Waiting> Proposals::TakeGroup(GroupBuilder& group) {
       break;
     }
     group.Add(next.command);
+    if (allows_wide_groups_ && next.command.kind == Command::Kind::kEtcd) {
+      group.MakeWide();
+    }
     waiting_bytes_ -= next.bytes;
     taken.push_back(std::move(next));
     queue.pop_front();

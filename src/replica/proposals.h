@@ -41,6 +41,8 @@ class Proposals {
   // How many more commands the first group waits for; 0: none.
   std::size_t gathering_count() const;
   void EndGathering() { gathering_.End(); }
+  // Whether every member can apply wide groups (GroupHeader::is_wide).
+  void AllowWideGroups(bool allowed) { allows_wide_groups_ = allowed; }
   void Tick(std::uint64_t elapsed_ms) { elapsed_ms_ += elapsed_ms; }
 
   enum class Answered : std::uint8_t {
@@ -70,6 +72,7 @@ class Proposals {
 
   const Setup setup_;
   Gathering gathering_;
+  bool allows_wide_groups_ = false;
   std::deque<Waiting> waiting_;
   std::deque<Waiting> large_;  // Those that fill an entry alone.
   bool had_large_ = false;     // Was the last that was proposed.

@@ -2,7 +2,8 @@
 //
 // The layout is in docs/format/replica-state.md. A field more, or a field less, is a new version.
 // The second has fields for etcd's API, and is written only where that was used, so that earlier
-// releases read the state of a cluster that never did.
+// releases read the state of a cluster that never did. The third adds the revision floor, and is
+// written only while there is one.
 #include "base/coding.h"
 #include "base/propagate.h"
 #include "replica/state_machine.h"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::uint8_t kStateVersion = 1;
 constexpr std::uint8_t kStateVersionWithEtcd = 2;
+constexpr std::uint8_t kStateVersionWithFloor = 3;
 
 void PutIds(std::string& out, const std::vector<NodeId>& ids) {
   PutVarint(out, ids.size());
@@ -56,9 +58,12 @@ Result<Member> DecodeMember(std::string_view bytes) {
 }
 
 std::string Encode(const ReplicaState& state) {
-  const bool has_etcd = state.etcd != etcd::StoreState{};
+  const bool has_floor = state.revision_floor != 0;
+  const bool has_etcd = has_floor || state.etcd != etcd::StoreState{};
   std::string out;
-  out.push_back(static_cast<char>(has_etcd ? kStateVersionWithEtcd : kStateVersion));
+  out.push_back(static_cast<char>(has_floor  ? kStateVersionWithFloor
+                                  : has_etcd ? kStateVersionWithEtcd
+                                             : kStateVersion));
   PutVarint(out, state.index.value);
   PutVarint(out, state.term.value);
   PutIds(out, state.membership.voters);
@@ -80,16 +85,19 @@ std::string Encode(const ReplicaState& state) {
     out.push_back(state.etcd.auth_enabled ? '\1' : '\0');
     PutVarint(out, state.etcd.auth_revision);
   }
+  if (has_floor) {
+    PutVarint(out, state.revision_floor);
+  }
   return out;
 }
 
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
-  if (in.ok() && version != kStateVersion && version != kStateVersionWithEtcd) {
+  if (in.ok() && (version < kStateVersion || version > kStateVersionWithFloor)) {
     return Error{ErrorCode::kUnsupported, "replica state: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kStateVersionWithEtcd)};
+                                              std::to_string(kStateVersionWithFloor)};
   }
   ReplicaState state;
   state.index = {in.Varint()};
@@ -104,13 +112,16 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   state.clock_ms = in.Varint();
   state.checksum = in.Little<std::uint64_t>();
   state.min_log_segment = {in.Varint()};
-  if (version == kStateVersionWithEtcd) {
+  if (version >= kStateVersionWithEtcd) {
     state.etcd.revision = in.Varint();
     state.etcd.moment = in.Varint();
     state.etcd.compacted = static_cast<std::int64_t>(in.Varint()) - 1;
     state.etcd.compacted_moment = in.Varint();
     state.etcd.auth_enabled = in.Little<std::uint8_t>() != 0;
     state.etcd.auth_revision = in.Varint();
+  }
+  if (version >= kStateVersionWithFloor) {
+    state.revision_floor = in.Varint();
   }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: does not end where it should"};

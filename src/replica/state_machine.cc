@@ -36,6 +36,10 @@ Retention RetentionOf(const ReplicaState& state) {
           .forgotten_to = etcd::HistoryRowName(compacted)};
 }
 
+std::uint64_t FirstRevisionAfter(const ReplicaState& state) {
+  return std::max(state.index.Next().value << kOrdinalBits, state.revision_floor);
+}
+
 struct StateMachine::Group {
   struct Written {
     std::optional<std::string_view> value;  // Nothing: deleted.
@@ -49,6 +53,7 @@ struct StateMachine::Group {
   std::uint64_t count = 0;  // Operations so far.
   std::string operations;
   bool has_conditions = false;
+  bool is_wide = false;
   std::uint64_t etcd_count_max = 0;
   std::optional<EtcdRows> etcd_rows;  // Of a group that has commands of etcd's API.
   // Only kept for a group that has conditions. Views of the entry.
@@ -102,10 +107,11 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   Applied applied;
   const std::uint64_t shift =
       IsPlanted(defect_, PlantedDefect::kLocalRevisions) ? applied_in_this_life_ % 8 : 0;
-  Group group{.first_revision = (entry.index.value << kOrdinalBits) + shift,
+  Group group{.first_revision = FirstRevisionAfter(state_) + shift,
               .count = 0,
               .operations = {},
               .has_conditions = false,
+              .is_wide = false,
               .etcd_count_max = 0,
               .etcd_rows = std::nullopt,
               .written = {}};
@@ -121,6 +127,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
                       return Result<void>();
                     }));
     applied.proposal = header.proposal;
+    group.is_wide = header.is_wide;
     group.etcd_count_max = kEtcdOperationsMax - std::min(kEtcdOperationsMax, operations_of_others);
     state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
     const auto run = [&](const Command& command) -> Result<void> {
@@ -135,7 +142,8 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
     }
     group.count += sessions_.Expire(state_.clock_ms, group.operations);
   }
-  FIRN_CHECK(group.count < std::uint64_t{1} << kOrdinalBits, group.count);
+  FIRN_CHECK(group.is_wide || group.count < std::uint64_t{1} << kOrdinalBits, group.count);
+  state_.revision_floor = group.NextRevision();
   Advance(entry, applied);
   const std::string state = EncodeState();
   if (group.count == 0) {
@@ -224,7 +232,8 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
     group.etcd_rows.emplace(*engine_, EtcdRows::Operations{.encoded = group.operations,
                                                            .count = group.count,
                                                            .first_revision = group.first_revision,
-                                                           .count_max = group.etcd_count_max});
+                                                           .count_max = group.etcd_count_max,
+                                                           .is_wide = group.is_wide});
   }
   FIRN_TRY_ASSIGN(const etcd::Request request, etcd::DecodeRequest(command.operations));
   const etcd::StoreState before = state_.etcd;
@@ -241,8 +250,10 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   } else if (state_.etcd.compacted != before.compacted) {
     engine_->NotePastGivenUp();
   }
+  // A follower derives the entry's index from this revision, so it must not run ahead.
+  const std::uint64_t revision_max = (state_.index.Next().Next().value << kOrdinalBits) - 2;
   return Outcome{.code = Outcome::Code::kApplied,
-                 .revision = group.LastRevision(),
+                 .revision = std::min(group.LastRevision(), revision_max),
                  .details = etcd::Encode(result)};
 }
 
@@ -348,6 +359,9 @@ void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
   state_.checksum = sum;
   state_.index = entry.index;
   state_.term = entry.term;
+  if (state_.revision_floor <= entry.index.Next().value << kOrdinalBits) {
+    state_.revision_floor = 0;
+  }
   ++applied_in_this_life_;
 }
 

@@ -4,6 +4,8 @@
 // on every node, with the same revisions. The revision of an operation is its entry's index << 16 |
 // its place in the entry, and is the sequence number that the engine stores it under. An entry is
 // one write to the memtable; nothing waits for a disk but a condition whose key is not cached.
+// A wide group may use more than 65,536 revisions. Later entries then continue after its last one,
+// until their index has caught up.
 //
 // What the node must know at a flushed index besides the store itself, the ReplicaState, goes with
 // every write and so into every flush (I-R4). One thread; reads of the engine from any.
@@ -40,6 +42,8 @@ struct ReplicaState {
   std::uint64_t checksum = 0;        // Of every entry applied and what became of it.
   WalNumber min_log_segment{1};      // This node's own: see RaftLogSetup::min_live.
   etcd::StoreState etcd{};           // Of what clients of etcd's API see.
+  // The first unused revision while revisions run ahead of the index; otherwise 0.
+  std::uint64_t revision_floor = 0;
 
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };
@@ -51,6 +55,9 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes);
 Retention RetentionOf(const ReplicaState& state);
 
 inline constexpr int kOrdinalBits = 16;
+
+// The revision of the first operation of the entry that follows this state.
+std::uint64_t FirstRevisionAfter(const ReplicaState& state);
 
 class StateMachine {
  public:

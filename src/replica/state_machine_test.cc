@@ -290,7 +290,7 @@ TEST(ReplicaStateFormat, DecodesWhatItEncodedAndNothingElse) {
   }
   EXPECT_FALSE(DecodeReplicaState(bytes + "x"));
   std::string newer = bytes;
-  newer[0] = 3;
+  newer[0] = 4;
   EXPECT_EQ(DecodeReplicaState(newer).error().code, ErrorCode::kUnsupported);
 }
 

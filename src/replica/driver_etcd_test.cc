@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Large deletes and leases of etcd's API, in a simulated cluster.
+#include <gtest/gtest.h>
+
+#include "replica/client_testing.h"
+#include "replica/etcd_history.h"
+
+namespace firn {
+namespace {
+
+// Each has three rows, so deleting them takes the revisions of more than two entries.
+constexpr std::uint64_t kManyKeys = 45'000;
+constexpr std::uint64_t kLease = 7;
+constexpr etcd::Delete kDeleteAll{.keys = {.key = "key", .end = "kez"}};
+
+class EtcdDriverTest : public testing::Test {
+ protected:
+  TestReplica& leader() { return ElectLeader(cluster_); }
+  TestReplica& follower() { return cluster_.node(leader().id().value % 2 + 1); }
+  const ReplicaState& state() { return leader().machine().state(); }
+
+  void RaiseLevel() {
+    Execute(cluster_, leader(), {.operations = EncodeClusterLevel(kLevelOfWideGroups)});
+  }
+  etcd::TxnResult Apply(const etcd::Command& command) {
+    return ExecuteEtcd(cluster_, leader(), command);
+  }
+  // Does not wait for the reply.
+  void Submit(const etcd::Command& command) {
+    const auto bytes = std::make_shared<const std::string>(etcd::Encode(command));
+    leader().driver().Submit({.kind = Command::Kind::kEtcd, .operations = *bytes}, false,
+                             [bytes](const CommandReply&) {});
+  }
+  void PutLeasedKeys(std::uint64_t count) {
+    Apply(etcd::Grant{.lease = kLease, .seconds = 3'600});
+    const std::string value(etcd::kInlineValueBytesMax + 1, 'v');
+    for (std::uint64_t next = 0; next < count;) {
+      std::deque<std::string> keys;
+      etcd::Txn txn;
+      while (keys.size() < count / 5) {
+        keys.push_back("key" + std::to_string(count * 10 + next++));
+        txn.success.push_back({etcd::Put{.key = keys.back(), .value = value, .lease = kLease}});
+      }
+      ASSERT_EQ(Apply(txn).refusal, etcd::Refusal::kNone);
+    }
+  }
+  bool HasKeys() {
+    return OpenRows(leader().machine().engine(), etcd::KeyRowsOf(kDeleteAll.keys))->valid();
+  }
+
+  TestCluster cluster_{2, 1};
+  Client client_;
+};
+
+TEST_F(EtcdDriverTest, DeletesALargeRangeInOneRevisionOnceAllMembersSupportIt) {
+  PutLeasedKeys(kManyKeys);
+  const std::uint64_t before = state().etcd.revision;
+  EXPECT_EQ(Apply(TxnWith({kDeleteAll})).refusal, etcd::Refusal::kTooManyKeys);
+  RaiseLevel();
+  const etcd::TxnResult result = ExecuteEtcd(cluster_, follower(), TxnWith({kDeleteAll}));
+  ASSERT_EQ(result.refusal, etcd::Refusal::kNone);
+  EXPECT_EQ(result.operations.at(0).deleted, kManyKeys);
+  EXPECT_EQ(result.revision, before + 1);
+  EXPECT_FALSE(HasKeys());
+
+  // Revisions keep growing, also on a member that restarts while they are ahead of the index.
+  follower().machine().engine().Flush().value();
+  follower().Kill();
+  follower().Start();
+  EXPECT_GT(follower().machine().state().revision_floor, state().etcd.moment);
+  std::string put;
+  EncodePut(put, "own", "value");
+  std::uint64_t last = state().etcd.moment;
+  for (int i = 0; i < 3; ++i) {
+    const std::uint64_t revision = Execute(cluster_, leader(), {.operations = put}).revision;
+    EXPECT_GT(revision, std::exchange(last, revision));
+  }
+  EXPECT_EQ(last, state().index.value << kOrdinalBits);
+  EXPECT_TRUE(cluster_.StepUntil([&] { return follower().driver().applied() == state().index; }));
+}
+
+TEST_F(EtcdDriverTest, RevokesALargeLeaseInOneRevision) {
+  RaiseLevel();
+  PutLeasedKeys(kManyKeys / 2);
+  const std::uint64_t before = state().etcd.revision;
+  EXPECT_EQ(Apply(etcd::Revoke{.lease = kLease}).refusal, etcd::Refusal::kNone);
+  EXPECT_EQ(state().etcd.revision, before + 1);
+  EXPECT_FALSE(HasKeys());
+}
+
+TEST_F(EtcdDriverTest, AppliesAPutThatSharesItsEntryWithALargeWrite) {
+  RaiseLevel();
+  client_.Put(leader(), "large", std::string(150'000, 'v'));
+  EXPECT_EQ(Apply(TxnWith({etcd::Put{.key = "key"}})).refusal, etcd::Refusal::kNone);
+}
+
+}  // namespace
+}  // namespace firn
