@@ -33,7 +33,7 @@ constexpr Named kNamed[] = {
      "etcdserver: invalid comparison in txn request"},
     {EtcdError::kRequestTooLarge, StatusCode::INVALID_ARGUMENT, "etcdserver: request is too large"},
     {EtcdError::kTooManyKeys, StatusCode::INVALID_ARGUMENT,
-     "etcdserver: too many keys to delete at once: delete the range in parts of 20,000"},
+     "etcdserver: too many keys to delete at once: delete the range in parts"},
     {EtcdError::kCompacted, StatusCode::OUT_OF_RANGE,
      "etcdserver: mvcc: required revision has been compacted"},
     {EtcdError::kFutureRevision, StatusCode::OUT_OF_RANGE,

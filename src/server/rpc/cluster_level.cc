@@ -47,14 +47,14 @@ struct Request {
 
 }  // namespace
 
-bool ClusterLevel::Raise() {
+bool ClusterLevel::RaiseFor(Trigger trigger) {
   if (is_raised()) {
     return true;
   }
   const Clock& clock = setup_.clock;
   {
     MutexLock lock(mutex_);
-    if (is_busy_ || clock.Now() < ask_again_at_) {
+    if (is_busy_ || clock.Now() < ask_again_at_[trigger]) {
       return false;
     }
     is_busy_ = true;
@@ -64,13 +64,13 @@ bool ClusterLevel::Raise() {
   {
     MutexLock lock(mutex_);
     is_busy_ = false;
-    ask_again_at_ = obstacle.empty() ? clock.Now() : clock.Now() + kAskAgain;
+    ask_again_at_[trigger] = obstacle.empty() ? clock.Now() : clock.Now() + kAskAgain;
     is_news = std::exchange(obstacle_, obstacle) != obstacle;
   }
   if (obstacle.empty()) {
-    Log(LogLevel::kInfo, "every member knows writes that carry their users");
+    Log(LogLevel::kInfo, "every member supports writes that carry their users, and large deletes");
   } else if (is_news) {
-    Log(LogLevel::kInfo, "writes do not carry their users yet",
+    Log(LogLevel::kInfo, "writes do not carry their users yet, and large deletes are refused",
         {{"why", obstacle},
          {"advice", "upgrade every member, and start or remove those that are down"}});
   }
@@ -78,10 +78,13 @@ bool ClusterLevel::Raise() {
 }
 
 void ClusterLevel::Tend() {
-  const Replica& replica = setup_.replica;
-  if (replica.is_auth_enabled() && !is_raised() &&
-      replica.Status().raft.role == RaftRole::kLeader) {
-    setup_.workers.Post([this] { Raise(); });
+  if (is_raised()) {
+    return;
+  }
+  const EtcdNow now = setup_.replica.etcd();
+  if ((setup_.serves_etcd || now.state != etcd::StoreState{}) &&
+      now.leader == setup_.replica.identity().node) {
+    setup_.workers.Post([this] { RaiseFor(Trigger::kTimer); });
   }
 }
 

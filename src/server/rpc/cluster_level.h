@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 
 #include "base/mutex.h"
@@ -30,6 +31,7 @@ class ClusterLevel {
     // an error when it does not answer.
     std::function<Result<std::uint64_t>(const MemberStatus& member)> ask;
     std::function<bool()> is_stopping;
+    bool serves_etcd = false;
   };
   explicit ClusterLevel(Setup setup) : setup_(std::move(setup)) {}
 
@@ -39,13 +41,17 @@ class ClusterLevel {
   // Raises it if every member supports it. True: it is raised now. Blocks, for a few seconds if
   // there is no leader. False at once while another thread is at it, and for some seconds after a
   // member did not support it.
-  bool Raise() FIRN_EXCLUDES(mutex_);
+  bool Raise() FIRN_EXCLUDES(mutex_) { return RaiseFor(Trigger::kRequest); }
 
-  // To be called every second or so. The leader has a worker raise it if users are enabled, who may
-  // have been before the last member supported it.
+  // To be called periodically. The leader raises the level in the background if etcd's API is in
+  // use, which includes users.
   void Tend();
 
  private:
+  // Each backs off separately: a failure in the background must not delay enabling users.
+  enum class Trigger : std::uint8_t { kRequest, kTimer };
+
+  bool RaiseFor(Trigger trigger) FIRN_EXCLUDES(mutex_);
   // What stands in the way; empty: nothing.
   std::string TryToRaise();
   std::string WhoLacksIt() const;
@@ -56,7 +62,7 @@ class ClusterLevel {
   const Setup setup_;
   Mutex mutex_;
   bool is_busy_ FIRN_GUARDED_BY(mutex_) = false;
-  std::chrono::nanoseconds ask_again_at_ FIRN_GUARDED_BY(mutex_){0};
+  std::map<Trigger, std::chrono::nanoseconds> ask_again_at_ FIRN_GUARDED_BY(mutex_);
   std::string obstacle_ FIRN_GUARDED_BY(mutex_);  // As it was logged last.
 };
 

@@ -109,7 +109,7 @@ TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
   EXPECT_TRUE(asked_.empty());
 }
 
-TEST_F(ClusterLevelTest, IsLeftAloneWhileUsersAreDisabled) {
+TEST_F(ClusterLevelTest, IsLeftAloneWhileEtcdsApiIsUnused) {
   answer_ = kClusterLevel;
   level_->Tend();
   std::promise<void> ended;

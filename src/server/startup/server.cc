@@ -303,7 +303,8 @@ void Server::Node::StartAccessControl() {
                         MakeMemberClient(AsMember(), {{member.member.client_address}}));
         return client->AskLevel(identity().cluster, member);
       },
-      .is_stopping = [this] { return stopping_.load(); }});
+      .is_stopping = [this] { return stopping_.load(); },
+      .serves_etcd = !config_.etcd_listen.empty()});
   access_.emplace(*replica_, *keys_, *level_);
   guard_.emplace(AccessGuard::Setup{
       .replica = *replica_,
@@ -374,7 +375,6 @@ Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listene
     streams_.Sweep();
     backups_.Sweep();
     access_log_.ReportOmitted();
-    level_->Tend();
   }));
   return {};
 }
@@ -498,6 +498,7 @@ void Server::Node::Watch() {
   }
   LogFullDisk(status.needs_space);
   status_watch_->Poll();
+  level_->Tend();
 }
 
 void Server::Node::LogFullDisk(bool is_full) {
@@ -523,10 +524,9 @@ void Server::Node::StopTimers() {
 void Server::Node::HandOver() {
   const ReplicaStatus status = replica_->Status();
   const NodeId self = identity().node;
-  const bool has_heir =
-      std::any_of(status.members.begin(), status.members.end(), [&](const MemberStatus& member) {
-        return member.id != self && !member.is_learner && member.is_active;
-      });
+  const bool has_heir = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
+    return member.id != self && !member.is_learner && member.is_active;
+  });
   if (status.raft.role != RaftRole::kLeader || !IsVoter(status, self) || !has_heir) {
     return;
   }

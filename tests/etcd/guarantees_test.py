@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Guarantees of etcd that take a whole server to check."""
+import grpc
+import pytest
+
+from servers import Firn, until
+from wire import Wire
+
+ALL = {"key": b"\0", "range_end": b"\0"}
+
+
+def put_keys(server: Firn, keys: list[bytes], per_request: int) -> None:
+    until(lambda: "every member supports" in server.log(), "the cluster level is raised")
+    with Wire(server.address) as wire:
+        for first in range(0, len(keys), per_request):
+            wire.call("KV/Txn", {"success": [{"request_put": {"key": key}}
+                                             for key in keys[first:first + per_request]]})
+
+
+def test_a_watcher_gets_a_large_delete_in_one_response() -> None:
+    count = 70_000
+    with Firn() as server, Wire(server.address) as wire:
+        put_keys(server, [b"%05d" % number for number in range(count)], 128)
+        watch = wire.stream("Watch/Watch", iter([{"create_request": ALL}]))
+        assert next(watch)["created"]
+        revision = wire.call("KV/DeleteRange", ALL)["header"]["revision"]
+        assert [event["kv"]["mod_revision"]
+                for event in next(watch)["events"]] == [revision] * count
+
+
+def test_a_delete_too_large_for_the_engine_is_refused() -> None:
+    with Firn() as server, Wire(server.address) as wire:
+        put_keys(server, [(b"%04d" % number).ljust(60_000) for number in range(1_130)], 20)
+        with pytest.raises(grpc.RpcError, match="too many keys"):
+            wire.call("KV/DeleteRange", ALL)
+        assert wire.call("KV/DeleteRange", {"key": b"0", "range_end": b"0830"})["deleted"] == "830"
