@@ -34,6 +34,20 @@ bool DeletesRange(const Txn& txn) {
   return std::ranges::any_of(txn.success, deletes) || std::ranges::any_of(txn.failure, deletes);
 }
 
+std::size_t LongestPutKey(const Txn& txn) {
+  std::size_t longest = 0;
+  for (const auto* branch : {&txn.success, &txn.failure}) {
+    for (const Operation& operation : *branch) {
+      if (const auto* put = std::get_if<Put>(&operation.what)) {
+        longest = std::max(longest, put->key.size());
+      } else if (const auto* inner = std::get_if<Txn>(&operation.what)) {
+        longest = std::max(longest, LongestPutKey(*inner));
+      }
+    }
+  }
+  return longest;
+}
+
 struct CommandEncoder {
   std::string& out;
 
@@ -205,6 +219,24 @@ Result<TxnResult> DecodeResult(std::string_view bytes) {
   }
   result.refusal = static_cast<Refusal>(refusal);
   return result;
+}
+
+std::size_t LongestStoredKey(const Command& command) {
+  if (const auto* txn = std::get_if<Txn>(&command)) {
+    return LongestPutKey(*txn);
+  }
+  if (const auto* change = std::get_if<ChangeAuth>(&command)) {
+    return change->name.size();
+  }
+  std::size_t longest = 0;
+  if (const auto* import = std::get_if<Import>(&command)) {
+    for (const Import::Revision& revision : import->revisions) {
+      for (const ImportedKey& key : revision.keys) {
+        longest = std::max(longest, key.key.size());
+      }
+    }
+  }
+  return longest;
 }
 
 bool MayDeleteMany(std::string_view command) {

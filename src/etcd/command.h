@@ -65,6 +65,8 @@ std::string Encode(const Command& command, std::uint64_t auth_revision = 0);
 // kCorruption, kUnsupported.
 Result<Request> DecodeRequest(std::string_view bytes);
 
+// The length of the longest key, user name or role name that the command may store.
+std::size_t LongestStoredKey(const Command& command);
 // Whether it deletes a range of keys, or those of a lease. Cheap.
 bool MayDeleteMany(std::string_view command);
 // If it is one for the leader alone. Cheap.

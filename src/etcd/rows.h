@@ -20,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/limits.h"
 #include "firn/result.h"
 
 namespace firn::etcd {
@@ -28,6 +29,9 @@ inline constexpr std::string_view kRowPrefix =
     "\xff\xff\xff\xff"
     "e";
 inline constexpr std::size_t kInlineValueBytesMax = 256;
+// The longest key whose rows the engine can store. An 'L' row has the longest name.
+inline constexpr std::size_t kEtcdKeyBytesMax =
+    kKeyBytesMax - kRowPrefix.size() - 1 - sizeof(std::uint64_t);
 
 // A key as etcd's clients see it, without its value where that has a row of its own.
 struct KeyRow {

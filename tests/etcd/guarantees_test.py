@@ -34,3 +34,14 @@ def test_a_delete_too_large_for_the_engine_is_refused() -> None:
         with pytest.raises(grpc.RpcError, match="too many keys"):
             wire.call("KV/DeleteRange", ALL)
         assert wire.call("KV/DeleteRange", {"key": b"0", "range_end": b"0830"})["deleted"] == "830"
+
+
+def test_a_key_too_long_for_the_engine_is_refused() -> None:
+    longest = b"k" * 65_522
+    with Firn() as server, Wire(server.address) as wire:
+        wire.call("Lease/LeaseGrant", {"ID": 7, "TTL": 600})
+        with pytest.raises(grpc.RpcError, match="too long"):
+            wire.call("KV/Put", {"key": longest + b"k", "lease": 7})
+        wire.call("KV/Txn", {"compare": [{"key": longest * 2, "version": 0}],
+                             "success": [{"request_delete_range": {"key": longest * 2}}]})
+        wire.call("KV/Put", {"key": longest, "lease": 7})

@@ -96,6 +96,13 @@ void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& comma
   if (bytes.size() > node.node.limits.etcd_request_bytes_max) {
     return then({.status = StatusOf(EtcdError::kRequestTooLarge)});
   }
+  if (const std::size_t longest = etcd::LongestStoredKey(command);
+      longest > etcd::kEtcdKeyBytesMax) {
+    return then({.status = {grpc::StatusCode::INVALID_ARGUMENT,
+                            "etcdserver: a key or name of " + std::to_string(longest) +
+                                " bytes is too long: use at most " +
+                                std::to_string(etcd::kEtcdKeyBytesMax)}});
+  }
   std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
 }
 
