@@ -11,6 +11,15 @@ constexpr std::uint64_t kNamedAgainMs = 3'000;
 
 }  // namespace
 
+std::uint64_t Lessor::NowMs() const {
+  return static_cast<std::uint64_t>(std::chrono::floor<std::chrono::milliseconds>(now_).count());
+}
+
+std::uint64_t Lessor::DeadlineIn(std::uint64_t seconds) const {
+  const auto start = std::chrono::ceil<std::chrono::milliseconds>(now_);
+  return static_cast<std::uint64_t>(start.count()) + seconds * kMsPerSecond;
+}
+
 void Lessor::SetDue(Leases::value_type& lease, std::uint64_t due_ms) {
   by_due_.erase({lease.second.due_ms, lease.first});
   lease.second.due_ms = due_ms;
@@ -20,7 +29,7 @@ void Lessor::SetDue(Leases::value_type& lease, std::uint64_t due_ms) {
 void Lessor::Grant(std::uint64_t lease, std::uint64_t seconds) {
   Revoke(lease);
   const auto added = leases_.emplace(lease, Lease{.seconds = seconds}).first;
-  SetDue(*added, now_ms_ + seconds * kMsPerSecond);
+  SetDue(*added, DeadlineIn(seconds));
 }
 
 void Lessor::Revoke(std::uint64_t lease) {
@@ -34,25 +43,25 @@ void Lessor::BeginToLead() {
   by_due_.clear();
   for (Leases::value_type& lease : leases_) {
     lease.second.has_expired = false;
-    SetDue(lease, now_ms_ + lease.second.seconds * kMsPerSecond);
+    SetDue(lease, DeadlineIn(lease.second.seconds));
   }
 }
 
 std::vector<std::uint64_t> Lessor::TakeExpired(std::size_t count_max) {
   std::vector<std::uint64_t> expired;
-  while (expired.size() < count_max && !by_due_.empty() && by_due_.begin()->first <= now_ms_) {
+  while (expired.size() < count_max && !by_due_.empty() && by_due_.begin()->first <= NowMs()) {
     const std::uint64_t lease = by_due_.begin()->second;
     expired.push_back(lease);
     Leases::value_type& found = *leases_.find(lease);
     found.second.has_expired = true;
-    SetDue(found, now_ms_ + kNamedAgainMs);
+    SetDue(found, NowMs() + kNamedAgainMs);
   }
   return expired;
 }
 
 void Lessor::NoteRevokedInPart(std::uint64_t lease) {
   if (const auto found = leases_.find(lease); found != leases_.end() && found->second.has_expired) {
-    SetDue(*found, now_ms_);
+    SetDue(*found, NowMs());
   }
 }
 
@@ -61,16 +70,16 @@ LeaseAnswer Lessor::Answer(const AskLease& question) {
   if (found == leases_.end()) {
     return {};
   }
-  const bool is_over = found->second.has_expired || found->second.due_ms <= now_ms_;
+  const bool is_over = found->second.has_expired || found->second.due_ms <= NowMs();
   if (question.renews && is_over) {
     return {};
   }
   if (question.renews) {
-    SetDue(*found, now_ms_ + found->second.seconds * kMsPerSecond);
+    SetDue(*found, DeadlineIn(found->second.seconds));
   }
   return {.exists = true,
           .granted_seconds = found->second.seconds,
-          .remaining_seconds = is_over ? 0 : (found->second.due_ms - now_ms_) / kMsPerSecond};
+          .remaining_seconds = is_over ? 0 : (found->second.due_ms - NowMs()) / kMsPerSecond};
 }
 
 }  // namespace firn::etcd

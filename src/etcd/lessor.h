@@ -6,6 +6,7 @@
 // One thread.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <set>
 #include <unordered_map>
@@ -23,7 +24,8 @@ class Lessor {
 
   // This node leads from now on.
   void BeginToLead();
-  void Pass(std::uint64_t milliseconds) { now_ms_ += milliseconds; }
+  // The owner calls this before every grant and renewal: a TTL counts from the time known here.
+  void Pass(std::chrono::nanoseconds elapsed) { now_ += elapsed; }
   // Leases whose time is over, so many at most. Each is named again after a while, in case that its
   // revocation was lost.
   std::vector<std::uint64_t> TakeExpired(std::size_t count_max);
@@ -42,9 +44,12 @@ class Lessor {
   };
   using Leases = std::unordered_map<std::uint64_t, Lease>;
 
+  // Deadlines are rounded up and the present down, so that rounding never shortens a lease.
+  std::uint64_t NowMs() const;
+  std::uint64_t DeadlineIn(std::uint64_t seconds) const;
   void SetDue(Leases::value_type& lease, std::uint64_t due_ms);
 
-  std::uint64_t now_ms_ = 0;
+  std::chrono::nanoseconds now_{0};
   Leases leases_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> by_due_;  // Due, lease.
 };

@@ -6,26 +6,27 @@
 namespace firn::etcd {
 namespace {
 
+using std::chrono::milliseconds;
 using Leases = std::vector<std::uint64_t>;
 
 TEST(Lessor, NamesALeaseWhenItsTimeIsOverAndAgainIfItStays) {
   Lessor lessor;
   lessor.Grant(1, 10);
   lessor.Grant(2, 5);
-  lessor.Pass(4'999);
+  lessor.Pass(milliseconds(4'999));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{});
-  lessor.Pass(1);
+  lessor.Pass(milliseconds(1));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{2});
   EXPECT_EQ(lessor.TakeExpired(9), Leases{}) << "its revocation is on the way";
   lessor.NoteRevokedInPart(2);
   lessor.NoteRevokedInPart(1);
   EXPECT_EQ(lessor.TakeExpired(9), Leases{2});
-  lessor.Pass(5'000);
+  lessor.Pass(milliseconds(5'000));
   EXPECT_EQ(lessor.TakeExpired(1).size(), 1u);
   EXPECT_EQ(lessor.TakeExpired(1).size(), 1u);
   lessor.Revoke(1);
   lessor.Revoke(2);
-  lessor.Pass(5'000);
+  lessor.Pass(milliseconds(5'000));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{});
   EXPECT_EQ(lessor.size(), 0u);
 }
@@ -33,12 +34,12 @@ TEST(Lessor, NamesALeaseWhenItsTimeIsOverAndAgainIfItStays) {
 TEST(Lessor, RenewsWhatHasTimeLeft) {
   Lessor lessor;
   lessor.Grant(1, 10);
-  lessor.Pass(9'000);
+  lessor.Pass(milliseconds(9'000));
   EXPECT_EQ(lessor.Answer({.lease = 1}),
             (LeaseAnswer{.exists = true, .granted_seconds = 10, .remaining_seconds = 1}));
   EXPECT_EQ(lessor.Answer({.lease = 1, .renews = true}),
             (LeaseAnswer{.exists = true, .granted_seconds = 10, .remaining_seconds = 10}));
-  lessor.Pass(10'000);
+  lessor.Pass(milliseconds(10'000));
   EXPECT_FALSE(lessor.Answer({.lease = 1, .renews = true}).exists) << "it was too late";
   EXPECT_EQ(lessor.Answer({.lease = 1}).remaining_seconds, 0u);
   EXPECT_FALSE(lessor.Answer({.lease = 2}).exists);
@@ -47,14 +48,22 @@ TEST(Lessor, RenewsWhatHasTimeLeft) {
 TEST(Lessor, GivesAllTheirWholeTimeWhenItComesToLead) {
   Lessor lessor;
   lessor.Grant(1, 10);
-  lessor.Pass(20'000);
+  lessor.Pass(milliseconds(20'000));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{1});
   lessor.BeginToLead();
   EXPECT_EQ(lessor.Answer({.lease = 1}).remaining_seconds, 10u);
-  lessor.Pass(9'999);
+  lessor.Pass(milliseconds(9'999));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{});
-  lessor.Pass(1);
+  lessor.Pass(milliseconds(1));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{1});
+}
+
+TEST(Lessor, NeverRoundsADeadlineDown) {
+  Lessor lessor;
+  lessor.Pass(std::chrono::microseconds(900));
+  lessor.Grant(1, 1);
+  lessor.Pass(std::chrono::nanoseconds(999'999'999));
+  EXPECT_EQ(lessor.TakeExpired(9), Leases{});
 }
 
 }  // namespace

@@ -154,7 +154,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
     raft_->Tick();
   }
   proposals_.Tick(elapsed_ms);
-  RevokeExpired(elapsed_ms);
+  AdvanceLeaseClock();
+  RevokeExpired();
   reads_.Tick();
   forwarder_.Tick();
   fetcher_.Tick();
@@ -326,6 +327,7 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
     }
     Outcome outcome;
     if (status == CommandStatus::kDone) {
+      AdvanceLeaseClock();
       outcome.details = etcd::Encode(machine().lessor().Answer(question));
     }
     reply({.status = status, .outcome = outcome});
@@ -338,9 +340,14 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
 }
 
 // Time for which the node was stopped does not count: its clients could not renew anything.
-void Driver::RevokeExpired(std::uint64_t elapsed_ms) {
+void Driver::AdvanceLeaseClock() {
+  constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
+  const std::chrono::nanoseconds now = parts_.scheduler.clock().Now();
+  machine().lessor().Pass(std::min(now - std::exchange(lease_clock_, now), kStepMax));
+}
+
+void Driver::RevokeExpired() {
   etcd::Lessor& lessor = machine().lessor();
-  lessor.Pass(std::min(elapsed_ms, kElapsedMax));
   if (!is_leader() || IsFull()) {
     return;
   }

@@ -26,9 +26,11 @@
 // when what it is told is durable (2 and 4).
 //
 // Not thread-safe: one thread calls everything, inside the bridge (RunInsideBridge), except what
-// says otherwise. Knows no clock: time is ticks. Rules are numbered in docs/invariants.md.
+// says otherwise. Timeouts count ticks; leases and the age of reads use the clock. Rules are
+// numbered in docs/invariants.md.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -220,7 +222,8 @@ class Driver final : private RaftStorage {
 
   // Leases of etcd's API.
   void AnswerOnLease(const etcd::AskLease& question, Proposals::Reply reply);
-  void RevokeExpired(std::uint64_t elapsed_ms);
+  void AdvanceLeaseClock();
+  void RevokeExpired();
   Proposals::Reply OnceAppliedHere(Proposals::Reply reply);
   void NoteSwallowedChange(const LogEntry& entry);
 
@@ -255,6 +258,7 @@ class Driver final : private RaftStorage {
   std::uint64_t unwritten_bytes_ = 0;      // Of messages with entries, since a write began.
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
+  std::chrono::nanoseconds lease_clock_ = parts_.scheduler.clock().Now();  // As last read.
 
   OutstandingReady ready_;
   DiskWatch disk_;

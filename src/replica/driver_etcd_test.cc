@@ -45,6 +45,7 @@ class EtcdDriverTest : public testing::Test {
       ASSERT_EQ(Apply(txn).refusal, etcd::Refusal::kNone);
     }
   }
+  std::size_t LeaseCount() { return leader().machine().lessor().size(); }
   bool HasKeys() {
     return OpenRows(leader().machine().engine(), etcd::KeyRowsOf(kDeleteAll.keys))->valid();
   }
@@ -93,6 +94,26 @@ TEST_F(EtcdDriverTest, AppliesAPutThatSharesItsEntryWithALargeWrite) {
   RaiseLevel();
   client_.Put(leader(), "large", std::string(150'000, 'v'));
   EXPECT_EQ(Apply(TxnWith({etcd::Put{.key = "key"}})).refusal, etcd::Refusal::kNone);
+}
+
+TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalAndNotFromTheTickBefore) {
+  // The request arrives 900 ms into the interval that the next tick reports.
+  const auto submit_before_tick = [this](const etcd::Command& command) {
+    leader().scheduler().Advance(std::chrono::milliseconds(900));
+    Execute(cluster_, leader(),
+            {.kind = Command::Kind::kEtcd, .operations = etcd::Encode(command)});
+    leader().driver().Tick(900).value();
+  };
+  const auto expect_two_seconds = [this] {
+    cluster_.Steps(199);
+    EXPECT_EQ(LeaseCount(), 1u);
+    EXPECT_TRUE(cluster_.StepUntil([this] { return LeaseCount() == 0; }, 20));
+  };
+  submit_before_tick(etcd::Grant{.lease = kLease, .seconds = 2});
+  expect_two_seconds();
+  Apply(etcd::Grant{.lease = kLease, .seconds = 2});
+  submit_before_tick(etcd::AskLease{.lease = kLease, .renews = true});
+  expect_two_seconds();
 }
 
 }  // namespace

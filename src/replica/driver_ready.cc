@@ -206,6 +206,7 @@ void Driver::NoteState(const RaftState& state) {
   }
   if (begins) {
     if (!Has(PlantedDefect::kLeasesNotExtended)) {
+      AdvanceLeaseClock();
       machine().lessor().BeginToLead();
     }
     NoteProgress();
@@ -236,6 +237,7 @@ Result<void> Driver::ApplyEntry(const LogEntry& entry) {
   if (entry.kind == EntryKind::kMembership) {
     FIRN_TRY(ApplyChange(entry));
   } else {
+    AdvanceLeaseClock();
     const etcd::StoreState before = replica_state().etcd;
     const std::uint64_t level_before = machine().cluster_level();
     FIRN_TRY_ASSIGN(const StateMachine::Applied applied, ApplyData(entry));

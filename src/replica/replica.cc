@@ -274,7 +274,8 @@ void Replica::End() {
 
 Result<void> Replica::RunUntilStopped() {
   const Clock& clock = setup_.node.environment.scheduler->clock();
-  nanoseconds tick_due = clock.Now() + setup_.tick;
+  reported_until_ = clock.Now();
+  nanoseconds tick_due = reported_until_ + setup_.tick;
   std::vector<Input> inputs;
   nanoseconds gathered_due = nanoseconds::max();
   while (Await(std::min(tick_due, gathered_due), inputs)) {
@@ -319,8 +320,8 @@ Result<void> Replica::TickWhenDue(nanoseconds& tick_due) {
   if (now < tick_due) {
     return {};
   }
-  const auto elapsed =
-      std::chrono::duration_cast<std::chrono::milliseconds>(now - tick_due + setup_.tick);
+  const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - reported_until_);
+  reported_until_ += elapsed;
   FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
   is_members_due_ = true;
   tick_due = std::max(tick_due + setup_.tick, now);

@@ -139,6 +139,8 @@ class Replica {
   // The task's.
   std::unique_ptr<Driver> driver_;
   bool is_members_due_ = true;
+  std::chrono::nanoseconds reported_until_{
+      0};  // Ticks have told the driver of the time up to here.
 
   mutable Mutex mutex_;
   ConditionVariable changed_;

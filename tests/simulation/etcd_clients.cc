@@ -14,7 +14,6 @@ constexpr int kHolders = 2;
 constexpr std::uint64_t kKeysOfWriters = 5;
 constexpr std::uint64_t kRevisionsKept = 60;  // By a compaction, at most.
 constexpr std::uint64_t kStepsPerSecond = 100;
-constexpr std::uint64_t kStepsPerTick = 5;  // Leaders count time in ticks.
 constexpr const char* kLeased = "lease/";
 
 std::string KeyOf(std::uint64_t number) { return "etcd/" + std::to_string(number); }
@@ -137,7 +136,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
   std::string key() const { return kLeased + std::to_string(lease_); }
 
   void CheckItsTime(const std::string& what) const {
-    if (now() + kStepsPerTick < held_until_) {
+    if (now() < held_until_) {
       owner_.setup_.violation("lease " + std::to_string(lease_) + " " + what + " " +
                               std::to_string(held_until_ - now()) + " steps before its time");
     }
