@@ -20,6 +20,9 @@ enum class CommandTag : std::uint8_t {
   kImport = 7,
 };
 
+// In place of the flag `has_expired`: it is set, and `expired_at` follows.
+constexpr std::uint8_t kExpiredAtMoment = 2;
+
 Error BadCommand(std::string_view what) {
   return {ErrorCode::kCorruption, std::string("etcd command: ").append(what)};
 }
@@ -65,7 +68,12 @@ struct CommandEncoder {
   void operator()(const Revoke& revoke) const {
     Begin(CommandTag::kRevoke);
     PutVarint(out, revoke.lease);
-    out.push_back(revoke.has_expired ? '\1' : '\0');
+    if (revoke.expired_at != 0) {
+      out.push_back(static_cast<char>(kExpiredAtMoment));
+      PutVarint(out, revoke.expired_at);
+    } else {
+      out.push_back(revoke.has_expired ? '\1' : '\0');
+    }
   }
   void operator()(const Compact& compact) const {
     Begin(CommandTag::kCompact);
@@ -106,7 +114,9 @@ Result<Command> TakeCommand(Decoder& in) {
     }
     case CommandTag::kRevoke: {
       Revoke revoke{.lease = in.Varint()};
-      revoke.has_expired = in.Little<std::uint8_t>() != 0;
+      const auto cause = in.Little<std::uint8_t>();
+      revoke.has_expired = cause != 0;
+      revoke.expired_at = cause == kExpiredAtMoment ? in.Varint() : 0;
       return Command(revoke);
     }
     case CommandTag::kCompact:
@@ -142,7 +152,9 @@ struct Runner {
   Result<TxnResult> operator()(const Grant& grant) {
     return End(store.Grant(grant.lease, grant.seconds));
   }
-  Result<TxnResult> operator()(const Revoke& revoke) { return End(store.Revoke(revoke.lease)); }
+  Result<TxnResult> operator()(const Revoke& revoke) {
+    return End(store.Revoke(revoke.lease, revoke.expired_at));
+  }
   Result<TxnResult> operator()(const Compact& compact) {
     return End(store.Compact(compact.revision));
   }
@@ -243,6 +255,10 @@ bool MayDeleteMany(std::string_view command) {
   const auto tag = command.empty() ? CommandTag::kAskLease : static_cast<CommandTag>(command[0]);
   return tag == CommandTag::kRevoke || tag == CommandTag::kImport ||
          (tag == CommandTag::kTxn && command.size() > 1 && command[1] != '\0');
+}
+
+bool IsRevoke(std::string_view command) {
+  return !command.empty() && static_cast<CommandTag>(command.front()) == CommandTag::kRevoke;
 }
 
 std::optional<AskLease> AskLeaseOf(std::string_view command) {

@@ -29,6 +29,9 @@ struct Revoke {
   // The leader found its time over, and no client asks. Whoever leads next has applied this before
   // it renews anything.
   bool has_expired = false;
+  // The moment of the store at which the leader found it expired. A lease granted later under the
+  // same ID is left alone. 0: not recorded, as in groups that are not wide.
+  std::uint64_t expired_at = 0;
 
   friend bool operator==(const Revoke&, const Revoke&) = default;
 };
@@ -69,6 +72,7 @@ Result<Request> DecodeRequest(std::string_view bytes);
 std::size_t LongestStoredKey(const Command& command);
 // Whether it deletes a range of keys, or those of a lease. Cheap.
 bool MayDeleteMany(std::string_view command);
+bool IsRevoke(std::string_view command);
 // If it is one for the leader alone. Cheap.
 std::optional<AskLease> AskLeaseOf(std::string_view command);
 

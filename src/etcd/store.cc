@@ -317,10 +317,10 @@ Result<Refusal> Store::Grant(std::uint64_t lease, std::uint64_t seconds) {
   return Refusal::kNone;
 }
 
-Result<Refusal> Store::Revoke(std::uint64_t lease) {
+Result<Refusal> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   const std::string name = LeaseRowName(lease);
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));
-  if (!present) {
+  if (!present || (as_of != 0 && present->moment > as_of)) {
     return Refusal::kLeaseNotFound;
   }
   const ByteBudget budget = rows_.byte_budget();

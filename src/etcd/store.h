@@ -115,8 +115,8 @@ class Store {
   Result<Refusal> Grant(std::uint64_t lease, std::uint64_t seconds);
   // Deletes the lease and all its keys in one revision. kLeaseNotFound. kTooManyKeys: the lease
   // remains, and the caller retries in a later entry. Some keys are gone then only if the lease is
-  // too large for any entry.
-  Result<Refusal> Revoke(std::uint64_t lease);
+  // too large for any entry. A lease granted after the moment `as_of` is not found; 0 means now.
+  Result<Refusal> Revoke(std::uint64_t lease, std::uint64_t as_of = 0);
   // States before `revision` may go. kCompacted, kFutureRevision.
   Result<Refusal> Compact(std::int64_t revision);
 

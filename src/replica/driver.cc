@@ -22,7 +22,7 @@ constexpr std::uint64_t kProgressTicks = 4;
 
 constexpr std::uint64_t kChangePatience = 10;  // Election timeouts.
 
-// Leases that end at one tick; the others follow with the next ones.
+// Expired leases per log entry: few enough to apply in a millisecond or two.
 constexpr std::size_t kRevokedAtOnce = 100;
 
 // Of entries that have come since the last write began. A leader that sends more finds out that it
@@ -155,7 +155,6 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   proposals_.Tick(elapsed_ms);
   AdvanceLeaseClock();
-  RevokeExpired();
   reads_.Tick();
   forwarder_.Tick();
   fetcher_.Tick();
@@ -346,16 +345,20 @@ void Driver::AdvanceLeaseClock() {
   machine().lessor().Pass(std::min(now - std::exchange(lease_clock_, now), kStepMax));
 }
 
+// The next batch is proposed when the last one is applied, so a writer never queues behind more
+// than one entry of revocations. Without wide groups each revocation needs an entry of its own.
 void Driver::RevokeExpired() {
-  etcd::Lessor& lessor = machine().lessor();
-  if (!is_leader() || IsFull()) {
+  if (!is_leader() || revocations_in_flight_ > 0 || IsFull()) {
     return;
   }
-  for (const std::uint64_t lease : lessor.TakeExpired(kRevokedAtOnce)) {
+  const bool is_wide = allows_wide_groups();
+  for (const std::uint64_t lease : machine().lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
+    const std::uint64_t moment = is_wide ? FirstRevisionAfter(replica_state()) - 1 : 0;
     const auto command = std::make_shared<const std::string>(
-        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true}));
+        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = moment}));
+    ++revocations_in_flight_;
     proposals_.Add({.kind = Command::Kind::kEtcd, .operations = *command},
-                   [command](const CommandReply&) {});
+                   [this, command](const CommandReply&) { --revocations_in_flight_; });
   }
 }
 
@@ -477,6 +480,7 @@ Result<void> Driver::Turn() {
       fetched_ = std::move(fetched);
     }
     StartReadRound();
+    RevokeExpired();
     ProposeGroup();
     if (ready_.exists() && has_input_) {
       TakeOutboxNow();

@@ -259,6 +259,7 @@ class Driver final : private RaftStorage {
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
   std::chrono::nanoseconds lease_clock_ = parts_.scheduler.clock().Now();  // As last read.
+  std::size_t revocations_in_flight_ = 0;                                  // Of expired leases.
 
   OutstandingReady ready_;
   DiskWatch disk_;

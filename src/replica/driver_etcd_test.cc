@@ -46,6 +46,22 @@ class EtcdDriverTest : public testing::Test {
     }
   }
   std::size_t LeaseCount() { return leader().machine().lessor().size(); }
+  // Grants leases that end together and writes until they are gone. Returns the most entries that
+  // were applied during one write.
+  std::uint64_t WriteWhileLeasesExpire(std::uint64_t count) {
+    for (std::uint64_t lease = 1; lease <= count; ++lease) {
+      Submit(etcd::Grant{.lease = lease, .seconds = 1});
+    }
+    EXPECT_TRUE(cluster_.StepUntil([&] { return LeaseCount() == count; }));
+    std::uint64_t most = 0;
+    for (std::uint64_t writes = 0; LeaseCount() > 0 && writes < 2 * count; ++writes) {
+      const std::uint64_t before = state().index.value;
+      Apply(TxnWith({etcd::Put{.key = "key"}}));
+      most = std::max(most, state().index.value - before);
+    }
+    EXPECT_EQ(LeaseCount(), 0u);
+    return most;
+  }
   bool HasKeys() {
     return OpenRows(leader().machine().engine(), etcd::KeyRowsOf(kDeleteAll.keys))->valid();
   }
@@ -114,6 +130,29 @@ TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalAndNotFromTheTickBefore) {
   Apply(etcd::Grant{.lease = kLease, .seconds = 2});
   submit_before_tick(etcd::AskLease{.lease = kLease, .renews = true});
   expect_two_seconds();
+}
+
+TEST_F(EtcdDriverTest, WritersDoNotQueueBehindExpiringLeases) {
+  RaiseLevel();
+  EXPECT_LE(WriteWhileLeasesExpire(3'000), 2u);
+  EXPECT_LT(state().index.value, 150u) << "revocations share entries";
+}
+
+TEST_F(EtcdDriverTest, WritersDoNotQueueBehindExpiringLeasesDuringAnUpgrade) {
+  EXPECT_LE(WriteWhileLeasesExpire(300), 3u);
+}
+
+TEST_F(EtcdDriverTest, AnExpiryDoesNotEndANewLeaseWithTheSameId) {
+  RaiseLevel();
+  Apply(etcd::Grant{.lease = kLease, .seconds = 1});
+  follower().disk_is_stuck = true;
+  Submit(etcd::Revoke{.lease = kLease});
+  Submit(etcd::Grant{.lease = kLease, .seconds = 3'600});
+  leader().scheduler().Advance(std::chrono::seconds(1));
+  cluster_.Steps(10);
+  follower().disk_is_stuck = false;
+  cluster_.Steps(50);
+  EXPECT_EQ(LeaseCount(), 1u);
 }
 
 }  // namespace

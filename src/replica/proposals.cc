@@ -14,8 +14,10 @@ namespace {
 constexpr std::uint64_t kGatheredBytesMax = std::uint64_t{256} << 10;
 
 // At most. What may delete many keys has an entry to itself, so that it always may delete as many.
-std::uint64_t OperationsOf(const Command& command) {
-  if (command.kind == Command::Kind::kEtcd && etcd::MayDeleteMany(command.operations)) {
+// Revocations can share a wide group: one that does not fit is retried as a whole.
+std::uint64_t OperationsOf(const Command& command, bool is_wide) {
+  if (command.kind == Command::Kind::kEtcd && etcd::MayDeleteMany(command.operations) &&
+      !(is_wide && etcd::IsRevoke(command.operations))) {
     return kGroupOperationsMax;
   }
   // An operation has two bytes at least; remembering a result takes up to two more.
@@ -59,7 +61,7 @@ std::vector<Proposals::Waiting> Proposals::TakeGroup(GroupBuilder& group) {
   std::uint64_t operations = 0;
   while (!queue.empty()) {
     Waiting& next = queue.front();
-    operations += OperationsOf(next.command);
+    operations += OperationsOf(next.command, allows_wide_groups_);
     const bool is_full =
         group.size() + next.bytes > setup_.group_bytes_max || operations > kGroupOperationsMax;
     if (is_full && !taken.empty()) {
