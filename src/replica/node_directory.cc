@@ -3,10 +3,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <optional>
 #include <utility>
 
 #include "base/propagate.h"
+#include "etcd/command.h"
+#include "replica/etcd_history.h"
 #include "replica/unsynced_mark.h"
 
 namespace firn {
@@ -15,8 +18,45 @@ namespace {
 constexpr std::string_view kStorePrefix = "store-";
 constexpr std::string_view kLogFolder = "raft";
 // More than a cluster appends while one of its nodes is away: hours at full load. Few enough that
-// revisions stay exact in programs whose numbers are doubles, after a hundred recoveries.
+// revisions stay exact in programs whose numbers are doubles, after sixty recoveries.
 constexpr std::uint64_t kUnseenEntriesMax = std::uint64_t{1} << 30;
+
+// A backup does not know what earlier restores of it went on to write. Only the wall clock tells
+// two restores apart, so the new revisions depend on it.
+std::uint64_t MillisecondsSince2025(const Clock& clock) {
+  constexpr std::chrono::sys_days kEpoch = std::chrono::year(2025) / 1 / 1;
+  const std::chrono::milliseconds elapsed = clock.UnixNow() - kEpoch.time_since_epoch();
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(elapsed.count(), 0));
+}
+
+// The clock advances faster than a cluster writes on average. Revisions still have at most 14
+// digits until 2056, which is what clients in Lua print exactly.
+std::uint64_t RestoredEtcdRevision(std::uint64_t revision, std::uint64_t now_ms) {
+  constexpr std::uint64_t kRevisionsPerMs = 100;
+  constexpr std::uint64_t kGapIfClockIsBehind = 1'000'000'000'000;
+  const std::uint64_t by_clock = now_ms * kRevisionsPerMs;
+  return by_clock > revision ? by_clock : revision + kGapIfClockIsBehind + by_clock;
+}
+
+// A store that never served etcd's API stays at revision 1, so that it still accepts an import.
+Result<void> BumpEtcdRevision(StateMachine& machine, std::uint64_t now_ms) {
+  const std::string prefix(etcd::kRowPrefix);
+  if (const auto rows = OpenRows(machine.engine(), {.from = prefix, .to = prefix + '\xff'});
+      !rows->valid()) {
+    return rows->status();
+  }
+  const ReplicaState& state = machine.state();
+  const std::string command = etcd::Encode(
+      etcd::Import{.revisions = {}, .compacted = RestoredEtcdRevision(state.etcd.revision, now_ms)},
+      state.etcd.auth_revision);
+  GroupBuilder group({});
+  group.Add({.kind = Command::Kind::kEtcd, .operations = command});
+  FIRN_TRY(machine.Apply({.term = state.term,
+                          .index = state.index.Next(),
+                          .kind = EntryKind::kData,
+                          .data = group.Take()}));
+  return {};
+}
 
 // Nothing when it is no name of a store.
 std::optional<std::uint64_t> StoreNumber(std::string_view name) {
@@ -208,8 +248,12 @@ Result<void> FoundOnStore(const NodeSetup& setup, const Identity& identity) {
   ReplicaState state;
   {
     FIRN_TRY_ASSIGN(const auto machine, OpenStore(setup, kFirstStore));
+    const std::uint64_t now_ms = MillisecondsSince2025(setup.environment.scheduler->clock());
+    FIRN_TRY(BumpEtcdRevision(*machine, now_ms));
     state = machine->state();
-    state.index.value += kUnseenEntriesMax;
+    // An index has too few bits for the whole clock; this part of it wraps every twelve days.
+    state.index.value += kUnseenEntriesMax + now_ms % kUnseenEntriesMax;
+    state.revision_floor = 0;
     Member self = state.members[identity.node];  // Its addresses may still hold.
     self.directory = FormatId(identity.directory);
     state.members = {{identity.node, std::move(self)}};

@@ -66,7 +66,7 @@ Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
 // Makes the start of a new cluster, of this one node, of a state that was another cluster's: the
 // directory holds it as its first store, and no log. Values, revisions and sessions stay. The log
 // goes on far above the state, so that revisions which the other cluster may have given out beyond
-// it never come again.
+// it never come again. So does the revision of etcd's API, whose history is marked as compacted.
 Result<void> FoundOnStore(const NodeSetup& setup, const Identity& identity);
 
 // kNotFound when there is no node; kCorruption names what is damaged or missing, also when the

@@ -139,5 +139,14 @@ TEST_F(RecoveryTest, RefusesWhatIsNoNodeAndANodeThatRuns) {
   EXPECT_EQ(files_->List(kNew).error().code, ErrorCode::kNotFound);
 }
 
+TEST_F(RecoveryTest, BumpsEtcdsRevisionAndCompactsItsHistory) {
+  ExecuteEtcd(world_, *world_.Leader(), TxnWith({etcd::Put{.key = "key"}}));
+  const NodeSetup setup = AfterKillOf(*world_.Leader());
+  Recovery::Begin(setup, kOld).value()->Finish().value();
+  const etcd::StoreState state = OpenNode(setup).value().machine->state().etcd;
+  EXPECT_GT(state.revision, 1'000'000'000u);
+  EXPECT_EQ(state.compacted, static_cast<std::int64_t>(state.revision));
+}
+
 }  // namespace
 }  // namespace firn

@@ -7,6 +7,7 @@
 
 #include "replica/backup_source.h"
 #include "replica/client_testing.h"
+#include "replica/etcd_history.h"
 
 namespace firn {
 namespace {
@@ -60,6 +61,16 @@ class RestorationTest : public testing::Test {
     return restoration.Finish();
   }
 
+  // The simulated wall clock starts at the end of 2019.
+  static NodeParts RestoreAfter(const std::string& backup, std::chrono::nanoseconds elapsed) {
+    NodeSetup setup = SetupOn(std::make_shared<MemoryFileSystem>());
+    const auto scheduler = std::make_shared<SteppedScheduler>(1);
+    scheduler->Advance(elapsed);
+    setup.environment.scheduler = scheduler;
+    Restore(backup, setup).value();
+    return OpenNode(setup).value();
+  }
+
   TestCluster world_{3, 1};
   Client client_;
   std::shared_ptr<MemoryFileSystem> disk_ = std::make_shared<MemoryFileSystem>();
@@ -111,7 +122,7 @@ TEST_F(RestorationTest, MakesANewClusterWithTheValuesRevisionsAndSessionsOfTheOl
 TEST_F(RestorationTest, OfAnEmptyStoreIsAnEmptyStore) {
   const NodeSetup setup = SetupOn(disk_);
   Restore(Backup(), setup).value();
-  EXPECT_TRUE(OpenNode(setup));
+  EXPECT_EQ(OpenNode(setup).value().machine->state().etcd, etcd::StoreState{});
 }
 
 // Whatever the moment, the directory is a whole node or none, and then the next attempt succeeds.
@@ -222,6 +233,31 @@ TEST_F(RestorationTest, DamageOfTheNodeIsFoundWhenTheBackupIsMade) {
     }
   }
   EXPECT_EQ(Drain(*Begin()).error().code, ErrorCode::kCorruption);
+}
+
+TEST_F(RestorationTest, BumpsEtcdsRevisionAndCompactsItsHistoryEvenIfTheClockIsWrong) {
+  ExecuteEtcd(world_, *world_.Leader(), TxnWith({etcd::Put{.key = "key"}}));
+  const NodeParts parts = RestoreAfter(Backup(), {});
+  const etcd::StoreState& state = parts.machine->state().etcd;
+  EXPECT_GT(state.revision, 1'000'000'000u);
+  EXPECT_EQ(state.compacted, static_cast<std::int64_t>(state.revision));
+  const auto row =
+      RowsAt(parts.machine->shared_engine(), state.moment)->Get(etcd::KeyRowName("key"));
+  EXPECT_EQ(etcd::DecodeKeyRow(row.value().value().value).value().mod_revision, 2u);
+}
+
+TEST_F(RestorationTest, ASecondRestoreContinuesAboveTheFirst) {
+  ExecuteEtcd(world_, *world_.Leader(), TxnWith({etcd::Put{.key = "key"}}));
+  std::string backup = Backup();
+  std::chrono::nanoseconds now = std::chrono::years(7);
+  for (const char* source : {"the original cluster", "a restored cluster"}) {
+    const NodeParts first = RestoreAfter(backup, now += std::chrono::minutes(1));
+    const NodeParts second = RestoreAfter(backup, now += std::chrono::minutes(1));
+    const ReplicaState& lost = first.machine->state();
+    EXPECT_GT(second.machine->state().etcd.revision, lost.etcd.revision + 1'000'000) << source;
+    EXPECT_GT(second.machine->state().index.value, lost.index.value + 10'000) << source;
+    backup = Drain(*BackupSource::Begin(second.machine->engine(), kNew, 2).value()).value();
+  }
 }
 
 }  // namespace
