@@ -38,6 +38,8 @@ file that etcd restores from. All talk to a node that was started with --etcd-li
 constexpr std::size_t kBytesAtOnce = std::size_t{512} << 10;
 constexpr std::size_t kKeysAtOnce = 2'000;
 
+constexpr std::uint64_t kRevisionBumpMax = std::uint64_t{1} << 52;
+
 std::uint64_t FromBigEndian(std::string_view bytes) {
   std::uint64_t value = 0;
   for (const char byte : bytes.substr(0, sizeof value)) {
@@ -56,7 +58,7 @@ class Importer {
   Importer(EtcdConnection& connection, const etcd::BoltReader& snapshot)
       : connection_(connection), snapshot_(snapshot) {}
 
-  Result<void> Run() {
+  Result<void> Run(std::uint64_t revision_bump) {
     FIRN_TRY(snapshot_.VisitBucket("meta", [this](std::string_view key, std::string_view value) {
       if (key == "finishedCompactRev" || key == "scheduledCompactRev") {
         compacted_ = std::max(compacted_, FromBigEndian(value));
@@ -64,10 +66,15 @@ class Importer {
       return Result<void>();
     }));
     FIRN_TRY(Say(etcd::Import{.begins = true, .revisions = {}}));
-    FIRN_TRY(ImportLeases());
     FIRN_TRY(snapshot_.VisitBucket(
         "key", [this](std::string_view key, std::string_view value) { return Take(key, value); }));
     FIRN_TRY(Send(compacted_ >= last_revision_ ? compacted_ : 0));
+    if (revision_bump != 0) {
+      compacted_ = last_revision() + revision_bump;
+      FIRN_TRY(Send(compacted_));
+    }
+    // After the keys: a lease that expired during the import would leave its later keys for ever.
+    FIRN_TRY(ImportLeases());
     return ImportUsers();
   }
 
@@ -130,6 +137,15 @@ class Importer {
     return {};
   }
 
+  // A revision travels in one request, however many keys it deleted.
+  Error WithAdviceOnSize(Error error) const {
+    error.context += "; revision " + std::to_string(last_revision_) + " changes " +
+                     std::to_string(gathered_.back().keys.size()) +
+                     " keys: compact past it before taking the snapshot, or raise "
+                     "--etcd-request-max, then import into a new cluster";
+    return error;
+  }
+
   Result<void> Send(std::uint64_t compacted) {
     etcd::Import import{.revisions = {}, .compacted = compacted};
     for (const Revision& revision : gathered_) {
@@ -145,7 +161,9 @@ class Importer {
       }
     }
     if (!gathered_.empty() || compacted != 0) {
-      FIRN_TRY(Say(import));
+      if (const Result<void> said = Say(import); !said) {
+        return keys_ > 2 * kKeysAtOnce ? WithAdviceOnSize(said.error()) : said.error();
+      }
     }
     gathered_.clear();
     bytes_ = 0;
@@ -225,7 +243,7 @@ Result<void> Import(const EtcdArguments& arguments) {
   FIRN_TRY_ASSIGN(const std::unique_ptr<EtcdConnection> connection,
                   EtcdConnection::Open(arguments));
   Importer importer(*connection, snapshot);
-  FIRN_TRY(importer.Run());
+  FIRN_TRY(importer.Run(arguments.revision_bump));
   std::printf("%s: %llu changes up to revision %llu\n", arguments.file.c_str(),
               static_cast<unsigned long long>(importer.key_count()),
               static_cast<unsigned long long>(importer.last_revision()));
@@ -303,6 +321,13 @@ void AddEtcdVerbs(CLI::App& app, EtcdArguments& arguments, int& exit_code) {
     command.add_option("--tls-ca", arguments.authority, "Who signs the node's certificate");
     command.add_option("--tls-cert", arguments.certificate, "Certificate to show");
     command.add_option("--tls-key", arguments.key, "Its key");
+    if (verb.run == ImportFromEtcd) {
+      command
+          .add_option("--bump-revision", arguments.revision_bump,
+                      "Skip this many revisions and mark the history as compacted; use it if "
+                      "clients have seen writes after the snapshot")
+          ->check(CLI::Range(std::uint64_t{0}, kRevisionBumpMax).description(""));
+    }
     if (verb.run == ExportToEtcd) {
       command.add_flag("--force", arguments.may_replace, "Replace the file if it is there");
     }

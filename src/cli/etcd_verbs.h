@@ -3,6 +3,7 @@
 // `firn etcd`: the way in from etcd, and the way back. Both talk to the port of etcd's API.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace CLI {  // NOLINT(readability-identifier-naming): the library chose its name.
@@ -19,6 +20,7 @@ struct EtcdArguments {
   std::string certificate;
   std::string key;
   bool may_replace = false;
+  std::uint64_t revision_bump = 0;  // Of an import; 0 keeps the revision and the history.
 };
 
 // Each returns the exit code.

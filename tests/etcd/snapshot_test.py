@@ -2,6 +2,7 @@
 """The way in from etcd and the way back: what one has saved, the other goes on with."""
 import itertools
 import os
+import pathlib
 import shutil
 import subprocess
 import threading
@@ -128,3 +129,15 @@ def test_etcd_restores_what_firn_exports(etcdctl, tmp_path):
                 assert events[0][:30] == events[1][:30] and len(events[1]) >= 30
                 assert int(new.call("KV/Put", {"key": b"x"})["header"]["revision"]) == last + 1
                 assert new.call("Lease/LeaseLeases", {})["leases"] == [{"ID": "7"}]
+
+
+def test_an_import_with_a_bump_cancels_old_watches(tmp_path: pathlib.Path) -> None:
+    with Firn() as lost, Wire(lost.address) as old, Firn() as server, Wire(server.address) as new:
+        last = fill(old)
+        firn("export", tmp_path / "firn.db", "--endpoint", lost.address)
+        firn("import", tmp_path / "firn.db", "--endpoint", server.address, "--bump-revision", 1000)
+        assert known(new.call("KV/Range", ALL)) == known(old.call("KV/Range", ALL))
+        watch = new.stream("Watch/Watch",
+                           iter([{"create_request": {**ALL, "start_revision": last + 50}}]))
+        assert next(watch)["created"]
+        assert int(next(watch)["compact_revision"]) == last + 1000
