@@ -146,9 +146,48 @@ void Replica::Read(const std::function<void(CommandStatus)>& reply) {
 }
 
 void Replica::ReadStale(std::uint64_t age_ms_max, const std::function<void(CommandStatus)>& reply) {
-  if (!Enqueue([age_ms_max, reply](Driver& driver) { driver.ReadStale(age_ms_max, reply); })) {
+  const auto input = [this, age_ms_max, reply](Driver& driver) {
+    if (age_ms_max == 0 && catch_up_ != CatchUp::kDone) {
+      ReadWhileCatchingUp(reply);
+    } else {
+      driver.ReadStale(age_ms_max, reply);
+    }
+  };
+  if (!Enqueue(input)) {
     reply(CommandStatus::kStopped);
   }
+}
+
+// Without a quorum a stale read is the only way to get at a member's data, so it has to work.
+void Replica::ReadWhileCatchingUp(const std::function<void(CommandStatus)>& reply) {
+  const auto is_stranded = [this] {
+    return driver_->state().leader == NodeId{} && driver_->applied() != LogIndex{};
+  };
+  if (has_awaited_leader_ && is_stranded()) {
+    return reply(CommandStatus::kDone);
+  }
+  driver_->Read([this, is_stranded, reply](CommandStatus status) {
+    if (status == CommandStatus::kUnknown) {
+      has_awaited_leader_ = true;
+      status = is_stranded() ? CommandStatus::kDone : CommandStatus::kTooStale;
+    }
+    reply(status);
+  });
+}
+
+// The first quorum read proves that the member has caught up. It waits for an entry of the current
+// term, because a new leader drops reads before that. A full disk may never get that entry.
+void Replica::CheckCatchUp() {
+  const RaftState& raft = driver_->state();
+  if (catch_up_ != CatchUp::kBehind || raft.leader == NodeId{} ||
+      (driver_->replica_state().term != raft.hard.term && !driver_->needs_space())) {
+    return;
+  }
+  catch_up_ = CatchUp::kConfirming;
+  driver_->Read([this](CommandStatus status) {
+    catch_up_ = status == CommandStatus::kDone ? CatchUp::kDone : CatchUp::kBehind;
+  });
+  Wake();
 }
 
 void Replica::ChangeMembership(const MembershipRequest& request,
@@ -234,6 +273,7 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.write_overdue_ticks = driver_->write_overdue_ticks();
   status_.needs_space = driver_->needs_space();
   status_.checksum = state.checksum;
+  status_.is_catching_up = catch_up_ != CatchUp::kDone;
   status_.failure = std::move(failure);
   if (is_members_due_) {
     is_members_due_ = false;
@@ -288,6 +328,7 @@ Result<void> Replica::RunUntilStopped() {
       driver_->EndGathering();
     }
     FIRN_TRY(driver_->Turn());
+    CheckCatchUp();
     Publish(std::nullopt);
     if (!driver_->missing().any()) {
       gathered_due = nanoseconds::max();

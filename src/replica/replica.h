@@ -59,8 +59,10 @@ struct ReplicaStatus {
   std::vector<MemberStatus> members;  // As applied here.
   std::uint64_t waiting_bytes = 0;    // Of commands that are not applied yet.
   std::uint64_t write_overdue_ticks = 0;
-  bool needs_space = false;      // The disk is full.
-  std::uint64_t checksum = 0;    // Of all that was applied.
+  bool needs_space = false;    // The disk is full.
+  std::uint64_t checksum = 0;  // Of all that was applied.
+  // Writes that were acknowledged before this process started may still be missing here.
+  bool is_catching_up = false;
   std::optional<Error> failure;  // Why the node has stopped taking part.
 };
 
@@ -82,7 +84,8 @@ class Replica {
               const std::function<void(const CommandReply&)>& reply);
   // kDone: the store holds every write that was acknowledged anywhere before the call.
   void Read(const std::function<void(CommandStatus)>& reply);
-  // kDone: the store is known to be no older than so many milliseconds; 0: any age will do.
+  // kDone: the store is known to be no older than so many milliseconds; 0: any age will do, but a
+  // member that has just started catches up first unless it has data and finds no leader.
   void ReadStale(std::uint64_t age_ms_max, const std::function<void(CommandStatus)>& reply);
   // The leader's alone. The reply comes when the change is applied and shows in the status.
   void ChangeMembership(const MembershipRequest& request,
@@ -130,6 +133,8 @@ class Replica {
   // Waits for input, the time that is due or the end. False: the end.
   bool Await(std::chrono::nanoseconds due, std::vector<Input>& inputs) FIRN_EXCLUDES(mutex_);
   Result<void> TickWhenDue(std::chrono::nanoseconds& tick_due);
+  void CheckCatchUp();
+  void ReadWhileCatchingUp(const std::function<void(CommandStatus)>& reply);
   void End();
   void Publish(std::optional<Error> failure) FIRN_EXCLUDES(mutex_);
   void Show(const StateMachine& machine) FIRN_EXCLUDES(mutex_);
@@ -139,6 +144,9 @@ class Replica {
   // The task's.
   std::unique_ptr<Driver> driver_;
   bool is_members_due_ = true;
+  enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
+  CatchUp catch_up_ = CatchUp::kBehind;
+  bool has_awaited_leader_ = false;  // A read has timed out while catching up.
   std::chrono::nanoseconds reported_until_{
       0};  // Ticks have told the driver of the time up to here.
 

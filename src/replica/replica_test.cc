@@ -261,5 +261,29 @@ TEST_F(ReplicaTest, ADirectoryIsMadeOnceAndOpenedOnce) {
   EXPECT_EQ(Replica::Start(SetupOf({1})).error().code, ErrorCode::kBusy);
 }
 
+TEST_F(ReplicaTest, AStaleReadWaitsForARestartedMemberToCatchUpUnlessThereIsNoQuorum) {
+  const auto read_stale = [](Replica& replica) {
+    std::promise<CommandStatus> status;
+    replica.ReadStale(0, [&status](CommandStatus given) { status.set_value(given); });
+    return status.get_future().get();
+  };
+  const Membership membership{.voters = {{1}, {2}, {3}}, .learners = {}};
+  for (const NodeId id : membership.voters) {
+    Create(id, membership);
+  }
+  Replica& alone = Start({1});
+  EXPECT_EQ(read_stale(alone), CommandStatus::kDone);
+  EXPECT_TRUE(alone.Status().is_catching_up);
+
+  Start({2});
+  PutSomewhere("key", "value");
+  ReplicaSetup patient = SetupOf({3});
+  patient.driver.election_ticks = 500;  // Time to find the leader on a slow machine.
+  Replica& late = *(running_[{3}] = Replica::Start(std::move(patient)).value());
+  board_.Connect({3}, &late);
+  EXPECT_EQ(read_stale(late), CommandStatus::kDone);
+  EXPECT_EQ(late.engine()->Get("key", {}).value().value, "value");
+}
+
 }  // namespace
 }  // namespace firn

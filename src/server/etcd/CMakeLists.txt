@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # etcd's API, version 3: proto/etcd over src/etcd.
 firn_part(etcd_api
-  SOURCES auth_methods.cc auto_compaction.cc cluster_methods.cc etcd_api.cc etcd_error.cc etcd_node.cc json_calls.cc json_gateway.cc json_text.cc kv_answer.cc kv_methods.cc
+  SOURCES auth_methods.cc auto_compaction.cc catch_up_gate.cc cluster_methods.cc etcd_api.cc etcd_error.cc etcd_node.cc json_calls.cc json_gateway.cc json_text.cc kv_answer.cc kv_methods.cc
     kv_request.cc lease_methods.cc lock_methods.cc login_throttle.cc maintenance_methods.cc method_table.cc open_streams.cc password.cc password_work.cc queue_member.cc snapshot_export.cc snapshot_methods.cc watch_stream.cc
   USES rpc http connections etcd replica engine io base LINKS firn_etcd_messages crypt PRECOMPILED rpc)
 if(FIRN_TESTS)
-  firn_test(auto_compaction_test SOURCES auto_compaction_test.cc LINKS firn_etcd_api
+  firn_test(auto_compaction_test SOURCES auto_compaction_test.cc catch_up_gate_test.cc LINKS firn_etcd_api
     LABELS unit plain)
   firn_test(password_test SOURCES login_throttle_test.cc password_test.cc LINKS firn_etcd_api
     LABELS unit concurrent)

@@ -66,7 +66,7 @@ EtcdApi::EtcdApi(Setup setup)
             .change_at_leader = setup_.change_at_leader,
             .snapshot_directory = setup_.directory},
       methods_(node_),
-      gateway_(node_, methods_, setup_.render_metrics) {}
+      gateway_(node_, methods_, gate_, setup_.render_metrics) {}
 
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
@@ -126,13 +126,26 @@ Result<void> EtcdApi::Listen() {
                                 .clock = setup_.node.clock,
                                 .sort = [this](int listener, posix::Descriptor connection,
                                                const GrpcServer::Setup::Take& take) {
-                                  sorter_->Add(listener, std::move(connection), take);
+                                  sorter_->Add(listener, std::move(connection), OnceCaughtUp(take));
                                 }}));
   return {};
 }
 
+// A held connection gets no handshake, so a client with several endpoints uses the other members.
+GrpcServer::Setup::Take EtcdApi::OnceCaughtUp(GrpcServer::Setup::Take take) {
+  return [this, take = std::move(take)](int listener, posix::Descriptor connection) {
+    const auto held = std::make_shared<posix::Descriptor>(std::move(connection));
+    gate_.Enter([take, listener, held](bool is_admitted) {
+      if (is_admitted) {
+        take(listener, std::move(*held));
+      }
+    });
+  };
+}
+
 // Nothing is accepted, then sorted, then answered; and nobody is told anything by then.
 EtcdApi::~EtcdApi() {
+  gate_.Abandon();
   hub_.Stop();
   passwords_.Stop();
   if (grpc_) {
@@ -144,6 +157,7 @@ EtcdApi::~EtcdApi() {
 }
 
 void EtcdApi::StopAccepting() {
+  gate_.Abandon();
   grpc_->StopAccepting();
   passwords_.Stop();
 }
@@ -159,6 +173,7 @@ void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
 
 void EtcdApi::Poll(bool serves) {
   grpc_->SetServing(serves);
+  gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
   passwords_.Poll();
   streams_.NoteLeader(setup_.node.replica.etcd().leader.value != 0, StatusOf(EtcdError::kNoLeader));
   CompactWhenDue();

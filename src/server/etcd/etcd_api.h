@@ -16,6 +16,7 @@
 #include "server/connections/event_loop.h"
 #include "server/connections/protocol_sorter.h"
 #include "server/etcd/auto_compaction.h"
+#include "server/etcd/catch_up_gate.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/json_gateway.h"
 #include "server/etcd/method_table.h"
@@ -64,6 +65,7 @@ class EtcdApi {
   explicit EtcdApi(Setup setup);
   void DeleteLeftFiles() const;
   Result<void> Listen();
+  GrpcServer::Setup::Take OnceCaughtUp(GrpcServer::Setup::Take take);
   void Introduce();
   void CompactWhenDue();
 
@@ -77,6 +79,7 @@ class EtcdApi {
   AutoCompaction compaction_;  // Of whoever polls.
   const EtcdNode node_;
   MethodTable methods_;
+  CatchUpGate gate_{setup_.node.clock};
   JsonGateway gateway_;
   std::unique_ptr<EventLoop> loop_;
   std::unique_ptr<HttpServer> http_;

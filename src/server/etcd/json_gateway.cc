@@ -28,7 +28,16 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
                  "permission denied: a browser's page of another origin sends this "
                  "request; serve the page from this address, or ask from a program"}));
   }
-  calls_.Start(*method, std::move(request), std::move(writer));
+  gate_.Enter([this, method, request = std::move(request),
+               writer = std::move(writer)](bool is_admitted) mutable {
+    if (!is_admitted) {
+      return writer->Send(
+          Failure({grpc::StatusCode::UNAVAILABLE,
+                   "etcdserver: this member has not caught up with its cluster since it started: "
+                   "ask another member, or check the quorum with `firn status`"}));
+    }
+    calls_.Start(*method, std::move(request), std::move(writer));
+  });
 }
 
 HttpResponse JsonGateway::Page(const std::string& path) const {
@@ -49,6 +58,7 @@ HttpResponse JsonGateway::Health() const {
   const ReplicaStatus status = node_.node.replica.Status();
   const std::string reason = status.failure                  ? status.failure->Describe()
                              : status.raft.leader.value == 0 ? "RAFT NO LEADER"
+                             : status.is_catching_up         ? "CATCHING UP"
                                                              : "";
   return {.status = reason.empty() ? 200 : 503,
           .body = std::string("{\"health\":\"") + (reason.empty() ? "true" : "false") +

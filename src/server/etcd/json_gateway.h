@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "server/etcd/catch_up_gate.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/json_calls.h"
 #include "server/etcd/method_table.h"
@@ -20,9 +21,9 @@ namespace firn::server {
 class JsonGateway {
  public:
   // All outlive the gateway. It outlives the HTTP server that it answers for.
-  JsonGateway(const EtcdNode& node, const MethodTable& methods,
+  JsonGateway(const EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
               std::function<std::string()> render_metrics)
-      : node_(node), methods_(methods), render_metrics_(std::move(render_metrics)) {}
+      : node_(node), methods_(methods), gate_(gate), render_metrics_(std::move(render_metrics)) {}
 
   // Does not wait: what there is to do is done by other threads.
   void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
@@ -34,6 +35,7 @@ class JsonGateway {
 
   const EtcdNode& node_;
   const MethodTable& methods_;
+  CatchUpGate& gate_;
   const std::function<std::string()> render_metrics_;
   WorkerPool pages_{"firn-health", 1};  // Monitors are answered whatever calls do.
   JsonCalls calls_;

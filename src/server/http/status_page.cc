@@ -96,6 +96,9 @@ std::string WhyNotReady(const NodeReport& report) {
   if (report.replica.raft.leader == NodeId{}) {
     return "no leader is known";
   }
+  if (report.replica.is_catching_up) {
+    return "the node is catching up with its cluster";
+  }
   return {};
 }
 

@@ -488,7 +488,7 @@ void Server::Node::OnRemoved() {
 void Server::Node::Watch() {
   const ReplicaStatus status = replica_->Status();
   const bool serves = !stopping_.load() && availability_.is_open() &&
-                      status.raft.leader.value != 0 && !status.failure;
+                      status.raft.leader.value != 0 && !status.failure && !status.is_catching_up;
   if (health_ != serves) {
     health_ = serves;
     grpc_->SetServing(serves);
