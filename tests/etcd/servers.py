@@ -121,7 +121,7 @@ class Firn(Server):
         self._ready_file = self.directory / "ready"
         self.start()
 
-    def start(self):
+    def start(self, has_quorum: bool = True) -> None:
         """Again after a kill, too: it takes the ports that it had."""
         self._ready_file.unlink(missing_ok=True)
         arguments = {"data": self.directory / "data", "ready-file": self._ready_file,
@@ -132,7 +132,7 @@ class Firn(Server):
         self._await(self._ready_file.exists)
         self.addresses = json.loads(self._ready_file.read_text())
         self.address = self.addresses["etcd"]
-        if "tls-certificate" not in self._settings:  # The wire has no certificates.
+        if has_quorum and "tls-certificate" not in self._settings:  # The wire has no certificates.
             self._await(self._answers)
 
 

@@ -11,9 +11,8 @@ namespace firn::server {
 
 void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
   if (request.method == "GET" || request.method == "HEAD") {
-    return pages_.Post([this, path = std::move(request.path), writer = std::move(writer)] {
-      writer->Send(Page(path));
-    });
+    return pages_.Post([this, path = std::move(request.path), query = std::move(request.query),
+                        writer = std::move(writer)] { writer->Send(Page(path, query)); });
   }
   const JsonMethod* method = methods_.Find(request.path);
   if (method == nullptr) {
@@ -40,13 +39,17 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
   });
 }
 
-HttpResponse JsonGateway::Page(const std::string& path) const {
+HttpResponse JsonGateway::Page(const std::string& path, const std::string& query) const {
   if (path == "/version") {
     return {.body = std::string("{\"etcdserver\":\"") + kEtcdVersion + "\",\"etcdcluster\":\"" +
                     kEtcdClusterVersion + "\"}"};
   }
-  if (path == "/health" || path == "/livez" || path == "/readyz") {
-    return Health();
+  const bool is_serializable = ("&" + query + "&").find("&serializable=true&") != std::string::npos;
+  if (path == "/livez" || (path == "/health" && is_serializable)) {
+    return Health(Probe::kLiveness);
+  }
+  if (path == "/health" || path == "/readyz") {
+    return Health(Probe::kReadiness);
   }
   if (path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = Metrics()};
@@ -54,9 +57,11 @@ HttpResponse JsonGateway::Page(const std::string& path) const {
   return Failure({grpc::StatusCode::NOT_FOUND, "Not Found"});
 }
 
-HttpResponse JsonGateway::Health() const {
+// Liveness ignores the quorum: restarting a healthy survivor would not bring it back.
+HttpResponse JsonGateway::Health(Probe probe) const {
   const ReplicaStatus status = node_.node.replica.Status();
   const std::string reason = status.failure                  ? status.failure->Describe()
+                             : probe == Probe::kLiveness     ? ""
                              : status.raft.leader.value == 0 ? "RAFT NO LEADER"
                              : status.is_catching_up         ? "CATCHING UP"
                                                              : "";

@@ -4,6 +4,7 @@
 // /v3/kv/put, and the pages that monitors ask for. Thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -29,8 +30,9 @@ class JsonGateway {
   void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
 
  private:
-  HttpResponse Page(const std::string& path) const;
-  HttpResponse Health() const;
+  HttpResponse Page(const std::string& path, const std::string& query) const;
+  enum class Probe : std::uint8_t { kLiveness, kReadiness };
+  HttpResponse Health(Probe probe) const;
   std::string Metrics() const;
 
   const EtcdNode& node_;
