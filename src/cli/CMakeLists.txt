@@ -25,7 +25,7 @@ add_executable(firn_cli
   etcd_verbs.cc etcd_connection.cc
   bench_command.cc cert_command.cc config_command.cc demo_command.cc failure.cc import_leveldb.cc
   inspect_manifest.cc
-  inspect_table.cc inspect_wal.cc node_command.cc open_command.cc places.cc recover.cc repair.cc restore.cc
+  inspect_table.cc inspect_wal.cc node_command.cc open_command.cc ownership.cc places.cc recover.cc repair.cc restore.cc
   serve_command.cc shell.cc verify_command.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")

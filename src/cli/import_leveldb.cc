@@ -10,6 +10,8 @@
 
 #include "base/propagate.h"
 #include "cli/commands.h"
+#include "cli/ownership.h"
+#include "cli/places.h"
 #include "firn/database.h"
 
 namespace firn::cli {
@@ -60,6 +62,10 @@ Result<std::uint64_t> Fill(Database& database, leveldb::DB& old) {
 // Of a failure nothing stays but what was there before.
 Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
   FIRN_TRY_ASSIGN(const std::unique_ptr<leveldb::DB> old, OpenOld(from));
+  const std::string place = PlaceOf(to).string();
+  std::error_code ignored;
+  const bool has_other_files = fs::exists(place, ignored) && !fs::is_empty(place, ignored);
+  const auto owner = has_other_files ? std::nullopt : IntendedOwner(place, from);
   Result<std::uint64_t> copied = 0;
   {
     FIRN_TRY_ASSIGN(Database database, Database::Open(to, {.error_if_exists = true}));
@@ -67,7 +73,9 @@ Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
   }
   if (!copied) {
     static_cast<void>(Database::Destroy(to).has_value());
+    return copied;
   }
+  FIRN_TRY(TransferOwnership(place, owner));
   return copied;
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "cli/commands.h"
+#include "cli/ownership.h"
 #include "cli/places.h"
 #include "cli/private_files.h"
 #include "io/posix_file_system.h"
@@ -54,6 +55,7 @@ int Recover(const std::string& from, const std::string& to, bool is_agreed) {
     return Fail(kRecoverVerb, {ErrorCode::kInvalidArgument,
                                to + ": lies in " + from + ", which a recovery does not touch"});
   }
+  const auto owner = IntendedOwner(to, from);
   NodeSetup setup;
   setup.environment = {
       .files = PosixFileSystem(), .scheduler = MakeThreadScheduler(), .seed = EntropySeed()};
@@ -71,6 +73,9 @@ int Recover(const std::string& from, const std::string& to, bool is_agreed) {
   const Result<Identity> made = (*recovery)->Finish();
   if (!made) {
     return Fail(kRecoverVerb, made.error());
+  }
+  if (const Result<void> given = TransferOwnership(place.string(), owner); !given) {
+    return Fail(kRecoverVerb, given.error());
   }
   std::printf(
       "%s: node %llu, the first of cluster %s\n"

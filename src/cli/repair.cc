@@ -11,6 +11,7 @@
 #include "base/propagate.h"
 #include "base/random.h"
 #include "cli/commands.h"
+#include "cli/ownership.h"
 #include "cli/places.h"
 #include "cli/private_files.h"
 #include "cli/text_table.h"
@@ -106,15 +107,19 @@ int Repair(const std::string& from, const std::string& to) {
   if (!signals) {
     return Fail(kRepairVerb, signals.error());
   }
+  const std::string place = PlaceOf(to).string();
+  const auto owner = IntendedOwner(to, from);
   Progress progress(*signals);
   const Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),
                                                            .from = original.string(),
-                                                           .to = PlaceOf(to).string(),
+                                                           .to = place,
                                                            .seed = EntropySeed(),
                                                            .on_progress = std::ref(progress)});
   progress.End();
   if (report) {
-    return Report(to, *report);
+    const int exit_code = Report(to, *report);
+    const Result<void> given = TransferOwnership(place, owner);
+    return given ? exit_code : Fail(kRepairVerb, given.error());
   }
   if (report.error().code == ErrorCode::kClosed) {
     std::fprintf(stderr, "firn repair: interrupted; nothing is left of %s\n", to.c_str());

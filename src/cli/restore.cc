@@ -15,6 +15,7 @@
 #include "base/propagate.h"
 #include "base/random.h"
 #include "cli/commands.h"
+#include "cli/ownership.h"
 #include "cli/places.h"
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
@@ -113,12 +114,15 @@ Result<std::string> Make(Input& input, const std::string& directory, ProgressLin
   NodeSetup setup;
   setup.environment = {
       .files = PosixFileSystem(), .scheduler = MakeThreadScheduler(), .seed = EntropySeed()};
-  setup.directory = PlaceOf(directory).string();
+  const std::string place = PlaceOf(directory).string();
+  const auto owner = IntendedOwner(place);
+  setup.directory = place;
   Restoration restoration(std::move(setup), input.name());
   FIRN_TRY(PassOn(
       input, [&](std::string_view bytes) { return restoration.Take(bytes); }, restoration.reader(),
       progress));
   FIRN_TRY_ASSIGN(const Identity made, restoration.Finish());
+  FIRN_TRY(TransferOwnership(place, owner));
   return directory + ": node " + std::to_string(made.node.value) + ", the first of cluster " +
          FormatId(made.cluster) + ", with " + Describe(*restoration.reader().head()) +
          "\nstart it with 'firn serve --data " + directory +

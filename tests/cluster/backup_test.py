@@ -3,9 +3,13 @@
 import asyncio
 import itertools
 import os
+import pathlib
 import signal
 import subprocess
 import time
+from collections.abc import Callable
+
+import pytest
 
 import cluster as processes
 import firn
@@ -122,3 +126,20 @@ async def test_who_interrupts_it_finds_nothing(grown, tmp_path):
             backup.send_signal(signal.SIGINT)
             assert backup.wait(SECONDS_MAX) == -signal.SIGINT
         assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
+async def test_what_root_rebuilds_belongs_to_the_services_user(grown: Callable,
+                                                               tmp_path: pathlib.Path) -> None:
+    service = (12345, 54321)
+    async with grown(processes.Cluster(), 1) as cluster:
+        run("backup", tmp_path / "backup", "--node", cluster.nodes[0].client_address)
+    for name in ("restored", "home"):
+        (tmp_path / name).mkdir()
+        os.chown(tmp_path / name, *service)
+    run("restore", tmp_path / "backup", "--data", tmp_path / "restored")
+    run("restore", tmp_path / "backup", "--data", tmp_path / "home/data")
+    run("recover", tmp_path / "restored", "--to", tmp_path / "recovered", "--yes")
+    run("repair", tmp_path / "restored/store-1", "--to", tmp_path / "repaired")
+    assert [path.name for path in tmp_path.rglob("*")
+            if (path.stat().st_uid, path.stat().st_gid) != service] == ["backup"]
