@@ -61,6 +61,11 @@ Kind KindOf(const std::string& path) {
   return S_ISFIFO(status.st_mode) || S_ISCHR(status.st_mode) ? Kind::kStream : Kind::kOther;
 }
 
+// The path through which an unnamed file can be linked without privileges.
+std::string ProcPathOf(const posix::Descriptor& file) {
+  return "/proc/self/fd/" + std::to_string(file.get());
+}
+
 Error IsThere(const std::string& path) {
   return {ErrorCode::kAlreadyExists, path + " is there: name another file, or say --force"};
 }
@@ -89,7 +94,13 @@ Result<DraftFile> DraftFile::Begin(const std::string& path, bool may_replace) {
   const std::string draft = path + ending.data();
   RemoveOnSignals(draft);
   Result<posix::Descriptor> made =
-      posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_EXCL);
+      posix::OpenDescriptor("create", posix::ParentOf(path), O_WRONLY | O_TMPFILE);
+  // A name that is too long fails below, before anything is written.
+  file.is_unnamed_ = made && ::access(ProcPathOf(*made).c_str(), F_OK) == 0 &&
+                     ::access(draft.c_str(), F_OK) != 0 && errno == ENOENT;
+  if (!file.is_unnamed_) {
+    made = posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_EXCL);
+  }
   if (!made) {  // The draft's name would say nothing to anybody.
     Error error = made.error();
     error.context.replace(error.context.find(draft), draft.size(), path);
@@ -121,6 +132,10 @@ Result<void> DraftFile::Finish() {
     return file_.Close() == 0 ? Result<void>() : posix::SystemError("close", path_, errno);
   }
   FIRN_TRY(posix::SyncData(file_.get(), path_));
+  if (is_unnamed_ && ::linkat(AT_FDCWD, ProcPathOf(file_).c_str(), AT_FDCWD, draft_.c_str(),
+                              AT_SYMLINK_FOLLOW) != 0) {
+    return posix::SystemError("create", path_, errno);
+  }
   if (file_.Close() != 0) {
     return posix::SystemError("close", path_, errno);
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A large file that has its name only when it is whole: it is written beside the name as a draft,
-// synced and renamed. The draft goes with this object, and with the process when SIGINT, SIGTERM or
-// SIGHUP ends it. What is named and is no file, such as a pipe or a tape, is written to as it is.
+// A large file that gets its name once it is complete and synced. Until then it has no name, so
+// even kill -9 leaves nothing behind. On file systems without O_TMPFILE it is a ".part" file, which
+// the destructor, SIGINT, SIGTERM and SIGHUP remove. A pipe or a tape is written to directly.
 //
 // One object in a process at a time. Not thread-safe.
 #pragma once
@@ -24,6 +24,7 @@ class DraftFile {
       : path_(std::move(other.path_)),
         may_replace_(other.may_replace_),
         draft_(std::exchange(other.draft_, {})),
+        is_unnamed_(other.is_unnamed_),
         file_(std::move(other.file_)) {}
   DraftFile& operator=(DraftFile&&) = delete;
   ~DraftFile();
@@ -38,7 +39,8 @@ class DraftFile {
 
   std::string path_;
   bool may_replace_ = false;
-  std::string draft_;  // Empty: there is none, or none any more.
+  std::string draft_;        // Empty: there is none, or none any more.
+  bool is_unnamed_ = false;  // Finish has yet to link the file to `draft_`.
   posix::Descriptor file_;
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/draft_file.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 
 #include <csignal>
@@ -30,8 +31,7 @@ TEST_F(DraftFileTest, HasItsNameOnceItIsWhole) {
   {
     DraftFile file = DraftFile::Begin(path_, false).value();
     file.Append("half").value();
-    ASSERT_EQ(Names().size(), 1u);
-    EXPECT_NE(Names().front(), "monday");
+    EXPECT_FALSE(files_->OpenReadable(path_));
   }
   Write("first", false);
   EXPECT_EQ(Names(), std::vector<std::string>{"monday"});
@@ -57,7 +57,11 @@ TEST_F(DraftFileTest, LeavesNothingUnlessItIsFinished) {
 }
 
 TEST_F(DraftFileTest, LeavesNothingWhenASignalEndsTheProcess) {
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
+  std::vector<int> signals{SIGINT, SIGTERM, SIGHUP};
+  if (posix::OpenDescriptor("create", directory_ / "", O_WRONLY | O_TMPFILE)) {
+    signals.push_back(SIGKILL);
+  }
+  for (const int signal : signals) {
     EXPECT_EXIT(
         {
           DraftFile file = DraftFile::Begin(path_, false).value();

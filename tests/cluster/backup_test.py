@@ -116,13 +116,21 @@ async def test_it_goes_through_pipes_and_a_cut_one_is_refused(grown, tmp_path):
         assert not checkpoints(node)
 
 
+def has_file_open_in(pid: int, directory: pathlib.Path) -> bool:
+    try:
+        return any(link.readlink().parent == directory
+                   for link in pathlib.Path(f"/proc/{pid}/fd").iterdir())
+    except FileNotFoundError:  # A descriptor was closed meanwhile.
+        return False
+
+
 async def test_who_interrupts_it_finds_nothing(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
         node = cluster.nodes[0]
         node.pause()
         with subprocess.Popen([processes.PROGRAM, "backup", tmp_path / "monday.firn", "--node",
                                node.client_address]) as backup:
-            await until(lambda: list(tmp_path.iterdir()))
+            await until(lambda: has_file_open_in(backup.pid, tmp_path))
             backup.send_signal(signal.SIGINT)
             assert backup.wait(SECONDS_MAX) == -signal.SIGINT
         assert not list(tmp_path.iterdir())
