@@ -29,6 +29,13 @@ constexpr std::size_t kRevokedAtOnce = 100;
 // was lost, and sends it again.
 constexpr std::uint64_t kUnwrittenBytesMax = std::uint64_t{16} << 20;
 
+// A member can win an election while its removal is in the log, and then commit that removal. Raft
+// lets it go on leading, but drops all its proposals and may confirm its reads without a quorum.
+bool IsRemovedLeader(const RaftState& raft, const ReplicaState& state) {
+  const std::vector<NodeId>& voters = state.membership.voters;
+  return raft.role == RaftRole::kLeader && std::ranges::find(voters, raft.leader) == voters.end();
+}
+
 // Half the revisions of an entry are left for what sessions have to write.
 Result<bool> FitsOneEntry(const Command& command) {
   if (command.kind == Command::Kind::kEtcd ||  // It is refused when it is applied.
@@ -163,6 +170,9 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   if (ticks_ % kProgressTicks == 0) {
     NoteProgress();
+    if (IsRemovedLeader(state_, replica_state())) {
+      TransferLeadership({});
+    }
   }
   if (change_ && ++change_->ticks > kChangePatience * config_.election_ticks) {
     std::exchange(change_, std::nullopt)
@@ -238,6 +248,9 @@ void Driver::ReceiveRaft(NodeId from, std::string_view message) {
     }
   }
   if (kind == RaftMessageKind::kTimeoutNow && HasUnappliedChange()) {
+    return;
+  }
+  if (kind == RaftMessageKind::kReadIndex && IsRemovedLeader(state_, replica_state())) {
     return;
   }
   const Result<void> stepped = raft_->Step(message);
@@ -525,8 +538,9 @@ void Driver::ProposeGroup() {
 }
 
 void Driver::StartReadRound() {
+  const NodeId leader = IsRemovedLeader(state_, replica_state()) ? NodeId{} : state_.leader;
   if (const std::optional<std::string> context =
-          reads_.StartRound({.term = state_.hard.term, .leader = state_.leader})) {
+          reads_.StartRound({.term = state_.hard.term, .leader = leader})) {
     raft_->ReadIndex(*context);
     has_input_ = true;
   }

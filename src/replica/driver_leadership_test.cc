@@ -133,5 +133,27 @@ TEST(Leadership, AChangeThatRaftTakesBackIsAnsweredAtOnce) {
   EXPECT_EQ(reply->status, CommandStatus::kDone);
 }
 
+TEST(RemovedLeader, HandsOverAfterCommittingItsOwnRemoval) {
+  TestCluster cluster(3, 1);
+  TestReplica& first = ElectLeader(cluster);
+  cluster.Steps(50);
+  TestReplica& removed = cluster.node(first.id().value % 3 + 1);
+  const NodeId other{removed.id().value % 3 + 1};
+  // Only the member to be removed receives the entry, so only it can win the next election.
+  cluster.cut = {{first.id(), other}, {removed.id(), first.id()}};
+  first.driver().ChangeMembership(
+      {.kind = MembershipRequest::Kind::kRemove, .node = removed.id(), .member = {}},
+      [](const MembershipReply&) {});
+  cluster.Steps(5);
+  first.Kill();
+  cluster.cut.clear();
+  ASSERT_TRUE(
+      cluster.StepUntil([&] { return removed.machine().state().membership.voters.size() == 2; }));
+  ASSERT_TRUE(removed.driver().is_leader());
+  first.Start();
+  EXPECT_TRUE(cluster.StepUntil(
+      [&] { return !removed.driver().is_leader() && cluster.Leader() != nullptr; }));
+}
+
 }  // namespace
 }  // namespace firn
