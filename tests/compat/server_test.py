@@ -85,6 +85,18 @@ class Stored(unittest.TestCase):
                 self.assertEqual(ask(server, "auth/role/list")["roles"], ["reader"])
                 self.assertEqual(ask(server, "kv/put", key=key)["header"]["revision"], "43")
 
+    def test_wide_groups_and_a_revision_floor_are_read(self) -> None:
+        every_key = {"key": "AA==", "range_end": "AA=="}
+        with tempfile.TemporaryDirectory() as directory:
+            unpack("server-9ed090d", directory)
+            with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+                counts = [ask(server, "kv/range", **every_key, revision=revision,
+                              count_only=True)["count"] for revision in range(260, 264)]
+                self.assertEqual(counts, ["33001", "1", "2", "1"])
+                kept, = ask(server, "kv/range", **every_key)["kvs"]
+                self.assertEqual(base64.b64decode(kept["value"]), b"second")
+                self.assertEqual(ask(server, "kv/put", key="AA==")["header"]["revision"], "265")
+
     def test_users_log_in_and_their_sessions_are_theirs(self):
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-15c4ed8", directory)
