@@ -22,12 +22,19 @@ constexpr std::uint64_t kProgressTicks = 4;
 
 constexpr std::uint64_t kChangePatience = 10;  // Election timeouts.
 
-// Leases that end at one tick; the others follow with the next ones.
+// Expired leases per log entry: few enough to apply in a millisecond or two.
 constexpr std::size_t kRevokedAtOnce = 100;
 
 // Of entries that have come since the last write began. A leader that sends more finds out that it
 // was lost, and sends it again.
 constexpr std::uint64_t kUnwrittenBytesMax = std::uint64_t{16} << 20;
+
+// A member can win an election while its removal is in the log, and then commit that removal. Raft
+// lets it go on leading, but drops all its proposals and may confirm its reads without a quorum.
+bool IsRemovedLeader(const RaftState& raft, const ReplicaState& state) {
+  const std::vector<NodeId>& voters = state.membership.voters;
+  return raft.role == RaftRole::kLeader && std::ranges::find(voters, raft.leader) == voters.end();
+}
 
 // Half the revisions of an entry are left for what sessions have to write.
 Result<bool> FitsOneEntry(const Command& command) {
@@ -154,7 +161,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
     raft_->Tick();
   }
   proposals_.Tick(elapsed_ms);
-  RevokeExpired(elapsed_ms);
+  AdvanceLeaseClock();
   reads_.Tick();
   forwarder_.Tick();
   fetcher_.Tick();
@@ -163,6 +170,9 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   if (ticks_ % kProgressTicks == 0) {
     NoteProgress();
+    if (IsRemovedLeader(state_, replica_state())) {
+      TransferLeadership({});
+    }
   }
   if (change_ && ++change_->ticks > kChangePatience * config_.election_ticks) {
     std::exchange(change_, std::nullopt)
@@ -240,6 +250,9 @@ void Driver::ReceiveRaft(NodeId from, std::string_view message) {
   if (kind == RaftMessageKind::kTimeoutNow && HasUnappliedChange()) {
     return;
   }
+  if (kind == RaftMessageKind::kReadIndex && IsRemovedLeader(state_, replica_state())) {
+    return;
+  }
   const Result<void> stepped = raft_->Step(message);
   if (!stepped && stepped.error().code == ErrorCode::kCorruption) {
     const std::string id = std::to_string(config_.id.value);
@@ -307,7 +320,7 @@ Proposals::Reply Driver::OnceAppliedHere(Proposals::Reply reply) {
     if (given.status != CommandStatus::kDone) {
       return reply(given);
     }
-    // The last revision of the entry; one less than its first, if it wrote nothing.
+    // For a command of etcd's API the revision identifies the entry (StateMachine::RunEtcd).
     const LogIndex index{(given.outcome.revision + 1) >> kOrdinalBits};
     reads_.AwaitIndex(index, [reply, given](CommandStatus status) {
       reply({.status = status, .outcome = given.outcome});
@@ -326,6 +339,7 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
     }
     Outcome outcome;
     if (status == CommandStatus::kDone) {
+      AdvanceLeaseClock();
       outcome.details = etcd::Encode(machine().lessor().Answer(question));
     }
     reply({.status = status, .outcome = outcome});
@@ -338,17 +352,26 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
 }
 
 // Time for which the node was stopped does not count: its clients could not renew anything.
-void Driver::RevokeExpired(std::uint64_t elapsed_ms) {
-  etcd::Lessor& lessor = machine().lessor();
-  lessor.Pass(std::min(elapsed_ms, kElapsedMax));
-  if (!is_leader() || IsFull()) {
+void Driver::AdvanceLeaseClock() {
+  constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
+  const std::chrono::nanoseconds now = parts_.scheduler.clock().Now();
+  machine().lessor().Pass(std::min(now - std::exchange(lease_clock_, now), kStepMax));
+}
+
+// The next batch is proposed when the last one is applied, so a writer never queues behind more
+// than one entry of revocations. Without wide groups each revocation needs an entry of its own.
+void Driver::RevokeExpired() {
+  if (!is_leader() || revocations_in_flight_ > 0 || IsFull()) {
     return;
   }
-  for (const std::uint64_t lease : lessor.TakeExpired(kRevokedAtOnce)) {
+  const bool is_wide = allows_wide_groups();
+  for (const std::uint64_t lease : machine().lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
+    const std::uint64_t moment = is_wide ? FirstRevisionAfter(replica_state()) - 1 : 0;
     const auto command = std::make_shared<const std::string>(
-        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true}));
+        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = moment}));
+    ++revocations_in_flight_;
     proposals_.Add({.kind = Command::Kind::kEtcd, .operations = *command},
-                   [command](const CommandReply&) {});
+                   [this, command](const CommandReply&) { --revocations_in_flight_; });
   }
 }
 
@@ -470,6 +493,7 @@ Result<void> Driver::Turn() {
       fetched_ = std::move(fetched);
     }
     StartReadRound();
+    RevokeExpired();
     ProposeGroup();
     if (ready_.exists() && has_input_) {
       TakeOutboxNow();
@@ -503,6 +527,7 @@ void Driver::ProposeGroup() {
     return;
   }
   has_input_ = true;
+  proposals_.AllowWideGroups(allows_wide_groups());
   proposals_.ProposeGroup([this](const std::string& group) {
     if (raft_->Propose(group)) {
       return Proposals::Answered::kTaken;
@@ -513,8 +538,9 @@ void Driver::ProposeGroup() {
 }
 
 void Driver::StartReadRound() {
+  const NodeId leader = IsRemovedLeader(state_, replica_state()) ? NodeId{} : state_.leader;
   if (const std::optional<std::string> context =
-          reads_.StartRound({.term = state_.hard.term, .leader = state_.leader})) {
+          reads_.StartRound({.term = state_.hard.term, .leader = leader})) {
     raft_->ReadIndex(*context);
     has_input_ = true;
   }

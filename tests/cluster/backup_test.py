@@ -3,9 +3,13 @@
 import asyncio
 import itertools
 import os
+import pathlib
 import signal
 import subprocess
 import time
+from collections.abc import Callable
+
+import pytest
 
 import cluster as processes
 import firn
@@ -112,13 +116,38 @@ async def test_it_goes_through_pipes_and_a_cut_one_is_refused(grown, tmp_path):
         assert not checkpoints(node)
 
 
+def has_file_open_in(pid: int, directory: pathlib.Path) -> bool:
+    try:
+        return any(link.readlink().parent == directory
+                   for link in pathlib.Path(f"/proc/{pid}/fd").iterdir())
+    except FileNotFoundError:  # A descriptor was closed meanwhile.
+        return False
+
+
 async def test_who_interrupts_it_finds_nothing(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
         node = cluster.nodes[0]
         node.pause()
         with subprocess.Popen([processes.PROGRAM, "backup", tmp_path / "monday.firn", "--node",
                                node.client_address]) as backup:
-            await until(lambda: list(tmp_path.iterdir()))
+            await until(lambda: has_file_open_in(backup.pid, tmp_path))
             backup.send_signal(signal.SIGINT)
             assert backup.wait(SECONDS_MAX) == -signal.SIGINT
         assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
+async def test_what_root_rebuilds_belongs_to_the_services_user(grown: Callable,
+                                                               tmp_path: pathlib.Path) -> None:
+    service = (12345, 54321)
+    async with grown(processes.Cluster(), 1) as cluster:
+        run("backup", tmp_path / "backup", "--node", cluster.nodes[0].client_address)
+    for name in ("restored", "home"):
+        (tmp_path / name).mkdir()
+        os.chown(tmp_path / name, *service)
+    run("restore", tmp_path / "backup", "--data", tmp_path / "restored")
+    run("restore", tmp_path / "backup", "--data", tmp_path / "home/data")
+    run("recover", tmp_path / "restored", "--to", tmp_path / "recovered", "--yes")
+    run("repair", tmp_path / "restored/store-1", "--to", tmp_path / "repaired")
+    assert [path.name for path in tmp_path.rglob("*")
+            if (path.stat().st_uid, path.stat().st_gid) != service] == ["backup"]

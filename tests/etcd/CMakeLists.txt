@@ -8,7 +8,7 @@ function(firn_etcd_tests label)
   endforeach()
 endfunction()
 
-firn_etcd_tests(quick twin gateway)
+firn_etcd_tests(quick twin gateway guarantees)
 firn_etcd_tests(extended snapshot settings endings)
 firn_etcd_tests(outside suites users clients kubernetes patroni)
 firn_python_test(etcd.twin.long outside PYTEST twin_test.py

@@ -11,9 +11,8 @@ namespace firn::server {
 
 void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
   if (request.method == "GET" || request.method == "HEAD") {
-    return pages_.Post([this, path = std::move(request.path), writer = std::move(writer)] {
-      writer->Send(Page(path));
-    });
+    return pages_.Post([this, path = std::move(request.path), query = std::move(request.query),
+                        writer = std::move(writer)] { writer->Send(Page(path, query)); });
   }
   const JsonMethod* method = methods_.Find(request.path);
   if (method == nullptr) {
@@ -28,16 +27,29 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
                  "permission denied: a browser's page of another origin sends this "
                  "request; serve the page from this address, or ask from a program"}));
   }
-  calls_.Start(*method, std::move(request), std::move(writer));
+  gate_.Enter([this, method, request = std::move(request),
+               writer = std::move(writer)](bool is_admitted) mutable {
+    if (!is_admitted) {
+      return writer->Send(
+          Failure({grpc::StatusCode::UNAVAILABLE,
+                   "etcdserver: this member has not caught up with its cluster since it started: "
+                   "ask another member, or check the quorum with `firn status`"}));
+    }
+    calls_.Start(*method, std::move(request), std::move(writer));
+  });
 }
 
-HttpResponse JsonGateway::Page(const std::string& path) const {
+HttpResponse JsonGateway::Page(const std::string& path, const std::string& query) const {
   if (path == "/version") {
     return {.body = std::string("{\"etcdserver\":\"") + kEtcdVersion + "\",\"etcdcluster\":\"" +
                     kEtcdClusterVersion + "\"}"};
   }
-  if (path == "/health" || path == "/livez" || path == "/readyz") {
-    return Health();
+  const bool is_serializable = ("&" + query + "&").find("&serializable=true&") != std::string::npos;
+  if (path == "/livez" || (path == "/health" && is_serializable)) {
+    return Health(Probe::kLiveness);
+  }
+  if (path == "/health" || path == "/readyz") {
+    return Health(Probe::kReadiness);
   }
   if (path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = Metrics()};
@@ -45,10 +57,13 @@ HttpResponse JsonGateway::Page(const std::string& path) const {
   return Failure({grpc::StatusCode::NOT_FOUND, "Not Found"});
 }
 
-HttpResponse JsonGateway::Health() const {
+// Liveness ignores the quorum: restarting a healthy survivor would not bring it back.
+HttpResponse JsonGateway::Health(Probe probe) const {
   const ReplicaStatus status = node_.node.replica.Status();
   const std::string reason = status.failure                  ? status.failure->Describe()
+                             : probe == Probe::kLiveness     ? ""
                              : status.raft.leader.value == 0 ? "RAFT NO LEADER"
+                             : status.is_catching_up         ? "CATCHING UP"
                                                              : "";
   return {.status = reason.empty() ? 200 : 503,
           .body = std::string("{\"health\":\"") + (reason.empty() ? "true" : "false") +
