@@ -26,7 +26,7 @@ set(FIRN_FUZZED_PARTS wal table version backup node replica peer connections htt
 set(FIRN_HOT_PARTS base io io_testing ranges values wal memtable table version compaction engine)
 
 # Headers of others that cost most of what a small file costs are parsed once for all of a kind. A
-# file that lacks an include of its own is found by the preset lint and by a release, where parts
+# file that lacks an include of its own is found by the preset clang and by a release, where parts
 # have none.
 set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque>
   <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <string_view>

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """clang-tidy over every source file but the tests, skipping what passed as it stands.
 
-A whole run takes ten minutes of CPU, so what passed is remembered in BUILD/clang-tidy.json as a
+Most of the time goes into other projects' headers, so the sources of a target are checked as the
+unit that CMake joins them into. What passed is remembered in BUILD/clang-tidy.json as a
 hash of all that the verdict depends on: the file, the project's headers that it includes, directly
 or not, .clang-tidy, the compile command and the version of clang-tidy. System headers are not in
 the hash: after an upgrade of theirs use --fresh.
@@ -35,6 +36,10 @@ class Checker:
         settings = (root / ".clang-tidy", *sorted((root / "src").rglob(".clang-tidy")))
         self.rules = b"".join(path.read_bytes() for path in settings) + subprocess.run(
             [program, "--version"], check=True, capture_output=True).stdout
+        for path in settings[1:]:  # clang-tidy looks for them above the joined unit.
+            mirror = build / path.relative_to(root)
+            mirror.parent.mkdir(parents=True, exist_ok=True)
+            mirror.write_bytes(path.read_bytes())
         self.commands = {}
         for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
             path = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
@@ -51,7 +56,7 @@ class Checker:
         if path not in self.includes:
             places = (os.path.dirname(path), *INCLUDE_ROOTS)
             self.includes[path] = [
-                os.path.normpath(os.path.join(place, name))
+                os.path.relpath(self.root / place / name, self.root)
                 for name in INCLUDE.findall(self.text(path).decode(errors="replace"))
                 for place in places]
         return self.includes[path]
@@ -67,6 +72,15 @@ class Checker:
                     ahead += self.included_by(here)
             self.parts[path] = sorted(found)
         return self.parts[path]
+
+    def sources_of(self, path: str) -> list[str]:
+        """The project's sources in a unit, without generated ones."""
+        return [part for part in self.made_of(path)
+                if part.endswith((".cc", ".c")) and not part.startswith(("..", "build/"))]
+
+    def is_checked(self, path: str) -> bool:
+        sources = self.sources_of(path)
+        return bool(sources) and not any(part.endswith("_test.cc") for part in sources)
 
     def digest(self, path):
         state = hashlib.sha256(self.rules)
@@ -93,7 +107,7 @@ class Checker:
     def that_show(self, changed, paths):
         """Of the paths those that changed, and for each changed header that none of them includes
         the one that includes least beside it: a header says the same in all."""
-        chosen = {path for path in paths if path in changed}
+        chosen = {path for path in paths if changed.intersection(self.sources_of(path))}
         seen = {part for path in chosen for part in self.made_of(path)}
         for header in sorted(changed):
             if header in seen:
@@ -111,8 +125,7 @@ class Checker:
         if self.notes.exists() and not fresh:
             known = json.loads(self.notes.read_text(encoding="utf-8"))
         wanted = {path: self.digest(path) for path in sorted(self.commands)
-                  if not path.startswith("..") and not path.startswith("build/")
-                  and not path.endswith("_test.cc")}
+                  if self.is_checked(path)}
         passed = {path: digest for path, digest in wanted.items() if known.get(path) == digest}
         changed = self.changed_since(since) if since else None
         shown = wanted if changed is None else self.that_show(changed, list(wanted))
