@@ -4,6 +4,7 @@
 #include "replica/auditor.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/coding.h"
@@ -42,23 +43,24 @@ Result<AuditSum> DecodeAuditSum(std::string_view bytes) {
   return sum;
 }
 
-Result<std::uint64_t> HashRows(const Engine& engine, const Snapshot& snapshot,
-                               const Retention& retention) {
+std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
+                                                         Retention retention) {
   ScanOptions options;
-  options.snapshot = &snapshot;
   options.fill_cache = false;  // What clients read stays in it.
-  const auto rows = engine.NewSequencedIterator(options);
-  std::uint64_t sum = 0;
-  for (rows->SeekToFirst(); rows->valid(); rows->Next()) {
-    if (retention.Forgets(rows->key())) {
-      continue;
+  return [rows = std::shared_ptr(engine.NewSequencedIterator(options)),
+          retention = std::move(retention)]() -> Result<std::uint64_t> {
+    std::uint64_t sum = 0;
+    for (rows->SeekToFirst(); rows->valid(); rows->Next()) {
+      if (retention.Forgets(rows->key())) {
+        continue;
+      }
+      sum = Mix64(sum, Hash64(rows->key()));
+      sum = Mix64(sum, Hash64(rows->value()));
+      sum = Mix64(sum, rows->sequence().value);
     }
-    sum = Mix64(sum, Hash64(rows->key()));
-    sum = Mix64(sum, Hash64(rows->value()));
-    sum = Mix64(sum, rows->sequence().value);
-  }
-  FIRN_TRY(rows->status());
-  return sum;
+    FIRN_TRY(rows->status());
+    return sum;
+  };
 }
 
 Auditor::Auditor(Setup setup) : setup_(std::move(setup)), hash_(setup_.scheduler, setup_.wake) {}
@@ -71,11 +73,10 @@ void Auditor::NoteApplied(const StateMachine& machine) {
   }
   if (state.index.value % setup_.rows_interval == 0 && !hash_.is_under_way()) {
     hashing_ = state.index;
-    hash_.Start(Lane::kTransfer,
-                [engine = machine.shared_engine(), snapshot = machine.engine().TakeSnapshot(),
-                 retention = RetentionOf(machine.state())] {
-                  return HashRows(*engine, snapshot, retention);
-                });
+    hash_.Start(Lane::kTransfer, [engine = machine.shared_engine(),
+                                  hash = PrepareHashOfRows(machine.engine(), RetentionOf(state))] {
+      return hash();
+    });
   }
 }
 

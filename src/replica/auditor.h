@@ -35,12 +35,14 @@ std::string Encode(const AuditSum& sum);
 // kCorruption.
 Result<AuditSum> DecodeAuditSum(std::string_view bytes);
 
-// Of all keys, values and revisions that the snapshot sees. Revisions count although clients rarely
+// Of all keys, values and revisions as of now. Revisions count although clients rarely
 // see them: conditional writes are decided by them. Compaction leaves them as they are. Reads every
 // table once, past the cache. kCorruption, kIo.
 // Forgotten rows do not count: they go at another time on each node.
-Result<std::uint64_t> HashRows(const Engine& engine, const Snapshot& snapshot,
-                               const Retention& retention = {});
+// The scan is opened at once and run by the returned function, on any thread. A snapshot alone
+// would not do: it does not protect rows that are forgotten later.
+std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
+                                                         Retention retention = {});
 
 class Auditor {
  public:

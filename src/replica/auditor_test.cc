@@ -26,9 +26,7 @@ class Store {
       engine_.Put(KeyOf(row), "value" + std::to_string(row)).value();
     }
   }
-  std::uint64_t Hash() {
-    return HashRows(engine_.engine(), engine_.engine().TakeSnapshot()).value();
-  }
+  std::uint64_t Hash() { return PrepareHashOfRows(engine_.engine())().value(); }
 
  private:
   TestEngine engine_;
@@ -73,14 +71,17 @@ TEST(HashRows, IsTheSameWhateverTheShapeOfTheTree) {
   EXPECT_EQ(at_the_bottom.Hash(), in_memory.Hash());
 }
 
-TEST(HashRows, IsOfWhatTheSnapshotSees) {
+TEST(HashRows, IgnoresWhatIsWrittenOrForgottenAfterItWasPrepared) {
   Store store;
   store.Fill();
-  const Snapshot snapshot = store->engine().TakeSnapshot();
+  const auto hash = PrepareHashOfRows(store->engine());
   const std::uint64_t before = store.Hash();
   store->Put(KeyOf(1), "later").value();
+  store->engine().SetRetention(
+      {.prefix = "key", .since = {}, .forgotten_from = KeyOf(2), .forgotten_to = KeyOf(3)});
   store->engine().CompactRange({}).value();
-  EXPECT_EQ(HashRows(store->engine(), snapshot).value(), before);
+  ASSERT_FALSE(store->engine().Get(KeyOf(2), {}).value().value);
+  EXPECT_EQ(hash().value(), before);
   EXPECT_NE(store.Hash(), before);
 }
 
