@@ -118,7 +118,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
       lease_ = now() > held_until_ + kStepsPerSecond ? 0 : lease_;
     } else if (now() - asked_at_ > kStepsPerSecond / 4) {
       Renew();
-      is_leaving_ = owner_.random_.OneIn(30);
+      is_leaving_ = owner_.random_.OneIn(4);
     }
   }
   bool is_idle() const { return !is_waiting_; }
