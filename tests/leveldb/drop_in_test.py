@@ -69,3 +69,12 @@ def test_repair_says_where_there_is_nothing(tmp_path):
         done = subprocess.run(["/usr/bin/python3", "-c", program], capture_output=True, text=True,
                               timeout=120, check=False, env={**os.environ, **environment})
         assert "at/all: No such file or directory" in done.stderr
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
+def test_an_import_by_root_keeps_the_owner(tmp_path: pathlib.Path) -> None:
+    database = tmp_path / "db"
+    run(database)
+    os.chown(database, 12345, 54321)
+    assert import_leveldb(database).returncode == 0
+    assert {path.stat().st_uid for path in (database, *database.iterdir())} == {12345}
