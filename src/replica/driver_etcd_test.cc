@@ -125,11 +125,15 @@ TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalAndNotFromTheTickBefore) {
     EXPECT_EQ(LeaseCount(), 1u);
     EXPECT_TRUE(cluster_.StepUntil([this] { return LeaseCount() == 0; }, 20));
   };
-  submit_before_tick(etcd::Grant{.lease = kLease, .seconds = 2});
-  expect_two_seconds();
-  Apply(etcd::Grant{.lease = kLease, .seconds = 2});
-  submit_before_tick(etcd::AskLease{.lease = kLease, .renews = true});
-  expect_two_seconds();
+  for (int phase = 0; phase < 5; ++phase) {
+    cluster_.Steps(phase);
+    submit_before_tick(etcd::Grant{.lease = kLease, .seconds = 2});
+    expect_two_seconds();
+    Apply(etcd::Grant{.lease = kLease, .seconds = 2});
+    cluster_.Steps(phase);
+    submit_before_tick(etcd::AskLease{.lease = kLease, .renews = true});
+    expect_two_seconds();
+  }
 }
 
 TEST_F(EtcdDriverTest, WritersDoNotQueueBehindExpiringLeases) {
