@@ -10,6 +10,7 @@
 
 #include "compat/sample.h"
 #include "compat/sample_of_kinds.h"
+#include "compat/sample_of_merges.h"
 #include "io/temporary_directory.h"
 
 namespace firn::compat {
@@ -110,6 +111,16 @@ TEST(StoredKinds, AreWrittenTheSameToday) {
     WriteKinds(database).value();
   }
   ExpectHoldsKinds(directory.path());
+}
+
+TEST(StoredMerges, OpenWholeAndAreFolded) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("merges-9b99730", directory.path()));
+  Database database = OpenWithMerges(directory.path());
+  ExpectHolds(database, SampleOfMerges());
+  database.CompactRange().value();
+  ExpectHolds(database, SampleOfMerges());
+  database.Verify().value();
 }
 
 TEST(StoredToday, HoldsTheSameSample) {
