@@ -125,7 +125,7 @@ static void TestTransactions(firn_database* database, firn_database* users) {
   firn_iterator_free(rows);
   firn_transaction_for(transaction, users);
   firn_transaction_put(transaction, "t2", 2, "2", 1);
-  OK(firn_put(database, "t9", 2, "x", 1, NULL));
+  OK(firn_put(database, "t0", 2, "x", 1, NULL)); /* In the part of the range that was read. */
   FAILS(firn_transaction_commit(transaction, NULL), FIRN_CONFLICT);
   firn_transaction_free(transaction);
   CHECK(Holds(database, "t1", NULL) && Holds(users, "t2", NULL));

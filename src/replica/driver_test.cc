@@ -192,7 +192,7 @@ std::vector<Write*> FillUp(TestCluster& cluster, TestReplica& node, Client& clie
   return pending;
 }
 
-TEST(FullDisk, OfASingleNodeRefusesWritesAndIsReadUntilThereIsSpace) {
+TEST(DriverOnAFullDisk, OfASingleNodeRefusesWritesAndIsReadUntilThereIsSpace) {
   TestCluster cluster(1, 5);
   TestReplica& node = ElectLeader(cluster);
   Client client;
@@ -224,7 +224,7 @@ TEST(FullDisk, OfASingleNodeRefusesWritesAndIsReadUntilThereIsSpace) {
   }
 }
 
-TEST(FullDisk, OfALeaderMakesItHandOver) {
+TEST(DriverOnAFullDisk, OfALeaderMakesItHandOver) {
   TestCluster cluster(3, 5);
   TestReplica& full = ElectLeader(cluster);
   cluster.Steps(20);

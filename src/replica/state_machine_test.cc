@@ -125,7 +125,8 @@ TEST_F(StateMachineTest, EntriesThatWriteNothingMoveTheIndexToo) {
 }
 
 TEST_F(StateMachineTest, BytesThatAreNoGroupEndTheNode) {
-  Command write = WriteOf(PutOf("a", "1"));
+  const std::string put = PutOf("a", "1");
+  Command write = WriteOf(put);
   write.author = {.user = "ann", .auth_revision = 300};
   const LogEntry entry = log_.Group({write});
   for (std::size_t size = 1; size < entry.data.size(); ++size) {

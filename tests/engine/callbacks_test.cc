@@ -104,7 +104,7 @@ TEST(Events, TakeTwoMebibytesAtMost) {
   std::filesystem::create_directories(directory.path());
   const std::string path = directory.path() + "/EVENTS.log";
   Database::Open(directory.path()).value().Close().value();
-  std::ofstream(path) << std::string(900'000, 'x') << "\n";
+  std::ofstream(path) << std::string((1 << 20) - 10, 'x') << "\n";
   Database::Open(directory.path()).value().Close().value();
   EXPECT_LT(std::filesystem::file_size(path), 1'000u);
   EXPECT_GT(std::filesystem::file_size(directory.path() + "/EVENTS.old.log"), 800'000u);

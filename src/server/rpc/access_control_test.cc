@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "etcd/rpc.pb.h"
-#include "server/connections/client_listener.h"
+#include "rpc/client_listener.h"
 #include "server/rpc/user_token.h"
 #include "server/startup/server_testing.h"
 
@@ -188,6 +188,8 @@ TEST_F(UsersTest, WhoReadsTheStoreCannotMakeAToken) {
 }
 
 TEST_F(UsersTest, BesideAMemberOfAnEarlierReleaseTokensAreOfItsKind) {
+  // With etcd's API, the node would raise the cluster level before the member is added.
+  const std::string etcd_listen = std::exchange(config_.etcd_listen, "");
   Start();
   Put("warm", "up");
   const auto silent = ClientListener::Bind("127.0.0.1:0").value();  // Never says what it supports.
@@ -198,6 +200,10 @@ TEST_F(UsersTest, BesideAMemberOfAnEarlierReleaseTokensAreOfItsKind) {
   v1::AddMemberResponse response;
   grpc::ClientContext context;
   ASSERT_TRUE(cluster_->AddMember(&context, request, &response).ok());
+  server_.reset();
+  config_.etcd_listen = etcd_listen;
+  Start();
+  Put("warm", "up");
   EnableUsers();
   const std::string token = LogIn("root", "root");
   EXPECT_FALSE(DecodeUserToken(token)) << token;
