@@ -41,6 +41,8 @@ target_link_libraries(firn_bench PRIVATE firn_build_flags firn_bench_parts)
 
 if(FIRN_TESTS)
   firn_test(bench_test SOURCES options_test.cc report_test.cc rows_test.cc LINKS firn_bench_parts)
+  firn_python_test(smoke.bench.repeats quick SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
+    -k earlier_runs ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
   firn_python_test(smoke.bench extended SCRIPT ${PROJECT_SOURCE_DIR}/tests/smoke/bench_test.py
     ENVIRONMENT FIRN_BENCH_PROGRAM=$<TARGET_FILE:firn_bench>)
 endif()

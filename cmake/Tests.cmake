@@ -2,7 +2,8 @@
 # Test programs, and the lanes that run them (docs/testing.md). Each CTest test has one label:
 #
 #   quick       ./dev test, and again with GCC in ./dev soak
-#   extended    ./dev soak: too slow for every commit, or meaningless under a sanitizer
+#   slow        ./dev soak, with the sanitizers of ./dev test and with GCC
+#   extended    ./dev soak, with GCC only: too slow or meaningless under a sanitizer
 #   concurrent  ./dev soak, under ThreadSanitizer
 #   timed       ./dev soak: runs for FIRN_SOAK_MINUTES
 #   outside     ./dev soak: other projects' suites, packages, upgrades
@@ -13,6 +14,11 @@ include(GoogleTest)
 find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 
 add_custom_target(concurrent_tests)
+# These Python tests also run against a server that is built with ThreadSanitizer.
+set(FIRN_CONCURRENT_PROCESS_TESTS
+  "^(interop.grpcio|etcd.(gateway|endings|twin)|access.session|cluster.specification.5)$")
+set(FIRN_TSAN_ENVIRONMENT
+  TSAN_OPTIONS=halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/tests/tsan_suppressions.txt)
 
 # The environment in which an uninstrumented program can load a library of this build.
 set(FIRN_HOST_ENVIRONMENT "")
@@ -22,12 +28,12 @@ if(FIRN_SANITIZE MATCHES address)
   set(FIRN_HOST_ENVIRONMENT LD_PRELOAD=${FIRN_SANITIZER_RUNTIME} ASAN_OPTIONS=detect_leaks=0)
 endif()
 
-# firn_test(NAME SOURCES … LINKS … [SHARDS N] [EXTENDED PATTERN…] [CONCURRENT PATTERN…]
-# [TIMED PATTERN…]): the GoogleTest program of a folder. Its cases are quick and run in N processes,
-# except for those that match EXTENDED or TIMED, which get a process each. The sources are compiled
-# as one unit, so each has a namespace of its own.
+# firn_test(NAME SOURCES … LINKS … [SHARDS N] [SLOW | EXTENDED | TIMED | CONCURRENT PATTERN…]…): the
+# GoogleTest program of a folder. Its cases are quick and run in N processes, except for those that
+# match SLOW, EXTENDED or TIMED, which get a process each. The sources are compiled as one unit, so
+# each has a namespace of its own.
 function(firn_test name)
-  cmake_parse_arguments(TEST "" "SHARDS" "SOURCES;LINKS;EXTENDED;CONCURRENT;TIMED" ${ARGN})
+  cmake_parse_arguments(TEST "" "SHARDS" "SOURCES;LINKS;SLOW;EXTENDED;CONCURRENT;TIMED" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE
     firn_build_flags ${TEST_LINKS} firn_io_testing firn_golden GTest::gtest_main)
@@ -41,11 +47,13 @@ function(firn_test name)
       string(JOIN ":" filter ${TEST_CONCURRENT})
       add_dependencies(concurrent_tests ${name})
       add_test(NAME ${name} COMMAND ${name} "--gtest_filter=${filter}-${not_quick}")
-      set_tests_properties(${name} PROPERTIES LABELS concurrent TIMEOUT 1800)
+      set_tests_properties(${name} PROPERTIES LABELS concurrent
+        ENVIRONMENT ${FIRN_TSAN_ENVIRONMENT})
     endif()
     return()
   endif()
 
+  string(JOIN ":" not_quick ${not_quick} ${TEST_SLOW})
   if(NOT TEST_SHARDS)
     set(TEST_SHARDS 1)
   endif()
@@ -53,10 +61,10 @@ function(firn_test name)
     math(EXPR index "${shard} - 1")
     add_test(NAME ${name}.${shard} COMMAND ${name} "--gtest_filter=-${not_quick}")
     # CTest starts with the most costly tests, so that no long one runs alone at the end.
-    set_tests_properties(${name}.${shard} PROPERTIES LABELS quick TIMEOUT 900 COST ${TEST_SHARDS}
+    set_tests_properties(${name}.${shard} PROPERTIES LABELS quick COST ${TEST_SHARDS}
       ENVIRONMENT "GTEST_TOTAL_SHARDS=${TEST_SHARDS};GTEST_SHARD_INDEX=${index}")
   endforeach()
-  foreach(lane EXTENDED TIMED)
+  foreach(lane SLOW EXTENDED TIMED)
     if(TEST_${lane})
       string(JOIN ":" filter ${TEST_${lane}})
       string(TOLOWER ${lane} label)
@@ -72,6 +80,11 @@ function(firn_python_test name label)
   cmake_parse_arguments(TEST "" "" "PYTEST;SCRIPT;ENVIRONMENT" ${ARGN})
   if(TEST_PYTEST)
     set(TEST_SCRIPT -m pytest -q -rs -p no:cacheprovider ${TEST_PYTEST})
+  endif()
+  if(FIRN_SANITIZE STREQUAL thread AND name MATCHES "${FIRN_CONCURRENT_PROCESS_TESTS}")
+    set(label concurrent)
+    list(APPEND TEST_ENVIRONMENT ${FIRN_TSAN_ENVIRONMENT})
+    add_dependencies(concurrent_tests firn_cli firn_proto_python history_check access_rules_json)
   endif()
   add_test(NAME ${name} COMMAND ${FIRN_PYTHON} ${TEST_SCRIPT}
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

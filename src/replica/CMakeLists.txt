@@ -12,5 +12,6 @@ if(FIRN_TESTS)
       proposals_test.cc raft_log_test.cc recovery_test.cc replica_test.cc restoration_test.cc
       state_machine_test.cc state_snapshot_test.cc vote_file_test.cc
     LINKS firn_replica
+    SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)
 endif()

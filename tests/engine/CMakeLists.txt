@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
-firn_test(database_test SHARDS 8
+firn_test(database_test SHARDS 4
   SOURCES bulk_load_test.cc callbacks_test.cc changes_test.cc cold_tables_test.cc concurrent_test.cc
     crash_test.cc damage_test.cc damaged_merge_test.cc database_test.cc deleted_runs_test.cc
     differential_test.cc directory_test.cc engine_golden_test.cc expiry_test.cc fault_test.cc
@@ -13,6 +13,7 @@ firn_test(database_test SHARDS 8
     TransactionsWithExpiry.*
   EXTENDED LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
     Specimens/Damaged.*
+  SLOW ColdTables.* Idle.AQueueIs* Queue.ALookDoesNot* Forked.ChildrenAndTheir*
   TIMED *Soak.*)
 
 if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.

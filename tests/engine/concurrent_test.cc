@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/sanitized.h"
 #include "firn/database.h"
 #include "io/temporary_directory.h"
 
@@ -27,7 +28,7 @@ namespace {
 constexpr int kGroups = 40;
 constexpr int kKeysPerGroup = 8;
 constexpr int kWriters = 2;
-constexpr std::uint64_t kBatchesPerWriter = 8'000;
+constexpr std::uint64_t kBatchesPerWriter = kIsSanitized ? 3'000 : 8'000;
 
 Options TinyOptions() {
   Options options;

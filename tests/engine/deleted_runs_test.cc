@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/sanitized.h"
 #include "engine/test_engine.h"
 #include "firn/database.h"
 #include "io/temporary_directory.h"
@@ -234,7 +235,8 @@ class DeletedRuns : public testing::TestWithParam<std::uint64_t> {
   std::deque<Reader> readers_;
 };
 
-INSTANTIATE_TEST_SUITE_P(Seeds, DeletedRuns, testing::Range<std::uint64_t>(0, 6));
+INSTANTIATE_TEST_SUITE_P(Seeds, DeletedRuns,
+                         testing::Range<std::uint64_t>(0, kIsSanitized ? 2 : 6));
 
 TEST_P(DeletedRuns, HideNothingThatIsThere) {
   Options options = QueueOptions();

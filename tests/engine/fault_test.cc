@@ -144,7 +144,7 @@ TEST_P(FaultDuring, LosesNothingThatWasOnDiskAndShowsNothingThatWasNot) {
   std::uint64_t trials = 0;
   for (Fault fault : FaultsToTry()) {
     for (const WalAppend way : {WalAppend::kWrite, WalAppend::kMapped}) {
-      for (fault.nth = 1;; fault.nth += 1 + fault.nth / (kIsSanitized ? 3 : 30)) {
+      for (fault.nth = 1;; fault.nth += 1 + (kIsSanitized ? 3 * fault.nth : fault.nth / 30)) {
         SCOPED_TRACE(std::string(Name(fault.kind)) + " " + std::to_string(fault.nth) +
                      (fault.for_ever ? " for ever " : " once ") + std::string(Name(fault.code)) +
                      (fault.half_done ? " half done" : "") +

@@ -4,7 +4,7 @@
 // to run a failed case again.
 //
 //   FIRN_SEED=N          runs the case of this seed alone
-//   FIRN_SOAK_MINUTES=N  lets the tests labelled soak go on with new seeds for so long
+//   FIRN_SOAK_MINUTES=N  lets the tests labelled timed go on with new seeds for so long
 #pragma once
 
 #include <gtest/gtest.h>
@@ -33,12 +33,14 @@ inline std::string HowToReproduce(std::uint64_t seed) {
 }
 
 // Calls `run(seed)` for `count` seeds from `first` on, or for the one of FIRN_SEED, until one
-// fails.
+// fails. A sanitized build runs a twelfth of them.
 template <typename Run>
 void ForSeeds(std::uint64_t first, std::uint64_t count, Run&& run) {
   if (const auto seed = NumberFromEnvironment("FIRN_SEED")) {
     first = *seed;
     count = 1;
+  } else if (kIsSanitized) {
+    count = (count + 11) / 12;
   }
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     run(seed);

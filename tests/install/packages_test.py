@@ -34,7 +34,7 @@ class Packages(unittest.TestCase):
         cls.addClassCleanup(cls.folder.cleanup)
         root = pathlib.Path(cls.folder.name)
         run("cpack", "--config", BUILD / "CPackConfig.cmake", "-B", root / "made",
-            "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=gzip")
+            "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none")
         cls.paths = {path.name.split("_")[0]: path for path in (root / "made").glob("*.deb")}
         cls.files = root / "files"
         for path in cls.paths.values():

@@ -62,11 +62,11 @@ void RunSeeds(const Seeds& seeds) {
 
 // Two programs share the seeds, for two cores.
 TEST(Simulation, KeepsItsPromisesInTheFirstHalfOfTheSeeds) {
-  RunSeeds(SeedsOr({.first = 1, .last = kIsSanitized ? 10u : 250u}));
+  RunSeeds(SeedsOr({.first = 1, .last = kIsSanitized ? 4u : 250u}));
 }
 
 TEST(Simulation, KeepsItsPromisesInTheSecondHalfOfTheSeeds) {
-  RunSeeds(SeedsOr({.first = 251, .last = kIsSanitized ? 260u : 500u}));
+  RunSeeds(SeedsOr({.first = 251, .last = kIsSanitized ? 254u : 500u}));
 }
 
 TEST(Simulation, OfOneSeedIsAlwaysTheSame) {

@@ -6,5 +6,6 @@ if(FIRN_TESTS)
   firn_test(compaction_test
     SOURCES endless_load_test.cc job_test.cc loser_tree_test.cc picker_test.cc
       version_filter_test.cc write_controller_test.cc
-    LINKS firn_compaction)
+    LINKS firn_compaction
+    SLOW EndlessLoad.*)
 endif()

@@ -17,5 +17,6 @@ if(FIRN_TESTS)
       prepared_memory_test.cc publisher_test.cc tree/empty_ranges_test.cc tree/tree_test.cc
       tree/view_test.cc
     LINKS firn_engine
+    SLOW OpeningAhead.KeepsWholeOnly*
     CONCURRENT CommitQueue.* CurrentView.* Publisher.*)
 endif()

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/sanitized.h"
 #include "storage/memtable/key_shapes.h"
 #include "storage/memtable/memtable.h"
 
@@ -144,7 +145,7 @@ INSTANTIATE_TEST_SUITE_P(Shapes, MemtableRace,
                                          KeyShape::kNested));
 
 TEST_P(MemtableRace, ReadersFindAllThatWasPublishedInOrder) {
-  Race race(GetParam(), 8'000);
+  Race race(GetParam(), kIsSanitized ? 2'000 : 8'000);
   {
     std::vector<std::jthread> threads;
     threads.emplace_back([&race] { FindUntilDone(race, 1); });

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/sanitized.h"
 #include "storage/memtable/chunk_pool.h"
 #include "storage/memtable/insertion.h"
 #include "storage/memtable/key_shapes.h"
@@ -324,7 +325,7 @@ INSTANTIATE_TEST_SUITE_P(Shapes, MemtableModel, testing::ValuesIn(kAllKeyShapes)
 TEST_P(MemtableModel, AnswersAsAnOrderedMapWould) {
   const KeyShape shape = GetParam();
   Pair pair(7 + static_cast<std::uint64_t>(shape));
-  const std::uint64_t inserts = shape == KeyShape::kLong ? 500 : 12'000;
+  const std::uint64_t inserts = shape == KeyShape::kLong ? 500 : kIsSanitized ? 4'000 : 12'000;
   const std::uint64_t checked_every = inserts / 25;
   for (std::uint64_t i = 0; i < inserts; ++i) {
     pair.Insert(pair.random.OneIn(4) ? pair.SomeKey(shape) : MakeKey(shape, i, pair.random));

@@ -11,6 +11,7 @@ if(FIRN_TESTS)
       partitioned_table_test.cc table_damage_test.cc table_format_test.cc table_index_test.cc
       table_test.cc
     LINKS firn_table
+    SLOW Codecs/Damage.* ForgedTable.*
     CONCURRENT *Threads* BlockCache.* BlockCacheConcurrency.* BlockMemory.*
     EXTENDED BlockMemory.WhatWasPreparedIsTakenFirst)
 endif()

@@ -8,6 +8,7 @@ if(FIRN_TESTS)
     SOURCES large_record_test.cc log_crash_test.cc log_format_test.cc log_replay_test.cc
       log_salvage_test.cc log_test.cc operations_test.cc segment_pool_test.cc sync_group_test.cc
     LINKS firn_wal
+    SLOW ThreeSegments.*AtAnyByte*
     CONCURRENT */LargeRecords.* */LogWays.* */PosixLogWays.* Damage.* LogSync.* PreparedSegments.*
       RaftEntries.* Salvage.* SalvageAfterARecovery.* WalFileName.*)
 endif()
