@@ -14,12 +14,13 @@ if(PROJECT_IS_TOP_LEVEL)  # Errors in the presets alone: other compilers know mo
     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 endif()
 if(FIRN_SANITIZE)
+  # The vptr check needs a free descriptor and RTTI, which some tests and programs lack.
   target_compile_options(firn_build_flags INTERFACE
-    -fsanitize=${FIRN_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
+    -fsanitize=${FIRN_SANITIZE} -fno-sanitize=vptr -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
 # The parts that parse bytes from outside are the ones whose branches guide the fuzzer.
-set(FIRN_FUZZED_PARTS wal table version backup node replica peer connections http)
+set(FIRN_FUZZED_PARTS wal table version backup node replica peer rpc http)
 
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.

@@ -19,10 +19,11 @@ if(FIRN_SERVER)
   firn_fuzz(backup_fuzz.cc firn_backup)
   firn_fuzz(bolt_fuzz.cc firn_etcd)
   firn_fuzz(http_fuzz.cc firn_http)
+  firn_fuzz(http2_fuzz.cc firn_rpc)
   firn_fuzz(json_line_fuzz.cc firn_node)
   firn_fuzz(peer_fuzz.cc firn_peer)
   firn_fuzz(replica_fuzz.cc firn_replica)
-  # What the services make of requests, without gRPC's runtime, which sanitizers do not get on with.
+  # Only the sources that validate requests, instrumented for the fuzzer.
   find_package(OpenSSL REQUIRED)
   firn_fuzz(request_fuzz.cc firn_messages firn_replica OpenSSL::Crypto)
   target_include_directories(request_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/tests)

@@ -85,7 +85,8 @@ class Server {
                static_cast<ssize_t>(bytes.size()));
     ::shutdown(ends[0], SHUT_WR);
     FIRN_CHECK(::fcntl(ends[1], F_SETFL, O_NONBLOCK) == 0);
-    server_->Serve(firn::posix::Descriptor(ends[1]));
+    server_->Serve(
+        std::make_shared<firn::server::AcceptedSocket>(firn::posix::Descriptor(ends[1])));
     std::string answers;
     std::array<char, 4096> buffer{};
     for (ssize_t size = 0; (size = ::recv(ends[0], buffer.data(), buffer.size(), 0)) > 0;) {

@@ -96,7 +96,7 @@ class Store {
 // What an operator reads, and what a program gets in metadata, which gRPC bounds.
 void CheckRefusal(const Refusal& refusal) {
   constexpr std::size_t kTextBytesMax = 512;
-  FIRN_CHECK(refusal.code != grpc::StatusCode::OK);
+  FIRN_CHECK(refusal.code != RpcCode::kOk);
   FIRN_CHECK(!refusal.text.empty() && refusal.text.size() <= kTextBytesMax);
   FIRN_CHECK(refusal.text.back() != '.');
   for (const char c : refusal.text) {

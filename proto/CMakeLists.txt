@@ -52,21 +52,29 @@ add_library(firn_etcd_messages STATIC ${PROTO_ETCD})
 target_include_directories(firn_etcd_messages SYSTEM PUBLIC ${PROTO_CPP})
 target_link_libraries(firn_etcd_messages PUBLIC protobuf::libprotobuf)
 
+set(source grpc/reflection/v1alpha/reflection.proto)
+set(cpp ${PROTO_CPP}/grpc/reflection/v1alpha/reflection)
+find_path(GRPC_PROTO_DIR ${source} PATH_SUFFIXES share/grpc-proto REQUIRED)
+add_custom_command(OUTPUT ${cpp}.pb.cc ${cpp}.pb.h
+  COMMAND protobuf::protoc --proto_path=${GRPC_PROTO_DIR} --cpp_out=${PROTO_CPP} ${source} VERBATIM)
+list(APPEND PROTO_MESSAGES ${cpp}.pb.cc)
+
 add_library(firn_messages STATIC ${PROTO_MESSAGES})
 target_include_directories(firn_messages SYSTEM PUBLIC ${PROTO_CPP})
 target_link_libraries(firn_messages PUBLIC protobuf::libprotobuf)
 add_library(firn_proto STATIC ${PROTO_SERVICES})
 target_link_libraries(firn_proto PUBLIC firn_messages gRPC::grpc++)
-add_library(firn_reflection INTERFACE)
-target_link_libraries(firn_reflection INTERFACE gRPC::grpc++_reflection)
 # Whole-program sanitizers need all code; warnings are the generators' business.
 if(FIRN_SANITIZE)
-  target_compile_options(firn_messages PRIVATE -fsanitize=${FIRN_SANITIZE})
-  target_compile_options(firn_etcd_messages PRIVATE -fsanitize=${FIRN_SANITIZE})
-  target_compile_options(firn_proto PRIVATE -fsanitize=${FIRN_SANITIZE})
+  foreach(target firn_messages firn_etcd_messages firn_proto)
+    target_compile_options(${target} PRIVATE -fsanitize=${FIRN_SANITIZE} -fno-sanitize=undefined)
+  endforeach()
 endif()
-# Each generated source has the same names in its file.
-set_target_properties(firn_messages firn_etcd_messages firn_proto PROPERTIES UNITY_BUILD OFF)
+target_precompile_headers(firn_messages PRIVATE <google/protobuf/extension_set.h>
+  <google/protobuf/generated_message_reflection.h> <google/protobuf/wire_format.h>)
+target_precompile_headers(firn_etcd_messages REUSE_FROM firn_messages)
+# Each source of messages has the same names in its file.
+set_target_properties(firn_messages firn_etcd_messages PROPERTIES UNITY_BUILD OFF)
 # For tools that only read: clang-tidy compiles nothing, but includes the headers.
 add_custom_target(firn_proto_headers DEPENDS ${PROTO_MESSAGES} ${PROTO_SERVICES} ${PROTO_ETCD})
 add_custom_target(firn_proto_python ALL DEPENDS ${PROTO_MODULES})

@@ -19,9 +19,7 @@ target_compile_options(firn_leveldb PRIVATE -fvisibility=default)
 target_link_libraries(firn_leveldb PRIVATE firn_build_flags firn
   -Wl,--allow-multiple-definition -Wl,--whole-archive ${LEVELDB_ARCHIVE} -Wl,--no-whole-archive
   ${SNAPPY_LIBRARY} -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
-if(FIRN_SANITIZE)
-  target_compile_options(firn_leveldb PRIVATE -fno-sanitize=vptr)  # Programs may lack RTTI.
-else()
+if(NOT FIRN_SANITIZE)
   target_link_options(firn_leveldb PRIVATE -Wl,--no-undefined)
 endif()
 if(FIRN_INSTALL AND FIRN_SERVER)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Who may call what, and what protects the rest: files, passwords, logs, limits, joining.
 add_executable(access_rules_json access_rules_json.cc)
-target_link_libraries(access_rules_json PRIVATE firn_build_flags firn_rpc)
+target_link_libraries(access_rules_json PRIVATE firn_build_flags firn_services)
 
 function(firn_access_tests label)
   foreach(name IN LISTS ARGN)

@@ -25,7 +25,7 @@ RANKS = [
     ("src/storage/", 2), ("src/consensus/", 2), ("src/backup/", 2), ("src/etcd/", 3),
     ("src/c/", 10), ("src/leveldb/", 10), ("src/replica/", 11),
     ("src/node/", 12), ("src/client/", 12), ("src/server/support/", 12), ("src/server/tls/", 12),
-    ("src/server/peer/", 13), ("src/server/connections/", 13), ("src/server/http/", 14),
+    ("src/server/peer/", 13), ("src/rpc/", 13), ("src/server/http/", 14),
     ("src/server/rpc/", 15), ("src/server/etcd/", 16), ("src/server/startup/", 17),
     ("src/cli/", 18),
 ]
@@ -39,11 +39,12 @@ GUARDED_HEADERS = [
               "src/cli/server_arguments.cc",
               "bench/options.cc", "bench/cluster/options.cc")),
     ("asio", ("src/server/peer/",)),
-    ("openssl/", ("src/server/",)),
+    ("openssl/", ("src/rpc/", "src/server/")),
+    ("nghttp2/", ("src/rpc/",)),
     ("llhttp", ("src/server/http/",)),
     ("prometheus/", ("src/server/http/",)),
-    ("grpc", ("src/server/", "src/client/", "src/cli/", "bench/cluster/")),
-    ("google/protobuf", ("src/server/", "src/client/", "src/cli/", "bench/cluster/")),
+    ("grpc", ("src/rpc/", "src/server/", "src/client/", "src/cli/", "bench/cluster/")),
+    ("google/protobuf", ("src/rpc/", "src/server/", "src/client/", "src/cli/", "bench/cluster/")),
     ("firn/v1/", ("src/server/", "src/client/", "src/cli/", "bench/cluster/",
                   "fuzz/request_fuzz.cc")),
     ("toml++/", ("src/server/startup/config_file.cc",)),
@@ -69,14 +70,15 @@ BANNED = [
      ("src/io/", "bench/", "tests/", "src/server/support/worker_pool.",
       "clients/python/extension/interruptible.h")),
     (r"#pragma (GCC|clang) diagnostic ignored", "code that does not warn", ()),
-    (r"\busing namespace std\b", "names in full", ()),
+    (r"\busing namespace std\b(?!::\w+_literals)", "names in full", ()),
     (r"\bthrow\b", "Result of firn/result.h", ("clients/",)),  # As other languages do.
     (r"(?<!operator )\bdelete\b(\[\])? *[\w(*]", "a type that owns what it holds",
      ("src/base/base_test.cc", "src/c/")),
 ]
 TESTS_MAY = ("std::j?thread", )
 BARE_MARKS = re.compile(r"\b(TODO|FIXME|XXX)\b(?!\(#\d+\))")
-VAGUE_NAMES = re.compile(r"(^|[/_])(util|utils|common|misc|helpers?|managers?)([/_.]|$)")
+# MergeHelper is the name that RocksDB's users know.
+VAGUE_NAMES = re.compile(r"(^|[/_])(utils?|common|misc|(?<!merge_)helpers?|managers?)([/_.]|$)")
 MACHINE_PATHS = re.compile(r"(?<![\w.])/(home|root|work|Users)/\w")
 DEAD_CODE = re.compile(r"^\s*// ?((if|for|while|switch) \(.*[;{]|(return|delete|#include|auto|const"
                        r"|std::\w+)\b.*;|[\w.>-]+\(.*\);|[}{])$")

@@ -93,9 +93,9 @@ template <typename Response>
 void ChangePassword(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& change,
                     Response& response) {
   if (const std::string_view why = WhyUnusable(change.text); !why.empty()) {
-    return exchange.End({grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: " + std::string(why)});
+    return exchange.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
   }
-  RunWhenFresh(node, exchange, [&node, &exchange, change, &response](const grpc::Status& turn) {
+  RunWhenFresh(node, exchange, [&node, &exchange, change, &response](const RpcStatus& turn) {
     const auto state = node.access.State();
     if (!turn.ok() || !state) {
       return exchange.End(turn.ok() ? EtcdStatusOf(state.error()) : turn);
@@ -137,7 +137,7 @@ void LogIn(const EtcdNode& node, Exchange& exchange,
   node.node.access_log.NoteLogin(request.name(), address, true);
   node.Fill(*response.mutable_header());
   response.set_token(*token);
-  exchange.End(grpc::Status::OK);
+  exchange.End(RpcStatus{});
 }
 
 // In a thread for passwords, too: attempts that came together wait for what the first ones show.
@@ -150,23 +150,22 @@ void LogInWhenDue(const EtcdNode& node, Exchange& exchange,
   if (!delay) {
     node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(), address,
                                      refusal_reason::kTooManyFailedLogins);
-    return exchange.End({grpc::StatusCode::RESOURCE_EXHAUSTED,
+    return exchange.End({RpcCode::kResourceExhausted,
                          "etcdserver: too many requests: logins from this address have failed, and "
                          "others of it wait already; try again later"});
   }
   if (delay->count() == 0) {
     return LogIn(node, exchange, request, response);
   }
-  node.passwords.RunAfter(
-      *delay, [&node, &exchange, &request, &response](const grpc::Status& turn) {
-        turn.ok() ? LogIn(node, exchange, request, response) : exchange.End(turn);
-      });
+  node.passwords.RunAfter(*delay, [&node, &exchange, &request, &response](const RpcStatus& turn) {
+    turn.ok() ? LogIn(node, exchange, request, response) : exchange.End(turn);
+  });
 }
 
 // Answers from users and roles as they are now.
 template <typename Response>
 void Show(const EtcdNode& node, Exchange& exchange, Response& response,
-          const std::function<grpc::Status(const etcd::AuthState&)>& show) {
+          const std::function<RpcStatus(const etcd::AuthState&)>& show) {
   const auto answer = [&node, &exchange, &response, show] {
     node.node.workers.Post([&node, &exchange, &response, show] {
       const auto state = node.access.State();
@@ -221,13 +220,13 @@ void AnswerAuthStatus(const EtcdNode& node, Exchange& exchange,
   node.Fill(*response.mutable_header(), state.revision);
   response.set_enabled(state.auth_enabled);
   response.set_authrevision(state.auth_revision);
-  exchange.End(grpc::Status::OK);
+  exchange.End(RpcStatus{});
 }
 
 void AnswerAuthenticate(const EtcdNode& node, Exchange& exchange,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response) {
-  RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const grpc::Status& turn) {
+  RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const RpcStatus& turn) {
     if (turn.ok()) {
       return node.access.is_on() ? LogInWhenDue(node, exchange, request, response)
                                  : exchange.End(StatusOf(EtcdError::kAuthNotEnabled));
@@ -273,7 +272,7 @@ void AnswerUserGet(const EtcdNode& node, Exchange& exchange,
       return StatusOf(etcd::Refusal::kUserNotFound);
     }
     response.mutable_roles()->Assign(user->second.roles.begin(), user->second.roles.end());
-    return grpc::Status::OK;
+    return RpcStatus{};
   });
 }
 
@@ -284,7 +283,7 @@ void AnswerUserList(const EtcdNode& node, Exchange& exchange,
     for (const auto& [name, user] : state.users) {
       response.add_users(name);
     }
-    return grpc::Status::OK;
+    return RpcStatus{};
   });
 }
 
@@ -331,7 +330,7 @@ void AnswerRoleGet(const EtcdNode& node, Exchange& exchange,
       authpb::Permission& all = *response.add_perm();
       all.set_permtype(authpb::Permission::READWRITE);
       all.set_range_end(std::string(kOpenEnd));
-      return grpc::Status::OK;
+      return RpcStatus{};
     }
     for (const etcd::Permission& permission : role->second.permissions) {
       authpb::Permission& shown = *response.add_perm();
@@ -339,7 +338,7 @@ void AnswerRoleGet(const EtcdNode& node, Exchange& exchange,
       shown.set_key(permission.key);
       shown.set_range_end(permission.end);
     }
-    return grpc::Status::OK;
+    return RpcStatus{};
   });
 }
 
@@ -350,7 +349,7 @@ void AnswerRoleList(const EtcdNode& node, Exchange& exchange,
     for (const auto& [name, role] : state.roles) {
       response.add_roles(name);
     }
-    return grpc::Status::OK;
+    return RpcStatus{};
   });
 }
 

@@ -62,7 +62,7 @@ void EndChange(const EtcdNode& node, Exchange& exchange, const MembershipRequest
   };
   Members& members = *response.mutable_members();
   members.erase(std::remove_if(members.begin(), members.end(), removed), members.end());
-  exchange.End(listed ? grpc::Status::OK : EtcdStatusOf(listed.error()));
+  exchange.End(listed ? RpcStatus{} : EtcdStatusOf(listed.error()));
 }
 
 template <typename Response>
@@ -93,7 +93,7 @@ void AnswerMemberList(const EtcdNode& node, Exchange& exchange,
     node.Fill(*response.mutable_header());
     response.mutable_header()->clear_revision();
     const Result<void> listed = List(node, *response.mutable_members());
-    exchange.End(listed ? grpc::Status::OK : EtcdStatusOf(listed.error()));
+    exchange.End(listed ? RpcStatus{} : EtcdStatusOf(listed.error()));
   };
   const auto is_member = [self = node.node.id()](const ReplicaStatus& status) {
     return FindMember(status, self) != nullptr;

@@ -18,6 +18,8 @@ constexpr int kStreamsMax = 1'000'000;
 // For clients to hear that a connection ends.
 constexpr std::chrono::milliseconds kGoodbye{50};
 constexpr int kConnectionsMax = 10'000;
+// gRPC clients leave this many connections to health probes and metrics.
+constexpr int kHttpReserve = 64;
 // Of a request, beside what its limit is for.
 constexpr std::size_t kFramingBytes = std::size_t{512} << 10;
 
@@ -52,7 +54,7 @@ EtcdApi::EtcdApi(Setup setup)
       hub_(HubOf(setup_)),
       ids_(setup_.seed),
       streams_(setup_.node.clock),
-      passwords_(setup_.node.clock, setup_.loops),
+      passwords_(setup_.node.clock, setup_.server.loops),
       throttle_(setup_.node.clock),
       compaction_(setup_.retention),
       node_{.node = setup_.node,
@@ -85,62 +87,54 @@ void EtcdApi::DeleteLeftFiles() const {
   }
 }
 
+Result<void> EtcdApi::OpenPort() {
+  RpcServer::Options server = setup_.server;
+  server.session = SessionOptionsFor(setup_.node.limits, methods_.grpc_methods());
+  server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
+  server.session.streams_max = kStreamsMax;
+  server.session.renews_connections = false;
+  server.session.enforces_deadlines = false;
+  server.session.overloaded = StatusOf(EtcdError::kTooManyRequests);
+  FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
+                                             .server = std::move(server),
+                                             .health_of = {}}));
+  return {};
+}
+
 Result<void> EtcdApi::Listen() {
   DeleteLeftFiles();
-  FIRN_TRY_ASSIGN(loop_, EventLoop::Start("firn-http", setup_.node.clock));
+  FIRN_TRY(OpenPort());
+  EventLoop& loop = port_->server().first_loop();
   FIRN_TRY_ASSIGN(
       http_,
       HttpServer::Start(
-          {.loop = *loop_,
+          {.loop = loop,
            .clock = setup_.node.clock,
            .handle =
                [this](HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
                  gateway_.Handle(std::move(request), std::move(writer));
                },
            .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},
-           .tls = setup_.tls,
-           .client_certificates = setup_.client_certificates}));
+           .tls = setup_.server.tls,
+           .client_certificates = setup_.server.client_certificates}));
   sorter_ = std::make_unique<ProtocolSorter>(
-      ProtocolSorter::Setup{.loop = *loop_,
-                            .has_tls = setup_.tls.is_on(),
-                            .take_http = [this](int, posix::Descriptor connection) {
-                              http_->Serve(std::move(connection));
-                            }});
+      ProtocolSorter::Setup{.loop = loop,
+                            .has_tls = setup_.server.tls.is_on(),
+                            .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
+                            .take_http = std::bind_front(&HttpServer::Serve, http_.get())});
   Limits limits = setup_.node.limits;
-  limits.streams_max = kStreamsMax;
-  limits.connections_max = kConnectionsMax;
-  std::vector<CallService> services;
-  services.push_back(methods_.TakeService());
-  FIRN_TRY_ASSIGN(
-      grpc_, GrpcServer::Start({.listener = std::move(setup_.listener),
-                                .services = std::move(services),
-                                .health_of = {},
-                                .loops = setup_.loops,
-                                .limits = limits,
-                                .message_bytes_max = limits.etcd_request_bytes_max + kFramingBytes,
-                                .renews_connections = false,
-                                .watches_deadlines = false,
-                                .tls = setup_.tls,
-                                .client_certificates = setup_.client_certificates,
-                                .reflection = false,
-                                .clock = setup_.node.clock,
-                                .sort = [this](int listener, posix::Descriptor connection,
-                                               const GrpcServer::Setup::Take& take) {
-                                  sorter_->Add(listener, std::move(connection), OnceCaughtUp(take));
-                                }}));
+  limits.connections_max = kConnectionsMax + kHttpReserve;
+  port_->Listen(limits, std::bind_front(&ProtocolSorter::Add, sorter_.get()));
   return {};
 }
 
 // A held connection gets no handshake, so a client with several endpoints uses the other members.
-GrpcServer::Setup::Take EtcdApi::OnceCaughtUp(GrpcServer::Setup::Take take) {
-  return [this, take = std::move(take)](int listener, posix::Descriptor connection) {
-    const auto held = std::make_shared<posix::Descriptor>(std::move(connection));
-    gate_.Enter([take, listener, held](bool is_admitted) {
-      if (is_admitted) {
-        take(listener, std::move(*held));
-      }
-    });
-  };
+void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
+  gate_.Enter([&server = port_->server(), socket = std::move(socket)](bool is_admitted) {
+    if (is_admitted && server.connection_count() < kConnectionsMax) {
+      server.Serve(socket);
+    }
+  });
 }
 
 // Nothing is accepted, then sorted, then answered; and nobody is told anything by then.
@@ -148,17 +142,17 @@ EtcdApi::~EtcdApi() {
   gate_.Abandon();
   hub_.Stop();
   passwords_.Stop();
-  if (grpc_) {
-    grpc_->StopAccepting();
+  if (port_) {
+    port_->listener().Stop();
   }
   sorter_.reset();
   http_.reset();
-  grpc_.reset();
+  port_.reset();
 }
 
 void EtcdApi::StopAccepting() {
   gate_.Abandon();
-  grpc_->StopAccepting();
+  port_->listener().Stop();
   passwords_.Stop();
 }
 
@@ -167,12 +161,12 @@ void EtcdApi::StopAccepting() {
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
   const TimerId ending =
       setup_.scheduler->Every(kGoodbye, [this] { streams_.EndAll(StatusOf(EtcdError::kStopped)); });
-  grpc_->Shutdown(drain);
+  port_->server().Shutdown(drain);
   setup_.scheduler->Cancel(ending);
 }
 
 void EtcdApi::Poll(bool serves) {
-  grpc_->SetServing(serves);
+  port_->health().SetServing(serves);
   gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
   passwords_.Poll();
   streams_.NoteLeader(setup_.node.replica.etcd().leader.value != 0, StatusOf(EtcdError::kNoLeader));

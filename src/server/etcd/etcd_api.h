@@ -12,18 +12,16 @@
 #include "etcd/watch_hub.h"
 #include "firn/result.h"
 #include "io/scheduler.h"
-#include "server/connections/client_listener.h"
-#include "server/connections/event_loop.h"
-#include "server/connections/protocol_sorter.h"
+#include "rpc/client_listener.h"
+#include "rpc/protocol_sorter.h"
 #include "server/etcd/auto_compaction.h"
 #include "server/etcd/catch_up_gate.h"
 #include "server/etcd/etcd_node.h"
 #include "server/etcd/json_gateway.h"
 #include "server/etcd/method_table.h"
 #include "server/http/http_server.h"
-#include "server/rpc/grpc_server.h"
+#include "server/rpc/client_port.h"
 #include "server/rpc/serving_node.h"
-#include "server/tls/tls_files.h"
 
 namespace firn::server {
 
@@ -36,16 +34,14 @@ class EtcdApi {
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
     std::string name;                          // Of this node, as clients are told.
     std::string client_url;
-    std::size_t loops = 1;
-    TlsFiles tls;
-    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+    RpcServer::Options server;  // Its session options are ignored.
     std::uint64_t seed = 0;
     EtcdRetention retention{};
     std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};   // Of idle watches.
     std::function<Result<void>(const MembershipRequest&)> change_at_leader;  // As in EtcdNode.
     std::function<std::string()> render_metrics;                             // For Prometheus.
   };
-  // As GrpcServer::Start.
+  // Fails like RpcServer::Start.
   static Result<std::unique_ptr<EtcdApi>> Start(Setup setup);
   ~EtcdApi();
   EtcdApi(const EtcdApi&) = delete;
@@ -59,13 +55,14 @@ class EtcdApi {
   // Takes no connections any more, and ends the streams that there are.
   void StopAccepting();
   void Shutdown(std::chrono::milliseconds drain);
-  const std::string& address() const { return grpc_->address(); }
+  const std::string& address() const { return port_->listener().address(); }
 
  private:
   explicit EtcdApi(Setup setup);
   void DeleteLeftFiles() const;
   Result<void> Listen();
-  GrpcServer::Setup::Take OnceCaughtUp(GrpcServer::Setup::Take take);
+  Result<void> OpenPort();
+  void ServeGrpc(std::shared_ptr<AcceptedSocket> socket);
   void Introduce();
   void CompactWhenDue();
 
@@ -81,10 +78,9 @@ class EtcdApi {
   MethodTable methods_;
   CatchUpGate gate_{setup_.node.clock};
   JsonGateway gateway_;
-  std::unique_ptr<EventLoop> loop_;
+  std::unique_ptr<ClientPort> port_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<ProtocolSorter> sorter_;
-  std::unique_ptr<GrpcServer> grpc_;
   // Whether the others know how clients reach this node.
   std::atomic<bool> is_introduced_{false};
   std::atomic<bool> is_introducing_{false};

@@ -9,84 +9,79 @@
 
 namespace firn::server {
 
-using grpc::StatusCode;
-
 namespace {
 
 // As etcd has them: clients compare these texts.
 struct Named {
   EtcdError error;
-  StatusCode code;
+  RpcCode code;
   const char* text;
 };
 constexpr Named kNamed[] = {
-    {EtcdError::kEmptyKey, StatusCode::INVALID_ARGUMENT, "etcdserver: key is not provided"},
-    {EtcdError::kKeyNotFound, StatusCode::INVALID_ARGUMENT, "etcdserver: key not found"},
-    {EtcdError::kValueProvided, StatusCode::INVALID_ARGUMENT, "etcdserver: value is provided"},
-    {EtcdError::kLeaseProvided, StatusCode::INVALID_ARGUMENT, "etcdserver: lease is provided"},
-    {EtcdError::kTooManyOperations, StatusCode::INVALID_ARGUMENT,
+    {EtcdError::kEmptyKey, RpcCode::kInvalidArgument, "etcdserver: key is not provided"},
+    {EtcdError::kKeyNotFound, RpcCode::kInvalidArgument, "etcdserver: key not found"},
+    {EtcdError::kValueProvided, RpcCode::kInvalidArgument, "etcdserver: value is provided"},
+    {EtcdError::kLeaseProvided, RpcCode::kInvalidArgument, "etcdserver: lease is provided"},
+    {EtcdError::kTooManyOperations, RpcCode::kInvalidArgument,
      "etcdserver: too many operations in txn request"},
-    {EtcdError::kDuplicateKey, StatusCode::INVALID_ARGUMENT,
+    {EtcdError::kDuplicateKey, RpcCode::kInvalidArgument,
      "etcdserver: duplicate key given in txn request"},
-    {EtcdError::kInvalidSort, StatusCode::INVALID_ARGUMENT, "etcdserver: invalid sort option"},
-    {EtcdError::kInvalidCompare, StatusCode::INVALID_ARGUMENT,
+    {EtcdError::kInvalidSort, RpcCode::kInvalidArgument, "etcdserver: invalid sort option"},
+    {EtcdError::kInvalidCompare, RpcCode::kInvalidArgument,
      "etcdserver: invalid comparison in txn request"},
-    {EtcdError::kRequestTooLarge, StatusCode::INVALID_ARGUMENT, "etcdserver: request is too large"},
-    {EtcdError::kTooManyKeys, StatusCode::INVALID_ARGUMENT,
+    {EtcdError::kRequestTooLarge, RpcCode::kInvalidArgument, "etcdserver: request is too large"},
+    {EtcdError::kTooManyKeys, RpcCode::kInvalidArgument,
      "etcdserver: too many keys to delete at once: delete the range in parts"},
-    {EtcdError::kCompacted, StatusCode::OUT_OF_RANGE,
+    {EtcdError::kCompacted, RpcCode::kOutOfRange,
      "etcdserver: mvcc: required revision has been compacted"},
-    {EtcdError::kFutureRevision, StatusCode::OUT_OF_RANGE,
+    {EtcdError::kFutureRevision, RpcCode::kOutOfRange,
      "etcdserver: mvcc: required revision is a future revision"},
-    {EtcdError::kLeaseNotFound, StatusCode::NOT_FOUND, "etcdserver: requested lease not found"},
-    {EtcdError::kLeaseExists, StatusCode::FAILED_PRECONDITION, "etcdserver: lease already exists"},
-    {EtcdError::kLeaseTtlTooLarge, StatusCode::OUT_OF_RANGE, "etcdserver: too large lease TTL"},
-    {EtcdError::kNoSpace, StatusCode::RESOURCE_EXHAUSTED,
-     "etcdserver: mvcc: database space exceeded"},
-    {EtcdError::kTooManyRequests, StatusCode::RESOURCE_EXHAUSTED, "etcdserver: too many requests"},
-    {EtcdError::kNoLeader, StatusCode::UNAVAILABLE, "etcdserver: no leader"},
-    {EtcdError::kTimeout, StatusCode::UNAVAILABLE, "etcdserver: request timed out"},
-    {EtcdError::kStopped, StatusCode::UNAVAILABLE, "etcdserver: server stopped"},
-    {EtcdError::kNotLeader, StatusCode::FAILED_PRECONDITION, "etcdserver: not leader"},
-    {EtcdError::kBadTransferee, StatusCode::FAILED_PRECONDITION,
-     "etcdserver: bad leader transferee"},
-    {EtcdError::kMemberNotFound, StatusCode::NOT_FOUND, "etcdserver: member not found"},
-    {EtcdError::kPeerUrlExists, StatusCode::FAILED_PRECONDITION,
+    {EtcdError::kLeaseNotFound, RpcCode::kNotFound, "etcdserver: requested lease not found"},
+    {EtcdError::kLeaseExists, RpcCode::kFailedPrecondition, "etcdserver: lease already exists"},
+    {EtcdError::kLeaseTtlTooLarge, RpcCode::kOutOfRange, "etcdserver: too large lease TTL"},
+    {EtcdError::kNoSpace, RpcCode::kResourceExhausted, "etcdserver: mvcc: database space exceeded"},
+    {EtcdError::kTooManyRequests, RpcCode::kResourceExhausted, "etcdserver: too many requests"},
+    {EtcdError::kNoLeader, RpcCode::kUnavailable, "etcdserver: no leader"},
+    {EtcdError::kTimeout, RpcCode::kUnavailable, "etcdserver: request timed out"},
+    {EtcdError::kStopped, RpcCode::kUnavailable, "etcdserver: server stopped"},
+    {EtcdError::kNotLeader, RpcCode::kFailedPrecondition, "etcdserver: not leader"},
+    {EtcdError::kBadTransferee, RpcCode::kFailedPrecondition, "etcdserver: bad leader transferee"},
+    {EtcdError::kMemberNotFound, RpcCode::kNotFound, "etcdserver: member not found"},
+    {EtcdError::kPeerUrlExists, RpcCode::kFailedPrecondition,
      "etcdserver: Peer URLs already exists"},
-    {EtcdError::kBadMemberUrls, StatusCode::INVALID_ARGUMENT,
+    {EtcdError::kBadMemberUrls, RpcCode::kInvalidArgument,
      "etcdserver: given member URLs are invalid"},
-    {EtcdError::kMemberNotLearner, StatusCode::FAILED_PRECONDITION,
+    {EtcdError::kMemberNotLearner, RpcCode::kFailedPrecondition,
      "etcdserver: can only promote a learner member"},
-    {EtcdError::kTooFewMembers, StatusCode::FAILED_PRECONDITION,
+    {EtcdError::kTooFewMembers, RpcCode::kFailedPrecondition,
      "etcdserver: re-configuration failed due to not enough started members"},
-    {EtcdError::kLearnerNotReady, StatusCode::FAILED_PRECONDITION,
+    {EtcdError::kLearnerNotReady, RpcCode::kFailedPrecondition,
      "etcdserver: can only promote a learner member which is in sync with leader"},
-    {EtcdError::kUnhealthy, StatusCode::UNAVAILABLE, "etcdserver: unhealthy cluster"},
-    {EtcdError::kEmptyUser, StatusCode::INVALID_ARGUMENT, "etcdserver: user name is empty"},
-    {EtcdError::kEmptyRole, StatusCode::INVALID_ARGUMENT, "etcdserver: role name is empty"},
-    {EtcdError::kBadToken, StatusCode::UNAUTHENTICATED, "etcdserver: invalid auth token"},
-    {EtcdError::kDenied, StatusCode::PERMISSION_DENIED, "etcdserver: permission denied"},
-    {EtcdError::kAuthFailed, StatusCode::INVALID_ARGUMENT,
+    {EtcdError::kUnhealthy, RpcCode::kUnavailable, "etcdserver: unhealthy cluster"},
+    {EtcdError::kEmptyUser, RpcCode::kInvalidArgument, "etcdserver: user name is empty"},
+    {EtcdError::kEmptyRole, RpcCode::kInvalidArgument, "etcdserver: role name is empty"},
+    {EtcdError::kBadToken, RpcCode::kUnauthenticated, "etcdserver: invalid auth token"},
+    {EtcdError::kDenied, RpcCode::kPermissionDenied, "etcdserver: permission denied"},
+    {EtcdError::kAuthFailed, RpcCode::kInvalidArgument,
      "etcdserver: authentication failed, invalid user ID or password"},
-    {EtcdError::kNoPasswordUser, StatusCode::UNKNOWN,
+    {EtcdError::kNoPasswordUser, RpcCode::kUnknown,
      "auth: authentication failed, password was given for no password user"},
-    {EtcdError::kAuthNotEnabled, StatusCode::FAILED_PRECONDITION,
+    {EtcdError::kAuthNotEnabled, RpcCode::kFailedPrecondition,
      "etcdserver: authentication is not enabled"},
-    {EtcdError::kNoPermissionGiven, StatusCode::INVALID_ARGUMENT,
-     "etcdserver: permission not given"},
+    {EtcdError::kNoPermissionGiven, RpcCode::kInvalidArgument, "etcdserver: permission not given"},
 };
 
 }  // namespace
 
-grpc::Status StatusOf(EtcdError error) {
+RpcStatus StatusOf(EtcdError error) {
   const auto* named = std::ranges::find(kNamed, error, &Named::error);
   FIRN_CHECK(named != std::end(kNamed), static_cast<int>(error));
   return {named->code, named->text};
 }
 
-grpc::Status StatusOf(etcd::Refusal refusal) {
+RpcStatus StatusOf(etcd::Refusal refusal) {
   switch (refusal) {
-    case etcd::Refusal::kNone: return grpc::Status::OK;
+    case etcd::Refusal::kNone: return RpcStatus{};
     case etcd::Refusal::kKeyNotFound: return StatusOf(EtcdError::kKeyNotFound);
     case etcd::Refusal::kLeaseNotFound: return StatusOf(EtcdError::kLeaseNotFound);
     case etcd::Refusal::kLeaseExists: return StatusOf(EtcdError::kLeaseExists);
@@ -94,13 +89,13 @@ grpc::Status StatusOf(etcd::Refusal refusal) {
     case etcd::Refusal::kFutureRevision: return StatusOf(EtcdError::kFutureRevision);
     case etcd::Refusal::kTooManyKeys: return StatusOf(EtcdError::kTooManyKeys);
     case etcd::Refusal::kAuthChanged:
-      return {StatusCode::INVALID_ARGUMENT, "etcdserver: revision of auth store is old"};
+      return {RpcCode::kInvalidArgument, "etcdserver: revision of auth store is old"};
     case etcd::Refusal::kInvalidAuthChange:
-      return {StatusCode::INVALID_ARGUMENT, "etcdserver: invalid auth management"};
+      return {RpcCode::kInvalidArgument, "etcdserver: invalid auth management"};
     default: break;
   }
   const auto failed = [](const char* text) {
-    return grpc::Status(StatusCode::FAILED_PRECONDITION, text);
+    return RpcStatus{RpcCode::kFailedPrecondition, text};
   };
   switch (refusal) {
     case etcd::Refusal::kUserExists: return failed("etcdserver: user name already exists");
@@ -119,9 +114,9 @@ grpc::Status StatusOf(etcd::Refusal refusal) {
   }
 }
 
-grpc::Status StatusOf(Access::Denial denial) {
+RpcStatus StatusOf(Access::Denial denial) {
   switch (denial) {
-    case Access::Denial::kNone: return grpc::Status::OK;
+    case Access::Denial::kNone: return RpcStatus{};
     case Access::Denial::kNobody: return StatusOf(EtcdError::kEmptyUser);
     case Access::Denial::kBadToken: return StatusOf(EtcdError::kBadToken);
     case Access::Denial::kDenied: return StatusOf(EtcdError::kDenied);
@@ -130,9 +125,9 @@ grpc::Status StatusOf(Access::Denial denial) {
 }
 
 // Whoever hears "request timed out" does not know whether a write was done.
-grpc::Status EtcdStatusOf(CommandStatus status) {
+RpcStatus EtcdStatusOf(CommandStatus status) {
   switch (status) {
-    case CommandStatus::kDone: return grpc::Status::OK;
+    case CommandStatus::kDone: return RpcStatus{};
     case CommandStatus::kNotLeader: return StatusOf(EtcdError::kNoLeader);
     case CommandStatus::kOverloaded: return StatusOf(EtcdError::kTooManyRequests);
     case CommandStatus::kUnknown: return StatusOf(EtcdError::kTimeout);
@@ -144,14 +139,14 @@ grpc::Status EtcdStatusOf(CommandStatus status) {
   return StatusOf(EtcdError::kUnhealthy);
 }
 
-grpc::Status EtcdStatusOf(const Error& error) {
-  const StatusCode code =
-      error.code == ErrorCode::kCorruption ? StatusCode::DATA_LOSS : StatusCode::UNAVAILABLE;
+RpcStatus EtcdStatusOf(const Error& error) {
+  const RpcCode code =
+      error.code == ErrorCode::kCorruption ? RpcCode::kDataLoss : RpcCode::kUnavailable;
   return {code, "etcdserver: " + error.Describe()};
 }
 
-grpc::Status NotImplemented(const char* what) {
-  return {StatusCode::UNIMPLEMENTED, std::string("etcdserver: firn has no ") + what};
+RpcStatus NotImplemented(const char* what) {
+  return {RpcCode::kUnimplemented, std::string("etcdserver: firn has no ") + what};
 }
 
 }  // namespace firn::server

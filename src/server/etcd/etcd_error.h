@@ -4,13 +4,12 @@
 // interface.
 #pragma once
 
-#include <grpcpp/support/status.h>
-
 #include <cstdint>
 
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "replica/requests.h"
+#include "rpc/status.h"
 #include "server/rpc/access_control.h"
 
 namespace firn::server {
@@ -55,16 +54,16 @@ enum class EtcdError : std::uint8_t {
   kNoPermissionGiven,
 };
 
-grpc::Status StatusOf(EtcdError error);
+RpcStatus StatusOf(EtcdError error);
 // Of kNone it is OK.
-grpc::Status StatusOf(etcd::Refusal refusal);
+RpcStatus StatusOf(etcd::Refusal refusal);
 // Of kNone it is OK.
-grpc::Status StatusOf(Access::Denial denial);
+RpcStatus StatusOf(Access::Denial denial);
 // Of kDone it is OK.
-grpc::Status EtcdStatusOf(CommandStatus status);
+RpcStatus EtcdStatusOf(CommandStatus status);
 // Of what the disk or the engine says.
-grpc::Status EtcdStatusOf(const Error& error);
+RpcStatus EtcdStatusOf(const Error& error);
 // What etcd has and Firn has not; the text says what to do.
-grpc::Status NotImplemented(const char* what);
+RpcStatus NotImplemented(const char* what);
 
 }  // namespace firn::server

@@ -64,7 +64,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
     if (!result) {
       return then_({.status = EtcdStatusOf(result.error())});
     }
-    then_({.status = grpc::Status::OK, .result = *std::move(result)});
+    then_({.status = RpcStatus{}, .result = *std::move(result)});
   }
 
   const ServingNode& node_;
@@ -98,7 +98,7 @@ void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& comma
   }
   if (const std::size_t longest = etcd::LongestStoredKey(command);
       longest > etcd::kEtcdKeyBytesMax) {
-    return then({.status = {grpc::StatusCode::INVALID_ARGUMENT,
+    return then({.status = {RpcCode::kInvalidArgument,
                             "etcdserver: a key or name of " + std::to_string(longest) +
                                 " bytes is too long: use at most " +
                                 std::to_string(etcd::kEtcdKeyBytesMax)}});

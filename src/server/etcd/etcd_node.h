@@ -59,7 +59,7 @@ struct EtcdNode {
 
 // What came of a command.
 struct EtcdOutcome {
-  grpc::Status status;  // OK: the result counts, and is applied here.
+  RpcStatus status;  // OK: the result counts, and is applied here.
   etcd::TxnResult result{};
 };
 

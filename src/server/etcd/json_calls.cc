@@ -19,7 +19,7 @@ using google::protobuf::Message;
 // What both kinds know: who calls, and where the answer goes.
 class JsonCalls::Call {
  public:
-  Call(JsonCalls& calls, const JsonMethod& method, HttpRequest request,
+  Call(JsonCalls& calls, const MethodHandler& method, HttpRequest request,
        std::shared_ptr<ResponseWriter> writer)
       : calls_(calls), method_(method), request_(std::move(request)), writer_(std::move(writer)) {
     calls_.Add();
@@ -40,13 +40,13 @@ class JsonCalls::Call {
   }
 
   WorkerPool& threads() const { return calls_.threads_; }
-  const JsonMethod& method() const { return method_; }
+  const MethodHandler& method() const { return method_; }
   const std::string& body() const { return request_.body; }
   ResponseWriter& writer() const { return *writer_; }
 
  private:
   JsonCalls& calls_;
-  const JsonMethod& method_;
+  const MethodHandler& method_;
   const HttpRequest request_;
   const std::shared_ptr<ResponseWriter> writer_;
 };
@@ -58,7 +58,7 @@ class JsonCalls::Once final : public Exchange, public std::enable_shared_from_th
   explicit Once(Arguments&&... arguments) : call_(std::forward<Arguments>(arguments)...) {}
 
   void Begin() {
-    if (const grpc::Status parsed = FromJson(call_.body(), *asked_); !parsed.ok()) {
+    if (const RpcStatus parsed = FromJson(call_.body(), *asked_); !parsed.ok()) {
       return call_.writer().Send(Failure(parsed));
     }
     const std::shared_ptr<Once> held = shared_from_this();  // It may end before this returns.
@@ -69,7 +69,7 @@ class JsonCalls::Once final : public Exchange, public std::enable_shared_from_th
   std::string Metadata(const std::string& name) const override { return call_.MetadataOf(name); }
   Credentials GetCredentials() const override { return call_.CredentialsOf(); }
   void Post(std::function<void()> task) override { call_.threads().Post(std::move(task)); }
-  void End(const grpc::Status& status) override {
+  void End(const RpcStatus& status) override {
     call_.threads().Post([self = std::exchange(until_end_, nullptr), status] {
       self->call_.writer().Send(status.ok() ? HttpResponse{.body = ToJson(*self->response_)}
                                             : Failure(status));
@@ -98,7 +98,7 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
         continue;  // What stands after the last.
       }
       requests.emplace_back(call_.method().request->New());
-      if (const grpc::Status parsed = FromJson(object, *requests.back()); !parsed.ok()) {
+      if (const RpcStatus parsed = FromJson(object, *requests.back()); !parsed.ok()) {
         return call_.writer().Send(Failure(parsed));
       }
     }
@@ -163,14 +163,14 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
       if (!call_.writer().HasRoom()) {
         return;
       }
-      const Outbox::Next next = outbox_->Take();
+      Outbox::Next next = outbox_->Take();
       if (next.end) {
         return End(*next.end);
       }
       if (!next.message) {
         return;
       }
-      SendOne(TextOf(*next.message));
+      SendOne(TextOf(next.message->ReadAll()));
     }
   }
 
@@ -182,7 +182,7 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
     call_.writer().Write("{\"result\":" + json + "}\n");
   }
 
-  void End(const grpc::Status& status) {
+  void End(const RpcStatus& status) {
     if (call_.method().answers_once) {
       call_.writer().Send(Failure(status));
     } else {
@@ -201,15 +201,9 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
     outbox_->Close();
   }
 
-  std::string TextOf(const grpc::ByteBuffer& bytes) const {
-    std::vector<grpc::Slice> slices;
-    static_cast<void>(bytes.Dump(&slices));
-    std::string joined;
-    for (const grpc::Slice& slice : slices) {
-      joined.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
-    }
+  std::string TextOf(const std::string& bytes) const {
     const std::unique_ptr<Message> message(call_.method().response->New());
-    static_cast<void>(message->ParseFromString(joined));
+    static_cast<void>(message->ParseFromString(bytes));
     return ToJson(*message);
   }
 
@@ -228,7 +222,7 @@ JsonCalls::~JsonCalls() {
   }
 }
 
-void JsonCalls::Start(const JsonMethod& method, HttpRequest request,
+void JsonCalls::Start(const MethodHandler& method, HttpRequest request,
                       std::shared_ptr<ResponseWriter> writer) {
   if (method.listen) {
     threads_.Post([stream = std::make_shared<Stream>(*this, method, std::move(request),

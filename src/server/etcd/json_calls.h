@@ -25,7 +25,8 @@ class JsonCalls {
   JsonCalls& operator=(const JsonCalls&) = delete;
 
   // `method` outlives the call.
-  void Start(const JsonMethod& method, HttpRequest request, std::shared_ptr<ResponseWriter> writer);
+  void Start(const MethodHandler& method, HttpRequest request,
+             std::shared_ptr<ResponseWriter> writer);
 
  private:
   class Call;

@@ -14,16 +14,16 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
     return pages_.Post([this, path = std::move(request.path), query = std::move(request.query),
                         writer = std::move(writer)] { writer->Send(Page(path, query)); });
   }
-  const JsonMethod* method = methods_.Find(request.path);
+  const MethodHandler* method = methods_.Find(request.path);
   if (method == nullptr) {
-    return writer->Send(Failure({grpc::StatusCode::NOT_FOUND, "Not Found"}));
+    return writer->Send(Failure({RpcCode::kNotFound, "Not Found"}));
   }
   if (request.method != "POST" && request.method != "PUT" && request.method != "DELETE") {
-    return writer->Send(Failure({grpc::StatusCode::UNIMPLEMENTED, "Method Not Allowed"}));
+    return writer->Send(Failure({RpcCode::kUnimplemented, "Method Not Allowed"}));
   }
   if (IsFromAnotherOrigin(request)) {
     return writer->Send(
-        Failure({grpc::StatusCode::PERMISSION_DENIED,
+        Failure({RpcCode::kPermissionDenied,
                  "permission denied: a browser's page of another origin sends this "
                  "request; serve the page from this address, or ask from a program"}));
   }
@@ -31,7 +31,7 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
                writer = std::move(writer)](bool is_admitted) mutable {
     if (!is_admitted) {
       return writer->Send(
-          Failure({grpc::StatusCode::UNAVAILABLE,
+          Failure({RpcCode::kUnavailable,
                    "etcdserver: this member has not caught up with its cluster since it started: "
                    "ask another member, or check the quorum with `firn status`"}));
     }
@@ -54,7 +54,7 @@ HttpResponse JsonGateway::Page(const std::string& path, const std::string& query
   if (path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = Metrics()};
   }
-  return Failure({grpc::StatusCode::NOT_FOUND, "Not Found"});
+  return Failure({RpcCode::kNotFound, "Not Found"});
 }
 
 // Liveness ignores the quorum: restarting a healthy survivor would not bring it back.

@@ -13,22 +13,22 @@ namespace {
 using google::protobuf::Message;
 
 // As etcd's gateway maps them.
-int HttpStatusOf(grpc::StatusCode code) {
+int HttpStatusOf(RpcCode code) {
   switch (code) {
-    case grpc::StatusCode::OK: return 200;
-    case grpc::StatusCode::INVALID_ARGUMENT:
-    case grpc::StatusCode::OUT_OF_RANGE: return 400;
-    case grpc::StatusCode::UNAUTHENTICATED: return 401;
-    case grpc::StatusCode::PERMISSION_DENIED: return 403;
-    case grpc::StatusCode::NOT_FOUND: return 404;
-    case grpc::StatusCode::CANCELLED: return 408;
-    case grpc::StatusCode::ALREADY_EXISTS:
-    case grpc::StatusCode::ABORTED: return 409;
-    case grpc::StatusCode::FAILED_PRECONDITION: return 412;
-    case grpc::StatusCode::RESOURCE_EXHAUSTED: return 429;
-    case grpc::StatusCode::UNIMPLEMENTED: return 501;
-    case grpc::StatusCode::UNAVAILABLE: return 503;
-    case grpc::StatusCode::DEADLINE_EXCEEDED: return 504;
+    case RpcCode::kOk: return 200;
+    case RpcCode::kInvalidArgument:
+    case RpcCode::kOutOfRange: return 400;
+    case RpcCode::kUnauthenticated: return 401;
+    case RpcCode::kPermissionDenied: return 403;
+    case RpcCode::kNotFound: return 404;
+    case RpcCode::kCancelled: return 408;
+    case RpcCode::kAlreadyExists:
+    case RpcCode::kAborted: return 409;
+    case RpcCode::kFailedPrecondition: return 412;
+    case RpcCode::kResourceExhausted: return 429;
+    case RpcCode::kUnimplemented: return 501;
+    case RpcCode::kUnavailable: return 503;
+    case RpcCode::kDeadlineExceeded: return 504;
     default: return 500;
   }
 }
@@ -44,17 +44,16 @@ std::string ToJson(const Message& message) {
 }
 
 // No body is an empty object.
-grpc::Status FromJson(std::string_view json, Message& message) {
+RpcStatus FromJson(std::string_view json, Message& message) {
   if (json.find_first_not_of(" \t\r\n") == std::string_view::npos) {
-    return grpc::Status::OK;
+    return RpcStatus{};
   }
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;  // As etcd does: a client may be newer.
   const auto parsed = google::protobuf::util::JsonStringToMessage(
       google::protobuf::StringPiece(json.data(), json.size()), &message, options);
-  return parsed.ok()
-             ? grpc::Status::OK
-             : grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, std::string(parsed.message()));
+  return parsed.ok() ? RpcStatus{}
+                     : RpcStatus{RpcCode::kInvalidArgument, std::string(parsed.message())};
 }
 
 // A text as JSON has it, with its quotes.
@@ -66,18 +65,18 @@ std::string Quoted(const std::string& text) {
   return text.empty() ? "\"\"" : json.substr(kBefore.size(), json.size() - kBefore.size() - 1);
 }
 
-HttpResponse Failure(const grpc::Status& status) {
-  const std::string text = Quoted(status.error_message());
-  return {.status = HttpStatusOf(status.error_code()),
+HttpResponse Failure(const RpcStatus& status) {
+  const std::string text = Quoted(status.message);
+  return {.status = HttpStatusOf(status.code),
           .body = "{\"error\":" + text + ",\"message\":" + text +
-                  ",\"code\":" + std::to_string(status.error_code()) + "}"};
+                  ",\"code\":" + std::to_string(static_cast<int>(status.code)) + "}"};
 }
 
-std::string StreamFailure(const grpc::Status& status) {
-  const int http = HttpStatusOf(status.error_code());
-  return "{\"error\":{\"grpc_code\":" + std::to_string(status.error_code()) +
-         ",\"http_code\":" + std::to_string(http) +
-         ",\"message\":" + Quoted(status.error_message()) + "}}\n";
+std::string StreamFailure(const RpcStatus& status) {
+  const int http = HttpStatusOf(status.code);
+  return "{\"error\":{\"grpc_code\":" + std::to_string(static_cast<int>(status.code)) +
+         ",\"http_code\":" + std::to_string(http) + ",\"message\":" + Quoted(status.message) +
+         "}}\n";
 }
 
 // The next object of a body that has several, one after another; empty: there is none.

@@ -4,24 +4,24 @@
 #pragma once
 
 #include <google/protobuf/message.h>
-#include <grpcpp/support/status.h>
 
 #include <string>
 #include <string_view>
 
+#include "rpc/status.h"
 #include "server/http/http_message.h"
 
 namespace firn::server {
 
 std::string ToJson(const google::protobuf::Message& message);
 // No text is an empty object.
-grpc::Status FromJson(std::string_view json, google::protobuf::Message& message);
+RpcStatus FromJson(std::string_view json, google::protobuf::Message& message);
 // A text as JSON has it, with its quotes.
 std::string Quoted(const std::string& text);
 
-HttpResponse Failure(const grpc::Status& status);
+HttpResponse Failure(const RpcStatus& status);
 // As the last line of a stream.
-std::string StreamFailure(const grpc::Status& status);
+std::string StreamFailure(const RpcStatus& status);
 
 // The next object of a body that has several, one after another; empty: there is none.
 std::string_view TakeObject(std::string_view& text);

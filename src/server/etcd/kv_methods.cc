@@ -32,7 +32,7 @@ void ShowAndEnd(const EtcdNode& node, Exchange& exchange, Shown kind, Response& 
       return exchange.Post([&exchange] { exchange.Restart(); });
     }
     if (shown) {
-      return exchange.End(grpc::Status::OK);
+      return exchange.End(RpcStatus{});
     }
     exchange.End(shown.error().code == ErrorCode::kNotFound ? StatusOf(EtcdError::kCompacted)
                                                             : EtcdStatusOf(shown.error()));
@@ -41,7 +41,7 @@ void ShowAndEnd(const EtcdNode& node, Exchange& exchange, Shown kind, Response& 
   if (!IsForWorker(shown)) {
     return end(shown);
   }
-  node.node.workers.Post([&response, end, show = std::move(show)] {
+  exchange.PostRead(node.node.workers, [&response, end, show = std::move(show)] {
     response.Clear();
     end(show(Reach::kDisk));
   });
@@ -86,7 +86,7 @@ std::shared_ptr<const Snapshot> HoldStates(const EtcdNode& node, bool is_needed)
 // A transaction that only reads needs no place in the log.
 void ReadTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRequest& request,
              etcdserverpb::TxnResponse& response) {
-  node.node.workers.Post([&node, &exchange, &request, &response] {
+  exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
     EtcdNow now = node.node.replica.etcd();
     std::unique_ptr<PastRows> past = RowsAt(now.engine, now.state.moment);
     while (past == nullptr && now.state.revision != 1) {  // It was compacted just then.
@@ -111,7 +111,7 @@ void ReadTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRe
       return exchange.End(EtcdStatusOf(shown.error()));
     }
     node.Fill(*response.mutable_header(), state.revision);
-    exchange.End(grpc::Status::OK);
+    exchange.End(RpcStatus{});
   });
 }
 
@@ -133,7 +133,7 @@ Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::Ra
 template <typename Request, typename Response>
 void RunAlone(const EtcdNode& node, Exchange& exchange, const Request& request,
               Response& response) {
-  if (const grpc::Status status = Check(request); !status.ok()) {
+  if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
   }
   etcd::Txn txn;
@@ -158,7 +158,7 @@ void RunAlone(const EtcdNode& node, Exchange& exchange, const Request& request,
 
 void AnswerRange(const EtcdNode& node, Exchange& exchange,
                  const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) {
-  if (const grpc::Status status = Check(request); !status.ok()) {
+  if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
   }
   AwaitFresh(node, exchange, request.serializable(), [&node, &exchange, &request, &response] {
@@ -185,7 +185,7 @@ void AnswerDeleteRange(const EtcdNode& node, Exchange& exchange,
 void AnswerTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response) {
   const int operations_max = node.node.limits.etcd_operations_max;
-  if (const grpc::Status status = Check(request, operations_max); !status.ok()) {
+  if (const RpcStatus status = Check(request, operations_max); !status.ok()) {
     return exchange.End(status);
   }
   if (IsReadOnly(request)) {

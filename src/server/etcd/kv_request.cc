@@ -19,9 +19,9 @@ using etcdserverpb::TxnRequest;
 
 // --- Whether each part of a request makes sense.
 
-grpc::Status CheckTxn(const TxnRequest& request, int operations_max);
+RpcStatus CheckTxn(const TxnRequest& request, int operations_max);
 
-grpc::Status CheckOperation(const RequestOp& operation, int operations_max) {
+RpcStatus CheckOperation(const RequestOp& operation, int operations_max) {
   switch (operation.request_case()) {
     case RequestOp::kRequestRange: return Check(operation.request_range());
     case RequestOp::kRequestPut: return Check(operation.request_put());
@@ -32,7 +32,7 @@ grpc::Status CheckOperation(const RequestOp& operation, int operations_max) {
   return StatusOf(EtcdError::kKeyNotFound);
 }
 
-grpc::Status CheckTxn(const TxnRequest& request, int operations_max) {
+RpcStatus CheckTxn(const TxnRequest& request, int operations_max) {
   const int count =
       std::max({request.compare_size(), request.success_size(), request.failure_size()});
   if (count > operations_max) {
@@ -49,12 +49,12 @@ grpc::Status CheckTxn(const TxnRequest& request, int operations_max) {
   }
   for (const auto* operations : {&request.success(), &request.failure()}) {
     for (const RequestOp& operation : *operations) {
-      if (grpc::Status status = CheckOperation(operation, operations_max - count); !status.ok()) {
+      if (RpcStatus status = CheckOperation(operation, operations_max - count); !status.ok()) {
         return status;
       }
     }
   }
-  return grpc::Status::OK;
+  return RpcStatus{};
 }
 
 // --- Whether a transaction writes a key twice.
@@ -183,7 +183,7 @@ bool ShowsKeys(const Operations& operations) {
 
 }  // namespace
 
-grpc::Status Check(const etcdserverpb::RangeRequest& request) {
+RpcStatus Check(const etcdserverpb::RangeRequest& request) {
   if (request.key().empty()) {
     return StatusOf(EtcdError::kEmptyKey);
   }
@@ -191,10 +191,10 @@ grpc::Status Check(const etcdserverpb::RangeRequest& request) {
       !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
     return StatusOf(EtcdError::kInvalidSort);
   }
-  return grpc::Status::OK;
+  return RpcStatus{};
 }
 
-grpc::Status Check(const etcdserverpb::PutRequest& request) {
+RpcStatus Check(const etcdserverpb::PutRequest& request) {
   if (request.key().empty()) {
     return StatusOf(EtcdError::kEmptyKey);
   }
@@ -204,21 +204,21 @@ grpc::Status Check(const etcdserverpb::PutRequest& request) {
   if (request.ignore_lease() && request.lease() != 0) {
     return StatusOf(EtcdError::kLeaseProvided);
   }
-  return grpc::Status::OK;
+  return RpcStatus{};
 }
 
-grpc::Status Check(const etcdserverpb::DeleteRangeRequest& request) {
-  return request.key().empty() ? StatusOf(EtcdError::kEmptyKey) : grpc::Status::OK;
+RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request) {
+  return request.key().empty() ? StatusOf(EtcdError::kEmptyKey) : RpcStatus{};
 }
 
-grpc::Status Check(const etcdserverpb::TxnRequest& request, int operations_max) {
-  if (grpc::Status status = CheckTxn(request, operations_max); !status.ok()) {
+RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max) {
+  if (RpcStatus status = CheckTxn(request, operations_max); !status.ok()) {
     return status;
   }
   WrittenKeys success;
   WrittenKeys failure;
   return Collect(request.success(), success) && Collect(request.failure(), failure)
-             ? grpc::Status::OK
+             ? RpcStatus{}
              : StatusOf(EtcdError::kDuplicateKey);
 }
 

@@ -3,19 +3,18 @@
 // Requests of etcd's KV service: whether they make sense, and what they mean for the store.
 #pragma once
 
-#include <grpcpp/support/status.h>
-
 #include "etcd/range.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/txn.h"
+#include "rpc/status.h"
 
 namespace firn::server {
 
 // OK, or what is wrong with it.
-grpc::Status Check(const etcdserverpb::RangeRequest& request);
-grpc::Status Check(const etcdserverpb::PutRequest& request);
-grpc::Status Check(const etcdserverpb::DeleteRangeRequest& request);
-grpc::Status Check(const etcdserverpb::TxnRequest& request, int operations_max);
+RpcStatus Check(const etcdserverpb::RangeRequest& request);
+RpcStatus Check(const etcdserverpb::PutRequest& request);
+RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request);
+RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max);
 
 // These point into the request, which was checked.
 etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request);

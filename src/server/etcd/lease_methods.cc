@@ -53,7 +53,7 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
   // What is still to be said: answers, and the end.
   void Count(int more) {
     if (open_.fetch_add(more) + more == 0) {
-      outbox_->End(grpc::Status::OK);
+      outbox_->End(RpcStatus{});
     }
   }
 
@@ -116,7 +116,7 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, Exchange& exchange,
         response.add_keys(std::string(etcd::KeyOfLeaseRow(keys->name())));
       }
     }
-    exchange.End(grpc::Status::OK);
+    exchange.End(RpcStatus{});
   };
   // The keys are read here, and so have to be fresh here.
   node.node.replica.Read([&node, &exchange, lease, end](CommandStatus status) {
@@ -147,7 +147,7 @@ void AnswerLeaseLeases(const EtcdNode& node, Exchange& exchange,
       for (const auto& [moment, lease] : leases) {
         response.add_leases()->set_id(static_cast<std::int64_t>(lease));
       }
-      exchange.End(grpc::Status::OK);
+      exchange.End(RpcStatus{});
     });
   });
 }

@@ -24,11 +24,11 @@ class TurnListener final : public StreamHandler {
   void Receive(const google::protobuf::Message& message, const Access& access) override {
     const auto& request = static_cast<const Request&>(message);
     if (member_ != nullptr) {
-      return outbox_->End(grpc::Status::OK);
+      return outbox_->End(RpcStatus{});
     }
     member_ = std::make_shared<QueueMember>(
         node_, access.revision(), request.name(), request.lease(), ValueOf(request),
-        [&node = node_, outbox = outbox_, fill = fill_, request](const grpc::Status& status,
+        [&node = node_, outbox = outbox_, fill = fill_, request](const RpcStatus& status,
                                                                  const QueueMember::Place& place) {
           if (status.ok()) {
             Response response;
@@ -67,7 +67,7 @@ class LeaderObserver final : public StreamHandler,
 
   void Receive(const google::protobuf::Message& message, const Access&) override {
     if (watcher_ != nullptr) {
-      return outbox_->End({grpc::StatusCode::INVALID_ARGUMENT, "one request for each Observe"});
+      return outbox_->End({RpcCode::kInvalidArgument, "one request for each Observe"});
     }
     request_ = static_cast<const v3electionpb::LeaderRequest&>(message);
     prefix_ = request_.name() + "/";
@@ -90,10 +90,9 @@ class LeaderObserver final : public StreamHandler,
  private:
   void Look() {
     node_.node.workers.Post([own = shared_from_this()] {
-      const grpc::Status permitted =
-          own->node_.node.guard.CheckNow({.method = Method::kEtcdObserve,
-                                          .credentials = own->credentials_,
-                                          .request = own->request_});
+      const RpcStatus permitted = own->node_.node.guard.CheckNow({.method = Method::kEtcdObserve,
+                                                                  .credentials = own->credentials_,
+                                                                  .request = own->request_});
       if (!permitted.ok()) {
         return own->outbox_->End(permitted);
       }
@@ -128,7 +127,7 @@ template <typename Response>
 void ChangeAsLeader(const EtcdNode& node, Exchange& exchange, const v3electionpb::LeaderKey& leader,
                     const etcd::Operation& change, Response& response) {
   if (leader.key().empty()) {
-    return exchange.End({grpc::StatusCode::UNKNOWN, "\"leader\" field must be provided"});
+    return exchange.End({RpcCode::kUnknown, "\"leader\" field must be provided"});
   }
   etcd::Txn txn;
   txn.compares.push_back({.keys = {.key = leader.key()},
@@ -137,10 +136,10 @@ void ChangeAsLeader(const EtcdNode& node, Exchange& exchange, const v3electionpb
                           .number = leader.rev()});
   txn.success.push_back(change);
   Submit(node, exchange, txn, [&node, &exchange, &response](const EtcdOutcome& outcome) {
-    const grpc::Status status =
+    const RpcStatus status =
         outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status;
     if (status.ok() && !outcome.result.successes.at(0)) {
-      return exchange.End({grpc::StatusCode::UNKNOWN, "election: not leader"});
+      return exchange.End({RpcCode::kUnknown, "election: not leader"});
     }
     node.Fill(*response.mutable_header(), outcome.result.revision);
     exchange.End(status);
@@ -210,11 +209,11 @@ void AnswerLeader(const EtcdNode& node, Exchange& exchange,
         return exchange.End(EtcdStatusOf(leader.error()));
       }
       if (!*leader) {
-        return exchange.End({grpc::StatusCode::UNKNOWN, "election: no leader"});
+        return exchange.End({RpcCode::kUnknown, "election: no leader"});
       }
       node.Fill(*response.mutable_header());
       *response.mutable_kv() = **leader;
-      exchange.End(grpc::Status::OK);
+      exchange.End(RpcStatus{});
     });
   });
 }

@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/etcd/login_throttle.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-
 #include <algorithm>
 #include <string_view>
 
 #include "base/hash.h"
 #include "base/random.h"
+#include "rpc/socket_address.h"
 
 namespace firn::server {
 namespace {
 
 constexpr int kCountMax = 10;  // Forgotten within five minutes.
-constexpr std::size_t kNetworkBytes = 8;
 
 std::chrono::nanoseconds DelayAfter(int failures) {
   if (failures < LoginThrottle::kFreeFailures) {
@@ -22,21 +19,6 @@ std::chrono::nanoseconds DelayAfter(int failures) {
   }
   const auto grown = LoginThrottle::kDelayMin * (1 << (failures - LoginThrottle::kFreeFailures));
   return std::min(grown, LoginThrottle::kDelayMax);
-}
-
-// Who has one address of IPv6 has 2^64: they count as one.
-std::string NetworkOf(std::string_view address) {
-  for (const std::string_view bracket : {"[", "%5B"}) {
-    if (address.starts_with(bracket)) {
-      address.remove_prefix(bracket.size());
-    }
-  }
-  const std::string plain(address.substr(0, address.find_first_of("]%")));
-  in6_addr parsed{};
-  if (::inet_pton(AF_INET6, plain.c_str(), &parsed) != 1 || IN6_IS_ADDR_V4MAPPED(&parsed) != 0) {
-    return plain;
-  }
-  return {reinterpret_cast<const char*>(parsed.s6_addr), kNetworkBytes};
 }
 
 }  // namespace

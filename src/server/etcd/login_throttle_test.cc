@@ -70,9 +70,9 @@ TEST_F(LoginThrottleTest, FailuresAreForgotten) {
 
 TEST_F(LoginThrottleTest, ANetworkOfIpv6CountsAsOneAddress) {
   for (int i = 0; i < 10; ++i) {
-    Guess("root", "[2001:db8:0:1::" + std::to_string(i) + "]");
+    Guess("root", "2001:db8:0:1::" + std::to_string(i));
   }
-  EXPECT_EQ(throttle_.Reserve("root", "%5B2001:db8:0:1::99%5D"), LoginThrottle::kDelayMax);
+  EXPECT_EQ(throttle_.Reserve("root", "2001:db8:0:1::99"), LoginThrottle::kDelayMax);
   EXPECT_EQ(throttle_.Reserve("root", "2001:db8:0:2::1"), nanoseconds(0));
 }
 

@@ -61,7 +61,7 @@ void HashAndEnd(const EtcdNode& node, Exchange& exchange, std::int64_t revision,
     node.Fill(*response.mutable_header(), now.state.revision);
     response.set_hash(*hash);
     fill(now.state);
-    exchange.End(grpc::Status::OK);
+    exchange.End(RpcStatus{});
   });
 }
 
@@ -97,7 +97,7 @@ void AnswerStatus(const EtcdNode& node, Exchange& exchange, const etcdserverpb::
     if (status.needs_space) {
       response.add_errors("the disk is full");
     }
-    exchange.End(grpc::Status::OK);
+    exchange.End(RpcStatus{});
   });
 }
 
@@ -110,14 +110,14 @@ void AnswerAlarm(const EtcdNode& node, Exchange& exchange, const etcdserverpb::A
     alarm.set_memberid(node.node.id().value);
     alarm.set_alarm(etcdserverpb::NOSPACE);
   }
-  exchange.End(grpc::Status::OK);
+  exchange.End(RpcStatus{});
 }
 
 void AnswerDefragment(const EtcdNode& node, Exchange& exchange,
                       const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
   node.Fill(*response.mutable_header());
-  exchange.End(grpc::Status::OK);
+  exchange.End(RpcStatus{});
 }
 
 void AnswerHash(const EtcdNode& node, Exchange& exchange, const etcdserverpb::HashRequest&,
@@ -156,7 +156,7 @@ void AnswerMoveLeader(const EtcdNode& node, Exchange& exchange,
            [&node, &exchange, &response](bool holds, const ReplicaStatus&) {
              exchange.Post([&node, &exchange, &response, holds] {
                node.Fill(*response.mutable_header());
-               exchange.End(holds ? grpc::Status::OK : StatusOf(EtcdError::kTimeout));
+               exchange.End(holds ? RpcStatus{} : StatusOf(EtcdError::kTimeout));
              });
            }});
   node.node.replica.TransferLeadership(to);

@@ -12,20 +12,29 @@
 #include "server/etcd/snapshot_methods.h"
 #include "server/etcd/watch_stream.h"
 #include "server/rpc/duplex_call.h"
-#include "server/rpc/exchange_call.h"
+#include "server/rpc/unary_call.h"
 
 namespace firn::server {
 namespace {
 
 using namespace etcdserverpb;  // Of its messages alone.
+using google::protobuf::Message;
 
-// Calls asked for in advance, in each loop: of what is called all the time, and of the rest.
-constexpr std::size_t kAheadMany = 128;
-constexpr std::size_t kAheadFew = 2;
+// A unary call that is answered like its JSON counterpart.
+class EtcdCall final : public UnaryCall {
+ public:
+  EtcdCall(const ServingNode& node, Method method, const MethodHandler* handler)
+      : UnaryCall(node, method), handler_(*handler) {}
 
-std::size_t AheadOf(Method method) {
-  return KindOf(method) == CallKind::kOther ? kAheadFew : kAheadMany;
-}
+ private:
+  Message& request() override { return *request_; }
+  const Message& response() const override { return *response_; }
+  void Begin() override { handler_.answer(*this, *request_, *response_); }
+
+  const MethodHandler& handler_;
+  const std::unique_ptr<Message> request_{handler_.request->New()};
+  const std::unique_ptr<Message> response_{handler_.response->New()};
+};
 
 bool WantsLeader(const Caller& caller) { return caller.Metadata("hasleader") == "true"; }
 
@@ -33,24 +42,26 @@ bool WantsLeader(const Caller& caller) { return caller.Metadata("hasleader") == 
 
 template <typename Request, typename Response>
 void MethodTable::Add(Method method, Paths paths, Answer<Request, Response> answer) {
-  using Call = ExchangeCall<Request, Response>;
-  const typename Call::Answer bound =
-      [&node = node_, answer](Exchange& exchange, const Request& request, Response& response) {
-        answer(node, exchange, request, response);
-      };
-  service_.AddUnary<Call>(PathOf(method), AheadOf(method), UnaryCall::Kind{node_.node, method},
-                          bound);
+  AddUnary(method, paths,
+           {.request = &Request::default_instance(),
+            .response = &Response::default_instance(),
+            .answer = [&node = node_, answer](Exchange& exchange, const Message& request,
+                                              Message& response) {
+              answer(node, exchange, static_cast<const Request&>(request),
+                     static_cast<Response&>(response));
+            }});
+}
+
+void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
+  const MethodHandler& unguarded = unary_.emplace_back(handler);
+  AddMethod<EtcdCall>(grpc_, node_.node, method, &unguarded);  // UnaryCall runs the guard.
+  handler.answer = [this, method, &unguarded](Exchange& exchange, const Message& request,
+                                              Message& response) {
+    node_.node.guard.Run(method, exchange, request,
+                         [&] { unguarded.answer(exchange, request, response); });
+  };
   for (const char* path : paths) {
-    json_[path] = {
-        .request = &Request::default_instance(),
-        .response = &Response::default_instance(),
-        .answer = [this, method, bound](Exchange& exchange,
-                                        const google::protobuf::Message& request,
-                                        google::protobuf::Message& response) {
-          node_.node.guard.Run(method, exchange, request, [bound, &exchange, &request, &response] {
-            bound(exchange, static_cast<const Request&>(request), static_cast<Response&>(response));
-          });
-        }};
+    json_[path] = handler;
   }
 }
 
@@ -74,8 +85,8 @@ void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool ans
                              .outbox = outbox,
                              .handler = handle(node, credentials, outbox)}));
   };
-  service_.AddStreams<DuplexCall<Request>>(PathOf(method), kAheadFew,
-                                           UnaryCall::Kind{node_.node, method}, bound);
+  const Message* prototype = &Request::default_instance();
+  AddMethod<DuplexCall>(grpc_, node_.node, method, prototype, bound);
   for (const char* path : paths) {
     json_[path] = {.request = &Request::default_instance(),
                    .response = &Response::default_instance(),
@@ -199,7 +210,7 @@ void MethodTable::AddLocks() {
 }
 
 // Clients from before 3.4 call the same by an older name.
-const JsonMethod* MethodTable::Find(std::string_view path) const {
+const MethodHandler* MethodTable::Find(std::string_view path) const {
   for (const std::string_view version : {"/v3", "/v3beta"}) {
     if (path.starts_with(version) && path.substr(version.size()).starts_with('/')) {
       const auto found = json_.find(path.substr(version.size()));

@@ -6,20 +6,21 @@
 
 #include <google/protobuf/message.h>
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "rpc/server_call.h"
 #include "server/etcd/etcd_node.h"
 #include "server/rpc/guarded_stream.h"
-#include "server/rpc/named_service.h"
 
 namespace firn::server {
 
-// A method as the JSON gateway calls it.
-struct JsonMethod {
+// A method with the types of its messages erased.
+struct MethodHandler {
   // Types of the messages: their defaults, which live for ever.
   const google::protobuf::Message* request = nullptr;
   const google::protobuf::Message* response = nullptr;
@@ -35,10 +36,9 @@ class MethodTable {
   // `node` outlives the table and its service.
   explicit MethodTable(const EtcdNode& node);
 
-  // Once.
-  CallService TakeService() { return service_.Build(); }
+  const MethodMap& grpc_methods() const { return grpc_; }
   // Null: there is none.
-  const JsonMethod* Find(std::string_view path) const;
+  const MethodHandler* Find(std::string_view path) const;
 
  private:
   using Paths = std::initializer_list<const char*>;
@@ -56,12 +56,14 @@ class MethodTable {
 
   template <typename Request, typename Response>
   void Add(Method method, Paths paths, Answer<Request, Response> answer);
+  void AddUnary(Method method, Paths paths, MethodHandler handler);
   template <typename Request, typename Response>
   void AddStreams(Method method, Paths paths, Handle handle, bool answers_once = false);
 
   const EtcdNode& node_;
-  NamedServiceBuilder service_;
-  std::map<std::string, JsonMethod, std::less<>> json_;
+  std::deque<MethodHandler> unary_;
+  MethodMap grpc_;
+  std::map<std::string, MethodHandler, std::less<>> json_;
 };
 
 }  // namespace firn::server

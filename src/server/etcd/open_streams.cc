@@ -23,7 +23,7 @@ void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) 
   streams_.push_back({.outbox = stream, .needs_leader = needs_leader});
 }
 
-void OpenStreams::EndAll(const grpc::Status& status) {
+void OpenStreams::EndAll(const RpcStatus& status) {
   std::vector<Stream> streams;
   {
     MutexLock lock(mutex_);
@@ -36,7 +36,7 @@ void OpenStreams::EndAll(const grpc::Status& status) {
   }
 }
 
-void OpenStreams::NoteLeader(bool has_leader, const grpc::Status& without) {
+void OpenStreams::NoteLeader(bool has_leader, const RpcStatus& without) {
   std::vector<std::weak_ptr<Outbox>> ended;
   {
     MutexLock lock(mutex_);

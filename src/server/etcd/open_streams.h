@@ -21,14 +21,14 @@ class OpenStreams {
   explicit OpenStreams(const Clock& clock) : clock_(clock) {}
 
   void Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) FIRN_EXCLUDES(mutex_);
-  void EndAll(const grpc::Status& status) FIRN_EXCLUDES(mutex_);
+  void EndAll(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
   // Whether there was a leader since the start: before, a stream may wait for the first.
   bool has_had_leader() const FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     return has_had_leader_;
   }
   // To be called now and then, with whether there is a leader.
-  void NoteLeader(bool has_leader, const grpc::Status& without) FIRN_EXCLUDES(mutex_);
+  void NoteLeader(bool has_leader, const RpcStatus& without) FIRN_EXCLUDES(mutex_);
 
  private:
   struct Stream {

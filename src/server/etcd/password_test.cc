@@ -14,8 +14,6 @@
 namespace firn::server::password_test {
 namespace {
 
-using grpc::StatusCode;
-
 TEST(Password, IsKnownByItsHash) {
   const std::string hash = HashPassword("secret");
   EXPECT_TRUE(IsPassword("secret", hash));
@@ -37,7 +35,7 @@ class PasswordWorkTest : public testing::Test {
   // Keeps the only thread busy until `go_on_`.
   void Occupy() {
     std::promise<void> begun;
-    work_.Run([&](const grpc::Status&) {
+    work_.Run([&](const RpcStatus&) {
       begun.set_value();
       go_on_.get_future().wait();
     });
@@ -53,18 +51,18 @@ TEST_F(PasswordWorkTest, WhatDoesNotFitIntoTheQueueIsRefusedAtOnce) {
   Occupy();
   std::atomic<std::size_t> done = 0;
   for (std::size_t i = 0; i < PasswordWork::kQueuedMax; ++i) {
-    work_.Run([&done](const grpc::Status& status) { done += status.ok() ? 1 : 0; });
+    work_.Run([&done](const RpcStatus& status) { done += status.ok() ? 1 : 0; });
   }
-  StatusCode code = StatusCode::OK;
-  work_.Run([&code](const grpc::Status& status) { code = status.error_code(); });
-  EXPECT_EQ(code, StatusCode::RESOURCE_EXHAUSTED);
+  RpcCode code = RpcCode::kOk;
+  work_.Run([&code](const RpcStatus& status) { code = status.code; });
+  EXPECT_EQ(code, RpcCode::kResourceExhausted);
   go_on_.set_value();
   std::promise<void> last;
   // The queue has room again, at the latest when its tasks are done.
   while (done < PasswordWork::kQueuedMax) {
     std::this_thread::yield();
   }
-  work_.Run([&last](const grpc::Status& status) {
+  work_.Run([&last](const RpcStatus& status) {
     EXPECT_TRUE(status.ok());
     last.set_value();
   });
@@ -72,30 +70,30 @@ TEST_F(PasswordWorkTest, WhatDoesNotFitIntoTheQueueIsRefusedAtOnce) {
 }
 
 TEST_F(PasswordWorkTest, ADelayedTaskRunsWhenItIsDue) {
-  std::promise<StatusCode> ran;
-  std::future<StatusCode> code = ran.get_future();
+  std::promise<RpcCode> ran;
+  std::future<RpcCode> code = ran.get_future();
   work_.RunAfter(std::chrono::seconds(2),
-                 [&ran](const grpc::Status& status) { ran.set_value(status.error_code()); });
+                 [&ran](const RpcStatus& status) { ran.set_value(status.code); });
   clock_.Advance(std::chrono::seconds(1));
   work_.Poll();
   EXPECT_EQ(code.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
   clock_.Advance(std::chrono::seconds(1));
   work_.Poll();
-  EXPECT_EQ(code.get(), StatusCode::OK);
+  EXPECT_EQ(code.get(), RpcCode::kOk);
 }
 
 TEST_F(PasswordWorkTest, AStopEndsWhatWaits) {
-  std::vector<StatusCode> codes;
-  const auto note = [&codes](const grpc::Status& status) { codes.push_back(status.error_code()); };
+  std::vector<RpcCode> codes;
+  const auto note = [&codes](const RpcStatus& status) { codes.push_back(status.code); };
   work_.RunAfter(std::chrono::seconds(2), note);
   Occupy();
-  std::promise<StatusCode> queued;
-  work_.Run([&queued](const grpc::Status& status) { queued.set_value(status.error_code()); });
+  std::promise<RpcCode> queued;
+  work_.Run([&queued](const RpcStatus& status) { queued.set_value(status.code); });
   work_.Stop();
   work_.RunAfter(std::chrono::seconds(2), note);
-  EXPECT_EQ(codes, (std::vector<StatusCode>{StatusCode::UNAVAILABLE, StatusCode::UNAVAILABLE}));
+  EXPECT_EQ(codes, (std::vector<RpcCode>{RpcCode::kUnavailable, RpcCode::kUnavailable}));
   go_on_.set_value();
-  EXPECT_EQ(queued.get_future().get(), StatusCode::UNAVAILABLE);
+  EXPECT_EQ(queued.get_future().get(), RpcCode::kUnavailable);
 }
 
 }  // namespace

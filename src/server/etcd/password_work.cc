@@ -10,8 +10,8 @@
 namespace firn::server {
 namespace {
 
-grpc::Status TooManyPasswords() {
-  return {grpc::StatusCode::RESOURCE_EXHAUSTED,
+RpcStatus TooManyPasswords() {
+  return {RpcCode::kResourceExhausted,
           "etcdserver: too many requests: other passwords are being checked; try again later"};
 }
 
@@ -23,7 +23,7 @@ PasswordWork::PasswordWork(const Clock& clock, std::size_t threads_max)
 void PasswordWork::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
   const auto run = [this, shared] {
-    (*shared)(is_stopping_ ? StatusOf(EtcdError::kStopped) : grpc::Status::OK);
+    (*shared)(is_stopping_ ? StatusOf(EtcdError::kStopped) : RpcStatus{});
   };
   if (!threads_.PostUnlessBusy(kQueuedMax, run)) {
     (*shared)(TooManyPasswords());
@@ -31,7 +31,7 @@ void PasswordWork::Run(Task task) {
 }
 
 void PasswordWork::RunAfter(std::chrono::nanoseconds delay, Task task) {
-  grpc::Status refusal = TooManyPasswords();
+  RpcStatus refusal = TooManyPasswords();
   {
     MutexLock lock(mutex_);
     if (is_stopping_) {

@@ -5,8 +5,6 @@
 // thread. Thread-safe.
 #pragma once
 
-#include <grpcpp/support/status.h>
-
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -15,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "rpc/status.h"
 #include "server/support/worker_pool.h"
 
 namespace firn::server {
@@ -23,7 +22,7 @@ class PasswordWork {
  public:
   // Gets OK on one of the threads. Else it is not to hash anything, and gets the reason: there is
   // no room for it, or the server ends.
-  using Task = std::function<void(const grpc::Status& status)>;
+  using Task = std::function<void(const RpcStatus& status)>;
   static constexpr std::size_t kQueuedMax = 500;
   static constexpr std::size_t kDelayedMax = 1'000;
 

@@ -95,7 +95,7 @@ void QueueMember::PutKey() {
       .key = place_.key, .value = value_, .lease = static_cast<std::uint64_t>(place_.lease)}});
   txn.failure.push_back({etcd::Put{.key = place_.key, .value = value_, .keeps_lease = true}});
   Submit(node_, *this, txn, auth_revision_, [own = shared_from_this()](const EtcdOutcome& outcome) {
-    const grpc::Status status =
+    const RpcStatus status =
         outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status;
     status.ok() ? own->FindPlace() : own->End(status);
   });
@@ -124,10 +124,10 @@ void QueueMember::Look() {
     return End(EtcdStatusOf(own ? before.error() : own.error()));
   }
   if (!*own || (*own)->create_revision() != static_cast<std::int64_t>(place_.revision)) {
-    return End({grpc::StatusCode::UNKNOWN, "mutex: session is expired"});
+    return End({RpcCode::kUnknown, "mutex: session is expired"});
   }
   if (!*before) {
-    return End(grpc::Status::OK);
+    return End(RpcStatus{});
   }
   AwaitEndOf((*before)->key(), now.state.revision);
 }
@@ -162,7 +162,7 @@ bool QueueMember::IsWaiting() const {
   return then_ != nullptr;
 }
 
-void QueueMember::End(const grpc::Status& status) {
+void QueueMember::End(const RpcStatus& status) {
   Then then;
   {
     MutexLock lock(mutex_);

@@ -27,7 +27,7 @@ class QueueMember final : public etcd::WatchReceiver,
     std::int64_t lease = 0;
   };
   // Its turn has come, or why it never will. Called once, unless it leaves; from a worker.
-  using Then = std::function<void(const grpc::Status&, const Place&)>;
+  using Then = std::function<void(const RpcStatus&, const Place&)>;
 
   // Without a lease (0) it gets one of a minute, which is renewed while it waits.
   // `auth_revision`: at which the caller was permitted to wait.
@@ -46,7 +46,7 @@ class QueueMember final : public etcd::WatchReceiver,
   void Look() FIRN_EXCLUDES(mutex_);
 
   void AwaitEndOf(const std::string& key, std::uint64_t revision) FIRN_EXCLUDES(mutex_);
-  void End(const grpc::Status& status) FIRN_EXCLUDES(mutex_);
+  void End(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
   void KeepLease();
   bool IsWaiting() const FIRN_EXCLUDES(mutex_);
 

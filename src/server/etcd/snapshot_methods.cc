@@ -47,7 +47,7 @@ class SnapshotSender final : public StreamHandler,
 
   void Receive(const google::protobuf::Message&, const Access&) override {
     if (std::exchange(has_begun_, true)) {
-      return outbox_->End({grpc::StatusCode::INVALID_ARGUMENT, "one request for each snapshot"});
+      return outbox_->End({RpcCode::kInvalidArgument, "one request for each snapshot"});
     }
     node_.node.copying.Post([own = shared_from_this()] {
       if (const Result<void> written = own->WriteFile(); !written) {
@@ -109,7 +109,7 @@ class SnapshotSender final : public StreamHandler,
       if (part->empty()) {
         Send(sum_.Take(), 0);
         file_.reset();
-        return outbox_->End(grpc::Status::OK);
+        return outbox_->End(RpcStatus{});
       }
       sum_.Add(*part);
       offset_ += part->size();
@@ -150,12 +150,12 @@ void AnswerImport(const EtcdNode& node, Exchange& exchange, const v1::ImportRequ
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
   if (!decoded || !IsOfImport(decoded->command)) {
-    return exchange.End({grpc::StatusCode::INVALID_ARGUMENT,
-                         "this is no part of an import: use `firn etcd import`"});
+    return exchange.End(
+        {RpcCode::kInvalidArgument, "this is no part of an import: use `firn etcd import`"});
   }
   Submit(node, exchange, decoded->command, [&exchange, &response](const EtcdOutcome& outcome) {
     if (outcome.status.ok() && outcome.result.refusal != etcd::Refusal::kNone) {
-      response.set_refusal(StatusOf(outcome.result.refusal).error_message());
+      response.set_refusal(StatusOf(outcome.result.refusal).message);
     }
     exchange.End(outcome.status);
   });

@@ -58,23 +58,18 @@ class EventsMessage {
     }
     PutVarint(bytes_, event->size());
     Cut();
-    using Holder = etcd::SharedEvent;
-
-    slices_.emplace_back(
-        const_cast<char*>(event->data()), event->size(),
-        [](void* holder) { const std::unique_ptr<Holder> ends(static_cast<Holder*>(holder)); },
-        std::make_unique<Holder>(event).release());
+    message_.AppendShared(event);
   }
-  grpc::ByteBuffer Take() {
+  Rope Take() {
     Cut();
-    return {slices_.data(), slices_.size()};
+    return std::move(message_);
   }
 
  private:
-  void Cut() { slices_.emplace_back(std::exchange(bytes_, {})); }
+  void Cut() { message_.Append(Rope(std::exchange(bytes_, {}))); }
 
   std::string bytes_;
-  std::vector<grpc::Slice> slices_;
+  Rope message_;
 };
 
 }  // namespace
@@ -91,21 +86,21 @@ void WatchStream::Receive(const google::protobuf::Message& message, const Access
 }
 
 // As the Go client compares it, to see whether another token would help.
-std::string InGo(const grpc::Status& status) {
+std::string InGo(const RpcStatus& status) {
   const auto code = [&status] {
-    switch (status.error_code()) {
-      case grpc::StatusCode::UNAUTHENTICATED: return "Unauthenticated";
-      case grpc::StatusCode::PERMISSION_DENIED: return "PermissionDenied";
-      case grpc::StatusCode::INVALID_ARGUMENT: return "InvalidArgument";
-      case grpc::StatusCode::FAILED_PRECONDITION: return "FailedPrecondition";
+    switch (status.code) {
+      case RpcCode::kUnauthenticated: return "Unauthenticated";
+      case RpcCode::kPermissionDenied: return "PermissionDenied";
+      case RpcCode::kInvalidArgument: return "InvalidArgument";
+      case RpcCode::kFailedPrecondition: return "FailedPrecondition";
       default: return "Unknown";
     }
   };
-  return std::string("rpc error: code = ") + code() + " desc = " + status.error_message();
+  return std::string("rpc error: code = ") + code() + " desc = " + status.message;
 }
 
 // The others go on.
-bool WatchStream::ReceiveRefused(const grpc::Status& status) {
+bool WatchStream::ReceiveRefused(const RpcStatus& status) {
   Refuse(InGo(status));
   return true;
 }

@@ -25,7 +25,7 @@ class WatchStream final : public StreamHandler,
       : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
 
   void Receive(const google::protobuf::Message& request, const Access& access) override;
-  bool ReceiveRefused(const grpc::Status& status) override;
+  bool ReceiveRefused(const RpcStatus& status) override;
   void Leave() override FIRN_EXCLUDES(mutex_);
   void HasRoomAgain() override { node_.hub.NoteRoom(); }
 

@@ -2,16 +2,13 @@
 #pragma once
 
 #include <google/protobuf/message_lite.h>
-#include <grpcpp/support/byte_buffer.h>
 
-#include <cstdint>
+#include "rpc/rope.h"
 
 namespace firn::server {
 
-inline grpc::ByteBuffer Encode(const google::protobuf::MessageLite& message) {
-  const grpc::Slice slice(message.ByteSizeLong());
-  message.SerializeWithCachedSizesToArray(const_cast<std::uint8_t*>(slice.begin()));
-  return {&slice, 1};
+inline Rope Encode(const google::protobuf::MessageLite& message) {
+  return Rope(message.SerializeAsString());
 }
 
 }  // namespace firn::server

@@ -1,24 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/http/connection_quota.h"
 
-#include <arpa/inet.h>
-
-#include <algorithm>
-#include <array>
 #include <utility>
 
-namespace firn::server {
+#include "rpc/socket_address.h"
 
-std::string NetworkOf(const std::string& address) {
-  in6_addr six{};
-  if (::inet_pton(AF_INET6, address.c_str(), &six) != 1) {
-    return address;
-  }
-  std::fill_n(six.s6_addr + 8, 8, std::uint8_t{0});
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  ::inet_ntop(AF_INET6, &six, text.data(), text.size());
-  return text.data();
-}
+namespace firn::server {
 
 // Without a network, of all.
 std::optional<ConnectionQuota::Id> ConnectionQuota::LongestWaiting(const Network* network) const {

@@ -59,8 +59,4 @@ class ConnectionQuota {
   Turn next_turn_ = 0;
 };
 
-// Whose limit an address counts to: its own, and of IPv6 that of the 2^64 addresses of its network,
-// which are commonly one customer's.
-std::string NetworkOf(const std::string& address);
-
 }  // namespace firn::server

@@ -209,6 +209,7 @@ void HttpConnection::Handle() {
   phase_ = Phase::kAnswering;
   read_deadline_ = EventLoop::kNever;
   has_begun_answer_ = false;
+  socket_.NoteRequest();
   service_.quota.BeginAnswer(id_);
   writer_.reset(new ResponseWriter(service_.limits.stream_bytes_max,
                                    [mailbox = service_.loop.mailbox(), link = link_] {

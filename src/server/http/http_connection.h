@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/connections/event_loop.h"
-#include "server/connections/stream_socket.h"
+#include "rpc/event_loop.h"
+#include "rpc/stream_socket.h"
 #include "server/http/connection_quota.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_message.h"

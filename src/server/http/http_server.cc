@@ -11,8 +11,8 @@
 
 #include "base/mutex.h"
 #include "base/propagate.h"
-#include "server/connections/server_tls.h"
-#include "server/connections/stream_socket.h"
+#include "rpc/server_tls.h"
+#include "rpc/stream_socket.h"
 #include "server/http/connection_quota.h"
 #include "server/http/http_connection.h"
 
@@ -40,20 +40,19 @@ class HttpServer::Implementation {
       : setup_(std::move(setup)), tls_(std::move(tls)), quota_(setup_.limits) {}
   ~Implementation() { Stop(); }
 
-  void Serve(posix::Descriptor connection) {
-    const auto held = std::make_shared<posix::Descriptor>(std::move(connection));
-    setup_.loop.Post([this, held] { Take(std::move(*held)); });
+  void Serve(std::shared_ptr<AcceptedSocket> socket) {
+    setup_.loop.Post([this, socket = std::move(socket)] { Take(socket); });
   }
 
  private:
   using Id = ConnectionQuota::Id;
 
-  void Take(posix::Descriptor descriptor) {
+  void Take(const std::shared_ptr<AcceptedSocket>& accepted) {
     if (service_.is_stopping) {
       return;
     }
-    NoticeVanishedClients(descriptor.get());
-    StreamSocket socket(std::move(descriptor), tls_->Get());
+    NoticeVanishedClients(accepted->descriptor());
+    StreamSocket socket(accepted, tls_->Get());
     const Id id = next_id_++;
     const ConnectionQuota::Admission admission = quota_.Admit(id, socket.address());
     if (admission.evicted) {
@@ -143,8 +142,8 @@ HttpServer::HttpServer(std::unique_ptr<Implementation> implementation)
     : implementation_(std::move(implementation)) {}
 HttpServer::~HttpServer() = default;
 
-void HttpServer::Serve(posix::Descriptor connection) {
-  implementation_->Serve(std::move(connection));
+void HttpServer::Serve(std::shared_ptr<AcceptedSocket> socket) {
+  implementation_->Serve(std::move(socket));
 }
 
 }  // namespace firn::server

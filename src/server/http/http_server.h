@@ -9,8 +9,8 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
-#include "io/posix_descriptor.h"
-#include "server/connections/event_loop.h"
+#include "rpc/connection_table.h"
+#include "rpc/event_loop.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_message.h"
 #include "server/http/response_writer.h"
@@ -40,7 +40,7 @@ class HttpServer {
   HttpServer& operator=(const HttpServer&) = delete;
 
   // A socket that does not block. Any thread.
-  void Serve(posix::Descriptor connection);
+  void Serve(std::shared_ptr<AcceptedSocket> socket);
 
  private:
   class Implementation;

@@ -14,8 +14,8 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "server/connections/client_listener.h"
-#include "server/connections/connection_table.h"
+#include "rpc/client_listener.h"
+#include "rpc/connection_table.h"
 #include "server/http/http_server.h"
 #include "server/peer/peer_testing.h"
 
@@ -81,12 +81,12 @@ class TestHttpServer {
                            .tls = tls,
                            .client_certificates = client_certificates})
             .value();
-    listener_->Start({.connections = connections_, .take = [this](int, posix::Descriptor socket) {
-                        server_->Serve(std::move(socket));
-                        MutexLock lock(mutex_);
-                        ++taken_;
-                        changed_.NotifyAll();
-                      }});
+    listener_->Start(clock_, {.total = 10'000}, [this](std::shared_ptr<AcceptedSocket> socket) {
+      server_->Serve(std::move(socket));
+      MutexLock lock(mutex_);
+      ++taken_;
+      changed_.NotifyAll();
+    });
   }
   ~TestHttpServer() { Stop(); }
 
@@ -141,7 +141,6 @@ class TestHttpServer {
   ConditionVariable changed_;
   std::deque<Asked> asked_ FIRN_GUARDED_BY(mutex_);
   std::size_t taken_ FIRN_GUARDED_BY(mutex_) = 0;  // Connections.
-  ConnectionTable connections_{clock_, 10'000};
   std::unique_ptr<ClientListener> listener_ = ClientListener::Bind("127.0.0.1:0").value();
   std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", clock_).value();
   std::unique_ptr<HttpServer> server_;

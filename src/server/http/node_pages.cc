@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "base/propagate.h"
-#include "server/connections/connection_table.h"
-#include "server/connections/event_loop.h"
+#include "rpc/event_loop.h"
 #include "server/http/http_server.h"
 #include "server/support/worker_pool.h"
 
@@ -63,10 +62,7 @@ HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>&
 // Ends backwards: nothing is accepted, then rendered, then answered.
 class NodePages::Implementation {
  public:
-  explicit Implementation(Setup setup)
-      : setup_(std::move(setup)),
-        // Above the server's own limit, which makes room where this one refuses.
-        connections_(setup_.clock, 2 * setup_.limits.connections_max) {}
+  explicit Implementation(Setup setup) : setup_(std::move(setup)) {}
   ~Implementation() { setup_.listener->Stop(); }
 
   Result<void> Start() {
@@ -79,10 +75,10 @@ class NodePages::Implementation {
                                                       Handle(request, std::move(writer));
                                                     },
                                                 .limits = setup_.limits}));
-    setup_.listener->Start(
-        {.connections = connections_, .take = [this](int, posix::Descriptor connection) {
-           server_->Serve(std::move(connection));
-         }});
+    // Above the server's own limit, which makes room where this one refuses.
+    const std::size_t limit = 2 * setup_.limits.connections_max;
+    setup_.listener->Start(setup_.clock, {.total = limit, .per_client = limit},
+                           std::bind_front(&HttpServer::Serve, server_.get()));
     return {};
   }
 
@@ -97,7 +93,6 @@ class NodePages::Implementation {
   }
 
   const Setup setup_;
-  ConnectionTable connections_;
   std::unique_ptr<EventLoop> loop_;
   std::unique_ptr<HttpServer> server_;
   WorkerPool renderer_{"firn-render", 1};

@@ -39,30 +39,28 @@ std::string_view ReasonOf(Access::Denial denial) {
 
 Refusal DenialOf(Method method, const std::string& user, Access::Denial denial) {
   if (denial == Access::Denial::kNobody && method == Method::kAddMember) {
-    return {.code = grpc::StatusCode::UNAUTHENTICATED,
+    return {.code = RpcCode::kUnauthenticated,
             .text =
                 "users are enabled: a node joins with a certificate (--peer-tls-certificate) or a "
                 "token of root (--join-token-file)"};
   }
   if (denial == Access::Denial::kNobody) {
-    return {.code = grpc::StatusCode::UNAUTHENTICATED,
+    return {.code = RpcCode::kUnauthenticated,
             .text =
                 "users are enabled: send a token (`firn etcd token` gets one, `--token` takes it) "
                 "as metadata `token`, or show a certificate"};
   }
   if (denial == Access::Denial::kBadToken) {
-    return {.code = grpc::StatusCode::UNAUTHENTICATED,
+    return {.code = RpcCode::kUnauthenticated,
             .text = "the token is not valid any more: ask for a new one"};
   }
-  return {.code = grpc::StatusCode::PERMISSION_DENIED,
+  return {.code = RpcCode::kPermissionDenied,
           .text = "permission denied: " + std::string(Name(method)) + " needs " +
                   std::string(RuleOf(method).needs) + ", which no role of user \"" + user +
                   "\" permits"};
 }
 
-AccessGuard::Verdict VerdictOf(const Refusal& refusal) {
-  return {.status = StatusOf(refusal), .trailing_metadata = MetadataOf(refusal)};
-}
+AccessGuard::Verdict VerdictOf(const Refusal& refusal) { return {.status = StatusOf(refusal)}; }
 
 }  // namespace
 
@@ -96,9 +94,6 @@ void AccessGuard::Ask(Exchange& exchange, bool has_changed) const {
          .has_changed = has_changed},
         exchange, [&exchange](const Verdict& verdict) {
           if (!verdict.status.ok()) {
-            for (const auto& [name, value] : verdict.trailing_metadata) {
-              exchange.AddTrailingMetadata(name, value);
-            }
             return exchange.End(verdict.status);
           }
           exchange.access_ = verdict.access;
@@ -176,22 +171,22 @@ std::optional<AccessGuard::Verdict> AccessGuard::TryToDecide(const Question& que
   if (query.needs_store() && !may_wait) {
     return std::nullopt;
   }
-  return Verdict{.status = grpc::Status::OK, .access = *std::move(access)};
+  return Verdict{.status = RpcStatus{}, .access = *std::move(access)};
 }
 
 AccessGuard::Verdict AccessGuard::DecideByProof(const Question& question) const {
   const Result<std::shared_ptr<const NodeProof>> proof =
       setup_.proofs.Check(question.request, question.credentials.node_proof);
   if (proof) {
-    return {.status = grpc::Status::OK, .access = Access(*proof)};
+    return {.status = RpcStatus{}, .access = Access(*proof)};
   }
   setup_.log.NoteRefusal(question.method, "", question.credentials.address,
                          refusal_reason::kInvalidProof);
-  return VerdictOf({.code = grpc::StatusCode::UNAUTHENTICATED, .text = proof.error().context});
+  return VerdictOf({.code = RpcCode::kUnauthenticated, .text = proof.error().context});
 }
 
-grpc::Status AccessGuard::CheckNow(const Question& question) const {
-  return is_on() ? TryToDecide(question, true)->status : grpc::Status::OK;
+RpcStatus AccessGuard::CheckNow(const Question& question) const {
+  return is_on() ? TryToDecide(question, true)->status : RpcStatus{};
 }
 
 AccessGuard::Verdict AccessGuard::Refuse(const Question& question, const std::string& user,

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <google/protobuf/message.h>
-#include <grpcpp/support/status.h>
 
 #include <functional>
 #include <memory>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "replica/replica.h"
+#include "rpc/status.h"
 #include "server/rpc/access_control.h"
 #include "server/rpc/access_log.h"
 #include "server/rpc/access_rules.h"
@@ -37,8 +37,8 @@ class AccessGuard {
     const ClusterLevel& level;
     AccessLog& log;
     // Errors as clients of etcd compare them.
-    grpc::Status (*etcd_status_of_denial)(Access::Denial);
-    grpc::Status (*etcd_status_of_command)(CommandStatus);
+    RpcStatus (*etcd_status_of_denial)(Access::Denial);
+    RpcStatus (*etcd_status_of_command)(CommandStatus);
   };
   explicit AccessGuard(const Setup& setup) : setup_(setup) {}
 
@@ -53,8 +53,7 @@ class AccessGuard {
            std::function<void()> handler) const;
 
   struct Verdict {
-    grpc::Status status;  // Not OK: why the call is refused.
-    std::vector<std::pair<std::string, std::string>> trailing_metadata{};  // Of a refusal.
+    RpcStatus status;       // Not OK: why the call is refused.
     Access access{};        // At which it is permitted.
     bool is_fresh = false;  // The store holds all that was acknowledged before the call.
   };
@@ -70,7 +69,7 @@ class AccessGuard {
   void Admit(Question question, TaskRunner& runner, Then then) const;
 
   // By the users and roles as this member knows them. May wait for the disk.
-  grpc::Status CheckNow(const Question& question) const;
+  RpcStatus CheckNow(const Question& question) const;
 
  private:
   friend class Exchange;

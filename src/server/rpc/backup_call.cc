@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "firn/v1/storage.grpc.pb.h"
+#include "firn/v1/storage.pb.h"
 
 namespace firn::server {
 namespace {

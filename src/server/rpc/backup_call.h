@@ -13,11 +13,12 @@
 
 namespace firn::server {
 
-class BackupCall final : public StreamCall<v1::BackupRequest, v1::BackupResponse> {
+class BackupCall final : public StreamCall {
  public:
   using StreamCall::StreamCall;
 
  private:
+  google::protobuf::Message& request() override { return request_; }
   void Begin() override;
   void GoOn() override;
   void Accept();
@@ -25,6 +26,7 @@ class BackupCall final : public StreamCall<v1::BackupRequest, v1::BackupResponse
 
   CommandStatus status_ = CommandStatus::kStopped;
   std::unique_ptr<BackupSource> source_;
+  v1::BackupRequest request_;
   v1::BackupResponse response_;
 };
 

@@ -5,7 +5,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "firn/v1/cluster.grpc.pb.h"
+#include "firn/v1/cluster.pb.h"
 #include "server/rpc/member_authority.h"
 #include "server/rpc/operator_validation.h"
 #include "server/rpc/unary_call.h"
@@ -134,13 +134,13 @@ class ChangeCall final : public TypedCall<Request, Response> {
         {.kind = MembershipRequest::Kind::kRemove, .node = lost, .member = {}},
         [this, newcomer](const MembershipReply& reply) {
           reply_ = reply;
-          this->loop().Post([this, newcomer] {
+          this->Post([this, newcomer] {
             if (reply_.status == CommandStatus::kDone) {
               Change(newcomer);
             } else if (reply_.status == CommandStatus::kRefused) {  // It may be taken out later.
               this->Refuse(Overloaded(reply_.reason, kLaterMs));
             } else {
-              Finish();
+              Complete();
             }
           });
         });
@@ -149,7 +149,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
   void Change(const MembershipRequest& request) {
     this->node_.replica.ChangeMembership(request, [this](const MembershipReply& reply) {
       reply_ = reply;
-      this->loop().Post([this] { Finish(); });
+      this->Post([this] { Complete(); });
     });
   }
 
@@ -165,13 +165,13 @@ class ChangeCall final : public TypedCall<Request, Response> {
          .limit = kTransferMax,
          .done =
              [this](bool, const ReplicaStatus&) {
-               this->loop().Post(
+               this->Post(
                    [this] { this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership); });
              }});
     replica.TransferLeadership({});
   }
 
-  void Finish() {
+  void Complete() {
     const Replica& replica = this->node_.replica;
     if (reply_.status == CommandStatus::kNotLeader && IsForNewcomerWithToken()) {
       return Vouch();
@@ -195,10 +195,12 @@ class ChangeCall final : public TypedCall<Request, Response> {
     this->node_.workers.Post([this] {
       const Result<std::string> proof =
           this->node_.proofs.Prove(this->request_, ProofFor::kAdministrator);
+      RpcStatus status = StatusOf(RefusalOf(CommandStatus::kNotLeader, RequestKind::kMembership,
+                                            LeaderOf(this->node_.replica)));
       if (proof) {
-        this->AddTrailingMetadata(kNodeProofMetadata, *proof);
+        status.trailers.emplace_back(kNodeProofMetadata, *proof);
       }
-      this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership);
+      this->End(status);
     });
   }
 
@@ -236,7 +238,7 @@ class TransferCall final
                               .done =
                                   [this](bool holds, const ReplicaStatus& now) {
                                     leader_ = holds ? now.raft.leader : NodeId{};
-                                    loop().Post([this] { Finish(); });
+                                    Post([this] { Complete(); });
                                   }});
     replica.TransferLeadership(to);
   }
@@ -255,9 +257,9 @@ class TransferCall final
                                           " is no voter: name one of those that GetStatus shows");
   }
 
-  void Finish() {
+  void Complete() {
     if (leader_.value == 0) {
-      return Refuse({.code = grpc::StatusCode::UNAVAILABLE,
+      return Refuse({.code = RpcCode::kUnavailable,
                      .text = "leadership has not moved within " +
                              std::to_string(kTransferMax.count()) +
                              " s; look at the members' lag and activity, then ask again"});
@@ -288,10 +290,7 @@ void DescribeNode(const ServingNode& node, const NodeFacts& facts,
 
 }  // namespace
 
-CallService MakeClusterService(const ServingNode& node, const NodeFacts& facts) {
-  using Cluster = v1::ClusterService::AsyncService;
-  constexpr std::size_t kAhead = 2;
-  const auto kind = [&node](Method method) { return UnaryCall::Kind{node, method}; };
+void AddClusterService(MethodMap& methods, const ServingNode& node, const NodeFacts& facts) {
   using StatusCall = TaskCall<v1::GetStatusRequest, v1::GetStatusResponse>;
   using AddCall = ChangeCall<v1::AddMemberRequest, v1::AddMemberResponse>;
   using PromoteCall = ChangeCall<v1::PromoteMemberRequest, v1::PromoteMemberResponse>;
@@ -300,16 +299,11 @@ CallService MakeClusterService(const ServingNode& node, const NodeFacts& facts) 
     DescribeNode(node, facts, response);
     return std::optional<Refusal>();
   };
-  CallServiceBuilder<Cluster> service;
-  service
-      .Add<StatusCall>(&Cluster::RequestGetStatus, kAhead, kind(Method::kGetStatus),
-                       StatusCall::Length::kShort, describe)
-      .Add<AddCall>(&Cluster::RequestAddMember, kAhead, kind(Method::kAddMember))
-      .Add<PromoteCall>(&Cluster::RequestPromoteMember, kAhead, kind(Method::kPromoteMember))
-      .Add<RemoveCall>(&Cluster::RequestRemoveMember, kAhead, kind(Method::kRemoveMember))
-      .Add<TransferCall>(&Cluster::RequestTransferLeadership, kAhead,
-                         kind(Method::kTransferLeadership));
-  return service.Build();
+  AddMethod<StatusCall>(methods, node, Method::kGetStatus, StatusCall::Length::kShort, describe);
+  AddMethod<AddCall>(methods, node, Method::kAddMember);
+  AddMethod<PromoteCall>(methods, node, Method::kPromoteMember);
+  AddMethod<RemoveCall>(methods, node, Method::kRemoveMember);
+  AddMethod<TransferCall>(methods, node, Method::kTransferLeadership);
 }
 
 void Describe(const ReplicaStatus& status, const Identity& identity,

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "firn/v1/cluster.pb.h"
-#include "server/rpc/call_service.h"
+#include "rpc/server_call.h"
 #include "server/rpc/serving_node.h"
 
 namespace firn::server {
@@ -21,7 +21,7 @@ struct NodeFacts {
 };
 
 // `node` outlives the service.
-CallService MakeClusterService(const ServingNode& node, const NodeFacts& facts);
+void AddClusterService(MethodMap& methods, const ServingNode& node, const NodeFacts& facts);
 
 void Describe(const ReplicaStatus& status, const Identity& identity,
               v1::GetStatusResponse& response);

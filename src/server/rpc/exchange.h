@@ -4,16 +4,17 @@
 #pragma once
 
 #include <google/protobuf/message.h>
-#include <grpcpp/support/status.h>
 
 #include <functional>
 #include <memory>
 #include <string>
 
+#include "rpc/status.h"
 #include "server/rpc/access_control.h"
 #include "server/rpc/credentials.h"
 #include "server/rpc/outbox.h"
 #include "server/rpc/rpc_counts.h"
+#include "server/support/worker_pool.h"
 
 namespace firn::server {
 
@@ -42,9 +43,12 @@ class TaskRunner {
 class Exchange : public Caller, public TaskRunner {
  public:
   // With the response as it is, if the status is OK. Any thread.
-  virtual void End(const grpc::Status& status) = 0;
-  // Before the end; where there is no such thing it is dropped.
-  virtual void AddTrailingMetadata(const std::string&, const std::string&) {}
+  virtual void End(const RpcStatus& status) = 0;
+  // Runs a task that builds the response on a worker. The exchange may delay it while its client
+  // has many responses to read, or end without it if the client has gone. Any thread.
+  virtual void PostRead(WorkerPool& workers, std::function<void()> task) {
+    workers.Post(std::move(task));
+  }
 
   // What the caller was found to be permitted; all, where users are disabled.
   const Access& access() const { return access_; }

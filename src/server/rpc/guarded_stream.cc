@@ -15,7 +15,7 @@ void GuardedStream::Receive(const google::protobuf::Message& request) {
       return setup_.handler->Receive(request, Access());
     }
     if (waiting_.size() == kWaitingMax) {
-      return setup_.outbox->End({grpc::StatusCode::RESOURCE_EXHAUSTED,
+      return setup_.outbox->End({RpcCode::kResourceExhausted,
                                  "too many requests of this stream wait: send fewer at once"});
     }
     waiting_.emplace_back(request.New())->CopyFrom(request);

@@ -20,7 +20,7 @@ class StreamHandler {
   virtual ~StreamHandler() = default;
   virtual void Receive(const google::protobuf::Message& request, const Access& access) = 0;
   // False: the stream ends with this status.
-  virtual bool ReceiveRefused(const grpc::Status&) { return false; }
+  virtual bool ReceiveRefused(const RpcStatus&) { return false; }
   // The client says no more, but listens.
   virtual void ReceiveEnd() {}
   // The client is gone. Nothing is called after it.

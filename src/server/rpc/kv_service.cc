@@ -7,16 +7,12 @@
 
 #include <utility>
 
-#include "firn/v1/kv.grpc.pb.h"
+#include "firn/v1/kv.pb.h"
 #include "server/rpc/scan_calls.h"
 #include "server/rpc/write_validation.h"
 
 namespace firn::server {
 namespace {
-
-// Asked for in advance, of each method: a burst that finds too few waits a little in gRPC.
-constexpr std::size_t kAheadMany = 128;
-constexpr std::size_t kAheadFew = 8;
 
 template <typename Request, typename Response>
 class WriteCall final : public TypedCall<Request, Response> {
@@ -35,15 +31,14 @@ class WriteCall final : public TypedCall<Request, Response> {
     write_ = std::move(std::get<ValidatedWrite>(validated));
     const Access& access = this->access();
     const Author author{.user = access.user(), .auth_revision = access.revision()};
-    this->node_.replica.Submit(write_.AsCommand(author), MayForward(this->context_),
+    this->node_.replica.Submit(write_.AsCommand(author), this->MayForward(),
                                [this](const CommandReply& reply) {
                                  reply_ = reply;
-                                 this->loop().Post([this] { Finish(); });
+                                 this->Post([this] { Complete(); });
                                });
   }
 
-  void Finish() {
-    this->Cork();
+  void Complete() {
     if (reply_.status == CommandStatus::kDone &&
         reply_.outcome.code == Outcome::Code::kAuthChanged) {
       return this->Restart();
@@ -76,12 +71,11 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
     }
     AwaitFreshness(node_.replica, request_.consistency(), [this](CommandStatus status) {
       status_ = status;
-      loop().Post([this] { ReadInMemory(); });
+      Post([this] { ReadInMemory(); });
     });
   }
 
   void ReadInMemory() {
-    Cork();
     if (status_ != CommandStatus::kDone) {
       return Refuse(status_, RequestKind::kRead);
     }
@@ -91,9 +85,9 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
       return Refuse(RefusalOf(read.error()));
     }
     if (!*read) {
-      return node_.workers.Post([this] { ReadFromDisk(); });
+      return PostRead(node_.workers, [this] { ReadFromDisk(); });
     }
-    Respond(**read);
+    Show(**read);
   }
 
   void ReadFromDisk() {
@@ -101,10 +95,10 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
     if (!read) {
       return Refuse(RefusalOf(read.error()));
     }
-    Respond(*read);
+    Show(*read);
   }
 
-  void Respond(const TracedRead& read) {
+  void Show(const TracedRead& read) {
     if (NeedsRestart()) {
       return Post([this] { Restart(); });
     }
@@ -121,26 +115,20 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
 
 }  // namespace
 
-CallService MakeKvService(const ServingNode& node) {
-  using Kv = v1::KVService::AsyncService;
-  const auto kind = [&node](Method method) { return UnaryCall::Kind{node, method}; };
-  CallServiceBuilder<Kv> service;
-  service.Add<GetCall>(&Kv::RequestGet, kAheadMany, kind(Method::kGet))
-      .Add<WriteCall<v1::PutRequest, v1::PutResponse>>(&Kv::RequestPut, kAheadMany,
-                                                       kind(Method::kPut))
-      .Add<WriteCall<v1::DeleteRequest, v1::DeleteResponse>>(&Kv::RequestDelete, kAheadFew,
-                                                             kind(Method::kDelete))
-      .Add<WriteCall<v1::BatchWriteRequest, v1::BatchWriteResponse>>(
-          &Kv::RequestBatchWrite, kAheadFew, kind(Method::kBatchWrite))
-      .Add<WriteCall<v1::CompareAndSetRequest, v1::CompareAndSetResponse>>(
-          &Kv::RequestCompareAndSet, kAheadFew, kind(Method::kCompareAndSet))
-      .Add<WriteCall<v1::OpenSessionRequest, v1::OpenSessionResponse>>(
-          &Kv::RequestOpenSession, kAheadFew, kind(Method::kOpenSession))
-      .Add<WriteCall<v1::CloseSessionRequest, v1::CloseSessionResponse>>(
-          &Kv::RequestCloseSession, kAheadFew, kind(Method::kCloseSession))
-      .Add<ScanCall>(&Kv::RequestScan, kAheadFew, kind(Method::kScan))
-      .Add<ScanStreamCall>(&Kv::RequestScanStream, kAheadFew, kind(Method::kScanStream));
-  return service.Build();
+void AddKvService(MethodMap& methods, const ServingNode& node) {
+  AddMethod<GetCall>(methods, node, Method::kGet);
+  AddMethod<WriteCall<v1::PutRequest, v1::PutResponse>>(methods, node, Method::kPut);
+  AddMethod<WriteCall<v1::DeleteRequest, v1::DeleteResponse>>(methods, node, Method::kDelete);
+  AddMethod<WriteCall<v1::BatchWriteRequest, v1::BatchWriteResponse>>(methods, node,
+                                                                      Method::kBatchWrite);
+  AddMethod<WriteCall<v1::CompareAndSetRequest, v1::CompareAndSetResponse>>(methods, node,
+                                                                            Method::kCompareAndSet);
+  AddMethod<WriteCall<v1::OpenSessionRequest, v1::OpenSessionResponse>>(methods, node,
+                                                                        Method::kOpenSession);
+  AddMethod<WriteCall<v1::CloseSessionRequest, v1::CloseSessionResponse>>(methods, node,
+                                                                          Method::kCloseSession);
+  AddMethod<ScanCall>(methods, node, Method::kScan);
+  AddMethod<ScanStreamCall>(methods, node, Method::kScanStream);
 }
 
 }  // namespace firn::server

@@ -4,15 +4,15 @@
 // replica and answered when it is applied; a read waits for the replica's word that the store is
 // fresh enough, and reads it: in the loop of the call where it is in memory, else on a worker.
 //
-// A caller whose deadline passes is told so by gRPC; what it had asked to be written may still be.
+// A write whose deadline passes may still be applied.
 #pragma once
 
-#include "server/rpc/call_service.h"
+#include "rpc/server_call.h"
 #include "server/rpc/serving_node.h"
 
 namespace firn::server {
 
 // `node` outlives the service.
-CallService MakeKvService(const ServingNode& node);
+void AddKvService(MethodMap& methods, const ServingNode& node);
 
 }  // namespace firn::server

@@ -8,7 +8,7 @@ namespace firn::server {
 namespace {
 
 Refusal Denied(const std::string& why) {
-  return {.code = grpc::StatusCode::PERMISSION_DENIED, .text = "permission denied: " + why};
+  return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
 }
 
 std::string Text(NodeId id) { return "node " + std::to_string(id.value); }

@@ -32,7 +32,7 @@ TEST(OperatorDemand, RefusesWhatIsNoAddress) {
     request.set_peer_address(address);
     const auto validated = Validate(request, {});
     ASSERT_TRUE(std::holds_alternative<Refusal>(validated)) << address;
-    EXPECT_EQ(std::get<Refusal>(validated).code, grpc::StatusCode::INVALID_ARGUMENT);
+    EXPECT_EQ(std::get<Refusal>(validated).code, RpcCode::kInvalidArgument);
   }
 }
 

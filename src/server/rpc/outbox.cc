@@ -19,34 +19,32 @@ void Outbox::Open(Callbacks callbacks) {
   }
 }
 
-bool Outbox::Close() {
+void Outbox::Close() {
   Callbacks dropped;  // They may hold what holds this.
   MutexLock lock(mutex_);
   is_open_ = false;
   std::swap(dropped, callbacks_);
   messages_.clear();
   bytes_ = 0;
-  return !is_called_;
 }
 
 void Outbox::Wake() {
   if (is_open_ && !std::exchange(is_woken_, true) && callbacks_.wake) {
-    is_called_ = true;
     callbacks_.wake();
   }
 }
 
-void Outbox::Put(grpc::ByteBuffer message) {
+void Outbox::Put(Rope message) {
   MutexLock lock(mutex_);
   if (end_) {
     return;
   }
-  bytes_ += message.Length();
+  bytes_ += message.size();
   messages_.push_back(std::move(message));
   Wake();
 }
 
-void Outbox::End(grpc::Status status) {
+void Outbox::End(RpcStatus status) {
   MutexLock lock(mutex_);
   if (!end_) {
     end_ = std::move(status);
@@ -65,12 +63,10 @@ Outbox::Next Outbox::Take() {
   Next next;
   {
     MutexLock lock(mutex_);
-    is_called_ = false;
     if (!messages_.empty()) {
-      bytes_ -= messages_.front().Length();
+      bytes_ -= messages_.front().size();
       next.message = std::move(messages_.front());
       messages_.pop_front();
-      next.has_successor = !messages_.empty();
       if (was_full_ && bytes_ < kBytesMax / 2) {
         was_full_ = false;
         has_room_again = callbacks_.has_room_again;

@@ -4,15 +4,14 @@
 // first whether there is room. What sends is woken when there is something again. Thread-safe.
 #pragma once
 
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/status.h>
-
 #include <cstddef>
 #include <deque>
 #include <functional>
 #include <optional>
 
 #include "base/mutex.h"
+#include "rpc/rope.h"
+#include "rpc/status.h"
 
 namespace firn::server {
 
@@ -27,20 +26,18 @@ class Outbox {
 
   // Of whoever sends, before anything is said.
   void Open(Callbacks callbacks) FIRN_EXCLUDES(mutex_);
-  // Nothing is sent any more; what is said is dropped. False: a call of `wake` has not led to a
-  // Take yet, so that whoever sends has to live on until it does.
-  bool Close() FIRN_EXCLUDES(mutex_);
+  // Nothing is sent, and no callback is started, after this.
+  void Close() FIRN_EXCLUDES(mutex_);
 
-  void Put(grpc::ByteBuffer message) FIRN_EXCLUDES(mutex_);
+  void Put(Rope message) FIRN_EXCLUDES(mutex_);
   // After all that was put. The first counts.
-  void End(grpc::Status status) FIRN_EXCLUDES(mutex_);
+  void End(RpcStatus status) FIRN_EXCLUDES(mutex_);
   bool HasRoom() const FIRN_EXCLUDES(mutex_);
 
   // What comes next: a message, or how the stream ends; nothing: wait to be woken.
   struct Next {
-    std::optional<grpc::ByteBuffer> message{};
-    bool has_successor = false;  // Another message follows at once.
-    std::optional<grpc::Status> end{};
+    std::optional<Rope> message{};
+    std::optional<RpcStatus> end{};
   };
   Next Take() FIRN_EXCLUDES(mutex_);
 
@@ -49,12 +46,11 @@ class Outbox {
 
   mutable Mutex mutex_;
   Callbacks callbacks_ FIRN_GUARDED_BY(mutex_);
-  std::deque<grpc::ByteBuffer> messages_ FIRN_GUARDED_BY(mutex_);
+  std::deque<Rope> messages_ FIRN_GUARDED_BY(mutex_);
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::optional<grpc::Status> end_ FIRN_GUARDED_BY(mutex_);
+  std::optional<RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
   bool is_open_ FIRN_GUARDED_BY(mutex_) = false;
-  bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;   // Take has not found nothing since.
-  bool is_called_ FIRN_GUARDED_BY(mutex_) = false;  // By `wake`, and no Take since.
+  bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;  // Take has not found nothing since.
   mutable bool was_full_ FIRN_GUARDED_BY(mutex_) = false;
 };
 

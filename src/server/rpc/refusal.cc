@@ -9,7 +9,6 @@ namespace firn::server {
 namespace {
 
 using Reason = v1::ErrorDetail;
-using grpc::StatusCode;
 
 // About the time in which an election, a group commit and a flush can change the answer.
 constexpr std::uint64_t kElectionRetryMs = 100;
@@ -19,12 +18,12 @@ constexpr std::uint64_t kFullRetryMs = 200;
 
 Refusal NotLeader(const LeaderHint& leader) {
   if (leader.node.value == 0) {
-    return {.code = StatusCode::UNAVAILABLE,
+    return {.code = RpcCode::kUnavailable,
             .reason = Reason::NO_LEADER,
             .text = "no leader is known; nothing was done, ask again soon or ask another node",
             .retry_after_ms = kElectionRetryMs};
   }
-  return {.code = StatusCode::FAILED_PRECONDITION,
+  return {.code = RpcCode::kFailedPrecondition,
           .reason = Reason::NOT_LEADER,
           .text = "this node does not lead; nothing was done, ask node " +
                   std::to_string(leader.node.value) + " at " + leader.address,
@@ -35,14 +34,14 @@ Refusal NotLeader(const LeaderHint& leader) {
 // A read whose answer was lost has done nothing, so that asking again is safe.
 Refusal Unknown(RequestKind kind, const LeaderHint& leader) {
   if (kind == RequestKind::kRead) {
-    return {.code = StatusCode::UNAVAILABLE,
+    return {.code = RpcCode::kUnavailable,
             .reason = Reason::NO_LEADER,
             .text = "no leader confirmed the read in time; ask again",
             .leader = leader.node,
             .leader_address = leader.address,
             .retry_after_ms = kElectionRetryMs};
   }
-  return {.code = StatusCode::UNKNOWN,
+  return {.code = RpcCode::kUnknown,
           .reason = Reason::OUTCOME_UNKNOWN,
           .text = kind == RequestKind::kWrite
                       ? "leadership or the answer was lost before the outcome was seen; it was "
@@ -53,21 +52,21 @@ Refusal Unknown(RequestKind kind, const LeaderHint& leader) {
           .leader_address = leader.address};
 }
 
-StatusCode CodeOf(ErrorCode code) {
+RpcCode CodeOf(ErrorCode code) {
   switch (code) {
-    case ErrorCode::kInvalidArgument: return StatusCode::INVALID_ARGUMENT;
-    case ErrorCode::kNotFound: return StatusCode::NOT_FOUND;
-    case ErrorCode::kAlreadyExists: return StatusCode::ALREADY_EXISTS;
-    case ErrorCode::kBusy: return StatusCode::UNAVAILABLE;
-    case ErrorCode::kCorruption: return StatusCode::DATA_LOSS;
-    case ErrorCode::kIo: return StatusCode::INTERNAL;
-    case ErrorCode::kNoSpace: return StatusCode::RESOURCE_EXHAUSTED;
-    case ErrorCode::kReadOnly: return StatusCode::INTERNAL;
-    case ErrorCode::kUnsupported: return StatusCode::UNIMPLEMENTED;
-    case ErrorCode::kClosed: return StatusCode::UNAVAILABLE;
-    case ErrorCode::kConflict: return StatusCode::ABORTED;
+    case ErrorCode::kInvalidArgument: return RpcCode::kInvalidArgument;
+    case ErrorCode::kNotFound: return RpcCode::kNotFound;
+    case ErrorCode::kAlreadyExists: return RpcCode::kAlreadyExists;
+    case ErrorCode::kBusy: return RpcCode::kUnavailable;
+    case ErrorCode::kCorruption: return RpcCode::kDataLoss;
+    case ErrorCode::kIo: return RpcCode::kInternal;
+    case ErrorCode::kNoSpace: return RpcCode::kResourceExhausted;
+    case ErrorCode::kReadOnly: return RpcCode::kInternal;
+    case ErrorCode::kUnsupported: return RpcCode::kUnimplemented;
+    case ErrorCode::kClosed: return RpcCode::kUnavailable;
+    case ErrorCode::kConflict: return RpcCode::kAborted;
   }
-  return StatusCode::INTERNAL;
+  return RpcCode::kInternal;
 }
 
 std::string_view AdviceFor(ErrorCode code) {
@@ -96,14 +95,14 @@ Refusal RefusalOf(CommandStatus status, RequestKind kind, const LeaderHint& lead
     case CommandStatus::kOverloaded:
       return Overloaded("too many requests wait for the disk or for a quorum", kOverloadRetryMs);
     case CommandStatus::kStopped:
-      return {.code = StatusCode::UNAVAILABLE,
+      return {.code = RpcCode::kUnavailable,
               .reason = Reason::NODE_STOPPED,
               .text = kind == RequestKind::kRead
                           ? "the node takes no part any more; ask another"
                           : "the node takes no part any more; it was done or not, ask another "
                             "with the same request id"};
     case CommandStatus::kTooStale:
-      return {.code = StatusCode::UNAVAILABLE,
+      return {.code = RpcCode::kUnavailable,
               .reason = Reason::TOO_STALE,
               .text =
                   "no state here is known to be as fresh as was asked; ask another node, or "
@@ -111,7 +110,7 @@ Refusal RefusalOf(CommandStatus status, RequestKind kind, const LeaderHint& lead
               .leader = leader.node,
               .leader_address = leader.address};
     case CommandStatus::kRefused:
-      return {.code = StatusCode::FAILED_PRECONDITION,
+      return {.code = RpcCode::kFailedPrecondition,
               .reason = Reason::REFUSED,
               .text = std::string(reason)};
     case CommandStatus::kFull:
@@ -127,19 +126,19 @@ std::optional<Refusal> RefusalOf(const Outcome& outcome) {
     case Outcome::Code::kApplied:
     case Outcome::Code::kConditionFailed: return std::nullopt;
     case Outcome::Code::kUnknownSession:
-      return Refusal{.code = StatusCode::FAILED_PRECONDITION,
+      return Refusal{.code = RpcCode::kFailedPrecondition,
                      .reason = Reason::SESSION_EXPIRED,
                      .text =
                          "the session was closed, has expired or never was; open another, and "
                          "read before you repeat what may have been done"};
     case Outcome::Code::kForgotten:
-      return Refusal{.code = StatusCode::FAILED_PRECONDITION,
+      return Refusal{.code = RpcCode::kFailedPrecondition,
                      .reason = Reason::RESULT_FORGOTTEN,
                      .text =
                          "the request is older than what its session remembers; read before "
                          "you repeat it under a new sequence"};
     case Outcome::Code::kAuthChanged:
-      return Refusal{.code = StatusCode::UNAVAILABLE,
+      return Refusal{.code = RpcCode::kUnavailable,
                      .text = "users or roles changed meanwhile; nothing was done, ask again"};
   }
   return std::nullopt;
@@ -151,11 +150,11 @@ Refusal RefusalOf(const Error& error) {
 }
 
 Refusal InvalidRequest(std::string text) {
-  return {.code = StatusCode::INVALID_ARGUMENT, .text = std::move(text)};
+  return {.code = RpcCode::kInvalidArgument, .text = std::move(text)};
 }
 
 Refusal Overloaded(std::string text, std::uint64_t retry_after_ms) {
-  return {.code = StatusCode::RESOURCE_EXHAUSTED,
+  return {.code = RpcCode::kResourceExhausted,
           .reason = Reason::OVERLOADED,
           .text = std::move(text) + "; nothing was done, ask again after " +
                   std::to_string(retry_after_ms) + " ms",
@@ -163,40 +162,39 @@ Refusal Overloaded(std::string text, std::uint64_t retry_after_ms) {
 }
 
 Refusal ScanExpired(std::string text) {
-  return {.code = StatusCode::ABORTED,
+  return {.code = RpcCode::kAborted,
           .reason = Reason::SCAN_EXPIRED,
           .text = std::move(text) + "; begin the scan anew"};
 }
 
 Refusal Draining() {
-  return {.code = StatusCode::UNAVAILABLE,
+  return {.code = RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
           .text = "the node is being stopped; nothing was done, ask another"};
 }
 
 Refusal Claimed(const std::string& by) {
-  return {.code = StatusCode::UNAVAILABLE,
+  return {.code = RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
           .text = by + " takes this node for a member of its own, so that the data here are most " +
                   "likely not what you look for; nothing was done, ask another node"};
 }
 
 Refusal NotLetInYet(const std::string& why) {
-  return {.code = StatusCode::UNAVAILABLE,
+  return {.code = RpcCode::kUnavailable,
           .reason = Reason::NO_LEADER,
           .text = "this node is in no cluster yet: " + why + "; nothing was done, ask another",
           .retry_after_ms = kElectionRetryMs};
 }
 
 Refusal Cancelled() {
-  return {.code = StatusCode::CANCELLED, .text = "the caller went away or its deadline passed"};
+  return {.code = RpcCode::kCancelled, .text = "the caller went away or its deadline passed"};
 }
 
+namespace {
+
 // The bytes of a google.rpc.Status: code 1, message 2, details 3.
-grpc::Status StatusOf(const Refusal& refusal) {
-  if (refusal.reason == Reason::REASON_UNSPECIFIED) {
-    return {refusal.code, refusal.text};
-  }
+std::string DetailsOf(const Refusal& refusal) {
   v1::ErrorDetail detail;
   detail.set_reason(refusal.reason);
   detail.set_leader_id(refusal.leader.value);
@@ -220,12 +218,13 @@ grpc::Status StatusOf(const Refusal& refusal) {
     out.WriteVarint32(static_cast<std::uint32_t>(packed.size()));
     out.WriteString(packed);
   }
-  return {refusal.code, refusal.text, details};
+  return details;
 }
 
-std::vector<std::pair<std::string, std::string>> MetadataOf(const Refusal& refusal) {
-  std::vector<std::pair<std::string, std::string>> metadata;
+MetadataList TrailersOf(const Refusal& refusal) {
+  MetadataList metadata;
   if (refusal.reason != Reason::REASON_UNSPECIFIED) {
+    metadata.emplace_back("grpc-status-details-bin", DetailsOf(refusal));
     metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(refusal.reason));
   }
   if (refusal.leader.value != 0) {
@@ -236,6 +235,12 @@ std::vector<std::pair<std::string, std::string>> MetadataOf(const Refusal& refus
     metadata.emplace_back("firn-retry-after-ms", std::to_string(refusal.retry_after_ms));
   }
   return metadata;
+}
+
+}  // namespace
+
+RpcStatus StatusOf(const Refusal& refusal) {
+  return {refusal.code, refusal.text, TrailersOf(refusal)};
 }
 
 }  // namespace firn::server

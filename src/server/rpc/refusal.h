@@ -5,8 +5,6 @@
 // text that tells people what to do (docs/protocol/grpc.md lists it). Thread-safe: no state.
 #pragma once
 
-#include <grpcpp/support/status.h>
-
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,11 +15,12 @@
 #include "firn/result.h"
 #include "firn/v1/kv.pb.h"
 #include "replica/requests.h"
+#include "rpc/status.h"
 
 namespace firn::server {
 
 struct Refusal {
-  grpc::StatusCode code = grpc::StatusCode::INTERNAL;
+  RpcCode code = RpcCode::kInternal;
   v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
   std::string text{};  // Lower case, without a final period; ends in what to do.
   NodeId leader{};     // 0: none is known.
@@ -55,9 +54,7 @@ Refusal Claimed(const std::string& by);
 Refusal NotLetInYet(const std::string& why);
 Refusal Cancelled();
 
-// With the reason in the details.
-grpc::Status StatusOf(const Refusal& refusal);
-// The same for programs that do not decode details: names and values of trailing metadata.
-std::vector<std::pair<std::string, std::string>> MetadataOf(const Refusal& refusal);
+// The reason goes into the status details, and into plain trailers for clients that skip those.
+RpcStatus StatusOf(const Refusal& refusal);
 
 }  // namespace firn::server

@@ -13,11 +13,11 @@ namespace firn::server::refusal_golden_test {
 namespace {
 
 std::string Describe(const Refusal& refusal) {
-  const grpc::Status status = StatusOf(refusal);
-  std::string text(Name(status.error_code()));
-  text += "\n  " + status.error_message();
-  for (const auto& [name, value] : MetadataOf(refusal)) {
-    text += "\n  " + name + ": " + value;
+  const RpcStatus status = StatusOf(refusal);
+  std::string text(Name(status.code));
+  text += "\n  " + status.message;
+  for (const auto& [name, value] : status.trailers) {
+    text += name.ends_with("-bin") ? "" : "\n  " + name + ": " + value;
   }
   return text + "\n";
 }
@@ -84,7 +84,7 @@ TEST(Refusals, AreAsTheDocumentSays) {
 TEST(Refusals, CarryTheirReasonInTheDetailsOfTheStatus) {
   const Refusal refusal =
       RefusalOf(CommandStatus::kNotLeader, RequestKind::kWrite, {.node = {3}, .address = "h:1"});
-  const std::string bytes = StatusOf(refusal).error_details();
+  const std::string bytes = StatusOf(refusal).trailers.front().second;
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const std::uint8_t*>(bytes.data()),
                                             static_cast<int>(bytes.size()));
   std::uint32_t code = 0;
@@ -93,7 +93,7 @@ TEST(Refusals, CarryTheirReasonInTheDetailsOfTheStatus) {
   std::string packed;
   ASSERT_EQ(in.ReadTag(), 1U << 3);
   ASSERT_TRUE(in.ReadVarint32(&code));
-  EXPECT_EQ(code, static_cast<std::uint32_t>(grpc::StatusCode::FAILED_PRECONDITION));
+  EXPECT_EQ(code, static_cast<std::uint32_t>(RpcCode::kFailedPrecondition));
   ASSERT_EQ(in.ReadTag(), 2U << 3 | 2);
   ASSERT_TRUE(in.ReadVarint32(&length) && in.ReadString(&message, static_cast<int>(length)));
   EXPECT_EQ(message, refusal.text);

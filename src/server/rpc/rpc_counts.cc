@@ -86,7 +86,7 @@ constexpr std::array<std::string_view, 17> kStatusNames = {
 const char* PathOf(Method method) { return kMethodPaths[static_cast<std::size_t>(method)]; }
 std::string_view Name(Method method) { return std::string_view(PathOf(method)).substr(1); }
 
-std::string_view Name(grpc::StatusCode code) {
+std::string_view Name(RpcCode code) {
   const auto status = static_cast<std::size_t>(code);
   return status < kStatusNames.size() ? kStatusNames[status] : kStatusNames[2];
 }

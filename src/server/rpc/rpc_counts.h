@@ -4,8 +4,6 @@
 // Counting is one atomic addition. Thread-safe.
 #pragma once
 
-#include <grpcpp/support/status_code_enum.h>
-
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -13,6 +11,8 @@
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "rpc/status.h"
 
 namespace firn::server {
 
@@ -111,16 +111,16 @@ const char* PathOf(Method method);
 // "firn.v1.KVService/Get"
 std::string_view Name(Method method);
 // "UNAVAILABLE"
-std::string_view Name(grpc::StatusCode code);
+std::string_view Name(RpcCode code);
 
 class RpcCounts {
  public:
-  void Count(Method method, grpc::StatusCode code) {
+  void Count(Method method, RpcCode code) {
     const auto status = static_cast<std::size_t>(code);
     counts_[static_cast<std::size_t>(method)][status < kStatusCount ? status : 2].fetch_add(
         1, std::memory_order_relaxed);
   }
-  // A call has begun, and gRPC is done with it.
+  // Bracket a call, from its request until its response has been sent.
   void Begin() { under_way_.fetch_add(1, std::memory_order_relaxed); }
   void Done() { under_way_.fetch_sub(1, std::memory_order_relaxed); }
   std::int64_t under_way() const { return under_way_.load(std::memory_order_relaxed); }

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "firn/v1/kv.grpc.pb.h"
+#include "firn/v1/kv.pb.h"
 #include "server/rpc/page.h"
 #include "server/rpc/unary_call.h"
 
@@ -45,11 +45,11 @@ void ScanCall::Begin() {
     if (const auto refusal = Resume()) {
       return Refuse(*refusal);
     }
-    return node_.workers.Post([this] { ReadPage(); });
+    return PostRead(node_.workers, [this] { ReadPage(); });
   }
   const auto read = [this](CommandStatus status) {
     status_ = status;
-    node_.workers.Post([this] { ReadFirstPage(); });
+    PostRead(node_.workers, [this] { ReadFirstPage(); });
   };
   if (is_fresh()) {
     return read(CommandStatus::kDone);

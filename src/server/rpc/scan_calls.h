@@ -37,11 +37,12 @@ class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
 };
 
 // All pages. Workers read them.
-class ScanStreamCall final : public StreamCall<v1::ScanRequest, v1::ScanResponse> {
+class ScanStreamCall final : public StreamCall {
  public:
   using StreamCall::StreamCall;
 
  private:
+  google::protobuf::Message& request() override { return request_; }
   void Begin() override;
   void GoOn() override;
   void Open();
@@ -51,6 +52,7 @@ class ScanStreamCall final : public StreamCall<v1::ScanRequest, v1::ScanResponse
   CommandStatus status_ = CommandStatus::kStopped;
   std::optional<PinnedState> state_;
   std::optional<Iterator> iterator_;  // Of the state.
+  v1::ScanRequest request_;
   v1::ScanResponse page_;
 };
 

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "firn/v1/storage.grpc.pb.h"
+#include "firn/v1/storage.pb.h"
 #include "server/rpc/backup_call.h"
 #include "server/rpc/operator_validation.h"
 #include "server/rpc/unary_call.h"
@@ -91,10 +91,7 @@ void DescribeTimes(const ServingNode& node, v1::GetStorageStatsResponse& respons
 
 }  // namespace
 
-CallService MakeStorageService(const ServingNode& node) {
-  using Storage = v1::StorageService::AsyncService;
-  constexpr std::size_t kAhead = 2;
-  const auto kind = [&node](Method method) { return UnaryCall::Kind{node, method}; };
+void AddStorageService(MethodMap& methods, const ServingNode& node) {
   using FlushCall = TaskCall<v1::FlushMemTableRequest, v1::FlushMemTableResponse>;
   using CompactCall = TaskCall<v1::TriggerCompactionRequest, v1::TriggerCompactionResponse>;
   using LevelsCall = TaskCall<v1::GetLevelsRequest, v1::GetLevelsResponse>;
@@ -114,18 +111,12 @@ CallService MakeStorageService(const ServingNode& node) {
     DescribeTimes(node, response);
     return Ended();
   };
-  CallServiceBuilder<Storage> service;
-  service
-      .Add<FlushCall>(&Storage::RequestFlushMemTable, kAhead, kind(Method::kFlushMemTable),
-                      FlushCall::Length::kChore, flush)
-      .Add<CompactCall>(&Storage::RequestTriggerCompaction, kAhead,
-                        kind(Method::kTriggerCompaction), CompactCall::Length::kChore, compact)
-      .Add<LevelsCall>(&Storage::RequestGetLevels, kAhead, kind(Method::kGetLevels),
-                       LevelsCall::Length::kShort, levels)
-      .Add<StatsCall>(&Storage::RequestGetStorageStats, kAhead, kind(Method::kGetStorageStats),
-                      StatsCall::Length::kShort, stats)
-      .Add<BackupCall>(&Storage::RequestBackup, kAhead, kind(Method::kBackup));
-  return service.Build();
+  AddMethod<FlushCall>(methods, node, Method::kFlushMemTable, FlushCall::Length::kChore, flush);
+  AddMethod<CompactCall>(methods, node, Method::kTriggerCompaction, CompactCall::Length::kChore,
+                         compact);
+  AddMethod<LevelsCall>(methods, node, Method::kGetLevels, LevelsCall::Length::kShort, levels);
+  AddMethod<StatsCall>(methods, node, Method::kGetStorageStats, StatsCall::Length::kShort, stats);
+  AddMethod<BackupCall>(methods, node, Method::kBackup);
 }
 
 double SpaceAmplification(const std::vector<LevelInfo>& levels) {

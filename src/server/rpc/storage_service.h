@@ -7,13 +7,13 @@
 
 #include "firn/statistics.h"
 #include "firn/v1/storage.pb.h"
-#include "server/rpc/call_service.h"
+#include "rpc/server_call.h"
 #include "server/rpc/serving_node.h"
 
 namespace firn::server {
 
 // `node` outlives the service.
-CallService MakeStorageService(const ServingNode& node);
+void AddStorageService(MethodMap& methods, const ServingNode& node);
 
 // What the tables hold for each byte that a full merge would leave, estimated by the deepest level
 // that holds anything: all else is newer, and at worst replaces what is there. 1 for an empty

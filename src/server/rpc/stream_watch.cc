@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Cancelling happens under the mutex, against the rule: that is what keeps the stream from ending,
-// and its context from going, in the midst of it. gRPC only marks the call and reports from a
-// thread of its own.
+// Cancelling happens under the mutex, which keeps the stream from being destroyed meanwhile.
 #include "server/rpc/stream_watch.h"
 
 #include <utility>

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "server/rpc/access_guard.h"
-#include "server/rpc/grpc_caller.h"
 
 namespace firn::server {
 
@@ -18,57 +17,56 @@ Refusal TooManyChores() {
   return Overloaded("too many flushes and compactions wait", kChoreRetryMs);
 }
 
-grpc::Status Refused(grpc::ServerContext& context, const Refusal& refusal) {
-  for (const auto& [name, value] : MetadataOf(refusal)) {
-    context.AddTrailingMetadata(name, value);
+Credentials CredentialsOf(const ServerCall& call) {
+  const auto metadata = [&call](std::string_view name) {
+    return std::string(call.FindMetadata(name));
+  };
+  return {.token = TokenFrom(metadata("token"), metadata("authorization")),
+          .certificate_name = call.connection().certificate_name,
+          .address = call.connection().address,
+          .node_proof = metadata(kNodeProofMetadata)};
+}
+
+UnaryCall::~UnaryCall() {
+  if (begun_) {
+    node_.counts.Done();
   }
-  return StatusOf(refusal);
 }
 
-bool MayForward(const grpc::ServerContext& context) {
-  const auto& metadata = context.client_metadata();
-  const auto found = metadata.find("firn-forward");
-  return found == metadata.end() || found->second != "no";
+void UnaryCall::OnMessage(std::string_view bytes) {
+  if (Parse(bytes, request())) {
+    self_ = shared_from_this();
+    begun_ = node_.clock.Now();
+    node_.counts.Begin();
+    RunWhenWritable([this] { node_.guard.Run(method_, *this, request(), [this] { Begin(); }); });
+  }
 }
-
-std::string UnaryCall::Metadata(const std::string& name) const {
-  return MetadataOf(context_, name);
-}
-Credentials UnaryCall::GetCredentials() const { return CredentialsOf(context_); }
 
 void UnaryCall::Post(std::function<void()> task) {
-  loop().Post([this, task = std::move(task)] {
-    Cork();
-    task();
+  PostToLoop([this, task = std::move(task)]() mutable { RunWhenWritable(std::move(task)); });
+}
+
+void UnaryCall::PostRead(WorkerPool& workers, std::function<void()> task) {
+  workers.Post([this, &workers, task = std::move(task)] {
+    if (is_abandoned_.load(std::memory_order_relaxed)) {
+      Refuse(Cancelled());
+    } else if (connection().budget.IsBacklogged()) {
+      Post([this, &workers, task] { PostRead(workers, task); });
+    } else {
+      task();
+    }
   });
 }
 
-void UnaryCall::End(const grpc::Status& status) {
-  node_.counts.Count(method_, status.error_code());
+void UnaryCall::End(const RpcStatus& status) {
+  node_.counts.Count(method_, status.code);
   if (const CallKind kind = KindOf(method_); kind != CallKind::kOther && status.ok()) {
     const auto passed =
-        std::chrono::duration_cast<std::chrono::microseconds>(node_.clock.Now() - begun_);
+        std::chrono::duration_cast<std::chrono::microseconds>(node_.clock.Now() - *begun_);
     (kind == CallKind::kRead ? node_.timings.reads : node_.timings.writes)
         .Add(static_cast<std::uint64_t>(passed.count()));
   }
-  Answer(status);
-}
-
-// First that the request is here, then that the answer has left; or neither, when the server shuts
-// down.
-void UnaryCall::OnComplete(bool ok) {
-  if (has_begun_) {
-    node_.counts.Done();
-  }
-  if (has_begun_ || !ok) {
-    const std::unique_ptr<UnaryCall> ends(this);
-    return;
-  }
-  has_begun_ = true;
-  begun_ = node_.clock.Now();
-  node_.counts.Begin();
-  place_.source.Ask(place_.loop);
-  node_.guard.Run(method_, *this, request(), [this] { Begin(); });
+  std::exchange(self_, nullptr)->Respond(status, response());
 }
 
 }  // namespace firn::server

@@ -1,61 +1,55 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A call with one request and one response: asked of gRPC, begun, ended. It owns itself from its
-// making until gRPC is done with it. One thread at a time has it: the loop's, until it hands the
-// call to another. Who has ended a call must not touch it any more.
+// A gRPC call with one request and one response. It keeps itself alive from its request until End.
+// One thread has it at a time, starting with the loop, and must not touch it after ending it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
 
-#include "server/rpc/call_service.h"
+#include "rpc/server_call.h"
 #include "server/rpc/exchange.h"
 #include "server/rpc/refusal.h"
 #include "server/rpc/serving_node.h"
 
 namespace firn::server {
 
-// Puts the refusal's trailing metadata into the context, so before the call ends.
-grpc::Status Refused(grpc::ServerContext& context, const Refusal& refusal);
-
-// Whether the caller lets a follower ask the leader in its stead: it does, unless its metadata say
-// `firn-forward: no`.
-bool MayForward(const grpc::ServerContext& context);
-
-class UnaryCall : public Exchange, private CallLoop::CompletionTag {
- public:
-  // What all calls of a method have in common; the method is counted when a call ends.
-  struct Kind {
-    const ServingNode& node;
-    Method method;
+// Serves `method` with calls that are constructed from the node, the method and `arguments`.
+template <typename Call, typename... Arguments>
+void AddMethod(MethodMap& methods, const ServingNode& node, Method method,
+               const Arguments&... arguments) {
+  methods[PathOf(method)] = [&node, method, arguments...] {
+    return std::make_shared<Call>(node, method, arguments...);
   };
+}
 
-  UnaryCall(const CallPlace& place, const Kind& kind)
-      : node_(kind.node), place_(place), method_(kind.method) {
-    place_.loop.AddCall();
+Credentials CredentialsOf(const ServerCall& call);
+
+class UnaryCall : public ServerCall, public Exchange {
+ public:
+  UnaryCall(const ServingNode& node, Method method)
+      : ServerCall(Shape::kUnary), node_(node), method_(method) {}
+  ~UnaryCall() override;
+
+  std::string Metadata(const std::string& name) const final {
+    return std::string(FindMetadata(name));
   }
-  ~UnaryCall() override { place_.loop.RemoveCall(); }
-  UnaryCall(const UnaryCall&) = delete;
-  UnaryCall& operator=(const UnaryCall&) = delete;
-
-  std::string Metadata(const std::string& name) const final;
-  Credentials GetCredentials() const final;
+  Credentials GetCredentials() const final { return CredentialsOf(*this); }
   void Post(std::function<void()> task) final;
-  void End(const grpc::Status& status) final;
-  void AddTrailingMetadata(const std::string& name, const std::string& value) final {
-    context_.AddTrailingMetadata(name, value);
-  }
+  void PostRead(WorkerPool& workers, std::function<void()> task) final;
+  void End(const RpcStatus& status) final;
 
  protected:
-  // The request is here and the caller may make it. In the loop: short and without waiting.
+  // The caller is permitted to make the request. Runs on the loop, so it must not block.
   virtual void Begin() = 0;
 
   // Each ends the call.
-  void Succeed() { End(grpc::Status::OK); }
-  void Refuse(const Refusal& refusal) { End(Refused(context_, refusal)); }
+  void Succeed() { End(RpcStatus{}); }
+  void Refuse(const Refusal& refusal) { End(StatusOf(refusal)); }
   void Refuse(CommandStatus status, RequestKind kind) {
     Refuse(RefusalOf(status, kind, LeaderOf(node_.replica)));
   }
@@ -67,56 +61,36 @@ class UnaryCall : public Exchange, private CallLoop::CompletionTag {
     }
   }
 
-  // In a task of the loop, before the call ends: its answer leaves with those of the other tasks.
-  void Cork() { place_.loop.Cork(context_.peer()); }
-
   bool IsClosed() const { return !node_.availability.is_open(); }
-  CallLoop& loop() { return place_.loop; }
-  CallLoop::CompletionTag* tag() { return this; }
+  // Whether a follower may forward the request to the leader.
+  bool MayForward() const { return FindMetadata("firn-forward") != "no"; }
 
   const ServingNode& node_;
-  grpc::ServerContext context_;
 
  private:
-  virtual const google::protobuf::Message& request() const = 0;
-  virtual void Answer(const grpc::Status& status) = 0;
-  void OnComplete(bool ok) final;
+  virtual google::protobuf::Message& request() = 0;
+  virtual const google::protobuf::Message& response() const = 0;
+  void OnMessage(std::string_view bytes) final;
+  void OnClose() final { is_abandoned_.store(true, std::memory_order_relaxed); }
 
-  const CallPlace place_;
   const Method method_;
-  bool has_begun_ = false;
-  std::chrono::nanoseconds begun_{0};
+  std::shared_ptr<ServerCall> self_;
+  std::optional<std::chrono::nanoseconds> begun_;
+  std::atomic<bool> is_abandoned_{false};
 };
 
-template <typename RequestType, typename ResponseType>
+template <typename Request, typename Response>
 class TypedCall : public UnaryCall {
  public:
-  using Request = RequestType;
-  using Writer = grpc::ServerAsyncResponseWriter<ResponseType>;
-
-  // `ask` hands the four to gRPC.
-  template <typename AskFor>
-  void Ask(const AskFor& ask) {
-    ask(context_, request_, writer_, tag());
-  }
-
   using UnaryCall::UnaryCall;
 
  protected:
-  RequestType request_;
-  ResponseType response_;
+  Request request_;
+  Response response_;
 
  private:
-  const google::protobuf::Message& request() const final { return request_; }
-  void Answer(const grpc::Status& status) final {
-    if (status.ok()) {
-      writer_.Finish(response_, status, tag());
-    } else {
-      writer_.FinishWithError(status, tag());
-    }
-  }
-
-  Writer writer_{&context_};
+  google::protobuf::Message& request() final { return request_; }
+  const google::protobuf::Message& response() const final { return response_; }
 };
 
 // How a chore is refused that would have to wait for too many others.
@@ -132,8 +106,8 @@ class TaskCall final : public TypedCall<Request, Response> {
     kChore,  // After other long work; refused when too much of it waits or the node is closed.
   };
 
-  TaskCall(const CallPlace& place, const UnaryCall::Kind& kind, Length length, Task task)
-      : TypedCall<Request, Response>(place, kind), length_(length), task_(std::move(task)) {}
+  TaskCall(const ServingNode& node, Method method, Length length, Task task)
+      : TypedCall<Request, Response>(node, method), length_(length), task_(std::move(task)) {}
 
  private:
   void Begin() override {

@@ -144,7 +144,7 @@ TEST(Answers, SayWhetherAConditionHeldAndAreOthersMistakes) {
   EXPECT_EQ(compared.revision(), 12U);
   v1::PutResponse put;
   ASSERT_TRUE(Answer(failed, put).has_value());  // Its request id was a CompareAndSet's.
-  EXPECT_EQ(Answer(failed, put)->code, grpc::StatusCode::INVALID_ARGUMENT);
+  EXPECT_EQ(Answer(failed, put)->code, RpcCode::kInvalidArgument);
   EXPECT_FALSE(Answer({.code = Outcome::Code::kApplied, .revision = 13}, put).has_value());
   EXPECT_EQ(put.revision(), 13U);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/startup/cluster_client.h"
 
+#include <grpc/support/log.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 
@@ -43,9 +44,15 @@ void EndWithin(grpc::ClientContext& context, std::chrono::milliseconds limit) {
                                     gpr_time_from_millis(limit.count(), GPR_TIMESPAN)));
 }
 
+void LogForGrpc(gpr_log_func_args* line) {
+  Log(line->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kWarning : LogLevel::kInfo, "grpc",
+      {{"what", line->message}});
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ClusterClient>> ClusterClient::Make(Setup setup) {
+  gpr_set_log_function(LogForGrpc);
   std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
   client::ClientOptions settings{.endpoints = setup.endpoints, .timeout = kAttemptMax};
   if (setup.tls.is_on()) {

@@ -13,7 +13,7 @@
 #include "firn/result.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
-#include "server/connections/client_listener.h"
+#include "rpc/client_listener.h"
 #include "server/peer/peer_transport.h"
 #include "server/startup/cluster_client.h"
 #include "server/startup/config.h"

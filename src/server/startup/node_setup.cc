@@ -4,6 +4,10 @@
 #include "base/random.h"
 #include "io/boot_id.h"
 #include "io/posix_file_system.h"
+#include "server/rpc/client_port.h"
+#include "server/startup/process_limits.h"
+
+#include <algorithm>
 
 namespace firn::server {
 
@@ -27,6 +31,18 @@ std::vector<std::string> AuthoritiesOfServers(const Config& config) {
   std::vector<std::string> files{config.peer_tls.authority, config.tls.authority};
   std::erase(files, "");
   return files;
+}
+
+RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
+                                MethodMap methods) {
+  // A loop keeps a processor busy when the rest of the node has about as much to do for its calls.
+  constexpr std::size_t kProcessorsPerLoop = 4;
+  return {.clock = clock,
+          .budget = budget,
+          .session = SessionOptionsFor(config.limits, std::move(methods)),
+          .loops = std::max<std::size_t>(1, ProcessorCount() / kProcessorsPerLoop),
+          .tls = config.tls,
+          .client_certificates = config.client_certificates};
 }
 
 }  // namespace firn::server

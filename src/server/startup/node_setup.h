@@ -9,6 +9,7 @@
 
 #include "io/scheduler.h"
 #include "replica/node_directory.h"
+#include "rpc/rpc_server.h"
 #include "server/startup/config.h"
 
 namespace firn::server {
@@ -17,5 +18,9 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
 
 // Who may sign what other servers show to clients. Unless it is said, whom the node knows anyway.
 std::vector<std::string> AuthoritiesOfServers(const Config& config);
+
+// `clock` and `budget` outlive the server.
+RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
+                                MethodMap methods);
 
 }  // namespace firn::server

@@ -17,13 +17,13 @@
 #include "base/propagate.h"
 #include "base/random.h"
 #include "io/posix_file_system.h"
-#include "server/connections/port_reservation.h"
+#include "rpc/port_reservation.h"
 #include "server/etcd/etcd_api.h"
 #include "server/http/node_pages.h"
 #include "server/peer/peer_transport.h"
 #include "server/rpc/access_guard.h"
+#include "server/rpc/client_port.h"
 #include "server/rpc/cluster_service.h"
-#include "server/rpc/grpc_server.h"
 #include "server/rpc/kv_service.h"
 #include "server/rpc/serving_node.h"
 #include "server/rpc/storage_service.h"
@@ -53,8 +53,6 @@ constexpr milliseconds kLookInterval{5};
 constexpr milliseconds kFarewell{250};
 constexpr milliseconds kFarewellOfStreams{1'000};
 constexpr std::size_t kWorkersMin = 4;
-// A loop keeps a processor busy when the rest of the node has about as much to do for its calls.
-constexpr std::size_t kProcessorsPerLoop = 4;
 
 }  // namespace
 
@@ -141,7 +139,8 @@ class Server::Node {
   std::unique_ptr<WorkerPool> copying_;
   std::unique_ptr<WorkerPool> workers_;
   std::optional<ServingNode> serving_;
-  std::unique_ptr<GrpcServer> grpc_;
+  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
+  std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                // Null unless it is asked for.
   std::atomic<EtcdApi*> told_of_etcd_{nullptr};  // The same, for the replica's task.
   std::unique_ptr<NodePages> http_;
@@ -161,7 +160,7 @@ Server::Node::~Node() {
     status_watch_->End();
   }
   http_.reset();
-  grpc_.reset();
+  port_.reset();
   told_of_etcd_ = nullptr;
   etcd_.reset();
   workers_.reset();
@@ -235,10 +234,11 @@ Result<void> Server::Node::Admit(const NodeSetup& setup, const std::string& peer
   return {};
 }
 
-// gRPC reads those for clients by itself, and then has none while the files do not fit.
+// Client ports reload their certificates for each connection, so those are only checked here.
 Result<void> Server::Node::ReadCertificates() {
   if (const Result<void> fit = CheckTlsFiles(config_.tls); !fit) {
-    return Error{fit.error().code, fit.error().context + "; until then no client can connect"};
+    return Error{fit.error().code,
+                 fit.error().context + "; clients still see the former certificate"};
   }
   return transport_->ReadCertificates();
 }
@@ -348,23 +348,19 @@ Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listene
                                .level = *level_,
                                .peers = *transport_,
                                .peer_address = advertised_.peer});
-  std::vector<CallService> services;
-  services.push_back(MakeKvService(*serving_));
-  services.push_back(MakeStorageService(*serving_));
-  services.push_back(MakeClusterService(*serving_, {.version = FIRN_VERSION,
-                                                    .durability = DurabilityName(),
-                                                    .clock = clock_,
-                                                    .started = started_}));
-  FIRN_TRY_ASSIGN(
-      grpc_,
-      GrpcServer::Start({.listener = std::move(listener),
-                         .services = std::move(services),
-                         .loops = std::max<std::size_t>(1, ProcessorCount() / kProcessorsPerLoop),
-                         .limits = config_.limits,
-                         .tls = config_.tls,
-                         .client_certificates = config_.client_certificates,
-                         .reflection = config_.reflection,
-                         .clock = clock_}));
+  MethodMap methods;
+  AddKvService(methods, *serving_);
+  AddStorageService(methods, *serving_);
+  AddClusterService(methods, *serving_,
+                    {.version = FIRN_VERSION,
+                     .durability = DurabilityName(),
+                     .clock = clock_,
+                     .started = started_});
+  FIRN_TRY_ASSIGN(port_, ClientPort::Create(
+                             {.listener = std::move(listener),
+                              .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),
+                              .reflection = config_.reflection}));
+  port_->Listen(config_.limits);
   Watch();
   timers_.push_back(scheduler_->Every(kWatchInterval, [this] { Watch(); }));
   timers_.push_back(scheduler_->Every(RecentPast::kStep, [this] {
@@ -392,9 +388,7 @@ Result<void> Server::Node::StartEtcd(std::unique_ptr<ClientListener> listener) {
                       .listener = std::move(listener),
                       .name = "node" + std::to_string(identity().node.value),
                       .client_url = scheme + AdvertisedOr(config_.etcd_advertise, addresses_.etcd),
-                      .loops = std::max<std::size_t>(1, ProcessorCount() / kProcessorsPerLoop),
-                      .tls = config_.tls,
-                      .client_certificates = config_.client_certificates,
+                      .server = RpcOptionsOf(config_, clock_, budget_, {}),
                       .seed = EntropySeed(),
                       .retention = config_.etcd_retention,
                       .progress_interval = config_.etcd_progress,
@@ -426,7 +420,7 @@ NodeReport Server::Node::Report() const {
     return {.version = FIRN_VERSION, .durability = DurabilityName(), .awaits = *why};
   }
   const std::shared_ptr<Engine> engine = replica_->engine();
-  const ClientListener::Statistics connections = grpc_->GetListenerStatistics();
+  const ClientListener::Statistics connections = port_->listener().GetStatistics();
   const Measured times = Measure(timings_, engine->GetStatistics());
   ReplicaStatus replica = replica_->Status();
   std::vector<std::string> causes =
@@ -491,7 +485,7 @@ void Server::Node::Watch() {
                       status.raft.leader.value != 0 && !status.failure && !status.is_catching_up;
   if (health_ != serves) {
     health_ = serves;
-    grpc_->SetServing(serves);
+    port_->health().SetServing(serves);
   }
   if (EtcdApi* etcd = told_of_etcd_) {
     etcd->Poll(serves);
@@ -540,9 +534,8 @@ void Server::Node::HandOver() {
       has_moved ? "leadership was handed over" : "nobody took over the leadership in time");
 }
 
-// gRPC's own shutdown waits for connections, also of clients that are idle and do not look, so what
-// matters is waited for here. A compaction that was asked for may take minutes; closing the store
-// ends it.
+// Waits for calls, not for connections, which idle clients keep open. A requested compaction may
+// take minutes; closing the store ends it.
 void Server::Node::AwaitCalls() {
   const std::chrono::nanoseconds limit = clock_.Now() + config_.drain;
   while (counts_.under_way() > 0 && clock_.Now() < limit) {
@@ -559,8 +552,8 @@ void Server::Node::AwaitCalls() {
 
 Result<void> Server::Node::Drain() {
   stopping_.store(true);
-  grpc_->SetServing(false);
-  grpc_->StopAccepting();
+  port_->health().SetServing(false);
+  port_->listener().Stop();
   if (etcd_) {
     const MutexLock lock(ending_mutex_);
     etcd_->StopAccepting();
@@ -573,8 +566,9 @@ Result<void> Server::Node::Drain() {
     const MutexLock lock(ending_mutex_);
     etcd_->Shutdown(kFarewellOfStreams);
   }
+  port_->server().BeginDrain();
   AwaitCalls();
-  grpc_->Shutdown(kFarewell);
+  port_->server().Shutdown(kFarewell);
   const Result<FlushResult> flushed = replica_->engine()->Flush();
   if (!flushed && flushed.error().code != ErrorCode::kClosed) {
     return flushed.error();

@@ -10,12 +10,10 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
-#include "server/connections/client_listener.h"
+#include "server/rpc/client_port.h"
 #include "server/startup/config.h"
 
 namespace firn::server {
-
-class GrpcServer;
 
 class WaitingRoom {
  public:
@@ -28,15 +26,14 @@ class WaitingRoom {
     std::vector<std::string> awaited_addresses;
     std::string why;  // Lower case, without a final period.
   };
-  // As GrpcServer::Start.
+  // Fails like RpcServer::Start.
   static Result<std::unique_ptr<WaitingRoom>> Open(Setup setup);
-  ~WaitingRoom();
 
  private:
-  class Service;
-  WaitingRoom();
-  std::unique_ptr<Service> service_;
-  std::unique_ptr<GrpcServer> server_;
+  explicit WaitingRoom(const Limits& limits) : budget_{limits.RequestBudgetBytes()} {}
+
+  RequestBudget budget_;
+  std::unique_ptr<ClientPort> port_;
 };
 
 }  // namespace firn::server

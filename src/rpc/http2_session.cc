@@ -1,0 +1,600 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rpc/http2_session.h"
+
+#include <nghttp2/nghttp2.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "base/printable.h"
+
+namespace firn::server {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::int32_t kStreamWindowBytes = 1 << 20;
+constexpr std::int32_t kConnectionWindowBytes = 16 << 20;
+constexpr std::size_t kFrameBytes = std::size_t{16} << 10;
+constexpr std::size_t kQueuedFramesMax = 2'000;
+// What a call costs besides its metadata and large messages.
+constexpr std::size_t kCallStateBytes = 2'048;
+// A header block that expands to this many times the limit ends the connection.
+constexpr std::size_t kHeaderBombFactor = 32;
+
+// A frame that carries no request costs one credit, and so does a reset that the client provokes.
+// Credit comes back with time and with response data, which honest clients acknowledge.
+constexpr std::int64_t kCreditMax = 10'000;
+constexpr auto kCreditInterval = 1ms;
+constexpr std::int64_t kCreditPerDataFrame = 4;
+constexpr std::int64_t kCreditPerCall = 4;  // For frames that cross the end of a refused call.
+constexpr std::size_t kFreeDataBytes = 1'024;
+constexpr std::int64_t kCostOfLargeHeaders = 100;
+// Cancelling a call that has been quiet for this long is free.
+constexpr auto kRapidResetTime = 1s;
+
+constexpr auto kCheckInterval = 5'000ms;
+constexpr auto kUrgentCheckInterval = 50ms;
+constexpr auto kKeepaliveTime = 60s;
+constexpr auto kKeepaliveTimeout = 20s;
+constexpr auto kIdleTimeMax = 15min;
+constexpr auto kConnectionAgeMax = 60min;
+// A partial request or a unary response has to advance by one frame in this time.
+constexpr auto kStallTimeout = 60s;
+constexpr auto kStallTimeoutInDrain = 500ms;
+
+constexpr std::array<std::uint8_t, 8> kGoAwayPing = {'g', 'o', 'a', 'w', 'a', 'y'};
+
+std::string_view ViewOf(const std::uint8_t* bytes, std::size_t size) {
+  return {reinterpret_cast<const char*>(bytes), size};
+}
+
+nghttp2_nv Header(std::string_view name, std::string_view value, std::uint8_t flags = 0) {
+  const auto bytes = [](std::string_view text) {
+    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
+  };
+  return {bytes(name), bytes(value), name.size(), value.size(), flags};
+}
+
+nghttp2_nv StaticHeader(std::string_view name, std::string_view value) {
+  return Header(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
+}
+
+}  // namespace
+
+// NOLINTBEGIN(readability-function-size): nghttp2 fixes the parameters.
+struct Http2Session::Callbacks {
+  static Http2Session& Self(void* session) { return *static_cast<Http2Session*>(session); }
+
+  static int OnBeginFrame(nghttp2_session*, const nghttp2_frame_hd* frame, void* session) {
+    // Frames that turn out to be useful get their credit back.
+    Self(session).frame_cost_ =
+        frame->type == NGHTTP2_DATA && frame->length >= kFreeDataBytes ? 0 : 1;
+    Self(session).credit_ -= Self(session).frame_cost_;
+    Self(session).ignored_frames_ -= frame->length < kFreeDataBytes ? 1 : 0;
+    return 0;
+  }
+
+  static int OnBeginHeaders(nghttp2_session*, const nghttp2_frame*, void* session) {
+    Self(session).head_ = {};
+    return 0;
+  }
+
+  static int OnHeader(nghttp2_session*, const nghttp2_frame*, const std::uint8_t* name,
+                      std::size_t name_size, const std::uint8_t* value, std::size_t value_size,
+                      std::uint8_t, void* session) {
+    Http2Session& self = Self(session);
+    self.AddHeader(ViewOf(name, name_size), ViewOf(value, value_size));
+    const bool is_bomb = self.head_.bytes / kHeaderBombFactor > self.options_.metadata_bytes_max;
+    return is_bomb ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
+  }
+
+  static int OnData(nghttp2_session* handle, std::uint8_t, std::int32_t stream_id,
+                    const std::uint8_t* bytes, std::size_t size, void* session) {
+    nghttp2_session_consume_connection(handle, size);
+    if (ServerCall* call = Self(session).FindCall(stream_id)) {
+      Self(session).Refund();
+      Self(session).FeedCall(*call, ViewOf(bytes, size));
+    }
+    return 0;
+  }
+
+  static int OnFrame(nghttp2_session*, const nghttp2_frame* frame, void* session) {
+    Http2Session& self = Self(session);
+    const nghttp2_frame_hd& head = frame->hd;
+    if (head.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+      self.Refund();
+      self.StartCall(head.stream_id);
+    }
+    if (head.type == NGHTTP2_SETTINGS) {
+      self.has_settings_ = true;
+    } else if (head.type == NGHTTP2_PING) {
+      if (self.final_goaway_at_ != EventLoop::kNever &&
+          std::ranges::equal(frame->ping.opaque_data, kGoAwayPing)) {
+        self.SubmitFinalGoAway();
+      }
+    } else if (head.type == NGHTTP2_RST_STREAM) {
+      const ServerCall* call = self.FindCall(head.stream_id);
+      if (call != nullptr &&
+          (call->has_sent_headers_ || self.now() - call->progress_at_ >= kRapidResetTime)) {
+        self.Refund();
+      }
+    } else if (EndsStream(head)) {
+      if (ServerCall* call = self.FindCall(head.stream_id)) {
+        self.Refund();
+        call->is_half_closed_ = true;
+        self.FeedCall(*call, {});
+      }
+    }
+    return 0;
+  }
+
+  static int OnFrameSent(nghttp2_session* handle, const nghttp2_frame* frame, void* session) {
+    const nghttp2_frame_hd& head = frame->hd;
+    if (head.type == NGHTTP2_RST_STREAM) {
+      const std::uint32_t code = frame->rst_stream.error_code;
+      Self(session).credit_ -= code == NGHTTP2_NO_ERROR || code == NGHTTP2_CANCEL ? 0 : 1;
+    } else if (head.type == NGHTTP2_GOAWAY && Self(session).final_goaway_at_ != EventLoop::kNever) {
+      nghttp2_submit_ping(handle, 0, kGoAwayPing.data());  // Submitted earlier, it would overtake.
+    } else if (EndsStream(head)) {
+      Self(session).AddCredit(kCreditPerCall);
+      if (nghttp2_session_get_stream_remote_close(handle, head.stream_id) == 0) {
+        nghttp2_submit_rst_stream(handle, 0, head.stream_id, NGHTTP2_NO_ERROR);
+      }
+    }
+    return 0;
+  }
+
+  static int OnFrameNotSent(nghttp2_session* handle, const nghttp2_frame* frame, int error, void*) {
+    if (error == NGHTTP2_ERR_FRAME_SIZE_ERROR) {
+      nghttp2_submit_rst_stream(handle, 0, frame->hd.stream_id, NGHTTP2_INTERNAL_ERROR);
+    }
+    return 0;
+  }
+
+  static int OnStreamClosed(nghttp2_session*, std::int32_t stream_id, std::uint32_t,
+                            void* session) {
+    if (ServerCall* call = Self(session).FindCall(stream_id)) {
+      Self(session).CloseCall(*call);
+    }
+    return 0;
+  }
+
+  // nghttp2 pulls only what flow control allows, which is the backpressure on the call's producer.
+  static ssize_t ReadResponse(nghttp2_session*, std::int32_t stream_id, std::uint8_t* out,
+                              std::size_t size, std::uint32_t* flags, nghttp2_data_source*,
+                              void* session) {
+    Http2Session& self = Self(session);
+    ServerCall* const found = self.FindCall(stream_id);
+    if (found == nullptr || found->output_.empty()) {
+      return NGHTTP2_ERR_DEFERRED;
+    }
+    ServerCall& call = *found;
+    const bool had_room = call.HasRoom();
+    const std::size_t count = call.ReadOutput({reinterpret_cast<char*>(out), size});
+    self.NoteProgress(call, count);
+    self.AddCredit(count >= kMessagePrefixBytes ? kCreditPerDataFrame : 0);
+    if (!had_room && call.HasRoom()) {
+      self.writable_.push_back(stream_id);
+    }
+    if (call.output_.empty() && call.status_) {
+      *flags |= NGHTTP2_DATA_FLAG_EOF;
+      if (call.is_grpc_) {
+        *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+        self.SubmitTrailers(call);
+      }
+    }
+    return static_cast<ssize_t>(count);
+  }
+
+  static bool EndsStream(const nghttp2_frame_hd& head) {
+    return (head.type == NGHTTP2_DATA || head.type == NGHTTP2_HEADERS) &&
+           (head.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+  }
+};
+// NOLINTEND(readability-function-size): see above.
+
+Http2Session::Http2Session(const SessionOptions& options, std::shared_ptr<ConnectionState> state,
+                           Transport& transport)
+    : options_(options),
+      state_(std::move(state)),
+      transport_(transport),
+      credit_(kCreditMax),
+      credited_at_(now()),
+      opened_at_(now()),
+      heard_at_(now()),
+      busy_at_(now()),
+      next_timer_(now() + options.handshake_timeout) {
+  nghttp2_session_callbacks* callbacks = nullptr;
+  nghttp2_option* settings = nullptr;
+  nghttp2_session_callbacks_new(&callbacks);
+  nghttp2_option_new(&settings);
+  FIRN_CHECK(callbacks != nullptr && settings != nullptr);
+  nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, Callbacks::OnBeginFrame);
+  nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, Callbacks::OnBeginHeaders);
+  nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::OnHeader);
+  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Callbacks::OnData);
+  nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Callbacks::OnFrame);
+  nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::OnFrameSent);
+  nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, Callbacks::OnFrameNotSent);
+  nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::OnStreamClosed);
+  nghttp2_option_set_no_auto_window_update(settings, 1);
+  nghttp2_option_set_no_closed_streams(settings, 1);
+  nghttp2_option_set_max_continuations(settings, 8 + options.metadata_bytes_max / kFrameBytes);
+  // nghttp2's own limit counts honest cancellations too, and misses provoked resets.
+  nghttp2_option_set_stream_reset_rate_limit(settings, UINT32_MAX, UINT32_MAX);
+  const int created = nghttp2_session_server_new2(&session_, callbacks, this, settings);
+  FIRN_CHECK(created == 0);
+  nghttp2_option_del(settings);
+  nghttp2_session_callbacks_del(callbacks);
+
+  const std::array<nghttp2_settings_entry, 2> announced = {{
+      {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, options.streams_max},
+      {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
+  }};
+  nghttp2_submit_settings(session_, 0, announced.data(), announced.size());
+  nghttp2_session_set_local_window_size(session_, 0, 0, kConnectionWindowBytes);
+}
+
+// nghttp2_session_del does not report the streams that it closes.
+Http2Session::~Http2Session() {
+  while (!calls_.empty()) {
+    CloseCall(*calls_.back());
+  }
+  nghttp2_session_del(session_);
+  for (std::function<void()>& task : parked_) {
+    state_->mailbox->Post(std::move(task));
+  }
+}
+
+// --- Input.
+
+void Http2Session::Receive(std::string_view bytes) {
+  if (has_failed_ || is_terminating_) {
+    return;
+  }
+  heard_at_ = now();
+  ping_deadline_ = EventLoop::kNever;
+  const std::int64_t earned = (heard_at_ - credited_at_) / kCreditInterval;
+  credited_at_ += earned * kCreditInterval;
+  AddCredit(earned);
+  ignored_frames_ = CountSmallFrames(bytes);
+  has_failed_ =
+      nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(bytes.data()),
+                               bytes.size()) < 0;
+  credit_ -= ignored_frames_;
+  // Not from a callback, where nghttp2 would go on parsing the terminated session.
+  if (credit_ < 0 && !has_failed_) {
+    is_terminating_ = true;
+    nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
+  }
+}
+
+// nghttp2 has no callback for frames of unknown types or closed streams.
+std::int64_t Http2Session::CountSmallFrames(std::string_view bytes) {
+  constexpr std::size_t kLengthBytes = 3;
+  constexpr std::size_t kRestOfHeaderBytes = 6;
+  std::int64_t count = 0;
+  while (scan_.offset < bytes.size()) {
+    scan_.length = scan_.length << 8 | static_cast<unsigned char>(bytes[scan_.offset++]);
+    if (++scan_.length_bytes == kLengthBytes) {
+      count += scan_.length < kFreeDataBytes ? 1 : 0;
+      scan_ = {.offset = scan_.offset + kRestOfHeaderBytes + scan_.length};
+    }
+  }
+  scan_.offset -= bytes.size();
+  return count;
+}
+
+void Http2Session::AddCredit(std::int64_t frames) {
+  credit_ = std::min(credit_ + frames, kCreditMax);
+}
+
+bool Http2Session::WantsInput() const {
+  return nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
+}
+
+void Http2Session::AddHeader(std::string_view name, std::string_view value) {
+  constexpr std::size_t kOverheadBytes = 32;  // RFC 9113, section 6.5.2.
+  head_.bytes += name.size() + value.size() + kOverheadBytes;
+  if (head_.bytes > options_.metadata_bytes_max) {
+    return;
+  }
+  if (name == ":path") {
+    auto found = options_.methods.find(value);
+    if (found == options_.methods.end()) {
+      head_.unknown_path = value;
+      found = options_.methods.find("");
+    }
+    head_.factory = found == options_.methods.end() ? nullptr : &found->second;
+  } else if (name == ":method") {
+    head_.is_post = value == "POST";
+  } else if (name == "content-type") {
+    head_.is_grpc =
+        value.starts_with("application/grpc") && !value.starts_with("application/grpc-");
+  } else if (name == "grpc-encoding") {
+    head_.encoding = ParseMessageEncoding(value);
+  } else if (name == "grpc-accept-encoding") {
+    head_.accepts_gzip = head_.accepts_gzip || value.find("gzip") != std::string_view::npos;
+  } else if (name == "grpc-timeout") {
+    if (const auto timeout = options_.enforces_deadlines ? ParseTimeout(value) : std::nullopt) {
+      head_.deadline = now() + *timeout;
+    }
+  } else if (!name.starts_with(':') && !name.starts_with("grpc-") && name != "te" &&
+             name != "user-agent" && name != "content-length") {
+    head_.metadata.emplace_back(name, DecodeMetadataValue(name, value));
+  }
+}
+
+RpcStatus Http2Session::CheckHead() {
+  if (head_.bytes > options_.metadata_bytes_max) {
+    credit_ -= kCostOfLargeHeaders;
+    return {RpcCode::kResourceExhausted, "the request has " + std::to_string(head_.bytes) +
+                                             " bytes of metadata, the limit is " +
+                                             std::to_string(options_.metadata_bytes_max) +
+                                             ": send less, or raise --metadata-max"};
+  }
+  if (credit_ < 0 || !state_->budget.HasRoomFor(kCallStateBytes + head_.bytes)) {
+    return options_.overloaded;
+  }
+  if (head_.encoding == MessageEncoding::kUnsupported) {
+    return {RpcCode::kUnimplemented,
+            "the request's grpc-encoding is not supported: use gzip",
+            {{"grpc-accept-encoding", "identity,gzip,deflate"}}};
+  }
+  if (head_.factory == nullptr && head_.is_grpc && head_.is_post) {
+    return {RpcCode::kUnimplemented, "unknown method " + Printable(head_.unknown_path, 128)};
+  }
+  return {};
+}
+
+void Http2Session::StartCall(std::int32_t stream_id) {
+  has_seen_request_ = true;
+  RpcStatus admission = CheckHead();
+  const bool is_grpc = head_.is_grpc && head_.is_post;
+  ServerCall& call = *calls_.emplace_back(
+      admission.ok() && is_grpc ? (*head_.factory)()
+                                : std::make_shared<ServerCall>(ServerCall::Shape::kUnary));
+  call.connection_ = state_;
+  call.session_ = this;
+  call.stream_id_ = stream_id;
+  call.index_ = calls_.size() - 1;
+  call.progress_at_ = busy_at_ = now();
+  nghttp2_session_set_stream_user_data(session_, stream_id, &call);
+  if (!admission.ok()) {
+    return call.Finish(std::move(admission));
+  }
+  call.state_bytes_ = kCallStateBytes + head_.bytes;
+  state_->budget.Charge(call.state_bytes_);
+  call.is_grpc_ = is_grpc;
+  call.metadata_ = std::move(head_.metadata);
+  call.encoding_ = is_grpc ? head_.encoding : MessageEncoding::kIdentity;
+  // Most clients accept gzip by default. Only those that also send it want to pay for it.
+  call.sends_gzip_ = call.encoding_ == MessageEncoding::kGzip && head_.accepts_gzip;
+  call.deadline_ = head_.deadline;
+  next_timer_ = std::min(next_timer_, call.deadline_);
+  call.OnStart();
+}
+
+ServerCall* Http2Session::FindCall(std::int32_t stream_id) const {
+  return static_cast<ServerCall*>(nghttp2_session_get_stream_user_data(session_, stream_id));
+}
+
+void Http2Session::FeedCall(ServerCall& call, std::string_view bytes) {
+  if (call.WantsInput()) {
+    if (call.input_.empty() && !bytes.empty()) {
+      call.progress_at_ = now();  // A message begins.
+    }
+    NoteProgress(call, bytes.size());
+    if (call.is_grpc_) {
+      call.ReceiveData(bytes);
+    } else if (call.is_half_closed_) {
+      call.SendFramed(Rope("this port serves only gRPC over HTTP/2\n"));
+      call.Finish({});
+    }
+  }
+  call.unacknowledged_bytes_ += bytes.size();
+  if (call.WantsInput() && call.HasRoom()) {
+    nghttp2_session_consume_stream(session_, call.stream_id_,
+                                   std::exchange(call.unacknowledged_bytes_, 0));
+  }
+}
+
+void Http2Session::NoteProgress(ServerCall& call, std::size_t bytes) const {
+  call.bytes_since_progress_ += bytes;
+  if (call.bytes_since_progress_ >= kFrameBytes) {
+    call.bytes_since_progress_ = 0;
+    call.progress_at_ = now();
+  }
+}
+
+void Http2Session::CloseCall(ServerCall& call) {
+  calls_.back()->index_ = call.index_;
+  std::swap(calls_[call.index_], calls_.back());
+  call.Close();
+  calls_.pop_back();
+}
+
+// --- Output.
+
+void Http2Session::Schedule(ServerCall& call) {
+  if (!std::exchange(call.is_scheduled_, true)) {
+    scheduled_.push_back(call.stream_id_);
+    transport_.RequestFlush();
+  }
+}
+
+// The backlog can also shrink without any event on this connection, hence the timer.
+void Http2Session::Park(std::function<void()> task) {
+  parked_.push_back(std::move(task));
+  next_timer_ = std::min(next_timer_, now() + kUrgentCheckInterval);
+  transport_.RequestFlush();
+}
+
+bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
+  for (bool has_produced = !has_failed_; has_produced;) {
+    ResumeProducers();
+    has_produced = false;
+    for (;;) {
+      if (out.size() >= bytes_max) {
+        return true;
+      }
+      const std::uint8_t* frame = nullptr;
+      const ssize_t size = nghttp2_session_mem_send(session_, &frame);
+      if (size < 0) {
+        has_failed_ = true;
+        return false;
+      }
+      if (size == 0) {
+        break;
+      }
+      out.append(ViewOf(frame, static_cast<std::size_t>(size)));
+      has_produced = true;
+    }
+  }
+  return false;
+}
+
+void Http2Session::ResumeProducers() {
+  for (const std::int32_t stream_id : std::exchange(writable_, {})) {
+    if (ServerCall* call = FindCall(stream_id); call != nullptr && call->is_open()) {
+      FeedCall(*call, {});
+      call->OnWritable();
+    }
+  }
+  for (std::size_t left = parked_.size(); left > 0 && !state_->budget.IsBacklogged(); --left) {
+    parked_.front()();
+    parked_.pop_front();
+  }
+  for (std::size_t i = 0; i < scheduled_.size(); ++i) {  // Closing a call may schedule others.
+    if (ServerCall* call = FindCall(scheduled_[i])) {
+      call->is_scheduled_ = false;
+      Submit(*call);
+    }
+  }
+  scheduled_.clear();
+}
+
+void Http2Session::Submit(ServerCall& call) {
+  if (call.is_reset_) {
+    // Clients report REFUSED_STREAM as kUnavailable and resume a watch elsewhere. They also repeat
+    // a call that has no response headers, so it must never reach a unary one, which may be a
+    // write.
+    const bool is_resumable = is_draining_ && call.shape_ != ServerCall::Shape::kUnary;
+    nghttp2_submit_rst_stream(session_, 0, call.stream_id_,
+                              is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
+    // The reset may be stuck behind a full socket, which must not keep the call alive.
+    nghttp2_session_set_stream_user_data(session_, call.stream_id_, nullptr);
+    CloseCall(call);
+  } else if (call.output_.empty() && call.status_) {
+    SubmitTrailers(call);  // They need no flow-control window.
+  } else if (std::exchange(call.has_sent_headers_, true)) {
+    nghttp2_session_resume_data(session_, call.stream_id_);
+  } else {
+    const std::array headers = {
+        StaticHeader(":status", call.is_grpc_ ? "200" : "415"),
+        StaticHeader("content-type", call.is_grpc_ ? "application/grpc" : "text/plain"),
+        StaticHeader("grpc-encoding", "gzip")};
+    const nghttp2_data_provider body{.source = {.ptr = nullptr},
+                                     .read_callback = Callbacks::ReadResponse};
+    nghttp2_submit_response(session_, call.stream_id_, headers.data(), call.sends_gzip_ ? 3 : 2,
+                            &body);
+  }
+}
+
+void Http2Session::SubmitTrailers(const ServerCall& call) {
+  if (call.has_sent_headers_ && call.status_->ok() && call.status_->trailers.empty()) [[likely]] {
+    const nghttp2_nv ok = StaticHeader("grpc-status", "0");
+    nghttp2_submit_trailer(session_, call.stream_id_, &ok, 1);
+    return;
+  }
+  std::vector<nghttp2_nv> headers;
+  if (!call.has_sent_headers_) {
+    headers = {StaticHeader(":status", "200"), StaticHeader("content-type", "application/grpc")};
+  }
+  const MetadataList trailers = EncodeTrailers(*call.status_);
+  for (const auto& [name, value] : trailers) {
+    headers.push_back(Header(name, value));
+  }
+  nghttp2_submit_headers(session_, NGHTTP2_FLAG_END_STREAM, call.stream_id_, nullptr,
+                         headers.data(), headers.size(), nullptr);
+}
+
+// --- Timers and shutdown.
+
+void Http2Session::OnTimer() {
+  next_timer_ = now() + (is_draining_ || !parked_.empty() ? kUrgentCheckInterval : kCheckInterval);
+  for (const std::shared_ptr<ServerCall>& call : calls_) {
+    CheckCall(*call);
+  }
+  CheckLiveness();
+}
+
+void Http2Session::CheckCall(ServerCall& call) {
+  if (call.deadline_ <= now()) {
+    return call.Abort({RpcCode::kDeadlineExceeded, "Deadline Exceeded"});
+  }
+  next_timer_ = std::min(next_timer_, call.deadline_);
+  const auto stalled = now() - call.progress_at_;
+  // Streams may wait for their clients for as long as their services allow.
+  const bool awaits_reader = call.shape_ == ServerCall::Shape::kUnary && !call.output_.empty();
+  const bool awaits_writer =
+      call.WantsInput() && call.HasRoom() &&
+      (call.shape_ != ServerCall::Shape::kBidirectional || !call.input_.empty());
+  if (is_draining_ && !call.output_.empty() && stalled >= kStallTimeoutInDrain) {
+    call.Abort({RpcCode::kUnavailable, "the node is stopping"});
+  } else if ((awaits_reader || awaits_writer) && stalled >= kStallTimeout) {
+    call.Abort({RpcCode::kUnavailable, "the request did not arrive in time: send it again"});
+  }
+}
+
+void Http2Session::CheckLiveness() {
+  if ((!has_settings_ && now() >= opened_at_ + options_.handshake_timeout) || is_terminating_ ||
+      now() >= ping_deadline_) {
+    has_failed_ = true;
+  }
+  if (has_failed_) {
+    return;
+  }
+  if (now() >= heard_at_ + kKeepaliveTime && ping_deadline_ == EventLoop::kNever) {
+    ping_deadline_ = now() + kKeepaliveTimeout;
+    nghttp2_submit_ping(session_, 0, nullptr);
+  }
+  if (now() >= final_goaway_at_) {
+    SubmitFinalGoAway();
+  }
+  if (!calls_.empty()) {
+    busy_at_ = now();
+  }
+  if (options_.renews_connections &&
+      now() >= std::min(busy_at_ + kIdleTimeMax, opened_at_ + kConnectionAgeMax)) {
+    GoAway();
+  }
+}
+
+void Http2Session::BeginDrain() {
+  is_draining_ = true;
+  next_timer_ = now();
+}
+
+// Calls that are already on their way still count. The answer to the ping shows that all are here.
+void Http2Session::GoAway() {
+  if (!has_failed_ && !std::exchange(is_going_away_, true)) {
+    final_goaway_at_ = now() + kKeepaliveTimeout;
+    nghttp2_submit_shutdown_notice(session_);
+  }
+}
+
+void Http2Session::SubmitFinalGoAway() {
+  final_goaway_at_ = EventLoop::kNever;
+  nghttp2_submit_goaway(session_, 0, nghttp2_session_get_last_proc_stream_id(session_),
+                        NGHTTP2_NO_ERROR, nullptr, 0);
+}
+
+bool Http2Session::IsFinished() const {
+  return nghttp2_session_want_read(session_) == 0 && nghttp2_session_want_write(session_) == 0;
+}
+
+}  // namespace firn::server

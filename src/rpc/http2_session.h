@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// gRPC over one HTTP/2 connection, without the socket: bytes and time go in, bytes come out.
+// nghttp2 does the framing, HPACK and flow control. This class maps streams to calls and enforces
+// the limits in docs/protocol/grpc.md. It belongs to one event loop.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "rpc/server_call.h"
+
+struct nghttp2_session;
+
+namespace firn::server {
+
+struct SessionOptions {
+  MethodMap methods{};
+  std::size_t message_bytes_max = std::size_t{4} << 20;
+  std::size_t metadata_bytes_max = std::size_t{8} << 10;
+  std::uint32_t streams_max = 1'024;
+  std::chrono::milliseconds handshake_timeout{5'000};
+  // Ask clients to reconnect after an hour, or after 15 idle minutes, so that they rebalance.
+  bool renews_connections = true;
+  // Off for etcd's API: its Go client repeats a call that times out before its own clock says so.
+  bool enforces_deadlines = true;
+  // The answer to a request that does not fit into the RequestBudget.
+  RpcStatus overloaded{RpcCode::kResourceExhausted, "too many requests are in progress: retry"};
+};
+
+class Http2Session {
+ public:
+  // What the session needs from its connection.
+  class Transport {
+   public:
+    virtual std::chrono::nanoseconds Now() const = 0;
+    // Produce should be called before the loop sleeps.
+    virtual void RequestFlush() = 0;
+
+   protected:
+    ~Transport() = default;
+  };
+
+  // `options` and `transport` outlive the session.
+  Http2Session(const SessionOptions& options, std::shared_ptr<ConnectionState> state,
+               Transport& transport);
+  ~Http2Session();  // Closes the calls that are left.
+  Http2Session(const Http2Session&) = delete;
+  Http2Session& operator=(const Http2Session&) = delete;
+
+  void Receive(std::string_view bytes);
+  // Appends output until `out` has about `bytes_max`. Returns whether there may be more.
+  bool Produce(std::string& out, std::size_t bytes_max);
+
+  std::chrono::nanoseconds next_timer() const { return next_timer_; }
+  void OnTimer();
+
+  // The server is about to stop: calls whose clients do not read get half a second from now on.
+  void BeginDrain();
+  // Asks the client to start no more calls. The session finishes when the last one has.
+  void GoAway();
+
+  // False while too many frames wait for a client that does not read.
+  bool WantsInput() const;
+  // Nothing more will be produced: send what is left, and close.
+  bool IsFinished() const;
+  // Close at once.
+  bool has_failed() const { return has_failed_; }
+  bool has_seen_request() const { return has_seen_request_; }
+
+ private:
+  friend class ServerCall;
+  struct Callbacks;
+
+  // The header block being received. HTTP/2 does not interleave them.
+  struct RequestHead {
+    const CallFactory* factory = nullptr;
+    std::string unknown_path{};
+    bool is_post = false;
+    bool is_grpc = false;
+    bool accepts_gzip = false;
+    MessageEncoding encoding = MessageEncoding::kIdentity;
+    std::chrono::nanoseconds deadline = EventLoop::kNever;
+    MetadataList metadata{};
+    std::size_t bytes = 0;
+  };
+
+  const SessionOptions& options() const { return options_; }
+  std::chrono::nanoseconds now() const { return transport_.Now(); }
+  void Schedule(ServerCall& call);
+  void Park(std::function<void()> task);
+
+  void AddHeader(std::string_view name, std::string_view value);
+  RpcStatus CheckHead();
+  void StartCall(std::int32_t stream_id);
+  ServerCall* FindCall(std::int32_t stream_id) const;
+  void FeedCall(ServerCall& call, std::string_view bytes);
+  void CloseCall(ServerCall& call);
+  void NoteProgress(ServerCall& call, std::size_t bytes) const;
+
+  void ResumeProducers();
+  void Submit(ServerCall& call);
+  void SubmitTrailers(const ServerCall& call);
+  void SubmitFinalGoAway();
+
+  std::int64_t CountSmallFrames(std::string_view bytes);
+  void AddCredit(std::int64_t frames);
+  void Refund() { AddCredit(std::exchange(frame_cost_, 0)); }
+  void CheckCall(ServerCall& call);
+  void CheckLiveness();
+
+  const SessionOptions& options_;
+  const std::shared_ptr<ConnectionState> state_;
+  Transport& transport_;
+  nghttp2_session* session_ = nullptr;
+
+  RequestHead head_;
+  std::vector<std::shared_ptr<ServerCall>> calls_;
+  std::vector<std::int32_t> scheduled_;      // Streams with something to submit.
+  std::vector<std::int32_t> writable_;       // Streams whose output has room again.
+  std::list<std::function<void()>> parked_;  // Tasks that wait for the backlog to shrink.
+
+  // How many more frames that do no useful work the client may send.
+  std::int64_t credit_;
+  std::int64_t frame_cost_ = 0;  // Of the frame being received.
+  std::int64_t ignored_frames_ = 0;
+  std::chrono::nanoseconds credited_at_;
+  struct {
+    std::size_t offset = 24;  // Of the next frame in the next input. The preface comes first.
+    std::size_t length = 0;
+    std::size_t length_bytes = 0;
+  } scan_;
+
+  const std::chrono::nanoseconds opened_at_;
+  std::chrono::nanoseconds heard_at_;
+  std::chrono::nanoseconds busy_at_;
+  std::chrono::nanoseconds next_timer_;
+  std::chrono::nanoseconds ping_deadline_ = EventLoop::kNever;
+  std::chrono::nanoseconds final_goaway_at_ = EventLoop::kNever;
+  bool has_settings_ = false;
+  bool has_seen_request_ = false;
+  bool is_draining_ = false;
+  bool is_going_away_ = false;
+  bool is_terminating_ = false;
+  bool has_failed_ = false;
+};
+
+}  // namespace firn::server

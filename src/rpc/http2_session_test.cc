@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The transport, frame by frame: honest clients, broken ones and hostile ones.
+#include "rpc/http2_session.h"
+
+#include <gtest/gtest.h>
+#include <nghttp2/nghttp2.h>
+
+#include <map>
+
+#include "rpc/http2_testing.h"
+
+namespace firn::server::http2_session_test {
+namespace {
+
+using namespace std::chrono_literals;
+using namespace std::string_literals;
+
+std::string Word(std::size_t value) { return EncodeMessagePrefix(false, value).substr(1); }
+std::size_t WordAt(const std::string& bytes, std::size_t at) {
+  return DecodeMessageLength(" " + bytes.substr(at, 4));
+}
+
+std::string Frame(int type, int flags, std::size_t stream, const std::string& payload = "") {
+  return Word(payload.size()).substr(1) + static_cast<char>(type) + static_cast<char>(flags) +
+         Word(stream) + payload;
+}
+std::string Message(const std::string& bytes, bool is_compressed = false) {
+  return EncodeMessagePrefix(is_compressed, bytes.size()) + bytes;
+}
+// An HPACK literal; name and value have fewer than 127 bytes.
+std::string Field(const std::string& name, const std::string& value, bool is_indexed = false) {
+  return (is_indexed ? "\x40"s : "\0"s) + static_cast<char>(name.size()) + name +
+         static_cast<char>(value.size()) + value;
+}
+std::string Head(const std::string& path) {
+  return "\x83\x86" + Field(":authority", "a") + Field(":path", path) +
+         Field("content-type", "application/grpc");
+}
+
+struct Stream {
+  std::map<std::string, std::string> headers;  // And trailers.
+  std::string data;
+  std::optional<std::size_t> reset;
+  std::size_t window_granted = 0;
+};
+
+class Client {
+ public:
+  explicit Client(RequestBudget& budget, SessionOptions options = {})
+      : server(budget, std::move(options)) {
+    nghttp2_hd_inflate_new(&inflater_);
+    Send(NGHTTP2_CLIENT_MAGIC + Frame(NGHTTP2_SETTINGS, 0, 0));
+    Send(Frame(NGHTTP2_SETTINGS, NGHTTP2_FLAG_ACK, 0) +
+         Frame(NGHTTP2_WINDOW_UPDATE, 0, 0, Word(1 << 30)));
+  }
+  ~Client() { nghttp2_hd_inflate_del(inflater_); }
+
+  void Send(const std::string& bytes) {
+    server.session().Receive(bytes);
+    Read();
+  }
+  std::size_t Open(const std::string& path, const std::string& fields = "") {
+    Send(Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, next_, Head(path) + fields));
+    return std::exchange(next_, next_ + 2);
+  }
+  void Write(std::size_t stream, const std::string& bytes, std::size_t piece = 16'384) {
+    for (std::size_t at = 0; at < bytes.size(); at += piece) {
+      Send(Frame(NGHTTP2_DATA, 0, stream, bytes.substr(at, piece)));
+    }
+  }
+  std::size_t Call(const std::string& path, const std::string& body = Message(""),
+                   const std::string& fields = "") {
+    const std::size_t stream = Open(path, fields);
+    const std::size_t last = body.size() - body.size() % 16'384;
+    Write(stream, body.substr(0, last));
+    Send(Frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream, body.substr(last)));
+    return stream;
+  }
+  void Grant(std::size_t stream, std::size_t bytes) {
+    Send(Frame(NGHTTP2_WINDOW_UPDATE, 0, stream, Word(bytes)));
+  }
+  void Cancel(std::size_t stream) {
+    Send(Frame(NGHTTP2_RST_STREAM, 0, stream, Word(NGHTTP2_CANCEL)));
+  }
+  void Wait(std::chrono::nanoseconds time) {
+    server.Advance(time);
+    Read();
+  }
+  void AnswerPing() { Send(Frame(NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, ping.value())); }
+
+  std::optional<RpcCode> Code(std::size_t stream) {
+    const std::string& code = streams[stream].headers["grpc-status"];
+    return code.empty() ? std::nullopt : std::optional(static_cast<RpcCode>(std::stoi(code)));
+  }
+  bool IsOver() { return server.session().has_failed() || server.session().IsFinished(); }
+  // Returns how often the server tolerated `act`, up to 20,000.
+  std::size_t Flood(const std::function<void()>& act) {
+    std::size_t count = 0;
+    for (; count < 20'000 && !IsOver(); ++count) {
+      act();
+    }
+    return count;
+  }
+
+  void Read() {
+    const std::string out = server.TakeOutput();
+    for (std::size_t at = 0; at < out.size();) {
+      const std::string payload = out.substr(at + 9, WordAt(out, at) >> 8);
+      Stream& stream = streams[WordAt(out, at + 5)];
+      switch (out[at + 3]) {
+        case NGHTTP2_DATA: stream.data += payload; break;
+        case NGHTTP2_HEADERS: ReadHeaders(payload, stream); break;
+        case NGHTTP2_RST_STREAM: stream.reset = WordAt(payload, 0); break;
+        case NGHTTP2_WINDOW_UPDATE: stream.window_granted += WordAt(payload, 0); break;
+        case NGHTTP2_GOAWAY: goaway = WordAt(payload, 4); break;
+        case NGHTTP2_PING: ping = payload; break;
+        default: break;
+      }
+      at += 9 + payload.size();
+    }
+  }
+
+  TestSession server;
+  std::map<std::size_t, Stream> streams;
+  std::optional<std::size_t> goaway;  // Its error code.
+  std::optional<std::string> ping;
+
+ private:
+  void ReadHeaders(std::string_view block, Stream& stream) {
+    for (int flags = 0; (flags & NGHTTP2_HD_INFLATE_FINAL) == 0;) {
+      nghttp2_nv field{};
+      const ssize_t used = nghttp2_hd_inflate_hd2(
+          inflater_, &field, &flags, reinterpret_cast<const std::uint8_t*>(block.data()),
+          block.size(), 1);
+      ASSERT_GE(used, 0);
+      block.remove_prefix(static_cast<std::size_t>(used));
+      if ((flags & NGHTTP2_HD_INFLATE_EMIT) != 0) {
+        stream.headers[reinterpret_cast<char*>(field.name)] = reinterpret_cast<char*>(field.value);
+      }
+    }
+    nghttp2_hd_inflate_end_headers(inflater_);
+  }
+
+  nghttp2_hd_inflater* inflater_ = nullptr;
+  std::size_t next_ = 1;
+};
+
+class Http2 : public testing::Test {
+ protected:
+  RequestBudget budget_{std::size_t{512} << 20};
+  Client client_{budget_};
+};
+
+TEST_F(Http2, MessagesMayBeSplitAnywhere) {
+  const std::string body = Message("one") + Message("") + Message(std::string(40, 'x'));
+  for (std::size_t piece = 1; piece <= body.size(); ++piece) {
+    const std::size_t stream = client_.Open("/t/Chat");
+    client_.Write(stream, body, piece);
+    client_.Send(Frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream));
+    EXPECT_EQ(client_.streams[stream].data, body);
+    EXPECT_EQ(client_.Code(stream), RpcCode::kOk);
+  }
+  EXPECT_EQ(budget_.used, 0U);
+}
+
+TEST_F(Http2, ABadRequestEndsOnlyItsCall) {
+  const std::string gzip = Field("grpc-encoding", "gzip");
+  const auto code = [this](const std::string& body, const std::string& fields = "") {
+    return client_.Code(client_.Call("/t/Echo", body, fields));
+  };
+  EXPECT_EQ(code(""), RpcCode::kInternal);
+  EXPECT_EQ(code(Message("cut").substr(0, 6)), RpcCode::kInternal);
+  EXPECT_EQ(code(EncodeMessagePrefix(false, UINT32_MAX)), RpcCode::kResourceExhausted);
+  EXPECT_EQ(code(Message(Gzip("x"), true)), RpcCode::kInternal);
+  EXPECT_EQ(code(Message("no gzip", true), gzip), RpcCode::kInternal);
+  EXPECT_EQ(code(Message(Gzip(std::string(5 << 20, 'x')), true), gzip),
+            RpcCode::kResourceExhausted);
+  EXPECT_EQ(code(Message(""), Field("grpc-encoding", "lzma")), RpcCode::kUnimplemented);
+  EXPECT_EQ(client_.Code(client_.Call("/t/Unknown")), RpcCode::kUnimplemented);
+  EXPECT_EQ(client_.Code(client_.Call("/grpc.health.v1.Health/Check", Message("\xff"))),
+            RpcCode::kInternal);
+  EXPECT_EQ(client_.server.handled(), 0U);
+  EXPECT_EQ(code(Message("")), RpcCode::kOk);
+  EXPECT_EQ(budget_.used, 0U);
+}
+
+TEST_F(Http2, AnswersGzipWithGzipIfTheClientAcceptsIt) {
+  const std::string text(10'000, 'x');
+  const std::string body = Message(Gzip(text), true);
+  const std::string sends = Field("grpc-encoding", "gzip");
+  EXPECT_EQ(client_.streams[client_.Call("/t/Echo", body, sends)].data, Message(text));
+  Stream& stream = client_.streams[client_.Call(
+      "/t/Echo", body, sends + Field("grpc-accept-encoding", "identity,gzip"))];
+  EXPECT_EQ(stream.headers["grpc-encoding"], "gzip");
+  EXPECT_EQ(stream.data, body);
+}
+
+TEST_F(Http2, EncodesMetadataAndKeepsIdentityOutOfIt) {
+  client_.Call("/t/Hold", Message(""), Field("a-bin", "AP8") + Field("x509_common_name", "root"));
+  ServerCall& call = *client_.server.held().at(0);
+  EXPECT_EQ(call.FindMetadata("a-bin"), "\0\xff"s);
+  EXPECT_EQ(call.connection().certificate_name, "");
+  call.Finish({RpcCode::kAborted, "50 %\r\né", {{"b-bin", "\0\xff"s}}});
+  client_.Read();
+  EXPECT_EQ(client_.streams[1].headers["grpc-message"], "50 %25%0D%0A%C3%A9");
+  EXPECT_EQ(client_.streams[1].headers["b-bin"], "AP8");
+}
+
+TEST_F(Http2, EndsACallAtItsDeadline) {
+  const std::size_t stream = client_.Call("/t/Hold", Message(""), Field("grpc-timeout", "250m"));
+  client_.Wait(249ms);
+  EXPECT_EQ(client_.Code(stream), std::nullopt);
+  client_.Wait(1ms);
+  EXPECT_EQ(client_.Code(stream), RpcCode::kDeadlineExceeded);
+  for (const char* timeout : {"", "S", "-1S", "1", "1x", "99999999H", "99999999999n"}) {
+    EXPECT_EQ(ParseTimeout(timeout), std::nullopt) << timeout;
+  }
+}
+
+TEST_F(Http2, PingsASilentClientAndDropsADeadOne) {
+  client_.Wait(60s);
+  client_.AnswerPing();
+  client_.Wait(60s);
+  EXPECT_FALSE(client_.IsOver());
+  client_.Wait(20s);
+  EXPECT_TRUE(client_.IsOver());
+}
+
+TEST_F(Http2, AnOldConnectionFinishesItsCallsBeforeItCloses) {
+  const std::size_t early = client_.Call("/t/Hold");
+  client_.Wait(59min);
+  client_.AnswerPing();
+  EXPECT_EQ(client_.goaway, std::nullopt);
+  client_.Wait(1min);
+  EXPECT_EQ(client_.goaway, NGHTTP2_NO_ERROR);
+  EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), RpcCode::kOk) << "it crossed the GOAWAY";
+  client_.AnswerPing();
+  EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), std::nullopt);
+  client_.server.AnswerHeld();
+  client_.Read();
+  EXPECT_EQ(client_.Code(early), RpcCode::kOk);
+  EXPECT_TRUE(client_.IsOver());
+}
+
+// --- Backpressure.
+
+TEST_F(Http2, FlowControlStopsTheProducerOfAStream) {
+  const std::size_t stream = client_.Call("/t/Endless");
+  EXPECT_LT(client_.server.handled(), 140U) << "a window and a buffer of 64 KiB each";
+  EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), RpcCode::kOk);
+  client_.Grant(stream, 1'000'000);
+  EXPECT_EQ(client_.streams[stream].data.size(), 1'065'535U);
+  EXPECT_LT(budget_.used, 70'000U);
+}
+
+TEST_F(Http2, AStreamThatIsNotReadIsNotReadFromEither) {
+  const std::size_t stream = client_.Open("/t/Chat");
+  for (int i = 0; i < 100; ++i) {
+    client_.Write(stream, Message(std::string(10'000, 'x')));
+  }
+  EXPECT_LT(client_.server.handled(), 16U);
+  EXPECT_EQ(client_.streams[stream].window_granted, 0U);
+  client_.Grant(stream, 1'000'000);
+  EXPECT_EQ(client_.streams[stream].data.size(), 1'000'500U);
+  EXPECT_GT(client_.streams[stream].window_granted, 0U);
+}
+
+TEST_F(Http2, UnreadResponsesDelayTheNextOnes) {
+  std::vector<std::size_t> calls;
+  for (int i = 0; i < 40; ++i) {
+    calls.push_back(client_.Call("/t/Large"));
+  }
+  EXPECT_LT(budget_.used, 18 * TestSession::kLargeBytes);
+  for (const std::size_t stream : calls) {
+    client_.Grant(stream, TestSession::kLargeBytes);
+    EXPECT_EQ(client_.Code(stream), RpcCode::kOk);
+  }
+}
+
+TEST_F(Http2, AboveTheBudgetNewCallsAreRefusedAndAcceptedOnesComplete) {
+  RequestBudget budget{1'000'000};
+  Client first(budget);
+  Client second(budget);
+  Client third(budget);
+  const std::string body = Message(std::string(490'000, 'x'));
+  const std::size_t accepted = first.Open("/t/Hold");
+  first.Write(accepted, body.substr(0, 10));
+  EXPECT_EQ(first.Code(first.Call("/t/Hold", body)), RpcCode::kResourceExhausted)
+      << "above its half";
+  EXPECT_EQ(second.Code(second.Call("/t/Hold", body)), std::nullopt);
+  EXPECT_EQ(third.Code(third.Call("/t/Hold", body)), RpcCode::kResourceExhausted);
+  EXPECT_EQ(third.Code(third.Call("/t/Echo")), RpcCode::kOk);
+  first.Write(accepted, body.substr(10));
+  first.server.AnswerHeld();
+  first.Read();
+  EXPECT_EQ(first.Code(accepted), RpcCode::kOk);
+  EXPECT_EQ(third.Code(third.Call("/t/Hold", body)), std::nullopt);
+}
+
+TEST_F(Http2, SlowReadersAndWritersLoseTheirCallsAfterAMinute) {
+  const std::size_t reader = client_.Call("/t/Large");
+  const std::size_t writer = client_.Open("/t/Echo");
+  const std::size_t idle_stream = client_.Open("/t/Chat");
+  client_.Write(writer, EncodeMessagePrefix(false, 1 << 20));
+  for (int i = 0; i < 12; ++i) {
+    EXPECT_EQ(client_.Code(writer), std::nullopt);
+    client_.Grant(reader, 1);
+    client_.Write(writer, "x");
+    client_.Wait(5s);
+  }
+  EXPECT_EQ(client_.streams[reader].reset, NGHTTP2_CANCEL);
+  EXPECT_EQ(client_.Code(writer), RpcCode::kUnavailable);
+  EXPECT_EQ(client_.Code(idle_stream), std::nullopt);
+  EXPECT_LT(budget_.used, 3'000U);
+}
+
+TEST_F(Http2, AClientThatReadsNothingDoesNotHoldUpAStop) {
+  client_.Call("/t/Endless");
+  client_.Call("/t/Large");
+  client_.server.session().BeginDrain();
+  client_.server.Advance(500ms);
+  client_.server.TakeOutput(0);  // The socket is full, too.
+  EXPECT_EQ(budget_.used, 0U);
+}
+
+// --- Floods.
+
+TEST_F(Http2, RapidResetEndsTheConnection) {
+  EXPECT_LE(client_.Flood([this] { client_.Cancel(client_.Call("/t/Hold")); }), 10'000U);
+  EXPECT_EQ(client_.goaway, NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
+// CVE-2025-8671: the client breaks a rule so that the server resets the stream.
+TEST_F(Http2, ProvokedResetsEndTheConnection) {
+  EXPECT_LE(client_.Flood([this] { client_.Grant(client_.Call("/t/Hold"), INT32_MAX); }), 10'000U);
+  Client other(budget_);
+  EXPECT_LE(other.Flood([&] { other.Call("/t/Hold", Message(""), Field("content-length", "9")); }),
+            10'000U);
+}
+
+TEST_F(Http2, HonestCancellationsDoNot) {
+  const auto cancel = [this] {
+    client_.Cancel(client_.Open("/t/Hold"));
+    client_.Wait(1ms);
+  };
+  EXPECT_EQ(client_.Flood(cancel), 20'000U);
+}
+
+TEST_F(Http2, FloodsOfIdleFramesEndTheConnection) {
+  for (const std::string& frame :
+       {Frame(NGHTTP2_PING, 0, 0, "12345678"), Frame(NGHTTP2_SETTINGS, 0, 0),
+        Frame(NGHTTP2_DATA, 0, 1), Frame(NGHTTP2_DATA, NGHTTP2_FLAG_PADDED, 1, "\0"s),
+        Frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, 3),
+        Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 3),
+        Frame(NGHTTP2_WINDOW_UPDATE, 0, 0, Word(1)), Frame(NGHTTP2_PRIORITY, 0, 1, Word(0) + "\1"),
+        Frame(99, 0, 0)}) {
+    Client client(budget_);
+    client.Open("/t/Chat");
+    client.Call("/t/Echo");  // Stream 3 is closed.
+    EXPECT_LE(client.Flood([&] { client.Send(frame); }), 10'001U) << testing::PrintToString(frame);
+  }
+}
+
+TEST_F(Http2, AFloodOfContinuationsEndsTheConnection) {
+  client_.Send(Frame(NGHTTP2_HEADERS, 0, 1, Head("/t/Echo")));
+  EXPECT_EQ(client_.Flood([this] { client_.Send(Frame(NGHTTP2_CONTINUATION, 0, 1)); }), 9U);
+}
+
+TEST_F(Http2, LargeMetadataEndsTheCallAndAHeaderBombTheConnection) {
+  const std::string field = Field("a", std::string(120, 'x'), true);
+  constexpr char kRepeatLastIndexed = '\xbe';
+  EXPECT_EQ(client_.Code(
+                client_.Call("/t/Echo", Message(""), field + std::string(60, kRepeatLastIndexed))),
+            RpcCode::kResourceExhausted);
+  EXPECT_FALSE(client_.IsOver());
+  client_.Open("/t/Echo", std::string(2'000, kRepeatLastIndexed));
+  EXPECT_TRUE(client_.IsOver());
+}
+
+}  // namespace
+}  // namespace firn::server::http2_session_test

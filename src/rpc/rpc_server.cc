@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "rpc/rpc_server.h"
+
+#include <google/protobuf/stubs/logging.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <optional>
+#include <utility>
+
+#include "base/propagate.h"
+#include "rpc/stream_socket.h"
+#include "server/support/log.h"
+
+namespace firn::server {
+
+// Moves bytes between a socket and its session.
+class RpcServer::Connection final : public EventLoop::Connection, private Http2Session::Transport {
+ public:
+  Connection(RpcServer& server, Loop& loop, const std::shared_ptr<AcceptedSocket>& accepted)
+      : loop_(loop), socket_(accepted, loop.tls->Get()), state_(server.NewConnectionState(loop)) {
+    session_.emplace(server.options_.session, state_, static_cast<Transport&>(*this));
+    loop_.connections.insert(this);
+  }
+  ~Connection() override {
+    is_closed_ = true;
+    session_.reset();
+    loop_.connections.erase(this);
+  }
+
+  int descriptor() const override { return socket_.descriptor(); }
+  Http2Session* session() { return session_ ? &*session_ : nullptr; }
+  void Close() { is_closed_ = true; }
+
+  // Reads at most one buffer a round, so that a busy connection cannot starve the others. TLS
+  // yields one record at a time; the buffer holds a whole one, so OpenSSL never keeps bytes back.
+  void OnReady(std::uint32_t events) override {
+    if ((events & ~EPOLLOUT) == 0 && !socket_.needs_writing_to_read()) {
+      return;
+    }
+    const std::span<char> buffer = loop_.events->buffer();
+    std::size_t total = 0;
+    do {
+      const ssize_t size =
+          session_ ? socket_.Read(buffer) : ::read(descriptor(), buffer.data(), buffer.size());
+      if (session_ && socket_.handshake_failure() != nullptr) {
+        LogFailedHandshake();
+        return Linger();  // So that the client gets the alert.
+      }
+      if (size <= 0) {
+        is_closed_ = is_closed_ || size == 0 || errno != EAGAIN;
+        return;
+      }
+      total += static_cast<std::size_t>(size);
+      Receive({buffer.data(), static_cast<std::size_t>(size)});
+    } while (socket_.has_tls() && total < buffer.size());
+  }
+
+  void OnDeadline() override { session_ ? session_->OnTimer() : Close(); }
+
+  bool Flush() override {
+    if (is_closed_ || !session_) {
+      return !is_closed_;
+    }
+    const bool has_more = has_input_ && WriteOutput();
+    if (is_closed_ || session_->has_failed()) {
+      return false;
+    }
+    if (!has_more && session_->IsFinished()) {
+      Linger();
+      return true;
+    }
+    loop_.events->Watch(*this, (session_->WantsInput() ? EPOLLIN : 0U) |
+                                   (has_more || socket_.needs_writing_to_read() ? EPOLLOUT : 0U));
+    loop_.events->SetDeadline(*this, session_->next_timer());
+    return true;
+  }
+
+ private:
+  static constexpr std::size_t kWriteBytes = std::size_t{256} << 10;  // In one round.
+  static constexpr std::chrono::seconds kLingerTimeout{1};
+
+  std::chrono::nanoseconds Now() const override { return loop_.events->now(); }
+  void RequestFlush() override {
+    if (!is_closed_) {
+      loop_.events->Touch(*this);
+    }
+  }
+
+  void Receive(std::string_view bytes) {
+    if (!std::exchange(has_input_, true)) {  // The TLS handshake is complete.
+      state_->address = socket_.address();
+      state_->certificate_name = socket_.CertificateName();
+    }
+    if (session_) {
+      session_->Receive(bytes);
+      if (session_->has_seen_request()) {
+        socket_.NoteRequest();
+      }
+    }
+  }
+
+  // At most one line a second, because anybody can cause one.
+  void LogFailedHandshake() {
+    if (Now() >= loop_.next_log_at) {
+      loop_.next_log_at = Now() + std::chrono::seconds(1);
+      Log(LogLevel::kWarning, "grpc",
+          {{"what", std::string("TLS handshake failed: ") + socket_.handshake_failure()},
+           {"client", socket_.address()}});
+    }
+  }
+
+  // Returns whether more is waiting to be written.
+  bool WriteOutput() {
+    if (!unsent_.empty()) {
+      std::string(Write(unsent_)).swap(unsent_);
+    }
+    loop_.output.clear();
+    const bool has_more = session_->Produce(loop_.output, unsent_.empty() ? kWriteBytes : 0);
+    unsent_.append(Write(loop_.output));
+    return has_more || !unsent_.empty();
+  }
+
+  // Returns what the socket did not take.
+  std::string_view Write(std::string_view bytes) {
+    while (!bytes.empty()) {
+      const ssize_t size = socket_.Write(bytes);
+      if (size <= 0) {
+        is_closed_ = size == 0 || errno != EAGAIN;
+        break;
+      }
+      bytes.remove_prefix(static_cast<std::size_t>(size));
+    }
+    return bytes;
+  }
+
+  // Closing a socket with unread input resets it, and the client could lose the last responses.
+  void Linger() {
+    session_.reset();
+    socket_.EndWriting();
+    loop_.events->Watch(*this, EPOLLIN);
+    loop_.events->SetDeadline(*this, Now() + kLingerTimeout);
+  }
+
+  Loop& loop_;
+  StreamSocket socket_;
+  const std::shared_ptr<ConnectionState> state_;
+  std::string unsent_;
+  bool has_input_ = false;
+  bool is_closed_ = false;
+  std::optional<Http2Session> session_;  // Empty while lingering.
+};
+
+Result<std::unique_ptr<RpcServer>> RpcServer::Start(Options options) {
+  // protobuf logs each string that is not UTF-8, so any client could flood the log.
+  static const google::protobuf::LogSilencer silencer;
+  std::unique_ptr<RpcServer> server(new RpcServer(std::move(options)));
+  const Options& used = server->options_;
+  for (std::size_t i = 0; i < used.loops; ++i) {
+    auto loop = std::make_unique<Loop>();
+    FIRN_TRY_ASSIGN(loop->tls, ServerTls::Load({.files = used.tls,
+                                                .client_certificates = used.client_certificates,
+                                                .protocol = "h2"}));
+    FIRN_TRY_ASSIGN(loop->events, EventLoop::Start("firn-calls", used.clock));
+    server->loops_.push_back(std::move(loop));
+  }
+  return server;
+}
+
+RpcServer::~RpcServer() { Shutdown(std::chrono::milliseconds(0)); }
+
+void RpcServer::Serve(std::shared_ptr<AcceptedSocket> socket) {
+  Loop& loop = *loops_[next_loop_++ % loops_.size()];
+  loop.events->Post([this, &loop, socket = std::move(socket)] {
+    if (!is_going_away_) {
+      loop.events->Add(std::make_unique<Connection>(*this, loop, socket), EPOLLIN);
+    }
+  });
+}
+
+std::shared_ptr<ConnectionState> RpcServer::NewConnectionState(const Loop& loop) {
+  const auto destroy = [this](ConnectionState* state) {
+    const std::unique_ptr<ConnectionState> destroyed(state);
+    MutexLock lock(mutex_);
+    --connection_count_;
+    changed_.NotifyAll();
+  };
+  MutexLock lock(mutex_);
+  ++connection_count_;
+  return {new ConnectionState{.budget = ConnectionBudget(options_.budget),
+                              .mailbox = loop.events->mailbox()},
+          destroy};
+}
+
+std::size_t RpcServer::connection_count() const {
+  MutexLock lock(mutex_);
+  return connection_count_;
+}
+
+void RpcServer::ForEachConnection(const std::function<void(Connection&)>& visit) {
+  for (const std::unique_ptr<Loop>& loop : loops_) {
+    loop->events->PostAndWait([&] {
+      for (Connection* connection : loop->connections) {
+        visit(*connection);
+        loop->events->Touch(*connection);
+      }
+    });
+  }
+}
+
+void RpcServer::BeginDrain() {
+  ForEachConnection([](Connection& connection) {
+    if (Http2Session* session = connection.session()) {
+      session->BeginDrain();
+    }
+  });
+}
+
+void RpcServer::GoAway() {
+  is_going_away_ = true;
+  ForEachConnection([](Connection& connection) {
+    if (Http2Session* session = connection.session()) {
+      session->GoAway();
+    }
+  });
+}
+
+void RpcServer::Shutdown(std::chrono::milliseconds grace) {
+  GoAway();
+  BeginDrain();
+  {
+    const std::chrono::nanoseconds deadline = options_.clock.Now() + grace;
+    MutexLock lock(mutex_);
+    while (connection_count_ > 0 && options_.clock.Now() < deadline) {
+      changed_.WaitFor(mutex_, deadline - options_.clock.Now());
+    }
+  }
+  ForEachConnection(&Connection::Close);
+  MutexLock lock(mutex_);
+  while (connection_count_ > 0) {
+    changed_.Wait(mutex_);
+  }
+}
+
+}  // namespace firn::server

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A gRPC server on one port. Each connection belongs to one event loop, which reads its requests,
+// runs their handlers, and sends all responses of a round with one write. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <unordered_set>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/mutex.h"
+#include "firn/result.h"
+#include "rpc/connection_table.h"
+#include "rpc/event_loop.h"
+#include "rpc/http2_session.h"
+#include "rpc/server_tls.h"
+#include "server/tls/tls_files.h"
+
+namespace firn::server {
+
+class RpcServer {
+ public:
+  struct Options {
+    const Clock& clock;     // Outlives the server.
+    RequestBudget& budget;  // Outlives the server.
+    SessionOptions session{};
+    std::size_t loops = 1;
+    TlsFiles tls{};
+    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+  };
+
+  // Fails with kInvalidArgument if a certificate cannot be used.
+  static Result<std::unique_ptr<RpcServer>> Start(Options options);
+  ~RpcServer();  // As Shutdown without a grace period.
+  RpcServer(const RpcServer&) = delete;
+  RpcServer& operator=(const RpcServer&) = delete;
+
+  // Takes over a connection from a ClientListener.
+  void Serve(std::shared_ptr<AcceptedSocket> socket);
+  std::size_t connection_count() const FIRN_EXCLUDES(mutex_);
+  // For other protocols on the same port.
+  EventLoop& first_loop() const { return *loops_.front()->events; }
+
+  // As Http2Session::BeginDrain, for all connections.
+  void BeginDrain();
+  // Sends GOAWAY on all connections, and takes no new ones.
+  void GoAway();
+  // Does both, and closes the connections that are left after `grace`. Returns once every handler
+  // has ended its call, which may have to wait for a disk.
+  void Shutdown(std::chrono::milliseconds grace) FIRN_EXCLUDES(mutex_);
+
+ private:
+  class Connection;
+  struct Loop {
+    std::unique_ptr<ServerTls> tls;
+    std::unordered_set<Connection*> connections;
+    std::string output;  // Scratch space for the connection that is being flushed.
+    std::chrono::nanoseconds next_log_at{0};
+    std::unique_ptr<EventLoop> events;
+  };
+
+  explicit RpcServer(Options options) : options_(std::move(options)) {}
+  std::shared_ptr<ConnectionState> NewConnectionState(const Loop& loop) FIRN_EXCLUDES(mutex_);
+  void ForEachConnection(const std::function<void(Connection&)>& visit);
+
+  const Options options_;
+  std::atomic<std::size_t> next_loop_{0};
+  std::atomic<bool> is_going_away_{false};
+  mutable Mutex mutex_;
+  ConditionVariable changed_;
+  // A connection counts until its last call has ended.
+  std::size_t connection_count_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::vector<std::unique_ptr<Loop>> loops_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One gRPC call. Services derive from ServerCall, which splits the request into messages and
+// buffers the response; Http2Session moves the bytes.
+//
+// A call belongs to the event loop of its connection, and nothing in it may block. The session
+// holds a reference until the stream closes. A handler that works asynchronously holds one too.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "rpc/event_loop.h"
+#include "rpc/request_budget.h"
+#include "rpc/rope.h"
+#include "rpc/status.h"
+#include "rpc/wire_format.h"
+
+namespace google::protobuf {
+class MessageLite;
+}
+
+namespace firn::server {
+
+class Http2Session;
+class ServerCall;
+
+using CallFactory = std::function<std::shared_ptr<ServerCall>()>;
+// By path: "/package.Service/Method". The empty path takes the methods that are not listed.
+using MethodMap = std::map<std::string, CallFactory, std::less<>>;
+
+// What the calls of a connection share. It outlives the connection while they do.
+struct ConnectionState {
+  ConnectionBudget budget;
+  const std::shared_ptr<LoopMailbox> mailbox;
+  // The client's identity. Only the transport sets it, before the first call.
+  std::string address{};
+  std::string certificate_name{};  // The verified common name, or empty.
+};
+
+class ServerCall : public std::enable_shared_from_this<ServerCall> {
+ public:
+  enum class Shape : std::uint8_t { kUnary, kServerStreaming, kBidirectional };
+
+  explicit ServerCall(Shape shape) : shape_(shape) {}
+  virtual ~ServerCall();
+  ServerCall(const ServerCall&) = delete;
+  ServerCall& operator=(const ServerCall&) = delete;
+
+  // Any thread may use these from OnStart on.
+
+  // Returns the first value of a request header, or an empty string.
+  std::string_view FindMetadata(std::string_view name) const;
+  const ConnectionState& connection() const { return *connection_; }
+  void PostToLoop(std::function<void()> task) const;
+  // Answers a unary call, once. The response is ignored unless the status is OK.
+  void Respond(RpcStatus status, const google::protobuf::MessageLite& response);
+  // Serializes a response for SendFramed.
+  Rope Frame(const google::protobuf::MessageLite& message) const;
+
+  // The rest belongs to the loop. Sending to a call that has ended does nothing.
+
+  void SendFramed(Rope framed);
+  void SendSerialized(Rope message);
+  // Ends the call after the messages sent so far.
+  void Finish(RpcStatus status);
+  // Ends the call now. A client that is in the middle of the response sees kCancelled.
+  void Abort(RpcStatus status);
+  // Runs the task now, or once the client has taken enough of its responses.
+  void RunWhenWritable(std::function<void()> task);
+
+  // If this is false, the producer should wait for OnWritable.
+  bool HasRoom() const { return output_.size() < kOutputBytes; }
+  bool is_open() const { return session_ != nullptr && !status_; }
+
+ protected:
+  // Finishes the call and returns false if the bytes are not a valid message.
+  bool Parse(std::string_view bytes, google::protobuf::MessageLite& request);
+
+ private:
+  friend class Http2Session;
+  static constexpr std::size_t kOutputBytes = std::size_t{64} << 10;
+
+  virtual void OnStart() {}
+  // The bytes are valid until this returns. Called once, unless the call is bidirectional.
+  virtual void OnMessage(std::string_view) {}
+  // The client of a bidirectional call has sent its last message.
+  virtual void OnHalfClose() {}
+  virtual void OnWritable() {}
+  // The stream has closed, with or without a response. Nothing is called after this.
+  virtual void OnClose() {}
+
+  void ReceiveData(std::string_view bytes);
+  std::size_t DeliverMessages(std::string_view bytes);
+  void Deliver(bool is_compressed, std::string_view message);
+  bool ReserveInput(std::size_t bytes);
+  void ReleaseInput();
+  bool WantsInput() const { return is_open() && !has_all_input_; }
+  bool Compresses(std::size_t bytes) const;
+  std::size_t ReadOutput(std::span<char> out);
+  void ReleaseOutput(std::size_t bytes);
+  void Close();
+
+  const Shape shape_;
+  std::shared_ptr<ConnectionState> connection_;
+  MetadataList metadata_;
+  MessageEncoding encoding_ = MessageEncoding::kIdentity;
+  bool sends_gzip_ = false;
+  std::size_t state_bytes_ = 0;  // Charged to the budget, as are input_bytes_ and output_.
+
+  Http2Session* session_ = nullptr;  // Null once the stream has closed.
+  std::int32_t stream_id_ = 0;
+  std::size_t index_ = 0;  // In the session's list of calls.
+  std::chrono::nanoseconds deadline_ = EventLoop::kNever;
+  std::chrono::nanoseconds progress_at_{0};
+  std::size_t bytes_since_progress_ = 0;
+
+  std::string input_;  // A partial message, or messages held back while the output is full.
+  std::size_t input_bytes_ = 0;
+  std::size_t unacknowledged_bytes_ = 0;  // Not yet returned to the stream's flow-control window.
+  bool is_half_closed_ = false;
+  bool has_all_input_ = false;
+
+  Rope output_;
+  std::optional<RpcStatus> status_;
+  bool is_grpc_ = true;
+  bool is_scheduled_ = false;
+  bool has_sent_headers_ = false;
+  bool is_reset_ = false;
+};
+
+}  // namespace firn::server
