@@ -20,7 +20,7 @@ class Unavailable(Exception):
     """etcd cannot be built here; the text says why."""
 
 
-def _go():
+def find_go():
     """The first Go on PATH, or where its authors install it, that is new enough."""
     for folder in [*os.environ["PATH"].split(os.pathsep), "/usr/local/go/bin"]:
         program = shutil.which("go", path=folder)
@@ -40,7 +40,7 @@ class EtcdRelease:
         if os.getuid() != 0:
             raise Unavailable("needs root, for networks of their own")
         self.folder = pathlib.Path(os.environ["FIRN_GO_FOLDER"]).absolute() / f"etcd-{VERSION}"
-        self._go = _go()
+        self._go = find_go()
         self._environment = {
             **os.environ, "GOMODCACHE": str(self.folder.parent / "modules"),
             "GOFLAGS": "-modcacherw -buildvcs=false", "GOTOOLCHAIN": "local", "GO111MODULE": "on"}
