@@ -146,8 +146,11 @@ TEST(PeerTransport, FollowsAMemberToItsNewAddress) {
   Introduce({&one, &before});
   one.Send(kTwo, PeerMessageKind::kRaft, "here");
   EXPECT_EQ(before.Take().bytes, "here");
+  // A call from the old address during the move would make it a candidate again.
+  before.Send(kOne, PeerMessageKind::kRaft, "connected");
+  EXPECT_EQ(one.Take().bytes, "connected");
   TestNode after(2);
-  Introduce({&one, &after});
+  one.transport().SetMembers({{kTwo, after.member()}});
   // The first may still go to the old address, with what was being written there.
   while (!after.has_received()) {
     one.Send(kTwo, PeerMessageKind::kRaft, "there");
