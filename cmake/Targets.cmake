@@ -16,7 +16,8 @@ endif()
 if(FIRN_SANITIZE)
   # The vptr check needs a free descriptor and RTTI, which some tests and programs lack.
   target_compile_options(firn_build_flags INTERFACE
-    -fsanitize=${FIRN_SANITIZE} -fno-sanitize=vptr -fno-sanitize-recover=all -fno-omit-frame-pointer)
+    -fsanitize=${FIRN_SANITIZE} -fno-sanitize=vptr -fno-sanitize-recover=all
+    -fno-omit-frame-pointer)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
 # The parts that parse bytes from outside are the ones whose branches guide the fuzzer.

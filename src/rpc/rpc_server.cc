@@ -63,7 +63,8 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
     if (is_closed_ || !session_) {
       return !is_closed_;
     }
-    const bool has_more = has_input_ && WriteOutput();
+    // SETTINGS go out before the client's preface arrives: grpcio may not reconnect otherwise.
+    const bool has_more = !socket_.is_handshaking() && WriteOutput();
     if (is_closed_ || session_->has_failed()) {
       return false;
     }

@@ -25,6 +25,7 @@ class StreamSocket {
 
   int descriptor() const { return socket_->descriptor(); }
   bool has_tls() const { return tls_ != nullptr; }
+  bool is_handshaking() const { return tls_ && SSL_is_init_finished(tls_.get()) != 1; }
   void NoteRequest() { socket_->NoteRequest(); }
 
   // As recv(2) and send(2): -1 with EAGAIN means not now, and 0 read that no more comes.

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """How calls end: by the clock of their client, and with the node."""
+import pathlib
+import re
 import shutil
+import socket
 import subprocess
 import threading
 
@@ -53,3 +56,38 @@ def test_a_node_stops_though_clients_watch_on():
         watcher.join()
         assert exit_code == 0
         assert "cut short" not in log
+
+
+def http2_frame(kind, flags, stream, payload=b""):
+    return len(payload).to_bytes(3) + bytes([kind, flags]) + stream.to_bytes(4) + payload
+
+
+def http2_call(stream, method, message):
+    fields = {b":authority": b"a", b":path": b"/etcdserverpb." + method,
+              b"content-type": b"application/grpc"}
+    block = b"".join(b"\0%c%s%c%s" % (len(name), name, len(value), value)
+                     for name, value in fields.items())
+    return (http2_frame(1, 4, stream, b"\x83\x86" + block)  # POST, http.
+            + http2_frame(0, 1, stream, frame(message)))
+
+
+def test_a_client_that_reads_nothing_holds_up_neither_others_nor_a_stop():
+    """It asks for 3 GB and opens its windows wide, so that only the socket holds the node back."""
+    window = (1 << 30).to_bytes(4)
+    watch = message_of("WatchRequest", {"create_request": {"key": b"a"}})
+    get = message_of("RangeRequest", {"key": b"a"})
+    with Firn() as server, Wire(server.address) as wire, \
+            socket.create_connection(server.address.split(":")) as deaf:
+        wire.call("KV/Put", {"key": b"a", "value": b"x" * 1_000_000})
+        deaf.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + http2_frame(4, 0, 0, b"\0\4" + window)
+                     + http2_frame(4, 1, 0) + http2_frame(8, 0, 0, window)
+                     + http2_call(1, b"Watch/Watch", watch)
+                     + b"".join(http2_call(3 + 2 * i, b"KV/Range", get) for i in range(3_000)))
+        for version in range(2, 12):
+            wire.call("KV/Put", {"key": b"a", "value": b"y" * 1_000_000})
+            assert wire.call("KV/Range", {"key": b"a"})["kvs"][0]["version"] == str(version)
+        status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
+        assert int(re.search(r"VmHWM:\s*(\d+)", status)[1]) < 1 << 20  # KiB, with sanitizers.
+        assert len(deaf.recv(10_000, socket.MSG_WAITALL)) == 10_000  # It is being answered.
+        exit_code, log = server.stop()
+        assert exit_code == 0 and "cut short" not in log, log

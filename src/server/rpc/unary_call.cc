@@ -38,7 +38,12 @@ void UnaryCall::OnMessage(std::string_view bytes) {
     self_ = shared_from_this();
     begun_ = node_.clock.Now();
     node_.counts.Begin();
-    RunWhenWritable([this] { node_.guard.Run(method_, *this, request(), [this] { Begin(); }); });
+    RunWhenWritable([this] {
+      if (!is_open()) {  // It waited, and its client has gone meanwhile.
+        return Refuse(Cancelled());
+      }
+      node_.guard.Run(method_, *this, request(), [this] { Begin(); });
+    });
   }
 }
 
@@ -66,7 +71,8 @@ void UnaryCall::End(const RpcStatus& status) {
     (kind == CallKind::kRead ? node_.timings.reads : node_.timings.writes)
         .Add(static_cast<std::uint64_t>(passed.count()));
   }
-  std::exchange(self_, nullptr)->Respond(status, response());
+  std::exchange(self_, nullptr)
+      ->Respond(is_abandoned_ ? RpcStatus{RpcCode::kCancelled} : status, response());
 }
 
 }  // namespace firn::server

@@ -124,7 +124,14 @@ TEST_F(FloodTest, AConnectionThatSaysNothingIsEnded) {
   EXPECT_TRUE(IsServed());
 }
 
-// A client's first words of HTTP/2 are enough for gRPC to keep a connection.
+TEST_F(FloodTest, TheServerSendsItsSettingsWithoutWaitingForTheClient) {
+  Start();
+  const posix::Descriptor silent = ConnectTo(server_->addresses().client);
+  char byte = 0;
+  EXPECT_EQ(posix::Uninterrupted([&] { return ::read(silent.get(), &byte, 1); }), 1);
+}
+
+// The HTTP/2 preface is enough to keep a connection while there is room.
 TEST_F(FloodTest, ConnectionsThatNeverMakeARequestMakeRoomForOthers) {
   config_.limits.connections_max = 8;
   config_.limits.handshake_max = std::chrono::milliseconds(100);
