@@ -74,7 +74,9 @@ struct Http2Session::Callbacks {
         frame->type == NGHTTP2_DATA && frame->length >= kFreeDataBytes ? 0 : 1;
     Self(session).credit_ -= Self(session).frame_cost_;
     Self(session).ignored_frames_ -= frame->length < kFreeDataBytes ? 1 : 0;
-    return 0;
+    const bool is_valid =
+        frame->type != NGHTTP2_HEADERS || Self(session).MayHaveHeaders(frame->stream_id);
+    return is_valid ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
   }
 
   static int OnBeginHeaders(nghttp2_session*, const nghttp2_frame*, void* session) {
@@ -134,6 +136,7 @@ struct Http2Session::Callbacks {
   static int OnFrameSent(nghttp2_session* handle, const nghttp2_frame* frame, void* session) {
     const nghttp2_frame_hd& head = frame->hd;
     if (head.type == NGHTTP2_RST_STREAM) {
+      Self(session).last_reset_id_ = std::max(Self(session).last_reset_id_, head.stream_id);
       const std::uint32_t code = frame->rst_stream.error_code;
       Self(session).credit_ -= code == NGHTTP2_NO_ERROR || code == NGHTTP2_CANCEL ? 0 : 1;
     } else if (head.type == NGHTTP2_GOAWAY && Self(session).final_goaway_at_ != EventLoop::kNever) {
@@ -294,6 +297,17 @@ void Http2Session::AddCredit(std::int64_t frames) {
 
 bool Http2Session::WantsInput() const {
   return nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
+}
+
+// nghttp2 ignores headers on a stream that the client has ended or skipped. They are an error,
+// unless they may have crossed a reset of ours.
+bool Http2Session::MayHaveHeaders(std::int32_t stream_id) {
+  if (stream_id > last_stream_id_) {
+    last_stream_id_ = stream_id;
+    return true;
+  }
+  return stream_id <= last_reset_id_ ||
+         nghttp2_session_get_stream_remote_close(session_, stream_id) == 0;
 }
 
 void Http2Session::AddHeader(std::string_view name, std::string_view value) {

@@ -97,6 +97,7 @@ class Http2Session {
   void Schedule(ServerCall& call);
   void Park(std::function<void()> task);
 
+  bool MayHaveHeaders(std::int32_t stream_id);
   void AddHeader(std::string_view name, std::string_view value);
   RpcStatus CheckHead();
   void StartCall(std::int32_t stream_id);
@@ -122,6 +123,8 @@ class Http2Session {
   nghttp2_session* session_ = nullptr;
 
   RequestHead head_;
+  std::int32_t last_stream_id_ = 0;
+  std::int32_t last_reset_id_ = 0;
   std::vector<std::shared_ptr<ServerCall>> calls_;
   std::vector<std::int32_t> scheduled_;      // Streams with something to submit.
   std::vector<std::int32_t> writable_;       // Streams whose output has room again.

@@ -7,6 +7,7 @@ the trailer firn-reason. After COUNT responses it cancels the call and prints 0.
 uses TLS and gzip."""
 import contextlib
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -131,4 +132,9 @@ def test_h2spec(node, tmp_path):
     package = "github.com/summerwind/h2spec/cmd/h2spec"
     h2spec = build_go(tmp_path, f"{package}@v2.2.1+incompatible", package)
     host, port = node.addresses["client"].split(":")
-    run(tmp_path, *h2spec, "-h", host, "-p", port, *(["-t", "-k"] if node.authority else []))
+    report = subprocess.run([*h2spec, "-h", host, "-p", port, *(["-tk"] if node.authority else [])],
+                            stdout=subprocess.PIPE, text=True, check=False).stdout
+    assert "145 tests" in report, report
+    # h2spec follows RFC 7540. Its successor lets a server discard these (RFC 9113, section 5.1).
+    assert set(re.findall(r"× \d+: (.*)", report)) <= {
+        "closed: Sends a DATA frame", "closed: Sends a DATA frame after sending RST_STREAM frame"}
