@@ -103,8 +103,9 @@ void CheckRefusal(const Refusal& refusal) {
     FIRN_CHECK(c >= 0x20 && c < 0x7f, static_cast<int>(c));
   }
   FIRN_CHECK(!StatusOf(refusal).ok());
-  for (const auto& [name, value] : MetadataOf(refusal)) {
-    FIRN_CHECK(!name.empty() && !value.empty() && value.size() <= kTextBytesMax);
+  for (const auto& [name, value] : StatusOf(refusal).trailers) {
+    FIRN_CHECK(!name.empty() && !value.empty() &&
+               value.size() <= (name.ends_with("-bin") ? 2 : 1) * kTextBytesMax);
   }
 }
 

@@ -39,7 +39,11 @@ class ReopenableDescriptor {
   int Close() { return descriptor_.valid() ? descriptor_.Close() : 0; }
 
   void Release() {
-    if (descriptor_.valid() && (released_ = IdentityOf(descriptor_))) {
+    if (!descriptor_.valid()) {
+      return;
+    }
+    released_ = IdentityOf(descriptor_);
+    if (released_) {
       descriptor_.Close();
     }
   }

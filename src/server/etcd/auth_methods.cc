@@ -44,6 +44,7 @@ std::string SubjectOf(const etcd::ChangeAuth& change) {
 // What the change points to lives on in the request, or in `held`. `revision` of users is that at
 // which it is permitted; nothing: as it was when the call was let in.
 template <typename Response>
+// NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
 void Change(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& change,
             Response& response, const std::shared_ptr<const std::string>& held = nullptr,
             std::optional<std::uint64_t> revision = std::nullopt) {

@@ -67,8 +67,8 @@ void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
 
 template <typename Request, typename Response>
 void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool answers_once) {
-  const MakeListener bound = [&node = node_, method, handle](const Caller& caller,
-                                                             std::shared_ptr<Outbox> outbox) {
+  const MakeListener bound = [&node = node_, method, handle](
+                                 const Caller& caller, const std::shared_ptr<Outbox>& outbox) {
     const bool needs_leader = WantsLeader(caller);
     if (needs_leader && node.node.replica.etcd().leader.value == 0 &&
         node.streams.has_had_leader()) {

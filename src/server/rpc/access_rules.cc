@@ -210,13 +210,13 @@ Denial CheckAlarm(const AccessQuery& query, const etcdserverpb::AlarmRequest& re
 
 // --- The table
 
-template <auto kCheck>
+template <auto Function>
 struct Checked;
-template <typename Request, Denial (*kCheck)(const AccessQuery&, const Request&)>
-struct Checked<kCheck> {
+template <typename Request, Denial (*Function)(const AccessQuery&, const Request&)>
+struct Checked<Function> {
   static Denial Check(const AccessQuery& query, const Message& request) {
     FIRN_CHECK(request.GetDescriptor() == Request::descriptor());
-    return kCheck(query, static_cast<const Request&>(request));
+    return Function(query, static_cast<const Request&>(request));
   }
 };
 
@@ -241,14 +241,14 @@ constexpr AccessRule AdministratorOrMember(Method method) {
           .who = Who::kAdministratorOrMember,
           .needs = "the role root, or a member's signature"};
 }
-template <auto kCheck>
+template <auto Function>
 constexpr AccessRule ByRequest(Method method, std::string_view needs,
                                Freshness freshness = Freshness::kQuorum) {
   return {.method = method,
           .who = Who::kByRequest,
           .needs = needs,
           .freshness = freshness,
-          .check = Checked<kCheck>::Check};
+          .check = Checked<Function>::Check};
 }
 constexpr AccessRule OrStale(AccessRule rule, bool (*may_be_stale)(const Message&)) {
   rule.may_be_stale = may_be_stale;

@@ -35,6 +35,7 @@ std::vector<const SortedRun*> RunsOf(const Version& version) {
 std::vector<std::vector<bool>> FindSuspects(const std::vector<const SortedRun*>& runs,
                                             const KeyRange* range) {
   std::vector<std::vector<bool>> suspects;
+  suspects.reserve(runs.size());
   for (const SortedRun* run : runs) {
     suspects.emplace_back(run->tables().size(), false);
   }

@@ -39,6 +39,7 @@ class DatabaseHandle {
       : DatabaseHandle(std::move(engine), nullptr, Ending::kCloses) {}
   DatabaseHandle(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace, Ending ending)
       : engine_(std::move(engine)), keyspace_(std::move(keyspace)), ending_(ending) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
   ~DatabaseHandle() {
     if (ending_ == Ending::kCloses) {
       static_cast<void>(engine_->Close());

@@ -226,6 +226,7 @@ void Engine::PrepareMemory() {
   memory_->SizeCacheAhead(*view->active);
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
 Engine::~Engine() { static_cast<void>(Close()); }
 
 Result<void> Engine::Close() {
