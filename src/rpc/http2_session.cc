@@ -263,7 +263,7 @@ void Http2Session::Receive(std::string_view bytes) {
   const std::int64_t earned = (heard_at_ - credited_at_) / kCreditInterval;
   credited_at_ += earned * kCreditInterval;
   AddCredit(earned);
-  ignored_frames_ = CountSmallFrames(bytes);
+  ignored_frames_ = frames_.CountShorterThan(kFreeDataBytes, bytes);
   has_failed_ =
       nghttp2_session_mem_recv(session_, reinterpret_cast<const std::uint8_t*>(bytes.data()),
                                bytes.size()) < 0;
@@ -273,22 +273,6 @@ void Http2Session::Receive(std::string_view bytes) {
     is_terminating_ = true;
     nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
   }
-}
-
-// nghttp2 has no callback for frames of unknown types or closed streams.
-std::int64_t Http2Session::CountSmallFrames(std::string_view bytes) {
-  constexpr std::size_t kLengthBytes = 3;
-  constexpr std::size_t kRestOfHeaderBytes = 6;
-  std::int64_t count = 0;
-  while (scan_.offset < bytes.size()) {
-    scan_.length = scan_.length << 8 | static_cast<unsigned char>(bytes[scan_.offset++]);
-    if (++scan_.length_bytes == kLengthBytes) {
-      count += scan_.length < kFreeDataBytes ? 1 : 0;
-      scan_ = {.offset = scan_.offset + kRestOfHeaderBytes + scan_.length};
-    }
-  }
-  scan_.offset -= bytes.size();
-  return count;
 }
 
 void Http2Session::AddCredit(std::int64_t frames) {

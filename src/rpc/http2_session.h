@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "rpc/frame_counter.h"
 #include "rpc/server_call.h"
 
 struct nghttp2_session;
@@ -111,7 +112,6 @@ class Http2Session {
   void SubmitTrailers(const ServerCall& call);
   void SubmitFinalGoAway();
 
-  std::int64_t CountSmallFrames(std::string_view bytes);
   void AddCredit(std::int64_t frames);
   void Refund() { AddCredit(std::exchange(frame_cost_, 0)); }
   void CheckCall(ServerCall& call);
@@ -135,11 +135,7 @@ class Http2Session {
   std::int64_t frame_cost_ = 0;  // Of the frame being received.
   std::int64_t ignored_frames_ = 0;
   std::chrono::nanoseconds credited_at_;
-  struct {
-    std::size_t offset = 24;  // Of the next frame in the next input. The preface comes first.
-    std::size_t length = 0;
-    std::size_t length_bytes = 0;
-  } scan_;
+  FrameCounter frames_;
 
   const std::chrono::nanoseconds opened_at_;
   std::chrono::nanoseconds heard_at_;
