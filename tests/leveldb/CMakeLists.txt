@@ -6,6 +6,9 @@ find_library(LEVELDB_LIBRARY libleveldb.so REQUIRED)
 add_executable(leveldb_misuse_test misuse_test.cc)
 target_compile_options(leveldb_misuse_test PRIVATE -fno-rtti)
 target_link_libraries(leveldb_misuse_test PRIVATE GTest::gtest_main ${LEVELDB_LIBRARY})
-add_test(NAME leveldb.misuse COMMAND leveldb_misuse_test)
+if(FIRN_SANITIZE)
+  set(filter --gtest_filter=-*TwoCopies*)  # Sanitizers refuse RTLD_DEEPBIND; the GCC lane runs it.
+endif()
+add_test(NAME leveldb.misuse COMMAND leveldb_misuse_test ${filter})
 set_tests_properties(leveldb.misuse PROPERTIES LABELS quick
   ENVIRONMENT "LD_PRELOAD=${FIRN_SANITIZER_RUNTIME} ${library}")
