@@ -59,11 +59,15 @@ class GoTests:
 
     def run(self, name):
         """None if the test passes, else why it does not."""
+        # A server refuses the variables of other tests as unknown settings.
+        environment = {key: value for key, value in os.environ.items()
+                       if key == "FIRN_PROGRAM" or not key.startswith("FIRN_")}
         try:
             ended = subprocess.run(
                 in_a_network_of_its_own(self._program, *self._arguments, "-test.v", "-test.run",
                                         f"^{name}$"),
-                cwd=self._folder, capture_output=True, timeout=TEST_SECONDS_MAX, check=False)
+                cwd=self._folder, env=environment, capture_output=True, timeout=TEST_SECONDS_MAX,
+                check=False)
         except subprocess.TimeoutExpired:
             return f"has not ended in {TEST_SECONDS_MAX} s"
         text = ended.stdout.decode(errors="replace")

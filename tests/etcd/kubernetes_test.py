@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API server of Kubernetes' extensions on Firn: its own integration tests, of the newest
-release that the Go module proxy has."""
+"""The API server of Kubernetes' extensions on Firn: its own integration tests."""
 import os
 import pathlib
 import re
@@ -13,7 +12,8 @@ from servers import Firn
 
 MODULE = "k8s.io/apiextensions-apiserver"
 SUITE = "integration.test"  # A test expects this name.
-GO_MIN = (1, 24)
+RELEASE = "v0.36"
+GO_MIN = (1, 26)  # What that release needs.
 BUILD_SECONDS_MAX = 1800
 TEST_SECONDS_MAX = 3600
 
@@ -38,7 +38,7 @@ def test_its_own_tests_pass(tmp_path):
                    "PATH": f"{pathlib.Path(go).parent}:{os.environ['PATH']}"}
     tests = f"{MODULE}/test/integration"
     (tmp_path / "go.mod").write_text("module firn.test\n")
-    for words in (["get", "-t", f"{tests}@latest"], ["test", "-c", "-o", SUITE, tests]):
+    for words in (["get", "-t", f"{tests}@{RELEASE}"], ["test", "-c", "-o", SUITE, tests]):
         done = subprocess.run([go, *words], cwd=tmp_path, env=environment, capture_output=True,
                               text=True, timeout=BUILD_SECONDS_MAX, check=False)
         if done.returncode != 0:

@@ -135,6 +135,9 @@ def test_h2spec(node, tmp_path):
     report = subprocess.run([*h2spec, "-h", host, "-p", port, *(["-tk"] if node.authority else [])],
                             stdout=subprocess.PIPE, text=True, check=False).stdout
     assert "145 tests" in report, report
-    # h2spec follows RFC 7540. Its successor lets a server discard these (RFC 9113, section 5.1).
+    # h2spec follows RFC 7540. RFC 9113, section 5.1, lets a server discard DATA on a closed stream.
+    # The last two cases meet a closed stream too if the response is faster than their DATA frame.
     assert set(re.findall(r"× \d+: (.*)", report)) <= {
-        "closed: Sends a DATA frame", "closed: Sends a DATA frame after sending RST_STREAM frame"}
+        "closed: Sends a DATA frame", "closed: Sends a DATA frame after sending RST_STREAM frame",
+        "half closed (remote): Sends a DATA frame",
+        'Sends a DATA frame on the stream that is not in "open" or "half-closed (local)" state'}
