@@ -26,6 +26,9 @@ enum class Shown : std::uint8_t { kRead, kWrite };
 template <typename Response>
 void ShowAndEnd(const EtcdNode& node, Exchange& exchange, Shown kind, Response& response,
                 std::function<Result<void>(Reach)> show) {
+  if (exchange.IsAbandoned()) {
+    return exchange.End({RpcCode::kCancelled});
+  }
   const auto end = [&exchange, &response, kind](const Result<void>& shown) {
     if (kind == Shown::kRead && exchange.NeedsRestart()) {
       response.Clear();

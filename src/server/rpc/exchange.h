@@ -44,6 +44,8 @@ class Exchange : public Caller, public TaskRunner {
  public:
   // With the response as it is, if the status is OK. Any thread.
   virtual void End(const RpcStatus& status) = 0;
+  // Whether the client is known to have gone, so that building a response would be wasted work.
+  virtual bool IsAbandoned() const { return false; }
   // Runs a task that builds the response on a worker. The exchange may delay it while its client
   // has many responses to read, or end without it if the client has gone. Any thread.
   virtual void PostRead(WorkerPool& workers, std::function<void()> task) {

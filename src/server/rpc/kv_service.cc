@@ -76,6 +76,9 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
   }
 
   void ReadInMemory() {
+    if (IsAbandoned()) {
+      return Refuse(Cancelled());
+    }
     if (status_ != CommandStatus::kDone) {
       return Refuse(status_, RequestKind::kRead);
     }

@@ -53,7 +53,7 @@ void UnaryCall::Post(std::function<void()> task) {
 
 void UnaryCall::PostRead(WorkerPool& workers, std::function<void()> task) {
   workers.Post([this, &workers, task = std::move(task)] {
-    if (is_abandoned_.load(std::memory_order_relaxed)) {
+    if (IsAbandoned()) {
       Refuse(Cancelled());
     } else if (connection().budget.IsBacklogged()) {
       Post([this, &workers, task] { PostRead(workers, task); });
@@ -72,7 +72,7 @@ void UnaryCall::End(const RpcStatus& status) {
         .Add(static_cast<std::uint64_t>(passed.count()));
   }
   std::exchange(self_, nullptr)
-      ->Respond(is_abandoned_ ? RpcStatus{RpcCode::kCancelled} : status, response());
+      ->Respond(IsAbandoned() ? RpcStatus{RpcCode::kCancelled} : status, response());
 }
 
 }  // namespace firn::server

@@ -40,6 +40,7 @@ class UnaryCall : public ServerCall, public Exchange {
   }
   Credentials GetCredentials() const final { return CredentialsOf(*this); }
   void Post(std::function<void()> task) final;
+  bool IsAbandoned() const final { return is_abandoned_.load(std::memory_order_relaxed); }
   void PostRead(WorkerPool& workers, std::function<void()> task) final;
   void End(const RpcStatus& status) final;
 
