@@ -224,6 +224,7 @@ Http2Session::Http2Session(const SessionOptions& options, std::shared_ptr<Connec
   nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, Callbacks::OnFrameNotSent);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::OnStreamClosed);
   nghttp2_option_set_no_auto_window_update(settings, 1);
+  nghttp2_option_set_no_http_messaging(settings, 1);  // etcd's clients send invalid authorities.
   nghttp2_option_set_no_closed_streams(settings, 1);
   nghttp2_option_set_max_continuations(settings, 8 + options.metadata_bytes_max / kFrameBytes);
   // nghttp2's own limit counts honest cancellations too, and misses provoked resets.
