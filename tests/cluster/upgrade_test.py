@@ -90,14 +90,16 @@ async def restart(node, program, writer):
 
 
 async def replace_nodes(cluster, old, token=""):
-    """One by one, while a client writes."""
+    """One by one, while a client writes. With a token the first node is left to the caller,
+    because tokens of the earlier release end with its last member."""
     async with cluster.client(timeout=processes.READY_SECONDS_MAX, token=token) as client:
         writer = Writer(client)
         first, second, third = cluster.nodes
         await restart(third, processes.PROGRAM, writer)
         await restart(second, processes.PROGRAM, writer)
         await restart(first, old, writer)  # From one of the new.
-        await restart(first, processes.PROGRAM, writer)
+        if not token:
+            await restart(first, processes.PROGRAM, writer)
         await writer.more(100)
         await writer.end()
         keys = [entry.key async for entry in client.scan()]
@@ -133,6 +135,10 @@ def enable_users(node):
         post(node, "user/add", {"name": user, "password": "secret"})
         post(node, "user/grant", {"user": user, "role": "root"})
     post(node, "enable", {})
+    return log_in(node)
+
+
+def log_in(node):
     return [post(node, "authenticate", {"name": user, "password": "secret"})["token"]
             for user in USERS]
 
@@ -158,8 +164,15 @@ async def test_commands_carry_their_users_once_all_nodes_are_replaced(grown):
     async with grown(nodes, 3) as cluster:
         root, ann = await asyncio.to_thread(enable_users, cluster.nodes[0])
         await replace_nodes(cluster, old, root)
-        leader = await cluster.leader()
+        last = cluster.nodes[0]
+        assert await asyncio.to_thread(last.stop) == 0, last.log()
+        last.program = processes.PROGRAM
+        last.start()
+        await last.ready()
         async with asyncio.timeout(processes.READY_SECONDS_MAX):
-            while not await is_owned(leader, ann, root):
+            while not any("every member supports" in node.log() for node in cluster.nodes):
                 await asyncio.sleep(processes.POLL_SECONDS)
+        leader = await cluster.leader()
+        root, ann = await asyncio.to_thread(log_in, leader)
+        assert await is_owned(leader, ann, root)
         await all_agree(cluster)
