@@ -97,6 +97,11 @@ struct Http2Session::Callbacks {
                     const std::uint8_t* bytes, std::size_t size, void* session) {
     nghttp2_session_consume_connection(handle, size);
     if (ServerCall* call = Self(session).FindCall(stream_id)) {
+      call->received_bytes_ += size;
+      if (call->received_bytes_ > call->content_length_.value_or(UINT64_MAX)) {
+        Self(session).ResetStream(stream_id, NGHTTP2_PROTOCOL_ERROR);
+        return 0;
+      }
       Self(session).Refund();
       Self(session).FeedCall(*call, ViewOf(bytes, size));
     }
@@ -106,7 +111,9 @@ struct Http2Session::Callbacks {
   static int OnFrame(nghttp2_session*, const nghttp2_frame* frame, void* session) {
     Http2Session& self = Self(session);
     const nghttp2_frame_hd& head = frame->hd;
-    if (head.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+    if (head.type == NGHTTP2_HEADERS && !IsWellFormed(frame->headers, self.head_)) {
+      self.ResetStream(head.stream_id, NGHTTP2_PROTOCOL_ERROR);
+    } else if (head.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
       self.Refund();
       self.StartCall(head.stream_id);
     }
@@ -125,6 +132,10 @@ struct Http2Session::Callbacks {
       }
     } else if (EndsStream(head)) {
       if (ServerCall* call = self.FindCall(head.stream_id)) {
+        if (call->received_bytes_ < call->content_length_.value_or(0)) {
+          self.ResetStream(head.stream_id, NGHTTP2_PROTOCOL_ERROR);
+          return 0;
+        }
         self.Refund();
         call->is_half_closed_ = true;
         self.FeedCall(*call, {});
@@ -192,6 +203,12 @@ struct Http2Session::Callbacks {
     return static_cast<ssize_t>(count);
   }
 
+  static bool IsWellFormed(const nghttp2_headers& frame, const RequestHead& head) {
+    return frame.cat == NGHTTP2_HCAT_REQUEST
+               ? head.validator.IsValidRequest()
+               : head.validator.IsValidTrailer() && EndsStream(frame.hd);
+  }
+
   static bool EndsStream(const nghttp2_frame_hd& head) {
     return (head.type == NGHTTP2_DATA || head.type == NGHTTP2_HEADERS) &&
            (head.flags & NGHTTP2_FLAG_END_STREAM) != 0;
@@ -224,7 +241,7 @@ Http2Session::Http2Session(const SessionOptions& options, std::shared_ptr<Connec
   nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, Callbacks::OnFrameNotSent);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::OnStreamClosed);
   nghttp2_option_set_no_auto_window_update(settings, 1);
-  nghttp2_option_set_no_http_messaging(settings, 1);  // etcd's clients send invalid authorities.
+  nghttp2_option_set_no_http_messaging(settings, 1);  // HeaderValidator does that.
   nghttp2_option_set_no_closed_streams(settings, 1);
   nghttp2_option_set_max_continuations(settings, 8 + options.metadata_bytes_max / kFrameBytes);
   // nghttp2's own limit counts honest cancellations too, and misses provoked resets.
@@ -297,6 +314,7 @@ bool Http2Session::MayHaveHeaders(std::int32_t stream_id) {
 
 void Http2Session::AddHeader(std::string_view name, std::string_view value) {
   constexpr std::size_t kOverheadBytes = 32;  // RFC 9113, section 6.5.2.
+  head_.validator.Add(name, value);
   head_.bytes += name.size() + value.size() + kOverheadBytes;
   if (head_.bytes > options_.metadata_bytes_max) {
     return;
@@ -368,6 +386,7 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   call.state_bytes_ = kCallStateBytes + head_.bytes;
   state_->budget.Charge(call.state_bytes_);
   call.is_grpc_ = is_grpc;
+  call.content_length_ = head_.validator.content_length();
   call.metadata_ = std::move(head_.metadata);
   call.encoding_ = is_grpc ? head_.encoding : MessageEncoding::kIdentity;
   // Most clients accept gzip by default. Only those that also send it want to pay for it.
@@ -406,6 +425,15 @@ void Http2Session::NoteProgress(ServerCall& call, std::size_t bytes) const {
   if (call.bytes_since_progress_ >= kFrameBytes) {
     call.bytes_since_progress_ = 0;
     call.progress_at_ = now();
+  }
+}
+
+// The reset may be stuck behind a full socket, which must not keep the call alive.
+void Http2Session::ResetStream(std::int32_t stream_id, std::uint32_t error_code) {
+  nghttp2_submit_rst_stream(session_, 0, stream_id, error_code);
+  if (ServerCall* call = FindCall(stream_id)) {
+    nghttp2_session_set_stream_user_data(session_, stream_id, nullptr);
+    CloseCall(*call);
   }
 }
 
@@ -482,11 +510,7 @@ void Http2Session::Submit(ServerCall& call) {
     // a call that has no response headers, so it must never reach a unary one, which may be a
     // write.
     const bool is_resumable = is_draining_ && call.shape_ != ServerCall::Shape::kUnary;
-    nghttp2_submit_rst_stream(session_, 0, call.stream_id_,
-                              is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
-    // The reset may be stuck behind a full socket, which must not keep the call alive.
-    nghttp2_session_set_stream_user_data(session_, call.stream_id_, nullptr);
-    CloseCall(call);
+    ResetStream(call.stream_id_, is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
   } else if (call.output_.empty() && call.status_) {
     SubmitTrailers(call);  // They need no flow-control window.
   } else if (std::exchange(call.has_sent_headers_, true)) {

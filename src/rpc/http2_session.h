@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "rpc/frame_counter.h"
+#include "rpc/header_validator.h"
 #include "rpc/server_call.h"
 
 struct nghttp2_session;
@@ -91,6 +92,7 @@ class Http2Session {
     std::chrono::nanoseconds deadline = EventLoop::kNever;
     MetadataList metadata{};
     std::size_t bytes = 0;
+    HeaderValidator validator{};
   };
 
   const SessionOptions& options() const { return options_; }
@@ -104,6 +106,7 @@ class Http2Session {
   void StartCall(std::int32_t stream_id);
   ServerCall* FindCall(std::int32_t stream_id) const;
   void FeedCall(ServerCall& call, std::string_view bytes);
+  void ResetStream(std::int32_t stream_id, std::uint32_t error_code);
   void CloseCall(ServerCall& call);
   void NoteProgress(ServerCall& call, std::size_t bytes) const;
 

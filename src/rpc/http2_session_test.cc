@@ -334,6 +334,22 @@ TEST_F(Http2, RapidResetEndsTheConnection) {
 // CVE-2025-8671: the client breaks a rule so that the server resets the stream.
 TEST_F(Http2, ProvokedResetsEndTheConnection) {
   EXPECT_LE(client_.Flood([this] { client_.Grant(client_.Call("/t/Hold"), INT32_MAX); }), 10'000U);
+  Client other(budget_);
+  EXPECT_LE(other.Flood([&] { other.Call("/t/Hold", Message(""), Field("content-length", "9")); }),
+            10'000U);
+}
+
+TEST_F(Http2, ResetsMalformedRequestsWithoutRunningThem) {
+  for (const std::string& field :
+       {Field(":path", "/t/Echo"), Field(":status", "200"), Field("Token", "a"), Field("", "a"),
+        Field("token", "a\r\nb"), Field("token", "a\0"s), Field("connection", "close"),
+        Field("te", "gzip"), Field("content-length", "1"), Field("content-length", "5x")}) {
+    const std::size_t stream = client_.Call("/t/Echo", Message(""), field);
+    EXPECT_EQ(client_.streams[stream].reset, NGHTTP2_PROTOCOL_ERROR) << field;
+  }
+  EXPECT_EQ(client_.server.handled(), 0U);
+  EXPECT_EQ(client_.Code(client_.Call("/t/Echo", Message(""), Field("content-length", "5"))),
+            RpcCode::kOk);
 }
 
 TEST_F(Http2, AcceptsTheAuthoritiesThatEtcdClientsSend) {

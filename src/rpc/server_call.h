@@ -126,6 +126,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
 
   std::string input_;  // A partial message, or messages held back while the output is full.
   std::size_t input_bytes_ = 0;
+  std::optional<std::uint64_t> content_length_;
+  std::uint64_t received_bytes_ = 0;
   std::size_t unacknowledged_bytes_ = 0;  // Not yet returned to the stream's flow-control window.
   bool is_half_closed_ = false;
   bool has_all_input_ = false;

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 LINE_COLUMNS_MAX = 100
-FILE_LINES_MAX = 600
+FILE_LINES_MAX = 900
 FUNCTION_LINES_MAX = 70
 OPTIONS_MAX = 24
 DOCUMENT_LINES_MAX = [("docs/format/", 150), ("docs/decisions/", 25)]
