@@ -85,8 +85,8 @@ struct DriverParts {
   PeerSender& peers;
   Scheduler& scheduler;
   std::function<void()> wake;  // Any thread: makes the owner call Turn soon. Short, calls nothing.
-  // The state machine has another store, or what it says of etcd's API or of the cluster's level
-  // has changed; called before anything is answered that needs it. May be null.
+  // The state machine has another store, or what it says of etcd's API, the members or the
+  // cluster's level has changed; called before anything is answered that needs it. May be null.
   std::function<void(const StateMachine&)> on_store;
 };
 

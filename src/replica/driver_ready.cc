@@ -283,6 +283,7 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.data));
   FIRN_TRY(machine().ApplyChange(entry, change, raft_->ApplyChange(change)));
   newest_change_ = entry.index;
+  ShowStore();
   parts_.peers.SetMembers(replica_state().members);
   if (change_ && change_->change == change) {
     std::exchange(change_, std::nullopt)

@@ -25,6 +25,10 @@ constexpr std::uint64_t kRaftMemoryMin = std::uint64_t{64} << 20;
 // is soon made good by fewer rounds; and nothing when commands come one at a time.
 constexpr std::chrono::microseconds kGatherMax{2'000};
 
+bool HasOneMember(const ReplicaState& state) {
+  return state.membership.voters.size() == 1 && state.membership.learners.empty();
+}
+
 std::vector<MemberStatus> DescribeMembers(const ReplicaState& state,
                                           const std::vector<PeerProgress>& progress) {
   std::vector<MemberStatus> members;
@@ -140,7 +144,9 @@ void Replica::Submit(const Command& command, bool may_forward,
 }
 
 void Replica::Read(const std::function<void(CommandStatus)>& reply) {
-  if (!Enqueue([reply](Driver& driver) { driver.Read(reply); }, Kind::kRead)) {
+  if (is_sole_member_) {
+    reply(CommandStatus::kDone);
+  } else if (!Enqueue([reply](Driver& driver) { driver.Read(reply); }, Kind::kRead)) {
     reply(CommandStatus::kStopped);
   }
 }
@@ -237,6 +243,7 @@ void Replica::Show(const StateMachine& machine) {
     etcd_ = machine.state().etcd;
     is_auth_enabled_ = etcd_.auth_enabled;
     cluster_level_ = machine.cluster_level();
+    is_sole_member_ = is_sole_member_ && HasOneMember(machine.state());
   }
   if (setup_.on_etcd) {
     setup_.on_etcd();
@@ -274,6 +281,8 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.needs_space = driver_->needs_space();
   status_.checksum = state.checksum;
   status_.is_catching_up = catch_up_ != CatchUp::kDone;
+  is_sole_member_ =
+      !status_.is_catching_up && !failure && driver_->is_leader() && HasOneMember(state);
   status_.failure = std::move(failure);
   if (is_members_due_) {
     is_members_due_ = false;
@@ -304,6 +313,7 @@ void Replica::End() {
   {
     MutexLock lock(mutex_);
     stopped_ = true;
+    is_sole_member_ = false;
     late = std::exchange(inputs_, {});
   }
   for (const Input& input : late) {

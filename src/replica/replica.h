@@ -82,7 +82,8 @@ class Replica {
   // answered with kNotLeader.
   void Submit(const Command& command, bool may_forward,
               const std::function<void(const CommandReply&)>& reply);
-  // kDone: the store holds every write that was acknowledged anywhere before the call.
+  // kDone: the store holds every write that was acknowledged anywhere before the call. The only
+  // member of a cluster replies at once, on the calling thread.
   void Read(const std::function<void(CommandStatus)>& reply);
   // kDone: the store is known to be no older than so many milliseconds; 0: any age will do, but a
   // member that has just started catches up first unless it has data and finds no leader.
@@ -162,6 +163,9 @@ class Replica {
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
   etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);
+  // Whatever any client has seen was applied here first, so reads need no read index. Cleared
+  // before a second member receives anything.
+  std::atomic<bool> is_sole_member_{false};
   std::atomic<bool> is_auth_enabled_{false};
   std::atomic<std::uint64_t> cluster_level_{0};
 };
