@@ -30,6 +30,8 @@ NOT_CLIENT = {
     r"TestMaintenanceSnapshotErrorInflight": INSIDE,
     r"TestWatchCancelOnServer": OWN_METRICS,
     r"TestBalancerUnderBlackholeKeepAliveWatch|TestKVPutError": NO_SETTING,
+    r"TestBalancerUnderServerStopInflightSerializableGetOnRestart":
+        "a member that restarts without a quorum serves no clients, as with etcd 3.7's own program",
     r"TestWatchFragment.*": NO_SETTING,
     r"TestSwitchSetEndpoints|TestBalancerUnderNetworkPartition.*": CUTS_OFF,
     r"TestDropReadUnderNetworkPartition": CUTS_OFF,
