@@ -26,8 +26,7 @@ function(firn_package_documents component package)
     COMPONENT ${component} EXCLUDE_FROM_ALL)
 endfunction()
 firn_package_documents(service firn libxxhash-dev libcli11-dev nlohmann-json3-dev
-  libtomlplusplus-dev libasio-dev node-llhttp golang-go golang-etcd-server-dev
-  golang-github-gogo-protobuf-dev golang-goprotobuf-dev)
+  libtomlplusplus-dev libasio-dev node-llhttp)
 firn_package_documents(library ${library_package} libxxhash-dev)
 firn_package_documents(development libfirn-dev libxxhash-dev)
 if(TARGET firn_leveldb)

@@ -21,11 +21,12 @@ if(FIRN_SANITIZE)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
 # The parts that parse bytes from outside are the ones whose branches guide the fuzzer.
-set(FIRN_FUZZED_PARTS wal table version backup node replica peer rpc http)
+set(FIRN_FUZZED_PARTS wal table version backup node raft replica peer rpc http)
 
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.
-set(FIRN_HOT_PARTS base io io_testing ranges values wal memtable table version compaction engine)
+set(FIRN_HOT_PARTS base io io_testing ranges values wal memtable table version compaction engine
+  raft)
 
 # Headers of others that cost most of what a small file costs are parsed once for all of a kind. A
 # file that lacks an include of its own is found by the preset clang and by a release, where parts

@@ -51,6 +51,7 @@ struct ClientArguments {
   ScanArguments scan;
   BatchArguments batch;
   std::uint64_t node = 0;
+  std::uint64_t replaces = 0;
   AddMemberArguments add_member;
   CompactArguments compact;
   LevelsArguments levels;
@@ -389,12 +390,14 @@ void AddClusterVerbs(Verbs& verbs) {
       ->required();
   add.add_option("--id", arguments.add_member.node, "Its number; without one, the leader chooses");
 
-  CLI::App& promote =
-      verbs.Add("promote", "Give a node that has caught up its vote", "  firn promote 4\n",
-                [](const Dialogue& dialogue, const ClientArguments& given) {
-                  return Promote(dialogue, given.node);
-                });
+  CLI::App& promote = verbs.Add("promote", "Give a node that has caught up its vote",
+                                "  firn promote 4\n  firn promote 4 --replace 2\n",
+                                [](const Dialogue& dialogue, const ClientArguments& given) {
+                                  return Promote(dialogue, given.node, given.replaces);
+                                });
   promote.add_option("NODE", arguments.node, "Its number")->required();
+  promote.add_option("--replace", arguments.replaces, "Remove this voter in the same step")
+      ->check(CLI::PositiveNumber.description(""));
   CLI::App& remove = verbs.Add("remove-member", "Let a node take part no more, for ever",
                                "  firn remove-member 4\n",
                                [](const Dialogue& dialogue, const ClientArguments& given) {

@@ -112,7 +112,7 @@ struct AddMemberArguments {
   std::string directory_id;
 };
 int AddMember(const Dialogue& dialogue, const AddMemberArguments& arguments);
-int Promote(const Dialogue& dialogue, std::uint64_t node);
+int Promote(const Dialogue& dialogue, std::uint64_t node, std::uint64_t replaces);
 int RemoveMember(const Dialogue& dialogue, std::uint64_t node);
 
 int Levels(const Dialogue& dialogue);

@@ -252,10 +252,27 @@ int AddMember(const Dialogue& dialogue, const AddMemberArguments& arguments) {
   return kDone;
 }
 
-int Promote(const Dialogue& dialogue, std::uint64_t node) {
+int Promote(const Dialogue& dialogue, std::uint64_t node, std::uint64_t replaces) {
   v1::PromoteMemberRequest request;
   request.set_node_id(node);
-  return Change(dialogue, request, "node " + std::to_string(node) + " votes");
+  request.set_replaces(replaces);
+  const std::string done = "node " + std::to_string(node) + " votes";
+  if (replaces == 0) {
+    return Change(dialogue, request, done);
+  }
+  const auto response = dialogue.client.Call(request, dialogue.options);
+  if (!response) {
+    return dialogue.Fail(response.error());
+  }
+  const std::string old = std::to_string(replaces);
+  const bool is_replaced = response->replaced() == replaces;
+  dialogue.Say(
+      dialogue.is_json ? JsonLine({{"node_id", node}, {"replaced", response->replaced()}})
+      : is_replaced
+          ? done + " in place of node " + old + "\n"
+          : done + ", but the leader's release cannot replace a voter: run firn remove-member " +
+                old + "\n");
+  return is_replaced ? kDone : kOtherFailure;
 }
 
 int RemoveMember(const Dialogue& dialogue, std::uint64_t node) {

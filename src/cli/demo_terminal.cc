@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Handlers run on the alternate stack, because the runtime of the Raft bridge wants theirs there.
 #include "cli/demo_terminal.h"
 
 #include <poll.h>
@@ -23,7 +21,6 @@ bool IsToldToStop() {
   static const bool is_installed = [] {
     struct sigaction action{};
     action.sa_handler = NoteStop;
-    action.sa_flags = SA_ONSTACK;
     sigemptyset(&action.sa_mask);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
       ::sigaction(signal, &action, nullptr);

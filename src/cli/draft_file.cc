@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The handler of signals removes the draft and lets the signal do what it does by itself, so that
-// whoever started the program sees by what it ended. It runs on the alternate stack, because the
-// runtime of the Raft bridge wants its handlers there, and calls only what is safe in it.
+// whoever started the program sees by what it ended. It makes only async-signal-safe calls.
 #include "cli/draft_file.h"
 
 #include <fcntl.h>
@@ -38,7 +37,7 @@ void RemoveOnSignals(const std::string& draft) {
               draft_to_remove.begin());
   struct sigaction action{};
   action.sa_handler = RemoveDraft;
-  action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
+  action.sa_flags = static_cast<int>(SA_RESETHAND);
   sigemptyset(&action.sa_mask);
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
     struct sigaction present{};

@@ -16,7 +16,6 @@
 #include "cli/demo_command.h"
 #include "cli/etcd_verbs.h"
 #include "cli/server_verbs.h"
-#include "consensus/raft.h"
 
 namespace firn::cli {
 namespace {
@@ -246,9 +245,8 @@ void AddDemo(CLI::App& app, DemoArguments& arguments, int& exit_code) {
 }
 
 // Started with standard streams closed, as daemons are, the first sockets and files would take
-// their numbers, and what is printed would go there. Runs before main and other constructors: one
-// of them begins the runtime of Go, which opens descriptors too.
-[[gnu::constructor(101)]] void OpenMissingStreams() {
+// their numbers, and what is printed would go there.
+void OpenMissingStreams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (::fcntl(stream, F_GETFD) < 0) {
       static_cast<void>(::open("/dev/null", O_RDWR));  // Takes the lowest number that is free.
@@ -330,7 +328,7 @@ int Main(int argc, char** argv) {
 }  // namespace firn::cli
 
 int main(int argc, char** argv) {
-  firn::LeaveBridgeStart();
+  firn::cli::OpenMissingStreams();
   try {
     return firn::cli::Main(argc, argv);
   } catch (const std::exception& error) {  // Of libraries, such as want of memory.

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(replica
   SOURCES auditor.cc backup_source.cc vote_file.cc checkpoint_fetcher.cc checkpoint_source.cc command.cc driver.cc
-    driver_install.cc driver_ready.cc etcd_history.cc etcd_rows.cc forwarder.cc identity.cc membership_rules.cc node_directory.cc proposals.cc
+    etcd_history.cc etcd_rows.cc forwarder.cc identity.cc membership_rules.cc node_directory.cc proposals.cc
     raft_log.cc read_rounds.cc recovery.cc replica.cc replica_state.cc requests.cc restoration.cc session_table.cc
     state_machine.cc state_transfer.cc unfinished_node.cc unsynced_mark.cc
-  USES etcd engine version wal consensus backup io base)
+  USES etcd engine version wal raft backup io base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES auditor_test.cc author_test.cc driver_etcd_test.cc driver_leadership_test.cc driver_log_test.cc

@@ -90,11 +90,9 @@ void Auditor::Receive(NodeId from, const AuditSum& sum) {
 
 void Auditor::Announce(const AuditSum& sum, const Membership& membership) {
   Receive(setup_.node, sum);
-  for (const std::vector<NodeId>* nodes : {&membership.voters, &membership.learners}) {
-    for (const NodeId node : *nodes) {
-      if (node != setup_.node) {
-        setup_.peers.Send({.kind = PeerMessageKind::kAudit, .to = node, .bytes = Encode(sum)});
-      }
+  for (const NodeId node : membership.AllMembers()) {
+    if (node != setup_.node) {
+      setup_.peers.Send({.kind = PeerMessageKind::kAudit, .to = node, .bytes = Encode(sum)});
     }
   }
 }

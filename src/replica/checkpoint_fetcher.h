@@ -18,7 +18,7 @@
 #include <string>
 #include <vector>
 
-#include "consensus/raft.h"
+#include "raft/raft.h"
 #include "replica/lane_task.h"
 #include "replica/node_directory.h"
 #include "replica/peer_message.h"

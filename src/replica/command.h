@@ -71,6 +71,7 @@ struct GroupHeader {
 inline constexpr std::uint64_t kClusterLevel = 1;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
+inline constexpr std::uint64_t kLevelOfJointChanges = 1;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

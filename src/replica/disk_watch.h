@@ -2,7 +2,7 @@
 //
 // Notices a disk that has stopped or is full, and says what follows. A leader with such a disk
 // keeps its followers from electing one that could work: it is to hand over, and if that does not
-// help, to fall silent. A disk that does not come back ends the node; one that is full may have
+// help, to step down. A disk that does not come back ends the node; one that is full may have
 // space again. Knows no clock: time is ticks.
 #pragma once
 
@@ -25,40 +25,33 @@ class DiskWatch {
     if (write_ticks_ > patience_ticks_) {
       return Advice::kGiveUp;
     }
-    const std::uint64_t overdue_ticks = std::max(write_ticks_, full_ticks_);
-    if (is_leader && overdue_ticks >= 2 * election_ticks_) {
-      is_silent_ = true;
-    }
-    return is_leader && overdue_ticks == election_ticks_ ? Advice::kHandOver : Advice::kGoOn;
+    return is_leader && overdue_ticks() == election_ticks_ ? Advice::kHandOver : Advice::kGoOn;
   }
 
   // How a write has ended.
   void NoteWritten() {
     write_ticks_ = 0;
     log_is_full_ = false;
-    is_silent_ = false;
   }
   void NoteNoSpace() {
     write_ticks_ = 0;  // The disk has answered.
     log_is_full_ = true;
   }
-  // Another node leads: nothing has to be kept from it.
-  void NoteLeadershipLost() { is_silent_ = false; }
 
   // Whether the last write found no space.
   bool log_is_full() const { return log_is_full_; }
-  // Whether the node sends nothing, so that others may lead.
-  bool is_silent() const { return is_silent_; }
+  bool is_stalled() const { return overdue_ticks() >= 2 * election_ticks_; }
   // For how long the disk has not finished the write that it has.
   std::uint64_t write_ticks() const { return write_ticks_; }
 
  private:
+  std::uint64_t overdue_ticks() const { return std::max(write_ticks_, full_ticks_); }
+
   const std::uint64_t election_ticks_;
   const std::uint64_t patience_ticks_;
   std::uint64_t write_ticks_ = 0;
   std::uint64_t full_ticks_ = 0;
   bool log_is_full_ = false;
-  bool is_silent_ = false;
 };
 
 }  // namespace firn

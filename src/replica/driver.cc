@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What comes in, and the turn that does all there is to do; driver_ready.cc has the Ready in it.
 #include "replica/driver.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "base/check.h"
@@ -17,7 +16,7 @@ namespace {
 // While a write is under way, so much waits before it goes into an entry of its own.
 constexpr std::uint64_t kGroupBytesEager = 64 << 10;
 
-// How far peers are is asked so seldom because the answer is built anew each time.
+// The progress of peers is copied for the status every few ticks.
 constexpr std::uint64_t kProgressTicks = 4;
 
 constexpr std::uint64_t kChangePatience = 10;  // Election timeouts.
@@ -25,16 +24,15 @@ constexpr std::uint64_t kChangePatience = 10;  // Election timeouts.
 // Expired leases per log entry: few enough to apply in a millisecond or two.
 constexpr std::size_t kRevokedAtOnce = 100;
 
-// Of entries that have come since the last write began. A leader that sends more finds out that it
-// was lost, and sends it again.
-constexpr std::uint64_t kUnwrittenBytesMax = std::uint64_t{16} << 20;
+// A turn applies about this much, so that ticks and messages never wait for a long backlog.
+constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
 
-// A member can win an election while its removal is in the log, and then commit that removal. Raft
-// lets it go on leading, but drops all its proposals and may confirm its reads without a quorum.
-bool IsRemovedLeader(const RaftState& raft, const ReplicaState& state) {
-  const std::vector<NodeId>& voters = state.membership.voters;
-  return raft.role == RaftRole::kLeader && std::ranges::find(voters, raft.leader) == voters.end();
-}
+// Between syncs at process durability: 100 ms as a server ticks.
+constexpr std::uint64_t kSyncTicks = 2;
+
+// How much more of the log is kept for a peer that answers but lags, as one whose disk is full:
+// times what is kept for those that are away.
+constexpr std::uint64_t kKeptForLaggingPeers = 4;
 
 // Half the revisions of an entry are left for what sessions have to write.
 Result<bool> FitsOneEntry(const Command& command) {
@@ -98,19 +96,29 @@ Driver::Driver(const DriverConfig& config, const DriverParts& parts)
 Result<std::unique_ptr<Driver>> Driver::Start(const DriverConfig& config,
                                               const DriverParts& parts) {
   std::unique_ptr<Driver> driver(new Driver(config, parts));
-  RaftConfig raft;
-  raft.id = config.id;
-  raft.applied = driver->applied();
-  driver->advanced_ = raft.applied;
-  raft.seed = config.seed;
-  raft.election_ticks = config.election_ticks;
-  raft.message_bytes_max = config.group_bytes_max;
+  RaftLog& log = *parts.node.log;
   parts.node.machine->Plant(config.defect);
   if (IsPlanted(config.defect, PlantedDefect::kCommittedTruncated)) {
-    parts.node.log->ForgetLast();
+    log.ForgetLast();
   }
-  raft.on_panic = [own = driver.get()](std::string_view text) { own->panic_ = text; };
-  FIRN_TRY_ASSIGN(driver->raft_, Raft::Start(raft, *driver));
+  const ReplicaState& state = driver->replica_state();
+  const VoteRecord& vote = driver->durable_vote_;
+  // The vote's term is older than the log's only in a directory that was just created.
+  const HardState hard{
+      .term = std::max(vote.term, log.TermAt(log.LastIndex())),
+      .vote = vote.vote,
+      .commit = std::max(state.index, std::min(log.recovered_commit(), log.LastIndex()))};
+  const RaftConfig raft{.id = config.id,
+                        .seed = config.seed,
+                        .election_ticks = config.election_ticks,
+                        .message_bytes_max = config.group_bytes_max,
+                        .defect = config.defect};
+  FIRN_TRY_ASSIGN(driver->raft_,
+                  Raft::Start(raft, {hard, state.index, state.membership}, log, *driver));
+  if (state.membership.IsSoleVoter(config.id)) {
+    driver->raft_->ScheduleElection(1);
+  }
+  driver->NoteState();
   parts.peers.SetMembers(driver->replica_state().members);
   return driver;
 }
@@ -120,46 +128,13 @@ Driver::~Driver() {
   LoseLeadership();
 }
 
-// --- What Raft reads.
-
-HardState Driver::InitialState() {
-  const LogIndex commit =
-      std::clamp(log().recovered_commit(), applied(), std::max(applied(), log().LastIndex()));
-  // A vote is older than the log only when the vote's file was made after it: at the start.
-  return {.term = std::max(durable_vote_.term, log().TermAt(log().LastIndex())),
-          .vote = durable_vote_.vote,
-          .commit = commit};
-}
-
-// An entry that cannot be read back is as if trimmed: a peer gets a snapshot instead. Where the
-// node itself needs it, Raft panics, and the reason is the disk's.
-std::vector<LogEntry> Driver::Entries(LogIndex low, LogIndex high, std::uint64_t bytes_max) {
-  unreadable_.reset();
-  std::vector<LogEntry> entries;
-  std::uint64_t bytes = 0;
-  for (LogIndex index = low; index < high; index = index.Next()) {
-    Result<LogEntry> entry = log().Read(index);
-    if (!entry) {
-      unreadable_ = entry.error();
-      break;
-    }
-    bytes += entry->data.size();
-    if (bytes > bytes_max && !entries.empty()) {
-      break;
-    }
-    entries.push_back(*std::move(entry));
-  }
-  return entries;
-}
-
 // --- Inputs.
 
-// While a state snapshot is being installed the election timer must not run (I-R6).
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
-  if (!is_installing() || Has(PlantedDefect::kTickDuringInstall)) {
-    raft_->Tick();
-  }
+  raft_->Tick();
+  FIRN_TRY(WatchDisk());
+  NoteState();
   proposals_.Tick(elapsed_ms);
   AdvanceLeaseClock();
   reads_.Tick();
@@ -170,7 +145,8 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   if (ticks_ % kProgressTicks == 0) {
     NoteProgress();
-    if (IsRemovedLeader(state_, replica_state())) {
+    // A member can win an election while its removal is in the log, and then commit that removal.
+    if (!raft_->membership().HasVoter(config_.id)) {
       TransferLeadership({});
     }
   }
@@ -180,17 +156,14 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   }
   if (retry_write_) {
     retry_write_ = false;
-    StartWrite();
+    StartWriteTask();
   }
-  has_input_ = true;
   retired_.Turn();
-  FIRN_TRY(WatchDisk());
   FIRN_TRY(SyncBehind());
   return TrimLog();
 }
 
 void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) {
-  has_input_ = true;
   switch (kind) {
     case PeerMessageKind::kRaft: ReceiveRaft(from, bytes); return;
     case PeerMessageKind::kForward:
@@ -224,63 +197,34 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
   }
 }
 
-// A snapshot waits until its files are here; a call to lead, until no change of the membership is
-// on its way, for the node would count votes by the old one (I-R3). Both come again.
-void Driver::ReceiveRaft(NodeId from, std::string_view message) {
-  heard_[from] = ticks_;
-  if (is_installing()) {
+// Raft sees a snapshot only once its files are here (I-R6). The leader repeats what is dropped.
+void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
+  const std::optional<RaftMessage> message = DecodeRaftMessage(bytes);
+  if (!message || message->from != from || message->to != config_.id) {
     return;
   }
-  const std::optional<RaftMessageKind> kind = PeekKind(message);
-  if (kind == RaftMessageKind::kAppend) {
-    if (unwritten_bytes_ > kUnwrittenBytesMax) {
-      return;
-    }
-    unwritten_bytes_ += message.size();
+  heard_[from] = ticks_;
+  if (message->kind == RaftMessageKind::kAppend &&
+      log().BytesOf(applied().Next(), raft_->AppliableIndex()) > config_.apply_backlog_bytes_max) {
+    return;
   }
-  if (kind == RaftMessageKind::kSnapshot) {
-    if (const Result<StateSnapshot> state = DecodeSnapshotMessage(message);
-        state && state->index > state_.hard.commit) {
-      if (!fetched_) {  // Else the one whose files are here is installed first.
-        fetcher_.Begin(from, std::string(message), *state);
+  if (message->kind == RaftMessageKind::kSnapshot) {
+    if (const StateSnapshot snapshot = SnapshotOf(*message); snapshot.index > raft_->commit()) {
+      if (!fetched_) {  // Otherwise that one is installed first.
+        fetcher_.Begin(from, std::string(bytes), snapshot);
       }
       return;
     }
   }
-  if (kind == RaftMessageKind::kTimeoutNow && HasUnappliedChange()) {
-    return;
-  }
-  if (kind == RaftMessageKind::kReadIndex && IsRemovedLeader(state_, replica_state())) {
-    return;
-  }
-  const Result<void> stepped = raft_->Step(message);
-  if (!stepped && stepped.error().code == ErrorCode::kCorruption) {
-    const std::string id = std::to_string(config_.id.value);
-    set_back_ = Error{ErrorCode::kCorruption,
-                      parts_.setup.directory +
-                          ": this directory is older than what the node has acknowledged, as after "
-                          "a return to a snapshot or a copy; so that no write is lost, remove "
-                          "member " +
-                          id + " and let it join with an empty directory"};
-  }
+  raft_->Step(*message);
+  NoteState();
 }
 
-bool Driver::HasUnappliedChange() const {
-  LogIndex seen = log().LastIndex();
-  for (LogIndex index = applied().Next(); index <= seen; index = index.Next()) {
-    if (log().KindAt(index) == EntryKind::kMembership) {
-      return true;
-    }
+void Driver::Send(const RaftMessage& message) {
+  if (message.kind == RaftMessageKind::kSnapshot) {
+    source_.NoteSent(message.to);
   }
-  if (ready_.exists()) {
-    for (const LogEntry& entry : ready_.ready().entries) {
-      if (entry.kind == EntryKind::kMembership) {
-        return true;
-      }
-      seen = std::max(seen, entry.index);
-    }
-  }
-  return state_.hard.commit > seen;
+  parts_.peers.Send(message);
 }
 
 // Members that do not know authors would stop at one. What another member has forwarded comes from
@@ -390,7 +334,7 @@ void Driver::ChangeMembership(const MembershipRequest& request,
     reply({.status = CommandStatus::kNotLeader, .node = node, .reason = {}});
     return;
   }
-  if (change_) {
+  if (change_ || replica_state().membership.is_joint()) {
     reply({.status = CommandStatus::kOverloaded,
            .node = node,
            .reason = "another change is under way"});
@@ -400,7 +344,8 @@ void Driver::ChangeMembership(const MembershipRequest& request,
   const auto checked = CheckMembershipChange(request, {.state = replica_state(),
                                                        .self = config_.id,
                                                        .commit = state_.hard.commit,
-                                                       .peers = progress_});
+                                                       .peers = progress_,
+                                                       .cluster_level = machine().cluster_level()});
   if (const auto* settled = std::get_if<MembershipReply>(&checked)) {
     reply(*settled);
     if (settled->status == CommandStatus::kNotLeader) {
@@ -409,21 +354,49 @@ void Driver::ChangeMembership(const MembershipRequest& request,
     return;
   }
   const auto& change = std::get<MembershipChange>(checked);
-  has_input_ = true;
-  if (raft_->ProposeChange(change)) {
-    change_ = {.change = change, .index = LastProposed(), .reply = std::move(reply), .ticks = 0};
+  const ProposalStatus status = raft_->ProposeChange(change);
+  if (status == ProposalStatus::kAppended) {
+    change_ = {.node = change.steps.front().node,
+               .index = raft_->log().LastIndex(),
+               .reply = std::move(reply),
+               .ticks = 0};
   } else {
     reply({.status = CommandStatus::kOverloaded,
            .node = node,
-           .reason = "leadership is being handed over"});
+           .reason = status == ProposalStatus::kChangePending
+                         ? "the changes before this one were not applied yet; ask again"
+                         : "leadership is being handed over"});
   }
 }
 
-// A leader has written, in its own eyes, whatever it has appended.
-LogIndex Driver::LastProposed() {
-  const std::vector<PeerProgress> peers = raft_->Status().peers;
-  const auto own = std::ranges::find(peers, config_.id, &PeerProgress::id);
-  return own == peers.end() ? LogIndex{} : own->match;
+void Driver::NoteState() {
+  const RaftState state = raft_->state();
+  const bool lost =
+      is_leader() && (state.role != RaftRole::kLeader || state.hard.term != state_.hard.term);
+  const bool is_new_term = state.hard.term != state_.hard.term;
+  const bool begins = state.role == RaftRole::kLeader && (!is_leader() || is_new_term);
+  state_ = state;
+  if (lost) {
+    LoseLeadership();
+  }
+  if (is_new_term) {
+    forwarder_.LoseAllBefore(state.hard.term);
+  }
+  if (begins) {
+    if (!Has(PlantedDefect::kLeasesNotExtended)) {
+      AdvanceLeaseClock();
+      machine().lessor().BeginToLead();
+    }
+    NoteProgress();
+  }
+}
+
+void Driver::LoseLeadership() {
+  proposals_.Lose();
+  if (change_) {
+    std::exchange(change_, std::nullopt)
+        ->reply({.status = CommandStatus::kUnknown, .node = {}, .reason = {}});
+  }
 }
 
 void Driver::TransferLeadership(NodeId to) {
@@ -441,10 +414,7 @@ void Driver::TransferLeadership(NodeId to) {
       }
     }
   }
-  if (to != NodeId{} && to != config_.id) {
-    raft_->TransferLeadership(to);
-    has_input_ = true;
-  }
+  raft_->TransferLeadership(to);
 }
 
 // A snapshot message may be among what was lost. A peer that has it goes on fetching; told of the
@@ -456,6 +426,21 @@ void Driver::PeerUnreachable(NodeId peer) {
   if (source_.IsAwaitedBy(peer)) {
     raft_->ReportSnapshot(peer, false);
   }
+  if (peer == state_.leader) {
+    SuspectLeader();
+  }
+}
+
+// When a leader's process dies, its connections close long before an election timeout. The voters
+// then campaign two ticks apart, which avoids a split vote. A false alarm is harmless: the pre-vote
+// fails unless a majority has lost the leader too.
+void Driver::SuspectLeader() {
+  const auto goes_first = [this](NodeId id) { return id < config_.id && id != state_.leader; };
+  const auto rank =
+      static_cast<std::uint64_t>(std::ranges::count_if(raft_->membership().voters, goes_first));
+  raft_->ScheduleElection(std::min(2 * rank + 2, raft_->ticks_until_election()));
+  raft_->ForgetLeader();
+  NoteState();
 }
 
 bool Driver::IsHeard(NodeId peer) const {
@@ -467,7 +452,7 @@ bool Driver::IsHeard(NodeId peer) const {
 void Driver::NoteProgress() {
   progress_.clear();
   if (is_leader()) {
-    progress_ = raft_->Status().peers;
+    progress_ = raft_->peers();
     for (PeerProgress& peer : progress_) {
       peer.recently_active = peer.id == config_.id || IsHeard(peer.id);
     }
@@ -480,70 +465,313 @@ void Driver::NoteProgress() {
 // --- The turn.
 
 Result<void> Driver::Turn() {
-  for (bool progress = true; progress;) {
-    progress = false;
-    if (std::optional<Result<Written>> written = write_.Take()) {
-      FIRN_TRY(FinishWrite(*std::move(written)));
-    }
-    if (ready_.exists() && ready_.is_written()) {
-      FIRN_TRY(FinishReady());
-    }
-    source_.Turn();
-    if (std::optional<CheckpointFetcher::Fetched> fetched = fetcher_.Turn()) {
-      fetched_ = std::move(fetched);
-    }
-    StartReadRound();
-    RevokeExpired();
-    ProposeGroup();
-    if (ready_.exists() && has_input_) {
-      TakeOutboxNow();
-      WriteVoteAlone();
-    } else if (write_.is_under_way()) {
-      // A record, after which the next Ready has its turn.
-    } else if (!ready_.exists() && (raft_->HasReady() || ready_.holds_for_next())) {
-      FIRN_TRY(StartReady());
-      progress = ready_.is_written();
-    } else if (!ready_.exists() && fetched_) {
-      FIRN_TRY(Install());
-      progress = ready_.exists() && ready_.is_written();
-    }
-    has_input_ = false;
-    reads_.Answer(applied());
-    FIRN_TRY(auditor_.Turn(replica_state().membership));
-    if (set_back_) {
-      return *set_back_;
-    }
-    if (raft_->panicked()) {
-      return unreadable_ ? *unreadable_ : Error{ErrorCode::kCorruption, "raft panicked: " + panic_};
-    }
+  if (raft_->has_log_regressed()) {
+    return Error{ErrorCode::kCorruption,
+                 parts_.setup.directory +
+                     ": this directory is older than what the node has acknowledged, as after a "
+                     "return to a snapshot or a copy; so that no write is lost, remove member " +
+                     std::to_string(config_.id.value) + " and let it join with an empty directory"};
   }
-  return {};
+  if (std::optional<Result<Written>> written = write_.Take()) {
+    FIRN_TRY(FinishWrite(*std::move(written)));
+  }
+  source_.Turn();
+  if (std::optional<CheckpointFetcher::Fetched> fetched = fetcher_.Turn()) {
+    fetched_ = std::move(fetched);
+  }
+  BeginWrite();  // The disk works while entries are applied.
+  StartReadRound();
+  FIRN_TRY(ApplyCommitted());
+  RevokeExpired();
+  ProposeGroup();
+  BeginWrite();
+  reads_.Answer(applied());
+  return auditor_.Turn(replica_state().membership);
 }
 
 // While a write is under way only a large group is worth an entry.
 void Driver::ProposeGroup() {
   if (!is_leader() || !proposals_.IsGroupDue() ||
-      (ready_.exists() && proposals_.waiting_bytes() < kGroupBytesEager)) {
+      (writing_ != nullptr && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
   }
-  has_input_ = true;
   proposals_.AllowWideGroups(allows_wide_groups());
-  proposals_.ProposeGroup([this](const std::string& group) {
-    if (raft_->Propose(group)) {
-      return Proposals::Answered::kTaken;
+  proposals_.ProposeGroup([this](std::string group) {
+    switch (raft_->Propose(std::move(group))) {
+      case ProposalStatus::kAppended: return Proposals::Answered::kTaken;
+      case ProposalStatus::kThrottled: return Proposals::Answered::kNotYet;
+      default: return Proposals::Answered::kRefused;
     }
-    return raft_->Status().transferee == NodeId{} ? Proposals::Answered::kNotYet
-                                                  : Proposals::Answered::kRefused;
   });
 }
 
 void Driver::StartReadRound() {
-  const NodeId leader = IsRemovedLeader(state_, replica_state()) ? NodeId{} : state_.leader;
   if (const std::optional<std::string> context =
-          reads_.StartRound({.term = state_.hard.term, .leader = leader})) {
+          reads_.StartRound({.term = state_.hard.term, .leader = state_.leader})) {
     raft_->ReadIndex(*context);
-    has_input_ = true;
   }
+}
+
+// --- Writing.
+
+// A fetched snapshot is stepped right before a write begins, so that write has no entries.
+void Driver::BeginWrite() {
+  if (writing_ != nullptr) {
+    return;
+  }
+  if (fetched_) {
+    raft_->Step(DecodeRaftMessage(fetched_->message).value());
+    NoteState();
+    if (!is_installing()) {  // Raft has moved past it.
+      DropFetched();
+    }
+  }
+  if (!raft_->HasWrite()) {
+    return;
+  }
+  LogWrite& write = raft_->BeginWrite();
+  if (write.snapshot || !write.entries.empty() || write.hard.term != durable_vote_.term ||
+      write.hard.vote != durable_vote_.vote) {
+    writing_ = &write;
+    StartWriteTask();
+  } else {
+    raft_->FinishWrite();  // Its messages only had to wait for the write before.
+  }
+}
+
+void Driver::StartWriteTask() {
+  const VoteRecord record{.term = writing_->hard.term,
+                          .vote = writing_->hard.vote,
+                          .store = writing_->snapshot ? fetched_->store : durable_vote_.store};
+  const LogIndex commit = std::min(writing_->hard.commit, log().LastIndex());
+  write_.Start(Lane::kRaftLog, [this, record, commit] { return Write(record, commit); });
+}
+
+// Runs on the log lane.
+Result<Driver::Written> Driver::Write(const VoteRecord& record, LogIndex commit) const {
+  if (writing_->snapshot) {
+    return WriteInstall(record);
+  }
+  if (record != durable_vote_ && !Has(PlantedDefect::kVoteNotWritten)) {
+    FIRN_TRY(parts_.node.vote_file->Write(record));
+  }
+  Written written;
+  if (!writing_->entries.empty()) {
+    const Stopwatch watch(parts_.scheduler.clock(),
+                          config_.timings == nullptr ? nullptr : &config_.timings->log_writes);
+    FIRN_TRY_ASSIGN(written.places, log().Write(writing_->entries, commit));
+  }
+  return written;
+}
+
+Result<void> Driver::FinishWrite(Result<Written> written) {
+  if (!written) {
+    if (written.error().code != ErrorCode::kNoSpace) {
+      return std::move(written).error();
+    }
+    retry_write_ = true;
+    disk_.NoteNoSpace();
+    MakeRoomForLog();
+    return {};
+  }
+  disk_.NoteWritten();
+  durable_vote_ = parts_.node.vote_file->record();
+  is_unsynced_ = parts_.setup.durability == Durability::kProcess;
+  LogWrite& write = *std::exchange(writing_, nullptr);
+  if (write.snapshot) {
+    log().AdoptStart({.index = write.snapshot->index, .term = write.snapshot->term},
+                     *written->start);
+    SwitchStore();
+  }
+  log().Adopt(write.entries, written->places);
+  raft_->FinishWrite();
+  NoteState();
+  return {};
+}
+
+// --- Applying.
+
+Result<void> Driver::ApplyCommitted() {
+  for (std::uint64_t bytes = 0; applied() < raft_->AppliableIndex() && machine().HasRoom();) {
+    if (bytes >= kAppliedBytesPerTurn) {
+      parts_.wake();
+      break;
+    }
+    FIRN_TRY_ASSIGN(const LogEntry entry, log().Read(applied().Next()));
+    FIRN_TRY(ApplyEntry(entry));
+    raft_->OnApplied(entry.view());
+    bytes += entry.data.size();
+  }
+  NoteState();
+  return {};
+}
+
+Result<void> Driver::ApplyEntry(const LogEntry& entry) {
+  if (entry.kind != EntryKind::kData) {
+    FIRN_TRY(ApplyChange(entry));
+  } else {
+    AdvanceLeaseClock();
+    const etcd::StoreState before = replica_state().etcd;
+    const std::uint64_t level_before = machine().cluster_level();
+    FIRN_TRY_ASSIGN(const StateMachine::Applied applied, ApplyData(entry));
+    if (replica_state().etcd != before || machine().cluster_level() != level_before) {
+      ShowStore();
+    }
+    proposals_.Answer(applied);
+  }
+  proposals_.NoteApplied();
+  auditor_.NoteApplied(machine());
+  return {};
+}
+
+void Driver::ShowStore() const {
+  if (parts_.on_store) {
+    parts_.on_store(machine());
+  }
+}
+
+Result<StateMachine::Applied> Driver::ApplyData(const LogEntry& entry) {
+  if (config_.timings == nullptr || entry.data.empty()) {
+    return machine().Apply(entry);
+  }
+  const Stopwatch watch(parts_.scheduler.clock(), &config_.timings->applies);
+  FIRN_TRY_ASSIGN(StateMachine::Applied applied, machine().Apply(entry));
+  config_.timings->groups.Add(applied.outcomes.size());
+  return applied;
+}
+
+// Raft sends to a new member at once, so the transport learns of it first. A joint change is
+// answered when its second entry is applied.
+Result<void> Driver::ApplyChange(const LogEntry& entry) {
+  FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
+  FIRN_TRY(machine().ApplyChange(entry, change));
+  newest_change_ = entry.index;
+  ShowStore();
+  parts_.peers.SetMembers(replica_state().members);
+  FIRN_TRY(raft_->ApplyChange(change));
+  if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
+    const PendingChange done = *std::exchange(change_, std::nullopt);
+    done.reply({.status = CommandStatus::kDone, .node = done.node, .reason = {}});
+  }
+  return {};
+}
+
+// --- Snapshots, log compaction and the health of the disk.
+
+std::optional<StateSnapshot> Driver::Snapshot() {
+  const LogIndex change =
+      Has(PlantedDefect::kSnapshotOlderThanLearner) ? LogIndex{} : newest_change_;
+  return source_.Get(machine().shared_engine(), log().FirstIndex(), change);
+}
+
+// In the log lane. The write of the vote record is the switch: before it the old store counts, with
+// its log; after it the new one does, and a log that does not continue it counts for nothing. The
+// state that came with the store knows the segments of another node's log, so it is told of this
+// one's first.
+Result<Driver::Written> Driver::WriteInstall(const VoteRecord& record) const {
+  FIRN_TRY_ASSIGN(const WalNumber segment, log().BeginSegment());
+  FIRN_TRY(fetched_->machine->FlushWithMinLogSegment(segment));
+  FIRN_TRY(parts_.node.vote_file->Write(record));
+  const StateSnapshot& snapshot = *writing_->snapshot;
+  Written written;
+  FIRN_TRY_ASSIGN(written.start,
+                  log().WriteStart({.index = snapshot.index, .term = snapshot.term}));
+  return written;
+}
+
+void Driver::SwitchStore() {
+  retired_.Add(store_, machine().shared_engine());
+  parts_.node.machine = std::move(fetched_->machine);
+  store_ = fetched_->store;
+  machine().Plant(config_.defect);
+  if (Has(PlantedDefect::kSessionsNotInSnapshot)) {
+    machine().ForgetSessions();
+  }
+  newest_change_ = std::max(newest_change_, applied());
+  ShowStore();
+  parts_.peers.SetMembers(replica_state().members);
+  fetcher_.ReportInstalled(*fetched_);
+  fetched_.reset();
+}
+
+// The flushed state names the oldest segment that opening needs, as it was when the flush began. So
+// what is trimmed here is deleted after the next flush.
+Result<void> Driver::TrimLog() {
+  static_cast<void>(release_.Take());
+  FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
+  LogIndex point = std::min(log().TrimPoint(config_.log_bytes_kept), flushed.index);
+  if (const std::optional<LogIndex> pinned = source_.pinned();
+      pinned && !Has(PlantedDefect::kTrimmedUnderTransfer)) {
+    point = std::min(point, *pinned);
+  }
+  point = std::min(point, NeededByLaggingPeers());
+  if (point >= log().FirstIndex() && !is_installing()) {
+    log().Trim(point);
+    machine().SetMinLogSegment(log().min_live_segment());
+  }
+  if (flushed.min_log_segment > released_ && !release_.is_under_way()) {
+    released_ = flushed.min_log_segment;
+    release_.Start(Lane::kFlush,
+                   [&log = log(), min_live = released_] { return log.ReleaseSegments(min_live); });
+  }
+  return {};
+}
+
+// Up to where peers that answer have the log. The entries after that are cheaper to send than the
+// whole state, for which the peer would need space beside its own.
+LogIndex Driver::NeededByLaggingPeers() const {
+  const LogIndex oldest = log().TrimPoint(kKeptForLaggingPeers * config_.log_bytes_kept);
+  LogIndex needed{std::numeric_limits<std::uint64_t>::max()};
+  for (const PeerProgress& peer : progress_) {
+    if (peer.recently_active && peer.match >= oldest) {
+      needed = std::min(needed, peer.match);
+    }
+  }
+  return needed;
+}
+
+// Entries that have been acknowledged go before a state that is being fetched: until they are
+// written it could not be installed either.
+void Driver::MakeRoomForLog() {
+  if (!is_installing()) {
+    fetcher_.MakeRoom();
+    if (fetched_) {
+      DropFetched();
+    }
+  }
+}
+
+void Driver::DropFetched() {
+  fetcher_.ReportUnwanted(*fetched_);
+  retired_.Add(fetched_->store, std::exchange(fetched_, std::nullopt)->machine->shared_engine());
+}
+
+bool Driver::IsFull() const {
+  return disk_.log_is_full() || (!machine().HasRoom() && machine().engine().lacks_space());
+}
+
+// Beside what is being written; so that a power loss takes two ticks and a sync at most.
+Result<void> Driver::SyncBehind() {
+  if (std::optional<Result<void>> synced = sync_.Take()) {
+    FIRN_TRY(*synced);
+  }
+  if (is_unsynced_ && !sync_.is_under_way() && ticks_ % kSyncTicks == 0) {
+    is_unsynced_ = false;
+    sync_.Start(Lane::kTransfer, [&log = log()] { return log.Sync(); });
+  }
+  return {};
+}
+
+Result<void> Driver::WatchDisk() {
+  const DiskWatch::Advice advice = disk_.Tick(write_.is_under_way(), IsFull(), is_leader());
+  raft_->ReportDisk(disk_.is_stalled());
+  switch (advice) {
+    case DiskWatch::Advice::kGoOn: return {};
+    case DiskWatch::Advice::kHandOver: TransferLeadership({}); return {};
+    case DiskWatch::Advice::kGiveUp: break;
+  }
+  return Error{ErrorCode::kIo, parts_.setup.directory + ": the disk has not finished a write for " +
+                                   std::to_string(disk_.write_ticks()) + " ticks"};
 }
 
 }  // namespace firn

@@ -3,30 +3,15 @@
 // Drives Raft on one node: takes what comes in (messages, commands, ticks, finished disk writes),
 // turns it into entries, messages, disk writes and applied state, and answers those who asked.
 //
-// What Raft wants done comes as a Ready: entries and a vote to write, messages to send, entries
-// that are committed. At most one is outstanding (outstanding_ready.h). What happens to it, in this
-// order:
+// Raft decides when each message may leave. The driver serves its two storage flows:
 //
-//   1. Take. StartReady takes it from Raft, once the one before is done.
-//   2. Send what promises nothing that is not durable, heartbeats above all (MayLeaveEarly).
-//   3. Write. The log lane makes its vote and its entries durable (WriteReady). Meanwhile the node
-//      goes on ticking, stepping and proposing. What Raft says meanwhile leaves by the rule of 2;
-//      the rest is held for the next Ready, since it may speak of entries that are not in this one.
-//      Commands that come meanwhile are gathered into the next entry, so that batches grow with the
-//      load and with the slowness of the disk.
-//   4. Send the rest of its messages: what they promise is durable now. Where it commits a change
-//   of
-//      the membership, they wait for 5, for votes are counted by it.
-//   5. Apply what it commits, entry by entry, as far as there is room in memory (ApplyCommitted).
-//      While there is none, votes are written alone, so that elections go on.
-//   6. Advance. Raft hears that all is done.
+//   write  One LogWrite at a time runs on the log lane. Commands that arrive meanwhile share the
+//          next entry, so batches grow with the load and with the latency of the disk.
+//   apply  Committed entries go to the state machine while its memtables have room.
 //
-// Who is answered when: a command once its entry is applied here (5); a read once a majority has
-// confirmed the leader and all that was committed by then is applied (ReadRounds); another node
-// when what it is told is durable (2 and 4).
+// A command is answered once its entry is applied here, a read once its read index is.
 //
-// Not thread-safe: one thread calls everything, inside the bridge (RunInsideBridge), except what
-// says otherwise. Timeouts count ticks; leases and the age of reads use the clock. Rules are
+// Not thread-safe. Timeouts count ticks; leases and the age of reads use the clock. Rules are
 // numbered in docs/invariants.md.
 #pragma once
 
@@ -41,8 +26,8 @@
 #include <vector>
 
 #include "base/planted_defect.h"
-#include "consensus/raft.h"
 #include "io/scheduler.h"
+#include "raft/raft.h"
 #include "replica/auditor.h"
 #include "replica/checkpoint_fetcher.h"
 #include "replica/checkpoint_source.h"
@@ -50,7 +35,6 @@
 #include "replica/forwarder.h"
 #include "replica/lane_task.h"
 #include "replica/node_directory.h"
-#include "replica/outstanding_ready.h"
 #include "replica/peer_message.h"
 #include "replica/proposals.h"
 #include "replica/read_rounds.h"
@@ -69,6 +53,8 @@ struct DriverConfig {
   std::uint64_t group_bytes_max = std::uint64_t{1} << 20;
   std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20;  // Of commands; more are refused.
   std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // For peers that were away.
+  // A follower accepts no more entries while so many committed bytes wait for its memtables.
+  std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
   // Commands and reads wait for others when many came lately; the owner bounds that (EndGathering).
   bool gathers = false;
   std::uint64_t disk_patience_ticks = 600;       // A write that takes longer ends the node.
@@ -90,12 +76,12 @@ struct DriverParts {
   std::function<void(const StateMachine&)> on_store;
 };
 
-class Driver final : private RaftStorage {
+class Driver final : private RaftHost {
  public:
   // kCorruption when log and tables contradict each other.
   static Result<std::unique_ptr<Driver>> Start(const DriverConfig& config,
                                                const DriverParts& parts);
-  ~Driver() override;
+  ~Driver();
 
   // Inputs; each is followed by Turn, one or many at a time.
   Result<void> Tick(std::uint64_t elapsed_ms);  // kCorruption: what was flushed cannot be read.
@@ -140,7 +126,7 @@ class Driver final : private RaftStorage {
 
   bool is_leader() const { return state_.role == RaftRole::kLeader; }
   const RaftState& state() const { return state_; }
-  RaftStatus Status() { return raft_->Status(); }
+  const Raft& raft() const { return *raft_; }
   const ReplicaState& replica_state() const { return machine().state(); }
   LogIndex applied() const { return machine().state().index; }
   LogIndex durable_last() const { return log().LastIndex(); }
@@ -148,7 +134,7 @@ class Driver final : private RaftStorage {
   // As a leader knows its peers, as of a moment ago.
   const std::vector<PeerProgress>& progress() const { return progress_; }
   // A state snapshot is being put in place.
-  bool is_installing() const { return ready_.has_snapshot(); }
+  bool is_installing() const { return raft_->log().PendingSnapshot() != nullptr; }
   // Ticks for which the disk has not finished the write that it has.
   std::uint64_t write_overdue_ticks() const { return disk_.write_ticks(); }
   // The node waits for space, for its log, its tables or the state that it is to get.
@@ -161,7 +147,7 @@ class Driver final : private RaftStorage {
     std::optional<LogPlace> start;  // Of the log that a state snapshot begins.
   };
   struct PendingChange {
-    MembershipChange change;
+    NodeId node;
     LogIndex index;  // Of its entry.
     std::function<void(const MembershipReply&)> reply;
     std::uint64_t ticks = 0;
@@ -173,47 +159,32 @@ class Driver final : private RaftStorage {
   bool allows_wide_groups() const { return machine().cluster_level() >= kLevelOfWideGroups; }
   RaftLog& log() const { return *parts_.node.log; }
 
-  // RaftStorage.
-  HardState InitialState() override;
-  Membership InitialMembership() override { return machine().state().membership; }
-  std::vector<LogEntry> Entries(LogIndex low, LogIndex high, std::uint64_t bytes_max) override;
-  std::uint64_t BytesOf(LogIndex low, LogIndex high) override { return log().BytesOf(low, high); }
-  Term TermAt(LogIndex index) override { return log().TermAt(index); }
-  LogIndex FirstIndex() override { return log().FirstIndex(); }
-  LogIndex LastIndex() override { return log().LastIndex(); }
+  // RaftHost.
+  void Send(const RaftMessage& message) override;
+  void OnReadIndex(LogIndex index, std::string_view context) override {
+    reads_.Confirm(index, context);
+  }
   std::optional<StateSnapshot> Snapshot() override;
 
-  void ReceiveRaft(NodeId from, std::string_view message);
+  void ReceiveRaft(NodeId from, std::string_view bytes);
   void Accept(const Command& command, bool may_forward, Proposals::Reply reply);
   void ProposeGroup();
   void StartReadRound();
-  bool HasUnappliedChange() const;
-  LogIndex LastProposed();
+  void SuspectLeader();
   // Whether a message of Raft has come from the peer within an election timeout, and the wire has
   // not said since that it cannot be reached.
   bool IsHeard(NodeId peer) const;
 
-  // The outstanding Ready.
-  Result<void> StartReady();
-  void StartWrite();
-  void WriteVoteAlone();
-  Result<Written> WriteReady(const VoteRecord& record, LogIndex commit) const;
-  Result<void> FinishWrite(Result<Written> written);
-  Result<void> FinishReady();
-  void TakeOutboxNow();
-  // Sends those that may leave early, and gives the others to `hold`.
-  void Route(std::vector<RaftMessage> messages, void (OutstandingReady::*hold)(RaftMessage));
-  bool MayLeaveEarly(const RaftMessage& message) const;
-  bool CommitsChange() const;
   bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }
-  // What is durable here, as Raft is to take it.
-  LogIndex DurableForRaft() const;
-  void Send(const RaftMessage& message);
-  void SendHeld();
-  void NoteState(const RaftState& state);
+  // After each call that may change Raft's role or term.
+  void NoteState();
   void LoseLeadership();
 
-  // Applies what the outstanding Ready committed, as far as there is room.
+  void BeginWrite();
+  void StartWriteTask();
+  Result<Written> Write(const VoteRecord& record, LogIndex commit) const;
+  Result<void> FinishWrite(Result<Written> written);
+
   Result<void> ApplyCommitted();
   Result<void> ApplyEntry(const LogEntry& entry);
   Result<StateMachine::Applied> ApplyData(const LogEntry& entry);
@@ -225,10 +196,8 @@ class Driver final : private RaftStorage {
   void AdvanceLeaseClock();
   void RevokeExpired();
   Proposals::Reply OnceAppliedHere(Proposals::Reply reply);
-  void NoteSwallowedChange(const LogEntry& entry);
 
   // State snapshots.
-  Result<void> Install();
   Result<Written> WriteInstall(const VoteRecord& record) const;
   void SwitchStore();
   void MakeRoomForLog();
@@ -243,33 +212,24 @@ class Driver final : private RaftStorage {
   Result<void> SyncBehind();
   // Nothing can be written, or not be applied, until there is space on the disk.
   bool IsFull() const;
-  // See ReadRounds::Take.
-  LogIndex ReadIndexMax() const;
   void NoteProgress();
 
   const DriverConfig config_;
   const DriverParts parts_;
   std::unique_ptr<Raft> raft_;
   RaftState state_;
-  std::string panic_;
-  std::optional<Error> unreadable_;  // Why entries that Raft asked for last could not be read.
-  std::optional<Error> set_back_;    // The directory is older than what others know of it.
   std::map<NodeId, std::uint64_t> heard_;  // At which tick a message of Raft last came.
-  std::uint64_t unwritten_bytes_ = 0;      // Of messages with entries, since a write began.
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
   std::chrono::nanoseconds lease_clock_ = parts_.scheduler.clock().Now();  // As last read.
   std::size_t revocations_in_flight_ = 0;                                  // Of expired leases.
 
-  OutstandingReady ready_;
+  LogWrite* writing_ = nullptr;  // From Raft::BeginWrite to FinishWrite.
   DiskWatch disk_;
-  bool writes_vote_alone_ = false;  // The write under way is not the Ready's.
-  bool retry_write_ = false;        // There was no space; to be tried again at the next tick.
+  bool retry_write_ = false;  // There was no space; to be tried again at the next tick.
   VoteRecord durable_vote_;
-  LogIndex advanced_;         // The last entry of which Raft knows that it is applied.
   bool is_unsynced_ = false;  // Entries were written since a sync of SyncBehind began.
   WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
-  bool has_input_ = false;    // Something came in since messages were last sent.
   LogIndex newest_change_;    // The last change of the membership applied in this life.
   std::optional<PendingChange> change_;
   std::optional<CheckpointFetcher::Fetched> fetched_;  // To be installed.

@@ -103,8 +103,8 @@ TEST(Leadership, VotesDoNotWaitForMemtables) {
   EXPECT_FALSE(full.machine().HasRoom());
 }
 
-// Raft takes a change back while the new leader has not applied what was there before it.
-TEST(Leadership, AChangeThatRaftTakesBackIsAnsweredAtOnce) {
+// Raft refuses a change while the new leader has not applied what was there before it.
+TEST(Leadership, AChangeThatComesTooEarlyIsAnsweredAtOnce) {
   TestCluster cluster(3, 5);
   TestReplica& old = ElectLeader(cluster);
   cluster.Steps(20);
@@ -128,6 +128,7 @@ TEST(Leadership, AChangeThatRaftTakesBackIsAnsweredAtOnce) {
   ask();
   ASSERT_TRUE(cluster.StepUntil([&] { return reply.has_value(); }, 100));
   EXPECT_EQ(reply->status, CommandStatus::kOverloaded) << "so this did not test what it is for";
+  cluster.Steps(20);
   ask();
   ASSERT_TRUE(cluster.StepUntil([&] { return reply.has_value(); }, 100));
   EXPECT_EQ(reply->status, CommandStatus::kDone);
@@ -153,6 +154,36 @@ TEST(RemovedLeader, HandsOverAfterCommittingItsOwnRemoval) {
   first.Start();
   EXPECT_TRUE(cluster.StepUntil(
       [&] { return !removed.driver().is_leader() && cluster.Leader() != nullptr; }));
+}
+
+TEST(Failover, NeedsNoElectionTimeoutWhenTheLeadersConnectionsClose) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    TestCluster cluster(5, seed);
+    TestReplica& old = ElectLeader(cluster);
+    cluster.Steps(20);
+    old.Kill();
+    cluster.Step();
+    for (std::uint64_t id = 1; id <= 5; ++id) {
+      if (cluster.node(id).is_up()) {
+        cluster.node(id).driver().PeerUnreachable(old.id());
+      }
+    }
+    EXPECT_TRUE(cluster.StepUntil([&] { return cluster.Leader() != nullptr; }, 20)) << seed;
+  }
+}
+
+TEST(Failover, IsNotCausedByOneFollowerThatLosesTheLeader) {
+  TestCluster cluster(3, 5);
+  TestReplica& leader = ElectLeader(cluster);
+  cluster.Steps(20);
+  const Term term = leader.driver().state().hard.term;
+  TestReplica& follower = cluster.node(leader.id().value % 3 + 1);
+  cluster.cut = {{leader.id(), follower.id()}};
+  cluster.Step();
+  follower.driver().PeerUnreachable(leader.id());
+  cluster.Steps(200);
+  EXPECT_TRUE(leader.driver().is_leader());
+  EXPECT_EQ(follower.driver().state().hard.term, term);
 }
 
 }  // namespace

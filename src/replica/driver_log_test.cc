@@ -100,42 +100,27 @@ TEST(DriverLog, LargeWritesWaitForTheirTurn) {
   }
 }
 
-// Tables may hold more than Raft knows to be applied: a follower that goes through a long list of
-// entries, and hears of no leader meanwhile, asks for those that are left.
-TEST(DriverLog, EntriesStayUntilRaftKnowsThatTheyAreApplied) {
-  TestCluster cluster({.nodes = 3, .seed = 5, .log_bytes_kept = 10 << 20, .violation = {}});
+TEST(DriverLog, AFollowerWithFullMemtablesAcknowledgesUpToABacklog) {
+  TestCluster cluster(2, 5);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
-  TestReplica& slow = cluster.node(leader.id().value % 3 + 1);
-  slow.log_bytes_kept = 0;
-  slow.Kill();
-  slow.Start();
-  const Fault no_tables{.kind = OperationKind::kCreate,
-                        .name_part = ".sst",
-                        .for_ever = true,
-                        .code = ErrorCode::kNoSpace};
-  slow.files().Plant(no_tables);
+  TestReplica& slow = cluster.node(leader.id().value % 2 + 1);
+  slow.files().Plant({.kind = OperationKind::kCreate,
+                      .name_part = ".sst",
+                      .for_ever = true,
+                      .code = ErrorCode::kNoSpace});
   Client client;
-  for (int i = 0; i < 800; ++i) {
-    client.Put(leader, "key" + std::to_string(i), std::string(2'000, 'v'));
-    cluster.Step();
-  }
-  ASSERT_TRUE(cluster.StepUntil([&] { return client.writes().back().reply.has_value(); }));
-  cluster.Steps(50);
-  ASSERT_FALSE(slow.machine().HasRoom());
+  std::size_t bytes_while_full = 0;
+  const auto is_answered = [&] { return client.writes().back().reply.has_value(); };
+  do {
+    bytes_while_full += slow.machine().HasRoom() ? 0 : 4'000;
+    ASSERT_LT(bytes_while_full, 2 * kApplyBacklogBytes);
+    client.Put(leader, "key", std::string(4'000, 'v'));
+  } while (cluster.StepUntil(is_answered, 200));
+  EXPECT_GT(bytes_while_full, kApplyBacklogBytes);
   slow.files().ClearFaults();
-  const auto tables_hold_more = [&] {
-    return slow.machine().Flushed().value().index > slow.driver().Status().applied;
-  };
-  ASSERT_TRUE(cluster.StepUntil(tables_hold_more));
-  slow.files().Plant(no_tables);
-  cluster.isolated = {slow.id()};
-  cluster.Steps(300);
-  ASSERT_TRUE(tables_hold_more()) << "it had an election timeout in the midst of them";
-  cluster.isolated.clear();
-  slow.files().ClearFaults();
-  EXPECT_TRUE(cluster.StepUntil(
-      [&] { return slow.driver().applied() == leader.driver().applied(); }, 20'000));
+  ASSERT_TRUE(cluster.StepUntil(is_answered));
+  EXPECT_EQ(client.writes().back().reply->status, CommandStatus::kDone);
 }
 
 }  // namespace

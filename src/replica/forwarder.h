@@ -18,7 +18,7 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
+#include "raft/types.h"
 #include "replica/command.h"
 #include "replica/peer_message.h"
 #include "replica/requests.h"

@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
 #include "firn/result.h"
 #include "io/file_system.h"
+#include "raft/types.h"
 
 namespace firn {
 

@@ -23,8 +23,8 @@ MembershipReply Refuse(NodeId node, std::string reason) {
 MembershipChange Readdress(NodeId node, const Member& member, const Membership& membership) {
   const bool is_voter = Has(membership.voters, node);
   return {
-      .kind = is_voter ? MembershipChange::Kind::kAddVoter : MembershipChange::Kind::kAddLearner,
-      .node = node,
+      .steps = {{is_voter ? MembershipChange::Kind::kAddVoter : MembershipChange::Kind::kAddLearner,
+                 node}},
       .context = Encode(member)};
 }
 
@@ -55,8 +55,8 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
                                     " is an id that was used before; ids are never used again, " +
                                     "choose " + std::to_string(next.value) + " or above");
   }
-  return MembershipChange{.kind = MembershipChange::Kind::kAddLearner,
-                          .node = request.node == NodeId{} ? next : request.node,
+  return MembershipChange{.steps = {{MembershipChange::Kind::kAddLearner,
+                                     request.node == NodeId{} ? next : request.node}},
                           .context = Encode(request.member)};
 }
 
@@ -68,9 +68,39 @@ NodeId SilentVoter(const ClusterView& view) {
   return silent == view.peers.end() ? NodeId{} : silent->id;
 }
 
+// Both majorities decide until the change is complete, so the cluster tolerates as many failures
+// throughout as before. The newcomer is up, so the new majority is up if the old one is.
+CheckedChange CheckReplacement(NodeId node, NodeId old, const ClusterView& view) {
+  const Membership& membership = view.state.membership;
+  if (!membership.HasVoter(old)) {
+    return Refuse(node, Text(old) + " is not a voter, so " + Text(node) + " cannot replace it");
+  }
+  const std::string two_steps =
+      "promote " + Text(node) + " and remove " + Text(old) + " separately";
+  if (membership.IsSoleVoter(old)) {
+    return Refuse(node, Text(old) + " is the only voter: " + two_steps);
+  }
+  if (view.cluster_level < kLevelOfJointChanges) {
+    return Refuse(node,
+                  "a member that is down or runs an older release may not support replacing a "
+                  "voter in one step: start or upgrade it, or " +
+                      two_steps);
+  }
+  if (old == view.self) {
+    return MembershipReply{.status = CommandStatus::kNotLeader, .node = node, .reason = {}};
+  }
+  return MembershipChange{
+      .steps = {{MembershipChange::Kind::kAddVoter, node}, {MembershipChange::Kind::kRemove, old}},
+      .transition = MembershipChange::Transition::kJoint};
+}
+
 CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView& view) {
   const NodeId node = request.node;
   if (Has(view.state.membership.voters, node)) {
+    if (view.state.membership.HasMember(request.replaces)) {
+      return Refuse(
+          node, Text(node) + " is a voter already: remove " + Text(request.replaces) + " instead");
+    }
     return MembershipReply{.status = CommandStatus::kDone, .node = node, .reason = {}};
   }
   if (!Has(view.state.membership.learners, node)) {
@@ -86,11 +116,14 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
                             " of " + std::to_string(view.commit.value) +
                             " and has to catch up first; ask again");
   }
+  if (request.replaces != NodeId{}) {
+    return CheckReplacement(node, request.replaces, view);
+  }
   if (const NodeId silent = SilentVoter(view); silent != NodeId{}) {
     return Refuse(node, Text(silent) + " is silent, and one vote more would raise the majority: " +
                             "start it or remove it, then " + Text(node) + " can have its vote");
   }
-  return MembershipChange{.kind = MembershipChange::Kind::kAddVoter, .node = node, .context = {}};
+  return MembershipChange{.steps = {{MembershipChange::Kind::kAddVoter, node}}};
 }
 
 CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& view) {
@@ -117,7 +150,7 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
                               " voters would be up, no majority; start the others first");
     }
   }
-  return MembershipChange{.kind = MembershipChange::Kind::kRemove, .node = node, .context = {}};
+  return MembershipChange{.steps = {{MembershipChange::Kind::kRemove, node}}};
 }
 
 }  // namespace

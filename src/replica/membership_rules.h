@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which changes of the membership a leader proposes, decided before anything is proposed: the Raft
-// core panics on every node when the last voter goes, goes on leading when it has removed itself,
-// and takes an id that was used before for the same node (docs/invariants.md, I-R8, I-R16).
-// Nor may a node whose disk is lost again and again use up the majority: a newcomer never stands
-// beside the member whose address it has, and nobody gets a vote while a voter is silent.
+// Which membership changes a leader proposes (I-R8, I-R16). Raft keeps any change safe; these rules
+// keep the cluster available. A node that loses its disk repeatedly must not use up the majority,
+// so a newcomer never joins beside the member whose address it has, and the number of voters never
+// grows while one of them is silent.
 #pragma once
 
 #include <map>
 #include <variant>
 
-#include "consensus/raft.h"
+#include "raft/raft.h"
 #include "replica/requests.h"
 #include "replica/state_machine.h"
 
@@ -21,6 +20,7 @@ struct ClusterView {
   NodeId self;
   LogIndex commit;
   const std::vector<PeerProgress>& peers;
+  std::uint64_t cluster_level = 0;
   std::uint64_t lag_max = 1'000;  // Entries that a learner may be behind when it gets its vote.
 };
 

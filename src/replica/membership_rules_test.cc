@@ -64,8 +64,8 @@ TEST_F(MembershipRulesTest, AMemberThatHasMovedIsChangedInItsPlace) {
               NodeId{id});
     moved.peer_address = "elsewhere:1";
     const auto change = std::get<MembershipChange>(Ask(MembershipRequest::Kind::kAdd, {}, moved));
-    EXPECT_EQ(change.node, NodeId{id});
-    EXPECT_EQ(change.kind,
+    EXPECT_EQ(change.steps.at(0).node, NodeId{id});
+    EXPECT_EQ(change.steps.at(0).kind,
               id == 3 ? MembershipChange::Kind::kAddVoter : MembershipChange::Kind::kAddLearner);
     EXPECT_EQ(DecodeMember(change.context).value(), moved);
   }

@@ -151,8 +151,7 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
 // any durability, so that it is in the log if it is not in the tables.
 bool IsLoneVoter(const NodeParts& parts) {
   const ReplicaState& state = parts.machine->state();
-  const std::vector<NodeId>& voters = state.membership.voters;
-  bool is_lone = voters.size() == 1 && voters.front() == parts.identity.node;
+  bool is_lone = state.membership.IsSoleVoter(parts.identity.node);
   for (LogIndex index = state.index.Next(); index <= parts.log->LastIndex(); index = index.Next()) {
     is_lone = is_lone && parts.log->KindAt(index) == EntryKind::kData;
   }

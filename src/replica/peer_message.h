@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "consensus/raft.h"
+#include "raft/raft.h"
 #include "replica/member.h"
 
 namespace firn {

@@ -15,6 +15,15 @@
 #include "base/propagate.h"
 
 namespace firn {
+namespace {
+
+// Between EntryKind and RaftLogRecord::Kind, whose numbers differ for joint changes alone.
+template <typename To, typename From>
+To ConvertKind(From kind) {
+  return kind == From::kJointMembership ? To::kJointMembership : static_cast<To>(kind);
+}
+
+}  // namespace
 
 std::string EncodeRecordHead(const RaftLogRecord& record) {
   std::string head;
@@ -33,7 +42,7 @@ Result<RaftLogRecord> DecodeRaftLogRecord(std::string_view payload) {
   if (!in.ok()) {
     return Error{ErrorCode::kCorruption, "raft entry: shorter than its fields"};
   }
-  if (kind > static_cast<std::uint8_t>(RaftLogRecord::Kind::kStart)) {
+  if (kind > static_cast<std::uint8_t>(RaftLogRecord::Kind::kJointMembership)) {
     return Error{ErrorCode::kUnsupported,
                  "raft entry: kind " + std::to_string(kind) + " needs a newer version"};
   }
@@ -102,7 +111,7 @@ Result<void> RaftLog::Take(const LogRecord& record) {
   }
   Truncate(index);
   Push({.term = decoded->term,
-        .kind = static_cast<EntryKind>(decoded->kind),
+        .kind = ConvertKind<EntryKind>(decoded->kind),
         .place = record.place,
         .size = decoded->data.size(),
         .data = std::string(decoded->data)});
@@ -139,7 +148,7 @@ Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogInd
   for (const LogEntry& entry : entries.subspan(places.size())) {
     const std::string head = EncodeRecordHead({.commit = commit,
                                                .term = entry.term,
-                                               .kind = static_cast<RaftLogRecord::Kind>(entry.kind),
+                                               .kind = ConvertKind<RaftLogRecord::Kind>(entry.kind),
                                                .data = {}});
     const std::string_view parts[] = {head, entry.data};
     if (Result<void> appended = log_->Append({entry.index.value}, parts); !appended) {
@@ -159,22 +168,14 @@ Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogInd
   return places;
 }
 
-// Entries of one index and term are the same, and so are those before them (Raft, 5.3).
-void RaftLog::EraseHeld(std::vector<LogEntry>& entries) const {
-  const auto is_held = [this](const LogEntry& entry) {
-    return entry.index <= start_.index ||
-           (entry.index <= LastIndex() && At(entry.index).term == entry.term);
-  };
-  entries.erase(entries.begin(), std::ranges::find_if_not(entries, is_held));
-}
-
-void RaftLog::Adopt(std::vector<LogEntry> entries, const Places& places) {
+void RaftLog::Adopt(std::span<LogEntry> entries, const Places& places) {
   FIRN_CHECK(entries.size() == places.size(), entries.size(), places.size());
   if (entries.empty()) {
     return;
   }
   const LogIndex first = entries.front().index;
   FIRN_CHECK(first > start_.index && first <= LastIndex().Next(), first, LastIndex());
+  viewed_.reset();
   Truncate(first);
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const std::uint64_t size = entries[i].data.size();
@@ -248,6 +249,14 @@ Result<LogEntry> RaftLog::Read(LogIndex index) const {
   FIRN_TRY_ASSIGN(const RaftLogRecord record, DecodeRaftLogRecord(payload));
   entry.data = record.data;
   return entry;
+}
+
+std::optional<EntryView> RaftLog::ViewAt(LogIndex index) {
+  if (const Slot& slot = At(index); slot.data) {
+    return EntryView{slot.term, index, slot.kind, *slot.data};
+  }
+  Result<LogEntry> entry = Read(index);
+  return entry ? std::optional(viewed_.emplace(*std::move(entry)).view()) : std::nullopt;
 }
 
 void RaftLog::Trim(LogIndex index) {

@@ -18,9 +18,9 @@
 #include <string>
 #include <vector>
 
-#include "consensus/types.h"
 #include "firn/result.h"
 #include "io/file_system.h"
+#include "raft/log_overlay.h"
 #include "storage/wal/log.h"
 
 namespace firn {
@@ -47,7 +47,7 @@ struct RaftLogSetup {
   WalNumber min_live{1};  // What min_live_segment was, durably, before any segment was released.
 };
 
-class RaftLog {
+class RaftLog final : public RaftStorage {
  public:
   // kCorruption names the file and the offset; also when entries between `flushed` and the first in
   // the log are missing. kUnsupported, kIo, kNoSpace.
@@ -66,24 +66,21 @@ class RaftLog {
   // Makes what was written survive power loss. Any thread, beside all else. kIo is final.
   Result<void> Sync() { return log_->Sync(); }
 
-  // Removes the first of the entries that are here already, trimmed ones included: Raft hands out
-  // entries again whose successors another leader replaced while they were being written. Written
-  // twice, they would truncate what follows them, and a crash would leave it so.
-  void EraseHeld(std::vector<LogEntry>& entries) const;
-  // Takes in what Write made durable. The first entry is at most one above the last index.
-  void Adopt(std::vector<LogEntry> entries, const Places& places);
+  // Moves in what Write made durable. The first entry is at most one above the last index.
+  void Adopt(std::span<LogEntry> entries, const Places& places);
 
-  LogIndex FirstIndex() const { return start_.index.Next(); }
-  LogIndex LastIndex() const { return {start_.index.value + slots_.size()}; }
+  LogIndex FirstIndex() const override { return start_.index.Next(); }
+  LogIndex LastIndex() const override { return {start_.index.value + slots_.size()}; }
   // Of FirstIndex() - 1 to LastIndex(); 0 outside.
-  Term TermAt(LogIndex index) const;
+  Term TermAt(LogIndex index) const override;
   // Of FirstIndex() to LastIndex().
-  EntryKind KindAt(LogIndex index) const { return At(index).kind; }
+  EntryKind KindAt(LogIndex index) const override { return At(index).kind; }
   // The largest commit index that was written with an entry when the log was opened.
   LogIndex recovered_commit() const { return recovered_commit_; }
 
   // The entry, which must be in the log. kCorruption, kIo: it cannot be read back.
   Result<LogEntry> Read(LogIndex index) const;
+  std::optional<EntryView> ViewAt(LogIndex index) override;
 
   // Payload bytes of the entries [low, high), as far as they are here.
   std::uint64_t BytesOf(LogIndex low, LogIndex high) const;
@@ -151,11 +148,12 @@ class RaftLog {
   std::uint64_t bytes_ = 0;
   WalNumber start_segment_;  // Where the start can be read from.
   LogIndex recovered_commit_;
+  std::optional<LogEntry> viewed_;  // What ViewAt has last read from disk.
 };
 
 // The payload of a record of the log, and back. Start records have no data.
 struct RaftLogRecord {
-  enum class Kind : std::uint8_t { kData = 0, kMembership = 1, kStart = 2 };
+  enum class Kind : std::uint8_t { kData = 0, kMembership = 1, kStart = 2, kJointMembership = 3 };
 
   LogIndex commit;
   Term term;

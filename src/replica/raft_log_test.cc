@@ -42,14 +42,16 @@ std::unique_ptr<RaftLog> Reopen(FileSystem& files, LogStart flushed = kBootstrap
 LogEntry EntryAt(std::uint64_t index, std::uint64_t term) {
   return {.term = {term},
           .index = {index},
-          .kind = index % 7 == 0 ? EntryKind::kMembership : EntryKind::kData,
+          .kind = index % 7 == 0
+                      ? (index % 2 == 0 ? EntryKind::kJointMembership : EntryKind::kMembership)
+                      : EntryKind::kData,
           .data = std::to_string(index) + "@" + std::to_string(term) +
                   std::string(index * 37 % 300, 'x')};
 }
 
 void Append(RaftLog& log, std::vector<LogEntry> entries, LogIndex commit = {}) {
   const RaftLog::Places places = log.Write(entries, commit).value();
-  log.Adopt(std::move(entries), places);
+  log.Adopt(entries, places);
 }
 
 void AppendRange(RaftLog& log, std::uint64_t first, std::uint64_t last, std::uint64_t term) {
@@ -246,26 +248,10 @@ TEST(RaftLog, AWriteThatFoundNoSpaceGoesOnWhereItEnded) {
   }
   ASSERT_TRUE(written) << "in " << attempts << " attempts";
   EXPECT_GT(attempts, 4);
-  log->Adopt(large, *written);
+  std::vector<LogEntry> adopted = large;
+  log->Adopt(adopted, *written);
   EXPECT_EQ(log->Read({1000}).value().data, EntryAt(1000, 1).data);
   EXPECT_EQ(Reopen(files)->LastIndex(), (LogIndex{2000}));
-}
-
-TEST(RaftLog, WhatItHoldsAlreadyIsNotToBeWrittenAgain) {
-  MemoryFileSystem files;
-  auto log = Create(files);
-  AppendRange(*log, 2, 10, 1);
-  log->Trim({4});
-  std::vector<LogEntry> entries;
-  for (std::uint64_t index = 3; index <= 12; ++index) {
-    entries.push_back(EntryAt(index, index < 9 ? 1 : 2));
-  }
-  log->EraseHeld(entries);
-  ASSERT_EQ(entries.size(), 4u);
-  EXPECT_EQ(entries.front(), EntryAt(9, 2));
-  Append(*log, entries);
-  log->EraseHeld(entries);
-  EXPECT_TRUE(entries.empty());
 }
 
 TEST(RaftLog, DamageToASyncedEntryIsReported) {

@@ -76,20 +76,17 @@ std::optional<std::string> ReadRounds::StartRound(const LeaderInfo& leader_info)
   return context;
 }
 
-void ReadRounds::Take(const std::vector<ReadState>& states, LogIndex index_max) {
-  for (const ReadState& state : states) {
-    if (!round_ || state.context != round_->context) {
-      continue;
-    }
-    const LogIndex index = std::min(state.index, index_max);
-    stalled_ticks_ = 0;
-    known_.push_back({.index = index, .at = round_->began});
-    if (known_.size() > kKnownMax) {
-      known_.pop_front();
-    }
-    confirmed_.push_back({.index = index, .replies = std::move(round_->replies)});
-    round_.reset();
+void ReadRounds::Confirm(LogIndex index, std::string_view context) {
+  if (!round_ || context != round_->context) {
+    return;
   }
+  stalled_ticks_ = 0;
+  known_.push_back({.index = index, .at = round_->began});
+  if (known_.size() > kKnownMax) {
+    known_.pop_front();
+  }
+  confirmed_.push_back({.index = index, .replies = std::move(round_->replies)});
+  round_.reset();
 }
 
 void ReadRounds::Answer(LogIndex applied) {

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "consensus/raft.h"
+#include "raft/raft.h"
 #include "replica/gathering.h"
 #include "replica/requests.h"
 
@@ -63,9 +63,7 @@ class ReadRounds {
   // Contexts are unique for ever (I-R7): what has come of one round is never taken for another's.
   // Returns the context of a round to ask Raft for now.
   std::optional<std::string> StartRound(const LeaderInfo& leader_info);
-  // What Raft has confirmed. `index_max`: nothing above that index was shown to anybody, so that no
-  // read has to wait for more.
-  void Take(const std::vector<ReadState>& states, LogIndex index_max);
+  void Confirm(LogIndex index, std::string_view context);
   // Answers those whose index is applied.
   void Answer(LogIndex applied);
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/propagate.h"
-#include "consensus/raft.h"
+#include "raft/raft.h"
 #include "replica/state_transfer.h"
 #include "storage/engine/tree/directory_lock.h"
 #include "storage/version/superblock.h"
@@ -129,9 +129,9 @@ Result<void> Recovery::ApplyLog() {
       static_cast<void>(flushed);
     }
     FIRN_TRY_ASSIGN(const LogEntry entry, log_->Read(machine->state().index.Next()));
-    if (entry.kind == EntryKind::kMembership) {
-      FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.data));
-      FIRN_TRY(machine->ApplyChange(entry, change, machine->state().membership));
+    if (entry.kind != EntryKind::kData) {
+      FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
+      FIRN_TRY(machine->ApplyChange(entry, change));
     } else {
       FIRN_TRY_ASSIGN(const StateMachine::Applied applied, machine->Apply(entry));
       static_cast<void>(applied);

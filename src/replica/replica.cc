@@ -18,24 +18,22 @@ namespace {
 // Of peers, which a node that is busy with its disk may take a while to read.
 constexpr std::size_t kReceivedBytesMax = std::size_t{32} << 20;
 
-// Of Raft's own; a quarter of what the engine may use, if that is more.
-constexpr std::uint64_t kRaftMemoryMin = std::uint64_t{64} << 20;
-
 // How long the first of many commands waits for the others. A round or two of a cluster, so that it
 // is soon made good by fewer rounds; and nothing when commands come one at a time.
 constexpr std::chrono::microseconds kGatherMax{2'000};
 
 bool HasOneMember(const ReplicaState& state) {
-  return state.membership.voters.size() == 1 && state.membership.learners.empty();
+  return state.membership.voters.size() == 1 && state.membership.learners.empty() &&
+         !state.membership.is_joint();
 }
 
 std::vector<MemberStatus> DescribeMembers(const ReplicaState& state,
                                           const std::vector<PeerProgress>& progress) {
   std::vector<MemberStatus> members;
-  const auto add = [&](NodeId id, bool is_learner) {
+  for (const NodeId id : state.membership.AllMembers()) {
     MemberStatus status;
     status.id = id;
-    status.is_learner = is_learner;
+    status.is_learner = !state.membership.HasVoter(id);
     if (const auto member = state.members.find(id); member != state.members.end()) {
       status.member = member->second;
     }
@@ -46,14 +44,7 @@ std::vector<MemberStatus> DescribeMembers(const ReplicaState& state,
       status.gets_snapshot = peer->pending_snapshot != LogIndex{};
     }
     members.push_back(std::move(status));
-  };
-  for (const NodeId id : state.membership.voters) {
-    add(id, false);
   }
-  for (const NodeId id : state.membership.learners) {
-    add(id, true);
-  }
-  std::ranges::sort(members, {}, &MemberStatus::id);
   return members;
 }
 
@@ -61,7 +52,6 @@ std::vector<MemberStatus> DescribeMembers(const ReplicaState& state,
 
 Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   const std::uint64_t quarter = setup.node.engine.memory_budget_bytes / 4;
-  LimitBridgeMemory(std::max(kRaftMemoryMin, quarter));
   setup.driver.waiting_bytes_max = std::max(setup.driver.waiting_bytes_max, quarter);
   FIRN_TRY_ASSIGN(NodeParts parts, OpenNode(setup.node));
   setup.driver.id = parts.identity.node;
@@ -182,7 +172,7 @@ void Replica::ReadWhileCatchingUp(const std::function<void(CommandStatus)>& repl
 }
 
 // The first quorum read proves that the member has caught up. It waits for an entry of the current
-// term, because a new leader drops reads before that. A full disk may never get that entry.
+// term, because a new leader answers no reads before that. A full disk may never get that entry.
 void Replica::CheckCatchUp() {
   const RaftState& raft = driver_->state();
   if (catch_up_ != CatchUp::kBehind || raft.leader == NodeId{} ||
@@ -291,17 +281,15 @@ void Replica::Publish(std::optional<Error> failure) {
 }
 
 void Replica::Run() {
-  RunInsideBridge([this] {
-    Result<void> ran = RunUntilStopped();
-    Publish(ran ? std::nullopt : std::optional(ran.error()));
-    End();
-    if (ran) {
-      ran = CloseNode(setup_.node, parts_);
-    }
-    if (!ran && setup_.on_failure) {
-      setup_.on_failure(ran.error());
-    }
-  });
+  Result<void> ran = RunUntilStopped();
+  Publish(ran ? std::nullopt : std::optional(ran.error()));
+  End();
+  if (ran) {
+    ran = CloseNode(setup_.node, parts_);
+  }
+  if (!ran && setup_.on_failure) {
+    setup_.on_failure(ran.error());
+  }
   MutexLock lock(mutex_);
   has_ended_ = true;
   changed_.NotifyAll();

@@ -3,7 +3,7 @@
 // The layout is in docs/format/replica-state.md. A field more, or a field less, is a new version.
 // The second has fields for etcd's API, and is written only where that was used, so that earlier
 // releases read the state of a cluster that never did. The third adds the revision floor, and is
-// written only while there is one.
+// written only while there is one. The fourth is written only during a joint membership change.
 #include "base/coding.h"
 #include "base/propagate.h"
 #include "replica/state_machine.h"
@@ -14,6 +14,7 @@ namespace {
 constexpr std::uint8_t kStateVersion = 1;
 constexpr std::uint8_t kStateVersionWithEtcd = 2;
 constexpr std::uint8_t kStateVersionWithFloor = 3;
+constexpr std::uint8_t kStateVersionJoint = 4;
 
 void PutIds(std::string& out, const std::vector<NodeId>& ids) {
   PutVarint(out, ids.size());
@@ -58,12 +59,14 @@ Result<Member> DecodeMember(std::string_view bytes) {
 }
 
 std::string Encode(const ReplicaState& state) {
-  const bool has_floor = state.revision_floor != 0;
+  const bool is_joint = state.membership.is_joint();
+  const bool has_floor = is_joint || state.revision_floor != 0;
   const bool has_etcd = has_floor || state.etcd != etcd::StoreState{};
   std::string out;
-  out.push_back(static_cast<char>(has_floor  ? kStateVersionWithFloor
-                                  : has_etcd ? kStateVersionWithEtcd
-                                             : kStateVersion));
+  out.push_back(static_cast<char>(is_joint    ? kStateVersionJoint
+                                  : has_floor ? kStateVersionWithFloor
+                                  : has_etcd  ? kStateVersionWithEtcd
+                                              : kStateVersion));
   PutVarint(out, state.index.value);
   PutVarint(out, state.term.value);
   PutIds(out, state.membership.voters);
@@ -88,16 +91,21 @@ std::string Encode(const ReplicaState& state) {
   if (has_floor) {
     PutVarint(out, state.revision_floor);
   }
+  if (is_joint) {
+    PutIds(out, state.membership.outgoing_voters);
+    PutIds(out, state.membership.next_learners);
+    out.push_back(state.membership.leaves_automatically ? '\1' : '\0');
+  }
   return out;
 }
 
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
-  if (in.ok() && (version < kStateVersion || version > kStateVersionWithFloor)) {
+  if (in.ok() && (version < kStateVersion || version > kStateVersionJoint)) {
     return Error{ErrorCode::kUnsupported, "replica state: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kStateVersionWithFloor)};
+                                              std::to_string(kStateVersionJoint)};
   }
   ReplicaState state;
   state.index = {in.Varint()};
@@ -122,6 +130,11 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   }
   if (version >= kStateVersionWithFloor) {
     state.revision_floor = in.Varint();
+  }
+  if (version >= kStateVersionJoint) {
+    state.membership.outgoing_voters = TakeIds(in);
+    state.membership.next_learners = TakeIds(in);
+    state.membership.leaves_automatically = in.Little<std::uint8_t>() != 0;
   }
   if (!in.ok() || !in.done()) {
     return Error{ErrorCode::kCorruption, "replica state: does not end where it should"};

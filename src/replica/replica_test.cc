@@ -23,7 +23,7 @@ class Switchboard {
    public:
     Line(Switchboard& board, NodeId id) : board_(board), id_(id) {}
     void Send(const RaftMessage& message) override {
-      Send({.kind = PeerMessageKind::kRaft, .to = message.to, .bytes = message.bytes});
+      Send({.kind = PeerMessageKind::kRaft, .to = message.to, .bytes = std::string(message.bytes)});
     }
     void Send(const PeerMessage& message) override { board_.Pass(id_, message); }
     void SetMembers(const std::map<NodeId, Member>& members) override { (void)members; }

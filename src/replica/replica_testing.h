@@ -18,11 +18,13 @@
 #include "base/propagate.h"
 #include "base/random.h"
 #include "engine/test_engine.h"
+#include "raft/safety_monitor.h"
 #include "replica/driver.h"
 #include "replica/node_directory.h"
 
 namespace firn {
 
+inline constexpr std::uint64_t kApplyBacklogBytes = 100 << 10;
 inline constexpr std::uint64_t kTickMs = 50;
 inline constexpr std::chrono::milliseconds kStep{10};  // Of a cluster.
 
@@ -81,7 +83,7 @@ class TestReplica {
   // Others have heard that it is in this term: it must never be found in an older one.
   void NotePromise(const RaftMessage& message) {
     if (message.kind == RaftMessageKind::kVote || message.kind == RaftMessageKind::kVoteReply ||
-        message.kind == RaftMessageKind::kAppendReply) {
+        (message.kind == RaftMessageKind::kAppendReply && !message.is_rejection)) {
       promised_ = std::max(promised_, message.term);
     }
   }
@@ -116,6 +118,7 @@ class TestReplica {
     config.id = parts_->identity.node;
     config.seed = setup_.seed * 31 + boots_;
     config.log_bytes_kept = log_bytes_kept;
+    config.apply_backlog_bytes_max = kApplyBacklogBytes;
     config.defect = setup_.defect;
     config.audit_history_interval = 16;
     config.audit_rows_interval = 64;
@@ -299,12 +302,8 @@ class TestCluster {
       return;
     }
     turned.value();
-    const RaftState& state = node.driver().state();
-    if (state.role == RaftRole::kLeader) {
-      const NodeId known = leaders_.emplace(state.hard.term, node.id()).first->second;
-      if (known != node.id()) {
-        setup_.violation("term " + std::to_string(state.hard.term.value) + " has two leaders");
-      }
+    if (const std::string property = monitor_.Check(node.driver().raft()); !property.empty()) {
+      setup_.violation("node " + std::to_string(node.id().value) + " violates " + property);
     }
     CheckAgreement(node);
   }
@@ -315,8 +314,9 @@ class TestCluster {
     Sender(TestCluster& cluster, NodeId from) : cluster_(cluster), from_(from) {}
     void Send(const RaftMessage& message) override {
       cluster_.nodes_.at(from_)->NotePromise(message);
-      cluster_.Post(from_,
-                    {.kind = PeerMessageKind::kRaft, .to = message.to, .bytes = message.bytes});
+      cluster_.Post(
+          from_,
+          {.kind = PeerMessageKind::kRaft, .to = message.to, .bytes = std::string(message.bytes)});
     }
     void Send(const PeerMessage& message) override { cluster_.Post(from_, message); }
     void SetMembers(const std::map<NodeId, Member>& members) override {
@@ -396,7 +396,7 @@ class TestCluster {
   Random random_;
   std::map<NodeId, std::unique_ptr<Sender>> senders_;
   std::multimap<std::uint64_t, Letter> wire_;
-  std::map<Term, NodeId> leaders_;
+  SafetyMonitor monitor_;
   std::map<LogIndex, std::uint64_t> checksums_;
   std::uint64_t now_ = 0;
   std::uint64_t chunks_ = 0;

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
+#include "raft/types.h"
 #include "replica/member.h"
 #include "replica/session_table.h"
 
@@ -39,7 +39,7 @@ struct CommandReply {
   friend bool operator==(const CommandReply&, const CommandReply&) = default;
 };
 
-// A change of who takes part, one node at a time.
+// A change of who takes part.
 struct MembershipRequest {
   enum class Kind : std::uint8_t {
     kAdd,      // As a learner. For a directory that is a member already: answers its id.
@@ -48,8 +48,9 @@ struct MembershipRequest {
   };
 
   Kind kind = Kind::kAdd;
-  NodeId node;    // kAdd: 0 lets the leader choose.
-  Member member;  // Of kAdd.
+  NodeId node;        // kAdd: 0 lets the leader choose.
+  Member member;      // Of kAdd.
+  NodeId replaces{};  // kPromote: a voter that is removed in the same step. 0: none.
 };
 
 struct MembershipReply {

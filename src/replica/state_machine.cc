@@ -307,16 +307,21 @@ Outcome StateMachine::Write(const Command& command, Group& group) {
   return {.code = Outcome::Code::kApplied, .revision = group.LastRevision()};
 }
 
-Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipChange& change,
-                                       const Membership& membership) {
+Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipChange& change) {
   FIRN_CHECK(entry.index == state_.index.Next(), entry.index, state_.index);
-  if (change.kind == MembershipChange::Kind::kRemove) {
-    state_.members.erase(change.node);
-  } else if (!change.context.empty()) {
-    FIRN_TRY_ASSIGN(state_.members[change.node], DecodeMember(change.context));
-    state_.largest_node = std::max(state_.largest_node, change.node);
+  Result<Membership> changed = ApplyMembershipChange(state_.membership, change);
+  if (!changed) {
+    return Error{ErrorCode::kCorruption, "membership entry " + std::to_string(entry.index.value) +
+                                             ": " + changed.error().context};
   }
-  state_.membership = membership;
+  state_.membership = *std::move(changed);
+  if (!change.context.empty() && !change.steps.empty()) {
+    const NodeId node = change.steps.front().node;
+    FIRN_TRY_ASSIGN(state_.members[node], DecodeMember(change.context));
+    state_.largest_node = std::max(state_.largest_node, node);
+  }
+  std::erase_if(state_.members,
+                [this](const auto& member) { return !state_.membership.HasMember(member.first); });
   Advance(entry, {});
   return engine_->NoteApplied({.index = entry.index.value, .state = EncodeState()});
 }

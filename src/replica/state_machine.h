@@ -20,10 +20,10 @@
 #include <vector>
 
 #include "base/planted_defect.h"
-#include "consensus/types.h"
 #include "etcd/lessor.h"
 #include "etcd/store.h"
 #include "firn/result.h"
+#include "raft/membership.h"
 #include "replica/command.h"
 #include "replica/member.h"
 #include "replica/session_table.h"
@@ -72,10 +72,8 @@ class StateMachine {
   };
   // The next entry, a kData one. An error ends the node: it can neither skip the entry nor go on.
   Result<Applied> Apply(const LogEntry& entry);
-  // The next entry, a kMembership one, and the membership after it. A change that the core refused
-  // changes nothing but the index.
-  Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change,
-                           const Membership& membership);
+  // The next entry, which holds this change. kCorruption if the change is impossible.
+  Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
 
   void Plant(PlantedDefect defect);
   void ForgetSessions();  // For a planted defect.

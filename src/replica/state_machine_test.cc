@@ -111,10 +111,8 @@ TEST_F(StateMachineTest, EntriesThatWriteNothingMoveTheIndexToo) {
   const Member member{"other", "h:1", "h:2"};
   const Membership membership{.voters = {{1}}, .learners = {{2}}};
   replica_.machine()
-      .ApplyChange(
-          change,
-          {.kind = MembershipChange::Kind::kAddLearner, .node = {2}, .context = Encode(member)},
-          membership)
+      .ApplyChange(change, {.steps = {{MembershipChange::Kind::kAddLearner, {2}}},
+                            .context = Encode(member)})
       .value();
   replica_.engine().Flush().value();
   const ReplicaState flushed = replica_.machine().Flushed().value();
@@ -291,7 +289,7 @@ TEST(ReplicaStateFormat, DecodesWhatItEncodedAndNothingElse) {
   }
   EXPECT_FALSE(DecodeReplicaState(bytes + "x"));
   std::string newer = bytes;
-  newer[0] = 4;
+  newer[0] = 5;
   EXPECT_EQ(DecodeReplicaState(newer).error().code, ErrorCode::kUnsupported);
 }
 
@@ -309,7 +307,9 @@ std::string StateOf(const golden::Command& command) {
   ReplicaState state{.index = {number("index")},
                      .term = {number("term")},
                      .membership = {.voters = NodesOf(command.Get("voters")),
-                                    .learners = NodesOf(command.Get("learners"))},
+                                    .learners = NodesOf(command.Get("learners")),
+                                    .outgoing_voters = NodesOf(command.Get("outgoing")),
+                                    .leaves_automatically = command.named.contains("outgoing")},
                      .members = {},
                      .largest_node = {number("largest")},
                      .clock_ms = number("clock_ms"),

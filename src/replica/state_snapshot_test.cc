@@ -155,6 +155,61 @@ TEST(StateSnapshot, ALostNodeIsReplaced) {
   EXPECT_EQ(cluster.leader().machine().state().members.count(lost.id()), 0u);
 }
 
+class Replacement : public testing::Test {
+ protected:
+  Replacement() {
+    cluster.Fill(10, 100, "x");
+    cluster.world.AddNode(4);
+    cluster.Add(4);
+    cluster.ExpectSame(4);
+    cluster.world.Steps(30);
+  }
+  void RaiseLevel() {
+    Execute(cluster.world, leader, {.operations = EncodeClusterLevel(kLevelOfJointChanges)});
+  }
+  static MembershipRequest Replace(NodeId voter) {
+    return {
+        .kind = MembershipRequest::Kind::kPromote, .node = {4}, .member = {}, .replaces = voter};
+  }
+
+  Cluster cluster{3};
+  TestReplica& leader = cluster.leader();
+  TestReplica& old = cluster.world.node(leader.id().value % 3 + 1);
+};
+
+TEST_F(Replacement, SwapsALostVoterInOneStep) {
+  EXPECT_NE(cluster.Change(Replace(old.id())).reason.find("older release"), std::string::npos);
+  RaiseLevel();
+  old.Stop();
+  cluster.world.Steps(100);
+  EXPECT_EQ(cluster.Change(Replace({9})).status, CommandStatus::kRefused);
+  EXPECT_EQ(cluster.Change(Replace({4})).status, CommandStatus::kRefused);
+  EXPECT_EQ(cluster.Change(Replace(old.id())).status, CommandStatus::kDone);
+  const ReplicaState& state = leader.machine().state();
+  EXPECT_EQ(state.membership.AllMembers(), state.membership.voters);
+  EXPECT_TRUE(state.members.size() == 3 && !state.members.contains(old.id()));
+  EXPECT_EQ(cluster.Change(Replace(old.id())).status, CommandStatus::kDone) << "a retry";
+  EXPECT_EQ(cluster.Change(Replace(leader.id())).status, CommandStatus::kRefused);
+}
+
+TEST_F(Replacement, IsCompletedByTheNextLeader) {
+  RaiseLevel();
+  leader.driver().ChangeMembership(Replace(old.id()), [](const MembershipReply&) {});
+  ASSERT_TRUE(
+      cluster.world.StepUntil([&] { return leader.machine().state().membership.is_joint(); }));
+  const Membership joint = leader.machine().state().membership;
+  leader.machine().engine().Flush().value();
+  cluster.world.isolated = {leader.id()};
+  leader.Kill();
+  leader.Start();
+  EXPECT_EQ(leader.machine().state().membership, joint);
+  EXPECT_TRUE(cluster.world.StepUntil([&] {
+    return cluster.world.node(4).machine().state().membership == Membership{.voters = joint.voters};
+  }));
+  cluster.world.Steps(100);
+  EXPECT_EQ(cluster.Put("after", "1").status, CommandStatus::kDone);
+}
+
 TEST(StateSnapshot, ChangesThatMakeNoSenseAreRefusedWithTheReason) {
   Cluster cluster(1);
   EXPECT_EQ(cluster.Promote(9).reason, "node 9 is no member");

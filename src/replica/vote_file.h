@@ -12,10 +12,10 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
 #include "firn/result.h"
 #include "io/file_system.h"
 #include "io/two_slot_file.h"
+#include "raft/types.h"
 
 namespace firn {
 

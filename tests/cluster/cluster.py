@@ -76,7 +76,8 @@ class Node:
                      "http-listen": self.addresses["http"], **self.settings}
         if join:
             arguments["join"] = join
-        words = [word for name, value in arguments.items() for word in (f"--{name}", str(value))]
+        words = [word for name, value in arguments.items()
+                 for word in ([f"--{name}"] if value is True else [f"--{name}", str(value)])]
         environment = {name: value for name, value in os.environ.items()
                        if not name.startswith(("FIRN_", "GRPC_"))}
         with self._log.open("ab") as log:
@@ -149,16 +150,20 @@ class Cluster:
     async def grow(self, size):
         """Adds nodes, one after another, until there are so many and all have their votes."""
         while len(self.nodes) < size:
-            number = len(self.nodes) + 1
-            directory = pathlib.Path(self._parent.name) / f"node{number}"
-            node = Node(directory, {**self.settings, **self._settings_of(number)}, self._place(),
-                        self._program)
-            join = self.nodes[0].client_address if self.nodes else ""
-            self.nodes.append(node)
-            node.start(join)
-            await node.ready()
+            await self.add()
         await self._all_vote()
         return self
+
+    async def add(self, **settings):
+        """Starts one more node, and returns it once it serves."""
+        number = len(self.nodes) + 1
+        directory = pathlib.Path(self._parent.name) / f"node{number}"
+        node = Node(directory, {**self.settings, **self._settings_of(number), **settings},
+                    self._place(), self._program)
+        join = self.nodes[0].client_address if self.nodes else ""
+        self.nodes.append(node)
+        node.start(join)
+        return await node.ready()
 
     async def _all_vote(self):
         deadline = time.monotonic() + READY_SECONDS_MAX

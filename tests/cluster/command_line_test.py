@@ -131,3 +131,18 @@ async def test_the_cluster_is_described_and_changed(firn, cluster):
     assert len(firn("members")["members"]) == size - 1
     firn("promote", str(leader), exit_code=REFUSED)
     firn("put", "still", "works")
+
+
+async def test_the_leader_is_replaced_in_one_step(firn, cluster):
+    size = len(cluster.nodes)
+    await cluster.add(learner=True)
+    leader = firn("members")["leader_id"]
+    replace = ("promote", str(size + 1), "--replace", str(leader))
+    if size == 1:
+        firn(*replace, exit_code=REFUSED)
+        return
+    assert firn(*replace) == {"node_id": size + 1, "replaced": leader}
+    cluster.nodes[leader - 1].kill()
+    voters = {member["node_id"] for member in firn("members")["members"] if not member["learner"]}
+    assert voters == set(range(1, size + 2)) - {leader}
+    firn("put", "still", "works")

@@ -98,6 +98,8 @@ async def replace_nodes(cluster, old, token=""):
         await restart(third, processes.PROGRAM, writer)
         await restart(second, processes.PROGRAM, writer)
         await restart(first, old, writer)  # From one of the new.
+        await restart(second, old, writer)  # A rollback, which gives the old release a majority.
+        await restart(second, processes.PROGRAM, writer)
         if not token:
             await restart(first, processes.PROGRAM, writer)
         await writer.more(100)

@@ -20,7 +20,7 @@ class Unavailable(Exception):
     """etcd cannot be built here; the text says why."""
 
 
-def find_go():
+def find_go(minimum=GO_VERSION_MIN):
     """The first Go on PATH, or where its authors install it, that is new enough."""
     for folder in [*os.environ["PATH"].split(os.pathsep), "/usr/local/go/bin"]:
         program = shutil.which("go", path=folder)
@@ -28,9 +28,9 @@ def find_go():
             told = subprocess.run([program, "env", "GOVERSION"], capture_output=True, text=True,
                                   env={**os.environ, "GOTOOLCHAIN": "local"}, check=False).stdout
             found = re.match(r"go(\d+)\.(\d+)", told)
-            if found and tuple(map(int, found.groups())) >= GO_VERSION_MIN:
+            if found and tuple(map(int, found.groups())) >= minimum:
                 return program
-    raise Unavailable("there is no Go {}.{} or later on PATH".format(*GO_VERSION_MIN))
+    raise Unavailable("there is no Go {}.{} or later on PATH".format(*minimum))
 
 
 class EtcdRelease:

@@ -3,11 +3,11 @@
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 
 import pytest
 
+from etcd_release import Unavailable, find_go
 from servers import Firn
 
 MODULE = "k8s.io/apiextensions-apiserver"
@@ -18,22 +18,11 @@ BUILD_SECONDS_MAX = 1800
 TEST_SECONDS_MAX = 3600
 
 
-def new_go():
-    """Debian's is too old; another may come later on PATH."""
-    for folder in os.environ["PATH"].split(os.pathsep) + ["/usr/local/go/bin"]:
-        go = shutil.which("go", path=folder)
-        if go is None:
-            continue
-        version = subprocess.run([go, "version"], capture_output=True, text=True, check=True).stdout
-        found = re.search(r"go(\d+)\.(\d+)", version)
-        if found and tuple(map(int, found.groups())) >= GO_MIN:
-            return go
-    pytest.skip(f"there is no go {'.'.join(map(str, GO_MIN))}")
-    return None
-
-
 def test_its_own_tests_pass(tmp_path):
-    go = new_go()
+    try:
+        go = find_go(GO_MIN)
+    except Unavailable as why:
+        pytest.skip(str(why))
     environment = {**os.environ, "GOFLAGS": "",
                    "PATH": f"{pathlib.Path(go).parent}:{os.environ['PATH']}"}
     tests = f"{MODULE}/test/integration"

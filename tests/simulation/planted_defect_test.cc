@@ -22,7 +22,6 @@ struct Planted {
 
 constexpr Planted kPlanted[] = {
     {"ReplyBeforeSync", PlantedDefect::kReplyBeforeSync, "was acknowledged with only"},
-    {"NoCommitClamp", PlantedDefect::kNoCommitClamp, "has another history"},
     {"VoteNotWritten", PlantedDefect::kVoteNotWritten, "has forgotten its term"},
     {"ReadWithoutQuorum", PlantedDefect::kReadWithoutQuorum, "the list went back"},
     {"ReadContextReused", PlantedDefect::kReadContextReused, "not linearizable", 549},
@@ -30,7 +29,6 @@ constexpr Planted kPlanted[] = {
      "the cluster does not come to rest"},
     {"SnapshotOlderThanLearner", PlantedDefect::kSnapshotOlderThanLearner,
      "the cluster does not come to rest", 50},
-    {"TickDuringInstall", PlantedDefect::kTickDuringInstall, "raft panicked"},
     {"LocalRevisions", PlantedDefect::kLocalRevisions, "has another history"},
     {"SessionRecreated", PlantedDefect::kSessionRecreated,
      "a request of a closed session was taken"},

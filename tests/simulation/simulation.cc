@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/hash.h"
-#include "consensus/raft.h"
+#include "raft/raft.h"
 #include "simulation/client.h"
 #include "simulation/etcd_clients.h"
 #include "simulation/users.h"
@@ -241,9 +241,14 @@ class World {
 
   void Ask(TestReplica& leader, MembershipRequest::Kind kind, NodeId node) {
     is_changing_ = true;
+    const std::vector<NodeId>& voters = leader.machine().state().membership.voters;
+    const bool is_joint = kind == MembershipRequest::Kind::kPromote &&
+                          leader.machine().cluster_level() >= kLevelOfJointChanges &&
+                          !random_.OneIn(4);
+    const NodeId replaces = is_joint ? voters[random_.Below(voters.size())] : NodeId{};
     leader.driver().ChangeMembership(
-        {.kind = kind, .node = node, .member = TestReplica::MemberOf(node)},
-        [this, kind, node](const MembershipReply& reply) {
+        {.kind = kind, .node = node, .member = TestReplica::MemberOf(node), .replaces = replaces},
+        [this, kind, node, replaces](const MembershipReply& reply) {
           is_changing_ = false;
           if (reply.status != CommandStatus::kDone) {
             return;
@@ -251,6 +256,9 @@ class World {
           ++report_.membership_changes;
           if (kind == MembershipRequest::Kind::kRemove) {
             to_retire_.push_back(node.value);
+          } else if (replaces != NodeId{}) {
+            ++report_.replacements;
+            to_retire_.push_back(replaces.value);
           }
         });
   }
@@ -430,13 +438,6 @@ class World {
 
 }  // namespace
 
-SimulationReport Simulate(const SimulationSetup& setup) {
-  SimulationReport report;
-  RunInsideBridge([&] {
-    World world(setup);
-    report = world.Run();
-  });
-  return report;
-}
+SimulationReport Simulate(const SimulationSetup& setup) { return World(setup).Run(); }
 
 }  // namespace firn::simulation

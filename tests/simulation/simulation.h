@@ -33,7 +33,8 @@ struct SimulationReport {
   std::uint64_t crashes = 0;
   std::uint64_t installs = 0;  // State snapshots put in place.
   std::uint64_t membership_changes = 0;
-  std::uint64_t trace = 0;  // Of the end: equal for equal seeds.
+  std::uint64_t replacements = 0;  // Changes by joint consensus.
+  std::uint64_t trace = 0;         // Of the end: equal for equal seeds.
 };
 
 SimulationReport Simulate(const SimulationSetup& setup);

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include <cstdio>
 #include <cstdlib>
+#include <iostream>
 
 #include "engine/test_run.h"
 
@@ -43,20 +43,18 @@ void RunSeeds(const Seeds& seeds) {
     sum.reads += report.reads;
     sum.scans += report.scans;
     sum.crashes += report.crashes;
+    sum.replacements += report.replacements;
     sum.installs += report.installs;
     sum.membership_changes += report.membership_changes;
     if (testing::Test::HasFailure()) {
       return;
     }
   }
-  std::printf(
-      "seeds %llu to %llu: %llu writes acknowledged, %llu reads, %llu scans, %llu crashes, %llu "
-      "states installed, %llu changes of the membership\n",
-      static_cast<unsigned long long>(seeds.first), static_cast<unsigned long long>(seeds.last),
-      static_cast<unsigned long long>(sum.acknowledged), static_cast<unsigned long long>(sum.reads),
-      static_cast<unsigned long long>(sum.scans), static_cast<unsigned long long>(sum.crashes),
-      static_cast<unsigned long long>(sum.installs),
-      static_cast<unsigned long long>(sum.membership_changes));
+  std::cout << "seeds " << seeds.first << " to " << seeds.last << ": " << sum.acknowledged
+            << " writes acknowledged, " << sum.reads << " reads, " << sum.scans << " scans, "
+            << sum.crashes << " crashes, " << sum.installs << " snapshots installed, "
+            << sum.membership_changes << " membership changes, " << sum.replacements
+            << " of them joint\n";
   EXPECT_GT(sum.acknowledged, 50 * (seeds.last - seeds.first + 1));
 }
 

@@ -22,14 +22,14 @@ RANKS = [
     ("src/storage/engine/memory/", 6), ("src/storage/engine/tree/", 7),
     ("src/storage/engine/scan/", 8), ("src/storage/engine/repair/", 10),
     ("src/storage/engine/", 9),
-    ("src/storage/", 2), ("src/consensus/", 2), ("src/backup/", 2), ("src/etcd/", 3),
+    ("src/storage/", 2), ("src/raft/", 2), ("src/backup/", 2), ("src/etcd/", 3),
     ("src/c/", 10), ("src/leveldb/", 10), ("src/replica/", 11),
     ("src/node/", 12), ("src/client/", 12), ("src/server/support/", 12), ("src/server/tls/", 12),
     ("src/server/peer/", 13), ("src/rpc/", 13), ("src/server/http/", 14),
     ("src/server/rpc/", 15), ("src/server/etcd/", 16), ("src/server/startup/", 17),
     ("src/cli/", 18),
 ]
-NEVER_MEET = [("src/storage/", "src/consensus/")]
+NEVER_MEET = [("src/storage/", "src/raft/")]
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
     ("leveldb/", ("src/leveldb/", "src/cli/import_leveldb.cc", "bench/", "tests/leveldb/")),
@@ -147,6 +147,8 @@ def check_functions(tree, path, lines):
         if re.match(r"[A-Za-z].*[^;}]$", line) and not re.match(
                 r"(namespace|class|struct|enum|union|extern)\b", line):
             start = start or number
+        elif line.endswith(") {}"):  # A constructor that only initializes.
+            start = None
         elif line.startswith("}") or line == "":
             if line == "}" and start and number - start >= FUNCTION_LINES_MAX:
                 tree.report(path, start, "function-size", f"{number - start + 1} lines")

@@ -213,9 +213,9 @@ class Client:
             node_id=node_id, peer_address=peer_address, client_address=client_address,
             directory_id=directory_id), how)
 
-    async def PromoteMember(self, *, node_id, **how):
-        return await self._call("PromoteMember", cluster_pb2.PromoteMemberRequest(node_id=node_id),
-                                how)
+    async def PromoteMember(self, *, node_id, replaces=0, **how):
+        return await self._call("PromoteMember", cluster_pb2.PromoteMemberRequest(
+            node_id=node_id, replaces=replaces), how)
 
     async def RemoveMember(self, *, node_id, **how):
         return await self._call("RemoveMember", cluster_pb2.RemoveMemberRequest(node_id=node_id),

@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
 #include "firn/result.h"
+#include "raft/types.h"
 #include "replica/identity.h"
 
 namespace firn {

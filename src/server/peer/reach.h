@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "consensus/types.h"
+#include "raft/types.h"
 
 namespace firn {
 

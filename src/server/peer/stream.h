@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "consensus/types.h"
+#include "raft/types.h"
 
 namespace firn {
 

@@ -61,6 +61,11 @@ MembershipOrRefusal Validated(const Request& request, const Limits&) {
 template <typename Request, typename Response>
 void DescribeChange(const Replica&, NodeId, const Request&, Response&) {}
 
+void DescribeChange(const Replica&, NodeId, const v1::PromoteMemberRequest& request,
+                    v1::PromoteMemberResponse& response) {
+  response.set_replaced(request.replaces());
+}
+
 // The status may be a moment older than the change.
 void DescribeChange(const Replica& replica, NodeId added, const v1::AddMemberRequest& request,
                     v1::AddMemberResponse& response) {
@@ -116,6 +121,13 @@ class ChangeCall final : public TypedCall<Request, Response> {
     if (RemovesLeader(request, status, node.id())) {
       return HandOver();
     }
+    if (request.replaces != NodeId{} && status.raft.role == RaftRole::kLeader) {
+      node.workers.Post([this, request] {
+        this->node_.level.Raise();  // If that fails, the replica refuses the joint change.
+        Change(request);
+      });
+      return;
+    }
     const Vacancy vacancy = LookForVacancy(request, node);
     if (vacancy.refusal) {
       return this->Refuse(*vacancy.refusal);
@@ -147,10 +159,13 @@ class ChangeCall final : public TypedCall<Request, Response> {
   }
 
   void Change(const MembershipRequest& request) {
-    this->node_.replica.ChangeMembership(request, [this](const MembershipReply& reply) {
-      reply_ = reply;
-      this->Post([this] { Complete(); });
-    });
+    this->node_.replica.ChangeMembership(
+        request, [this, replaces = request.replaces](const MembershipReply& reply) {
+          reply_ = reply;
+          const bool hands_over =
+              reply.status == CommandStatus::kNotLeader && replaces == this->node_.id();
+          this->Post([this, hands_over] { hands_over ? HandOver() : Complete(); });
+        });
   }
 
   // The leader that is to go names the new one, which is to be asked again.

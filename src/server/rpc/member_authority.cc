@@ -45,6 +45,9 @@ std::optional<Refusal> CheckAuthority(const MembershipRequest& request, const No
   switch (request.kind) {
     case MembershipRequest::Kind::kAdd: return CheckAddition(request.member, proof, members);
     case MembershipRequest::Kind::kPromote: {
+      if (request.replaces != NodeId{}) {
+        break;
+      }
       const auto member = std::ranges::find(members, request.node, &MemberStatus::id);
       const std::string address = member == members.end() ? "" : member->member.peer_address;
       return proof.IsOf(request.node, address) ? std::nullopt

@@ -38,8 +38,9 @@ class MemberAuthorityTest : public testing::Test {
                                        .client_address = host + ":7101"}},
                            proof, members_);
   }
-  bool May(Kind kind, NodeId node, const NodeProof& proof) const {
-    return !CheckAuthority({.kind = kind, .node = node, .member = {}}, proof, members_);
+  bool May(Kind kind, NodeId node, const NodeProof& proof, NodeId replaces = {}) const {
+    return !CheckAuthority({.kind = kind, .node = node, .member = {}, .replaces = replaces}, proof,
+                           members_);
   }
 
  private:
@@ -64,6 +65,7 @@ TEST_F(MemberAuthorityTest, AMemberAsksForItsOwnVoteAndRemovesNobody) {
   const NodeProof second({2}, ProofFor::kItself);
   EXPECT_TRUE(May(Kind::kPromote, {2}, second));
   EXPECT_FALSE(May(Kind::kPromote, {1}, second));
+  EXPECT_FALSE(May(Kind::kPromote, {2}, second, {1}));
   EXPECT_FALSE(May(Kind::kRemove, {1}, second));
   EXPECT_FALSE(May(Kind::kRemove, {2}, second));
 }

@@ -17,8 +17,8 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "consensus/types.h"
 #include "firn/result.h"
+#include "raft/types.h"
 #include "replica/identity.h"
 #include "server/rpc/node_key.h"
 #include "server/tls/tls_files.h"

@@ -55,7 +55,11 @@ MembershipOrRefusal Validate(const v1::AddMemberRequest& request, const Limits& 
 }
 
 MembershipOrRefusal Validate(const v1::PromoteMemberRequest& request) {
-  return Named(MembershipRequest::Kind::kPromote, request.node_id());
+  MembershipOrRefusal validated = Named(MembershipRequest::Kind::kPromote, request.node_id());
+  if (auto* promotion = std::get_if<MembershipRequest>(&validated)) {
+    promotion->replaces = {request.replaces()};
+  }
+  return validated;
 }
 
 MembershipOrRefusal Validate(const v1::RemoveMemberRequest& request) {

@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
+#include "raft/types.h"
 
 namespace firn::server {
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "consensus/types.h"
 #include "etcd/auth.h"
+#include "raft/types.h"
 
 namespace firn::server {
 

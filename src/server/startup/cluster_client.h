@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "client/client.h"
-#include "consensus/types.h"
 #include "firn/result.h"
 #include "io/scheduler.h"
+#include "raft/types.h"
 #include "replica/member.h"
 #include "replica/replica.h"
 #include "server/startup/config.h"

@@ -53,7 +53,7 @@ Result<StopSignals> StopSignals::Install(Hangup hangup) {
   hangup_reloads.store(hangup == Hangup::kReloads);
   struct sigaction action{};
   action.sa_handler = OnSignal;
-  action.sa_flags = SA_ONSTACK | SA_RESTART;
+  action.sa_flags = SA_RESTART;
   sigemptyset(&action.sa_mask);
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
     if (!IsIgnored(signal) && ::sigaction(signal, &action, nullptr) != 0) {

@@ -2,8 +2,7 @@
 //
 // What ends a program from outside (SIGTERM, SIGINT, SIGHUP) or from inside, as something one
 // thread can wait for. A signal that is ignored when the program starts stays so: that is how nohup
-// and shells keep their programs alive. Handlers write to a pipe and run on the alternate stack, as
-// the Go runtime in the process demands; descriptors of signals do not work beside it. A second
+// and shells keep their programs alive. Handlers write to a pipe. A second
 // signal ends the process at once.
 //
 // One object in a process.

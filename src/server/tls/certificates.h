@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "consensus/types.h"
 #include "firn/result.h"
+#include "raft/types.h"
 
 namespace firn {
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string>
 
-#include "consensus/types.h"
+#include "raft/types.h"
 
 struct x509_st;  // OpenSSL's X509.
 

@@ -1,0 +1,820 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "raft/raft.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/coding.h"
+
+namespace firn {
+namespace {
+
+using enum RaftMessageKind;
+
+// Marks the vote requests of a node that its leader has asked to take over.
+constexpr std::string_view kTransferContext = "CampaignTransfer";
+
+// Beyond these limits requests are dropped, and their senders retry.
+constexpr std::size_t kHeldMessagesMax = 1'024;
+constexpr std::size_t kPendingReadsMax = 1'024;
+
+constexpr std::size_t kBufferBytesKept = std::size_t{4} << 20;
+
+bool IsReply(RaftMessageKind kind) {
+  return kind == kAppendReply || kind == kHeartbeatReply || kind == kReadIndexReply ||
+         kind == kVoteReply || kind == kPreVoteReply;
+}
+
+bool IsVoteRequest(RaftMessageKind kind) { return kind == kVote || kind == kPreVote; }
+
+std::string_view ReadContextOf(const RaftMessage& message) {
+  return EntryReader(message).Next()->data;
+}
+
+}  // namespace
+
+std::string_view Name(RaftRole role) {
+  constexpr std::array kNames = {"follower", "candidate", "leader", "pre-candidate"};
+  return kNames[static_cast<std::size_t>(role)];
+}
+
+Result<std::unique_ptr<Raft>> Raft::Start(const RaftConfig& config, const RecoveredState& recovered,
+                                          RaftStorage& storage, RaftHost& host) {
+  const std::array indexes = {Previous(storage.FirstIndex()), recovered.applied,
+                              recovered.hard.commit, storage.LastIndex()};
+  if (!std::ranges::is_sorted(indexes)) {
+    return Error{ErrorCode::kCorruption,
+                 "applied index " + std::to_string(recovered.applied.value) + " and commit index " +
+                     std::to_string(recovered.hard.commit.value) + " do not fit a log from " +
+                     std::to_string(storage.FirstIndex().value) + " to " +
+                     std::to_string(storage.LastIndex().value)};
+  }
+  return std::unique_ptr<Raft>(new Raft(config, recovered, storage, host));
+}
+
+Raft::Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorage& storage,
+           RaftHost& host)
+    : config_(config),
+      host_(host),
+      random_(config.seed),
+      state_{.hard = recovered.hard, .leader = {}},
+      written_term_(recovered.hard.term),
+      log_(storage),
+      applied_(recovered.applied) {
+  SetMembership(recovered.membership);
+  ChangeRole(RaftRole::kFollower, term());
+  // The commit index on disk lags, but a change in the log proves the one before it committed.
+  // Without this, the node could campaign with a membership that is two changes old (I-R3).
+  const LogIndex last_change = LastChangeUpTo(log_.LastIndex());
+  if (last_change > applied_ && !Has(PlantedDefect::kChangesForgottenAtStart)) {
+    CommitUpTo(LastChangeUpTo(Previous(last_change)));
+  }
+}
+
+// --- Messages.
+
+void Raft::Step(const RaftMessage& message) {
+  if (message.kind == kReadIndex) {  // It has no term.
+    return OnReadRequest(message.from, ReadContextOf(message));
+  }
+  PeerProgress* const peer = FindPeer(message.from);
+  const bool is_reply = IsReply(message.kind);
+  if ((is_reply && peer == nullptr) || !AcceptTerm(message)) {
+    return;
+  }
+  if (is_reply) {
+    OnReply(*peer, message);
+  } else if (IsVoteRequest(message.kind)) {
+    OnVoteRequest(message);
+  } else if (message.kind == kTimeoutNow) {
+    if (state_.role == RaftRole::kFollower && MayCampaign()) {
+      RequestVotes(kTransferContext);
+    }
+  } else if (!is_leader()) {
+    OnLeaderMessage(message);
+  }
+}
+
+// Adopts a newer term, and tells a stale leader of ours (§3.3). Returns whether to go on.
+bool Raft::AcceptTerm(const RaftMessage& message) {
+  if (message.term < term()) {
+    // With either option, our vote requests would not make that leader step down.
+    if ((message.kind == kAppend || message.kind == kHeartbeat) &&
+        (config_.pre_vote || config_.check_quorum)) {
+      Acknowledge(message.from, {});
+    }
+    return message.kind == kPreVote;  // The rejection carries our term.
+  }
+  if (message.term > term()) {
+    const bool has_live_leader =
+        config_.check_quorum && state_.leader != NodeId{} && elapsed_ < config_.election_ticks;
+    if (IsVoteRequest(message.kind) && has_live_leader && message.context != kTransferContext) {
+      return false;
+    }
+    const bool is_hypothetical =
+        message.kind == kPreVote || (message.kind == kPreVoteReply && !message.is_rejection);
+    if (!is_hypothetical) {
+      ChangeRole(RaftRole::kFollower, message.term);
+    }
+  }
+  return true;
+}
+
+void Raft::OnLeaderMessage(const RaftMessage& message) {
+  if (state_.role != RaftRole::kFollower) {
+    StepDown();
+  }
+  state_.leader = message.from;
+  ResetElectionTimer();
+  if (message.kind == kAppend) {
+    OnAppend(message);
+  } else if (message.kind == kHeartbeat) {
+    OnHeartbeat(message);
+  } else {
+    OnSnapshot(message);
+  }
+}
+
+void Raft::OnReply(PeerProgress& peer, const RaftMessage& reply) {
+  const auto is = [&](RaftRole role, RaftMessageKind kind) {
+    return state_.role == role && reply.kind == kind;
+  };
+  if (is(RaftRole::kLeader, kAppendReply)) {
+    peer.recently_active = true;
+    reply.is_rejection ? OnAppendRejected(peer, reply) : OnAppendAccepted(peer, reply.index);
+  } else if (is(RaftRole::kLeader, kHeartbeatReply)) {
+    peer.recently_active = true;
+    OnHeartbeatReply(peer, reply);
+  } else if (is(RaftRole::kFollower, kReadIndexReply)) {
+    host_.OnReadIndex(reply.index, ReadContextOf(reply));
+  } else if (is(RaftRole::kCandidate, kVoteReply) || is(RaftRole::kPreCandidate, kPreVoteReply)) {
+    CountVote(peer, !reply.is_rejection);
+  }
+}
+
+RaftMessage Raft::MessageTo(NodeId to, RaftMessageKind kind) const {
+  return {.kind = kind, .to = to, .from = id(), .term = term()};
+}
+
+void Raft::Send(const RaftMessage& message) {
+  host_.Send(MessageWriter(message, buffer_).Finish());
+}
+
+void Raft::Deliver(const RaftMessage& message) {
+  message.to == id() ? Step(message) : Send(message);
+}
+
+// --- Storage.
+
+// For a message that promises something about the term, the vote or the log (I-R14).
+void Raft::SendAfterWrite(const RaftMessage& message) {
+  std::vector<RaftMessage>& held = log_.open_write().messages;
+  if (message.kind == kAppendReply &&
+      Has(message.to == id() ? PlantedDefect::kOwnEntryCountedBeforeSync
+                             : PlantedDefect::kReplyBeforeSync)) {
+    Deliver(message);
+  } else if (message.to == id() || held.size() < kHeldMessagesMax) {
+    held.push_back(message);
+  }
+}
+
+// A new vote always comes with a message. The commit index alone is not worth a write.
+bool Raft::HasWrite() const {
+  const LogWrite& write = log_.open_write();
+  return write.snapshot || !write.entries.empty() || !write.messages.empty() ||
+         term() != written_term_;
+}
+
+LogWrite& Raft::BeginWrite() {
+  LogWrite& write = log_.BeginWrite();
+  write.hard = state_.hard;
+  written_term_ = term();
+  if (Has(PlantedDefect::kVoteNotPersisted)) {
+    write.hard.vote = {};
+  }
+  return write;
+}
+
+void Raft::FinishWrite() {
+  const LogWrite& write = log_.FinishWrite();
+  if (write.snapshot) {
+    applied_ = write.snapshot->index;
+  }
+  for (const RaftMessage& message : write.messages) {
+    Deliver(message);
+  }
+}
+
+LogIndex Raft::AppliableIndex() const {
+  return std::max(applied_, std::min(commit(), log_.DurableIndex()));
+}
+
+void Raft::OnApplied(const EntryView& entry) {
+  applied_ = entry.index;
+  unapplied_bytes_ -= std::min<std::uint64_t>(unapplied_bytes_, entry.data.size());
+  LeaveJointWhenDue();
+}
+
+void Raft::ReportDisk(bool is_stalled) {
+  is_disk_stalled_ = is_stalled && !membership_.IsSoleVoter(id());
+  if (is_disk_stalled_ && is_leader()) {
+    StepDown();
+  }
+}
+
+// --- Roles and time.
+
+void Raft::ChangeRole(RaftRole role, Term new_term) {
+  if (new_term != term()) {
+    state_.hard.term = new_term;
+    state_.hard.vote = {};
+  }
+  state_.role = role;
+  state_.leader = {};
+  election_timeout_ = config_.election_ticks + random_.Below(config_.election_ticks);
+  ResetElectionTimer();
+  for (PeerProgress& peer : peers_) {
+    peer = {.id = peer.id, .next = log_.LastIndex().Next(), .is_learner = peer.is_learner};
+  }
+  transferee_ = {};
+  unapplied_bytes_ = 0;
+  read_round_ = 0;
+  reads_.clear();
+  read_contexts_.clear();
+}
+
+// The empty entry commits what earlier leaders left behind (§3.6.2).
+void Raft::BecomeLeader() {
+  ChangeRole(RaftRole::kLeader, term());
+  state_.leader = id();
+  last_change_ = log_.LastIndex();
+  term_start_ = log_.LastIndex().Next();
+  PeerProgress& self = *FindPeer(id());
+  self.match = log_.DurableIndex();
+  self.recently_active = true;
+  self.Restart(ReplicationState::kReplicate);
+  AppendAsLeader(EntryKind::kData, {});
+}
+
+void Raft::ResetElectionTimer() {
+  elapsed_ = 0;
+  election_due_ = election_timeout_;
+}
+
+void Raft::Tick() {
+  ++ticks_;
+  ++elapsed_;
+  if (buffer_.capacity() > kBufferBytesKept) {
+    std::string().swap(buffer_);
+  }
+  if (is_leader()) {
+    TickLeader();
+  } else if (elapsed_ >= election_due_) {
+    Campaign();
+  }
+}
+
+void Raft::TickLeader() {
+  if (elapsed_ >= config_.election_ticks) {
+    elapsed_ = 0;
+    if (config_.check_quorum) {
+      if (Quorum([](const PeerProgress& peer) { return std::uint64_t{peer.recently_active}; }) ==
+          0) {
+        return StepDown();
+      }
+      for (PeerProgress& peer : peers_) {
+        peer.recently_active = peer.id == id();
+      }
+    }
+    if (std::exchange(transferee_, {}) != NodeId{}) {  // The transfer has timed out.
+      LeaveJointWhenDue();
+    }
+  }
+  BroadcastHeartbeat();
+}
+
+// --- Elections (§3.4).
+
+// A candidate counts votes by its applied membership, which must be the last committed one.
+bool Raft::MayCampaign() const {
+  return membership_.HasVoter(id()) && !is_disk_stalled_ && log_.PendingSnapshot() == nullptr &&
+         (LastChangeUpTo(commit()) == applied_ || Has(PlantedDefect::kCampaignWithUnappliedChange));
+}
+
+void Raft::Campaign() {
+  if (!is_leader() && MayCampaign()) {
+    config_.pre_vote ? RequestPreVotes() : RequestVotes({});
+  }
+}
+
+RaftMessage Raft::VoteRequest(NodeId to, RaftMessageKind kind) const {
+  RaftMessage request = MessageTo(to, kind);
+  request.log_term = log_.last().term;
+  request.index = log_.last().index;
+  return request;
+}
+
+// Pre-votes promise nothing, so neither side waits for its disk.
+void Raft::RequestPreVotes() {
+  ChangeRole(RaftRole::kPreCandidate, term());
+  for (const PeerProgress& peer : peers_) {
+    if (!peer.is_learner && peer.id != id()) {
+      RaftMessage request = VoteRequest(peer.id, kPreVote);
+      request.term = term().Next();
+      Send(request);
+    }
+  }
+  CountVote(*FindPeer(id()), true);
+}
+
+// The requests wait for the disk too. Otherwise a candidate could crash, campaign in the same term
+// with a shorter log, and win with the votes for its longer one.
+void Raft::RequestVotes(std::string_view context) {
+  ChangeRole(RaftRole::kCandidate, term().Next());
+  state_.hard.vote = id();
+  for (const PeerProgress& peer : peers_) {
+    if (!peer.is_learner && peer.id != id()) {
+      RaftMessage request = VoteRequest(peer.id, kVote);
+      request.context = context;
+      Has(PlantedDefect::kVoteRequestBeforeSync) ? Send(request) : SendAfterWrite(request);
+    }
+  }
+  SendAfterWrite(MessageTo(id(), kVoteReply));
+}
+
+// Learners answer too: they may not know of their promotion yet.
+void Raft::OnVoteRequest(const RaftMessage& request) {
+  const NodeId vote = Has(PlantedDefect::kVotesTwice) ? NodeId{} : state_.hard.vote;
+  const bool is_free_now = vote == NodeId{} ? state_.leader == NodeId{} : vote == request.from;
+  const bool is_free = request.term == term() ? is_free_now : request.term > term();
+  const bool is_up_to_date = Has(PlantedDefect::kLongerLogWins)
+                                 ? request.index >= log_.LastIndex()
+                                 : LogPosition{request.log_term, request.index} >= log_.last();
+  RaftMessage reply = MessageTo(request.from, request.kind == kVote ? kVoteReply : kPreVoteReply);
+  reply.is_rejection = !is_free || !is_up_to_date;
+  if (request.kind == kPreVote) {
+    reply.term = reply.is_rejection ? term() : request.term;
+    return Send(reply);
+  }
+  if (!reply.is_rejection) {
+    state_.hard.vote = request.from;
+    ResetElectionTimer();
+  }
+  SendAfterWrite(reply);
+}
+
+void Raft::CountVote(PeerProgress& peer, bool is_granted) {
+  if (peer.ballot == Ballot::kPending) {
+    peer.ballot = is_granted ? Ballot::kGranted : Ballot::kRejected;
+  }
+  const auto result = static_cast<Ballot>(
+      Quorum([](const PeerProgress& voter) { return static_cast<std::uint64_t>(voter.ballot); }));
+  if (result == Ballot::kRejected) {
+    StepDown();
+  } else if (result == Ballot::kGranted) {
+    state_.role == RaftRole::kPreCandidate ? RequestVotes({}) : BecomeLeader();
+  }
+}
+
+void Raft::ForgetLeader() {
+  if (!is_leader()) {
+    state_.leader = {};
+  }
+}
+
+// §3.10. The leader refuses proposals until the target has taken over, or for one election timeout.
+void Raft::TransferLeadership(NodeId to) {
+  if (!is_leader() || !membership_.HasVoter(to) || to == id() || to == transferee_) {
+    return;
+  }
+  transferee_ = to;
+  elapsed_ = 0;
+  if (PeerProgress& peer = *FindPeer(to); peer.match == log_.LastIndex()) {
+    Send(MessageTo(to, kTimeoutNow));
+  } else {
+    SendAppend(peer);
+  }
+}
+
+// --- Replication: the follower (§3.5).
+
+void Raft::OnAppend(const RaftMessage& message) {
+  if (message.index < commit()) {
+    return Acknowledge(message.from, commit());
+  }
+  const LogPosition previous{
+      Has(PlantedDefect::kPreviousTermIgnored) ? log_.TermAt(message.index) : message.log_term,
+      message.index};
+  if (!log_.Contains(previous)) {
+    RaftMessage reply = MessageTo(message.from, kAppendReply);
+    reply.is_rejection = true;
+    reply.index = message.index;
+    reply.hint = log_.LastPossibleMatch(previous);
+    reply.log_term = log_.TermAt(reply.hint);
+    return Send(reply);
+  }
+  LogIndex last = message.index;
+  for (EntryReader entries(message); const std::optional<EntryView> entry = entries.Next();) {
+    if (!log_.Contains({entry->term, entry->index}) ||
+        Has(PlantedDefect::kRepeatedAppendTruncates)) {
+      log_.Append({entry->term, entry->index, entry->kind, std::string(entry->data)});
+    }
+    last = entry->index;
+  }
+  // Entries beyond this message may still be another leader's.
+  CommitUpTo(std::min(message.commit, last));
+  Acknowledge(message.from, last);
+}
+
+void Raft::OnHeartbeat(const RaftMessage& message) {
+  if (message.commit > log_.LastIndex()) {
+    has_log_regressed_ = true;
+    return;
+  }
+  CommitUpTo(message.commit);
+  RaftMessage reply = MessageTo(message.from, kHeartbeatReply);
+  reply.context = message.context;
+  Send(reply);
+}
+
+// §5.1. A log that already has the snapshot's last entry is kept: what follows may be acknowledged.
+void Raft::OnSnapshot(const RaftMessage& message) {
+  StateSnapshot snapshot = SnapshotOf(message);
+  if (snapshot.index > commit() && snapshot.membership.HasMember(id())) {
+    CommitUpTo(snapshot.index);
+    if (!log_.Contains({snapshot.term, snapshot.index})) {
+      SetMembership(snapshot.membership);
+      log_.Reset(std::move(snapshot));
+    }
+  }
+  Acknowledge(message.from, commit());
+}
+
+void Raft::Acknowledge(NodeId leader, LogIndex index) {
+  RaftMessage reply = MessageTo(leader, kAppendReply);
+  reply.index = index;
+  SendAfterWrite(reply);
+}
+
+void Raft::CommitUpTo(LogIndex index) { state_.hard.commit = std::max(commit(), index); }
+
+// --- Replication: the leader.
+
+ProposalStatus Raft::CheckLeadership() const {
+  if (!is_leader()) {
+    return ProposalStatus::kNotLeader;
+  }
+  return transferee_ != NodeId{} || !membership_.HasMember(id()) ? ProposalStatus::kHandingOver
+                                                                 : ProposalStatus::kAppended;
+}
+
+ProposalStatus Raft::Propose(std::string data) {
+  if (const ProposalStatus status = CheckLeadership(); status != ProposalStatus::kAppended) {
+    return status;
+  }
+  if (unapplied_bytes_ > 0 && unapplied_bytes_ + data.size() > config_.unapplied_bytes_max) {
+    return ProposalStatus::kThrottled;
+  }
+  AppendAsLeader(EntryKind::kData, std::move(data));
+  return ProposalStatus::kAppended;
+}
+
+// The leader writes in parallel with its followers, and acknowledges like one of them (§10.2.1).
+void Raft::AppendAsLeader(EntryKind kind, std::string data) {
+  unapplied_bytes_ += data.size();
+  log_.Append({term(), log_.LastIndex().Next(), kind, std::move(data)});
+  Acknowledge(id(), log_.LastIndex());
+  BroadcastAppend();
+}
+
+void Raft::BroadcastAppend() {
+  for (PeerProgress& peer : peers_) {
+    SendAppend(peer);
+  }
+}
+
+// A heartbeat checks no log position, so it may only commit what the peer has acknowledged.
+void Raft::BroadcastHeartbeat() {
+  std::array<char, sizeof read_round_> round{};
+  StoreLittle(round.data(), read_round_);
+  for (PeerProgress& peer : peers_) {
+    if (peer.id == id()) {
+      peer.read_round = read_round_;
+      continue;
+    }
+    RaftMessage heartbeat = MessageTo(peer.id, kHeartbeat);
+    heartbeat.commit = peer.sent_commit =
+        Has(PlantedDefect::kCommitBeyondMatch) ? commit() : std::min(commit(), peer.match);
+    if (!reads_.empty() && read_round_ > 0) {
+      heartbeat.context = {round.data(), round.size()};
+    }
+    Send(heartbeat);
+  }
+}
+
+bool Raft::IsWindowFull(const PeerProgress& peer) const {
+  std::uint64_t bytes = 0;
+  for (const PeerProgress::InFlight& message : peer.in_flight) {
+    bytes += message.bytes;
+  }
+  return peer.in_flight.size() >= config_.in_flight_messages_max ||
+         bytes >= config_.in_flight_bytes_max;
+}
+
+bool Raft::HasEntriesFor(const PeerProgress& peer) const {
+  return peer.next <= log_.LastIndex() && !IsWindowFull(peer);
+}
+
+// Returns whether it sent an append. One without entries carries the commit index, and its
+// rejection shows that earlier ones were lost.
+bool Raft::SendAppend(PeerProgress& peer) {
+  if (peer.id == id() || peer.is_paused()) {
+    return false;
+  }
+  if (peer.next < log_.FirstIndex()) {
+    SendSnapshot(peer);
+    return false;
+  }
+  RaftMessage message = MessageTo(peer.id, kAppend);
+  message.index = Previous(peer.next);
+  message.log_term = log_.TermAt(message.index);
+  message.commit = commit();
+  MessageWriter writer(message, buffer_);
+  PeerProgress::InFlight sent{.last = message.index};
+  const bool has_entries = HasEntriesFor(peer);
+  while (has_entries && sent.last < log_.LastIndex()) {
+    const std::optional<EntryView> entry = log_.ViewAt(sent.last.Next());
+    if (!entry) {
+      SendSnapshot(peer);
+      return false;
+    }
+    if (entry->index > peer.next && sent.bytes + entry->data.size() >= config_.message_bytes_max) {
+      break;
+    }
+    writer.Add(*entry);
+    sent = {entry->index, sent.bytes + entry->data.size()};
+  }
+  host_.Send(writer.Finish());
+
+  peer.sent_commit = commit();
+  if (peer.state == ReplicationState::kProbe) {
+    peer.awaits_reply = has_entries;
+    peer.retry_tick = ticks_ + config_.probe_retry_ticks;
+    return true;
+  }
+  if (has_entries) {
+    peer.in_flight.push_back(sent);
+    peer.next = sent.last.Next();
+  }
+  peer.awaits_reply = IsWindowFull(peer);
+  peer.retry_tick = ticks_ + std::min<std::uint64_t>(config_.probe_retry_ticks, 1);
+  return true;
+}
+
+// Making a snapshot is expensive, so a peer that may be down gets none.
+void Raft::SendSnapshot(PeerProgress& peer) {
+  if (!peer.recently_active) {
+    return;
+  }
+  if (const std::optional<StateSnapshot> snapshot = host_.Snapshot()) {
+    peer.Restart(ReplicationState::kSnapshot, snapshot->index);
+    peer.pending_snapshot = peer.sent_commit = snapshot->index;
+    host_.Send(MessageWriter(MessageTo(peer.id, kSnapshot), buffer_).Finish(&*snapshot));
+  }
+}
+
+void Raft::OnAppendRejected(PeerProgress& peer, const RaftMessage& reply) {
+  if (peer.state == ReplicationState::kReplicate && reply.index > peer.match) {
+    peer.Restart(ReplicationState::kProbe);
+    SendAppend(peer);
+  } else if (peer.state == ReplicationState::kProbe && reply.index.Next() == peer.next) {
+    // Both sides skip whole terms. Earlier releases send a hint without its term.
+    const Term limit = reply.log_term == Term{} ? term() : reply.log_term;
+    peer.Restart(ReplicationState::kProbe,
+                 log_.LastPossibleMatch({limit, std::min(reply.hint, Previous(reply.index))}));
+    SendAppend(peer);
+  }
+}
+
+void Raft::OnAppendAccepted(PeerProgress& peer, LogIndex index) {
+  const bool is_news =
+      peer.state == ReplicationState::kProbe ? index >= peer.match : index > peer.match;
+  if (!is_news || index > log_.LastIndex()) {
+    return;
+  }
+  peer.match = index;
+  peer.next = std::max(peer.next, index.Next());
+  peer.awaits_reply = false;
+  if (peer.state == ReplicationState::kReplicate) {
+    std::erase_if(peer.in_flight, [index](const auto& sent) { return sent.last <= index; });
+  } else if (peer.state == ReplicationState::kProbe || index.Next() >= log_.FirstIndex()) {
+    peer.Restart(ReplicationState::kReplicate);
+  }
+  if (!AdvanceCommit() && peer.sent_commit < std::min(commit(), Previous(peer.next))) {
+    SendAppend(peer);
+  }
+  while (HasEntriesFor(peer) && SendAppend(peer)) {
+  }
+  if (peer.id == transferee_ && index == log_.LastIndex()) {
+    Send(MessageTo(peer.id, kTimeoutNow));
+  }
+}
+
+void Raft::OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply) {
+  if (ticks_ >= peer.retry_tick) {
+    peer.awaits_reply = false;
+    if (peer.match < log_.LastIndex() || peer.state == ReplicationState::kProbe) {
+      SendAppend(peer);
+    }
+  }
+  if (reply.context.size() == sizeof read_round_) {
+    const auto round = Has(PlantedDefect::kOldHeartbeatConfirmsRead)
+                           ? read_round_
+                           : LoadLittle<std::uint64_t>(reply.context.data());
+    peer.read_round = std::clamp(round, peer.read_round, read_round_);
+    ReleaseReads();
+  }
+}
+
+// Only entries of the leader's own term are committed by counting replicas (§3.6.2).
+bool Raft::AdvanceCommit() {
+  const LogIndex index{Quorum([](const PeerProgress& peer) { return peer.match.value; })};
+  if (index <= commit() || (index < term_start_ && !Has(PlantedDefect::kOlderTermCounted))) {
+    return false;
+  }
+  CommitUpTo(index);
+  StartReadRounds();
+  BroadcastAppend();
+  return true;
+}
+
+void Raft::ReportUnreachable(NodeId peer_id) {
+  if (PeerProgress* peer = FindPeer(peer_id)) {
+    peer->retry_tick = 0;
+    if (peer->state == ReplicationState::kReplicate) {
+      peer->Restart(ReplicationState::kProbe);
+    }
+  }
+}
+
+// Replication resumes with the peer's acknowledgement or its next heartbeat reply.
+void Raft::ReportSnapshot(NodeId peer_id, bool is_installed) {
+  PeerProgress* peer = FindPeer(peer_id);
+  if (peer != nullptr && peer->state == ReplicationState::kSnapshot) {
+    peer->Restart(ReplicationState::kProbe, is_installed ? peer->pending_snapshot : LogIndex{});
+    peer->awaits_reply = true;
+  }
+}
+
+// --- Reads (§6.4). The leader numbers its heartbeat rounds itself. A request that the network
+// repeats gets a new round, so old replies never confirm a new read.
+
+void Raft::ReadIndex(std::string_view context) {
+  if (is_leader()) {
+    OnReadRequest(id(), context);
+  } else if (state_.leader != NodeId{}) {
+    SendWithContext({.kind = kReadIndex, .to = state_.leader, .from = id()}, context);
+  }
+}
+
+void Raft::OnReadRequest(NodeId from, std::string_view context) {
+  if (!is_leader() || reads_.size() >= kPendingReadsMax) {
+    return;
+  }
+  if (membership_.IsSoleVoter(id())) {  // Its first entry may never be written on a full disk.
+    return AnswerRead(from, std::max(commit(), Previous(term_start_)), context);
+  }
+  reads_.push_back({.from = from, .index = {}, .round = 0, .context_size = context.size()});
+  read_contexts_ += context;
+  if (commit() >= term_start_ || Has(PlantedDefect::kReadBeforeOwnCommit)) {
+    StartReadRounds();
+  }
+}
+
+void Raft::StartReadRounds() {
+  for (PendingRead& read : reads_) {
+    if (read.round == 0) {
+      read.index = commit();
+      read.round = ++read_round_;
+      BroadcastHeartbeat();
+    }
+  }
+}
+
+void Raft::ReleaseReads() {
+  const std::uint64_t confirmed = Quorum([](const PeerProgress& peer) { return peer.read_round; });
+  std::string_view contexts = read_contexts_;
+  auto read = reads_.begin();
+  for (; read != reads_.end() && read->round != 0 && read->round <= confirmed; ++read) {
+    AnswerRead(read->from, read->index, contexts.substr(0, read->context_size));
+    contexts.remove_prefix(read->context_size);
+  }
+  reads_.erase(reads_.begin(), read);
+  read_contexts_.erase(0, read_contexts_.size() - contexts.size());
+}
+
+void Raft::AnswerRead(NodeId to, LogIndex index, std::string_view context) {
+  if (to == id()) {
+    return host_.OnReadIndex(index, context);
+  }
+  RaftMessage reply = MessageTo(to, kReadIndexReply);
+  reply.index = index;
+  SendWithContext(reply, context);
+}
+
+void Raft::SendWithContext(const RaftMessage& message, std::string_view context) {
+  MessageWriter writer(message, buffer_);
+  writer.Add({.data = context});
+  host_.Send(writer.Finish());
+}
+
+// --- Membership (chapter 4).
+
+ProposalStatus Raft::ProposeChange(const MembershipChange& change) {
+  if (const ProposalStatus status = CheckLeadership(); status != ProposalStatus::kAppended) {
+    return status;
+  }
+  if (last_change_ > applied_ && !Has(PlantedDefect::kOverlappingChanges)) {
+    return ProposalStatus::kChangePending;
+  }
+  if (!ApplyMembershipChange(membership_, change)) {
+    return ProposalStatus::kInvalidChange;
+  }
+  last_change_ = log_.LastIndex().Next();
+  AppendAsLeader(EntryKindOf(change), Encode(change));
+  return ProposalStatus::kAppended;
+}
+
+// A leader that loses its vote goes on replicating until its owner transfers the leadership. If it
+// stepped down now, the others might never learn that the change is committed (§4.2.2).
+Result<void> Raft::ApplyChange(const MembershipChange& change) {
+  Result<Membership> changed = ApplyMembershipChange(membership_, change);
+  if (!changed) {
+    return std::move(changed).error();
+  }
+  SetMembership(*std::move(changed));
+  if (!membership_.HasVoter(id())) {
+    if (state_.role == RaftRole::kCandidate || state_.role == RaftRole::kPreCandidate) {
+      StepDown();
+    }
+    return {};
+  }
+  if (!membership_.HasVoter(transferee_)) {
+    transferee_ = {};
+  }
+  if (is_leader() && !AdvanceCommit()) {
+    for (PeerProgress& peer : peers_) {
+      if (HasEntriesFor(peer)) {
+        SendAppend(peer);
+      }
+    }
+  }
+  return {};
+}
+
+void Raft::LeaveJointWhenDue() {
+  if (membership_.leaves_automatically) {
+    ProposeChange({.transition = MembershipChange::Transition::kLeaveJoint});
+  }
+}
+
+// A new member is probed with the last entry, and counts as active until the next quorum check.
+void Raft::SetMembership(Membership membership) {
+  membership_ = std::move(membership);
+  std::vector<PeerProgress> peers;
+  for (const NodeId member : membership_.AllMembers()) {
+    if (PeerProgress* known = FindPeer(member)) {
+      peers.push_back(*known);
+    } else {
+      peers.push_back(
+          {.id = member, .next = std::max(log_.LastIndex(), LogIndex{1}), .recently_active = true});
+    }
+    peers.back().is_learner = !membership_.HasVoter(member);
+  }
+  peers_ = std::move(peers);
+}
+
+// The last unapplied membership entry up to `index`, or the applied index if there is none.
+LogIndex Raft::LastChangeUpTo(LogIndex index) const {
+  while (index > applied_ && log_.KindAt(index) == EntryKind::kData) {
+    index = Previous(index);
+  }
+  return index;
+}
+
+PeerProgress* Raft::FindPeer(NodeId peer_id) {
+  const auto peer = std::ranges::find(peers_, peer_id, &PeerProgress::id);
+  return peer == peers_.end() ? nullptr : &*peer;
+}
+
+std::uint64_t Raft::Quorum(std::uint64_t (*value_of)(const PeerProgress&)) {
+  const auto value_by_id = [&](NodeId member) { return value_of(*FindPeer(member)); };
+  if (Has(membership_.is_joint() ? PlantedDefect::kJointQuorumCountedAsOne
+                                 : PlantedDefect::kLearnersCounted)) {
+    return MajorityValue(membership_.AllMembers(), value_by_id);
+  }
+  return QuorumValue(membership_, value_by_id);
+}
+
+}  // namespace firn

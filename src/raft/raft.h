@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One Raft node as a pure state machine. It does no I/O, starts no thread and knows no time but
+// ticks. Section numbers refer to Ongaro's thesis, "Consensus: Bridging Theory and Practice".
+//
+// Its owner serves three independent flows, and a stall in one does not hold up the others:
+//
+//   network  Step takes a message; RaftHost::Send gets each message as soon as it may leave.
+//   log      BeginWrite says what to make durable; FinishWrite is the answer, and releases the
+//            votes and acknowledgements that depend on it.
+//   apply    AppliableIndex says how far the state machine may go; OnApplied is the answer.
+//
+// A membership change takes effect when it is applied, as in etcd, and not when it is appended
+// (I-R3). Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/planted_defect.h"
+#include "base/random.h"
+#include "firn/result.h"
+#include "raft/log_overlay.h"
+#include "raft/membership.h"
+#include "raft/message.h"
+#include "raft/progress.h"
+#include "raft/types.h"
+
+namespace firn {
+
+// Called from inside Raft, and must not call it back. Views are valid during the call.
+class RaftHost {
+ public:
+  // The network may lose, repeat and reorder messages.
+  virtual void Send(const RaftMessage& message) = 0;
+  // The read with this context may be served once `index` is applied.
+  virtual void OnReadIndex(LogIndex index, std::string_view context) = 0;
+  // For a peer that needs compacted entries. If there is none yet, Raft asks again.
+  virtual std::optional<StateSnapshot> Snapshot() = 0;
+
+ protected:
+  ~RaftHost() = default;
+};
+
+struct RaftConfig {
+  NodeId id{};
+  std::uint64_t seed = 0;
+  // An election timeout is from one to two times this. A leader sends heartbeats at every tick.
+  std::uint64_t election_ticks = 10;
+  bool pre_vote = true;      // §9.6
+  bool check_quorum = true;  // §6.2, and followers of a live leader ignore candidates (§4.2.3).
+
+  // Byte limits count the data of entries, and one entry always fits.
+  std::uint64_t message_bytes_max = std::uint64_t{1} << 20;
+  std::uint64_t unapplied_bytes_max = std::uint64_t{8} << 20;  // Of a leader's proposals.
+  std::uint64_t in_flight_bytes_max = std::uint64_t{8} << 20;  // For each peer.
+  std::uint64_t in_flight_messages_max = 8;
+  // An unanswered probe is repeated after so many ticks. With 0 every heartbeat reply triggers an
+  // append, and each read causes a heartbeat (I-R25).
+  std::uint64_t probe_retry_ticks = 5;
+
+  PlantedDefect defect = PlantedDefect::kNone;
+};
+
+// What a node finds on its disk at a start, besides the log.
+struct RecoveredState {
+  HardState hard{};
+  LogIndex applied{};
+  Membership membership{};  // As of `applied`.
+};
+
+enum class RaftRole : std::uint8_t {
+  kFollower = 0,
+  kCandidate = 1,
+  kLeader = 2,
+  kPreCandidate = 3,
+};
+
+// "leader"
+std::string_view Name(RaftRole role);
+
+struct RaftState {
+  HardState hard;
+  NodeId leader;  // 0: unknown.
+  RaftRole role = RaftRole::kFollower;
+};
+
+enum class ProposalStatus : std::uint8_t {
+  kAppended,  // It may still be lost with the leadership. All others are certain failures.
+  kNotLeader,
+  kHandingOver,    // A transfer is in progress, or the leader was removed.
+  kThrottled,      // Too much is not applied yet.
+  kChangePending,  // An earlier membership change may not be applied yet.
+  kInvalidChange,
+};
+
+class Raft {
+ public:
+  // `storage` and `host` outlive the node. kCorruption if the state contradicts the log.
+  static Result<std::unique_ptr<Raft>> Start(const RaftConfig& config,
+                                             const RecoveredState& recovered, RaftStorage& storage,
+                                             RaftHost& host);
+  Raft(const Raft&) = delete;
+  Raft& operator=(const Raft&) = delete;
+
+  void Tick();
+  // Takes a message from DecodeRaftMessage.
+  void Step(const RaftMessage& message);
+
+  ProposalStatus Propose(std::string data);
+  ProposalStatus ProposeChange(const MembershipChange& change);
+  // Asks for RaftHost::OnReadIndex, which may never come. A context is never reused (I-R7).
+  void ReadIndex(std::string_view context);
+
+  // Writes finish in the order in which they begin. Another thread may read one until it finishes.
+  // The owner may move the entries into the storage right before FinishWrite.
+  bool HasWrite() const;
+  LogWrite& BeginWrite();
+  void FinishWrite();
+
+  // Entries up to here are committed and durable on this node (I-R1).
+  LogIndex AppliableIndex() const;
+  // For a membership entry, before OnApplied. kInvalidArgument if the change is impossible.
+  Result<void> ApplyChange(const MembershipChange& change);
+  void OnApplied(const EntryView& entry);
+
+  void Campaign();
+  // Moves the election timeout to `ticks` from now. A message from a leader undoes that.
+  void ScheduleElection(std::uint64_t ticks) { election_due_ = elapsed_ + ticks; }
+  // Lets a follower grant votes before its leader has timed out.
+  void ForgetLeader();
+  void TransferLeadership(NodeId to);
+  void StepDown() { ChangeRole(RaftRole::kFollower, term()); }
+  // While its disk is stalled a node neither leads nor campaigns, unless it is the only voter.
+  void ReportDisk(bool is_stalled);
+  void ReportUnreachable(NodeId peer_id);
+  void ReportSnapshot(NodeId peer_id, bool is_installed);
+
+  NodeId id() const { return config_.id; }
+  const RaftState& state() const { return state_; }
+  bool is_leader() const { return state_.role == RaftRole::kLeader; }
+  Term term() const { return state_.hard.term; }
+  LogIndex commit() const { return state_.hard.commit; }
+  LogIndex applied() const { return applied_; }
+  const LogOverlay& log() const { return log_; }
+  const Membership& membership() const { return membership_; }
+  // All members by id, this one included. Only a leader knows their progress.
+  const std::vector<PeerProgress>& peers() const { return peers_; }
+  NodeId transferee() const { return transferee_; }
+  std::uint64_t ticks_until_election() const {
+    return election_due_ - std::min(elapsed_, election_due_);
+  }
+  // The log lacks entries that this node has acknowledged. Its owner must stop it (I-R24).
+  bool has_log_regressed() const { return has_log_regressed_; }
+
+ private:
+  struct PendingRead {
+    NodeId from;
+    LogIndex index;
+    std::uint64_t round = 0;  // 0 until the leader has committed an entry of its term.
+    std::size_t context_size = 0;
+  };
+
+  Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorage& storage,
+       RaftHost& host);
+
+  RaftMessage MessageTo(NodeId to, RaftMessageKind kind) const;
+  void Send(const RaftMessage& message);
+  void SendAfterWrite(const RaftMessage& message);
+  void Deliver(const RaftMessage& message);
+  bool AcceptTerm(const RaftMessage& message);
+  void OnLeaderMessage(const RaftMessage& message);
+  void OnReply(PeerProgress& peer, const RaftMessage& reply);
+
+  void ChangeRole(RaftRole role, Term new_term);
+  void BecomeLeader();
+  void ResetElectionTimer();
+  void TickLeader();
+  bool MayCampaign() const;
+  void RequestPreVotes();
+  void RequestVotes(std::string_view context);
+  RaftMessage VoteRequest(NodeId to, RaftMessageKind kind) const;
+  void OnVoteRequest(const RaftMessage& request);
+  void CountVote(PeerProgress& peer, bool is_granted);
+
+  void OnAppend(const RaftMessage& message);
+  void OnHeartbeat(const RaftMessage& message);
+  void OnSnapshot(const RaftMessage& message);
+  void Acknowledge(NodeId leader, LogIndex index);
+  void CommitUpTo(LogIndex index);
+
+  ProposalStatus CheckLeadership() const;
+  void AppendAsLeader(EntryKind kind, std::string data);
+  void BroadcastAppend();
+  void BroadcastHeartbeat();
+  bool IsWindowFull(const PeerProgress& peer) const;
+  bool HasEntriesFor(const PeerProgress& peer) const;
+  bool SendAppend(PeerProgress& peer);
+  void SendSnapshot(PeerProgress& peer);
+  void OnAppendRejected(PeerProgress& peer, const RaftMessage& reply);
+  void OnAppendAccepted(PeerProgress& peer, LogIndex index);
+  void OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply);
+  bool AdvanceCommit();
+
+  void OnReadRequest(NodeId from, std::string_view context);
+  void StartReadRounds();
+  void ReleaseReads();
+  void AnswerRead(NodeId to, LogIndex index, std::string_view context);
+  void SendWithContext(const RaftMessage& message, std::string_view context);
+
+  void SetMembership(Membership membership);
+  void LeaveJointWhenDue();
+  LogIndex LastChangeUpTo(LogIndex index) const;
+  PeerProgress* FindPeer(NodeId peer_id);
+  std::uint64_t Quorum(std::uint64_t (*value_of)(const PeerProgress&));
+  bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }
+
+  const RaftConfig config_;
+  RaftHost& host_;
+  Random random_;
+  RaftState state_;
+  Term written_term_;  // As of the last BeginWrite.
+  LogOverlay log_;
+  LogIndex applied_;
+  Membership membership_;
+  std::vector<PeerProgress> peers_;
+  std::string buffer_;  // The message being sent.
+  bool is_disk_stalled_ = false;
+  bool has_log_regressed_ = false;
+
+  std::uint64_t ticks_ = 0;
+  std::uint64_t elapsed_ = 0;  // Since the leader's last message, or its last quorum check.
+  std::uint64_t election_timeout_ = 0;
+  std::uint64_t election_due_ = 0;
+
+  // A leader's state.
+  LogIndex term_start_;   // Its first entry.
+  LogIndex last_change_;  // No membership entry follows this index.
+  NodeId transferee_;
+  std::uint64_t unapplied_bytes_ = 0;
+  std::uint64_t read_round_ = 0;
+  std::vector<PendingRead> reads_;
+  std::string read_contexts_;  // Those of reads_, one after the other.
+};
+
+}  // namespace firn

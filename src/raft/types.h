@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The nouns of Raft (Ongaro and Ousterhout 2014, figure 2).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/strong_id.h"
+
+namespace firn {
+
+using NodeId = StrongId<struct NodeTag>;        // 0 means none. Never reused once removed.
+using Term = StrongId<struct TermTag>;          // 0 is before the first.
+using LogIndex = StrongId<struct LogIndexTag>;  // The first entry that is ever written has index 2.
+
+constexpr LogIndex Previous(LogIndex index) { return {index.value - 1}; }
+
+// Identifies an entry. The log whose last position is greater is the more up to date (§3.6.1).
+struct LogPosition {
+  Term term{};
+  LogIndex index{};
+
+  friend auto operator<=>(const LogPosition&, const LogPosition&) = default;
+};
+
+// What a node must have on disk before it answers.
+struct HardState {
+  Term term{};
+  NodeId vote{};      // 0: none in this term.
+  LogIndex commit{};  // May lag on disk.
+
+  friend bool operator==(const HardState&, const HardState&) = default;
+};
+
+// The members of a cluster. Each list is sorted.
+struct Membership {
+  std::vector<NodeId> voters{};
+  std::vector<NodeId> learners{};
+  // Joint consensus (§4.3): decisions also need a majority of the previous voters.
+  std::vector<NodeId> outgoing_voters{};
+  std::vector<NodeId> next_learners{};  // Outgoing voters that stay on as learners.
+  bool leaves_automatically = false;    // The leader ends the joint phase by itself.
+
+  bool is_joint() const { return !outgoing_voters.empty(); }
+  bool HasVoter(NodeId id) const;  // Incoming or outgoing.
+  bool HasMember(NodeId id) const;
+  bool IsSoleVoter(NodeId id) const;
+  std::vector<NodeId> AllMembers() const;
+
+  friend bool operator==(const Membership&, const Membership&) = default;
+};
+
+enum class EntryKind : std::uint8_t {
+  kData = 0,             // A proposal; empty at the start of a leader's term.
+  kMembership = 1,       // A MembershipChange of one member.
+  kJointMembership = 2,  // Any other MembershipChange.
+};
+
+struct EntryView {
+  Term term{};
+  LogIndex index{};
+  EntryKind kind = EntryKind::kData;
+  std::string_view data{};
+};
+
+struct LogEntry {
+  Term term;
+  LogIndex index;
+  EntryKind kind = EntryKind::kData;
+  std::string data;
+
+  EntryView view() const { return {term, index, kind, data}; }
+
+  friend bool operator==(const LogEntry&, const LogEntry&) = default;
+};
+
+// Stands for the log up to an index.
+struct StateSnapshot {
+  LogIndex index{};
+  Term term{};
+  Membership membership{};  // At that index.
+  std::string data{};       // Opaque to Raft.
+
+  friend bool operator==(const StateSnapshot&, const StateSnapshot&) = default;
+};
+
+}  // namespace firn

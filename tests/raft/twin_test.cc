@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs random schedules through our core and through etcd's Raft, and compares state, progress and
+// messages after every step. twin_test.py builds twin/main.go and starts this test.
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <fstream>
+
+#include "engine/test_run.h"
+#include "io/temporary_directory.h"
+#include "raft/random_cluster.h"
+
+namespace firn::twin_test {
+namespace {
+
+constexpr std::size_t kStepsPerSeed = 2'500;
+
+// The schedule up to the first difference; empty if there is none.
+std::string Compare(const RandomCluster::Options& options, const Schedule& schedule) {
+  RandomCluster cluster(options);
+  cluster.Replay(schedule);
+  const TemporaryDirectory folder;
+  std::ofstream commands(folder / "in");
+  for (const RandomCluster::Exchange& exchange : cluster.transcript()) {
+    commands << exchange.command << "\n";
+  }
+  commands.close();
+  const int status =
+      std::system(Cat("cd '", folder.path(), "' && \"$RAFT_TWIN\" <in >out 2>&1").c_str());
+  std::ifstream answers(folder / "out");
+  std::string report;
+  for (const RandomCluster::Exchange& exchange : cluster.transcript()) {
+    std::string answer;
+    std::getline(answers, answer);
+    report += Cat(exchange.command, "\n  Firn: ", exchange.answer, "\n");
+    if (answer != exchange.answer) {
+      return Cat(report, "  etcd: ", answer, "\n");
+    }
+  }
+  return status == 0 ? "" : "the twin has failed";
+}
+
+class Twin : public testing::Test {
+  void SetUp() override {
+    if (std::getenv("RAFT_TWIN") == nullptr) {
+      GTEST_SKIP() << "twin_test.py runs this test";
+    }
+  }
+};
+
+TEST_F(Twin, AgreesAfterEveryStep) {
+  const std::uint64_t first = NumberFromEnvironment("FIRN_SEED").value_or(1);
+  const std::uint64_t seeds =
+      NumberFromEnvironment("RAFT_TWIN_STEPS").value_or(kStepsPerSeed) / kStepsPerSeed;
+  for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
+    const RandomCluster::Options options{.seed = seed, .has_twin = true};
+    RandomCluster cluster(options);
+    const Schedule schedule = cluster.Explore(kStepsPerSeed);
+    ASSERT_EQ(cluster.violation(), "") << HowToReproduce(seed);
+    const auto differs = [&](const Schedule& some) { return !Compare(options, some).empty(); };
+    ASSERT_FALSE(differs(schedule))
+        << Compare(options, Shrink(schedule, differs)) << HowToReproduce(seed);
+  }
+}
+
+TEST_F(Twin, NoticesAPlantedDefect) {
+  const RandomCluster::Options options{
+      .seed = 1, .defect = PlantedDefect::kOwnEntryCountedBeforeSync, .has_twin = true};
+  EXPECT_NE(Compare(options, RandomCluster(options).Explore(kStepsPerSeed)).find("etcd: role"),
+            std::string::npos);
+}
+
+}  // namespace
+}  // namespace firn::twin_test
