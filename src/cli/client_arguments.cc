@@ -397,7 +397,7 @@ void AddClusterVerbs(Verbs& verbs) {
                                 });
   promote.add_option("NODE", arguments.node, "Its number")->required();
   promote.add_option("--replace", arguments.replaces, "Remove this voter in the same step")
-      ->check(CLI::PositiveNumber.description(""));
+      ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX).description(""));
   CLI::App& remove = verbs.Add("remove-member", "Let a node take part no more, for ever",
                                "  firn remove-member 4\n",
                                [](const Dialogue& dialogue, const ClientArguments& given) {

@@ -109,7 +109,12 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
   // The core counts a node as active from the moment it is added.
   const auto progress = std::ranges::find(view.peers, node, &PeerProgress::id);
   if (progress == view.peers.end() || !progress->recently_active || progress->match == LogIndex{}) {
-    return Refuse(node, Text(node) + " has not been heard of lately; start it, then ask again");
+    // Clients retry a replacement, which may have just made this node the leader.
+    return MembershipReply{
+        .status =
+            request.replaces == NodeId{} ? CommandStatus::kRefused : CommandStatus::kOverloaded,
+        .node = node,
+        .reason = Text(node) + " has not been heard of lately; start it, then ask again"};
   }
   if (progress->match.value + view.lag_max < view.commit.value) {
     return Refuse(node, Text(node) + " has entries up to " + std::to_string(progress->match.value) +

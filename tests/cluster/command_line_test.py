@@ -136,7 +136,7 @@ async def test_the_cluster_is_described_and_changed(firn, cluster):
 async def test_the_leader_is_replaced_in_one_step(firn, cluster):
     size = len(cluster.nodes)
     await cluster.add(learner=True)
-    leader = firn("members")["leader_id"]
+    leader = cluster.nodes.index(await cluster.leader()) + 1
     replace = ("promote", str(size + 1), "--replace", str(leader))
     if size == 1:
         firn(*replace, exit_code=REFUSED)
