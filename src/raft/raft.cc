@@ -755,9 +755,6 @@ Result<void> Raft::ApplyChange(const MembershipChange& change) {
   }
   SetMembership(*std::move(changed));
   if (!membership_.HasVoter(id())) {
-    if (state_.role == RaftRole::kCandidate || state_.role == RaftRole::kPreCandidate) {
-      StepDown();
-    }
     return {};
   }
   if (!membership_.HasVoter(transferee_)) {

@@ -20,6 +20,7 @@ FOLDER = pathlib.Path(__file__).parent
 STORED = (
     "server-5de2ecf",
     "server-132bacc",
+    "server-e3138ce",
 )
 
 

@@ -272,6 +272,17 @@ TEST_F(RaftTest, ALeaderIgnoresImpossibleMessages) {
   EXPECT_TRUE(first.reads.empty());
 }
 
+TEST_F(RaftTest, InstallsOnlyASnapshotThatListsIt) {
+  const RaftMessage message{.kind = kSnapshot, .from = {1}, .term = {2}};
+  StateSnapshot snapshot{{9}, {2}, {.voters = {{1}, {2}}}};
+  third.Step(BytesOf(message, &snapshot));
+  EXPECT_EQ(third.raft->log().last(), (LogPosition{{2}, {2}}));
+  snapshot.membership.learners = {{3}};
+  third.Step(BytesOf(message, &snapshot));
+  EXPECT_EQ(third.raft->log().last(), (LogPosition{{2}, {9}}));
+  EXPECT_EQ(third.raft->log().TermAt({2}), Term{}) << "hidden before the write has finished";
+}
+
 // --- Cost.
 
 thread_local std::size_t allocations = 0;

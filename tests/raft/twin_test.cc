@@ -66,7 +66,7 @@ TEST_F(Twin, AgreesAfterEveryStep) {
 
 TEST_F(Twin, NoticesAPlantedDefect) {
   const RandomCluster::Options options{
-      .seed = 1, .defect = PlantedDefect::kOwnEntryCountedBeforeSync, .has_twin = true};
+      .seed = 1, .defect = PlantedDefect::kReplyBeforeSync, .has_twin = true};
   EXPECT_NE(Compare(options, RandomCluster(options).Explore(kStepsPerSeed)).find("etcd: role"),
             std::string::npos);
 }
