@@ -7,8 +7,12 @@
 #include <string_view>
 
 #include "firn/result.h"
+#include "raft/types.h"
 
 namespace firn {
+
+// "node 3"
+inline std::string NodeLabel(NodeId id) { return "node " + std::to_string(id.value); }
 
 struct Member {
   std::string directory;       // Random id of its data directory: a wiped node is another one.

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "replica/member.h"
+
 namespace firn {
 namespace {
 
@@ -11,8 +13,6 @@ using CheckedChange = std::variant<MembershipChange, MembershipReply>;
 bool Has(const std::vector<NodeId>& ids, NodeId id) {
   return std::ranges::find(ids, id) != ids.end();
 }
-
-std::string Text(NodeId id) { return "node " + std::to_string(id.value); }
 
 MembershipReply Refuse(NodeId node, std::string reason) {
   return {.status = CommandStatus::kRefused, .node = node, .reason = std::move(reason)};
@@ -33,8 +33,8 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
   for (const auto& [id, member] : state.members) {
     if (!request.member.directory.empty() && member.directory == request.member.directory) {
       if (request.node != NodeId{} && request.node != id) {
-        return Refuse(
-            id, "this data directory has joined as " + Text(id) + ", not as " + Text(request.node));
+        return Refuse(id, "this data directory has joined as " + NodeLabel(id) + ", not as " +
+                              NodeLabel(request.node));
       }
       if (!request.member.peer_address.empty() && request.member != member) {
         return Readdress(id, request.member, state.membership);
@@ -46,12 +46,13 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
     return Refuse(request.node, "a node that joins needs a directory id and a peer address");
   }
   if (const NodeId occupant = MemberAt(state.members, request.member); occupant != NodeId{}) {
-    return Refuse(occupant, Text(occupant) + " is the member at " + request.member.peer_address +
+    return Refuse(occupant, NodeLabel(occupant) + " is the member at " +
+                                request.member.peer_address +
                                 ": remove it first, or join at another address");
   }
   const NodeId next{state.largest_node.value + 1};
   if (request.node != NodeId{} && request.node < next) {
-    return Refuse(request.node, Text(request.node) +
+    return Refuse(request.node, NodeLabel(request.node) +
                                     " is an id that was used before; ids are never used again, " +
                                     "choose " + std::to_string(next.value) + " or above");
   }
@@ -73,12 +74,13 @@ NodeId SilentVoter(const ClusterView& view) {
 CheckedChange CheckReplacement(NodeId node, NodeId old, const ClusterView& view) {
   const Membership& membership = view.state.membership;
   if (!membership.HasVoter(old)) {
-    return Refuse(node, Text(old) + " is not a voter, so " + Text(node) + " cannot replace it");
+    return Refuse(node,
+                  NodeLabel(old) + " is not a voter, so " + NodeLabel(node) + " cannot replace it");
   }
   const std::string two_steps =
-      "promote " + Text(node) + " and remove " + Text(old) + " separately";
+      "promote " + NodeLabel(node) + " and remove " + NodeLabel(old) + " separately";
   if (membership.IsSoleVoter(old)) {
-    return Refuse(node, Text(old) + " is the only voter: " + two_steps);
+    return Refuse(node, NodeLabel(old) + " is the only voter: " + two_steps);
   }
   if (view.cluster_level < kLevelOfJointChanges) {
     return Refuse(node,
@@ -98,13 +100,13 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
   const NodeId node = request.node;
   if (Has(view.state.membership.voters, node)) {
     if (view.state.membership.HasMember(request.replaces)) {
-      return Refuse(
-          node, Text(node) + " is a voter already: remove " + Text(request.replaces) + " instead");
+      return Refuse(node, NodeLabel(node) + " is a voter already: remove " +
+                              NodeLabel(request.replaces) + " instead");
     }
     return MembershipReply{.status = CommandStatus::kDone, .node = node, .reason = {}};
   }
   if (!Has(view.state.membership.learners, node)) {
-    return Refuse(node, Text(node) + " is no member");
+    return Refuse(node, NodeLabel(node) + " is no member");
   }
   // The core counts a node as active from the moment it is added.
   const auto progress = std::ranges::find(view.peers, node, &PeerProgress::id);
@@ -114,19 +116,21 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
         .status =
             request.replaces == NodeId{} ? CommandStatus::kRefused : CommandStatus::kOverloaded,
         .node = node,
-        .reason = Text(node) + " has not been heard of lately; start it, then ask again"};
+        .reason = NodeLabel(node) + " has not been heard of lately; start it, then ask again"};
   }
   if (progress->match.value + view.lag_max < view.commit.value) {
-    return Refuse(node, Text(node) + " has entries up to " + std::to_string(progress->match.value) +
-                            " of " + std::to_string(view.commit.value) +
+    return Refuse(node, NodeLabel(node) + " has entries up to " +
+                            std::to_string(progress->match.value) + " of " +
+                            std::to_string(view.commit.value) +
                             " and has to catch up first; ask again");
   }
   if (request.replaces != NodeId{}) {
     return CheckReplacement(node, request.replaces, view);
   }
   if (const NodeId silent = SilentVoter(view); silent != NodeId{}) {
-    return Refuse(node, Text(silent) + " is silent, and one vote more would raise the majority: " +
-                            "start it or remove it, then " + Text(node) + " can have its vote");
+    return Refuse(node,
+                  NodeLabel(silent) + " is silent, and one vote more would raise the majority: " +
+                      "start it or remove it, then " + NodeLabel(node) + " can have its vote");
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kAddVoter, node}}};
 }
@@ -136,10 +140,10 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
   const Membership& membership = view.state.membership;
   const bool is_voter = Has(membership.voters, node);
   if (!is_voter && !Has(membership.learners, node)) {
-    return Refuse(node, Text(node) + " is no member");
+    return Refuse(node, NodeLabel(node) + " is no member");
   }
   if (is_voter && membership.voters.size() == 1) {
-    return Refuse(node, Text(node) + " is the only voter; a cluster cannot lose its last one");
+    return Refuse(node, NodeLabel(node) + " is the only voter; a cluster cannot lose its last one");
   }
   if (node == view.self) {
     return MembershipReply{.status = CommandStatus::kNotLeader, .node = node, .reason = {}};
@@ -150,8 +154,8 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
     };
     const auto active = std::ranges::count_if(view.peers, is_left_and_active);
     if (static_cast<std::size_t>(active) < (membership.voters.size() - 1) / 2 + 1) {
-      return Refuse(node, "without " + Text(node) + " only " + std::to_string(active) + " of " +
-                              std::to_string(membership.voters.size() - 1) +
+      return Refuse(node, "without " + NodeLabel(node) + " only " + std::to_string(active) +
+                              " of " + std::to_string(membership.voters.size() - 1) +
                               " voters would be up, no majority; start the others first");
     }
   }

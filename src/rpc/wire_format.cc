@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/wire_format.h"
 
-#define ZLIB_CONST
 #include <openssl/evp.h>
 #include <zlib.h>
 

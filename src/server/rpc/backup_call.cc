@@ -8,7 +8,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::uint64_t kRetryMs = 10'000;
+constexpr std::uint64_t kBackupRetryMs = 10'000;
 
 }  // namespace
 
@@ -17,7 +17,7 @@ void BackupCall::Begin() {
     return Refuse(node_.availability.WhyClosed());
   }
   if (!BeWatchedBy(node_.backups)) {
-    return Refuse(Overloaded("too many backups are taken from this node", kRetryMs));
+    return Refuse(Overloaded("too many backups are taken from this node", kBackupRetryMs));
   }
   node_.replica.Read([this](CommandStatus status) {
     status_ = status;

@@ -4,14 +4,14 @@
 #include <algorithm>
 #include <string>
 
+#include "replica/member.h"
+
 namespace firn::server {
 namespace {
 
 Refusal Denied(const std::string& why) {
   return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
 }
-
-std::string Text(NodeId id) { return "node " + std::to_string(id.value); }
 
 std::optional<Refusal> CheckAddition(const Member& newcomer, const NodeProof& proof,
                                      const std::vector<MemberStatus>& members) {
@@ -22,13 +22,13 @@ std::optional<Refusal> CheckAddition(const Member& newcomer, const NodeProof& pr
     return is_unchanged || proof.IsOf(known->id, known->member.peer_address)
                ? std::nullopt
                : std::optional(Denied(proof.name() + " cannot change the addresses of " +
-                                      Text(known->id) + ": that node itself or root can"));
+                                      NodeLabel(known->id) + ": that node itself or root can"));
   }
   const auto occupant =
       std::ranges::find(members, newcomer.peer_address,
                         [](const MemberStatus& each) { return each.member.peer_address; });
   if (occupant != members.end() && !proof.IsOf(occupant->id, newcomer.peer_address)) {
-    return Denied(proof.name() + " cannot replace " + Text(occupant->id) + " at " +
+    return Denied(proof.name() + " cannot replace " + NodeLabel(occupant->id) + " at " +
                   newcomer.peer_address + ": it takes a certificate for that address, or root");
   }
   return proof.IsOfNewcomer(newcomer.peer_address)
@@ -50,10 +50,11 @@ std::optional<Refusal> CheckAuthority(const MembershipRequest& request, const No
       }
       const auto member = std::ranges::find(members, request.node, &MemberStatus::id);
       const std::string address = member == members.end() ? "" : member->member.peer_address;
-      return proof.IsOf(request.node, address) ? std::nullopt
-                                               : std::optional(Denied("only " + Text(request.node) +
-                                                                      " itself or root can ask for "
-                                                                      "its vote"));
+      return proof.IsOf(request.node, address)
+                 ? std::nullopt
+                 : std::optional(Denied("only " + NodeLabel(request.node) +
+                                        " itself or root can ask for "
+                                        "its vote"));
     }
     case MembershipRequest::Kind::kRemove: break;
   }

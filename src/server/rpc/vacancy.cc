@@ -3,14 +3,13 @@
 
 #include <map>
 
+#include "replica/member.h"
 #include "replica/membership_rules.h"
 
 namespace firn::server {
 namespace {
 
 constexpr std::uint64_t kRetryMs = 1'000;
-
-std::string Text(NodeId id) { return "node " + std::to_string(id.value); }
 
 }  // namespace
 
@@ -22,8 +21,8 @@ Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& 
     const PeerReach reach = reach_of(member.id);
     if (member.member.directory == newcomer.directory && reach.is_heard &&
         reach.advertised != newcomer.peer_address) {
-      return {.refusal = Overloaded(Text(member.id) + " is at " + reach.advertised + ", not at " +
-                                        newcomer.peer_address +
+      return {.refusal = Overloaded(NodeLabel(member.id) + " is at " + reach.advertised +
+                                        ", not at " + newcomer.peer_address +
                                         ": two nodes have a copy of the same directory, stop one",
                                     kRetryMs),
               .lost = {}};
@@ -34,7 +33,7 @@ Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& 
     return {};
   }
   if (reach_of(occupant).is_there()) {
-    return {.refusal = Overloaded(Text(occupant) + " is at " + newcomer.peer_address +
+    return {.refusal = Overloaded(NodeLabel(occupant) + " is at " + newcomer.peer_address +
                                       " and answers: give the newcomer an address of its own",
                                   kRetryMs),
             .lost = {}};

@@ -2,7 +2,7 @@
 find_package(OpenSSL REQUIRED)
 firn_part(tls
   SOURCES certificates.cc certified_signature.cc node_name.cc pem_files.cc
-  USES base LINKS OpenSSL::Crypto)
+  USES raft base LINKS OpenSSL::Crypto)
 if(FIRN_TESTS)
   firn_test(tls_test SOURCES certificates_test.cc certified_signature_test.cc LINKS firn_tls)
 endif()

@@ -10,7 +10,7 @@ namespace firn {
 namespace {
 
 // What devices refuse comes in sectors of this size at least.
-constexpr std::uint64_t kPieceBytes = 4096;
+constexpr std::uint64_t kRetriedPieceBytes = 4096;
 
 class PatientFile final : public ReadableFile {
  public:
@@ -35,8 +35,8 @@ class PatientFile final : public ReadableFile {
         std::min<std::uint64_t>(out.size(), size - std::min(size, offset)));
     for (std::size_t done = 0; done < length;) {
       const std::uint64_t at = offset + done;
-      const std::span<char> piece =
-          out.subspan(done, std::min<std::size_t>(kPieceBytes - at % kPieceBytes, length - done));
+      const std::span<char> piece = out.subspan(
+          done, std::min<std::size_t>(kRetriedPieceBytes - at % kRetriedPieceBytes, length - done));
       const Result<std::size_t> got = file_->Read(at, piece);
       if (!got && got.error().code != ErrorCode::kIo) {
         return got.error();
