@@ -19,7 +19,7 @@ target_include_directories(firn_bench_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(firn_bench_parts PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_bench_parts
   PRIVATE firn_build_flags CLI11::CLI11 nlohmann_json::nlohmann_json
-  PUBLIC firn_engine firn_io firn_base)
+  PUBLIC firn_db firn_env firn_base)
 foreach(source rocksdb_engine.cc leveldb_engine.cc lmdb_engine.cc)
   string(REPLACE "_engine.cc" "" peer ${source})
   string(TOUPPER ${peer} name)

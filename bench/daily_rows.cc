@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "io/posix_descriptor.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::bench {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "cluster/process_figures.h"
 #include "daily_rows.h"
-#include "io/posix_descriptor.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::bench {
 namespace {

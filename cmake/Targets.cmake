@@ -21,11 +21,11 @@ if(FIRN_SANITIZE)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
 # The parts that parse bytes from outside are the ones whose branches guide the fuzzer.
-set(FIRN_FUZZED_PARTS wal table version backup node raft replica peer rpc http)
+set(FIRN_FUZZED_PARTS wal sstable version backup node raft replica peer rpc http)
 
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
 # 2.5 times faster under sanitizers.
-set(FIRN_HOT_PARTS base io io_testing ranges values wal memtable table version compaction engine
+set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable version compaction db
   raft)
 
 # Headers of others that cost most of what a small file costs are parsed once for all of a kind. A
@@ -109,13 +109,11 @@ function(firn_part name)
   foreach(used IN LISTS PART_USES)
     target_link_libraries(firn_${name} PUBLIC firn_${used})
   endforeach()
-  if(NOT name MATCHES "_testing$")  # Its folder belongs to another part.
-    file(GLOB headers CONFIGURE_DEPENDS *.h)
-    list(FILTER headers EXCLUDE REGEX "_testing\\.h$")  # Of tests, which compile them.
-    target_sources(firn_${name} PUBLIC FILE_SET HEADERS
-      BASE_DIRS ${PROJECT_SOURCE_DIR}/src FILES ${headers})
-    set_target_properties(firn_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
-  endif()
+  file(GLOB headers CONFIGURE_DEPENDS *.h)
+  list(FILTER headers EXCLUDE REGEX "_testing\\.h$")  # Tests compile these.
+  target_sources(firn_${name} PUBLIC FILE_SET HEADERS
+    BASE_DIRS ${PROJECT_SOURCE_DIR}/src FILES ${headers})
+  set_target_properties(firn_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
 endfunction()
 
 # firn_literal(FILE SOURCE): what SOURCE includes as FILE.inc is the text of FILE, a literal of C++.

@@ -36,7 +36,7 @@ function(firn_test name)
   cmake_parse_arguments(TEST "" "SHARDS" "SOURCES;LINKS;SLOW;EXTENDED;CONCURRENT;TIMED" ${ARGN})
   add_executable(${name} ${TEST_SOURCES})
   target_link_libraries(${name} PRIVATE
-    firn_build_flags ${TEST_LINKS} firn_io_testing firn_golden GTest::gtest_main)
+    firn_build_flags ${TEST_LINKS} firn_env_testing firn_golden GTest::gtest_main)
   firn_precompile(${name} test)
   target_compile_definitions(${name} PRIVATE
     FIRN_TEST_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}" FIRN_SOURCE_ROOT="${PROJECT_SOURCE_DIR}")

@@ -9,10 +9,10 @@
 #include <string>
 #include <string_view>
 
-#include "backup/reader.h"
-#include "backup/writer.h"
 #include "base/check.h"
 #include "base/coding.h"
+#include "replica/backup/reader.h"
+#include "replica/backup/writer.h"
 
 namespace {
 

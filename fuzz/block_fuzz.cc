@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "storage/table/block.h"
+#include "sstable/block.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   std::string room(size + firn::block_format::kSlackBytes, '\0');

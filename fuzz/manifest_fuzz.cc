@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "storage/version/manifest.h"
-#include "storage/version/superblock.h"
-#include "storage/version/version.h"
+#include "db/version/manifest.h"
+#include "db/version/superblock.h"
+#include "db/version/version.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);

@@ -13,8 +13,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "server/peer/frame.h"
-#include "server/peer/handshake.h"
+#include "replica/peer/frame.h"
+#include "replica/peer/handshake.h"
 
 namespace {
 

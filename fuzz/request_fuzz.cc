@@ -22,10 +22,10 @@
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 #include "replica/state_machine.h"
-#include "server/rpc/operator_validation.h"
-#include "server/rpc/page.h"
-#include "server/rpc/write_validation.h"
-#include "storage/wal/operations.h"
+#include "server/services/operator_validation.h"
+#include "server/services/page.h"
+#include "server/services/write_validation.h"
+#include "wal/operations.h"
 
 namespace firn::server {
 namespace {

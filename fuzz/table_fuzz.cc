@@ -10,11 +10,11 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "io/memory_file_system.h"
-#include "storage/read_scope.h"
-#include "storage/table/table_cursor.h"
-#include "storage/table/table_scan.h"
-#include "storage/table/table_writer.h"
+#include "base/read_scope.h"
+#include "env/testing/memory_file_system.h"
+#include "sstable/table_cursor.h"
+#include "sstable/table_scan.h"
+#include "sstable/table_writer.h"
 
 namespace {
 

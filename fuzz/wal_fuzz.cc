@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "io/memory_file_system.h"
-#include "storage/wal/log.h"
+#include "env/testing/memory_file_system.h"
+#include "wal/log.h"
 
 namespace {
 

@@ -36,7 +36,7 @@ foreach(name kv storage cluster)
   list(APPEND PROTO_MODULES ${python}_pb2.py ${python}_pb2_grpc.py)
 endforeach()
 
-# Messages alone: the services of etcd's API are named in src/server/etcd/method_table.cc.
+# Messages alone: the services of etcd's API are named in src/etcd/service/method_table.cc.
 foreach(name auth election import kv lease lock rpc)
   set(cpp ${PROTO_CPP}/etcd/${name})
   set(python ${PROTO_PYTHON}/etcd/${name})

@@ -1,5 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+# The parts of libfirn.
 add_subdirectory(base)
-add_subdirectory(io)
-add_subdirectory(storage)
-add_subdirectory(c)
+add_subdirectory(env)
+add_subdirectory(db/format)
+add_subdirectory(wal)
+add_subdirectory(memtable)
+add_subdirectory(sstable)
+add_subdirectory(db/version)
+add_subdirectory(db/compaction)
+add_subdirectory(db)
+add_subdirectory(bindings/c)

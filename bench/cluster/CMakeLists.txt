@@ -15,7 +15,7 @@ add_library(firn_bench_cluster STATIC
   report.cc watch_load.cc wire.cc)
 target_link_libraries(firn_bench_cluster
   PRIVATE firn_build_flags nlohmann_json::nlohmann_json
-  PUBLIC firn_bench_plan firn_etcd_messages firn_client_verbs firn_io firn_base)
+  PUBLIC firn_bench_plan firn_etcd_messages firn_client_verbs firn_env firn_base)
 firn_precompile(firn_bench_cluster rpc)
 
 add_executable(firn_bench_cluster_program main.cc)

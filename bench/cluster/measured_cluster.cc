@@ -11,7 +11,7 @@
 
 #include "base/propagate.h"
 #include "cli/demo_terminal.h"
-#include "io/posix_descriptor.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::bench {
 

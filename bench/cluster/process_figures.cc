@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/propagate.h"
+#include "env/posix_descriptor.h"
 #include "histogram.h"
-#include "io/posix_descriptor.h"
 
 namespace firn::bench {
 namespace {

@@ -6,7 +6,7 @@ firn_part(client_verbs
     draft_file.cc
     input.cc json_text.cc key_verbs.cc levels_drawing.cc levels_page.cc notation.cc private_files.cc
     range_verbs.cc storage_verbs.cc text_table.cc
-  USES client backup node tls io base
+  USES client backup node tls env base
   LINKS CLI11::CLI11 PRECOMPILED rpc)
 firn_literal(levels_page.html levels_page.cc)
 if(FIRN_TESTS)
@@ -31,7 +31,7 @@ set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_cli PRIVATE
-  firn_build_flags firn_client_verbs firn_server firn_etcd firn_etcd_messages firn_tls firn_node firn_engine CLI11::CLI11
+  firn_build_flags firn_client_verbs firn_server firn_etcd firn_etcd_messages firn_tls firn_node firn_db CLI11::CLI11
   PkgConfig::editline ${LEVELDB_ARCHIVE} ${SNAPPY_LIBRARY})
 if(NOT FIRN_SANITIZE)
   # Calls allocate and free in batches, which overflow glibc's thread cache: it takes a fifth of a

@@ -8,7 +8,6 @@
 #include <cstring>
 #include <optional>
 
-#include "backup/reader.h"
 #include "base/propagate.h"
 #include "cli/client_verbs.h"
 #include "cli/draft_file.h"
@@ -16,6 +15,7 @@
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
 #include "cli/text_table.h"
+#include "replica/backup/reader.h"
 
 namespace firn::cli {
 namespace {

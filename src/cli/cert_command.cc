@@ -12,9 +12,9 @@
 
 #include "base/propagate.h"
 #include "cli/commands.h"
-#include "io/posix_file_system.h"
-#include "server/tls/certificates.h"
-#include "server/tls/node_name.h"
+#include "env/posix_file_system.h"
+#include "rpc/tls/certificates.h"
+#include "rpc/tls/node_name.h"
 
 namespace firn::cli {
 namespace {

@@ -2,7 +2,7 @@
 //
 // The client library and a server as they meet in the field, over a socket.
 #include "client/client.h"
-#include "server/startup/server_testing.h"
+#include "server/server_testing.h"
 
 namespace firn::cli::client_against_server_test {
 namespace {

@@ -14,7 +14,7 @@
 #include "cli/input.h"
 #include "cli/levels_drawing.h"
 #include "client/endpoint_text.h"
-#include "server/tls/certificates.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn::cli {
 namespace {

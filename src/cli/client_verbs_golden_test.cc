@@ -15,11 +15,11 @@
 #include <cstdlib>
 #include <sstream>
 
-#include "backup/writer.h"
 #include "cli/client_verbs.h"
 #include "cli/client_words.h"
 #include "client/testing_surroundings.h"
 #include "golden/golden.h"
+#include "replica/backup/writer.h"
 
 namespace firn::cli::client_verbs_golden_test {
 namespace {

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <utility>
 
+#include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "io/posix_descriptor.h"
 
 namespace firn::cli {
 

@@ -6,8 +6,8 @@
 
 #include <csignal>
 
-#include "io/posix_file_system.h"
-#include "io/temporary_directory.h"
+#include "env/posix_file_system.h"
+#include "env/testing/temporary_directory.h"
 
 namespace firn::cli::draft_file_test {
 namespace {

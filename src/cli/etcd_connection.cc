@@ -12,8 +12,8 @@
 
 #include "base/propagate.h"
 #include "cli/input.h"
+#include "env/posix_file_system.h"
 #include "etcd/rpc.pb.h"
-#include "io/posix_file_system.h"
 
 namespace firn::cli {
 namespace {

@@ -13,6 +13,7 @@
 #include "cli/draft_file.h"
 #include "cli/etcd_connection.h"
 #include "cli/private_files.h"
+#include "env/posix_file_system.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt_reader.h"
 #include "etcd/command.h"
@@ -20,7 +21,6 @@
 #include "etcd/kv.pb.h"
 #include "etcd/lease.pb.h"
 #include "etcd/rpc.pb.h"
-#include "io/posix_file_system.h"
 
 namespace firn::cli {
 namespace {

@@ -3,8 +3,8 @@
 
 #include "base/printable.h"
 #include "cli/commands.h"
-#include "io/posix_file_system.h"
-#include "storage/version/manifest.h"
+#include "db/version/manifest.h"
+#include "env/posix_file_system.h"
 
 namespace firn::cli {
 namespace {

@@ -3,8 +3,8 @@
 
 #include "base/printable.h"
 #include "cli/commands.h"
-#include "io/posix_file_system.h"
-#include "storage/table/table.h"
+#include "env/posix_file_system.h"
+#include "sstable/table.h"
 
 namespace firn::cli {
 

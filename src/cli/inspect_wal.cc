@@ -7,9 +7,9 @@
 #include "base/printable.h"
 #include "base/propagate.h"
 #include "cli/commands.h"
-#include "io/posix_file_system.h"
-#include "storage/wal/operations.h"
-#include "storage/wal/segment_reader.h"
+#include "env/posix_file_system.h"
+#include "wal/operations.h"
+#include "wal/segment_reader.h"
 
 namespace firn::cli {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/json_text.h"
 
-#include "node/utf8.h"
+#include "base/utf8.h"
 
 namespace firn::cli {
 namespace {
@@ -10,7 +10,7 @@ constexpr const char* kBase64Suffix = "_base64";
 
 bool IsUtf8(std::string_view bytes) {
   for (std::size_t at = 0; at < bytes.size();) {
-    if (!node::TakeCodePoint(bytes, at)) {
+    if (!TakeCodePoint(bytes, at)) {
       return false;
     }
   }

@@ -14,9 +14,9 @@
 #include "cli/json_text.h"
 #include "cli/notation.h"
 #include "cli/text_table.h"
-#include "io/posix_file_system.h"
-#include "storage/version/manifest.h"
-#include "storage/version/superblock.h"
+#include "db/version/manifest.h"
+#include "db/version/superblock.h"
+#include "env/posix_file_system.h"
 
 namespace firn::cli {
 namespace {

@@ -8,12 +8,12 @@
 #include "base/propagate.h"
 #include "base/random.h"
 #include "cli/commands.h"
+#include "cli/node/data_directory.h"
+#include "cli/node/handlers.h"
+#include "cli/node/stdio_loop.h"
 #include "cli/places.h"
-#include "io/posix_file_system.h"
-#include "node/data_directory.h"
-#include "node/handlers.h"
-#include "node/stdio_loop.h"
-#include "server/startup/stop_signals.h"
+#include "env/posix_file_system.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "node/utf8.h"
+#include "base/utf8.h"
 
 namespace firn::cli {
 namespace {
@@ -64,7 +64,7 @@ std::string WriteEscaped(std::string_view bytes) {
   std::string text;
   for (std::size_t at = 0; at < bytes.size();) {
     const std::size_t start = at;
-    const std::optional<char32_t> point = node::TakeCodePoint(bytes, at);
+    const std::optional<char32_t> point = TakeCodePoint(bytes, at);
     if (point && *point == U'\\') {
       text += "\\\\";
     } else if (point && IsVisible(*point)) {

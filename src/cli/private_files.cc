@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <optional>
 
-#include "io/posix_descriptor.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::cli {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <fstream>
 
-#include "io/temporary_directory.h"
+#include "env/testing/temporary_directory.h"
 
 namespace firn::cli::private_files_test {
 namespace {

@@ -12,7 +12,7 @@
 #include "cli/ownership.h"
 #include "cli/places.h"
 #include "cli/private_files.h"
-#include "io/posix_file_system.h"
+#include "env/posix_file_system.h"
 
 namespace firn::cli {
 namespace {

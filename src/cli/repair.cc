@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Signals end a repair as any failure does: what it has written goes away first.
-#include "storage/engine/repair/repair.h"
+#include "db/repair.h"
 
 #include <unistd.h>
 
@@ -15,8 +15,8 @@
 #include "cli/places.h"
 #include "cli/private_files.h"
 #include "cli/text_table.h"
-#include "io/posix_file_system.h"
-#include "server/startup/stop_signals.h"
+#include "env/posix_file_system.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

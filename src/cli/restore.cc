@@ -19,9 +19,9 @@
 #include "cli/places.h"
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
-#include "io/posix_file_system.h"
+#include "env/posix_file_system.h"
 #include "replica/restoration.h"
-#include "server/startup/stop_signals.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

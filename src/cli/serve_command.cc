@@ -17,13 +17,13 @@
 #include "cli/commands.h"
 #include "cli/private_files.h"
 #include "cli/server_verbs.h"
-#include "io/scheduler.h"
-#include "server/startup/process_limits.h"
-#include "server/startup/server.h"
-#include "server/startup/service_notice.h"
-#include "server/startup/stop_signals.h"
-#include "server/support/log.h"
-#include "server/support/whole_file.h"
+#include "env/scheduler.h"
+#include "rpc/support/log.h"
+#include "rpc/support/whole_file.h"
+#include "server/process_limits.h"
+#include "server/server.h"
+#include "server/service_notice.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

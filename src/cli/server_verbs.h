@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The verbs about running a server: `firn serve` and `firn config show`. Both take the settings of
-// server/startup/config.h, each as a flag of its name.
+// server/config.h, each as a flag of its name.
 #pragma once
 
 #include <string>
 
 #include "firn/result.h"
-#include "server/startup/config.h"
+#include "server/config.h"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): the library chose its name.
 class App;

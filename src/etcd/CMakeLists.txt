@@ -3,7 +3,7 @@
 firn_part(etcd
   SOURCES auth.cc bolt_reader.cc bolt_writer.cc command.cc event_reader.cc import.cc lessor.cc range.cc row_reader.cc rows.cc store.cc txn.cc
     watch_hub.cc watcher_index.cc
-  USES io base)
+  USES env base)
 if(FIRN_TESTS)
   target_compile_definitions(firn_etcd PUBLIC FIRN_PLANTED_DEFECTS)
   firn_test(etcd_test

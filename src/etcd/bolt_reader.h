@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "env/file_system.h"
 #include "firn/result.h"
-#include "io/file_system.h"
 
 namespace firn::etcd {
 

@@ -18,11 +18,11 @@
 
 #include "base/mutex.h"
 #include "base/planted_defect.h"
+#include "env/repeating_task.h"
+#include "env/scheduler.h"
 #include "etcd/event_reader.h"
 #include "etcd/watcher.h"
 #include "etcd/watcher_index.h"
-#include "io/repeating_task.h"
-#include "io/scheduler.h"
 
 namespace firn::etcd {
 

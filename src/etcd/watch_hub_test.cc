@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
+#include "env/testing/stepped_scheduler.h"
 #include "etcd/testing_rows.h"
-#include "io/stepped_scheduler.h"
 
 namespace firn::etcd::watch_hub_test {
 namespace {

@@ -4,7 +4,7 @@ firn_part(replica
     etcd_history.cc etcd_rows.cc forwarder.cc identity.cc membership_rules.cc node_directory.cc proposals.cc
     raft_log.cc read_rounds.cc recovery.cc replica.cc replica_state.cc requests.cc restoration.cc session_table.cc
     state_machine.cc state_transfer.cc unfinished_node.cc unsynced_mark.cc
-  USES etcd engine version wal raft backup io base)
+  USES etcd db version wal raft backup env base)
 if(FIRN_TESTS)
   firn_test(replica_test SHARDS 3
     SOURCES auditor_test.cc author_test.cc driver_etcd_test.cc driver_leadership_test.cc driver_log_test.cc

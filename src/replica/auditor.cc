@@ -10,8 +10,8 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/propagate.h"
+#include "db/database_iterator.h"
 #include "replica/identity.h"
-#include "storage/engine/scan/database_iterator.h"
 
 namespace firn {
 namespace {

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "backup/writer.h"
+#include "db/engine.h"
 #include "firn/result.h"
-#include "storage/engine/engine.h"
+#include "replica/backup/writer.h"
 
 namespace firn {
 

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "replica/replica_testing.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 

@@ -6,7 +6,7 @@
 #include "base/coding.h"
 #include "base/propagate.h"
 #include "etcd/command.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 namespace {

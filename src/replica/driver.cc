@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/propagate.h"
 #include "replica/membership_rules.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 namespace {

@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "base/planted_defect.h"
-#include "io/scheduler.h"
+#include "env/scheduler.h"
 #include "raft/raft.h"
 #include "replica/auditor.h"
 #include "replica/checkpoint_fetcher.h"

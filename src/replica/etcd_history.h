@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The rows of etcd's API in the engine: of now, and of every moment that is kept
-// (storage/compaction/retention.h). A moment is a sequence of the engine.
+// (db/compaction/retention.h). A moment is a sequence of the engine.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include "db/engine.h"
 #include "etcd/row_reader.h"
-#include "storage/engine/engine.h"
 
 namespace firn {
 

@@ -8,7 +8,7 @@
 #include "base/propagate.h"
 #include "firn/limits.h"
 #include "replica/etcd_history.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 namespace {

@@ -12,8 +12,8 @@
 #include <string>
 #include <string_view>
 
+#include "db/engine.h"
 #include "etcd/store.h"
-#include "storage/engine/engine.h"
 
 namespace firn {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "env/file_system.h"
 #include "firn/result.h"
-#include "io/file_system.h"
 #include "raft/types.h"
 
 namespace firn {

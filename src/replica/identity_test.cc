@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "io/memory_file_system.h"
+#include "env/testing/memory_file_system.h"
 
 namespace firn::identity_test {
 namespace {

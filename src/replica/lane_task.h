@@ -14,7 +14,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "io/scheduler.h"
+#include "env/scheduler.h"
 
 namespace firn {
 

@@ -18,13 +18,13 @@
 #include <string_view>
 #include <vector>
 
+#include "db/engine.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "replica/identity.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
 #include "replica/vote_file.h"
-#include "storage/engine/engine.h"
 
 namespace firn {
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn::proposals_test {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replicated log of one node: entries with consecutive indexes in segments of the write-ahead
-// log (storage/wal; docs/format/raft-log.md). It takes the place of the engine's own log, which is
+// log (wal; docs/format/raft-log.md). It takes the place of the engine's own log, which is
 // off under a replica. An entry at or below the last index truncates what stands from there on.
 //
 // Two sides. Write belongs to the thread that waits for the disk. Everything else belongs to the
@@ -18,10 +18,10 @@
 #include <string>
 #include <vector>
 
+#include "env/file_system.h"
 #include "firn/result.h"
-#include "io/file_system.h"
 #include "raft/log_overlay.h"
-#include "storage/wal/log.h"
+#include "wal/log.h"
 
 namespace firn {
 

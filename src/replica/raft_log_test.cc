@@ -4,12 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "env/testing/faulty_file_system.h"
+#include "env/testing/memory_file_system.h"
 #include "golden/golden.h"
-#include "io/faulty_file_system.h"
-#include "io/memory_file_system.h"
 #include "replica/command.h"
 #include "replica/vote_file.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn::raft_log_test {
 namespace {

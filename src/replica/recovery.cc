@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/propagate.h"
+#include "db/directory_lock.h"
+#include "db/version/superblock.h"
 #include "raft/raft.h"
 #include "replica/state_transfer.h"
-#include "storage/engine/tree/directory_lock.h"
-#include "storage/version/superblock.h"
 
 namespace firn {
 namespace {

@@ -8,10 +8,10 @@
 #include <future>
 
 #include "base/random.h"
-#include "io/posix_file_system.h"
-#include "io/temporary_directory.h"
+#include "env/posix_file_system.h"
+#include "env/testing/temporary_directory.h"
 #include "replica/unsynced_mark.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn::replica_test {
 namespace {

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
-#include "backup/reader.h"
 #include "firn/result.h"
+#include "replica/backup/reader.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/unfinished_node.h"

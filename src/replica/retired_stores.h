@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "db/engine.h"
+#include "env/scheduler.h"
 #include "firn/result.h"
-#include "io/scheduler.h"
 #include "replica/lane_task.h"
-#include "storage/engine/engine.h"
 
 namespace firn {
 

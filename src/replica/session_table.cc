@@ -11,7 +11,7 @@
 
 #include "base/coding.h"
 #include "base/propagate.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 namespace {

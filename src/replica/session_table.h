@@ -19,9 +19,9 @@
 #include <unordered_map>
 #include <utility>
 
+#include "db/engine.h"
 #include "firn/result.h"
 #include "replica/command.h"
-#include "storage/engine/engine.h"
 
 namespace firn {
 

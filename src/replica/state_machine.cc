@@ -13,7 +13,7 @@
 #include "etcd/command.h"
 #include "replica/etcd_history.h"
 #include "replica/etcd_rows.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/planted_defect.h"
+#include "db/engine.h"
 #include "etcd/lessor.h"
 #include "etcd/store.h"
 #include "firn/result.h"
@@ -27,7 +28,6 @@
 #include "replica/command.h"
 #include "replica/member.h"
 #include "replica/session_table.h"
-#include "storage/engine/engine.h"
 
 namespace firn {
 

@@ -16,7 +16,7 @@
 #include "engine/test_engine.h"
 #include "etcd/command.h"
 #include "replica/state_machine.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn {
 

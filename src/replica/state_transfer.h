@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "env/file_system.h"
 #include "firn/result.h"
-#include "io/file_system.h"
 
 namespace firn {
 

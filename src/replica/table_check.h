@@ -8,10 +8,10 @@
 #include <string>
 
 #include "base/propagate.h"
+#include "db/version/table_meta.h"
+#include "env/file_system.h"
 #include "firn/result.h"
-#include "io/file_system.h"
-#include "storage/table/table.h"
-#include "storage/version/table_meta.h"
+#include "sstable/table.h"
 
 namespace firn {
 

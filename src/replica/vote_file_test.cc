@@ -6,8 +6,8 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/random.h"
-#include "io/faulty_file_system.h"
-#include "io/memory_file_system.h"
+#include "env/testing/faulty_file_system.h"
+#include "env/testing/memory_file_system.h"
 
 namespace firn::vote_file_test {
 namespace {

@@ -7,7 +7,7 @@ firn_part(rpc
   SOURCES client_listener.cc connection_table.cc event_loop.cc header_validator.cc health_service.cc
     http2_session.cc port_reservation.cc protocol_sorter.cc reflection_service.cc rpc_server.cc server_call.cc
     server_tls.cc socket_address.cc stream_socket.cc wire_format.cc
-  USES support tls io base LINKS firn_messages OpenSSL::SSL PkgConfig::nghttp2 ZLIB::ZLIB)
+  USES support tls env base LINKS firn_messages OpenSSL::SSL PkgConfig::nghttp2 ZLIB::ZLIB)
 target_compile_definitions(firn_rpc PRIVATE ZLIB_CONST)
 if(FIRN_TESTS)
   firn_test(rpc_test

@@ -14,11 +14,11 @@
 #include <string>
 #include <vector>
 
+#include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "io/posix_descriptor.h"
 #include "rpc/connection_table.h"
 #include "rpc/socket_address.h"
-#include "server/support/worker_pool.h"
+#include "rpc/support/worker_pool.h"
 
 namespace firn::server {
 

@@ -17,7 +17,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "io/posix_descriptor.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::server {
 

@@ -22,9 +22,9 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "io/posix_descriptor.h"
-#include "server/support/worker_pool.h"
+#include "rpc/support/worker_pool.h"
 
 namespace firn::server {
 

@@ -7,8 +7,8 @@
 
 #include <string>
 
+#include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "io/posix_descriptor.h"
 
 namespace firn::server {
 

@@ -11,7 +11,7 @@
 
 #include "base/propagate.h"
 #include "rpc/stream_socket.h"
-#include "server/support/log.h"
+#include "rpc/support/log.h"
 
 namespace firn::server {
 

@@ -19,7 +19,7 @@
 #include "rpc/event_loop.h"
 #include "rpc/http2_session.h"
 #include "rpc/server_tls.h"
-#include "server/tls/tls_files.h"
+#include "rpc/tls/tls_files.h"
 
 namespace firn::server {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/propagate.h"
-#include "io/posix_file_system.h"
-#include "server/support/log.h"
-#include "server/tls/certificates.h"
+#include "env/posix_file_system.h"
+#include "rpc/support/log.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 namespace {

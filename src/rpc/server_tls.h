@@ -10,7 +10,7 @@
 #include <string>
 
 #include "firn/result.h"
-#include "server/tls/tls_files.h"
+#include "rpc/tls/tls_files.h"
 
 namespace firn::server {
 

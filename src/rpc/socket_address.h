@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "io/posix_descriptor.h"
 
 namespace firn::server {
 

@@ -3,7 +3,7 @@
 // Prints the rules of access as JSON, for the tests of this folder.
 #include <cstdio>
 
-#include "server/rpc/access_rules.h"
+#include "server/services/access_rules.h"
 
 int main() {
   const char* separator = "[";

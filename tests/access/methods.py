@@ -13,7 +13,7 @@ import typing
 from etcd import election_pb2, import_pb2, lock_pb2, rpc_pb2
 from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 
-SERVER = pathlib.Path(__file__).parents[2] / "src/server"
+SOURCES = pathlib.Path(__file__).parents[2] / "src"
 OWN_SERVICES = (kv_pb2, storage_pb2, cluster_pb2)
 ETCDS_MESSAGES = {"etcdserverpb": rpc_pb2, "v3lockpb": lock_pb2, "v3electionpb": election_pb2,
                   "firn.v1": import_pb2}
@@ -33,15 +33,15 @@ class Method(typing.NamedTuple):
 
 
 def _paths_by_enumerator():
-    header = (SERVER / "rpc/rpc_counts.h").read_text()
+    header = (SOURCES / "server/services/rpc_counts.h").read_text()
     names = re.search(r"enum class Method[^{]*\{(.*?)\}", header, re.S)[1]
-    paths = re.findall(r'"(/[\w.]+/\w+)"', (SERVER / "rpc/rpc_counts.cc").read_text())
+    paths = re.findall(r'"(/[\w.]+/\w+)"', (SOURCES / "server/services/rpc_counts.cc").read_text())
     return dict(zip(re.findall(r"k\w+", names), paths, strict=True))
 
 
 def _etcds_methods(path_of):
     """Their protocol files have messages and no services, so that the server's table counts."""
-    table = (SERVER / "etcd/method_table.cc").read_text()
+    table = (SOURCES / "etcd/service/method_table.cc").read_text()
     for streams, request, response, enumerator, json_paths in re.findall(
             r"\bAdd(Streams)?<([\w:]+),\s*([\w:]+)>\(\s*Method::(\w+),\s*\{([^}]*)\}", table):
         path = path_of[enumerator]

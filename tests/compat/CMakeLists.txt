@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # What earlier releases stored. Programs written against them, program_5de2ecf.cc among others, are
 # compiled by tests/install, which also looks for the symbols that they exported.
-firn_test(stored_test SOURCES stored_test.cc LINKS firn_engine)
+firn_test(stored_test SOURCES stored_test.cc LINKS firn_db)
 target_include_directories(stored_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_compile_definitions(stored_test PRIVATE FIRN_CMAKE="${CMAKE_COMMAND}")
 add_executable(write_sample EXCLUDE_FROM_ALL write_sample.cc)
 target_include_directories(write_sample PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(write_sample PRIVATE firn_build_flags firn_engine)
+target_link_libraries(write_sample PRIVATE firn_build_flags firn_db)
 
 if(FIRN_SERVER)
   firn_python_test(compat.server quick SCRIPT server_test.py

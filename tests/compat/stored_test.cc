@@ -11,7 +11,7 @@
 #include "compat/sample.h"
 #include "compat/sample_of_kinds.h"
 #include "compat/sample_of_merges.h"
-#include "io/temporary_directory.h"
+#include "env/testing/temporary_directory.h"
 
 namespace firn::compat {
 namespace {

@@ -8,7 +8,7 @@ firn_test(database_test SHARDS 4
     memory_budget_test.cc merge_test.cc model_test.cc quota_test.cc range_deletes_test.cc
     reopen_test.cc repair_test.cc retention_test.cc thread_limit_test.cc transaction_test.cc
     version_order_test.cc visibility_test.cc
-  LINKS firn_engine ${ROCKSDB_LIBRARY}
+  LINKS firn_db ${ROCKSDB_LIBRARY}
   CONCURRENT */Visibility.* Concurrent.* DeletedRunsOnThreads.* Transactions.*
     TransactionsWithExpiry.*
   EXTENDED LongMemoryBudget.* MemoryBudget.* LargeValues.* */KilledProcess.* Shards/Model.*
@@ -19,7 +19,7 @@ firn_test(database_test SHARDS 4
 if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
   foreach(kibibytes IN ITEMS 16 64)
     set(name large_pages_${kibibytes}k_test)
-    firn_test(${name} SOURCES large_pages_test.cc LINKS firn_engine)
+    firn_test(${name} SOURCES large_pages_test.cc LINKS firn_db)
     math(EXPR bytes "${kibibytes} * 1024")
     target_compile_definitions(${name} PRIVATE FIRN_SYSTEM_PAGE_BYTES=${bytes})
     target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS})
@@ -29,6 +29,6 @@ endif()
 # The child is a process of its own, so that it can be killed.
 add_executable(kill_child kill_child.cc)
 target_include_directories(kill_child PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_link_libraries(kill_child PRIVATE firn_build_flags firn_engine GTest::gtest)
+target_link_libraries(kill_child PRIVATE firn_build_flags firn_db GTest::gtest)
 add_dependencies(database_test kill_child)
 target_compile_definitions(database_test PRIVATE FIRN_KILL_CHILD="$<TARGET_FILE:kill_child>")

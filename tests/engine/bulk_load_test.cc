@@ -10,11 +10,11 @@
 #include <string>
 #include <thread>
 
+#include "db/open_bulk_load.h"
+#include "db/open_transaction.h"
 #include "engine/test_engine.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
-#include "storage/engine/open_bulk_load.h"
-#include "storage/engine/open_transaction.h"
 
 namespace firn::bulk_load_test {
 namespace {

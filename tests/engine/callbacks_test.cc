@@ -13,8 +13,8 @@
 
 #include "engine/story.h"
 #include "engine/test_engine.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 namespace firn::callbacks_test {
 namespace {

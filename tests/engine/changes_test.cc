@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "engine/test_engine.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 namespace firn::changes_test {
 namespace {

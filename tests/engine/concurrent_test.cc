@@ -19,8 +19,8 @@
 
 #include "base/random.h"
 #include "base/sanitized.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 namespace firn::concurrent_test {
 namespace {

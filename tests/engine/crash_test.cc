@@ -10,9 +10,9 @@
 #include <cstdio>
 #include <set>
 
+#include "db/directory_listing.h"
 #include "engine/scripts.h"
 #include "engine/test_run.h"
-#include "storage/engine/tree/directory_listing.h"
 
 namespace firn::crash_test {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/scripts.h"
-#include "storage/wal/log_format.h"
+#include "wal/log_format.h"
 
 namespace firn {
 

@@ -13,10 +13,10 @@
 #include <utility>
 
 #include "base/sanitized.h"
+#include "db/compaction/damage.h"
 #include "engine/story.h"
 #include "engine/test_run.h"
-#include "storage/compaction/damage.h"
-#include "storage/table/table_format.h"
+#include "sstable/table_format.h"
 
 namespace firn::damaged_merge_test {
 namespace {

@@ -15,10 +15,10 @@
 
 #include "base/random.h"
 #include "base/sanitized.h"
+#include "db/database_iterator.h"
 #include "engine/test_engine.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
-#include "storage/engine/scan/database_iterator.h"
 
 namespace firn::deleted_runs_test {
 namespace {

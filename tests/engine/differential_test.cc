@@ -7,10 +7,10 @@
 #include <deque>
 #include <map>
 
+#include "db/directory_listing.h"
 #include "engine/rocksdb_reference.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
-#include "storage/engine/tree/directory_listing.h"
 
 namespace firn::differential_test {
 namespace {

@@ -17,9 +17,9 @@
 
 #include "base/child_process_testing.h"
 #include "engine/test_engine.h"
+#include "env/posix_readable_file.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/posix_readable_file.h"
-#include "io/temporary_directory.h"
 
 namespace firn::directory_test {
 namespace {

@@ -18,9 +18,9 @@
 #include <map>
 
 #include "base/printable.h"
+#include "db/open.h"
 #include "engine/test_engine.h"
 #include "golden/golden.h"
-#include "storage/engine/open.h"
 
 namespace firn::engine_golden_test {
 namespace {

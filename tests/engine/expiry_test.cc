@@ -12,12 +12,12 @@
 #include <optional>
 #include <string>
 
+#include "db/database_handle.h"
+#include "db/format/operand.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
-#include "storage/engine/database_handle.h"
-#include "storage/values/operand.h"
 
 namespace firn::expiry_test {
 namespace {

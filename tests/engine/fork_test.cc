@@ -22,8 +22,8 @@
 #include "base/child_process_testing.h"
 #include "base/epoch.h"
 
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 // Threads that a child does not have held the last pointers to some memory: no leak that matters.
 static const pid_t test_process = ::getpid();

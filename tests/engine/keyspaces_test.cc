@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 namespace firn::keyspaces_test {
 namespace {

@@ -26,8 +26,8 @@
 
 #include "engine/kill_ledger.h"
 #include "engine/test_run.h"
-#include "io/posix_file_system.h"
-#include "io/temporary_directory.h"
+#include "env/posix_file_system.h"
+#include "env/testing/temporary_directory.h"
 
 namespace firn::kill_test {
 namespace {

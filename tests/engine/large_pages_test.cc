@@ -20,11 +20,11 @@
 
 #include "base/page.h"
 #include "base/random.h"
+#include "env/posix_file_system.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/posix_file_system.h"
-#include "io/temporary_directory.h"
-#include "storage/memtable/arena.h"
-#include "storage/table/block_memory.h"
+#include "memtable/arena.h"
+#include "sstable/block_memory.h"
 
 namespace {
 

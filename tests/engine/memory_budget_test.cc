@@ -22,8 +22,8 @@
 #include "base/random.h"
 #include "engine/resident_memory.h"
 #include "engine/test_run.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 namespace firn::memory_budget_test {
 namespace {

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
+#include "db/database_iterator.h"
+#include "db/repair.h"
 #include "engine/story.h"
 #include "engine/test_engine.h"
-#include "storage/engine/repair/repair.h"
-#include "storage/engine/scan/database_iterator.h"
 
 namespace firn::range_deletes_test {
 namespace {

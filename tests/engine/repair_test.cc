@@ -3,7 +3,7 @@
 // Repair of damaged databases whose history is known. The original never changes; what a repair
 // calls whole is the whole content; else every value that is there was written once, and little is
 // missing for a little damage. A repair that does not come to its end leaves nothing that opens.
-#include "storage/engine/repair/repair.h"
+#include "db/repair.h"
 
 #include <gtest/gtest.h>
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "io/temporary_directory.h"
+#include "env/testing/temporary_directory.h"
 
 namespace firn::differential_test {
 

@@ -12,12 +12,12 @@
 #include <optional>
 #include <string>
 
-#include "io/faulty_file_system.h"
-#include "io/memory_file_system.h"
-#include "io/stepped_scheduler.h"
-#include "storage/compaction/version_order.h"
-#include "storage/engine/database_handle.h"
-#include "storage/engine/engine.h"
+#include "db/compaction/version_order.h"
+#include "db/database_handle.h"
+#include "db/engine.h"
+#include "env/testing/faulty_file_system.h"
+#include "env/testing/memory_file_system.h"
+#include "env/testing/stepped_scheduler.h"
 
 namespace firn {
 

@@ -11,8 +11,8 @@
 #include <string>
 
 #include "base/child_process_testing.h"
+#include "env/testing/temporary_directory.h"
 #include "firn/database.h"
-#include "io/temporary_directory.h"
 
 namespace firn::thread_limit_test {
 namespace {

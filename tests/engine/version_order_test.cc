@@ -2,7 +2,7 @@
 //
 // A newer version of a key never lies below an older one (docs/invariants.md I-V3): the check of
 // it, and what once broke it. TestEngine checks it after every change of every tree.
-#include "storage/compaction/version_order.h"
+#include "db/compaction/version_order.h"
 
 #include <gtest/gtest.h>
 
@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
+#include "db/compaction/damage.h"
 #include "engine/test_engine.h"
-#include "storage/compaction/damage.h"
 
 namespace firn::version_order_test {
 namespace {

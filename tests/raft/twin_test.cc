@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "engine/test_run.h"
-#include "io/temporary_directory.h"
+#include "env/testing/temporary_directory.h"
 #include "raft/random_cluster.h"
 
 namespace firn::twin_test {

@@ -14,4 +14,4 @@ target_link_libraries(history_check
 
 add_library(firn_simulation STATIC client.cc etcd_clients.cc etcd_watchers.cc simulation.cc told_events.cc users.cc)
 target_link_libraries(firn_simulation
-  PRIVATE firn_build_flags PUBLIC firn_history firn_replica firn_io_testing GTest::gtest)
+  PRIVATE firn_build_flags PUBLIC firn_history firn_replica firn_env_testing GTest::gtest)

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "simulation/users.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn::simulation {
 namespace {

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "env/testing/stepped_scheduler.h"
 #include "etcd/watch_hub.h"
-#include "io/stepped_scheduler.h"
 #include "replica/replica_testing.h"
 #include "simulation/told_events.h"
 

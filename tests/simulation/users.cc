@@ -6,7 +6,7 @@
 
 #include "etcd/command.h"
 #include "replica/etcd_history.h"
-#include "storage/wal/operations.h"
+#include "wal/operations.h"
 
 namespace firn::simulation {
 namespace {

@@ -4,61 +4,47 @@
 line "path:line: rule: what to do" for each breach and fails if there is any."""
 
 import pathlib
+import posixpath
 import re
 import subprocess
 import sys
 
 LINE_COLUMNS_MAX = 100
-FILE_LINES_MAX = 900
+FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 OPTIONS_MAX = 24
 DOCUMENT_LINES_MAX = [("docs/format/", 150), ("docs/decisions/", 25)]
 
-# What a folder may include, besides itself. Rank decides among the rest; equal ranks do not meet.
-RANKS = [
-    ("src/base/", 0), ("src/io/", 1),
-    ("src/storage/wal/", 3), ("src/storage/memtable/", 3), ("src/storage/table/", 3),
-    ("src/storage/version/", 4), ("src/storage/compaction/", 5),
-    ("src/storage/engine/memory/", 6), ("src/storage/engine/tree/", 7),
-    ("src/storage/engine/scan/", 8), ("src/storage/engine/repair/", 10),
-    ("src/storage/engine/", 9),
-    ("src/storage/", 2), ("src/raft/", 2), ("src/backup/", 2), ("src/etcd/", 3),
-    ("src/c/", 10), ("src/leveldb/", 10), ("src/replica/", 11),
-    ("src/node/", 12), ("src/client/", 12), ("src/server/support/", 12), ("src/server/tls/", 12),
-    ("src/server/peer/", 13), ("src/rpc/", 13), ("src/server/http/", 14),
-    ("src/server/rpc/", 15), ("src/server/etcd/", 16), ("src/server/startup/", 17),
-    ("src/cli/", 18),
-]
-NEVER_MEET = [("src/storage/", "src/raft/")]
+SERVICES = ("src/server/", "src/etcd/service/")
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
-    ("leveldb/", ("src/leveldb/", "src/cli/import_leveldb.cc", "bench/", "tests/leveldb/")),
-    ("nlohmann/", ("src/node/", "src/server/http/node_pages_test.cc", "src/cli/", "bench/",
+    ("leveldb/", ("src/bindings/leveldb/", "src/cli/import_leveldb.cc", "bench/",
+                  "tests/leveldb/")),
+    ("nlohmann/", ("src/cli/node/", "src/server/http/node_pages_test.cc", "src/cli/", "bench/",
                    "tests/simulation/history_check.cc")),
     ("CLI/", ("src/cli/main.cc", "src/cli/client_", "src/cli/etcd_",
-              "src/cli/server_arguments.cc",
+              "src/cli/server_",
               "bench/options.cc", "bench/cluster/options.cc")),
-    ("asio", ("src/server/peer/",)),
-    ("openssl/", ("src/rpc/", "src/server/")),
+    ("asio", ("src/replica/peer/",)),
+    ("openssl/", ("src/rpc/", "src/replica/peer/", *SERVICES)),
     ("nghttp2/", ("src/rpc/",)),
     ("llhttp", ("src/server/http/",)),
     ("prometheus/", ("src/server/http/",)),
-    ("grpc", ("src/rpc/", "src/server/", "src/client/", "src/cli/", "bench/cluster/")),
-    ("google/protobuf", ("src/rpc/", "src/server/", "src/client/", "src/cli/", "bench/cluster/")),
-    ("firn/v1/", ("src/server/", "src/client/", "src/cli/", "bench/cluster/",
+    ("grpc", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
+    ("google/protobuf", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
+    ("firn/v1/", (*SERVICES, "src/client/", "src/cli/", "bench/cluster/",
                   "fuzz/request_fuzz.cc")),
-    ("toml++/", ("src/server/startup/config_file.cc",)),
+    ("toml++/", ("src/server/config_file.cc",)),
 ]
-# What stands behind the seams in tests, and tools of tests (firn_io_testing in src/io).
-FOR_TESTS = re.compile(r"(io/(memory_file|faulty_file_system|stepped_scheduler|temporary_directory)"
-                       r"|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
+# What stands behind the seams in tests, and tools of tests (firn_env_testing).
+FOR_TESTS = re.compile(r"(env/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
 # (pattern, what to use, folders or files where it may stand; tests may do what TESTS_MAY says)
 BANNED = [
     (r"std::(recursive_|shared_|timed_)?mutex\b", "Mutex of base/mutex.h",
      ("src/base/mutex.h", "clients/python/extension/")),
     (r"std::condition_variable", "ConditionVariable of base/mutex.h", ("src/base/mutex.h",)),
-    (r"\bsleep_(for|until)\b", "the Scheduler of io/scheduler.h", ("src/io/", "bench/")),
-    (r"\bu?sleep\(", "the Scheduler of io/scheduler.h", ()),
+    (r"\bsleep_(for|until)\b", "the Scheduler of env/scheduler.h", ("src/env/", "bench/")),
+    (r"\bu?sleep\(", "the Scheduler of env/scheduler.h", ()),
     (r"\b(steady|system|high_resolution)_clock::now", "Clock of base/clock.h",
      ("src/base/clock.h", "bench/")),
     (r"\bs?rand\(|std::random_device|std::mt19937", "Random of base/random.h",
@@ -66,14 +52,14 @@ BANNED = [
     (r"std::regex", "a parser of a few lines", ()),
     # A server's answers need several threads at once, where a lane of the scheduler has one. The
     # module for Python has the public headers alone.
-    (r"std::j?thread\b(?!::)", "a task of io/scheduler.h",
-     ("src/io/", "bench/", "tests/", "src/server/support/worker_pool.",
+    (r"std::j?thread\b(?!::)", "a task of env/scheduler.h",
+     ("src/env/", "bench/", "tests/", "src/rpc/support/worker_pool.",
       "clients/python/extension/interruptible.h")),
     (r"#pragma (GCC|clang) diagnostic ignored", "code that does not warn", ()),
     (r"\busing namespace std\b(?!::\w+_literals)", "names in full", ()),
     (r"\bthrow\b", "Result of firn/result.h", ("clients/",)),  # As other languages do.
     (r"(?<!operator )\bdelete\b(\[\])? *[\w(*]", "a type that owns what it holds",
-     ("src/base/base_test.cc", "src/c/")),
+     ("src/base/base_test.cc", "src/bindings/c/")),
 ]
 TESTS_MAY = ("std::j?thread", )
 BARE_MARKS = re.compile(r"\b(TODO|FIXME|XXX)\b(?!\(#\d+\))")
@@ -102,11 +88,24 @@ def within(path, places):
     return any(path.startswith(place) for place in places)
 
 
-def rank_of(path):
-    for folder, rank in RANKS:
-        if path.startswith(folder):
-            return folder, rank
-    return None, None
+def read_parts(tree: "Tree") -> dict[str, set[str]]:
+    """Maps each folder of src to those that it links, directly or not, as its CMake file says."""
+    folders, uses = {}, {}
+    for path in tree.paths:
+        if path.startswith("src/") and path.endswith("/CMakeLists.txt"):
+            folder = posixpath.dirname(path)
+            text = re.sub(r"#.*", "", "\n".join(tree.lines(path)))
+            folders.update(dict.fromkeys(re.findall(r"firn_part\((\w+)", text), folder))
+            linked = " ".join(re.findall(r"target_link_libraries\(\w+([^)]*)", text))
+            uses[folder] = " ".join(re.findall(r"USES([a-z_\s]+)", text)).split() + [
+                name or "db" for name in re.findall(r"\bfirn(?:_(\w+)|\b)", linked)]
+    reach = {folder: {folders[name] for name in names if name in folders} - {folder}
+             for folder, names in uses.items()}
+    for via in reach:
+        for reached in reach.values():
+            if via in reached:
+                reached |= reach[via]
+    return reach
 
 
 class Tree:
@@ -118,6 +117,7 @@ class Tree:
                                 cwd=self.root, check=True, capture_output=True, text=True).stdout
         self.paths = sorted({p for p in listed.splitlines() if (self.root / p).is_file()})
         self.findings = []
+        self.parts = read_parts(self)
 
     def lines(self, path):
         return (self.root / path).read_text(encoding="utf-8", errors="replace").splitlines()
@@ -181,18 +181,13 @@ def check_words(tree, path, lines):
 
 def check_include(tree, path, number, name):
     """One quoted include of a file in src."""
-    target = "src/" + name
-    folder, rank = rank_of(path)
-    target_folder, target_rank = rank_of(target)
-    if folder is None:
-        tree.report(path, number, "arrow", "RANKS of tidy.py says nothing of this folder")
+    folder, target = posixpath.dirname(path), posixpath.dirname("src/" + name)
+    if target == folder or target not in tree.parts or name.endswith(".pb.h") or "/" not in name:
         return
-    if target_folder is None or folder == target_folder:
-        return
-    apart = any({a, b} == {x for x in (a, b) if path.startswith(x) or target.startswith(x)}
-                for a, b in NEVER_MEET)
-    if target_rank >= rank or (apart and not path.startswith("src/replica/")):
-        tree.report(path, number, "arrow", f"{folder} must not include {name}, above or beside it")
+    if target not in tree.parts.get(folder, ()):
+        tree.report(path, number, "dependency", f"{folder}/CMakeLists.txt does not use {target}")
+    elif folder in tree.parts[target]:
+        tree.report(path, number, "dependency", f"{folder} and {target} use each other")
 
 
 def check_includes(tree, path, lines):

@@ -7,7 +7,7 @@ add_subdirectory(llhttp)
 firn_part(http
   SOURCES connection_quota.cc http_connection.cc http_server.cc metrics_page.cc node_page.cc
     node_pages.cc origin.cc request_parser.cc response_writer.cc slowness.cc status_page.cc
-  USES rpc node peer support tls replica io base LINKS llhttp PkgConfig::prometheus)
+  USES rpc peer support tls replica env base LINKS llhttp PkgConfig::prometheus)
 firn_literal(node_page.html node_page.cc)
 if(FIRN_TESTS)
   find_package(nlohmann_json REQUIRED)

@@ -11,10 +11,10 @@
 #include "firn/result.h"
 #include "rpc/connection_table.h"
 #include "rpc/event_loop.h"
+#include "rpc/tls/tls_files.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_message.h"
 #include "server/http/response_writer.h"
-#include "server/tls/tls_files.h"
 
 namespace firn::server {
 

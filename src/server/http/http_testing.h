@@ -14,10 +14,10 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "replica/peer/peer_testing.h"
 #include "rpc/client_listener.h"
 #include "rpc/connection_table.h"
 #include "server/http/http_server.h"
-#include "server/peer/peer_testing.h"
 
 namespace firn::server {
 

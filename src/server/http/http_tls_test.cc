@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
-#include "io/temporary_directory.h"
+#include "env/testing/temporary_directory.h"
+#include "rpc/tls/certificates.h"
 #include "server/http/http_testing.h"
-#include "server/tls/certificates.h"
 
 namespace firn::server::http_tls_test {
 namespace {

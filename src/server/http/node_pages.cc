@@ -5,8 +5,8 @@
 
 #include "base/propagate.h"
 #include "rpc/event_loop.h"
+#include "rpc/support/worker_pool.h"
 #include "server/http/http_server.h"
-#include "server/support/worker_pool.h"
 
 namespace firn::server {
 namespace {

@@ -10,8 +10,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "io/temporary_directory.h"
-#include "server/peer/peer_testing.h"
+#include "env/testing/temporary_directory.h"
+#include "replica/peer/peer_testing.h"
 
 namespace firn::server::node_pages_test {
 namespace {

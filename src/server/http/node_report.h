@@ -16,9 +16,9 @@
 
 #include "firn/statistics.h"
 #include "replica/identity.h"
+#include "replica/peer/peer_statistics.h"
 #include "replica/replica.h"
 #include "server/http/slowness.h"
-#include "server/peer/peer_statistics.h"
 
 namespace firn::server {
 

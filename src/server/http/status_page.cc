@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 
-#include "node/json_writer.h"
+#include "base/json_writer.h"
 #include "server/http/node_report.h"
 
 namespace firn::server {
 namespace {
 
-void WriteMember(node::JsonWriter& json, const MemberStatus& member, bool is_leaders_view) {
+void WriteMember(JsonWriter& json, const MemberStatus& member, bool is_leaders_view) {
   json.BeginObject();
   json.Integer("id", member.id.value);
   json.Text("directory", member.member.directory);
@@ -22,7 +22,7 @@ void WriteMember(node::JsonWriter& json, const MemberStatus& member, bool is_lea
   json.EndObject();
 }
 
-void WriteRaft(node::JsonWriter& json, const ReplicaStatus& replica) {
+void WriteRaft(JsonWriter& json, const ReplicaStatus& replica) {
   json.Text("role", Name(replica.raft.role));
   json.Integer("term", replica.raft.hard.term.value);
   json.Integer("leader", replica.raft.leader.value);
@@ -43,7 +43,7 @@ void WriteRaft(node::JsonWriter& json, const ReplicaStatus& replica) {
   json.EndArray();
 }
 
-void WriteLevels(node::JsonWriter& json, const std::vector<LevelInfo>& levels) {
+void WriteLevels(JsonWriter& json, const std::vector<LevelInfo>& levels) {
   json.BeginArray("levels");
   for (const LevelInfo& level : levels) {
     json.BeginObject();
@@ -56,7 +56,7 @@ void WriteLevels(node::JsonWriter& json, const std::vector<LevelInfo>& levels) {
   json.EndArray();
 }
 
-void WriteDelays(node::JsonWriter& json, const Statistics& engine) {
+void WriteDelays(JsonWriter& json, const Statistics& engine) {
   const std::pair<const char*, std::chrono::nanoseconds> delays[] = {
       {"flushes are behind", engine.delay_memtables},
       {"level 0 is behind", engine.delay_level0},
@@ -104,7 +104,7 @@ std::string WhyNotReady(const NodeReport& report) {
 
 std::string RenderStatus(const NodeReport& report) {
   std::string text;
-  node::JsonWriter json(text);
+  JsonWriter json(text);
   json.BeginObject();
   json.Text("version", report.version);
   json.Text("cluster", FormatId(report.identity.cluster));

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Backups in a folder on any file system: each is a database that can be opened, and shares with
+// the one before, by hard links, the tables that have not changed.
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <string>
+
+#include "base/propagate.h"
+#include "db/directory_listing.h"
+#include "db/engine.h"
+#include "db/version/superblock.h"
+#include "env/posix_file_system.h"
+#include "firn/database.h"
+
+namespace firn {
+namespace {
+
+// Names of backups are numbers of six digits.
+std::optional<std::uint64_t> NumberIn(const std::string& name) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
+  return error == std::errc() && end == name.data() + name.size() && name.size() >= 6
+             ? std::optional(number)
+             : std::nullopt;
+}
+
+std::string NameOf(std::uint64_t number) {
+  const std::string digits = std::to_string(number);
+  return std::string(6 - std::min<std::size_t>(6, digits.size()), '0') + digits;
+}
+
+// The end of a table has its identity and the checksums of all that says where the rest is.
+std::optional<std::string> EndOf(FileSystem& files, const std::string& path) {
+  constexpr std::uint64_t kEndBytes = 4096;
+  const auto file = files.OpenReadable(path);
+  const auto size = file ? (*file)->Size() : Result<std::uint64_t>(file.error());
+  if (!size) {
+    return std::nullopt;
+  }
+  std::string end(kEndBytes, '\0');
+  const auto got = (*file)->Read(*size - std::min(*size, kEndBytes), end);
+  return got ? std::optional(std::to_string(*size) + end) : std::nullopt;
+}
+
+// Links where both are on one file system: a table never changes.
+Result<void> LinkOrCopy(FileSystem& files, const std::string& from, const std::string& to) {
+  if (files.Link(from, to)) {
+    return {};
+  }
+  FIRN_TRY(CopyFile(files, from, files, to));
+  return {};
+}
+
+// Whether the directory holds part of a backup and nothing else. A complete backup has no LOCK, so
+// one that lost its SUPER later, and can be repaired, does not count.
+bool IsPartialBackup(FileSystem& files, const std::string& directory) {
+  const Result<SuperSlot> super = Superblock::Read(files, directory);
+  if (super || (super.error().code != ErrorCode::kNotFound &&
+                super.error().code != ErrorCode::kCorruption)) {
+    return false;
+  }
+  bool has_table = false;
+  bool has_lock = false;
+  bool has_metadata = false;
+  for (const std::string& name : files.List(directory).value_or(std::vector<std::string>())) {
+    if (ParseTableName(name)) {
+      has_table = true;
+    } else if (name == kLockFileName) {
+      has_lock = true;
+    } else if (name == kSuperFileName || ParseManifestName(name)) {
+      has_metadata = true;
+    } else {
+      return false;
+    }
+  }
+  return has_table && (has_lock || !has_metadata);
+}
+
+// A running backup locks its directory before it copies the first table.
+void DeleteIfAbandoned(FileSystem& files, const std::string& directory) {
+  if (IsPartialBackup(files, directory)) {
+    const auto lock = files.Lock(JoinPath(directory, kLockFileName));
+    if (lock && IsPartialBackup(files, directory)) {
+      DeleteCopy(files, directory);
+    }
+  }
+}
+
+// Creates the first free directory after `last`. Concurrent backups each get their own.
+Result<std::string> CreateNextDirectory(FileSystem& files, const std::string& folder,
+                                        std::uint64_t last) {
+  for (;;) {
+    std::string directory = JoinPath(folder, NameOf(++last));
+    const Result<void> created = files.CreateDirectory(directory);
+    if (created) {
+      return directory;
+    }
+    if (created.error().code != ErrorCode::kAlreadyExists) {
+      return created.error();
+    }
+  }
+}
+
+Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::string& to) {
+  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(files, from));
+  for (const TableName& table : listing.tables) {
+    FIRN_TRY(LinkOrCopy(files, JoinPath(from, Describe(table)), JoinPath(to, Describe(table))));
+  }
+  for (const ManifestNumber manifest : listing.manifests) {
+    const std::string name = ManifestFileName(manifest);
+    FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
+  }
+  FIRN_TRY(files.SyncDirectory(to));
+  FIRN_TRY(CopyFile(files, JoinPath(from, kSuperFileName), files, JoinPath(to, kSuperFileName)));
+  return files.SyncDirectory(to);
+}
+
+}  // namespace
+
+Result<BackupInfo> Engine::Backup(const std::string& folder) {
+  FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
+  FileSystem& files = *setup_.copies();
+  const std::string whole_name = files.WholeName(folder);
+  if (Result<void> created = files.CreateDirectory(whole_name);
+      !created && !files.List(whole_name)) {
+    return std::move(created).error();
+  }
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(whole_name));
+  std::uint64_t last = 0;
+  std::string previous;  // The last that is whole.
+  for (const std::string& name : names) {
+    if (const auto number = NumberIn(name); number && *number > last) {
+      last = *number;
+      const std::string directory = JoinPath(whole_name, name);
+      DeleteIfAbandoned(files, directory);
+      previous = Superblock::Read(files, directory) ? directory : previous;
+    }
+  }
+  BackupInfo info;
+  FIRN_TRY_ASSIGN(info.directory, CreateNextDirectory(files, whole_name, last));
+  // On a file system without locks the backup goes ahead, and nothing there counts as abandoned.
+  const std::string lock_path = JoinPath(info.directory, kLockFileName);
+  const auto lock = files.Lock(lock_path);
+  const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
+    ++info.tables;
+    const std::string name = from.substr(from.find_last_of('/') + 1);
+    const std::string before = JoinPath(previous, name);
+    if (!previous.empty()) {
+      const auto end = EndOf(files, before);
+      if (end && end == EndOf(setup_.files(), from) && files.Link(before, to)) {
+        ++info.tables_shared;
+        return {};
+      }
+    }
+    FIRN_TRY_ASSIGN(const std::uint64_t bytes, CopyFile(setup_.files(), from, files, to));
+    info.bytes_copied += bytes;
+    return {};
+  };
+  if (Result<void> copied = CopyTo(info.directory, *version, copy); !copied) {
+    DeleteCopy(files, info.directory);
+    return std::move(copied).error();
+  }
+  static_cast<void>(files.Delete(lock_path));
+  return info;
+}
+
+Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
+  const std::shared_ptr<FileSystem> files = PosixFileSystem();
+  const std::string from = files->WholeName(backup);
+  const std::string to = files->WholeName(directory);
+  if (!files->OpenReadable(JoinPath(from, kSuperFileName))) {
+    return Error{ErrorCode::kNotFound, from + ": no backup in it"};
+  }
+  FIRN_TRY(Superblock::Read(*files, from));
+  if (const auto names = files->List(to); names && !names->empty()) {
+    return Error{ErrorCode::kAlreadyExists, to + ": a restored database needs a new directory"};
+  } else if (!names) {
+    FIRN_TRY(files->CreateDirectory(to));
+  }
+  Result<void> copied = CopyBackup(*files, from, to);
+  if (!copied) {
+    DeleteCopy(*files, to);
+  }
+  return copied;
+}
+
+}  // namespace firn

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/change_log.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/propagate.h"
+#include "db/format/keyspace.h"
+#include "wal/batch_entry.h"
+
+namespace firn {
+namespace {
+
+std::string KeyOf(SequenceNumber first) {
+  std::string key = KeyspacePrefix(kChangesNumber);
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    key.push_back(static_cast<char>(first.value >> shift));
+  }
+  return key;
+}
+
+struct RowEnd {
+  std::size_t bytes;
+  std::uint64_t operations;
+};
+
+// Where the first row of these operations ends: with all that fits, but at least one.
+RowEnd EndOfRow(std::string_view operations) {
+  constexpr std::size_t kRowBytesSoft = std::size_t{1} << 20;
+  if (operations.size() <= kRowBytesSoft) {
+    return {operations.size(), 0};
+  }
+  RowEnd row{0, 0};
+  std::string_view rest = operations;
+  while (!rest.empty()) {
+    FIRN_CHECK(DecodeOperation(rest).has_value());  // The batch is in the log.
+    const std::size_t end = operations.size() - rest.size();
+    if (row.operations > 0 && end > kRowBytesSoft) {
+      break;
+    }
+    row = {end, row.operations + 1};
+  }
+  return row;
+}
+
+Error LostWrite(SequenceNumber seen) {
+  return {ErrorCode::kNotFound,
+          "write " + std::to_string(seen.value) +
+              " is not in this database, which was restored or lost unsynced writes: copy all keys "
+              "again from a snapshot"};
+}
+
+SequenceNumber FirstIn(std::string_view key) {
+  SequenceNumber first;
+  for (const char byte : key.substr(kKeyspacePrefixBytes)) {
+    first.value = first.value << 8 | static_cast<std::uint8_t>(byte);
+  }
+  return first;
+}
+
+}  // namespace
+
+void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
+                  std::chrono::seconds retention) {
+  const UnixTime expires =
+      EndAfter(now, std::min(retention, std::chrono::floor<std::chrono::seconds>(UnixTime::max())));
+  std::string_view rest = batch.operations;
+  SequenceNumber first = batch.first;
+  while (!rest.empty()) {
+    const RowEnd row = EndOfRow(rest);
+    memtable.Insert(batch.last, Kind::kPutWithExpiry, KeyOf(first),
+                    WithExpiry(expires, rest.substr(0, row.bytes)));
+    rest.remove_prefix(row.bytes);
+    first.value += row.operations;
+  }
+}
+
+// The next sequence comes from the clock, so that two restores of one backup differ as well. It
+// stays below 2^53, exact as a double, until the year 2088.
+SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTime now) {
+  constexpr UnixTime kYear2019 = std::chrono::seconds(1'546'300'800);
+  constexpr std::int64_t kSequencesPerMillisecond = 4096;
+  constexpr std::int64_t kMillisecondsMax = (std::int64_t{1} << 53) / kSequencesPerMillisecond;
+  constexpr std::uint64_t kSkippedMin = std::uint64_t{1} << 24;
+  const auto by_clock = static_cast<std::uint64_t>(
+      std::clamp<std::int64_t>((now - kYear2019).count(), 0, kMillisecondsMax) *
+      kSequencesPerMillisecond);
+  const SequenceNumber skipped_to{std::max(last.value + kSkippedMin, by_clock)};
+  memtable.Insert(skipped_to, Kind::kPut, KeyOf(last.Next()), "");
+  return skipped_to;
+}
+
+namespace internal {
+
+Result<bool> ChangeReader::TakeRow() {
+  const SequenceNumber wanted = seen_.Next();
+  if (engine_->LatestSequence() < wanted) {
+    return false;
+  }
+  ScanOptions options;
+  options.prefix = KeyspacePrefix(kChangesNumber);
+  const auto rows = engine_->NewSequencedIterator(options);
+  rows->SeekForPrev(KeyOf(wanted));
+  FIRN_TRY(rows->status());
+  if (rows->valid() && rows->value().empty() && wanted <= rows->sequence()) {
+    if (FirstIn(rows->key()) < wanted) {
+      return LostWrite(seen_);
+    }
+    seen_ = batch_end_ = rows->sequence();
+    return true;
+  }
+  if (rows->valid()) {
+    row_ = std::make_shared<const std::string>(rows->value());
+    rest_ = *row_;
+    for (SequenceNumber next = FirstIn(rows->key()); next < wanted && !rest_.empty();
+         next = next.Next()) {
+      FIRN_TRY(DecodeOperation(rest_));
+    }
+    if (!rest_.empty()) {
+      batch_end_ = rows->sequence();
+      return true;
+    }
+  }
+  return Error{ErrorCode::kNotFound, "the changes after write " + std::to_string(seen_.value) +
+                                         " are not kept: begin with all there is, and see "
+                                         "Options::keep_changes_for"};
+}
+
+// Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.
+bool ChangeReader::IsHidden(const BatchOperation& operation) const {
+  if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
+    return true;
+  }
+  if (!IsOfKeyspaces(operation.key)) {
+    return false;
+  }
+  const std::uint32_t number = NumberOf(operation.key);
+  return number == 0 ? operation.kind != Kind::kDelete : engine_->KeyspaceName(number).empty();
+}
+
+BatchEntry ChangeReader::EntryFor(const BatchOperation& operation) {
+  BatchEntry entry = EntryOf(operation);
+  entry.keyspace = "";
+  if (!IsOfKeyspaces(operation.key)) {
+    return entry;
+  }
+  entry.key.remove_prefix(kKeyspacePrefixBytes);
+  const std::uint32_t number = NumberOf(operation.key);
+  if (number == 0) {  // A keyspace was dropped.
+    return {.kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
+  }
+  keyspace_ = engine_->KeyspaceName(number);
+  entry.keyspace = keyspace_;
+  if (entry.upper) {
+    entry.upper = NumberOf(*entry.upper) == number
+                      ? std::optional(entry.upper->substr(kKeyspacePrefixBytes))
+                      : std::nullopt;
+  }
+  return entry;
+}
+
+// Returns whether the current batch has another visible operation, which `rest_` then starts with.
+Result<bool> ChangeReader::SkipHiddenOperations() {
+  while (seen_ < batch_end_) {
+    if (rest_.empty()) {
+      FIRN_TRY(TakeRow());
+    }
+    std::string_view after = rest_;
+    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(after));
+    if (!IsHidden(operation)) {
+      return true;
+    }
+    rest_ = after;
+    seen_ = seen_.Next();
+  }
+  return false;
+}
+
+Result<std::optional<Change>> ChangeReader::Next() {
+  if (is_ahead_) {
+    return LostWrite(seen_);
+  }
+  for (;;) {
+    FIRN_TRY_ASSIGN(const bool has_operation, SkipHiddenOperations());
+    if (has_operation) {
+      break;
+    }
+    FIRN_TRY_ASSIGN(const bool has_row, TakeRow());
+    if (!has_row) {
+      return std::optional<Change>();
+    }
+  }
+  FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(rest_));
+  seen_ = seen_.Next();
+  entry_row_ = row_;
+  Change change{.sequence = seen_.value, .entry = EntryFor(operation)};
+  const Result<bool> continues = SkipHiddenOperations();
+  if (!continues) {  // A retry returns this change.
+    seen_ = {change.sequence - 1};
+    rest_ = {};
+    return continues.error();
+  }
+  change.ends_batch = !*continues;
+  return std::optional(change);
+}
+
+}  // namespace internal
+
+ChangeStream::ChangeStream(std::unique_ptr<internal::ChangeReader> implementation)
+    : implementation_(std::move(implementation)) {}
+ChangeStream::ChangeStream(ChangeStream&&) noexcept = default;
+ChangeStream& ChangeStream::operator=(ChangeStream&&) noexcept = default;
+ChangeStream::~ChangeStream() = default;
+Result<std::optional<Change>> ChangeStream::Next() { return implementation_->Next(); }
+
+}  // namespace firn

@@ -1,0 +1,553 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/compactor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/epoch.h"
+#include "base/propagate.h"
+#include "db/compaction/forgotten.h"
+#include "db/compaction/job.h"
+#include "db/compaction/salvage.h"
+#include "db/operands_above.h"
+
+namespace firn {
+namespace {
+
+// After so long a damaged table is looked at again that the disk refused to read, or that found no
+// room.
+constexpr std::chrono::minutes kTryAgainAfter{1};
+
+// A merge that is put into effect in parts holds so many outputs more than its inputs at a time.
+constexpr std::uint64_t kOutputsAhead = 2;
+
+std::vector<TableNumber> NumbersOf(const CompactionPlan& plan) {
+  std::vector<TableNumber> numbers;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      numbers.push_back(table->meta().name.number);
+    }
+  }
+  return numbers;
+}
+
+std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyRange& range) {
+  std::vector<TableNumber> numbers;
+  for (const auto& table : version.Overlapping(level, range)) {
+    numbers.push_back(table->meta().name.number);
+  }
+  return numbers;
+}
+
+}  // namespace
+
+void Compactor::Schedule() {
+  if (!setup_.live->auto_compaction || health_.stopped()) {
+    return;
+  }
+  MutexLock lock(mutex_);
+  for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
+    if (!stopped_ && manual_ == 0 && MayStart(lane)) {
+      StateOf(lane).task.Schedule();
+    }
+  }
+}
+
+void Compactor::SetIdle(bool idle) {
+  {
+    MutexLock lock(mutex_);
+    idle_ = idle && setup_.live->compact_when_idle;
+  }
+  Schedule();
+}
+
+std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
+  if (auto damaged = PickDamaged(lane)) {
+    return damaged;
+  }
+  const std::shared_ptr<const Version> version = tree_.version();
+  const bool is_deep = lane != Lane::kFlush;
+  const Readers readers = is_deep ? snapshots_.CurrentReaders() : Readers{};
+  if (is_deep) {
+    if (auto forgotten = PickForgotten(*version, readers.retention, busy_)) {
+      return forgotten;
+    }
+    if (auto hidden = PickHidden(*version, readers, busy_)) {
+      return hidden;
+    }
+  }
+  auto due = is_deep ? PickDeep(*version, setup_.limits, busy_)
+                     : PickLevel0(*version, setup_.limits, busy_);
+  if (!due && is_deep) {
+    due = PickExpired(*version, setup_.UnixNow(), busy_);
+  }
+  if (due || !setup_.live->compact_when_idle) {
+    return due;
+  }
+  due = is_deep ? PickDeepDeletions(*version, busy_) : PickLevel0Deletions(*version, busy_);
+  if (due || !idle_) {
+    return due;
+  }
+  if (!is_deep) {
+    return PickIdleLevel0(*version, setup_.limits, busy_);
+  }
+  due = PickIdleDeep(*version, busy_);
+  if (!due) {
+    due = PickPartlyHidden(*version, readers, busy_);
+  }
+  return due ? std::move(due)
+             : PickIdleVersions(*version,
+                                {.oldest_reader = readers.sequences.front(),
+                                 .retention = readers.retention,
+                                 .bloom_bits_per_key = setup_.options.bloom_bits_per_key},
+                                busy_);
+}
+
+bool Compactor::MayStart(Lane lane) const {
+  return StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane);
+}
+
+// One job. Whatever is due then is scheduled after it.
+void Compactor::RunLane(Lane lane) {
+  if (std::optional<CompactionPlan> plan = TakePlan(lane)) {
+    const std::vector<TableNumber> inputs = NumbersOf(*plan);
+    const Result<CompactionResult> result = RunPlan(*std::exchange(plan, std::nullopt), lane);
+    // Damage found in an input is got round at once, and want of space passes: only kIo, which is a
+    // failure to write, ends writing.
+    const bool succeeded =
+        result.has_value() || (result.error().code == ErrorCode::kCorruption && NoteDamage(inputs));
+    if (succeeded) {
+      StateOf(lane).backoff.NoteSuccess();
+    } else {
+      StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+      if (result.error().code == ErrorCode::kIo) {
+        health_.Stop(result.error());
+      }
+    }
+    PutBack(inputs);
+  }
+  DeleteInputs();
+  WatchSpace();
+  Schedule();
+}
+
+std::optional<CompactionPlan> Compactor::TakePlan(Lane lane) {
+  MutexLock lock(mutex_);
+  if (stopped_ || manual_ > 0) {
+    return std::nullopt;
+  }
+  auto plan = Pick(lane);
+  if (plan) {
+    const std::vector<TableNumber> inputs = NumbersOf(*plan);
+    busy_.insert(inputs.begin(), inputs.end());
+  }
+  return plan;
+}
+
+void Compactor::PutBack(const std::vector<TableNumber>& inputs) {
+  MutexLock lock(mutex_);
+  for (const TableNumber number : inputs) {
+    busy_.erase(number);
+  }
+}
+
+// Notes which of the tables a merge has found to be damaged. Returns whether there is one.
+bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
+  const std::shared_ptr<const Version> version = tree_.version();
+  MutexLock lock(mutex_);
+  const std::size_t before = damaged_.size();
+  std::string names;
+  for (int level = 0; level <= version->deepest_level(); ++level) {
+    for (const auto& table : version->tables(level)) {
+      const TableNumber number = table->meta().name.number;
+      if (table->damaged() && std::ranges::find(inputs, number) != inputs.end()) {
+        damaged_.emplace(number, setup_.Now());
+        names += " " + Describe(table->meta().name);
+      }
+    }
+  }
+  if (damaged_.size() == before) {
+    return false;
+  }
+  events_.Report({.kind = Event::Kind::kDamaged, .text = "merges go around" + names});
+  return true;
+}
+
+std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
+  if (damaged_.empty()) {
+    return std::nullopt;
+  }
+  const std::shared_ptr<const Version> version = tree_.version();
+  const bool is_deep = lane != Lane::kFlush;
+  for (int level = is_deep ? 1 : 0; level < (is_deep ? kLevelCount : 1); ++level) {
+    for (const auto& table : version->tables(level)) {
+      const auto found = damaged_.find(table->meta().name.number);
+      if (found != damaged_.end() && found->second <= setup_.Now() &&
+          !busy_.contains(found->first)) {
+        CompactionPlan plan;
+        plan.inputs = {{.level = level, .tables = {table}}};
+        plan.target_level = level;
+        plan.salvages = true;
+        return plan;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+// Rewrites a damaged table. One that cannot be, or for which there is no room yet, is left alone,
+// and merges go around all of it.
+Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lane) {
+  const CompactionInput& input = plan.inputs.front();
+  const TableMeta& table = input.tables.front()->meta();
+  TableOutput::Setup output = tree_.output_setup();
+  output.clean_up_to = table.clean_up_to;
+  Result<SalvageOutcome> tried = SalvageTable(
+      table, input.level, {.output = output, .directory = setup_.directory, .pause = [this, lane] {
+                             return Pause(lane, nullptr);
+                           }});
+  if (!tried && tried.error().code == ErrorCode::kNoSpace) {
+    tried = SalvageOutcome{.edit = std::nullopt, .unreadable = tried.error()};
+  }
+  FIRN_TRY_ASSIGN(SalvageOutcome outcome, std::move(tried));
+  CompactionResult result;
+  if (!outcome.edit) {
+    const ErrorCode code = outcome.unreadable->code;
+    const bool may_pass = code == ErrorCode::kIo || code == ErrorCode::kNoSpace;
+    MutexLock lock(mutex_);
+    damaged_[table.name.number] =
+        may_pass ? setup_.Now() + kTryAgainAfter : std::chrono::nanoseconds::max();
+    return result;
+  }
+  result = {.tables_merged = 1,
+            .tables_written = outcome.edit->added.size(),
+            .bytes_read = table.bytes()};
+  for (const VersionEdit::Added& added : outcome.edit->added) {
+    result.bytes_written += added.table.bytes();
+  }
+  FIRN_TRY(tree_.Install(
+      {.edit = *std::move(outcome.edit), .drops_oldest_frozen = false, .oldest_readable = {}}));
+  MutexLock lock(mutex_);
+  damaged_.erase(table.name.number);
+  return result;
+}
+
+Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
+  FIRN_TRY(health_.CheckWritable());
+  const auto start = setup_.Now();
+  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages       ? Salvage(plan, lane)
+                                           : plan.forgets      ? Forget(plan)
+                                           : plan.trivial_move ? Move(plan)
+                                                               : Merge(std::move(plan), lane));
+  Add(counters_.compactions, 1);
+  Add(counters_.bytes_read, result.bytes_read);
+  Add(counters_.bytes_written, result.bytes_written);
+  Add(counters_.entries_dropped, result.entries_dropped);
+  events_.Report({.kind = Event::Kind::kMerged,
+                  .text = std::to_string(result.tables_merged) + " tables into " +
+                          std::to_string(result.tables_written) + ", " +
+                          InMebibytes(result.bytes_written) + " written, " +
+                          std::to_string(result.tables_moved) + " moved down unread",
+                  .bytes = result.bytes_written,
+                  .took = setup_.Now() - start});
+  return result;
+}
+
+// The plan has let go of them, and the View before as soon as no read is in it. Whoever reads on
+// notes them later, for the next compaction or the next tick.
+void Compactor::DeleteInputs() {
+  CollectEpochs();
+  tree_.DeleteRemoved();
+}
+
+void Compactor::WatchSpace() {
+  const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
+  if (!free || !setup_.options.wal || !setup_.live->auto_compaction) {
+    return;  // Without a log writes repeat another one's, which has taken them already.
+  }
+  const std::shared_ptr<const Version> version = tree_.version();
+  std::uint64_t table_bytes = 0;
+  for (int level = 0; level < kLevelCount; ++level) {
+    table_bytes += version->bytes(level);
+  }
+  // For a log segment, the table of a memtable, and what a merge is ahead.
+  space_reserve_.Note(
+      *free, table_bytes,
+      2 * setup_.options.memtable_bytes + kOutputsAhead * setup_.options.table_bytes);
+}
+
+void Compactor::LookForSpace() {
+  for (Backoff* backoff : {&level0_.backoff, &deep_.backoff}) {
+    if (backoff->waiting()) {
+      backoff->NoteFree(setup_.Now(), setup_.FreeBytes());
+    }
+  }
+}
+
+// While somebody writes, it is for the reads that pass what is deleted, as in a queue.
+bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
+  const std::uint64_t tombstones = view.active->tombstone_count();
+  const bool is_queue = IsOfQueue(tombstones, view.active->entry_count());
+  return setup_.live->compact_when_idle && setup_.live->auto_compaction &&
+         level0_.backoff.IsDue(setup_.Now()) && (idle || is_queue) &&
+         IsFlushWorthwhile(*view.version, tombstones);
+}
+
+void Compactor::NoteNoSpaceForFlush() {
+  level0_.backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
+}
+
+Result<CompactionResult> Compactor::Move(const CompactionPlan& plan) {
+  TreeChange change;
+  CompactionResult result;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
+      change.edit.added.push_back({.level = plan.target_level, .table = table->meta()});
+      ++result.tables_moved;
+    }
+  }
+  FIRN_TRY(tree_.Install(change));
+  return result;
+}
+
+Result<CompactionResult> Compactor::Forget(const CompactionPlan& plan) {
+  TreeChange change;
+  CompactionResult result;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
+      result.entries_dropped += table->meta().properties.entry_count;
+    }
+  }
+  FIRN_TRY(tree_.Install(change));
+  return result;
+}
+
+Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
+  FIRN_TRY_ASSIGN(CompactionPlan plan, FitToRoom(std::move(planned)));
+  const auto start = setup_.Now();
+  const UnixTime now = setup_.UnixNow();
+  std::vector<TableNumber> inputs = NumbersOf(plan);
+  std::ranges::sort(inputs);
+  const Readers readers = snapshots_.CurrentReaders();
+  std::shared_ptr<const Version> version = tree_.version();
+  TableOutput::Setup output = tree_.output_setup();
+  output.now = now;
+  output.needs_expired_entries = true;
+  output.clean_up_to = readers.SeenByAll(version->newest_range_tombstone());
+  IdleThrottle throttle{.works_since = start};
+  const bool is_early = lane == Lane::kFlush && !IsLevel0Full();
+  // Not the View: it would keep the memtables of now for as long as the merge takes. Nor the
+  // version beside the job, which lets go of it: tables that a part has replaced would stay.
+  CompactionSetup setup{
+      .output = output,
+      .directory = setup_.directory,
+      .version = std::move(version),
+      .readers = readers,
+      .read_memory_bytes = memory_.MergeReadBytes(),
+      .filter_memory_bytes = memory_.MergeFilterBytes(),
+      .merges = setup_.merges.get(),
+      .now = now,
+      .has_operand_above =
+          [this, inputs = std::move(inputs),
+           target_level = plan.target_level](std::string_view key) {
+            return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
+          },
+      .filter = filter_,
+      .pause =
+          [this, lane, start, throttle = is_early ? &throttle : nullptr](std::uint64_t written) {
+            HoldToRate(lane, written, start);
+            return Pause(lane, throttle);
+          },
+      .install = [this,
+                  readers](VersionEdit part) { return InstallPart(std::move(part), readers); }};
+  FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
+  outcome.edit.readers = readers.SequencesOfRanges();
+  FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit),
+                          .drops_oldest_frozen = false,
+                          .oldest_readable = readers.latest()}));
+  controller_.NoteMerged(lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
+                         {.bytes_read = outcome.result.bytes_read,
+                          .bytes_written = outcome.result.bytes_written,
+                          .took = setup_.Now() - start - throttle.rested});
+  return outcome.result;
+}
+
+// Its inputs may go, and its outputs further down.
+Result<void> Compactor::InstallPart(VersionEdit part, const Readers& readers) {
+  part.readers = readers.SequencesOfRanges();
+  FIRN_TRY(tree_.Install({.edit = std::move(part),
+                          .drops_oldest_frozen = false,
+                          .oldest_readable = readers.latest()}));
+  DeleteInputs();
+  return {};
+}
+
+// What the merge needs on top of what it reads. One in parts gives back what it replaces in the
+// target level as it goes: it needs room for the upper level and a few outputs.
+std::uint64_t Compactor::RoomFor(const CompactionPlan& plan) const {
+  if (!plan.in_parts) {
+    return plan.input_bytes();
+  }
+  std::uint64_t bytes = kOutputsAhead * setup_.options.table_bytes;
+  for (const auto& table : plan.inputs.front().tables) {
+    bytes += table->meta().bytes();
+  }
+  return std::min(bytes, plan.input_bytes());
+}
+
+// Makes the plan smaller where there is no room for it: of level 0 the oldest tables can go first.
+// The smallest is tried even if its outputs might not all fit: they often take less than what they
+// replace, and if not, nothing is lost.
+Result<CompactionPlan> Compactor::FitToRoom(CompactionPlan plan) const {
+  FIRN_TRY_ASSIGN(const std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
+  const int level = plan.inputs.front().level;
+  const std::uint64_t ahead = kOutputsAhead * setup_.options.table_bytes;
+  if (free < RoomFor(plan) && level + 1 == plan.target_level) {
+    plan.in_parts = true;
+    if (free < RoomFor(plan) && level == 0) {
+      plan = OldestOf(plan, *tree_.version(), free - std::min(free, ahead));
+    }
+  }
+  const std::uint64_t need = plan.in_parts ? std::min(ahead, RoomFor(plan)) : RoomFor(plan);
+  if (free < need) {
+    return Error{ErrorCode::kNoSpace, setup_.directory + ": a compaction needs " +
+                                          std::to_string(need) + " bytes, " + std::to_string(free) +
+                                          " are free"};
+  }
+  return plan;
+}
+
+Result<CompactionResult> Compactor::Run(const Planner& plan) {
+  {
+    MutexLock lock(mutex_);
+    ++manual_;  // From here on no background job begins.
+  }
+  level0_.task.Await();
+  deep_.task.Await();
+  {
+    MutexLock lock(mutex_);
+    setup_.scheduler().Wait(mutex_, changed_,
+                            [this]() FIRN_REQUIRES(mutex_) { return stopped_ || !manual_runs_; });
+    if (stopped_) {
+      --manual_;
+      return Error{ErrorCode::kClosed, "the database was closed"};
+    }
+    manual_runs_ = true;
+  }
+  Result<CompactionResult> result = CompactionResult{};
+  // On the caller's thread, and as the compaction lane: the flush lane stays free for flushes.
+  if (auto planned = plan(); !planned) {
+    result = std::move(planned).error();
+  } else if (*planned) {
+    result = RunAsked(*std::exchange(*planned, std::nullopt));
+  }
+  DeleteInputs();
+  {
+    MutexLock lock(mutex_);
+    --manual_;
+    manual_runs_ = false;
+    changed_.NotifyAll();
+  }
+  Schedule();
+  return result;
+}
+
+// Somebody waits for the result. Where there is no room to merge all of it at once, or a damaged
+// table in it, it goes down step by step.
+Result<CompactionResult> Compactor::RunAsked(CompactionPlan plan) {
+  const KeyRange range = plan.range();
+  const int level = plan.inputs.front().level;
+  const int target_level = plan.target_level;
+  if (!plan.meets_damage && setup_.FreeBytes() >= RoomFor(plan)) {
+    const std::vector<TableNumber> inputs = NumbersOf(plan);
+    Result<CompactionResult> result = RunPlan(std::move(plan), Lane::kCompaction);
+    if (result || result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs)) {
+      return result;
+    }
+  }
+  plan = {};  // It would keep the files of its inputs.
+  return RunInSteps(range, level, target_level);
+}
+
+Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level, int target_level) {
+  FIRN_TRY(RewriteDamaged());
+  CompactionResult sum;
+  // Of the target level what no step rewrites comes last.
+  const std::vector<TableNumber> last = NumbersIn(*tree_.version(), target_level, range);
+  for (; level < target_level; ++level) {
+    // A step takes a table down, or finds one to be damaged. Level 0 may grow meanwhile: what comes
+    // later was not asked for.
+    std::size_t steps_left = level == 0 ? 2 * tree_.version()->tables(0).size() + 1 : SIZE_MAX;
+    for (; steps_left > 0; --steps_left) {
+      auto plan = PickStep(*tree_.version(), level, range);
+      if (!plan) {
+        break;
+      }
+      FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt), sum));
+    }
+  }
+  for (const TableNumber number : last) {
+    if (auto plan = PickRewrite(*tree_.version(), target_level, number)) {
+      FIRN_TRY(RunStep(*std::exchange(plan, std::nullopt), sum));
+    }
+  }
+  return sum;
+}
+
+// One step, and the rewriting of tables that it finds to be damaged.
+Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
+  const std::vector<TableNumber> inputs = NumbersOf(plan);
+  Result<CompactionResult> result = RunPlan(std::move(plan), Lane::kCompaction);
+  if (!result && (result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs))) {
+    return std::move(result).error();
+  }
+  if (result) {
+    sum.tables_merged += result->tables_merged;
+    sum.tables_written += result->tables_written;
+    sum.tables_moved += result->tables_moved;
+    sum.entries_dropped += result->entries_dropped;
+    sum.bytes_read += result->bytes_read;
+    sum.bytes_written += result->bytes_written;
+  }
+  DeleteInputs();
+  return RewriteDamaged();
+}
+
+// The caller has the tree to itself.
+Result<void> Compactor::RewriteDamaged() {
+  for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
+    const auto pick = [this, lane] {
+      MutexLock lock(mutex_);
+      return PickDamaged(lane);
+    };
+    while (std::optional<CompactionPlan> damaged = pick()) {
+      FIRN_TRY(RunPlan(*std::exchange(damaged, std::nullopt), Lane::kCompaction));
+      DeleteInputs();
+    }
+  }
+  return {};
+}
+
+std::uint64_t Compactor::pending() const {
+  MutexLock lock(mutex_);
+  const bool level0 = level0_.task.is_scheduled() || IsDue(Lane::kFlush);
+  const bool deep = deep_.task.is_scheduled() || IsDue(Lane::kCompaction);
+  return (level0 ? 1u : 0u) + (deep ? 1u : 0u) + (manual_runs_ ? 1u : 0u);
+}
+
+void Compactor::Stop() {
+  {
+    MutexLock lock(mutex_);
+    stopped_ = true;
+    changed_.NotifyAll();
+  }
+  level0_.task.Stop();
+  deep_.task.Stop();
+  MutexLock lock(mutex_);
+  setup_.scheduler().Wait(mutex_, changed_,
+                          [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });
+}
+
+}  // namespace firn

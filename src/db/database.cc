@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The public face: every member function checks nothing and decides nothing, it hands over to
+// Engine, by way of DatabaseHandle where there are keys in it.
+#include "firn/database.h"
+
+#include "firn/resources.h"
+
+#include <utility>
+
+#include "base/propagate.h"
+#include "base/random.h"
+#include "db/change_log.h"
+#include "db/database_handle.h"
+#include "db/open.h"
+#include "db/open_bulk_load.h"
+#include "db/open_transaction.h"
+#include "db/shared_resources.h"
+#include "db/snapshot_handle.h"
+#include "env/posix_file_system.h"
+#include "env/volatile_file_system.h"
+
+namespace firn {
+namespace {
+
+// Stands in for the handle of an empty Database.
+[[gnu::cold, gnu::noinline]] const internal::DatabaseHandle& ClosedHandle() {
+  struct Closed {
+    internal::DatabaseHandle handle{MakeClosedEngine(
+        {.files = std::make_shared<VolatileFileSystem>(), .scheduler = MakeThreadScheduler()})};
+  };
+  static constinit OncePerProcess<Closed> closed;
+  return closed.Get().handle;
+}
+
+}  // namespace
+
+Snapshot::Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle)
+    : handle_(std::move(handle)) {}
+
+std::uint64_t Snapshot::sequence() const { return handle().sequence().value; }
+
+Result<Database> Database::Open(const std::string& directory, const Options& options) {
+  return Open(directory, options, {});
+}
+
+Result<Database> Database::Open(const std::string& directory, const Options& options,
+                                const MergeOperators& merge_operators) {
+  Environment environment{.files = PosixFileSystem(),
+                          .scheduler = options.resources != nullptr
+                                           ? options.resources->shared().MakeScheduler()
+                                           : MakeThreadScheduler(),
+                          .seed = EntropySeed(),
+                          .merge_operators = merge_operators};
+  Options used = options;
+  if (options.in_memory) {
+    environment.copies = std::exchange(environment.files, std::make_shared<VolatileFileSystem>());
+    used.wal = false;
+    used.durability = Durability::kProcess;
+  }
+  environment.logs_events = !options.in_memory;
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
+                  Engine::Open(std::move(environment), directory, used));
+  engine->LookForKeyspaces();
+  return Database(std::make_unique<internal::DatabaseHandle>(std::move(engine)));
+}
+
+Database::Database(std::unique_ptr<internal::DatabaseHandle> handle) : handle_(std::move(handle)) {}
+Database::Database() noexcept = default;
+Database::Database(Database&&) noexcept = default;
+Database& Database::operator=(Database&&) noexcept = default;
+Database::~Database() = default;
+
+inline const internal::DatabaseHandle& Database::handle() const {
+  return handle_ != nullptr ? *handle_ : ClosedHandle();
+}
+
+bool Database::is_open() const { return handle_ != nullptr && handle_->engine().IsOpen(); }
+
+Result<Database> Database::Keyspace(std::string_view name) const {
+  FIRN_TRY_ASSIGN(firn::Keyspaces::Reference keyspace, handle().engine().OpenKeyspace(name));
+  return Database(
+      std::make_unique<internal::DatabaseHandle>(handle().engine_reference(), std::move(keyspace),
+                                                 internal::DatabaseHandle::Ending::kLeavesOpen));
+}
+
+Result<Database> Database::Keyspace(std::string_view name, const KeyspaceOptions& options) const {
+  FIRN_TRY(handle().engine().SetKeyspaceOptions(name, options));
+  return Keyspace(name);
+}
+
+Result<void> Database::DropKeyspace(std::string_view name) {
+  return handle().engine().DropKeyspace(name);
+}
+
+Result<std::vector<std::string>> Database::Keyspaces() const {
+  return firn::Keyspaces::Names(handle().engine());
+}
+
+Result<void> Database::Close() { return handle().Close(); }
+
+Result<void> Database::Put(std::string_view key, std::string_view value,
+                           const WriteOptions& options) {
+  if (options.expire_after) [[unlikely]] {
+    WriteBatch batch;
+    batch.Put(key, value);
+    return handle().Write(batch, options);
+  }
+  CommitRequest request;
+  request.key = key;
+  request.value = value;
+  return handle().Write(request, options);
+}
+
+Result<void> Database::Merge(std::string_view key, std::string_view operand,
+                             const WriteOptions& options) {
+  WriteBatch batch;
+  batch.Merge(key, operand);
+  return handle().Write(batch, options);
+}
+
+Result<void> Database::Add(std::string_view key, std::int64_t number, const WriteOptions& options) {
+  WriteBatch batch;
+  batch.Add(key, number);
+  return handle().Write(batch, options);
+}
+
+Result<void> Database::Append(std::string_view key, std::string_view bytes,
+                              const WriteOptions& options) {
+  WriteBatch batch;
+  batch.Append(key, bytes);
+  return handle().Write(batch, options);
+}
+
+Result<void> Database::Delete(std::string_view key, const WriteOptions& options) {
+  CommitRequest request;
+  request.kind = Kind::kDelete;
+  request.key = key;
+  return handle().Write(request, options);
+}
+
+Result<void> Database::DeleteRange(std::string_view lower, std::optional<std::string_view> upper,
+                                   const WriteOptions& options) {
+  WriteBatch batch;
+  batch.DeleteRange(lower, upper);
+  return handle().Write(batch, options);
+}
+
+Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& options) {
+  if (options.expire_after) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "write option expire_after is for single writes: a batch tells it of each entry"};
+  }
+  return batch.empty() ? Result<void>() : handle().Write(batch, options);
+}
+
+Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
+  FIRN_TRY(handle().engine().CheckOpen());
+  return ChangeStream(std::make_unique<internal::ChangeReader>(handle().engine_reference(),
+                                                               SequenceNumber{sequence}));
+}
+
+Result<BulkLoad> Database::BeginBulkLoad() {
+  FIRN_TRY_ASSIGN(const SequenceNumber sequence, handle().engine().ReserveSequence());
+  return BulkLoad(std::make_unique<internal::OpenBulkLoad>(handle().engine_reference(),
+                                                           handle().keyspace(), sequence));
+}
+
+Result<BackupInfo> Database::Backup(const std::string& folder) {
+  return handle().engine().Backup(folder);
+}
+
+Result<void> Database::SetOptions(const ChangedOptions& changed) {
+  return handle().engine().SetOptions(changed);
+}
+
+Result<void> Database::Sync() { return handle().engine().Sync(); }
+
+Result<std::optional<std::string>> Database::Get(std::string_view key,
+                                                 const ReadOptions& options) const {
+  return handle().WithKey(key, [&](std::string_view stored) -> Result<std::optional<std::string>> {
+    FIRN_TRY_ASSIGN(TracedRead read, handle().engine().Get(stored, options));
+    return std::move(read.value);
+  });
+}
+
+Result<std::optional<PinnedValue>> Database::GetPinned(std::string_view key,
+                                                       const ReadOptions& options) const {
+  return handle().WithKey(
+      key, [&](std::string_view stored) { return handle().engine().GetPinned(stored, options); });
+}
+
+Result<std::vector<std::optional<std::string>>> Database::MultiGet(
+    std::span<const std::string_view> keys, const ReadOptions& options) const {
+  return handle().MultiGet(keys, options);
+}
+
+Transaction Database::Begin() const {
+  return Transaction(std::make_unique<internal::OpenTransaction>(handle().engine_reference(),
+                                                                 handle().keyspace()));
+}
+
+Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
+                                const WriteOptions& options) const {
+  for (;;) {
+    Transaction transaction = Begin();
+    FIRN_TRY(body(transaction));
+    Result<void> committed = transaction.Commit(options);
+    if (committed || committed.error().code != ErrorCode::kConflict) {
+      return committed;
+    }
+  }
+}
+
+Snapshot Database::TakeSnapshot() const { return handle().engine().TakeSnapshot(); }
+
+Iterator Database::NewIterator(const ScanOptions& options) const {
+  return handle().NewIterator(options);
+}
+
+ScanRange Database::Scan(const ScanOptions& options) const {
+  return ScanRange(NewIterator(options), options.reverse);
+}
+
+Result<FlushResult> Database::Flush() { return handle().engine().Flush(); }
+
+Result<CompactionResult> Database::CompactRange(const ScanOptions& range) {
+  return handle().engine().CompactRange(handle().Stored(range));
+}
+
+Result<CompactionResult> Database::CompactRange(std::string_view lower,
+                                                std::optional<std::string_view> upper) {
+  ScanOptions range;
+  range.lower = lower;
+  range.upper = upper;
+  return CompactRange(range);
+}
+
+Result<CompactionResult> Database::CompactLevel(int level) {
+  return handle().engine().CompactLevel(level);
+}
+
+Result<void> Database::Checkpoint(const std::string& directory) {
+  FIRN_TRY(handle().engine().Checkpoint(directory));
+  return {};
+}
+
+Result<std::uint64_t> Database::Verify() const { return handle().engine().Verify(); }
+
+Result<RangeEstimate> Database::Estimate(std::string_view lower,
+                                         std::optional<std::string_view> upper) const {
+  ScanOptions range;
+  range.lower = lower;
+  range.upper = upper;
+  return handle().engine().Estimate(handle().Stored(range));
+}
+
+std::vector<LevelInfo> Database::Levels() const { return handle().engine().Levels(); }
+
+Statistics Database::GetStatistics() const {
+  return handle().engine().is_inherited() ? Statistics{} : handle().engine().GetStatistics();
+}
+
+std::uint64_t Database::AppliedIndex() const { return handle().engine().AppliedIndex(); }
+
+Transaction& Transaction::For(const Database& keyspace) {
+  implementation_->SetKeyspace(keyspace.handle());
+  return *this;
+}
+
+WriteBatch& WriteBatch::For(const Database& keyspace) {
+  sections_.push_back({.begin = operations_.size(),
+                       .is_for_writer = false,
+                       .keyspace = keyspace.handle().keyspace(),
+                       .engine = &keyspace.handle().engine()});
+  return *this;
+}
+
+}  // namespace firn

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What stands behind firn::Iterator: a merging cursor over one View, without the tombstones. Holds
+// the View, the directory's lock and, if one was given, the snapshot. In a forked child it can be
+// moved no more, since a memtable may be as another thread left it in the midst of a change.
+//
+// A walk over many tombstones first asks whether somebody has found their keys absent before, and
+// leaves word of what it finds itself (empty_ranges.h). What a range tombstone hides is passed in
+// one step.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/fork.h"
+#include "db/empty_ranges.h"
+#include "db/merged_value.h"
+#include "db/merging_cursor.h"
+#include "db/range_deletions.h"
+#include "db/read_set.h"
+#include "db/scan_bounds.h"
+#include "db/view.h"
+#include "firn/database.h"
+
+namespace firn::internal {
+
+class DatabaseIterator {
+ public:
+  struct Setup {
+    ViewHold hold;
+    SequenceNumber sequence;
+    SequenceNumber complete;  // Published before the View was taken: it holds all up to this one.
+    ScanBounds bounds;
+    std::optional<Snapshot> snapshot;
+    bool fill_cache = true;
+    ScanScope scope = ScanScope::kAll;
+    ValueContext values{};
+  };
+
+  // With an error in `usable` it stays empty and shows that as its status.
+  DatabaseIterator(Setup setup, Result<void> usable)
+      : setup_(std::move(setup)),
+        usable_(std::move(usable)),
+        horizon_{.complete = std::min(setup_->complete, setup_->sequence),
+                 .as_of = setup_->sequence},
+        merge_(*setup_->hold.view, setup_->bounds,
+               RunCursor::Setup{.as_of = setup_->sequence, .fill_cache = setup_->fill_cache}),
+        ranges_(*setup_->hold.view, setup_->sequence, setup_->scope == ScanScope::kAllButKeyspaces),
+        prefix_bytes_(setup_->scope == ScanScope::kOneKeyspace ? kKeyspacePrefixBytes : 0) {}
+
+  // Records in `reads` which keys the iterator passes. Call before the first seek.
+  void TrackReads(std::shared_ptr<ReadSet> reads) { reads_ = std::move(reads); }
+
+  void SeekToFirst() {
+    MoveForward([this](MergingCursor& merge) {
+      NoteSeek("", true);
+      merge.SeekToFirst();
+    });
+  }
+  void SeekToLast() {
+    MoveBackward([this](MergingCursor& merge) {
+      NoteSeek(std::nullopt, false);
+      merge.SeekToLast();
+    });
+  }
+  void Seek(std::string_view target) {
+    MoveForward([this, stored = Stored(target)](MergingCursor& merge) {
+      NoteSeek(stored, true);
+      merge.Seek(stored);
+    });
+  }
+  void SeekForPrev(std::string_view target) {
+    MoveBackward([this, stored = Stored(target)](MergingCursor& merge) {
+      NoteSeek(stored, false);
+      merge.SeekForPrev(stored);
+    });
+  }
+  void Next() {
+    MoveForward([](MergingCursor& merge) { merge.Next(); });
+  }
+  void Prev() {
+    MoveBackward([](MergingCursor& merge) { merge.Prev(); });
+  }
+
+  bool valid() const { return merge_->valid() && usable_.has_value(); }
+  std::string_view key() const {
+    std::string_view key = merge_->key();
+    key.remove_prefix(prefix_bytes_);
+    return key;
+  }
+  std::string_view value() const { return has_own_value_ ? own_value_ : merge_->value(); }
+  SequenceNumber sequence() const { return merge_->state().sequence; }
+  // At its end a scan has shown all there is, unless newer writes are known to be lost.
+  Result<void> status() const {
+    if (!usable_) {
+      return usable_;
+    }
+    Result<void> status = merge_->status();
+    const auto& not_shown = setup_->hold.view->not_shown;
+    return status && !valid() && not_shown != nullptr ? not_shown->error : status;
+  }
+  // Steps over tombstones beyond the first ones of each walk: what tests count instead of time.
+  std::uint64_t long_walk_steps() const { return long_walk_steps_; }
+
+ private:
+  // Longer walks are rare, and worth to ask and to remember.
+  static constexpr unsigned kShortWalk = 32;
+
+  bool MayMove() {
+    if (merge_.is_inherited()) [[unlikely]] {
+      usable_ = BelongsToParent();
+    }
+    if (lacks_value_) [[unlikely]] {
+      lacks_value_ = false;
+      usable_ = {};
+    }
+    return usable_.has_value();
+  }
+  std::string_view Stored(std::string_view target) {
+    if (prefix_bytes_ == 0) {
+      return target;
+    }
+    target_.assign(setup_->bounds.lower, 0, prefix_bytes_).append(target);
+    return target_;
+  }
+  void NoteSeek(std::optional<std::string_view> target, bool forward) {
+    if (reads_ != nullptr) [[unlikely]] {
+      StartReadRange(target, forward);
+    }
+  }
+  bool AtTombstone() const { return merge_->state().kind == Kind::kDelete; }
+  bool AtHidden() {
+    has_own_value_ = false;
+    if (!merge_->valid()) {
+      return false;
+    }
+    if (!ranges_->empty() && ranges_->Hide(merge_->key(), merge_->state().sequence)) {
+      return true;
+    }
+    const Kind kind = merge_->state().kind;
+    return kind != Kind::kPut && (kind == Kind::kDelete || !TakeOwnValue());
+  }
+
+  template <typename Move>
+  void MoveForward(Move&& move) {
+    if (MayMove()) {
+      unsigned steps = 0;
+      for (move(*merge_); AtHidden(); Pass(true)) {
+        if (++steps == kShortWalk) {
+          PassManyTombstones(true);
+          break;
+        }
+      }
+      if (reads_ != nullptr) [[unlikely]] {
+        ExtendReadRange(true);
+      }
+    }
+  }
+  template <typename Move>
+  void MoveBackward(Move&& move) {
+    if (MayMove()) {
+      unsigned steps = 0;
+      for (move(*merge_); AtHidden(); Pass(false)) {
+        if (++steps == kShortWalk) {
+          PassManyTombstones(false);
+          break;
+        }
+      }
+      if (reads_ != nullptr) [[unlikely]] {
+        ExtendReadRange(false);
+      }
+    }
+  }
+  // Hidden, like all that is defined in a source: the public headers name this class.
+  [[gnu::visibility("hidden")]] void PassManyTombstones(bool forward);
+  [[gnu::visibility("hidden")]] void Pass(bool forward);
+  [[gnu::visibility("hidden")]] bool LeaveDeletedRange();
+  [[gnu::visibility("hidden")]] bool TakeOwnValue();
+  [[gnu::visibility("hidden")]] void StartReadRange(std::optional<std::string_view> target,
+                                                    bool forward);
+  [[gnu::visibility("hidden")]] void ExtendReadRange(bool forward);
+  [[gnu::visibility("hidden")]] bool IsOutdated(const EmptyRange& range) const;
+  [[gnu::visibility("hidden")]] void Remember(std::string from, bool forward);
+
+  const LeftToParent<Setup> setup_;
+  Result<void> usable_;
+  const ReadHorizon horizon_;
+  LeftToParent<MergingCursor> merge_;
+  LeftToParent<RangeDeletions> ranges_;
+  const std::size_t prefix_bytes_;  // Of the keyspace, which users do not see.
+  std::string target_;
+  std::string own_value_;  // Of an entry that does not hold its value as it is.
+  bool has_own_value_ = false;
+  bool lacks_value_ = false;           // Why is in usable_, until the next move.
+  std::uint64_t passed_in_range_ = 0;  // Entries that range tombstones hide, one by one.
+  std::uint64_t long_walk_steps_ = 0;
+  std::shared_ptr<ReadSet> reads_;  // Null outside transactions.
+  std::size_t read_range_ = 0;
+};
+
+}  // namespace firn::internal

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/directory_listing.h"
+
+#include "base/propagate.h"
+#include "db/version/superblock.h"
+#include "wal/log.h"
+
+namespace firn {
+
+Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(directory));
+  DirectoryListing listing;
+  for (const std::string& name : names) {
+    if (const auto table = ParseTableName(name)) {
+      listing.tables.push_back(*table);
+    } else if (const auto segment = ParseWalFileName(name)) {
+      listing.segments.push_back(*segment);
+    } else if (const auto manifest = ParseManifestName(name)) {
+      listing.manifests.push_back(*manifest);
+    } else if (name == kSuperFileName) {
+      listing.has_super = true;
+    } else if (name == kUnfinishedRepairFileName) {
+      listing.has_repair_mark = true;
+    } else if (name == kLockFileName || name == kEventsFileName || name == kOlderEventsFileName) {
+      listing.notes.push_back(name);
+    }
+  }
+  return listing;
+}
+
+Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
+                               FileSystem& to_files, const std::string& to) {
+  constexpr std::size_t kBufferBytes = std::size_t{1} << 20;
+  FIRN_TRY_ASSIGN(const auto source, from_files.OpenReadable(from));
+  FIRN_TRY_ASSIGN(const auto copy, to_files.CreateAppendable(to));
+  std::string buffer(kBufferBytes, '\0');
+  std::uint64_t offset = 0;
+  for (std::size_t got = buffer.size(); got == buffer.size(); offset += got) {
+    FIRN_TRY_ASSIGN(got, source->Read(offset, buffer));
+    FIRN_TRY(copy->Append(std::string_view(buffer).substr(0, got)));
+  }
+  FIRN_TRY(copy->Sync());
+  FIRN_TRY(copy->Close());
+  return offset;
+}
+
+void DeleteCopy(FileSystem& files, const std::string& directory) {
+  for (const std::string& name : files.List(directory).value_or(std::vector<std::string>())) {
+    static_cast<void>(files.Delete(JoinPath(directory, name)));
+  }
+  static_cast<void>(files.DeleteDirectory(directory));
+}
+
+}  // namespace firn

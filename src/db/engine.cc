@@ -1,0 +1,555 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/engine.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/check.h"
+#include "base/epoch.h"
+#include "base/printable.h"
+#include "base/propagate.h"
+#include "db/estimate.h"
+#include "db/open.h"
+#include "db/options_check.h"
+#include "db/read_only.h"
+#include "db/shared_resources.h"
+#include "db/snapshot_handle.h"
+#include "firn/resources.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+constexpr std::chrono::milliseconds kTickWithoutSyncs{100};
+// Longer than a writer in a loop is ever held up, shorter than a user looks away.
+constexpr std::chrono::milliseconds kIdleAfter{250};
+// What Close leaves in the log, in bytes of memtable: the next open replays it in a millisecond.
+constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
+
+// Bounds of a ScanOptions that was used to name a range of keys.
+Result<std::optional<KeyRange>> RangeOf(const ScanOptions& options) {
+  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(options));
+  if (bounds.lower.empty() && !bounds.upper) {
+    return std::optional<KeyRange>();
+  }
+  // A range without an upper bound ends where no key can be larger.
+  return std::optional(
+      KeyRange{.smallest = bounds.lower,
+               .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))});
+}
+
+}  // namespace
+
+Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree)
+    : setup_(std::move(setup)),
+      memory_(std::move(memory)),
+      tree_(setup_, std::move(tree), health_,
+            [this](const TreeChange& change) { AfterInstall(change); }),
+      flusher_(setup_, *memory_, tree_, health_, snapshots_, controller_, write_counters_.writes,
+               events_),
+      compactor_(setup_, *memory_, tree_, health_, snapshots_, controller_, space_reserve_,
+                 flusher_, events_),
+      write_path_(setup_, *memory_, tree_, health_, snapshots_, controller_, write_counters_,
+                  flusher_),
+      read_path_(setup_, tree_.view(), snapshots_, keyspaces_.exist()) {}
+
+void Engine::Ending::operator()(Engine* engine) const {
+  if (!engine->is_inherited()) {
+    const std::unique_ptr<Engine> ended(engine);
+  }
+}
+
+Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
+                                             const Options& options) {
+  FIRN_TRY(CheckOptions(options));
+  const std::string whole_name = environment.files->WholeName(directory);
+  // Writers wait for the work of these.
+  constexpr std::array kLanes = {Lane::kFlush, Lane::kSync, Lane::kCompaction, Lane::kPrepare};
+  FIRN_TRY(environment.scheduler->Start(kLanes));
+  if (options.read_only) {
+    return OpenReadOnly(std::move(environment), whole_name, options);
+  }
+  return Recover(std::move(environment), whole_name, options);
+}
+
+void Engine::Begin(Start start) {
+  log_ = std::move(start.log);
+  start.writing.log = log_.get();
+  write_path_.Begin(std::move(start.writing));
+  is_open_.store(true, std::memory_order_relaxed);
+  if (setup_.options.read_only) {
+    health_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
+    return;
+  }
+  events_.Report({.kind = Event::Kind::kOpened, .text = setup_.directory});
+  if (setup_.options.callbacks.filter) {
+    compactor_.SetFilter([this](std::string_view key, std::string_view value) {
+      return keyspaces_.Filter(*this, key, value);
+    });
+  }
+  if (setup_.options.resources != nullptr) {
+    setup_.options.resources->shared().Join(
+        this, {.operations = [this] { return write_counters_.writes + GetStatistics().gets; },
+               .resize =
+                   [this](std::size_t bytes) {
+                     memory_->Resize(bytes, std::min(setup_.options.memtable_bytes, bytes / 4));
+                   }});
+  }
+  flusher_.Schedule();
+  compactor_.Schedule();
+  last_write_seen_ = setup_.Now();
+  const auto interval = setup_.options.sync_interval;
+  timer_ = setup_.scheduler().Every(interval.count() > 0 ? interval : kTickWithoutSyncs,
+                                    [this] { Tick(); });
+}
+
+void Engine::AfterInstall(const TreeChange& change) {
+  memory_->SizeCache();
+  controller_.SetPressure(
+      PressureOf(*tree_.version(), setup_.limits, setup_.live->auto_compaction));
+  if (change.edit.min_wal && log_ != nullptr) {
+    // What was flushed is in tables. A failure to clear up shows at the next opening.
+    if (Result<void> released = log_->Release(*change.edit.min_wal); !released) {
+      health_.NoteFailure(released.error());
+    }
+  }
+  if (change.edit.replica_state && setup_.environment.retention) {
+    FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
+  }
+  compactor_.Schedule();
+}
+
+// A replica that was killed goes on from its tables and may read there what it had given up since.
+// So the past goes only when the state that gives it up is in tables itself.
+void Engine::FollowReplica(const AppliedPoint& applied) {
+  Result<Retention> retention = setup_.environment.retention(applied);
+  if (!retention) {
+    health_.NoteFailure(retention.error());
+  } else if (!retention->prefix.empty()) {  // One may have begun after this state.
+    snapshots_.SetRetention(*std::move(retention));
+  }
+}
+
+void Engine::Tick() {
+  ReportChanges();
+  if (setup_.options.resources != nullptr) {
+    setup_.options.resources->shared().Balance(setup_.Now());
+  }
+  flusher_.LookForSpace();
+  compactor_.LookForSpace();
+  compactor_.WatchSpace();
+  write_path_.SyncSometimes();
+  if (health_.no_space()) {
+    flusher_.Schedule();
+  }
+  if (EpochRetiredBytes() > 0) {
+    CollectEpochs();
+  }
+  memory_->SizeCache();
+  const bool idle = IsIdle();
+  compactor_.SetIdle(idle);  // Schedules: one that found no space may find some now.
+  if (idle && !was_idle_) {
+    memory_->ReleaseSpareMemory();
+    if (log_ != nullptr) {
+      log_->ReleaseSpareSegments();
+    }
+  }
+  was_idle_ = idle;
+  FlushDeletes(idle);
+  tree_.DeleteRemoved();
+}
+
+// What no single piece of work tells of.
+void Engine::ReportChanges() {
+  const auto no_space = health_.no_space();
+  const bool lacks_space = no_space || space_reserve_.is_short();
+  if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
+    const std::string why = no_space ? no_space->context : "the rest is for deletes and merges";
+    events_.Report({.kind = lacks_space ? Event::Kind::kNoSpace : Event::Kind::kSpaceAgain,
+                    .text = lacks_space ? why : "writes go on"});
+  }
+  if (health_.stopped() && !std::exchange(had_stopped_, true)) {
+    events_.Report(
+        {.kind = Event::Kind::kReadOnly, .text = health_.CheckWritable().error().context});
+  }
+  if (setup_.Now() - delays_seen_at_ < std::chrono::seconds(1)) {
+    return;
+  }
+  delays_seen_at_ = setup_.Now();
+  const auto report = [this](const Counter& counter, std::uint64_t& seen, const char* cause) {
+    const std::uint64_t now = counter.load(std::memory_order_relaxed);
+    const std::chrono::nanoseconds waited(now - std::exchange(seen, now));
+    if (waited >= std::chrono::milliseconds(100)) {
+      events_.Report({.kind = Event::Kind::kHeldUp,
+                      .text = "writers waited " +
+                              std::to_string(waited / std::chrono::milliseconds(1)) + " ms for " +
+                              cause,
+                      .took = waited});
+    }
+  };
+  report(write_counters_.delay_memtables_ns, delays_seen_[0], "flushes");
+  report(write_counters_.delay_level0_ns, delays_seen_[1], "merges of level 0");
+  report(write_counters_.delay_debt_ns, delays_seen_[2], "merges of deeper levels");
+}
+
+bool Engine::IsIdle() {
+  const std::uint64_t writes = write_counters_.writes.load(std::memory_order_relaxed);
+  if (writes != writes_seen_) {
+    writes_seen_ = writes;
+    last_write_seen_ = setup_.Now();
+  }
+  return setup_.Now() - last_write_seen_ >= kIdleAfter;
+}
+
+void Engine::FlushDeletes(bool idle) {
+  const bool gives_up_past = idle && gives_up_past_.exchange(false);
+  if (!gives_up_past && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), idle)) {
+    return;
+  }
+  if (const Result<void> frozen = write_path_.FlushSoon();
+      !frozen && frozen.error().code == ErrorCode::kNoSpace) {
+    compactor_.NoteNoSpaceForFlush();
+  }
+}
+
+void Engine::PrepareMemory() {
+  if (log_ != nullptr) {
+    log_->Prepare();
+  }
+  const std::shared_ptr<const View> view = CurrentViewReference();
+  // Large records come to their memory a page at a time. To make it up at once, in another thread,
+  // would take their writer's processor for longer than any of them waits.
+  if (!view->active->has_large_records()) {
+    memory_->PrepareChunk();
+  }
+  memory_->SizeCacheAhead(*view->active);
+}
+
+// NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
+Engine::~Engine() { static_cast<void>(Close()); }
+
+Result<void> Engine::Close() {
+  if (is_inherited() || !is_open_.exchange(false)) {
+    return {};
+  }
+  compactor_.EndSoon();
+  if (setup_.options.resources != nullptr) {
+    setup_.options.resources->shared().Leave(this);
+  }
+  if (timer_) {
+    setup_.scheduler().Cancel(*timer_);
+  }
+  Result<void> result = FlushBeforeClosing();
+  compactor_.Stop();
+  flusher_.Stop();
+  preparer_.Stop();
+  memory_->Stop();
+  Result<void> closed = write_path_.Close();
+  if (!setup_.options.read_only) {
+    events_.Report({.kind = Event::Kind::kClosed,
+                    .text = closed ? setup_.directory : closed.error().Describe()});
+  }
+  tree_.Unlock();  // Handles that are left keep the directory locked.
+  return result ? std::move(closed) : std::move(result);
+}
+
+std::size_t Engine::UnflushedBytes() const {
+  const std::shared_ptr<const View> view = CurrentViewReference();
+  std::size_t bytes = view->active->data_bytes();
+  for (const FrozenMemtable& frozen : view->frozen_newest_first) {
+    bytes += frozen.memtable->data_bytes();
+  }
+  return bytes;
+}
+
+// Without a log everything has to go into tables, with one what would take the next open long to
+// replay; failing at that loses nothing. A flush that has begun, or is about to, is waited for,
+// since its log segments stay until then.
+Result<void> Engine::FlushBeforeClosing() {
+  const bool wal = setup_.options.wal;
+  const bool is_worth_it = !wal || UnflushedBytes() > kLeftInLogMax;
+  if (health_.stopped() || setup_.options.in_memory) {
+    return {};
+  }
+  if (!is_worth_it || CurrentViewReference()->active->empty()) {
+    flusher_.AwaitRunning();
+    return {};
+  }
+  Result<void> flushed = FlushActive();
+  return wal ? Result<void>() : std::move(flushed);
+}
+
+Result<void> Engine::FlushActive() {
+  FIRN_TRY_ASSIGN(const std::uint64_t ticket, write_path_.Freeze());
+  FIRN_TRY(flusher_.Await(ticket));
+  return {};
+}
+
+bool Engine::IsOpen() const { return is_open_.load(std::memory_order_relaxed) && !is_inherited(); }
+
+Result<void> Engine::CheckOpen() const {
+  if (IsOpen()) [[likely]] {
+    return {};
+  }
+  return is_inherited() ? BelongsToParent() : Error{ErrorCode::kClosed, "the database is closed"};
+}
+
+Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
+  if (snapshot != nullptr && snapshot->handle().engine() != this) [[unlikely]] {
+    return Error{ErrorCode::kInvalidArgument, "the snapshot is of another database"};
+  }
+  return CheckOpen();
+}
+
+Result<void> Engine::CheckRequest(const CommitRequest& request, const WriteOptions& options) const {
+  auto invalid = [](std::string why) { return Error{ErrorCode::kInvalidArgument, std::move(why)}; };
+  if (request.key.size() > kKeyBytesMax) {
+    return invalid("key of " + std::to_string(request.key.size()) + " bytes, allowed are " +
+                   std::to_string(kKeyBytesMax));
+  }
+  if (request.value.size() > kValueBytesMax) {
+    return invalid("value of " + std::to_string(request.value.size()) + " bytes, allowed are " +
+                   std::to_string(kValueBytesMax));
+  }
+  if (request.user_bytes() > kBatchBytesMax) {
+    return invalid("write of " + std::to_string(request.user_bytes()) + " bytes, allowed are " +
+                   std::to_string(kBatchBytesMax));
+  }
+  if (options.applied_index && setup_.options.wal) {
+    return invalid("applied_index goes only with option wal off");
+  }
+  if (!setup_.options.wal && !setup_.options.in_memory && options.durability == Durability::kDisk) {
+    return invalid("durability kDisk needs option wal on");
+  }
+  return {};
+}
+
+Result<void> Engine::CheckOperations(CommitRequest& request) {
+  const Result<void> sound =
+      VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
+        request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
+        if (operation.kind == Kind::kRangeDelete) {
+          request.deletes_ranges = true;
+          if (!operation.reaches_end && operation.value < operation.key) {
+            const std::size_t prefix = IsOfKeyspaces(operation.key) ? kKeyspacePrefixBytes : 0;
+            return Error{ErrorCode::kInvalidArgument,
+                         "the range to delete ends before it begins: from \"" +
+                             Printable(operation.key.substr(prefix), 32) + "\" to \"" +
+                             Printable(operation.value.substr(prefix), 32) + "\""};
+          }
+        }
+        return {};
+      });
+  return sound ? sound : Error{ErrorCode::kInvalidArgument, sound.error().context};
+}
+
+// Tables that lie within what was deleted go as soon as it is in the manifest, and their space with
+// them.
+void Engine::FreeDeletedRanges(std::string_view operations) {
+  const std::shared_ptr<const Version> version = tree_.version();
+  bool frees_table = false;
+  static_cast<void>(VisitOperations(operations, [&](const BatchOperation& operation) {
+    frees_table = frees_table || (operation.kind == Kind::kRangeDelete &&
+                                  version->HasTableWithin(operation.Tombstone(kSequenceMax)));
+    return Result<void>();
+  }));
+  if (frees_table) {
+    static_cast<void>(write_path_.FlushSoon());  // Without space for it the next one does it.
+  }
+}
+
+// Operands say when they were written, for values that expire.
+[[gnu::noinline]] Result<void> Engine::WriteOperands(CommitRequest& request,
+                                                     Durability durability) {
+  const std::string_view given = request.operations;
+  const std::string stamped = WithWritingTimes(given, setup_.UnixNow());
+  request.operations = stamped;
+  Result<void> written = write_path_.Write(request, durability);
+  request.operations = given;
+  return written;
+}
+
+Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) {
+  FIRN_TRY(CheckOpen());
+  FIRN_TRY(CheckRequest(request, options));
+  if (!request.operations.empty()) {
+    FIRN_TRY(CheckOperations(request));
+  }
+  FIRN_TRY(space_reserve_.Check(request, setup_.directory));
+  request.applied_index = options.applied_index;
+  const Durability durability = options.durability.value_or(setup_.live->durability);
+  FIRN_TRY(request.has_operands ? WriteOperands(request, durability)
+                                : write_path_.Write(request, durability));
+  if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
+    FreeDeletedRanges(request.operations);
+  }
+  return {};
+}
+
+Result<void> Engine::SetOptions(const ChangedOptions& changed) {
+  FIRN_TRY(CheckOpen());
+  Options options = setup_.options;
+  options.memory_budget_bytes = changed.memory_budget_bytes.value_or(memory_->budget_bytes());
+  options.memtable_bytes = changed.memtable_bytes.value_or(memory_->memtable_bytes());
+  options.durability = changed.durability.value_or(setup_.live->durability);
+  FIRN_TRY(CheckOptions(options));
+  if (changed.memory_budget_bytes || changed.memtable_bytes) {
+    memory_->Resize(options.memory_budget_bytes, options.memtable_bytes);
+  }
+  setup_.live->durability = options.durability;
+  setup_.live->auto_compaction = changed.auto_compaction.value_or(setup_.live->auto_compaction);
+  setup_.live->compact_when_idle =
+      changed.compact_when_idle.value_or(setup_.live->compact_when_idle);
+  setup_.live->background_bytes_per_second =
+      changed.background_bytes_per_second.value_or(setup_.live->background_bytes_per_second);
+  compactor_.Schedule();
+  return {};
+}
+
+Result<void> Engine::Sync() {
+  FIRN_TRY(CheckOpen());
+  if (setup_.options.wal) {
+    return write_path_.Sync();
+  }
+  if (setup_.options.in_memory) {
+    return {};
+  }
+  Result<FlushResult> flushed = Flush();
+  return flushed ? Result<void>() : Result<void>(std::move(flushed).error());
+}
+
+Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
+  FIRN_TRY(CheckReadable(options.snapshot));
+  return read_path_.Get(key, options);
+}
+
+Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
+                                                      const Snapshot* snapshot) const {
+  FIRN_TRY(CheckReadable(snapshot));
+  return read_path_.GetInMemory(key, snapshot);
+}
+
+Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
+                                                     const ReadOptions& options) const {
+  if (!IsOpen() || options.snapshot != nullptr) [[unlikely]] {
+    FIRN_TRY(CheckReadable(options.snapshot));
+  }
+  return read_path_.GetPinned(key, options);
+}
+
+Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
+    std::span<const std::string_view> keys, const ReadOptions& options) const {
+  FIRN_TRY(CheckReadable(options.snapshot));
+  return read_path_.MultiGet(keys, options);
+}
+
+Iterator Engine::NewIterator(const ScanOptions& options) const {
+  return Iterator(NewSequencedIterator(options));
+}
+
+std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
+    const ScanOptions& options) const {
+  return read_path_.NewIterator(options, CheckReadable(options.snapshot));
+}
+
+Snapshot Engine::TakeSnapshot() const {
+  return Snapshot(std::make_shared<internal::SnapshotHandle>(shared_from_this(), snapshots_));
+}
+
+std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
+  const std::optional<SequenceNumber> taken = snapshots_.TakePast(sequence);
+  if (!taken) {
+    return std::nullopt;
+  }
+  return Snapshot(
+      std::make_shared<internal::SnapshotHandle>(shared_from_this(), snapshots_, *taken));
+}
+
+void Engine::SetRetention(Retention retention) {
+  snapshots_.SetRetention(std::move(retention));
+  compactor_.Schedule();  // What is forgotten may go.
+}
+
+Result<Keyspaces::Reference> Engine::OpenKeyspace(std::string_view name) {
+  FIRN_TRY(CheckOpen());
+  return keyspaces_.Open(*this, name);
+}
+
+Result<void> Engine::SetKeyspaceOptions(std::string_view name, const KeyspaceOptions& options) {
+  FIRN_TRY(CheckOpen());
+  return keyspaces_.SetOptions(*this, name, options);
+}
+
+Result<void> Engine::DropKeyspace(std::string_view name) {
+  FIRN_TRY(CheckOpen());
+  return keyspaces_.Drop(*this, name);
+}
+
+std::unique_ptr<internal::DatabaseIterator> Engine::NewScopedIterator(const ScanOptions& options,
+                                                                      ScanScope scope,
+                                                                      Result<void> usable) const {
+  return read_path_.NewIterator(
+      options, usable ? CheckReadable(options.snapshot) : std::move(usable), scope);
+}
+
+Result<std::optional<std::string>> Engine::GetIn(const std::shared_ptr<const View>& view,
+                                                 std::string_view key, const Snapshot& snapshot,
+                                                 ReadSet& reads) const {
+  FIRN_TRY(CheckReadable(&snapshot));
+  return read_path_.GetIn(*view, key, {snapshot.sequence()}, reads);
+}
+
+std::unique_ptr<internal::DatabaseIterator> Engine::NewIteratorIn(std::shared_ptr<const View> view,
+                                                                  const ScanOptions& options,
+                                                                  ScanScope scope,
+                                                                  Result<void> usable) const {
+  return read_path_.NewIteratorIn({.lock = LockReference(), .view = std::move(view)}, options,
+                                  usable ? CheckReadable(options.snapshot) : std::move(usable),
+                                  scope);
+}
+
+Result<FlushResult> Engine::Flush() {
+  FIRN_TRY(CheckOpen());
+  FIRN_TRY_ASSIGN(const std::uint64_t ticket, write_path_.Freeze());
+  return flusher_.Await(ticket);
+}
+
+Result<CompactionResult> Engine::CompactRange(const ScanOptions& options) {
+  FIRN_TRY(CheckOpen());
+  FIRN_TRY_ASSIGN(const std::optional<KeyRange> range, RangeOf(options));
+  return compactor_.Run([this, &range]() -> Result<std::optional<CompactionPlan>> {
+    if (!CurrentViewReference()->active->empty()) {
+      FIRN_TRY(Flush());
+    }
+    return PlanRange(*CurrentViewReference()->version, range);
+  });
+}
+
+Result<CompactionResult> Engine::CompactLevel(int level) {
+  FIRN_TRY(CheckOpen());
+  if (level < 0 || level + 1 >= kLevelCount) {
+    return Error{ErrorCode::kInvalidArgument, "level " + std::to_string(level) +
+                                                  " cannot be compacted, 0 to " +
+                                                  std::to_string(kLevelCount - 2) + " can"};
+  }
+  return compactor_.Run([this, level]() -> Result<std::optional<CompactionPlan>> {
+    return PlanLevel(*CurrentViewReference()->version, level);
+  });
+}
+
+Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
+  FIRN_TRY(CheckOpen());
+  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
+  return EstimateOf(*CurrentViewReference(), bounds);
+}
+
+AppliedPoint Engine::Applied() const { return CurrentViewReference()->version->applied(); }
+
+Result<void> Engine::NoteApplied(AppliedPoint applied) {
+  FIRN_TRY(CheckOpen());
+  FIRN_CHECK(!setup_.options.wal);
+  return write_path_.NoteApplied(std::move(applied));
+}
+
+}  // namespace firn

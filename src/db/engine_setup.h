@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a database is opened with. Constant while it is open.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/clock.h"
+#include "db/compaction/picker.h"
+#include "db/compaction/retention.h"
+#include "db/format/codecs.h"
+#include "db/format/merge_registry.h"
+#include "db/version/catalog.h"
+#include "env/file_system.h"
+#include "env/scheduler.h"
+#include "firn/options.h"
+
+namespace firn {
+
+// The seams a database runs on.
+struct Environment {
+  std::shared_ptr<FileSystem> files;
+  std::shared_ptr<Scheduler> scheduler;
+  std::uint64_t seed = 0;                                      // Of everything random: table ids.
+  std::uint64_t manifest_bytes_max = Catalog::kRollOverBytes;  // See there; tests make it small.
+  // What is kept of the past, by the state of the replica whose store it is. Asked when it is
+  // opened, before any merge, and for each state that comes to tables: `since` and what is
+  // forgotten never go back, nor does the prefix change. Null: nothing is kept.
+  std::function<Result<Retention>(const AppliedPoint& applied)> retention{};
+  bool logs_events = false;  // In the directory, for people.
+  // Where checkpoints and backups go. Null: to `files`.
+  std::shared_ptr<FileSystem> copies{};
+  // Called after every change of the tree, before the next one. Tests check the tree in it.
+  std::function<void(const Version& version, const VersionEdit& change)> after_change{};
+  MergeOperators merge_operators{};
+};
+
+// Options that may change while the database is open.
+struct LiveOptions {
+  explicit LiveOptions(const Options& options)
+      : durability(options.durability),
+        auto_compaction(options.auto_compaction),
+        compact_when_idle(options.compact_when_idle),
+        background_bytes_per_second(options.background_bytes_per_second) {}
+
+  std::atomic<Durability> durability;
+  std::atomic<bool> auto_compaction;
+  std::atomic<bool> compact_when_idle;
+  std::atomic<std::uint64_t> background_bytes_per_second;
+};
+
+struct EngineSetup {
+  Environment environment;
+  std::string directory;
+  Options options;
+  LevelLimits limits;  // Of the options.
+  std::shared_ptr<KeyspaceCodecs> codecs = std::make_shared<KeyspaceCodecs>();
+  std::shared_ptr<LiveOptions> live = std::make_shared<LiveOptions>(options);
+  // Null if the program has no merge function.
+  std::shared_ptr<MergeRegistry> merges =
+      MergeRegistry::Create(options.callbacks.merge, environment.merge_operators);
+
+  FileSystem& files() const { return *environment.files; }
+  const std::shared_ptr<FileSystem>& copies() const {
+    return environment.copies != nullptr ? environment.copies : environment.files;
+  }
+  Scheduler& scheduler() const { return *environment.scheduler; }
+  std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
+  std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }
+  // For a Backoff; 0 where the file system does not tell.
+  std::uint64_t FreeBytes() const { return files().FreeBytes(directory).value_or(0); }
+};
+
+}  // namespace firn

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/flusher.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/epoch.h"
+#include "base/propagate.h"
+#include "db/compaction/merge_helper.h"
+#include "db/compaction/version_filter.h"
+#include "db/flush_cut.h"
+#include "db/format/value_source.h"
+#include "db/version/table_output.h"
+
+namespace firn {
+
+TableInfo InfoOf(const TableMeta& table) {
+  return {.name = Describe(table.name),
+          .size_bytes = table.bytes(),
+          .entries = table.properties.entry_count,
+          .min_key = table.properties.smallest_key,
+          .max_key = table.properties.largest_key};
+}
+
+void Flusher::Schedule() {
+  if (backoff_.IsDue(setup_.Now())) {
+    task_.Schedule();
+  }
+}
+
+void Flusher::LookForSpace() {
+  if (backoff_.waiting()) {
+    backoff_.NoteFree(setup_.Now(), setup_.FreeBytes());
+  }
+}
+
+std::optional<FrozenMemtable> Flusher::Next() const {
+  if (stopped_ || health_.stopped() || !backoff_.IsDue(setup_.Now())) {
+    return std::nullopt;
+  }
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  const auto& newest_first = view->frozen_newest_first;
+  const auto next = std::find_if(
+      newest_first.rbegin(), newest_first.rend(),
+      [begun = begun_ticket_](const FrozenMemtable& frozen) { return frozen.ticket > begun; });
+  return next == newest_first.rend() ? std::nullopt : std::optional(*next);
+}
+
+std::optional<FrozenMemtable> Flusher::TakeNext() {
+  MutexLock lock(mutex_);
+  std::optional<FrozenMemtable> next = Next();
+  if (next) {
+    begun_ticket_ = next->ticket;
+    ++begun_;
+  }
+  return next;
+}
+
+void Flusher::WritePending() {
+  while (std::optional<FrozenMemtable> next = TakeNext()) {
+    const std::uint64_t ticket = next->ticket;
+    Result<Written> written = Write(*std::move(next));
+    if (!written) {
+      GiveUp(ticket, written.error());
+      continue;
+    }
+    // Tasks can be copied, what is written cannot.
+    auto shared = std::make_shared<Written>(*std::move(written));
+    setup_.scheduler().Submit(
+        Lane::kSync, [this, shared = std::move(shared)] { SyncAndShow(std::move(*shared)); });
+  }
+}
+
+// The references of this thread may still be to the View before the memtable was frozen, in which
+// there may be none.
+bool Flusher::IsOldest(std::uint64_t ticket) const {
+  const EpochGuard guard;
+  return tree_.view().Peek()->frozen_newest_first.back().ticket == ticket;
+}
+
+void Flusher::SyncAndShow(Written written) {
+  const std::uint64_t ticket = written.frozen.ticket;
+  if (!IsOldest(ticket)) {  // The one before has failed.
+    written.tables.clear();
+    MutexLock lock(mutex_);
+    --begun_;
+    changed_.NotifyAll();
+    return;
+  }
+  const std::uint64_t writes_before = WritesSoFar();
+  Result<FlushResult> flushed = Install(std::move(written));
+  if (NobodyWritesSince(writes_before)) {
+    memory_.ReleaseSpareChunks();  // While there is work going on anyway.
+  }
+  if (!flushed) {
+    GiveUp(ticket, flushed.error());
+    return;
+  }
+  health_.NoteSpace();
+  if (backoff_.waiting()) {
+    backoff_.NoteSuccess();
+    Schedule();  // What found no space meanwhile; ticks do it only while health knows of that.
+  }
+  MutexLock lock(mutex_);
+  if (auto found = expected_.find(ticket); found != expected_.end()) {
+    found->second = *std::move(flushed);
+  }
+  --begun_;
+  changed_.NotifyAll();
+}
+
+// The memtable is to be begun again, and with it those after it.
+void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
+  backoff_.NoteFailure(setup_.Now(), setup_.FreeBytes());
+  MutexLock lock(mutex_);
+  begun_ticket_ = std::min(begun_ticket_, ticket - 1);
+  NoteFailure(
+      error);  // Last: a flush that succeeds after this finds the rest, and begins it again.
+  --begun_;
+  changed_.NotifyAll();
+}
+
+// Whoever writes as fast as possible does while a table is synced, or waits for merges or for us.
+bool Flusher::NobodyWritesSince(std::uint64_t writes) const {
+  MutexLock lock(mutex_);
+  return WritesSoFar() == writes && !controller_.under_pressure() && writers_waiting_ == 0;
+}
+
+std::uint64_t Flusher::WritesSoFar() const { return writes_.load(std::memory_order_relaxed); }
+
+// A flush reads memory alone: what fails is writing, whatever the error, as when the directory is
+// gone. Nobody may wait for a flush that only an error of another kind would end.
+void Flusher::NoteFailure(const Error& error) {
+  if (error.code == ErrorCode::kNoSpace) {
+    health_.NoteFailure(error);
+  } else {
+    health_.Stop(error);
+  }
+}
+
+Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
+  const auto start = setup_.Now();
+  Readers readers = snapshots_.CurrentReaders();
+  RangeSet range_tombstones =
+      RangeSet::Of(frozen.memtable->ranges().All(), readers.SequencesOfRanges());
+  FIRN_TRY_ASSIGN(std::vector<UnsyncedTable> tables,
+                  WriteTables(frozen, readers, range_tombstones));
+  frozen.memtable.reset();
+  return Written{.frozen = std::move(frozen),
+                 .tables = std::move(tables),
+                 .range_tombstones = std::move(range_tombstones),
+                 .readers = std::move(readers),
+                 .start = start};
+}
+
+Result<FlushResult> Flusher::Install(Written written) {
+  FIRN_TRY(KeepFiles(written.tables));
+  const TableMeta& first = written.tables.front().meta;
+  FlushResult result{.table = InfoOf(first), .filter_bits = first.properties.filter_bits};
+  std::uint64_t bytes = 0;
+  TreeChange change{
+      .edit = {}, .drops_oldest_frozen = true, .oldest_readable = written.readers.latest()};
+  for (UnsyncedTable& table : written.tables) {
+    bytes += table.meta.bytes();
+    change.edit.added.push_back({.level = 0, .table = std::move(table.meta)});
+  }
+  change.edit.range_tombstones = std::move(written.range_tombstones);
+  change.edit.readers = written.readers.SequencesOfRanges();
+  change.edit.last_sequence = written.frozen.last_sequence;
+  DropOldEmptyTables(change.edit);
+  if (setup_.options.wal) {
+    change.edit.min_wal = written.frozen.next_wal;
+  } else {
+    change.edit.applied_index = written.frozen.applied.index;
+    change.edit.replica_state = std::move(written.frozen.applied.state);
+  }
+  FIRN_TRY(tree_.Install(change));
+  Add(counters_.flushes, 1);
+  Add(counters_.bytes_written, bytes);
+  const auto now = setup_.Now();
+  controller_.NoteFlushed(
+      {.bytes_written = bytes, .took = now - std::max(written.start, last_shown_)});
+  last_shown_ = now;
+  events_.Report({.kind = Event::Kind::kFlushed,
+                  .text = InMebibytes(bytes) + " to " + result.table.name,
+                  .bytes = bytes,
+                  .took = now - written.start});
+  return result;
+}
+
+// All or none.
+Result<void> Flusher::KeepFiles(std::vector<UnsyncedTable>& tables) const {
+  Result<void> result;
+  for (UnsyncedTable& table : tables) {
+    result = table.file.Keep();
+    if (!result) {
+      break;
+    }
+  }
+  if (result) {
+    result = setup_.files().SyncDirectory(setup_.directory);
+  }
+  if (!result) {
+    // The failure matters more than one met in clearing up. What is open goes by itself.
+    for (const UnsyncedTable& table : tables) {
+      if (!table.file.is_open()) {
+        static_cast<void>(setup_.files().Delete(tree_.PathOf(table.meta.name)));
+      }
+    }
+  }
+  return result;
+}
+
+// Tables without entries are there to be looked at; only the last few are.
+void Flusher::DropOldEmptyTables(VersionEdit& edit) const {
+  constexpr std::size_t kEmptyTablesMax = 8;
+  const std::shared_ptr<const View> view = tree_.view().Get();
+  const TableList& empty = view->version->empty_tables();
+  for (std::size_t i = 0; i + kEmptyTablesMax <= empty.size(); ++i) {
+    edit.removed.push_back({.level = 0, .table = empty[i]->meta().name, .may_be_gone = true});
+  }
+}
+
+Result<std::vector<UnsyncedTable>> Flusher::WriteTables(const FrozenMemtable& frozen,
+                                                        const Readers& readers,
+                                                        const RangeSet& range_tombstones) const {
+  std::vector<UnsyncedTable> tables;
+  const std::uint64_t entries = frozen.memtable->entry_count();
+  const bool is_one_table = IsExpected(frozen.ticket);
+  FlushCut cut(entries);
+  TableOutput::Setup setup = tree_.output_setup();
+  setup.clean_up_to = readers.SeenByAll(range_tombstones.newest());
+  TableOutput output(setup);
+  FIRN_TRY(output.Begin(0, entries));
+  VersionFilter filter(readers, range_tombstones);
+  MergeHelper fold(setup_.merges.get(), setup_.UnixNow(), [&](const Entry& entry) {
+    return entry.value.size() < kLargeValueBytes
+               ? output.Add(entry)
+               : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+  });
+  for (Memtable::Scan scan(*frozen.memtable); scan.valid(); scan.Next()) {
+    const Entry entry = scan.entry();
+    if (fold.has_pending() && entry.key != fold.key()) {
+      FIRN_TRY(fold.FinishKey(false));
+    }
+    if (cut.Before(entry.key, entry.sequence) && !is_one_table) [[unlikely]] {
+      FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
+      tables.push_back(std::move(table));
+      FIRN_TRY(output.Begin(0, entries));
+    }
+    if (!filter.Keep(entry, [](std::string_view) { return false; })) {
+      continue;
+    }
+    if (entry.value.size() >= kLargeValueBytes) {
+      FIRN_TRY(fold.WritePending());
+      // The memtable outlives the output.
+      FIRN_TRY(output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
+    } else if (entry.kind == Kind::kMerge || fold.has_pending()) {
+      FIRN_TRY(fold.AddEntry(entry, filter.stripe()));
+    } else {
+      FIRN_TRY(output.Add(entry));
+    }
+  }
+  if (fold.has_pending()) {
+    FIRN_TRY(fold.FinishKey(false));
+  }
+  FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
+  tables.push_back(std::move(table));
+  return tables;
+}
+
+void Flusher::Expect(std::uint64_t ticket) {
+  MutexLock lock(mutex_);
+  expected_[ticket] = std::nullopt;
+}
+
+void Flusher::Forget(std::uint64_t ticket) {
+  MutexLock lock(mutex_);
+  expected_.erase(ticket);
+}
+
+Result<FlushResult> Flusher::Await(std::uint64_t ticket) {
+  MutexLock lock(mutex_);
+  setup_.scheduler().Wait(mutex_, changed_, [this, ticket]() FIRN_REQUIRES(mutex_) {
+    return expected_.at(ticket).has_value() || stopped_ || !WhyNot();
+  });
+  const auto found = expected_.find(ticket);
+  std::optional<FlushResult> result = std::move(found->second);
+  expected_.erase(found);
+  if (result) {
+    return *std::move(result);
+  }
+  FIRN_TRY(WhyNot());
+  return Error{ErrorCode::kClosed, "the database was closed while it flushed"};
+}
+
+Result<void> Flusher::AwaitFewerThan(std::size_t count) {
+  MutexLock lock(mutex_);
+  auto is_few = [this, count] { return tree_.view().Get()->frozen_newest_first.size() < count; };
+  ++writers_waiting_;
+  setup_.scheduler().Wait(mutex_, changed_, [this, &is_few]() FIRN_REQUIRES(mutex_) {
+    return is_few() || stopped_ || !WhyNot();
+  });
+  --writers_waiting_;
+  return is_few() ? Result<void>() : WhyNot();
+}
+
+void Flusher::AwaitRunning() {
+  task_.Await();
+  MutexLock lock(mutex_);
+  setup_.scheduler().Wait(mutex_, changed_, [this]() FIRN_REQUIRES(mutex_) { return begun_ == 0; });
+}
+
+// Whoever flushes by hand is told of one table.
+bool Flusher::IsExpected(std::uint64_t ticket) const {
+  MutexLock lock(mutex_);
+  return expected_.contains(ticket);
+}
+
+Result<void> Flusher::WhyNot() const {
+  FIRN_TRY(health_.CheckWritable());
+  if (auto no_space = health_.no_space()) {
+    return *std::move(no_space);
+  }
+  return {};
+}
+
+void Flusher::Stop() {
+  {
+    MutexLock lock(mutex_);
+    stopped_ = true;
+    changed_.NotifyAll();
+  }
+  task_.Stop();
+  AwaitRunning();
+}
+
+}  // namespace firn

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the engine stores: versions of keys. Every write makes one, ordered by a sequence number. A
+// key's newest version at or below a reader's sequence is what the reader sees; a tombstone there
+// means absent. Everywhere in the engine entries are ordered by key ascending, then sequence
+// descending, so that the first entry found for a key is its newest.
+#pragma once
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "base/hash.h"
+#include "base/strong_id.h"
+#include "firn/limits.h"
+
+namespace firn {
+
+// Stored in the log, in tables and in memtables. Numbers are for ever; the reserved ones are
+// refused by name until a version gives them meaning.
+enum class Kind : std::uint8_t {
+  kDelete = 0,
+  kPut = 1,
+  kRangeDelete = 2,    // In the log alone: of [key, value). See db/format/range_tombstone.h.
+  kMerge = 3,          // Its value is an operand: db/format/operand.h.
+  kPutWithExpiry = 4,  // db/format/expiry.h
+  kReservedBlobReference = 5,
+  kMergeWithTimes = 6,  // In the log alone: kMerge whose operand has times, for earlier versions.
+};
+
+// Whether a memtable or table can hold such an entry.
+constexpr bool IsOfEntries(Kind kind) {
+  return kind <= Kind::kPutWithExpiry && kind != Kind::kRangeDelete;
+}
+
+// A value with what the engine puts before it: when it ends, or the operation that wrote it.
+inline constexpr std::size_t kStoredValueBytesMax = kValueBytesMax + kKeyBytesMax + 64;
+
+// One version of a key. The views belong to whoever gave the entry.
+struct Entry {
+  std::string_view key;
+  SequenceNumber sequence;
+  Kind kind = Kind::kPut;
+  std::string_view value;  // Empty for a tombstone.
+};
+
+// A point read: one key as of one sequence. The hash is computed once and serves every filter.
+struct Lookup {
+  Lookup(std::string_view user_key, SequenceNumber as_of)
+      : key(user_key), sequence(as_of), reader(as_of), hash(Hash64(user_key)) {}
+  // Of the same reader, for versions that are older than this one.
+  Lookup Before(SequenceNumber version) const {
+    Lookup older = *this;
+    older.sequence = {version.value - 1};
+    return older;
+  }
+
+  // With versions up to this one alone.
+  Lookup Within(SequenceNumber newest) const {
+    Lookup within = *this;
+    within.sequence = sequence < newest ? sequence : newest;
+    return within;
+  }
+
+  std::string_view key;
+  SequenceNumber sequence;
+  SequenceNumber reader;  // What range tombstones are seen by.
+  std::uint64_t hash;
+};
+
+// What one source knows of a key: the newest version it holds for the lookup, or nothing.
+struct KeyState {
+  SequenceNumber sequence;
+  Kind kind = Kind::kPut;
+  std::string_view value;
+};
+using Found = std::optional<KeyState>;
+
+// Receives one version of a key. Returns the sequence below which to continue, or 0 to stop.
+using VersionVisitor = std::function<SequenceNumber(const KeyState& version)>;
+
+// Walks one sorted source in both directions as one reader sees it: each key once, with its newest
+// version at or below the reader's sequence (given when the cursor is made), tombstones included;
+// keys that have no such version are skipped. A cursor over a table may read from disk when it
+// moves; a failure leaves it not valid and shows in its status(). Keys and values hold until the
+// next move. Not thread-safe.
+template <typename C>
+concept VisibleCursor = requires(C cursor, const C& constant, std::string_view key) {
+  cursor.SeekToFirst();
+  cursor.SeekToLast();
+  cursor.Seek(key);         // First key >= `key`.
+  cursor.SeekForPrev(key);  // Last key <= `key`.
+  cursor.Next();
+  cursor.Prev();
+  { constant.valid() } -> std::convertible_to<bool>;
+  { constant.key() } -> std::convertible_to<std::string_view>;
+  { constant.state() } -> std::convertible_to<KeyState>;
+};
+
+}  // namespace firn

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/keyspaces.h"
+
+#include <optional>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/printable.h"
+#include "base/propagate.h"
+#include "db/change_log.h"
+#include "db/engine.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+// Of the row with the next number, which has the empty name.
+constexpr std::uint32_t kFirstNumber = 1;
+
+std::string RowKey(std::string_view name) { return KeyspacePrefix(0).append(name); }
+
+// What a row says of a keyspace (docs/format/keyspaces.md).
+struct Row {
+  std::uint32_t number = 0;
+  std::int64_t expire_after_ms = 0;
+  std::optional<Compression> compression{};
+};
+
+enum class Field : std::uint8_t { kExpireAfter = 1, kCompression = 2 };
+
+std::string Encode(const Row& row) {
+  std::string value;
+  PutVarint(value, row.number);
+  if (row.expire_after_ms > 0) {
+    value.push_back(static_cast<char>(Field::kExpireAfter));
+    PutVarint(value, static_cast<std::uint64_t>(row.expire_after_ms));
+  }
+  if (row.compression) {
+    value.push_back(static_cast<char>(Field::kCompression));
+    PutVarint(value, static_cast<std::uint64_t>(*row.compression));
+  }
+  return value;
+}
+
+Result<std::optional<Row>> ReadRow(const Engine& engine, std::string_view name) {
+  FIRN_TRY_ASSIGN(const TracedRead read, engine.Get(RowKey(name), {}));
+  if (!read.value) {
+    return std::optional<Row>();
+  }
+  const Error wrong{ErrorCode::kCorruption,
+                    "keyspace \"" + Printable(name, 64) + "\": what is said of it has no sense"};
+  Decoder in(*read.value);
+  const std::uint64_t number = in.Varint();
+  if (!in.ok() || number == 0 || number >= kChangesNumber) {
+    return wrong;
+  }
+  Row row{.number = static_cast<std::uint32_t>(number)};
+  while (!in.done()) {
+    const auto field = static_cast<Field>(in.Little<std::uint8_t>());
+    const std::uint64_t value = in.Varint();
+    if (!in.ok()) {
+      return wrong;
+    }
+    if (field == Field::kExpireAfter) {
+      row.expire_after_ms = static_cast<std::int64_t>(value);
+    } else if (field == Field::kCompression && value <= 2) {
+      row.compression = static_cast<Compression>(value);
+    } else {
+      return Error{ErrorCode::kUnsupported,
+                   "keyspace \"" + Printable(name, 64) + "\": needs a newer version"};
+    }
+  }
+  return std::optional(row);
+}
+
+Error NoSuchKeyspace(std::string_view name) {
+  return {ErrorCode::kNotFound, "keyspace \"" + Printable(name, 64) + "\" does not exist"};
+}
+
+Result<void> WriteTo(Engine& engine, const std::string& operations) {
+  CommitRequest request;
+  request.operations = operations;
+  return engine.Write(request, {});
+}
+
+}  // namespace
+
+Error DroppedKeyspace(const internal::Keyspace& keyspace) {
+  return {ErrorCode::kNotFound, "keyspace \"" + Printable(keyspace.name, 64) + "\" was dropped"};
+}
+
+void Keyspaces::LookFor(const Engine& engine) {
+  ScanOptions options;
+  options.prefix = kKeyspaceMark;
+  const auto rows = engine.NewSequencedIterator(options);
+  rows->SeekToFirst();
+  const bool are_coming = engine.options().keep_changes_for.count() > 0;
+  exist_.store(rows->valid() || !rows->status() || are_coming, std::memory_order_release);
+  if (rows->valid()) {
+    for (const std::string& name : Names(engine).value_or(std::vector<std::string>())) {
+      const auto row = ReadRow(engine, name);
+      if (row && *row && merges_ != nullptr) {
+        merges_->BindKeyspace((*row)->number, name);
+      }
+      if (row && *row && (*row)->compression) {
+        codecs_.Set((*row)->number, *(*row)->compression);
+      }
+    }
+  }
+}
+
+Result<Keyspaces::Reference> Keyspaces::Open(Engine& engine, std::string_view name) {
+  if (name.empty() || name.size() > kKeyBytesMax - kKeyspacePrefixBytes) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "keyspace name of " + std::to_string(name.size()) + " bytes, allowed are 1 to " +
+                     std::to_string(kKeyBytesMax - kKeyspacePrefixBytes)};
+  }
+  MutexLock lock(mutex_);
+  if (const auto found = opened_.find(name); found != opened_.end()) {
+    return found->second;
+  }
+  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine, name));
+  if (!row) {
+    if (engine.options().read_only) {
+      return NoSuchKeyspace(name);
+    }
+    FIRN_TRY_ASSIGN(const std::uint32_t number, Create(engine, name));
+    row = Row{.number = number};
+  }
+  if (merges_ != nullptr) {
+    merges_->BindKeyspace(row->number, name);
+  }
+  auto keyspace = std::make_shared<internal::Keyspace>(std::string(name), row->number);
+  keyspace->expire_after_ms = row->expire_after_ms;
+  opened_.emplace(name, keyspace);
+  return keyspace;
+}
+
+Result<std::uint32_t> Keyspaces::Create(Engine& engine, std::string_view name) {
+  FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(engine, ""));
+  const std::uint32_t number = next ? next->number : kFirstNumber;
+  if (number + 1 >= kChangesNumber) {
+    return Error{ErrorCode::kUnsupported, "no number is left for another keyspace"};
+  }
+  exist_.store(true, std::memory_order_release);
+  std::string operations;
+  EncodePut(operations, RowKey(""), Encode(Row{.number = number + 1}));
+  EncodePut(operations, RowKey(name), Encode(Row{.number = number}));
+  FIRN_TRY(WriteTo(engine, operations));
+  return number;
+}
+
+Result<void> Keyspaces::SetOptions(Engine& engine, std::string_view name,
+                                   const KeyspaceOptions& options) {
+  FIRN_TRY_ASSIGN(const Reference keyspace, Open(engine, name));
+  MutexLock lock(mutex_);
+  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine, name));
+  if (!row) {
+    return NoSuchKeyspace(name);
+  }
+  const std::string before = Encode(*row);
+  if (options.expire_after) {
+    row->expire_after_ms = options.expire_after->count();
+  }
+  row->compression = options.compression ? options.compression : row->compression;
+  if (Encode(*row) != before) {
+    std::string operations;
+    EncodePut(operations, RowKey(name), Encode(*row));
+    FIRN_TRY(WriteTo(engine, operations));
+  }
+  keyspace->expire_after_ms = row->expire_after_ms;
+  if (row->compression) {
+    codecs_.Set(row->number, *row->compression);
+  }
+  return {};
+}
+
+Result<void> Keyspaces::Drop(Engine& engine, std::string_view name) {
+  MutexLock lock(mutex_);
+  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(engine, name));
+  if (!row || name.empty()) {
+    return NoSuchKeyspace(name);
+  }
+  const auto opened = opened_.find(name);
+  if (opened != opened_.end()) {
+    opened->second->is_dropped.store(true, std::memory_order_seq_cst);
+  }
+  std::string operations;
+  EncodeDelete(operations, RowKey(name));
+  EncodeRangeDelete(operations, KeyspacePrefix(row->number), KeyspacePrefix(row->number + 1));
+  if (Result<void> written = WriteTo(engine, operations); !written) {
+    if (opened != opened_.end()) {
+      opened->second->is_dropped.store(false, std::memory_order_seq_cst);
+    }
+    return written;
+  }
+  if (opened != opened_.end()) {
+    opened_.erase(opened);
+  }
+  return {};
+}
+
+// Of a keyspace that was dropped nothing is left to ask about, as soon as merges know of it.
+FilterVerdict Keyspaces::Filter(const Engine& engine, std::string_view key,
+                                std::string_view value) {
+  const EntryFilter& filter = engine.options().callbacks.filter;
+  if (!IsOfKeyspaces(key)) {
+    return filter("", key, value);
+  }
+  const std::uint32_t number = NumberOf(key);
+  if (number == 0) {
+    return {};
+  }
+  const std::string name = NameOf(engine, number);
+  return name.empty() ? FilterVerdict{} : filter(name, key.substr(kKeyspacePrefixBytes), value);
+}
+
+std::string Keyspaces::NameOf(const Engine& engine, std::uint32_t number) {
+  MutexLock lock(names_mutex_);
+  auto name = names_.find(number);
+  if (name == names_.end()) {
+    for (const std::string& known : Names(engine).value_or(std::vector<std::string>())) {
+      if (const auto row = ReadRow(engine, known); row && *row) {
+        names_[(*row)->number] = known;
+      }
+    }
+    name = names_.try_emplace(number).first;
+  }
+  return name->second;
+}
+
+Result<std::vector<std::string>> Keyspaces::Names(const Engine& engine) {
+  ScanOptions options;
+  options.prefix = KeyspacePrefix(0);
+  const auto rows = engine.NewSequencedIterator(options);
+  std::vector<std::string> names;
+  for (rows->SeekToFirst(); rows->valid(); rows->Next()) {
+    if (rows->key().size() > kKeyspacePrefixBytes) {
+      names.emplace_back(rows->key().substr(kKeyspacePrefixBytes));
+    }
+  }
+  FIRN_TRY(rows->status());
+  return names;
+}
+
+}  // namespace firn

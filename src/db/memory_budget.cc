@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/memory_budget.h"
+
+#include <algorithm>
+
+#include "sstable/block_memory.h"
+
+namespace firn {
+namespace {
+
+constexpr std::size_t kMergeShare = 32;
+constexpr std::size_t kMergesMax = 2;
+// What does not shrink with the budget: buffers of tables that are written, the parts of the log
+// that are mapped, and what the heaps of half a dozen threads keep. Of a budget below 36 MiB it is
+// set at a half, which is less than it is.
+constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
+// A memtable takes 9 KiB for its first entry, so smaller limits are held against its data.
+constexpr std::size_t kMemtableMemoryMin = std::size_t{16} << 10;
+
+// What neither memtables nor the cache may have.
+std::size_t SetAside(std::size_t budget) {
+  return std::min(kFixedBytes, budget / 2) + kMergesMax * (budget / kMergeShare);
+}
+
+// Reads need some cache to be of any use, however tight the budget.
+std::size_t CacheMin(std::size_t budget) { return budget / 8; }
+
+}  // namespace
+
+MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
+    : budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
+      cache_preparer_(
+          std::make_shared<RepeatingTask>(scheduler, Lane::kPrepare, block_memory::Prepare)),
+      cache_(std::make_shared<BlockCache>(budget() - options.memtable_bytes,
+                                          [preparer = cache_preparer_] { preparer->Schedule(); })),
+      chunks_(std::make_shared<ChunkPool>(options.memtable_bytes)),
+      memtable_bytes_(options.memtable_bytes) {}
+
+std::shared_ptr<Memtable> MemoryBudget::NewMemtable() const {
+  return std::make_shared<Memtable>(chunks_, memtable_bytes());
+}
+
+void MemoryBudget::SetMemtableBytes(std::size_t bytes) {
+  const std::size_t clamped = std::clamp<std::size_t>(bytes, 1, budget() / 4);
+  memtable_bytes_.store(clamped, std::memory_order_relaxed);
+  chunks_->SetMemtableBytes(clamped);
+}
+
+void MemoryBudget::Resize(std::size_t budget_bytes, std::size_t memtable_bytes) {
+  budget_.store(BudgetOf(budget_bytes, memtable_bytes), std::memory_order_relaxed);
+  SetMemtableBytes(memtable_bytes);
+  SizeCache();
+}
+
+bool MemoryBudget::IsFull(const Memtable& active) const {
+  const std::size_t limit = memtable_bytes();
+  if (active.empty()) {
+    return false;
+  }
+  if (limit >= kMemtableMemoryMin) {
+    return active.Fills(limit);
+  }
+  // The filter may still be that of a higher limit.
+  return active.data_bytes() >= limit ||
+         active.memory_bytes() - active.filter_bytes() >= kMemtableMemoryMin;
+}
+
+// What the active memtable will have taken when it is full.
+std::size_t MemoryBudget::MemtableMemory() const {
+  return std::max(memtable_bytes(), kMemtableMemoryMin);
+}
+
+std::size_t MemoryBudget::MemtablesMax() const {
+  const std::size_t share =
+      std::min(budget() / 4 * 3, budget() - SetAside(budget()) - CacheMin(budget()));
+  const std::size_t resident = std::min(cache_->resident_bytes(), share / 2);
+  return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
+}
+
+void MemoryBudget::SizeCache() { SizeCacheBeside(0); }
+
+void MemoryBudget::SizeCacheAhead(const Memtable& active) {
+  SizeCacheBeside(std::min(active.memory_bytes(), MemtableMemory()));
+}
+
+void MemoryBudget::SizeCacheBeside(std::size_t next_memtable_bytes) {
+  // The active memtable counts as full: it will be. What is kept for the next is part of that one.
+  const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
+  const std::size_t taken = MemtableMemory() + next + frozen_.Bytes() + SetAside(budget());
+  cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
+}
+
+std::size_t MemoryBudget::MergeReadBytes() const { return budget() / kMergeShare; }
+
+std::size_t MemoryBudget::MergeFilterBytes() const { return budget() / kMergeShare; }
+
+void MemoryBudget::ReleaseSpareMemory() {
+  cache_->ReleaseUnused();
+  chunks_->ReleaseSpareMemory();
+}
+
+}  // namespace firn

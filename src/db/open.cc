@@ -1,0 +1,480 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/open.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/hash.h"
+#include "base/propagate.h"
+#include "db/change_log.h"
+#include "db/directory_listing.h"
+#include "db/directory_lock.h"
+#include "db/insert_operation.h"
+#include "db/options_check.h"
+#include "db/original_files.h"
+#include "memtable/insertion.h"
+#include "wal/log_salvage.h"
+#include "wal/operations.h"
+
+namespace firn {
+
+// One opening, step by step.
+class Opener {
+ public:
+  Opener(Environment environment, const std::string& directory, const Options& options)
+      : setup_{.environment = std::move(environment),
+               .directory = directory,
+               .options = options,
+               .limits = LimitsOf(options)},
+        memory_(std::make_unique<MemoryBudget>(options, setup_.scheduler())),
+        tables_(std::make_shared<TableDirectory>(setup_.environment.files, directory,
+                                                 memory_->cache())) {}
+
+  Result<std::shared_ptr<Engine>> Run() {
+    Result<std::shared_ptr<Engine>> opened = Open();
+    if (opened || opened.error().code != ErrorCode::kCorruption || !setup_.options.wal) {
+      return opened;
+    }
+    return Error{
+        ErrorCode::kCorruption,
+        opened.error().context +
+            (setup_.options.read_only ? "; " : "; open it read-only to read the rest, or ") +
+            "'firn repair " + setup_.directory +
+            " --to NEW' makes a new database of all that can be read"};
+  }
+
+  std::shared_ptr<Engine> MakeClosed() {
+    catalog_ = Catalog::Fresh(setup_.environment.files, setup_.directory, tables_);
+    active_ = std::make_shared<Memtable>();
+    return MakeEngine();
+  }
+
+ private:
+  Result<std::shared_ptr<Engine>> Open() {
+    FIRN_TRY_ASSIGN(lock_, LockDirectory(files(), setup_.directory, setup_.options));
+    FIRN_TRY_ASSIGN(listing_, ListDirectory(files(), setup_.directory));
+    FIRN_TRY(RecoverCatalog());
+    if (!setup_.options.read_only) {
+      FIRN_TRY(CompareTables());
+    }
+    FIRN_TRY(ReplayIntoMemtables());
+    if (setup_.options.read_only) {
+      return StartEngine();
+    }
+    const bool skips = ChangeRetention().count() > 0 && !is_new_ && !catalog_->clean_end();
+    if (skips) {
+      last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
+    }
+    const std::chrono::seconds stored_retention = catalog_->change_retention();
+    FIRN_TRY(StartManifest());
+    FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, StartEngine());
+    // A full disk must not prevent opening: deletes free space.
+    if (Result<void> stored = PersistChangeLog(*engine, stored_retention, skips);
+        !stored && stored.error().code != ErrorCode::kNoSpace) {
+      return std::move(stored).error();
+    }
+    return engine;
+  }
+
+  // Changes in the log are retained as their writer asked, even if this opening does not ask.
+  std::chrono::seconds ChangeRetention() const {
+    return std::max(setup_.options.keep_changes_for, catalog_->change_retention());
+  }
+
+  // Flushes the rows of the change log that the next replay could not rebuild.
+  Result<void> PersistChangeLog(Engine& engine, std::chrono::seconds stored,
+                                bool has_skipped) const {
+    const std::chrono::seconds wanted = setup_.options.keep_changes_for;
+    if (has_skipped || (wanted < stored && engine.UnflushedBytes() > 0)) {
+      FIRN_TRY(engine.FlushActive());
+    }
+    if (wanted != stored) {
+      TreeChange change;
+      change.edit.change_retention = wanted;
+      FIRN_TRY(engine.tree_.Install(change));
+    }
+    return {};
+  }
+
+  FileSystem& files() { return setup_.files(); }
+
+  // A SUPER without one good slot, where there is neither table nor log, is what a crash left of
+  // making the database: its first slot is durable before the first of those files is made.
+  bool WasNeverMade() {
+    if (!listing_.has_super) {
+      return true;
+    }
+    if (!listing_.tables.empty() || !listing_.segments.empty()) {
+      return false;
+    }
+    const Result<SuperSlot> super = Superblock::Read(files(), setup_.directory);
+    return !super && super.error().code == ErrorCode::kCorruption;
+  }
+
+  Result<void> RecoverCatalog() {
+    is_new_ = WasNeverMade();
+    FIRN_TRY(is_new_ ? CreateCatalog() : ReadCatalog());
+    catalog_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
+    return {};
+  }
+
+  Result<void> ReadCatalog() {
+    if (setup_.options.error_if_exists) {
+      return Error{ErrorCode::kAlreadyExists, setup_.directory + ": there is a database"};
+    }
+    FIRN_TRY_ASSIGN(catalog_,
+                    Catalog::Recover(setup_.environment.files, setup_.directory, tables_));
+    for (const TableName& table : listing_.tables) {
+      catalog_->NoteExisting(table.number);
+    }
+    for (ManifestNumber manifest : listing_.manifests) {
+      catalog_->NoteExisting(manifest);
+    }
+    return {};
+  }
+
+  // SUPER is durable before the first log or table is made, so that without it there was never any
+  // data: a manifest alone is what a crash left of an earlier attempt.
+  Result<void> CreateCatalog() {
+    if (listing_.has_repair_mark) {
+      return Error{ErrorCode::kCorruption,
+                   setup_.directory +
+                       ": 'firn repair' was interrupted while it wrote here: delete "
+                       "the directory, and repair the original again"};
+    }
+    if (!listing_.tables.empty() || !listing_.segments.empty()) {
+      return Error{ErrorCode::kCorruption,
+                   setup_.directory + "/SUPER: missing, but there are tables or logs"};
+    }
+    if (!setup_.options.create_if_missing || setup_.options.read_only) {
+      return Error{ErrorCode::kNotFound, setup_.directory + ": no database in it"};
+    }
+    catalog_ = Catalog::Fresh(setup_.environment.files, setup_.directory, tables_);
+    for (ManifestNumber manifest : listing_.manifests) {
+      catalog_->NoteExisting(manifest);
+    }
+    return {};
+  }
+
+  // Those that are there with those that are live: none of these may be missing, and others are
+  // what a crash has left.
+  Result<void> CompareTables() {
+    std::vector<TableName> live;
+    live.reserve(listing_.tables.size());
+    catalog_->version()->ForEachTable(
+        [&live](int, const TableMeta& table) { live.push_back(table.name); });
+    std::ranges::sort(live);
+    std::ranges::sort(listing_.tables);
+    std::vector<TableName> missing;
+    std::ranges::set_difference(live, listing_.tables, std::back_inserter(missing));
+    if (!missing.empty()) {
+      return Error{ErrorCode::kCorruption, tables_->PathOf(missing.front()) + ": missing"};
+    }
+    std::ranges::set_difference(listing_.tables, live, std::back_inserter(orphans_));
+    return {};
+  }
+
+  // Replay never flushes: full memtables are frozen and left to the background.
+  Result<void> ReplayIntoMemtables() {
+    BeginReplay();
+    Result<ReplayReport> replay = ReplayLog(
+        files(), setup_.directory, {.min_live = catalog_->min_wal(), .segments = listing_.segments},
+        [this](const LogRecord& record) { return Replay(record.first, record.payload); });
+    if (replay) {
+      replay_ = *std::move(replay);
+    } else if (setup_.options.read_only && (replay.error().code == ErrorCode::kCorruption ||
+                                            replay.error().code == ErrorCode::kIo)) {
+      FIRN_TRY(ReplayUpToDamage());
+    } else {
+      return std::move(replay).error();
+    }
+    DrainReplayed();
+    FIRN_TRY(catalog_->RequireDurable(replay_.durable_manifest));
+    FIRN_TRY(CheckCleanEnd());
+    first_new_segment_ = std::max(replay_.largest_segment, catalog_->min_wal()).Next();
+    const bool has_unflushed = !active_->empty() || !frozen_.empty();
+    if (has_unflushed && !setup_.options.wal && !setup_.options.read_only) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "option wal is off, but the log of " + setup_.directory +
+                       " holds writes that are in no table: open it with wal on and flush"};
+    }
+    return {};
+  }
+
+  void BeginReplay() {
+    replayed_.clear();
+    insertions_.reset();
+    frozen_.clear();
+    active_ = memory_->NewMemtable();
+    insertions_.emplace(*active_);
+    last_sequence_ = catalog_->last_sequence();
+  }
+
+  // A state that the database was in: what came after the damage is newer, but not all of it is
+  // there. The keys that it names are noted.
+  Result<void> ReplayUpToDamage() {
+    BeginReplay();
+    OriginalFiles originals(setup_.environment.files);
+    auto not_shown = std::make_shared<NotShown>();
+    const LogReceiver receiver{
+        .apply = [this](const LogRecord& record) { return Replay(record.first, record.payload); },
+        .behind_gap =
+            [&not_shown](std::string_view payload) {
+              // Of a damaged record as many as make sense.
+              static_cast<void>(VisitOperations(payload, [&](const BatchOperation& operation) {
+                if (operation.kind == Kind::kRangeDelete) {
+                  const RangeTombstone range = operation.Tombstone(kSequenceMax);
+                  not_shown->ranges.Append(RangeSet::Of({range}, {}));
+                } else {
+                  not_shown->keys.insert(Hash64(operation.key));
+                }
+                return Result<void>();
+              }));
+            }};
+    FIRN_TRY_ASSIGN(
+        const SalvagedLog log,
+        SalvageLog(originals, setup_.directory,
+                   {.min_live = catalog_->min_wal(), .in_tables = last_sequence_}, receiver));
+    replay_.durable_manifest = log.durable_manifest;
+    const std::optional<CleanEnd>& end = catalog_->clean_end();
+    const bool has_all = end && end->last_sequence == last_sequence_;
+    if (!log.gaps.empty() && !has_all) {
+      not_shown->error = {ErrorCode::kCorruption,
+                          Describe(log.gaps.front()) + "; shown is the state before that"};
+      not_shown_ = std::move(not_shown);
+    }
+    return {};
+  }
+
+  // Closing noted what the log held: a copy may lack its newest segment, of which nothing else
+  // tells.
+  Result<void> CheckCleanEnd() {
+    const std::optional<CleanEnd>& end = catalog_->clean_end();
+    if (!end || end->last_sequence <= last_sequence_ || not_shown_ != nullptr) {
+      return {};
+    }
+    const bool is_there = std::ranges::binary_search(replay_.segments, end->segment);
+    Error error = {ErrorCode::kCorruption,
+                   "log " + WalFileName(end->segment) + (is_there ? ": cut short" : ": missing") +
+                       ", but the database was closed in good order with it: its last " +
+                       std::to_string(end->last_sequence.value - last_sequence_.value) +
+                       " writes are lost"};
+    if (!setup_.options.read_only) {
+      return error;
+    }
+    not_shown_ = std::make_shared<NotShown>(NotShown{.error = std::move(error)});
+    return {};
+  }
+
+  static constexpr std::size_t kReplayedBytes = std::size_t{64} << 10;
+
+  Result<void> Replay(SequenceNumber first, std::string_view operations) {
+    if (memory_->IsFull(*active_)) {
+      DrainReplayed();
+      Freeze();
+      insertions_.emplace(*active_);
+    }
+    const bool is_kept = operations.size() <= kReplayedBytes;
+    if (is_kept) {
+      operations = KeepReplayed(operations);
+    }
+    SequenceNumber next = first;
+    const SequenceNumber before = last_sequence_;
+    FIRN_TRY(
+        VisitOperations(operations, [this, &next](const BatchOperation& operation) -> Result<void> {
+          // What tables hold already is met again when a crash came between a flush and the release
+          // of its log segment.
+          if (next > last_sequence_) {
+            InsertOperation(operation, next, *insertions_, {.clock = setup_.scheduler().clock()});
+            last_sequence_ = next;
+          }
+          next = next.Next();
+          return {};
+        }));
+    if (ChangeRetention().count() > 0 && last_sequence_ > before) {
+      insertions_->Drain();
+      InsertChange(*active_, {first, last_sequence_, operations}, setup_.UnixNow(),
+                   ChangeRetention());
+    }
+    if (!is_kept) {
+      DrainReplayed();
+    }
+    return {};
+  }
+
+  // A copy of a record that holds until what comes of it is inserted, as a record itself does not.
+  std::string_view KeepReplayed(std::string_view operations) {
+    if (replayed_.size() + operations.size() > kReplayedBytes) {
+      DrainReplayed();
+    }
+    replayed_.reserve(kReplayedBytes);
+    const std::size_t begin = replayed_.size();
+    replayed_.append(operations);
+    return std::string_view(replayed_).substr(begin);
+  }
+
+  void DrainReplayed() {
+    insertions_->Drain();
+    replayed_.clear();
+  }
+
+  // Every opening begins a segment, and one that nothing fills would stay for ever. So those that
+  // hold nothing go at once, and those that hold little when a few have come together, or take
+  // much.
+  Result<void> StartManifest() {
+    constexpr std::size_t kSegmentsMax = 8;
+    const std::size_t segments = NeededSegments().size();
+    if (active_->empty() && frozen_.empty() && (SkipAppliedRangeDeletes() || segments > 0)) {
+      VersionEdit edit;
+      edit.min_wal = first_new_segment_;
+      edit.last_sequence = last_sequence_;  // Also of writes that have changed nothing.
+      return catalog_->StartManifestFrom(edit);
+    }
+    if (segments >= kSegmentsMax && !active_->empty()) {
+      Freeze();
+      frozen_.front().next_wal = first_new_segment_;
+    }
+    return catalog_->StartManifest();
+  }
+
+  // Checkpoints and backups of release 3a37f27 may record a last sequence below the range
+  // tombstones that their tables have applied. Returns whether this is one.
+  bool SkipAppliedRangeDeletes() {
+    const SequenceNumber recorded = last_sequence_;
+    catalog_->version()->ForEachTable([this](int, const TableMeta& table) {
+      last_sequence_ = std::max(last_sequence_, table.clean_up_to);
+    });
+    return last_sequence_ > recorded;
+  }
+
+  std::vector<WalNumber> NeededSegments() const {
+    std::vector<WalNumber> needed = replay_.segments;
+    std::erase_if(needed, [this](WalNumber segment) { return segment < catalog_->min_wal(); });
+    return needed;
+  }
+
+  void Freeze() {
+    // All segments stay until the memtable that is active after the replay has been flushed too:
+    // that one is frozen with the number of a segment newer than any of these.
+    memory_->NoteFrozen(active_);
+    frozen_.insert(frozen_.begin(), {.memtable = std::exchange(active_, memory_->NewMemtable()),
+                                     .ticket = next_ticket_++,
+                                     .next_wal = catalog_->min_wal(),
+                                     .last_sequence = last_sequence_,
+                                     .applied = {}});
+  }
+
+  std::shared_ptr<Engine> MakeEngine() {
+    auto view = std::make_shared<View>();
+    view->active = active_;
+    view->frozen_newest_first = std::move(frozen_);
+    view->version = catalog_->version();
+    view->oldest_readable = last_sequence_;
+    view->not_shown = std::move(not_shown_);
+    return {new Engine(setup_, std::move(memory_),
+                       {.tables = std::move(tables_),
+                        .catalog = std::move(catalog_),
+                        .view = std::move(view),
+                        .lock = std::move(lock_)}),
+            Engine::Ending()};
+  }
+
+  Result<std::shared_ptr<Engine>> StartEngine() {
+    const AppliedPoint applied = catalog_->version()->applied();
+    LogSetup log = SetupOfLog();
+    const std::vector<std::string> orphans = Orphans();
+    const std::shared_ptr<Engine> engine = MakeEngine();
+    Engine::Start start;  // Goes before the engine, of which the log asks things.
+    start.writing.last_sequence = last_sequence_;
+    start.writing.applied = applied;
+    start.writing.next_ticket = next_ticket_;
+    if (setup_.options.wal && !setup_.options.read_only) {
+      log.durable_manifest = [&tree = engine->tree_] { return tree.durable_position(); };
+      log.on_progress = [&preparer = engine->preparer_] { preparer.Schedule(); };
+      FIRN_TRY_ASSIGN(start.log, Log::Create(std::move(log)));
+    }
+    if (!setup_.options.read_only) {
+      // Only after everything above has succeeded, and before background work can change what is
+      // live.
+      for (const std::string& path : orphans) {
+        FIRN_TRY(files().Delete(path));
+      }
+    }
+    if (setup_.environment.retention) {
+      FIRN_TRY_ASSIGN(Retention retention, setup_.environment.retention(applied));
+      engine->snapshots_.SetRetention(std::move(retention));
+    }
+    engine->Begin(std::move(start));
+    return engine;
+  }
+
+  LogSetup SetupOfLog() {
+    constexpr std::uint64_t kFirstSegment = std::uint64_t{64} << 10;  // Many databases hold little.
+    constexpr std::uint64_t kSegmentMin = std::uint64_t{1} << 20;
+    constexpr std::uint64_t kSegmentMax = std::uint64_t{64} << 20;
+    return {.files = files(),
+            .directory = setup_.directory,
+            .segment_bytes =
+                std::clamp<std::uint64_t>(setup_.options.memtable_bytes, kSegmentMin, kSegmentMax),
+            .first_segment_bytes = kFirstSegment,
+            .way = setup_.options.wal_append,
+            .first_segment = first_new_segment_,
+            .predecessor = replay_.end,
+            .synced_position = replay_.synced_position,
+            .earlier_segments = NeededSegments(),
+            .durable_manifest = {}};
+  }
+
+  // Files of ours that nothing names any more.
+  std::vector<std::string> Orphans() const {
+    std::vector<std::string> paths;
+    paths.reserve(orphans_.size());
+    for (const TableName& table : orphans_) {
+      paths.push_back(tables_->PathOf(table));
+    }
+    const ManifestNumber current = catalog_->durable_position().manifest;
+    for (ManifestNumber manifest : listing_.manifests) {
+      if (manifest != current) {
+        paths.push_back(JoinPath(setup_.directory, ManifestFileName(manifest)));
+      }
+    }
+    for (WalNumber segment : listing_.segments) {
+      if (segment < catalog_->min_wal()) {
+        paths.push_back(JoinPath(setup_.directory, WalFileName(segment)));
+      }
+    }
+    return paths;
+  }
+
+  EngineSetup setup_;
+  std::unique_ptr<MemoryBudget> memory_;
+  std::shared_ptr<TableDirectory> tables_;
+  std::unique_ptr<Catalog> catalog_;
+  std::shared_ptr<const FileLock> lock_;
+  DirectoryListing listing_;
+  bool is_new_ = false;
+  std::vector<TableName> orphans_;  // Tables that are there and not live.
+  ReplayReport replay_;
+  WalNumber first_new_segment_;
+  std::shared_ptr<Memtable> active_;
+  std::optional<InsertionQueue> insertions_;  // Operations on their way into active_.
+  std::string replayed_;                      // The records that insertions_ points into.
+  std::vector<FrozenMemtable> frozen_;
+  std::shared_ptr<const NotShown> not_shown_;
+  SequenceNumber last_sequence_;
+  std::uint64_t next_ticket_ = 1;
+};
+
+Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
+                                        const Options& options) {
+  return Opener(std::move(environment), directory, options).Run();
+}
+
+std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
+  return Opener(std::move(environment), "", {}).MakeClosed();
+}
+
+}  // namespace firn

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/open_bulk_load.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/propagate.h"
+#include "db/format/expiry.h"
+#include "db/format/value_source.h"
+#include "sstable/table_scan.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+constexpr std::size_t kBatchBytes = std::size_t{64} << 20;
+
+// Where tables of this range belong whose entries all have `sequence`: as deep as there is nothing
+// in the way. Nothing: newer entries lie too deep for that.
+std::optional<int> LevelFor(const Version& version, const KeyRange& range,
+                            SequenceNumber sequence) {
+  int first = -1;  // Level that has something in the range.
+  for (int level = 0; level <= version.deepest_level(); ++level) {
+    for (const auto& table : version.Overlapping(level, range)) {
+      first = first < 0 ? level : first;
+      if (level > 0 && table->meta().properties.largest_sequence > sequence) {
+        return std::nullopt;
+      }
+    }
+  }
+  return first < 0 ? std::max(1, version.deepest_level()) : std::max(0, first - 1);
+}
+
+}  // namespace
+
+// No memtable, and so no table of level 0, has both older and newer entries than the load.
+Result<SequenceNumber> Engine::ReserveSequence() {
+  SequenceNumber reserved;
+  const std::function<Result<void>()> note = [&]() -> Result<void> {
+    FIRN_TRY_ASSIGN(reserved, write_path_.BeginMemtable());
+    return {};
+  };
+  std::string nothing;
+  EncodeRangeDelete(nothing, "", "");
+  CommitRequest request;
+  request.operations = nothing;
+  request.precondition = &note;
+  FIRN_TRY(Write(request, {}));
+  return reserved;
+}
+
+// Memtables are flushed first: what they hold is older, and would lie above. A snapshot that was
+// taken since the load began would see it from one moment to the next: with one that is open when
+// the load is to be shown, it is not.
+Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
+                                   const Keyspaces::Reference& keyspace) {
+  FIRN_TRY(CheckOpen());
+  if (setup_.options.keep_changes_for.count() > 0) {
+    return false;
+  }
+  KeyRange range;
+  for (const TableMeta& table : tables) {
+    range.Extend(table);
+  }
+  bool is_installed = false;
+  FIRN_TRY(compactor_.Run([&]() -> Result<std::optional<CompactionPlan>> {
+    FIRN_TRY(Flush());
+    const std::optional<int> level = LevelFor(*tree_.version(), range, sequence);
+    if (!level || snapshots_.HasAnySince(sequence)) {
+      return std::optional<CompactionPlan>();
+    }
+    TreeChange change;
+    for (const TableMeta& table : tables) {
+      change.edit.added.push_back({.level = *level, .table = table});
+    }
+    FIRN_TRY(setup_.files().SyncDirectory(setup_.directory));
+    if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Nobody could delete its keys.
+      return DroppedKeyspace(*keyspace);
+    }
+    change.show_if = [&](const std::function<void()>& show) {
+      return snapshots_.ShowUnlessAnySince(sequence, show);
+    };
+    std::vector<TableMeta> installed = std::exchange(tables, {});
+    FIRN_TRY_ASSIGN(is_installed, tree_.Install(change));
+    if (!is_installed) {
+      tables = std::move(installed);
+    }
+    return std::optional<CompactionPlan>();
+  }));
+  return is_installed;
+}
+
+namespace internal {
+
+OpenBulkLoad::OpenBulkLoad(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
+                           SequenceNumber sequence)
+    : engine_(std::move(engine)),
+      keyspace_(std::move(keyspace)),
+      sequence_(sequence),
+      output_(engine_->output_setup()) {}
+
+OpenBulkLoad::~OpenBulkLoad() {
+  for (const TableMeta& table : tables_) {
+    static_cast<void>(engine_->files()->Delete(engine_->PathOf(table.name)));
+  }
+}
+
+Result<void> OpenBulkLoad::Put(std::string_view key, std::string_view value) {
+  std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
+  if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
+      stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
+      (keyspace_ == nullptr && IsOfKeyspaces(key))) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "a bulk load takes keys in ascending order, within the limits of a put, until it "
+                 "is finished"};
+  }
+  key_ = std::move(stored);
+  if (output_.begun() && output_.bytes() >= engine_->options().table_bytes) {
+    FIRN_TRY(EndTable());
+  }
+  if (!output_.begun()) {
+    FIRN_TRY(output_.Begin(1, 0));
+  }
+  const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
+  const std::string ending =
+      after.count() > 0 ? WithExpiry(EndAfter(engine_->UnixNow(), after), value) : std::string();
+  const Entry entry{.key = key_,
+                    .sequence = sequence_,
+                    .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
+                    .value = after.count() > 0 ? ending : value};
+  return entry.value.size() < kLargeValueBytes
+             ? output_.Add(entry)
+             : output_.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+}
+
+Result<void> OpenBulkLoad::EndTable() {
+  FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
+  tables_.push_back(std::move(table));
+  return {};
+}
+
+Result<void> OpenBulkLoad::Finish() {
+  if (std::exchange(has_ended_, true)) {
+    return Error{ErrorCode::kInvalidArgument, "the bulk load has ended: begin another"};
+  }
+  if (output_.begun()) {
+    FIRN_TRY(EndTable());
+  }
+  if (tables_.empty()) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const bool is_installed, engine_->InstallLoaded(tables_, sequence_, keyspace_));
+  return is_installed ? Result<void>() : WriteAgain();
+}
+
+// In one batch, or in several that are shown together.
+Result<void> OpenBulkLoad::WriteAgain() {
+  std::uint64_t bytes = 0;
+  for (const TableMeta& table : tables_) {
+    bytes += table.properties.key_bytes + table.properties.value_bytes +
+             kOperationHeadBytesMax * table.properties.entry_count;
+  }
+  if (bytes <= kBatchBytes) {
+    return WriteBatches(false);
+  }
+  FIRN_TRY_ASSIGN(const std::uint64_t hold, engine_->HoldBack());
+  const Result<void> written = WriteBatches(true);
+  const Result<void> shown = engine_->Show(hold);
+  return written ? shown : written;
+}
+
+Result<void> OpenBulkLoad::WriteBatches(bool returns_unseen) {
+  std::string operations;
+  const auto write = [&]() -> Result<void> {
+    CommitRequest request;
+    request.operations = operations;
+    request.returns_unseen = returns_unseen;
+    request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
+    FIRN_TRY(engine_->Write(request, {}));
+    operations.clear();
+    return {};
+  };
+  for (const TableMeta& table : tables_) {
+    FIRN_TRY_ASSIGN(auto opened, engine_->OpenTable(table.name));
+    Table::Scan scan(std::move(opened));
+    for (scan.Seek(""); scan.valid(); scan.Next()) {
+      const Entry entry = scan.entry();
+      if (!operations.empty() &&
+          operations.size() + entry.key.size() + entry.value.size() + kOperationHeadBytesMax >
+              kBatchBytes) {
+        FIRN_TRY(write());
+      }
+      EncodePut(operations, entry.key, entry.value, entry.kind);
+    }
+    FIRN_TRY(scan.status());
+  }
+  return operations.empty() ? Result<void>() : write();
+}
+
+}  // namespace internal
+
+BulkLoad::BulkLoad(std::unique_ptr<internal::OpenBulkLoad> implementation)
+    : implementation_(std::move(implementation)) {}
+BulkLoad::BulkLoad(BulkLoad&&) noexcept = default;
+BulkLoad& BulkLoad::operator=(BulkLoad&&) noexcept = default;
+BulkLoad::~BulkLoad() = default;
+Result<void> BulkLoad::Put(std::string_view key, std::string_view value) {
+  return implementation_->Put(key, value);
+}
+Result<void> BulkLoad::Finish() { return implementation_->Finish(); }
+
+}  // namespace firn

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "engine/test_engine.h"
+#include "memtable/arena.h"
+
+namespace firn::prepared_memory_test {
+namespace {
+
+// A small database gets nothing prepared; one that goes on writing does, part after part of the
+// log.
+TEST(PreparedMemory, IsWantedByAnEngineThatGoesOnWriting) {
+  TestEngine engine;
+  Options options;
+  options.memtable_bytes = 16 << 20;
+  engine.Open(options).value();
+  auto write = [&](std::uint64_t bytes) {
+    for (std::uint64_t i = 0; i < bytes >> 10; ++i) {
+      engine.Put(std::to_string(i), std::string(1 << 10, 'v')).value();
+    }
+  };
+  auto prepared_bytes = [&engine] {
+    engine.scheduler().RunUntilIdle();
+    return engine.engine().memory().spare_chunk_bytes();
+  };
+  write(LogFile::kPartBytes / 8);
+  EXPECT_EQ(prepared_bytes(), 0u);
+  write(LogFile::kPartBytes / 2);
+  EXPECT_EQ(prepared_bytes(), ChunkPool::kChunkBytes);
+  while (engine.engine().memory().spare_chunk_bytes() > 0) {
+    write(LogFile::kPartBytes / 8);
+  }
+  write(LogFile::kPartBytes);
+  EXPECT_EQ(prepared_bytes(), ChunkPool::kChunkBytes) << "and the next";
+  engine.Close().value();
+}
+
+TEST(PreparedMemory, IsNotForLargeRecords) {
+  TestEngine engine;
+  Options options;
+  options.memtable_bytes = 16 << 20;
+  engine.Open(options).value();
+  engine.scheduler().RunUntilIdle();
+  const std::string value(Arena::kSmallPagedBytesMin, 'v');
+  for (int i = 0; i < 60; ++i) {
+    engine.Put(std::to_string(i), value).value();
+  }
+  engine.scheduler().RunUntilIdle();
+  EXPECT_EQ(engine.engine().memory().spare_chunk_bytes(), 0u);
+  engine.Close().value();
+}
+
+// Else its writer would evict as many blocks as a memtable is large before it freezes this one.
+TEST(PreparedMemory, OfTheNextMemtableIsTakenFromTheCacheWhileThisOneFills) {
+  TestEngine engine;
+  Options options;
+  options.memtable_bytes = 32 << 20;
+  engine.Open(options).value();
+  const BlockCache& cache = *engine.engine().memory().cache();
+  engine.scheduler().RunUntilIdle();
+  const std::size_t before = cache.capacity();
+  for (int i = 0; i < 24 << 10; ++i) {
+    engine.Put(std::to_string(i), std::string(1 << 10, 'v')).value();
+  }
+  EXPECT_EQ(cache.capacity(), before);
+  engine.scheduler().RunUntilIdle();
+  EXPECT_EQ(engine.engine().GetStatistics().flushes, 0u);
+  EXPECT_LE(cache.capacity(), before - (24 << 20));
+  engine.Close().value();
+}
+
+// Also when an iterator outlives the database and goes on filling it.
+TEST(PreparedMemory, IsWantedByACacheThatGrowsUntilTheDatabaseIsClosed) {
+  TestEngine engine;
+  Options options;
+  options.memtable_bytes = 64 << 20;
+  options.wal = false;
+  engine.Open(options).value();
+  constexpr int kEntries = 48;
+  for (int i = 0; i < kEntries; ++i) {
+    engine.Put(std::to_string(100 + i), std::string(1 << 20, 'v')).value();
+  }
+  engine.engine().Flush().value();
+  engine.scheduler().RunUntilIdle();
+  for (int i = 0; i < kEntries / 4; ++i) {
+    engine.Get(std::to_string(100 + i)).value();
+  }
+  EXPECT_EQ(engine.scheduler().pending(), 0u);
+  for (int i = kEntries / 4; i < kEntries / 2; ++i) {
+    engine.Get(std::to_string(100 + i)).value();
+  }
+  EXPECT_EQ(engine.scheduler().pending(), 1u);
+  Iterator rest = engine.engine().NewIterator({});
+  const auto cache = engine.engine().memory().cache();
+  engine.Close().value();
+  const std::size_t used_bytes = cache->used_bytes();
+  for (rest.SeekToFirst(); rest.valid(); rest.Next()) {
+  }
+  EXPECT_GT(cache->used_bytes(), used_bytes);
+  EXPECT_EQ(engine.scheduler().pending(), 0u);
+}
+
+}  // namespace
+}  // namespace firn::prepared_memory_test

@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/read_path.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fork.h"
+#include "base/propagate.h"
+#include "db/merged_value.h"
+
+namespace firn {
+namespace {
+
+// How many of the reads of a MultiGet wait for memory together: more than a processor asks for at
+// once.
+constexpr std::size_t kReadsAtOnce = 16;
+
+// Keeps what a read has found beyond its scope: a value made for it, the block, which needs neither
+// cache nor table, or the view whose memtable it is in, and whose end a forked child leaves to its
+// parent.
+internal::Pin PinOf(ReadScope& scope) {
+  using Block = ReadScope::BlockReference;
+  using Owner = LeftToParent<std::shared_ptr<const ReadOwner>>;
+  if (std::unique_ptr<const std::string> value = scope.TakeValue()) {
+    return {
+        value.release(), [](const void* holder) {
+          const std::unique_ptr<const std::string> last(static_cast<const std::string*>(holder));
+        }};
+  }
+  if (Block block = scope.block()) {
+    return {block.Release(), [](const void* holder) {
+              const Block last = Block::Adopt(static_cast<const Counted*>(holder));
+            }};
+  }
+  scope.LeaveEpoch();
+  return {std::make_unique<Owner>(scope.owner_reference()).release(), [](const void* holder) {
+            const std::unique_ptr<const Owner> last(static_cast<const Owner*>(holder));
+          }};
+}
+
+}  // namespace
+
+// Merges may drop versions that readers at the latest sequence do not see (docs/invariants.md
+// I-E2): the View must not be newer than the sequence in that sense, or another sequence is chosen.
+ReadPath::ReadPoint ReadPath::Choose(const Snapshot* snapshot) const {
+  for (;;) {
+    const SequenceNumber sequence =
+        snapshot != nullptr ? SequenceNumber{snapshot->sequence()} : snapshots_.latest();
+    const View* view = view_.Peek();
+    if (snapshot != nullptr || sequence >= view->oldest_readable) [[likely]] {
+      return {.view = view, .sequence = sequence};
+    }
+  }
+}
+
+// The View first: then the sequence is not below its oldest_readable.
+ReadPath::HeldReadPoint ReadPath::ChooseAndHold(const Snapshot* snapshot) const {
+  const SequenceNumber complete = snapshots_.latest();
+  ViewHold hold = view_.Hold();
+  const SequenceNumber sequence =
+      snapshot != nullptr ? SequenceNumber{snapshot->sequence()} : snapshots_.latest();
+  return {.hold = std::move(hold), .sequence = sequence, .complete = complete};
+}
+
+Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, ReadScope& scope,
+                             ReadTrace& trace) const {
+  scope.SetFillCache(options.fill_cache);
+  const ReadPoint point = Choose(options.snapshot);
+  scope.SetOwner(point.view);
+  const Lookup lookup(key, point.sequence);
+  Result<Found> found = FindNewest(*point.view, lookup, scope, trace);
+  bool is_there = found.has_value() && found->has_value();
+  if (is_there && (**found).kind != Kind::kPut) [[unlikely]] {
+    found = ValueOf(*point.view, lookup, *found, scope);
+    is_there = found.has_value() && found->has_value();
+  }
+  if (!scope.has_given_up()) [[likely]] {
+    Count(trace, is_there);
+  }
+  return found;
+}
+
+[[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
+                                                             const Found& newest,
+                                                             ReadScope& scope) const {
+  if (!newest || newest->kind == Kind::kPut) {
+    return newest;
+  }
+  KeyState value{.sequence = newest->sequence, .kind = Kind::kPut, .value = {}};
+  if (newest->kind == Kind::kPutWithExpiry && !IsExpired(newest->value, setup_.UnixNow())) {
+    value.value = WithoutExpiry(newest->value);
+    return Found(value);
+  }
+  if (newest->kind == Kind::kMerge) {
+    const ValueContext context{.merges = setup_.merges, .now = setup_.UnixNow()};
+    FIRN_TRY_ASSIGN(ChangingValue merged, MergedValue(view, {lookup, *newest}, context, scope));
+    if (!merged.IsLive(context.now)) {
+      return Found{};
+    }
+    value.value = scope.KeepValue(*std::move(merged.bytes));
+    return Found(value);
+  }
+  return Found{};
+}
+
+void ReadPath::Count(const ReadTrace& trace, bool found) const {
+  counters_.Add(ReadEvent::kGets);
+  if (found) {
+    counters_.Add(ReadEvent::kGetsFound);
+  }
+  if (trace.source == ReadTrace::kMemtable) {
+    counters_.Add(ReadEvent::kMemtableHits);
+  }
+}
+
+Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options) const {
+  ReadScope scope;
+  TracedRead read;
+  FIRN_TRY_ASSIGN(const Found found, Find(key, options, scope, read.trace));
+  if (found) {
+    read.value.emplace(found->value);
+    read.sequence = found->sequence;
+  }
+  return read;
+}
+
+Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
+                                                        const Snapshot* snapshot) const {
+  ReadScope scope;
+  scope.StayInMemory();
+  TracedRead read;
+  const Result<Found> found = Find(key, {.snapshot = snapshot}, scope, read.trace);
+  if (scope.has_given_up()) {
+    return std::optional<TracedRead>();
+  }
+  FIRN_TRY(found);
+  if (*found) {
+    read.value.emplace((**found).value);
+    read.sequence = (**found).sequence;
+  }
+  return std::optional(std::move(read));
+}
+
+Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
+                                                       const ReadOptions& options) const {
+  ReadScope scope;
+  ReadTrace trace;
+  Result<Found> found = Find(key, options, scope, trace);
+  if (!found) [[unlikely]] {
+    return std::move(found).error();
+  }
+  if (!*found) {
+    return std::optional<PinnedValue>();
+  }
+  return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(scope));
+}
+
+Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
+    std::span<const std::string_view> keys, const ReadOptions& options) const {
+  // One reference serves all keys: a read that met the disk would have left the epoch anyway.
+  const HeldReadPoint point = ChooseAndHold(options.snapshot);
+  const View& view = *point.hold.view;
+  std::vector<std::optional<std::string>> values;
+  values.reserve(keys.size());
+  std::vector<PointRead> reads;
+  reads.reserve(std::min(keys.size(), kReadsAtOnce));
+  while (values.size() < keys.size()) {
+    reads.clear();
+    const auto rest = keys.subspan(values.size());
+    for (std::string_view key : rest.first(std::min(rest.size(), kReadsAtOnce))) {
+      reads.emplace_back(view, Lookup(key, point.sequence));
+    }
+    for (const PointRead& read : reads) {
+      read.PrefetchBlocks();
+    }
+    for (const PointRead& read : reads) {
+      ReadScope scope;
+      scope.SetOwner(&view);
+      scope.SetFillCache(options.fill_cache);
+      ReadTrace trace;
+      FIRN_TRY_ASSIGN(const Found newest, read.Find(scope, trace));
+      FIRN_TRY_ASSIGN(const Found found, ValueOf(view, read.lookup(), newest, scope));
+      Count(trace, found.has_value());
+      values.push_back(found ? std::optional<std::string>(found->value) : std::nullopt);
+    }
+  }
+  return values;
+}
+
+std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(const ScanOptions& options,
+                                                                  Result<void> usable,
+                                                                  ScanScope scope) const {
+  return MakeIterator(ChooseAndHold(options.snapshot), options, std::move(usable), scope);
+}
+
+Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
+                                                   SequenceNumber as_of, ReadSet& reads) const {
+  reads.AddKey(key);
+  ReadScope scope;
+  scope.SetOwner(&view);
+  ReadTrace trace;
+  Lookup lookup(key, kSequenceMax);
+  lookup.reader = as_of;
+  FIRN_TRY_ASSIGN(const Found newest, FindWithOwnWrites(view, lookup, scope, trace));
+  const UnixTime now = setup_.UnixNow();
+  ChangingValue value = newest ? ChangingValue::Of(newest->kind, newest->value) : ChangingValue{};
+  if (newest && newest->kind == Kind::kMerge) {
+    FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, {setup_.merges, now}, scope));
+  }
+  Count(trace, value.IsLive(now));
+  if (!value.IsLive(now)) {
+    return std::optional<std::string>();
+  }
+  if (value.expires) {
+    reads.AddExpiry(*newest, *value.expires);
+  }
+  return std::move(value.bytes);
+}
+
+std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIteratorIn(ViewHold hold,
+                                                                    const ScanOptions& options,
+                                                                    Result<void> usable,
+                                                                    ScanScope scope) const {
+  const SequenceNumber as_of{options.snapshot->sequence()};
+  return MakeIterator({.hold = std::move(hold), .sequence = as_of, .complete = as_of}, options,
+                      std::move(usable), scope);
+}
+
+std::unique_ptr<internal::DatabaseIterator> ReadPath::MakeIterator(HeldReadPoint point,
+                                                                   const ScanOptions& options,
+                                                                   Result<void> usable,
+                                                                   ScanScope scope) const {
+  // After the sequence: of a keyspace made since it sees nothing.
+  if (scope == ScanScope::kAllButKeyspaces && !has_keyspaces_.load(std::memory_order_acquire)) {
+    scope = ScanScope::kAll;
+  }
+  Result<ScanBounds> bounds = BoundsOf(options);
+  if (usable && !bounds) {
+    usable = bounds.error();
+  }
+  return std::make_unique<internal::DatabaseIterator>(
+      internal::DatabaseIterator::Setup{
+          .hold = std::move(point.hold),
+          .sequence = point.sequence,
+          .complete = point.complete,
+          .bounds = bounds ? *std::move(bounds) : ScanBounds{},
+          .snapshot = options.snapshot != nullptr ? std::optional(*options.snapshot) : std::nullopt,
+          .fill_cache = options.fill_cache,
+          .scope = scope,
+          .values = {.merges = setup_.merges, .now = setup_.UnixNow()}},
+      std::move(usable));
+}
+
+}  // namespace firn

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/shared_resources.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "firn/resources.h"
+
+namespace firn {
+
+Resources::Resources(std::unique_ptr<internal::SharedResources> shared)
+    : shared_(std::move(shared)) {}
+Resources::~Resources() = default;
+
+std::shared_ptr<Resources> Resources::Make(std::size_t memory_budget_bytes) {
+  return std::shared_ptr<Resources>(
+      new Resources(std::make_unique<internal::SharedResources>(memory_budget_bytes)));
+}
+
+namespace internal {
+namespace {
+
+constexpr std::chrono::seconds kBetweenBalances{1};
+// Of what a database that is used gets, one that is not gets this part.
+constexpr std::size_t kUnusedShare = 16;
+constexpr std::size_t kBudgetMin = std::size_t{64} << 10;
+
+}  // namespace
+
+void SharedResources::Join(const void* database, Member member) {
+  MutexLock lock(mutex_);
+  members_.emplace(database, State{.member = std::move(member)});
+  Divide();
+}
+
+void SharedResources::Leave(const void* database) {
+  MutexLock lock(mutex_);
+  if (members_.erase(database) > 0) {
+    Divide();
+  }
+}
+
+void SharedResources::Balance(std::chrono::nanoseconds now) {
+  MutexLock lock(mutex_);
+  if (now - balanced_at_ < kBetweenBalances) {
+    return;
+  }
+  balanced_at_ = now;
+  bool has_changed = false;
+  for (auto& [database, state] : members_) {
+    const std::uint64_t operations = state.member.operations();
+    const bool is_used = operations != std::exchange(state.operations, operations);
+    has_changed = has_changed || is_used != std::exchange(state.is_used, is_used);
+  }
+  if (has_changed) {
+    Divide();
+  }
+}
+
+// Those that get less first, so that there is never more than the budget for long.
+void SharedResources::Divide() {
+  std::size_t shares = 0;
+  for (const auto& [database, state] : members_) {
+    shares += state.is_used ? kUnusedShare : 1;
+  }
+  const std::size_t share = budget_bytes_ / std::max<std::size_t>(1, shares);
+  for (const bool grows : {false, true}) {
+    for (auto& [database, state] : members_) {
+      const std::size_t bytes = std::max(kBudgetMin, share * (state.is_used ? kUnusedShare : 1));
+      if (bytes != state.budget_bytes && (bytes > state.budget_bytes) == grows) {
+        state.budget_bytes = bytes;
+        state.member.resize(bytes);
+      }
+    }
+  }
+}
+
+}  // namespace internal
+}  // namespace firn

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Divides one memory budget among the databases that share it, and has threads for all of them.
+// Now and then it looks who has been used since: the others keep a little. Thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "base/mutex.h"
+#include "env/shared_threads.h"
+
+namespace firn::internal {
+
+class SharedResources {
+ public:
+  explicit SharedResources(std::size_t budget_bytes)
+      : budget_bytes_(budget_bytes), threads_(MakeSharedThreads()) {}
+
+  std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
+
+  struct Member {
+    std::function<std::uint64_t()> operations;  // So far: whoever has more than before is used.
+    std::function<void(std::size_t budget_bytes)> resize;
+  };
+  // Until Leave, which waits for a call of the member's functions that runs.
+  void Join(const void* database, Member member) FIRN_EXCLUDES(mutex_);
+  void Leave(const void* database) FIRN_EXCLUDES(mutex_);
+  // Of a database's timer. Does something once in a while.
+  void Balance(std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
+
+ private:
+  struct State {
+    Member member;
+    std::uint64_t operations = 0;
+    bool is_used = true;
+    std::size_t budget_bytes = 0;
+  };
+  void Divide() FIRN_REQUIRES(mutex_);
+
+  const std::size_t budget_bytes_;
+  const std::shared_ptr<SharedThreads> threads_;
+  Mutex mutex_;
+  std::map<const void*, State> members_ FIRN_GUARDED_BY(mutex_);
+  std::chrono::nanoseconds balanced_at_ FIRN_GUARDED_BY(mutex_){0};
+};
+
+}  // namespace firn::internal

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/tree.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+
+#include "base/epoch.h"
+#include "base/propagate.h"
+
+namespace firn {
+namespace {
+
+using OpenTables = std::unordered_map<TableNumber, OpenTable>;
+
+// Of the tables without entries a flush and a merge may both have planned to remove one.
+VersionEdit WithoutWhatIsGone(VersionEdit edit, const Version& version) {
+  std::erase_if(edit.removed, [&version](const VersionEdit::Removed& removed) {
+    return removed.may_be_gone &&
+           std::ranges::none_of(version.empty_tables(), [&removed](const auto& table) {
+             return table->meta().name == removed.table;
+           });
+  });
+  return edit;
+}
+
+// Numbers of the tables that an edit takes from where they were; those it adds as well are moved.
+std::unordered_set<TableNumber> Removed(const VersionEdit& edit) {
+  std::unordered_set<TableNumber> numbers;
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    numbers.insert(removed.table.number);
+  }
+  return numbers;
+}
+
+// Opens the tables that the edit makes live. Else the first read of each table would wait until its
+// index and filter are read, ten times as long as for a block. A table that can't be opened now is
+// opened by its first reader, which reports the error.
+OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit) {
+  const std::unordered_set<TableNumber> moved = Removed(edit);
+  OpenTables opened;
+  for (const VersionEdit::Added& added : edit.added) {
+    if (moved.contains(added.table.name.number) || added.table.empty()) {
+      continue;
+    }
+    if (auto table = tables.OpenForReads(added.table.name)) {
+      opened.emplace(added.table.name.number, *std::move(table));
+    }
+  }
+  return opened;
+}
+
+void HandOver(OpenTables opened, const Version& version) {
+  for (int level = 0; level <= version.deepest_level() && !opened.empty(); ++level) {
+    for (const auto& file : version.tables(level)) {
+      if (auto found = opened.extract(file->meta().name.number)) {
+        static_cast<void>(file->Adopt(std::move(found.mapped())));
+      }
+    }
+  }
+}
+
+}  // namespace
+
+Tree::Tree(const EngineSetup& setup, Start start, Health& health,
+           std::function<void(const TreeChange&)> after_install)
+    : setup_(setup),
+      tables_(std::move(start.tables)),
+      catalog_(std::move(start.catalog)),
+      view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)),
+      health_(health),
+      after_install_(std::move(after_install)) {}
+
+Tree::~Tree() {
+  view_.reset();
+  CollectEpochs();
+}
+
+void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
+  view_->Change([&](View& view) {
+    view.frozen_newest_first.insert(view.frozen_newest_first.begin(), std::move(frozen));
+    view.active = std::move(active);
+  });
+}
+
+Result<bool> Tree::Install(const TreeChange& change) {
+  OpenTables opened = OpenAhead(*tables_, change.edit);  // Before others have to wait for this.
+  {
+    MutexLock lock(mutex_);
+    setup_.scheduler().Wait(mutex_, free_, [this]() FIRN_REQUIRES(mutex_) { return !installing_; });
+    installing_ = true;
+  }
+  const std::shared_ptr<const Version> before = catalog_->version();
+  const VersionEdit edit = WithoutWhatIsGone(change.edit, *before);
+  Result<bool> installed = true;
+  if (Result<void> logged = catalog_->Log(edit); logged) {
+    HandOver(std::move(opened), *catalog_->version());
+    installed = Show(change, edit, *before);
+  } else {
+    installed = logged.error();
+    if (logged.error().code == ErrorCode::kNoSpace) {
+      DeleteOutputs(edit);
+    } else {
+      health_.Stop(logged.error());
+    }
+  }
+  MutexLock lock(mutex_);
+  installing_ = false;
+  free_.NotifyOne();
+  return installed;
+}
+
+Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const Version& before) {
+  const auto show = [&] {
+    view_->Change([&](View& view) {
+      view.version = catalog_->version();
+      if (change.show_if) {  // A bulk load fills ranges that later scans may have found empty.
+        view.empty_ranges = std::make_shared<EmptyRanges>();
+      }
+      view.oldest_readable = std::max(view.oldest_readable, change.oldest_readable);
+      if (change.drops_oldest_frozen) {
+        view.frozen_newest_first.pop_back();
+      }
+    });
+  };
+  if (change.show_if && !change.show_if(show)) {
+    VersionEdit reverse;
+    for (const VersionEdit::Added& added : edit.added) {
+      reverse.removed.push_back({.level = added.level, .table = added.table.name});
+    }
+    if (Result<void> logged = catalog_->Log(reverse); !logged) {
+      health_.Stop(logged.error());  // The next change would show it.
+      return std::move(logged).error();
+    }
+    return false;
+  }
+  if (!change.show_if) {
+    show();
+  }
+  MarkRemoved(before, edit);
+  if (setup_.environment.after_change) {
+    setup_.environment.after_change(*catalog_->version(), edit);
+  }
+  after_install_(change);
+  return true;
+}
+
+void Tree::MarkRemoved(const Version& before, const VersionEdit& edit) {
+  std::unordered_set<TableNumber> gone = Removed(edit);
+  for (const VersionEdit::Added& added : edit.added) {
+    gone.erase(added.table.name.number);  // Moved, not gone.
+  }
+  auto mark = [&gone](const TableList& tables) {
+    for (const auto& table : tables) {
+      if (gone.contains(table->meta().name.number)) {
+        table->MarkRemoved();
+      }
+    }
+  };
+  mark(before.empty_tables());
+  for (int level = 0; level < kLevelCount; ++level) {
+    mark(before.tables(level));
+  }
+}
+
+// The edit is in no manifest, so nothing will ever name these files.
+void Tree::DeleteOutputs(const VersionEdit& edit) {
+  const std::unordered_set<TableNumber> moved = Removed(edit);
+  for (const VersionEdit::Added& added : edit.added) {
+    if (!moved.contains(added.table.name.number)) {
+      static_cast<void>(setup_.files().Delete(PathOf(added.table.name)));
+    }
+  }
+}
+
+void Tree::DeleteRemoved() {
+  static_cast<void>(tables_->DeleteNoted());
+  if (tables_->refused() == 0 || !deletion_backoff_.IsDue(setup_.Now())) {
+    return;
+  }
+  if (tables_->DeleteRefused()) {
+    deletion_backoff_.NoteSuccess();
+  } else {
+    deletion_backoff_.NoteFailure(setup_.Now(), 0);
+  }
+}
+
+TableOutput::Setup Tree::output_setup() const {
+  return {.files = setup_.files(),
+          .tables = *tables_,
+          .catalog = *catalog_,
+          .options = setup_.options,
+          .codecs = setup_.codecs.get(),
+          .seed = setup_.environment.seed,
+          .now = setup_.UnixNow()};
+}
+
+// What cannot be deleted now, the next opening deletes.
+void Tree::Unlock() {
+  static_cast<void>(tables_->DeleteRefused());
+  view_->Unlock();
+}
+
+}  // namespace firn

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The tables and memtables of an open database: what readers see of them (view.h), and every change
+// of it. A flush or a merge installs its result: its edit becomes durable, then visible, and then
+// what it replaced is deleted as soon as nobody reads it. Thread-safe.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/mutex.h"
+#include "db/backoff.h"
+#include "db/engine_setup.h"
+#include "db/health.h"
+#include "db/version/catalog.h"
+#include "db/version/table_output.h"
+#include "db/view.h"
+#include "firn/result.h"
+
+namespace firn {
+
+// What a flush or a merge installs.
+struct TreeChange {
+  VersionEdit edit;
+  // The oldest frozen memtable is in tables now.
+  bool drops_oldest_frozen = false;
+  // Versions that readers at or above this sequence cannot see may be missing from now on.
+  SequenceNumber oldest_readable;
+  // Called once the edit is durable: shows the change to readers by calling `show`, or returns
+  // false and the edit is taken back. Null: it is shown.
+  std::function<bool(const std::function<void()>& show)> show_if = nullptr;
+};
+
+class Tree {
+ public:
+  // What opening has made of the directory.
+  struct Start {
+    std::shared_ptr<TableDirectory> tables;
+    std::unique_ptr<Catalog> catalog;
+    std::shared_ptr<const View> view;
+    std::shared_ptr<const FileLock> lock;
+  };
+  // `after_install` is called after every change that was installed, on the thread that made it and
+  // before the next.
+  Tree(const EngineSetup& setup, Start start, Health& health,
+       std::function<void(const TreeChange&)> after_install);
+  // Frees what nobody reads any more.
+  ~Tree();
+
+  const CurrentView& view() const { return *view_; }
+  std::shared_ptr<const Version> version() const { return view_->Get()->version; }
+
+  // The active memtable becomes `frozen`, and `active` takes its place. With the right to commit.
+  void Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active);
+
+  // One at a time; blocks on the disk. After an error nothing has changed in memory. kNoSpace: the
+  // new tables are deleted, and a later change may succeed. Anything else: the database is
+  // read-only, and all files are left where they are. False: TreeChange::show_if has refused, and
+  // the new tables are the caller's again.
+  Result<bool> Install(const TreeChange& change);
+
+  // Deletes tables that edits have removed and nobody reads any more. One that cannot be deleted
+  // yet is tried again later, ever less often: it takes space, and nothing depends on it.
+  void DeleteRemoved();
+  // How many the system refused to delete.
+  std::size_t tables_to_delete() const { return tables_->refused(); }
+
+  // For new tables.
+  TableOutput::Setup output_setup() const;
+  std::string PathOf(const TableName& table) const { return tables_->PathOf(table); }
+
+  // One that is in no Version.
+  Result<std::shared_ptr<const Table>> OpenTable(const TableName& table) const {
+    return tables_->Open(table);
+  }
+
+  // Which manifest edits are durable.
+  ManifestPosition durable_position() const { return catalog_->durable_position(); }
+  // Notes what the log holds, now that it is synced and closed. No change comes after it.
+  Result<void> NoteCleanEnd(const CleanEnd& end) { return catalog_->NoteCleanEnd(end); }
+  // The directory may be opened again once the last reader is gone.
+  void Unlock();
+
+ private:
+  // What is logged already. Returns whether readers see it.
+  Result<bool> Show(const TreeChange& change, const VersionEdit& edit, const Version& before);
+  void MarkRemoved(const Version& before, const VersionEdit& edit);
+  void DeleteOutputs(const VersionEdit& edit);
+
+  const EngineSetup& setup_;
+  const std::shared_ptr<TableDirectory> tables_;
+  const std::unique_ptr<Catalog> catalog_;
+  std::unique_ptr<CurrentView> view_;
+  Health& health_;
+  const std::function<void(const TreeChange&)> after_install_;
+  Backoff deletion_backoff_;  // Of tables that the system refused to delete.
+
+  Mutex mutex_;
+  ConditionVariable free_;
+  bool installing_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace firn

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/version/catalog.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/propagate.h"
+
+namespace firn {
+namespace {
+
+// A manifest up to this size goes on in the next one, so that a database of modest age can be
+// looked at from its first table on.
+constexpr std::uint64_t kHistoryBytesMax = std::uint64_t{256} << 10;
+
+}  // namespace
+
+Catalog::Catalog(std::shared_ptr<FileSystem> files, std::string directory,
+                 std::shared_ptr<TableDirectory> tables)
+    : files_(std::move(files)), directory_(std::move(directory)), tables_(std::move(tables)) {}
+
+std::unique_ptr<Catalog> Catalog::Fresh(std::shared_ptr<FileSystem> files, std::string directory,
+                                        std::shared_ptr<TableDirectory> tables) {
+  return std::unique_ptr<Catalog>(
+      new Catalog(std::move(files), std::move(directory), std::move(tables)));
+}
+
+Result<std::unique_ptr<Catalog>> Catalog::Recover(std::shared_ptr<FileSystem> files,
+                                                  std::string directory,
+                                                  std::shared_ptr<TableDirectory> tables) {
+  FIRN_TRY_ASSIGN(const SuperSlot super, Superblock::Read(*files, directory));
+  FIRN_TRY_ASSIGN(ManifestContent content, ReadManifest(*files, directory, super.durable));
+  auto catalog = Fresh(std::move(files), std::move(directory), std::move(tables));
+  const std::size_t edits = content.edits.size();
+  if (content.valid_bytes <= kHistoryBytesMax) {
+    for (const VersionEdit& edit : content.edits) {
+      catalog->history_.push_back(Encode(edit));
+    }
+  }
+  Result<VersionEdit> everything = Combine(std::move(content.edits));
+  Result<void> applied = everything ? catalog->ApplyInMemory(*std::move(everything))
+                                    : Result<void>(everything.error());
+  if (!applied) {
+    return Error{applied.error().code,
+                 ManifestFileName(super.durable.manifest) + ": " + applied.error().context};
+  }
+  catalog->last_super_ = super;
+  catalog->NoteExisting(super.durable.manifest);
+  {
+    MutexLock lock(catalog->mutex_);
+    catalog->durable_ = {.manifest = super.durable.manifest, .edit = edits};
+  }
+  return catalog;
+}
+
+Result<void> Catalog::RequireDurable(ManifestPosition position) const {
+  const ManifestPosition durable = durable_position();
+  if (position <= durable) {
+    return {};
+  }
+  return Error{ErrorCode::kCorruption,
+               ManifestFileName(durable.manifest) + ": ends after " + std::to_string(durable.edit) +
+                   " edits, but the log was written after edit " + std::to_string(position.edit) +
+                   " of " + ManifestFileName(position.manifest)};
+}
+
+void Catalog::NoteExisting(TableNumber table) {
+  next_table_.store(std::max(next_table_.load(std::memory_order_relaxed), table.value + 1),
+                    std::memory_order_relaxed);
+}
+
+void Catalog::NoteExisting(ManifestNumber manifest) {
+  next_manifest_ = std::max(next_manifest_, manifest.Next());
+}
+
+Result<void> Catalog::StartManifest() {
+  if (super_ == nullptr) {
+    // A new file's name becomes durable with that of the manifest.
+    FIRN_TRY_ASSIGN(super_, Superblock::Open(*files_, directory_, last_super_));
+  }
+  if (other_manifest_) {
+    FIRN_TRY(WriteSuper());
+  }
+  const ManifestNumber number = std::exchange(next_manifest_, next_manifest_.Next());
+  auto next = ManifestWriter::Create(*files_, directory_, number, FirstEdits());
+  if (!next) {
+    static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(number))));
+    return std::move(next).error();
+  }
+  std::unique_ptr<ManifestWriter> old = std::exchange(manifest_, *std::move(next));
+  if (Result<void> named = WriteSuper(); !named) {
+    if (old != nullptr) {  // Which of the two counts is open; so far they say the same.
+      other_manifest_ = number;
+      manifest_ = std::move(old);
+    }
+    return named;
+  }
+  manifest_is_torn_ = false;
+  if (old == nullptr) {
+    return WriteSuper();
+  }
+  // Both slots: while one still names the old manifest, that file can't be deleted. Where there is
+  // no room for it, the next edit does it.
+  other_manifest_ = old->position().manifest;
+  Result<void> both = WriteSuper();
+  return !both && both.error().code != ErrorCode::kNoSpace ? both : Result<void>();
+}
+
+Result<void> Catalog::StartManifestFrom(const VersionEdit& edit) {
+  FIRN_TRY(ApplyInMemory(edit));
+  if (!history_.empty()) {
+    history_.push_back(Encode(edit));
+  }
+  for (const VersionEdit::Added& added : edit.added) {
+    NoteExisting(added.table.name.number);
+  }
+  return StartManifest();
+}
+
+Result<void> Catalog::Log(const VersionEdit& edit) {
+  FIRN_CHECK(manifest_ != nullptr);
+  if (other_manifest_) {
+    FIRN_TRY(WriteSuper());
+  }
+  if (manifest_is_torn_) {
+    FIRN_TRY(StartManifest());
+  }
+  VersionEdit complete = edit;
+  complete.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
+  FIRN_TRY_ASSIGN(State next, After(complete));
+  if (Result<void> appended = manifest_->Append(complete); !appended) {
+    manifest_is_torn_ = true;
+    return appended;
+  }
+  state_ = std::move(next);
+  // The edit counts from here on: recovery takes every whole one. What SUPER adds is how many there
+  // must be, and where there is no room to say that (file systems that copy on write need some),
+  // the next edit says it too.
+  if (Result<void> written = WriteSuper();
+      !written && written.error().code != ErrorCode::kNoSpace) {
+    return Error{ErrorCode::kIo, written.error().context};
+  }
+  if (manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes())) {
+    // The old one goes on for as long as there is no room for a new one.
+    if (Result<void> rolled = StartManifest();
+        !rolled && rolled.error().code != ErrorCode::kNoSpace) {
+      return rolled;
+    }
+  }
+  return {};
+}
+
+ManifestPosition Catalog::durable_position() const {
+  MutexLock lock(mutex_);
+  return durable_;
+}
+
+Result<Catalog::State> Catalog::After(VersionEdit edit) const {
+  State next = state_;
+  next.min_wal = std::max(next.min_wal, edit.min_wal.value_or(next.min_wal));
+  next.last_sequence = std::max(next.last_sequence, edit.last_sequence.value_or(SequenceNumber{}));
+  next.change_retention = edit.change_retention.value_or(next.change_retention);
+  FIRN_TRY_ASSIGN(next.version, state_.version->Apply(std::move(edit), tables_));
+  return next;
+}
+
+Result<void> Catalog::ApplyInMemory(VersionEdit edit) {
+  const std::optional<TableNumber> next_table = edit.next_table;
+  FIRN_TRY_ASSIGN(state_, After(std::move(edit)));
+  if (next_table) {
+    NoteExisting(TableNumber{next_table->value - 1});
+  }
+  return {};
+}
+
+Result<void> Catalog::NoteCleanEnd(const CleanEnd& end) {
+  FIRN_CHECK(manifest_ != nullptr);
+  Result<void> written = WriteSuper(end);
+  return !written && written.error().code != ErrorCode::kNoSpace ? written : Result<void>();
+}
+
+Result<void> Catalog::WriteSuper(const std::optional<CleanEnd>& clean_end) {
+  const ManifestPosition position = manifest_->position();
+  FIRN_TRY(super_->Write(position, clean_end));
+  if (other_manifest_) {  // Both slots name the present one now.
+    static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(*other_manifest_))));
+    other_manifest_.reset();
+  }
+  MutexLock lock(mutex_);
+  durable_ = position;
+  return {};
+}
+
+std::vector<std::string> Catalog::FirstEdits() {
+  std::vector<std::string> edits = std::exchange(history_, {});
+  if (edits.empty()) {
+    return {SnapshotOfEverything()};
+  }
+  VersionEdit given_out;
+  given_out.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
+  edits.push_back(Encode(given_out));
+  return edits;
+}
+
+// As an edit with a copy of what is known of each table would be, of which there may be thousands.
+std::string Catalog::SnapshotOfEverything() const {
+  std::string snapshot;
+  state_.version->ForEachTable(
+      [&snapshot](int level, const TableMeta& table) { PutAddedTable(snapshot, level, table); });
+  VersionEdit rest;
+  rest.range_tombstones = state_.version->range_tombstones();
+  rest.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
+  rest.min_wal = state_.min_wal;
+  rest.last_sequence = state_.last_sequence;
+  if (state_.change_retention.count() > 0) {
+    rest.change_retention = state_.change_retention;
+  }
+  rest.applied_index = state_.version->applied().index;
+  rest.replica_state = state_.version->applied().state;
+  return snapshot.append(Encode(rest));
+}
+
+}  // namespace firn

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/version/table_file.h"
+
+#include <utility>
+
+#include "base/propagate.h"
+
+namespace firn {
+namespace {
+
+// Who opens a table has it from a version, so the file has to be there.
+template <typename T>
+Result<T> MissingIsDamage(Result<T> opened, const std::string& path) {
+  if (!opened && opened.error().code == ErrorCode::kNotFound) {
+    return Error{ErrorCode::kCorruption, path + ": missing"};
+  }
+  return opened;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const Table>> TableDirectory::Open(const TableName& name) const {
+  return MissingIsDamage(Table::Open(*files_, PathOf(name), cache_), PathOf(name));
+}
+
+Result<OpenTable> TableDirectory::OpenForReads(const TableName& name) const {
+  // Levels from here on hold most of a large database, and each of their tables few of its reads.
+  constexpr int kDeepLevel = 3;
+  FIRN_TRY_ASSIGN(TableSections sections,
+                  MissingIsDamage(ReadTableSections(*files_, PathOf(name), cache_), PathOf(name)));
+  const std::size_t bytes_max =
+      name.birth_level < kDeepLevel ? whole_bytes_max_ : whole_bytes_max_ / 2;
+  if (cache_->resident_bytes() + sections.memory_bytes() <= bytes_max) {
+    return OpenTable{.whole = Table::Make(std::move(sections)), .partitioned = nullptr};
+  }
+  return OpenTable{.whole = nullptr,
+                   .partitioned = std::make_shared<const PartitionedTable>(sections)};
+}
+
+void TableDirectory::DeleteLater(const TableName& name) {
+  MutexLock lock(mutex_);
+  noted_.push_back(name);
+}
+
+Result<void> TableDirectory::DeleteNoted() {
+  std::vector<TableName> names;
+  {
+    MutexLock lock(mutex_);
+    names.swap(noted_);
+  }
+  Result<void> first_error;
+  for (const TableName& name : names) {
+    Result<void> deleted = files_->Delete(PathOf(name));
+    if (deleted) {
+      continue;
+    }
+    if (deleted.error().code != ErrorCode::kNotFound) {
+      MutexLock lock(mutex_);
+      refused_.push_back(name);
+    }
+    if (first_error) {
+      first_error = std::move(deleted);
+    }
+  }
+  return first_error;
+}
+
+Result<void> TableDirectory::DeleteRefused() {
+  {
+    MutexLock lock(mutex_);
+    noted_.insert(noted_.end(), refused_.begin(), refused_.end());
+    refused_.clear();
+  }
+  return DeleteNoted();
+}
+
+std::size_t TableDirectory::refused() const {
+  MutexLock lock(mutex_);
+  return refused_.size();
+}
+
+TableFile::~TableFile() {
+  if (opened() != nullptr || partitioned() != nullptr) {
+    MutexLock lock(mutex_);
+    directory_->RemoveResident(table_.resident_bytes());
+  }
+  if (removed_.load(std::memory_order_relaxed)) {
+    directory_->DeleteLater(meta_.name);
+  }
+}
+
+// A table that came under the name of another passes every checksum of its own.
+Result<void> TableFile::CheckIdentity(std::uint64_t creation,
+                                      const TableProperties& properties) const {
+  if (creation == meta_.name.number.value && properties == meta_.properties) {
+    return {};
+  }
+  const auto describe = [](std::uint64_t number, const TableProperties& about) {
+    return "number " + std::to_string(number) + " with " + std::to_string(about.entry_count) +
+           " entries of sequences " + std::to_string(about.smallest_sequence.value) + " to " +
+           std::to_string(about.largest_sequence.value);
+  };
+  return Error{ErrorCode::kCorruption, "table " + Describe(meta_.name) + ": the file holds " +
+                                           describe(creation, properties) +
+                                           ", the manifest means " +
+                                           describe(meta_.name.number.value, meta_.properties)};
+}
+
+Result<std::shared_ptr<const Table>> TableFile::Open() const {
+  {
+    MutexLock lock(mutex_);
+    if (table_.whole != nullptr) {
+      return table_.whole;
+    }
+  }
+  FIRN_TRY_ASSIGN(std::shared_ptr<const Table> table, directory_->Open(meta_.name));
+  FIRN_TRY(CheckIdentity(table->creation(), table->properties()));
+  return table;
+}
+
+Result<void> TableFile::OpenForReads() const {
+  if (opened() != nullptr || partitioned() != nullptr) {
+    return {};
+  }
+  // Outside the lock, since it reads the disk: two threads may both open, and one copy is dropped.
+  FIRN_TRY_ASSIGN(OpenTable table, directory_->OpenForReads(meta_.name));
+  return Adopt(std::move(table));
+}
+
+Result<void> TableFile::Adopt(OpenTable table) const {
+  FIRN_TRY(table.whole != nullptr
+               ? CheckIdentity(table.whole->creation(), table.whole->properties())
+               : CheckIdentity(table.partitioned->creation(), table.partitioned->properties()));
+  const std::size_t bytes = table.resident_bytes();
+  {
+    MutexLock lock(mutex_);
+    if (table_.whole != nullptr || table_.partitioned != nullptr) {
+      return {};
+    }
+    table_ = std::move(table);
+    opened_.store(table_.whole.get(), std::memory_order_release);
+    partitioned_.store(table_.partitioned.get(), std::memory_order_release);
+  }
+  directory_->AddResident(bytes);  // It may have to evict.
+  return {};
+}
+
+}  // namespace firn

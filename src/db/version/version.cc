@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/version/version.h"
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include "base/key_head.h"
+#include "base/printable.h"
+#include "base/propagate.h"
+
+namespace firn {
+namespace {
+
+Error Broken(int level, const TableName& name, std::string_view what) {
+  return {ErrorCode::kCorruption,
+          "version: L" + std::to_string(level) + " " + Describe(name) + " " + std::string(what)};
+}
+
+bool ByKey(const std::shared_ptr<const TableFile>& a, const std::shared_ptr<const TableFile>& b) {
+  return a->meta().smallest_key() < b->meta().smallest_key();
+}
+
+// Tables of level 0 that share a key share no stretch of sequences. Numbers tell nothing where a
+// merge has written a table of level 0 anew.
+bool NewestFirst(const std::shared_ptr<const TableFile>& a,
+                 const std::shared_ptr<const TableFile>& b) {
+  const TableMeta& left = a->meta();
+  const TableMeta& right = b->meta();
+  return left.properties.largest_sequence != right.properties.largest_sequence
+             ? left.properties.largest_sequence > right.properties.largest_sequence
+             : left.name.number > right.name.number;
+}
+
+// Takes the named table out of the list; null when it is not in it.
+std::shared_ptr<const TableFile> Take(TableList& tables, const TableName& name) {
+  const auto found = std::ranges::find_if(
+      tables, [&name](const auto& table) { return table->meta().name == name; });
+  if (found == tables.end()) {
+    return nullptr;
+  }
+  std::shared_ptr<const TableFile> taken = *found;
+  tables.erase(found);
+  return taken;
+}
+
+Result<void> CheckSortedLevel(int level, const TableList& tables) {
+  const TableMeta* previous = nullptr;
+  for (const auto& table : tables) {
+    const TableMeta& meta = table->meta();
+    if (meta.empty()) {
+      return Broken(level, meta.name, "is empty");
+    }
+    if (previous != nullptr && previous->largest_key() >= meta.smallest_key()) {
+      return Broken(level, meta.name, "overlaps " + Describe(previous->name));
+    }
+    previous = &meta;
+  }
+  return {};
+}
+
+}  // namespace
+
+SortedRun::SortedRun(TableList tables_in_key_order) : tables_(std::move(tables_in_key_order)) {
+  if (tables_.empty()) {
+    return;
+  }
+  // Sorted keys share what the first and the last share.
+  const std::string_view first = tables_.front()->meta().largest_key();
+  prefix_ = first.substr(0, CommonPrefix(first, tables_.back()->meta().largest_key()));
+  largest_heads_.reserve(tables_.size());
+  smallest_heads_.reserve(tables_.size());
+  for (const auto& table : tables_) {
+    largest_heads_.push_back(KeyHead(table->meta().largest_key(), prefix_.size()));
+    // The smallest key of all may come before those with the prefix.
+    const std::string_view smallest = table->meta().smallest_key();
+    smallest_heads_.push_back(smallest.starts_with(prefix_) ? KeyHead(smallest, prefix_.size())
+                                                            : 0);
+  }
+}
+
+SortedRun::Place SortedRun::Locate(std::string_view key) const {
+  if (const int order = key.substr(0, prefix_.size()).compare(prefix_); order != 0) {
+    return {order < 0 ? 0 : tables_.size(), 0};
+  }
+  const std::uint64_t head = KeyHead(key, prefix_.size());
+  std::size_t at = LowerHead(largest_heads_, head);
+  while (at < tables_.size() && largest_heads_[at] == head &&
+         tables_[at]->meta().largest_key() < key) {
+    ++at;
+  }
+  return {at, head};
+}
+
+const TableFile* SortedRun::TableFor(std::string_view key) const {
+  const Place place = Locate(key);
+  if (place.at == tables_.size()) {
+    return nullptr;
+  }
+  // Heads spare a read all but one of the keys in memory that is far away.
+  const TableFile* table = tables_[place.at].get();
+  return place.head > smallest_heads_[place.at] || key >= table->meta().smallest_key() ? table
+                                                                                       : nullptr;
+}
+
+Result<std::shared_ptr<const Version>> Version::Apply(
+    VersionEdit edit, const std::shared_ptr<TableDirectory>& directory) const {
+  AppliedPoint applied = {.index = std::max(applied_.index, edit.applied_index.value_or(0)),
+                          .state = std::move(edit.replica_state).value_or(applied_.state)};
+  if (edit.removed.empty() && edit.added.empty() && edit.range_tombstones.empty()) {
+    auto same = std::make_shared<Version>(*this);
+    same->applied_ = std::move(applied);
+    return std::shared_ptr<const Version>(std::move(same));
+  }
+  auto next = std::make_shared<Version>();
+  next->empty_ = empty_;
+  std::array<TableList, kLevelCount> lists;
+  for (int level = 0; level < kLevelCount; ++level) {
+    lists[static_cast<std::size_t>(level)] = tables(level);
+  }
+  TableList taken;  // Tables moved down keep their object, and with it their cached blocks.
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    auto table = Take(lists[static_cast<std::size_t>(removed.level)], removed.table);
+    if (table == nullptr && removed.level == 0) {
+      table = Take(next->empty_, removed.table);
+    }
+    if (table == nullptr) {
+      return Broken(removed.level, removed.table, "is removed but not there");
+    }
+    taken.push_back(std::move(table));
+  }
+  for (VersionEdit::Added& added : edit.added) {
+    TableList& list =
+        added.table.empty() ? next->empty_ : lists[static_cast<std::size_t>(added.level)];
+    auto table = Take(taken, added.table.name);
+    if (table == nullptr) {
+      table = std::make_shared<TableFile>(std::move(added.table), directory);
+    }
+    list.push_back(std::move(table));
+  }
+  std::ranges::sort(lists[0], NewestFirst);
+  next->level0_ = std::move(lists[0]);
+  for (const auto& table : next->level0_) {
+    next->level0_runs_.emplace_back(TableList{table});
+  }
+  for (std::size_t level = 1; level < kLevelCount; ++level) {
+    if (!std::ranges::is_sorted(lists[level], ByKey)) {  // Mostly little has changed, or nothing.
+      std::ranges::sort(lists[level], ByKey);
+    }
+    // A run is built of tables in order alone: an edit from a file may hold any.
+    FIRN_TRY(CheckSortedLevel(static_cast<int>(level), lists[level]));
+    next->sorted_[level - 1] = SortedRun(std::move(lists[level]));
+  }
+  for (int level = 0; level < kLevelCount; ++level) {
+    for (const auto& table : next->tables(level)) {
+      next->bytes_[static_cast<std::size_t>(level)] += table->meta().bytes();
+      next->deepest_ = level;
+    }
+  }
+  next->applied_ = std::move(applied);
+  next->TakeRangeTombstones(*this, edit);
+  FIRN_TRY(next->CheckNumbers());
+  return std::shared_ptr<const Version>(std::move(next));
+}
+
+void Version::TakeRangeTombstones(const Version& before, const VersionEdit& edit) {
+  newest_range_tombstone_ =
+      std::max(before.newest_range_tombstone_, edit.range_tombstones.newest());
+  RangeSet all = before.range_tombstones_;
+  all.Append(edit.range_tombstones);
+  if (!all.empty()) {
+    range_tombstones_ = all.Merged(edit.readers).Only([this](const RangeTombstone& tombstone) {
+      return MayHideAnything(tombstone);
+    });
+  }
+}
+
+bool Version::HasTableWithin(const RangeTombstone& range) const {
+  const auto is_within = [&range](const TableMeta& table) {
+    return range.lower <= table.smallest_key() &&
+           (!range.upper || table.largest_key() < *range.upper);
+  };
+  if (std::ranges::any_of(level0_, [&](const auto& table) { return is_within(table->meta()); })) {
+    return true;
+  }
+  return std::ranges::any_of(sorted_, [&](const SortedRun& run) {
+    // Only the first that ends in the range may begin before it.
+    const std::size_t first = run.LowerBound(range.lower);
+    return std::ranges::any_of(
+        std::span(run.tables())
+            .subspan(first, std::min<std::size_t>(2, run.tables().size() - first)),
+        [&](const auto& table) { return is_within(table->meta()); });
+  });
+}
+
+bool Version::MayHideAnything(const RangeTombstone& tombstone) const {
+  const auto may_be_hidden = [&tombstone](const TableMeta& table) {
+    return table.MayBeHiddenBy(tombstone.sequence) && table.largest_key() >= tombstone.lower &&
+           (!tombstone.upper || table.smallest_key() < *tombstone.upper);
+  };
+  if (std::ranges::any_of(level0_,
+                          [&](const auto& table) { return may_be_hidden(table->meta()); })) {
+    return true;
+  }
+  for (const SortedRun& run : sorted_) {
+    for (std::size_t i = run.LowerBound(tombstone.lower); i < run.tables().size(); ++i) {
+      const TableMeta& table = run.tables()[i]->meta();
+      if (tombstone.upper && table.smallest_key() >= *tombstone.upper) {
+        break;
+      }
+      if (may_be_hidden(table)) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+std::uint64_t Version::table_count() const {
+  std::uint64_t count = empty_.size();
+  for (int level = 0; level < kLevelCount; ++level) {
+    count += tables(level).size();
+  }
+  return count;
+}
+
+TableList Version::Overlapping(int level, const KeyRange& range) const {
+  TableList overlapping;
+  for (const auto& table : tables(level)) {
+    if (range.Overlaps(table->meta())) {
+      overlapping.push_back(table);
+    }
+  }
+  return overlapping;
+}
+
+VersionEdit Version::Snapshot() const {
+  VersionEdit edit;
+  edit.added.reserve(table_count());
+  ForEachTable([&edit](int level, const TableMeta& table) {
+    edit.added.push_back({.level = level, .table = table});
+  });
+  edit.range_tombstones = range_tombstones_;
+  edit.readers = {kSequenceMax};
+  edit.applied_index = applied_.index;
+  edit.replica_state = applied_.state;
+  return edit;
+}
+
+Result<void> Version::CheckInvariants() const {
+  for (int level = 1; level < kLevelCount; ++level) {
+    FIRN_TRY(CheckSortedLevel(level, tables(level)));
+  }
+  return CheckNumbers();
+}
+
+// No two tables have the same.
+Result<void> Version::CheckNumbers() const {
+  struct Place {
+    TableNumber number;
+    int level;
+    const TableMeta* table;
+  };
+  std::vector<Place> places;
+  places.reserve(table_count());
+  ForEachTable([&places](int level, const TableMeta& table) {
+    places.push_back({table.name.number, level, &table});
+  });
+  std::ranges::sort(places, {},
+                    [](const Place& place) { return std::pair(place.number, place.level); });
+  const auto twice = std::ranges::adjacent_find(places, {}, &Place::number);
+  if (twice == places.end()) {
+    return {};
+  }
+  const Place& second = *std::next(twice);
+  return Broken(second.level, second.table->name, "has a number that is in use");
+}
+
+std::string Describe(const Version& version) {
+  std::string text;
+  for (int level = 0; level < kLevelCount; ++level) {
+    if (version.tables(level).empty()) {
+      continue;
+    }
+    text += "L" + std::to_string(level) + ":";
+    for (const auto& table : version.tables(level)) {
+      const TableProperties& properties = table->meta().properties;
+      text += " " + std::to_string(table->meta().name.number.value) + ":[" +
+              Printable(properties.smallest_key) + " .. " + Printable(properties.largest_key) +
+              "]#" + std::to_string(properties.smallest_sequence.value) + "-" +
+              std::to_string(properties.largest_sequence.value);
+    }
+    text += "\n";
+  }
+  return text.empty() ? "no tables\n" : text;
+}
+
+}  // namespace firn

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A Version is the set of live tables at one moment, arranged in levels. It never changes: a flush
+// or compaction makes the next one by applying an edit. Level 0 holds flushed memtables that may
+// overlap; each deeper level is one sorted run, in which at most one table can hold a key.
+//
+// Invariants (docs/invariants.md I-V1…): above level 0 the ranges in a level are disjoint and in
+// key order; a table is in one level only; for any key, what a level holds is newer than what any
+// deeper one holds, or the same. Immutable, so free to share between threads.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "db/version/table_file.h"
+#include "db/version/version_edit.h"
+#include "firn/result.h"
+
+namespace firn {
+
+using TableList = std::vector<std::shared_ptr<const TableFile>>;
+
+// A sorted level with the bounds of its tables laid out for search: heads in arrays, whole keys
+// only for ties.
+class SortedRun {
+ public:
+  SortedRun() = default;
+  explicit SortedRun(TableList tables_in_key_order);
+
+  const TableList& tables() const { return tables_; }
+  // Position of the first table whose largest key is at or after `key`; tables().size() if none.
+  std::size_t LowerBound(std::string_view key) const { return Locate(key).at; }
+  // The only table that can hold `key`, or null.
+  const TableFile* TableFor(std::string_view key) const;
+
+ private:
+  // What LowerBound says, and the head of the key; 0 for one without the prefix.
+  struct Place {
+    std::size_t at;
+    std::uint64_t head;
+  };
+  Place Locate(std::string_view key) const;
+
+  TableList tables_;
+  std::string prefix_;  // What all largest keys share, which their heads leave out.
+  std::vector<std::uint64_t> largest_heads_;
+  std::vector<std::uint64_t> smallest_heads_;
+};
+
+class Version {
+ public:
+  Version() = default;
+
+  // The version after `edit`. kCorruption when the edit does not fit: a table added twice, one
+  // removed that is not there, ranges that overlap in a sorted level.
+  Result<std::shared_ptr<const Version>> Apply(
+      VersionEdit edit, const std::shared_ptr<TableDirectory>& directory) const;
+
+  const TableList& level0_newest_first() const { return level0_; }
+  // Each table of level 0 as a run of its own, in the same order.
+  const std::vector<SortedRun>& level0_runs() const { return level0_runs_; }
+  // Level 1 and deeper.
+  const SortedRun& sorted_level(int level) const {
+    return sorted_[static_cast<std::size_t>(level) - 1];
+  }
+  // Tables of any level: newest first in level 0, else in key order.
+  const TableList& tables(int level) const {
+    return level == 0 ? level0_ : sorted_level(level).tables();
+  }
+  // Tables without entries, which an explicit flush of nothing makes: listed, never searched.
+  const TableList& empty_tables() const { return empty_; }
+
+  // Whether a range holds all keys of a table.
+  bool HasTableWithin(const RangeTombstone& range) const;
+
+  // Those that may hide something in a table.
+  const RangeSet& range_tombstones() const { return range_tombstones_; }
+  // Up to which none is missing there but for those that hide nothing any more.
+  SequenceNumber newest_range_tombstone() const { return newest_range_tombstone_; }
+
+  // Exactly what the tables reflect.
+  const AppliedPoint& applied() const { return applied_; }
+
+  std::uint64_t bytes(int level) const { return bytes_[static_cast<std::size_t>(level)]; }
+  // The deepest level that holds a table, or -1.
+  int deepest_level() const { return deepest_; }
+  std::uint64_t table_count() const;
+
+  // Calls `visit(level, meta)` for each table, those without entries first, as if of level 0.
+  template <typename Visit>
+  void ForEachTable(Visit&& visit) const {
+    for (const auto& table : empty_) {
+      visit(0, table->meta());
+    }
+    for (int level = 0; level < kLevelCount; ++level) {
+      for (const auto& table : tables(level)) {
+        visit(level, table->meta());
+      }
+    }
+  }
+
+  // Tables of a level that meet the range, in the level's order.
+  TableList Overlapping(int level, const KeyRange& range) const;
+
+  // What would rebuild this version from nothing.
+  VersionEdit Snapshot() const;
+  // Ok, or the first broken invariant. Reads no file.
+  Result<void> CheckInvariants() const;
+
+ private:
+  Result<void> CheckNumbers() const;
+  void TakeRangeTombstones(const Version& before, const VersionEdit& edit);
+  bool MayHideAnything(const RangeTombstone& tombstone) const;
+
+  TableList level0_;
+  std::vector<SortedRun> level0_runs_;
+  TableList empty_;
+  std::array<SortedRun, kLevelCount - 1> sorted_;
+  std::array<std::uint64_t, kLevelCount> bytes_{};
+  int deepest_ = -1;
+  RangeSet range_tombstones_;
+  SequenceNumber newest_range_tombstone_;
+  AppliedPoint applied_;
+};
+
+// One line for each level that holds a table: "L1: 4:[a#5 .. c#6] 9:[…]".
+std::string Describe(const Version& version);
+
+}  // namespace firn

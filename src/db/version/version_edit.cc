@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/version/version_edit.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/propagate.h"
+#include "sstable/table_format.h"
+
+namespace firn {
+namespace {
+
+// docs/format/manifest.md, "fields". Numbers are for ever.
+enum class Field : std::uint8_t {
+  kRemoved = 1,
+  kAdded = 2,
+  kNextTable = 3,
+  kMinWal = 4,
+  kLastSequence = 5,
+  kAppliedIndex = 6,
+  kReplicaState = 7,
+  kRangeTombstone = 8,
+  kCleanUpTo = 9,
+  kHalfIsOver = 10,
+  kFeatures = 11,
+  kChangeRetention = 12,
+};
+
+void PutField(std::string& out, Field field) { out.push_back(static_cast<char>(field)); }
+
+void PutNumber(std::string& out, Field field, std::uint64_t value) {
+  PutField(out, field);
+  PutVarint(out, value);
+}
+
+void PutTableName(std::string& out, const TableName& name) {
+  PutVarint(out, static_cast<std::uint64_t>(name.birth_level));
+  PutVarint(out, name.number.value);
+}
+
+void PutProperties(std::string& out, const TableProperties& table) {
+  for (std::uint64_t number :
+       {table.entry_count, table.tombstone_count, table.key_bytes, table.value_bytes,
+        table.block_count, table.filter_bits, table.file_bytes, table.smallest_sequence.value,
+        table.largest_sequence.value}) {
+    PutVarint(out, number);
+  }
+  PutString(out, table.smallest_key);
+  PutString(out, table.largest_key);
+}
+
+Error Malformed(std::string_view what) {
+  return {ErrorCode::kCorruption, "edit: " + std::string(what)};
+}
+
+Result<int> TakeLevel(Decoder& in) {
+  const std::uint64_t level = in.Varint();
+  if (!in.ok() || level >= kLevelCount) {
+    return Malformed("level " + std::to_string(level) + " does not exist");
+  }
+  return static_cast<int>(level);
+}
+
+Result<TableName> TakeTableName(Decoder& in) {
+  FIRN_TRY_ASSIGN(const int birth_level, TakeLevel(in));
+  return TableName{.birth_level = birth_level, .number = {in.Varint()}};
+}
+
+Result<TableProperties> TakeProperties(Decoder& in) {
+  TableProperties table;
+  for (std::uint64_t* number :
+       {&table.entry_count, &table.tombstone_count, &table.key_bytes, &table.value_bytes,
+        &table.block_count, &table.filter_bits, &table.file_bytes, &table.smallest_sequence.value,
+        &table.largest_sequence.value}) {
+    *number = in.Varint();
+  }
+  table.smallest_key = in.String();
+  table.largest_key = in.String();
+  if (!in.ok()) {
+    return Malformed("table properties end early");
+  }
+  if (table.largest_key < table.smallest_key) {
+    return Malformed("table bounds are in the wrong order");
+  }
+  return table;
+}
+
+// As the log has it (wal.md), but for the kind. The keys are in the edit's bytes.
+Result<RangeTombstone> TakeRangeTombstone(Decoder& in) {
+  RangeTombstone tombstone{.lower = {}, .upper = {}, .sequence = {in.Varint()}};
+  tombstone.lower = in.String();
+  if (const std::uint64_t upper_bytes = in.Varint(); upper_bytes > 0) {
+    tombstone.upper = in.Bytes(upper_bytes - 1);
+  }
+  if (!in.ok() || tombstone.IsEmpty()) {
+    return Malformed("a range tombstone without a range");
+  }
+  return tombstone;
+}
+
+void PutRangeTombstone(std::string& out, const RangeTombstone& tombstone) {
+  PutNumber(out, Field::kRangeTombstone, tombstone.sequence.value);
+  PutString(out, tombstone.lower);
+  PutVarint(out, tombstone.upper ? tombstone.upper->size() + 1 : 0);
+  out.append(tombstone.upper.value_or(""));
+}
+
+Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombstone>& ranges) {
+  const auto field = in.Little<std::uint8_t>();
+  switch (static_cast<Field>(field)) {
+    case Field::kRemoved: {
+      FIRN_TRY_ASSIGN(const int level, TakeLevel(in));
+      FIRN_TRY_ASSIGN(const TableName name, TakeTableName(in));
+      edit.removed.push_back({.level = level, .table = name});
+      return {};
+    }
+    case Field::kAdded: {
+      FIRN_TRY_ASSIGN(const int level, TakeLevel(in));
+      FIRN_TRY_ASSIGN(const TableName name, TakeTableName(in));
+      FIRN_TRY_ASSIGN(TableProperties properties, TakeProperties(in));
+      edit.added.push_back(
+          {.level = level, .table = {.name = name, .properties = std::move(properties)}});
+      return {};
+    }
+    case Field::kNextTable: edit.next_table = TableNumber{in.Varint()}; return {};
+    case Field::kMinWal: edit.min_wal = WalNumber{in.Varint()}; return {};
+    case Field::kLastSequence: edit.last_sequence = SequenceNumber{in.Varint()}; return {};
+    case Field::kChangeRetention: edit.change_retention.emplace(in.Varint()); return {};
+    case Field::kAppliedIndex: edit.applied_index = in.Varint(); return {};
+    case Field::kReplicaState: edit.replica_state = std::string(in.String()); return {};
+    case Field::kRangeTombstone: {
+      FIRN_TRY_ASSIGN(const RangeTombstone tombstone, TakeRangeTombstone(in));
+      ranges.push_back(tombstone);
+      return {};
+    }
+    case Field::kCleanUpTo:
+      if (edit.added.empty()) {
+        return Malformed("a table that is not there is clean");
+      }
+      edit.added.back().table.clean_up_to = {in.Varint()};
+      return {};
+    case Field::kHalfIsOver:
+      if (edit.added.empty()) {
+        return Malformed("a table that is not there expires");
+      }
+      edit.added.back().table.half_is_over = UnixTime(in.Varint());
+      return {};
+    case Field::kFeatures: {
+      const std::uint64_t features = in.Varint();
+      if (features != table_format::kMergeOperands) {
+        return Error{ErrorCode::kUnsupported, "edit: a table with features " +
+                                                  std::to_string(features) +
+                                                  ", this version knows bit 1 alone"};
+      }
+      if (edit.added.empty()) {
+        return Malformed("a table that is not there has features");
+      }
+      edit.added.back().table.holds_operands = true;
+      return {};
+    }
+  }
+  return Error{ErrorCode::kUnsupported,
+               "edit: field " + std::to_string(field) + " is unknown to this version"};
+}
+
+// The tables that are live after some edits, in the order in which they came.
+class LiveTables {
+ public:
+  void ExpectMore(std::size_t count) {
+    if (added_.empty()) {  // Mostly all but a few come with the first edit.
+      added_.reserve(count);
+      places_.reserve(count);
+    }
+  }
+
+  Result<void> Remove(const VersionEdit::Removed& removed) {
+    const auto found = places_.find(removed.table.number);
+    if (found == places_.end() || added_[found->second].table.name != removed.table ||
+        added_[found->second].level != removed.level) {
+      return Error{ErrorCode::kCorruption, "removes " + Describe(removed.table) +
+                                               ", which is not in level " +
+                                               std::to_string(removed.level)};
+    }
+    added_[found->second].level = kGone;
+    places_.erase(found);
+    return {};
+  }
+
+  Result<void> Add(VersionEdit::Added added) {
+    added.level = added.table.empty() ? 0 : added.level;  // As a Version has it.
+    if (!places_.emplace(added.table.name.number, added_.size()).second) {
+      return Error{ErrorCode::kCorruption,
+                   "adds " + Describe(added.table.name) + ", whose number is in use"};
+    }
+    added_.push_back(std::move(added));
+    return {};
+  }
+
+  std::vector<VersionEdit::Added> Take() && {
+    std::erase_if(added_, [](const VersionEdit::Added& added) { return added.level == kGone; });
+    return std::move(added_);
+  }
+
+ private:
+  static constexpr int kGone = -1;
+  std::vector<VersionEdit::Added> added_;
+  std::unordered_map<TableNumber, std::size_t> places_;
+};
+
+Result<void> ApplyTables(VersionEdit edit, LiveTables& tables) {
+  tables.ExpectMore(edit.added.size());
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    FIRN_TRY(tables.Remove(removed));
+  }
+  for (VersionEdit::Added& added : edit.added) {
+    FIRN_TRY(tables.Add(std::move(added)));
+  }
+  return {};
+}
+
+template <typename Number>
+void Raise(std::optional<Number>& to, const std::optional<Number>& number) {
+  if (number) {
+    to = std::max(to.value_or(Number{}), *number);
+  }
+}
+
+}  // namespace
+
+Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
+  VersionEdit sum;
+  LiveTables tables;
+  sum.readers = {kSequenceMax};
+  for (std::size_t i = 0; i < edits.size(); ++i) {
+    VersionEdit& edit = edits[i];
+    sum.range_tombstones.Append(edit.range_tombstones);
+    Raise(sum.next_table, edit.next_table);
+    Raise(sum.min_wal, edit.min_wal);
+    Raise(sum.last_sequence, edit.last_sequence);
+    Raise(sum.applied_index, edit.applied_index);
+    if (edit.change_retention) {
+      sum.change_retention = edit.change_retention;
+    }
+    if (edit.replica_state) {
+      sum.replica_state = std::move(edit.replica_state);
+    }
+    if (Result<void> applied = ApplyTables(std::move(edit), tables); !applied) {
+      return Error{applied.error().code,
+                   "edit " + std::to_string(i) + ": " + applied.error().context};
+    }
+  }
+  sum.added = std::move(tables).Take();
+  return sum;
+}
+
+void PutAddedTable(std::string& out, int level, const TableMeta& table) {
+  PutNumber(out, Field::kAdded, static_cast<std::uint64_t>(level));
+  PutTableName(out, table.name);
+  PutProperties(out, table.properties);
+  if (table.clean_up_to.value > 0) {
+    PutNumber(out, Field::kCleanUpTo, table.clean_up_to.value);
+  }
+  if (table.half_is_over.count() > 0) {
+    PutNumber(out, Field::kHalfIsOver, static_cast<std::uint64_t>(table.half_is_over.count()));
+  }
+  if (table.holds_operands) {
+    PutNumber(out, Field::kFeatures, table_format::kMergeOperands);
+  }
+}
+
+std::string Encode(const VersionEdit& edit) {
+  std::string out;
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    PutNumber(out, Field::kRemoved, static_cast<std::uint64_t>(removed.level));
+    PutTableName(out, removed.table);
+  }
+  for (const VersionEdit::Added& added : edit.added) {
+    PutAddedTable(out, added.level, added.table);
+  }
+  edit.range_tombstones.ForEach(
+      [&out](const RangeTombstone& tombstone) { PutRangeTombstone(out, tombstone); });
+  if (edit.next_table) {
+    PutNumber(out, Field::kNextTable, edit.next_table->value);
+  }
+  if (edit.min_wal) {
+    PutNumber(out, Field::kMinWal, edit.min_wal->value);
+  }
+  if (edit.last_sequence) {
+    PutNumber(out, Field::kLastSequence, edit.last_sequence->value);
+  }
+  if (edit.change_retention) {
+    PutNumber(out, Field::kChangeRetention,
+              static_cast<std::uint64_t>(edit.change_retention->count()));
+  }
+  if (edit.applied_index) {
+    PutNumber(out, Field::kAppliedIndex, *edit.applied_index);
+  }
+  if (edit.replica_state) {
+    PutField(out, Field::kReplicaState);
+    PutString(out, *edit.replica_state);
+  }
+  return out;
+}
+
+Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
+  constexpr std::size_t kBytesOfTable = 64;  // About, with short keys.
+  VersionEdit edit;
+  edit.added.reserve(bytes.size() / kBytesOfTable);
+  std::vector<RangeTombstone> ranges;
+  Decoder in(bytes);
+  while (!in.done()) {
+    FIRN_TRY(TakeField(in, edit, ranges));
+    if (!in.ok()) {
+      return Malformed("ends inside a field");
+    }
+  }
+  const SequenceNumber everybody = kSequenceMax;
+  edit.range_tombstones = RangeSet::Of(std::move(ranges), {&everybody, 1});
+  return edit;
+}
+
+}  // namespace firn

@@ -1,0 +1,437 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "db/write_path.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/propagate.h"
+#include "db/change_log.h"
+#include "db/insert_operation.h"
+#include "db/keyspaces.h"
+#include "wal/operations.h"
+
+namespace firn {
+namespace {
+
+// Requests are appended as one record up to this size, and more follow in the next.
+constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
+
+// Else the request says why not, and nothing of it is written.
+bool MeetsPrecondition(CommitRequest& request) {
+  if (request.precondition != nullptr) {
+    request.result = (*request.precondition)();
+    return request.result.has_value();
+  }
+  return true;
+}
+
+}  // namespace
+
+void WritePath::Begin(Start start) {
+  log_ = start.log;
+  last_sequence_ = start.last_sequence.value;
+  applied_ = std::move(start.applied);
+  active_ticket_ = start.next_ticket;
+  active_ = tree_.view().Get()->active;
+  publisher_.Publish(last_sequence_);
+}
+
+Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
+  FIRN_TRY(health_.CheckWritable());
+  request.is_for_disk = durability == Durability::kDisk && log_ != nullptr;
+  FIRN_TRY(CommitWithRoom(request));
+  if (!request.result) [[unlikely]] {
+    return request.result;
+  }
+  if (request.is_for_disk) {
+    FIRN_TRY(SyncLog());
+  }
+  if (request.seen_from > 0 && !request.returns_unseen && !publisher_.IsSeen(request.seen_from))
+      [[unlikely]] {
+    FIRN_TRY(publisher_.Await(request.seen_from));
+  }
+  if (controller_.under_pressure() && request.may_wait) [[unlikely]] {
+    SlowDown(request.user_bytes());
+  }
+  return {};
+}
+
+// Where several large writes have waited for the same room, one gets it and the others wait again.
+Result<void> WritePath::CommitWithRoom(CommitRequest& request) {
+  const bool is_large = request.user_bytes() > kRecordBytesSoft;
+  do {
+    request.Renew();
+    if ((is_large || active_is_full_.load(std::memory_order_relaxed)) && request.may_wait)
+        [[unlikely]] {
+      FIRN_TRY(AwaitMemory());
+    }
+    queue_.Commit(request, [this](const CommitQueue::Group& group) { CommitGroup(group); });
+  } while (request.lacks_memory);
+  return {};
+}
+
+void WritePath::CommitGroup(Requests requests) {
+  while (!requests.empty()) {
+    CommitRequest& first = *requests.front();
+    std::size_t done = 1;
+    if (closed_) {
+      first.result = Error{ErrorCode::kClosed, "the database is closed"};
+    } else if (first.exclusive != nullptr) {
+      first.result = (*first.exclusive)();
+    } else if (const auto* dropped = first.FindDropped()) {
+      first.result = DroppedKeyspace(*dropped);
+    } else if (MeetsPrecondition(first)) {
+      done = CountForOneRecord(requests);
+      if (Result<void> committed = CommitRecord(requests.first(done)); !committed) {
+        for (CommitRequest* request : requests.first(done)) {
+          request->result = committed;
+        }
+      }
+    }
+    requests = requests.subspan(done);
+  }
+}
+
+// How many of the requests, from the first on, go into one record of the log.
+std::size_t WritePath::CountForOneRecord(Requests requests) {
+  const bool is_for_disk = requests.front()->is_for_disk;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  for (const CommitRequest* request : requests) {
+    // What is not for the disk readers see at once, the rest not before it is synced.
+    const bool has_asked = count == 0;  // Of the first one all is known.
+    if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
+        (request->precondition != nullptr && !has_asked) ||
+        (request->is_for_disk && !is_for_disk) ||
+        (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
+      break;
+    }
+    bytes += request->user_bytes();
+    ++count;
+  }
+  return count;
+}
+
+// The steps of every write. After an error none of the requests has had any effect.
+Result<void> WritePath::CommitRecord(Requests requests) {
+  FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
+  if (!has_room) [[unlikely]] {
+    requests.front()->lacks_memory = true;  // It is large, and so alone in its record.
+    return {};
+  }
+  PrefetchInsertions(requests);
+  FIRN_TRY(AppendToLog(requests));
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    Insert(*requests[i], insertion_points_[i]);
+  }
+  Publish(requests);
+  active_is_full_.store(memory_.IsFull(*active_), std::memory_order_relaxed);
+  return {};
+}
+
+// A full memtable makes room for the next, while not too many wait to be flushed; else it may grow
+// beyond its limit. False: the only request would make it grow too far, and has to wait.
+Result<bool> WritePath::MakeRoom(Requests requests) {
+  const bool would_overflow = requests.size() == 1 && WouldOverflow(requests.front()->user_bytes());
+  if (!would_overflow && !memory_.IsFull(*active_)) [[likely]] {
+    return true;
+  }
+  if (!MayFreeze()) {
+    return !would_overflow || !requests.front()->may_wait;
+  }
+  FIRN_TRY(SwitchMemtable());
+  return true;
+}
+
+// The memory that the memtable will touch comes while the log is written.
+void WritePath::PrefetchInsertions(Requests requests) {
+  insertion_points_.clear();
+  for (const CommitRequest* request : requests) {
+    insertion_points_.push_back(request->operations.empty() ? active_->Expect(request->key)
+                                                            : InsertionPoint{});
+  }
+}
+
+void WritePath::Publish(Requests requests) {
+  if (requests.front()->is_for_disk) {
+    publisher_.PublishWhenSynced(last_sequence_, log_->end_position());
+  } else if (publisher_.Publish(last_sequence_)) [[likely]] {
+    return;
+  }
+  for (CommitRequest* request : requests) {
+    request->seen_from = last_sequence_;
+  }
+}
+
+Result<void> WritePath::AppendToLog(Requests requests) {
+  if (log_ == nullptr) {
+    return {};
+  }
+  append_parts_.clear();
+  // Sized beforehand: the parts point into it.
+  append_heads_.resize(requests.size() * kOperationHeadBytesMax);
+  char* head = append_heads_.data();
+  for (const CommitRequest* request : requests) {
+    if (!request->operations.empty()) {
+      append_parts_.push_back(request->operations);
+      continue;
+    }
+    char* const start = head;
+    head = StoreOperationHead(
+        start, {.kind = request->kind, .key = request->key, .value = request->value});
+    append_parts_.emplace_back(start, static_cast<std::size_t>(head - start));
+    append_parts_.push_back(request->key);
+    append_parts_.push_back(request->value);
+  }
+  if (Result<void> appended = log_->Append(SequenceNumber{last_sequence_ + 1}, append_parts_);
+      !appended) {
+    StopUnlessFull(appended.error());
+    return appended;
+  }
+  appended_.fetch_add(1, std::memory_order_release);
+  return {};
+}
+
+// `expected` is where the memtable has room for the key of a request with one operation; requests
+// with several find the place of each key themselves.
+void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expected) {
+  if (request.applied_index) {
+    applied_.index = std::max(applied_.index, *request.applied_index);
+  }
+  if (request.replica != nullptr) {
+    FIRN_CHECK(request.replica->first_sequence.value > last_sequence_,
+               request.replica->first_sequence, last_sequence_);
+    last_sequence_ = request.replica->first_sequence.value - 1;
+    applied_.state = request.replica->state;
+  }
+  AddAlone(counters_.writes, 1);
+  AddAlone(counters_.user_bytes, request.user_bytes());
+  const SequenceNumber first{last_sequence_ + 1};
+  if (request.operations.empty()) {
+    active_->Insert({.key = request.key,
+                     .sequence = SequenceNumber{++last_sequence_},
+                     .kind = request.kind,
+                     .value = request.value},
+                    expected);
+    if (setup_.options.keep_changes_for.count() > 0) [[unlikely]] {
+      std::string operation;
+      request.kind == Kind::kDelete ? EncodeDelete(operation, request.key)
+                                    : EncodePut(operation, request.key, request.value);
+      KeepChange(first, operation);
+    }
+    return;
+  }
+  InsertionQueue insertions(*active_);
+  const Result<void> decoded =
+      VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
+        InsertOperation(operation, {++last_sequence_}, insertions,
+                        {.clock = setup_.scheduler().clock(), .view = &tree_.view()});
+        return {};
+      });
+  insertions.Drain();
+  FIRN_CHECK(decoded.has_value());  // It was checked before it was let in.
+  if (setup_.options.keep_changes_for.count() > 0) [[unlikely]] {
+    KeepChange(first, request.operations);
+  }
+}
+
+void WritePath::KeepChange(SequenceNumber first, std::string_view operations) {
+  InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
+               setup_.options.keep_changes_for);
+}
+
+// A log that found no space has lost nothing and may find some the next time.
+void WritePath::StopUnlessFull(const Error& error) {
+  if (error.code != ErrorCode::kNoSpace) {
+    health_.Stop(error);
+  }
+}
+
+bool WritePath::MayFreeze() const {
+  return tree_.view().Get()->frozen_newest_first.size() + 1 < memory_.MemtablesMax();
+}
+
+// Whether a large write would take the memtable far beyond its limit.
+bool WritePath::WouldOverflow(std::size_t bytes) const {
+  return bytes > kRecordBytesSoft && !active_->empty() &&
+         active_->memory_bytes() + bytes > memory_.memtable_bytes();
+}
+
+Result<std::uint64_t> WritePath::SwitchMemtable() {
+  FrozenMemtable frozen{.memtable = active_,
+                        .ticket = active_ticket_,
+                        .next_wal = {},
+                        .last_sequence = {last_sequence_},
+                        .applied = applied_};
+  if (log_ != nullptr) {
+    Result<WalNumber> segment = log_->StartSegment();
+    if (!segment) {
+      StopUnlessFull(segment.error());
+      return std::move(segment).error();
+    }
+    frozen.next_wal = *segment;
+  }
+  memory_.NoteFrozen(active_);
+  active_ = memory_.NewMemtable();
+  tree_.Freeze(std::move(frozen), active_);
+  active_is_full_.store(false, std::memory_order_relaxed);
+  flusher_.Schedule();
+  return active_ticket_++;
+}
+
+Result<SequenceNumber> WritePath::BeginMemtable() {
+  if (!active_->empty()) {
+    FIRN_TRY(SwitchMemtable());
+  }
+  return SequenceNumber{last_sequence_ + 1};
+}
+
+Result<void> WritePath::AwaitMemory() {
+  const auto start = setup_.Now();
+  if (MayFreeze()) {
+    // Little is left of it to do where the engine has prepared memory in time.
+    memory_.SizeCacheAhead(*tree_.view().Get()->active);
+    return {};  // The next commit freezes the memtable and goes on.
+  }
+  flusher_.Schedule();
+  Result<void> room = flusher_.AwaitFewerThan(memory_.MemtablesMax() - 1);
+  Add(counters_.delays, 1);
+  Add(counters_.delay_memtables_ns, static_cast<std::uint64_t>((setup_.Now() - start).count()));
+  return room;
+}
+
+void WritePath::SlowDown(std::uint64_t bytes) {
+  const auto delay = controller_.Charge(bytes, setup_.Now());
+  if (!delay) {
+    return;
+  }
+  setup_.scheduler().Pause(delay->duration);
+  Add(counters_.delays, 1);
+  Add(delay->cause == DelayCause::kLevel0 ? counters_.delay_level0_ns : counters_.delay_debt_ns,
+      static_cast<std::uint64_t>(delay->duration.count()));
+}
+
+Result<void> WritePath::SyncLog() {
+  const std::uint64_t appended = appended_.load(std::memory_order_acquire);
+  Result<void> synced = log_->Sync();
+  if (!synced) {
+    health_.Stop(synced.error());
+    publisher_.NoteFailure(synced.error());
+    return synced;
+  }
+  publisher_.NoteSynced(log_->synced_position());
+  std::uint64_t before = synced_.load(std::memory_order_relaxed);
+  while (before < appended &&
+         !synced_.compare_exchange_weak(before, appended, std::memory_order_relaxed)) {
+  }
+  return {};
+}
+
+Result<void> WritePath::Sync() {
+  FIRN_TRY(health_.CheckWritable());
+  return log_ == nullptr ? Result<void>() : SyncLog();
+}
+
+Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& action) {
+  CommitRequest request;
+  request.exclusive = &action;
+  queue_.Commit(request, [this](const CommitQueue::Group& group) { CommitGroup(group); });
+  return std::move(request.result);
+}
+
+Result<std::uint64_t> WritePath::Freeze() {
+  std::uint64_t ticket = 0;
+  FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
+    FIRN_TRY(health_.CheckWritable());
+    const std::uint64_t expected = active_ticket_;
+    flusher_.Expect(expected);
+    Result<std::uint64_t> switched = SwitchMemtable();
+    if (!switched) {
+      flusher_.Forget(expected);
+      return std::move(switched).error();
+    }
+    ticket = *switched;
+    return {};
+  }));
+  memory_.SizeCache();
+  return ticket;
+}
+
+Result<void> WritePath::FlushSoon() {
+  return RunExclusively([this]() -> Result<void> {
+    FIRN_TRY(health_.CheckWritable());
+    if (tree_.view().Get()->frozen_newest_first.empty()) {
+      FIRN_TRY(SwitchMemtable());
+    }
+    return {};
+  });
+}
+
+Result<std::uint64_t> WritePath::HoldBack() {
+  std::uint64_t hold = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    hold = publisher_.HoldBack();
+    return {};
+  }));
+  return hold;
+}
+
+Result<void> WritePath::Show(std::uint64_t hold) {
+  std::uint64_t last = 0;
+  const Result<void> ran = RunExclusively([&]() -> Result<void> {
+    last = last_sequence_;
+    return {};
+  });
+  publisher_.Release(hold, log_ != nullptr ? log_->synced_position() : UINT64_MAX - 1);
+  FIRN_TRY(ran);
+  return publisher_.Await(last);
+}
+
+Result<void> WritePath::NoteApplied(AppliedPoint applied) {
+  return RunExclusively([&]() -> Result<void> {
+    applied_ = std::move(applied);
+    return {};
+  });
+}
+
+Result<std::uint64_t> WritePath::AppliedIndex() {
+  std::uint64_t index = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    index = applied_.index;
+    return {};
+  }));
+  return index;
+}
+
+void WritePath::SyncSometimes() {
+  if (log_ == nullptr || health_.stopped()) {
+    return;
+  }
+  if (appended_.load(std::memory_order_acquire) == synced_.load(std::memory_order_relaxed)) {
+    static_cast<void>(RunExclusively([this] { return log_->MarkSynced(); }));
+  } else if (setup_.options.sync_interval.count() > 0) {
+    static_cast<void>(SyncLog());  // A failure has ended writing and is told to the next writer.
+  }
+}
+
+Result<void> WritePath::Close() {
+  return RunExclusively([this]() -> Result<void> {
+    closed_ = true;
+    if (setup_.options.read_only) {
+      return {};
+    }
+    // Where writing has ended, what was acknowledged last may not be on disk: the caller must know.
+    FIRN_TRY(health_.CheckWritable());
+    if (log_ == nullptr) {
+      return {};
+    }
+    FIRN_TRY(SyncLog());
+    FIRN_TRY(log_->MarkSynced());
+    FIRN_TRY(log_->Sync());
+    return tree_.NoteCleanEnd(
+        {.segment = log_->current_segment(), .last_sequence = SequenceNumber{last_sequence_}});
+  });
+}
+
+}  // namespace firn

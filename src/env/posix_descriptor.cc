@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "env/posix_descriptor.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cctype>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <system_error>
+
+#include "base/propagate.h"
+#include "env/descriptor_table.h"
+#include "env/posix_readable_file.h"
+
+namespace firn::posix {
+namespace {
+
+ErrorCode CodeOf(int error_number) {
+  switch (error_number) {
+    case ENOENT: return ErrorCode::kNotFound;
+    case ENOTDIR: return ErrorCode::kInvalidArgument;
+    case EEXIST: return ErrorCode::kAlreadyExists;
+    case ENOSPC:
+    case EDQUOT:
+    case EMFILE:
+    case ENFILE: return ErrorCode::kNoSpace;
+    case EOPNOTSUPP:
+    case ENOSYS:
+    case EXDEV: return ErrorCode::kUnsupported;
+    default: return ErrorCode::kIo;
+  }
+}
+
+std::string Describe(std::string_view operation, std::string_view path, int error_number) {
+  std::string reason = std::generic_category().message(error_number);
+  reason[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(reason[0])));
+  return std::string(operation).append(" ").append(path).append(": ").append(reason);
+}
+
+}  // namespace
+
+Descriptor::~Descriptor() {
+  if (valid()) {
+    Close();
+  }
+}
+
+// Linux frees the descriptor even when it reports an interruption, so closing is never repeated.
+int Descriptor::Close() {
+  const int number = Release();
+  return CloseInTable(number, [number] { return ::close(number); });
+}
+
+Error SystemError(std::string_view operation, std::string_view path, int error_number) {
+  return {CodeOf(error_number), Describe(operation, path, error_number)};
+}
+
+Error SyncError(std::string_view operation, std::string_view path, int error_number) {
+  return {ErrorCode::kIo, Describe(operation, path, error_number)};
+}
+
+Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags) {
+  constexpr mode_t kMode = 0644;
+  while (true) {
+    const int number = OpenInTable([&] {
+      return Uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kMode); });
+    });
+    if (number >= 0) {
+      return Descriptor(number);
+    }
+    const int error_number = errno;
+    const bool ran_out = error_number == EMFILE || error_number == ENFILE;
+    if (!ran_out || !CloseIdleReadableFiles()) {
+      return SystemError(operation, path, error_number);
+    }
+  }
+}
+
+Result<void> WriteAt(int descriptor, const std::string& path, std::uint64_t offset,
+                     std::string_view bytes) {
+  const ssize_t written = TransferAll(bytes.size(), [&](std::size_t done) {
+    return ::pwrite(descriptor, bytes.data() + done, bytes.size() - done,
+                    static_cast<off_t>(offset + done));
+  });
+  if (written < 0) {
+    return SystemError("write", path, errno);
+  }
+  if (static_cast<std::size_t>(written) != bytes.size()) {
+    return SystemError("write", path, EIO);
+  }
+  return {};
+}
+
+Result<void> SyncData(int descriptor, const std::string& path) {
+  if (Uninterrupted([&] { return ::fdatasync(descriptor); }) != 0) {
+    return SyncError("sync", path, errno);
+  }
+  return {};
+}
+
+Result<std::uint64_t> SizeOf(int descriptor, const std::string& path) {
+  struct stat status;
+  if (::fstat(descriptor, &status) != 0) {
+    return SystemError("stat", path, errno);
+  }
+  return static_cast<std::uint64_t>(status.st_size);
+}
+
+namespace {
+
+// "a//b" for "a//b//"; "/" for "//".
+std::string_view WithoutSlashes(std::string_view path) {
+  while (path.size() > 1 && path.ends_with('/')) {
+    path.remove_suffix(1);
+  }
+  return path;
+}
+
+// Nothing when a part of it is missing or may not be passed.
+std::optional<std::string> Resolved(const std::string& path) {
+  const std::unique_ptr<char, void (*)(void*)> name(::realpath(path.c_str(), nullptr), std::free);
+  return name != nullptr ? std::optional<std::string>(name.get()) : std::nullopt;
+}
+
+}  // namespace
+
+std::string ParentOf(const std::string& path) {
+  const std::string_view name = WithoutSlashes(path);
+  const auto slash = name.find_last_of('/');
+  if (slash == std::string_view::npos) {
+    return ".";
+  }
+  return std::string(WithoutSlashes(name.substr(0, slash + 1)));
+}
+
+std::string WholeNameOf(const std::string& path) {
+  if (std::optional<std::string> name = Resolved(path)) {
+    return *std::move(name);
+  }
+  const std::string_view trimmed = WithoutSlashes(path);
+  const std::string_view last = trimmed.substr(trimmed.find_last_of('/') + 1);
+  const std::optional<std::string> parent = Resolved(ParentOf(path));
+  if (!parent || last.empty() || last == "." || last == "..") {
+    return path;
+  }
+  return (*parent == "/" ? "" : *parent) + "/" + std::string(last);
+}
+
+// Some file systems, such as folders shared with a virtual machine, know no sync of a directory and
+// say EINVAL. There is nothing better to do there.
+Result<void> SyncDirectory(const Descriptor& directory, const std::string& path) {
+  if (Uninterrupted([&] { return ::fsync(directory.get()); }) != 0 && errno != EINVAL) {
+    return SyncError("sync directory", path, errno);
+  }
+  return {};
+}
+
+Result<void> SyncDirectoryAt(const std::string& path) {
+  Result<Descriptor> opened = OpenDescriptor("sync directory", path, O_RDONLY | O_DIRECTORY);
+  if (!opened) {
+    // A sync that did not come about is as good as one that failed, whatever was short.
+    return Error{ErrorCode::kIo, std::move(opened).error().context};
+  }
+  return SyncDirectory(*std::move(opened), path);
+}
+
+}  // namespace firn::posix

@@ -1,0 +1,391 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/auth_methods.h"
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "etcd/service/password.h"
+
+namespace firn::server {
+namespace {
+
+using Kind = etcd::ChangeAuth::Kind;
+
+constexpr std::size_t kNonceBytes = 32;
+constexpr std::string_view kOpenEnd("\0", 1);
+
+Method MethodOf(Kind kind) {
+  switch (kind) {
+    case Kind::kEnable: return Method::kEtcdAuthEnable;
+    case Kind::kDisable: return Method::kEtcdAuthDisable;
+    case Kind::kAddUser: return Method::kEtcdUserAdd;
+    case Kind::kDeleteUser: return Method::kEtcdUserDelete;
+    case Kind::kChangePassword: return Method::kEtcdUserChangePassword;
+    case Kind::kGrantRole: return Method::kEtcdUserGrantRole;
+    case Kind::kRevokeRole: return Method::kEtcdUserRevokeRole;
+    case Kind::kAddRole: return Method::kEtcdRoleAdd;
+    case Kind::kDeleteRole: return Method::kEtcdRoleDelete;
+    case Kind::kGrantPermission: return Method::kEtcdRoleGrantPermission;
+    case Kind::kRevokePermission: return Method::kEtcdRoleRevokePermission;
+  }
+  return Method::kEtcdAuthStatus;
+}
+
+// The user or role that a change is about, for the log.
+std::string SubjectOf(const etcd::ChangeAuth& change) {
+  const bool names_role = change.kind == Kind::kGrantRole || change.kind == Kind::kRevokeRole;
+  return std::string(change.name) + (names_role ? ": " + std::string(change.text) : "");
+}
+
+// What the change points to lives on in the request, or in `held`. `revision` of users is that at
+// which it is permitted; nothing: as it was when the call was let in.
+template <typename Response>
+// NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
+void Change(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& change,
+            Response& response, const std::shared_ptr<const std::string>& held = nullptr,
+            std::optional<std::uint64_t> revision = std::nullopt) {
+  Submit(node, exchange, change, revision.value_or(exchange.access().revision()),
+         [&node, &exchange, &response, held, method = MethodOf(change.kind),
+          subject = SubjectOf(change)](const EtcdOutcome& outcome) {
+           const etcd::Refusal refusal = outcome.result.refusal;
+           if (outcome.status.ok() && refusal == etcd::Refusal::kAuthChanged) {
+             return exchange.Restart();
+           }
+           node.Fill(*response.mutable_header(), outcome.result.revision);
+           if (outcome.status.ok() && refusal == etcd::Refusal::kNone) {
+             node.node.access_log.NoteChange(method, exchange.access().user(),
+                                             exchange.GetCredentials().address, subject);
+           }
+           exchange.End(outcome.status.ok() ? StatusOf(refusal) : outcome.status);
+         });
+}
+
+// Once the users and roles here are no older than the call, in a thread for passwords.
+void RunWhenFresh(const EtcdNode& node, Exchange& exchange, PasswordWork::Task task) {
+  node.node.replica.Read([&node, &exchange, task = std::move(task)](CommandStatus read) {
+    exchange.Post([&node, &exchange, task, read] {
+      read == CommandStatus::kDone ? node.passwords.Run(task) : exchange.End(EtcdStatusOf(read));
+    });
+  });
+}
+
+// As etcd does it: a user who was added without a password never gets one, and after a change to an
+// empty password nobody can log in until the next change.
+std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state) {
+  if (change.kind == Kind::kChangePassword) {
+    const auto user = state.users.find(change.name);
+    if (user == state.users.end() || user->second.password_hash.empty()) {
+      return {};
+    }
+    if (change.text.empty()) {
+      return HashUnknownPassword();
+    }
+  }
+  return HashPassword(std::string(change.text));
+}
+
+// The text of the change is the password. Others may have changed users while it was hashed, so the
+// caller is identified anew.
+template <typename Response>
+void ChangePassword(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& change,
+                    Response& response) {
+  if (const std::string_view why = WhyUnusable(change.text); !why.empty()) {
+    return exchange.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
+  }
+  RunWhenFresh(node, exchange, [&node, &exchange, change, &response](const RpcStatus& turn) {
+    const auto state = node.access.State();
+    if (!turn.ok() || !state) {
+      return exchange.End(turn.ok() ? EtcdStatusOf(state.error()) : turn);
+    }
+    const auto hash = std::make_shared<const std::string>(HashFor(change, **state));
+    const Result<Access> access = node.access.Identify(exchange.GetCredentials());
+    if (!access || access->MayAdminister() != Access::Denial::kNone) {
+      return exchange.Post([&exchange] { exchange.Restart(); });  // Says why not.
+    }
+    Change(node, exchange, {.kind = change.kind, .name = change.name, .text = *hash}, response,
+           hash, access->revision());
+  });
+}
+
+// --- Logging in.
+
+// In a thread for passwords.
+void LogIn(const EtcdNode& node, Exchange& exchange,
+           const etcdserverpb::AuthenticateRequest& request,
+           etcdserverpb::AuthenticateResponse& response) {
+  const auto state = node.access.State();
+  if (!state) {
+    return exchange.End(EtcdStatusOf(state.error()));
+  }
+  const std::string address = exchange.GetCredentials().address;
+  const auto user = (*state)->users.find(request.name());
+  const bool is_known = user != (*state)->users.end();
+  const std::string hash = is_known ? user->second.password_hash : "";
+  if (!IsPassword(request.password(), hash)) {
+    node.throttle.NoteFailure(request.name(), address);
+    node.node.access_log.NoteLogin(request.name(), address, false);
+    return exchange.End(
+        StatusOf(is_known && hash.empty() ? EtcdError::kNoPasswordUser : EtcdError::kAuthFailed));
+  }
+  const Result<std::string> token = node.access.IssueToken(**state, request.name());
+  if (!token) {
+    return exchange.End(EtcdStatusOf(token.error()));
+  }
+  node.node.access_log.NoteLogin(request.name(), address, true);
+  node.Fill(*response.mutable_header());
+  response.set_token(*token);
+  exchange.End(RpcStatus{});
+}
+
+// In a thread for passwords, too: attempts that came together wait for what the first ones show.
+void LogInWhenDue(const EtcdNode& node, Exchange& exchange,
+                  const etcdserverpb::AuthenticateRequest& request,
+                  etcdserverpb::AuthenticateResponse& response) {
+  const std::string address = exchange.GetCredentials().address;
+  const std::optional<std::chrono::nanoseconds> delay =
+      node.throttle.Reserve(request.name(), address);
+  if (!delay) {
+    node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(), address,
+                                     refusal_reason::kTooManyFailedLogins);
+    return exchange.End({RpcCode::kResourceExhausted,
+                         "etcdserver: too many requests: logins from this address have failed, and "
+                         "others of it wait already; try again later"});
+  }
+  if (delay->count() == 0) {
+    return LogIn(node, exchange, request, response);
+  }
+  node.passwords.RunAfter(*delay, [&node, &exchange, &request, &response](const RpcStatus& turn) {
+    turn.ok() ? LogIn(node, exchange, request, response) : exchange.End(turn);
+  });
+}
+
+// Answers from users and roles as they are now.
+template <typename Response>
+void Show(const EtcdNode& node, Exchange& exchange, Response& response,
+          const std::function<RpcStatus(const etcd::AuthState&)>& show) {
+  const auto answer = [&node, &exchange, &response, show] {
+    node.node.workers.Post([&node, &exchange, &response, show] {
+      const auto state = node.access.State();
+      if (!state) {
+        return exchange.End(EtcdStatusOf(state.error()));
+      }
+      node.Fill(*response.mutable_header());
+      exchange.End(show(**state));
+    });
+  };
+  if (exchange.is_fresh()) {
+    return answer();
+  }
+  node.node.replica.Read([&exchange, answer](CommandStatus read) {
+    exchange.Post([&exchange, answer, read] {
+      if (read != CommandStatus::kDone) {
+        return exchange.End(EtcdStatusOf(read));
+      }
+      exchange.NeedsRestart() ? exchange.Restart() : answer();
+    });
+  });
+}
+
+// Whether permissions may be about it: one key, or a range that has keys.
+bool IsRange(std::string_view key, std::string_view end) {
+  return !key.empty() && (end.empty() || end == kOpenEnd || key < end);
+}
+
+}  // namespace
+
+void AnswerAuthEnable(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthEnableRequest&,
+                      etcdserverpb::AuthEnableResponse& response) {
+  node.node.workers.Post([&node, &exchange, &response] {
+    node.node.level
+        .Raise();  // So that the first tokens are signed already, if all members know them.
+    const auto nonce = std::make_shared<const std::string>(RandomBytes(kNonceBytes));
+    Change(node, exchange, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
+  });
+}
+
+void AnswerAuthDisable(const EtcdNode& node, Exchange& exchange,
+                       const etcdserverpb::AuthDisableRequest&,
+                       etcdserverpb::AuthDisableResponse& response) {
+  Change(node, exchange, {.kind = Kind::kDisable}, response);
+}
+
+void AnswerAuthStatus(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthStatusRequest&,
+                      etcdserverpb::AuthStatusResponse& response) {
+  const etcd::StoreState state = node.node.replica.etcd().state;
+  node.Fill(*response.mutable_header(), state.revision);
+  response.set_enabled(state.auth_enabled);
+  response.set_authrevision(state.auth_revision);
+  exchange.End(RpcStatus{});
+}
+
+void AnswerAuthenticate(const EtcdNode& node, Exchange& exchange,
+                        const etcdserverpb::AuthenticateRequest& request,
+                        etcdserverpb::AuthenticateResponse& response) {
+  RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const RpcStatus& turn) {
+    if (turn.ok()) {
+      return node.access.is_on() ? LogInWhenDue(node, exchange, request, response)
+                                 : exchange.End(StatusOf(EtcdError::kAuthNotEnabled));
+    }
+    node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(),
+                                     exchange.GetCredentials().address,
+                                     refusal_reason::kOverloaded);
+    exchange.End(turn);
+  });
+}
+
+// --- Users.
+
+void AnswerUserAdd(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthUserAddRequest& request,
+                   etcdserverpb::AuthUserAddResponse& response) {
+  if (request.name().empty()) {
+    return exchange.End(StatusOf(EtcdError::kEmptyUser));
+  }
+  if (request.options().no_password()) {
+    return Change(node, exchange, {.kind = Kind::kAddUser, .name = request.name()}, response);
+  }
+  ChangePassword(node, exchange,
+                 {.kind = Kind::kAddUser, .name = request.name(), .text = request.password()},
+                 response);
+}
+
+void AnswerUserChangePassword(const EtcdNode& node, Exchange& exchange,
+                              const etcdserverpb::AuthUserChangePasswordRequest& request,
+                              etcdserverpb::AuthUserChangePasswordResponse& response) {
+  ChangePassword(
+      node, exchange,
+      {.kind = Kind::kChangePassword, .name = request.name(), .text = request.password()},
+      response);
+}
+
+void AnswerUserGet(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthUserGetRequest& request,
+                   etcdserverpb::AuthUserGetResponse& response) {
+  Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
+    const auto user = state.users.find(request.name());
+    if (user == state.users.end()) {
+      return StatusOf(etcd::Refusal::kUserNotFound);
+    }
+    response.mutable_roles()->Assign(user->second.roles.begin(), user->second.roles.end());
+    return RpcStatus{};
+  });
+}
+
+void AnswerUserList(const EtcdNode& node, Exchange& exchange,
+                    const etcdserverpb::AuthUserListRequest&,
+                    etcdserverpb::AuthUserListResponse& response) {
+  Show(node, exchange, response, [&response](const etcd::AuthState& state) {
+    for (const auto& [name, user] : state.users) {
+      response.add_users(name);
+    }
+    return RpcStatus{};
+  });
+}
+
+void AnswerUserDelete(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthUserDeleteRequest& request,
+                      etcdserverpb::AuthUserDeleteResponse& response) {
+  Change(node, exchange, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
+}
+
+void AnswerUserGrantRole(const EtcdNode& node, Exchange& exchange,
+                         const etcdserverpb::AuthUserGrantRoleRequest& request,
+                         etcdserverpb::AuthUserGrantRoleResponse& response) {
+  Change(node, exchange, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
+         response);
+}
+
+void AnswerUserRevokeRole(const EtcdNode& node, Exchange& exchange,
+                          const etcdserverpb::AuthUserRevokeRoleRequest& request,
+                          etcdserverpb::AuthUserRevokeRoleResponse& response) {
+  Change(node, exchange,
+         {.kind = Kind::kRevokeRole, .name = request.name(), .text = request.role()}, response);
+}
+
+// --- Roles.
+
+void AnswerRoleAdd(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthRoleAddRequest& request,
+                   etcdserverpb::AuthRoleAddResponse& response) {
+  if (request.name().empty()) {
+    return exchange.End(StatusOf(EtcdError::kEmptyRole));
+  }
+  Change(node, exchange, {.kind = Kind::kAddRole, .name = request.name()}, response);
+}
+
+void AnswerRoleGet(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthRoleGetRequest& request,
+                   etcdserverpb::AuthRoleGetResponse& response) {
+  Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
+    const auto role = state.roles.find(request.role());
+    if (role == state.roles.end()) {
+      return StatusOf(etcd::Refusal::kRoleNotFound);
+    }
+    if (request.role() == etcd::kRootName) {  // Its permissions are no rows.
+      authpb::Permission& all = *response.add_perm();
+      all.set_permtype(authpb::Permission::READWRITE);
+      all.set_range_end(std::string(kOpenEnd));
+      return RpcStatus{};
+    }
+    for (const etcd::Permission& permission : role->second.permissions) {
+      authpb::Permission& shown = *response.add_perm();
+      shown.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
+      shown.set_key(permission.key);
+      shown.set_range_end(permission.end);
+    }
+    return RpcStatus{};
+  });
+}
+
+void AnswerRoleList(const EtcdNode& node, Exchange& exchange,
+                    const etcdserverpb::AuthRoleListRequest&,
+                    etcdserverpb::AuthRoleListResponse& response) {
+  Show(node, exchange, response, [&response](const etcd::AuthState& state) {
+    for (const auto& [name, role] : state.roles) {
+      response.add_roles(name);
+    }
+    return RpcStatus{};
+  });
+}
+
+void AnswerRoleDelete(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthRoleDeleteRequest& request,
+                      etcdserverpb::AuthRoleDeleteResponse& response) {
+  Change(node, exchange, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
+}
+
+void AnswerRoleGrantPermission(const EtcdNode& node, Exchange& exchange,
+                               const etcdserverpb::AuthRoleGrantPermissionRequest& request,
+                               etcdserverpb::AuthRoleGrantPermissionResponse& response) {
+  const authpb::Permission& permission = request.perm();
+  if (!request.has_perm() || !authpb::Permission::Type_IsValid(permission.permtype())) {
+    return exchange.End(StatusOf(EtcdError::kNoPermissionGiven));
+  }
+  if (!IsRange(permission.key(), permission.range_end())) {
+    return exchange.End(StatusOf(etcd::Refusal::kInvalidAuthChange));
+  }
+  Change(node, exchange,
+         {.kind = Kind::kGrantPermission,
+          .name = request.name(),
+          .keys = {.key = permission.key(), .end = permission.range_end()},
+          .permission = static_cast<etcd::Permission::Kind>(permission.permtype())},
+         response);
+}
+
+void AnswerRoleRevokePermission(const EtcdNode& node, Exchange& exchange,
+                                const etcdserverpb::AuthRoleRevokePermissionRequest& request,
+                                etcdserverpb::AuthRoleRevokePermissionResponse& response) {
+  Change(node, exchange,
+         {.kind = Kind::kRevokePermission,
+          .name = request.role(),
+          .keys = {.key = request.key(), .end = request.range_end()}},
+         response);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Auth service: users with passwords, roles with ranges of keys, and tokens for those who
+// know their password. What they permit is checked by AccessControl.
+#pragma once
+
+#include "etcd/service/etcd_node.h"
+
+namespace firn::server {
+
+void AnswerAuthEnable(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthEnableRequest& request,
+                      etcdserverpb::AuthEnableResponse& response);
+void AnswerAuthDisable(const EtcdNode& node, Exchange& exchange,
+                       const etcdserverpb::AuthDisableRequest& request,
+                       etcdserverpb::AuthDisableResponse& response);
+void AnswerAuthStatus(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthStatusRequest& request,
+                      etcdserverpb::AuthStatusResponse& response);
+void AnswerAuthenticate(const EtcdNode& node, Exchange& exchange,
+                        const etcdserverpb::AuthenticateRequest& request,
+                        etcdserverpb::AuthenticateResponse& response);
+
+void AnswerUserAdd(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthUserAddRequest& request,
+                   etcdserverpb::AuthUserAddResponse& response);
+void AnswerUserGet(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthUserGetRequest& request,
+                   etcdserverpb::AuthUserGetResponse& response);
+void AnswerUserList(const EtcdNode& node, Exchange& exchange,
+                    const etcdserverpb::AuthUserListRequest& request,
+                    etcdserverpb::AuthUserListResponse& response);
+void AnswerUserDelete(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthUserDeleteRequest& request,
+                      etcdserverpb::AuthUserDeleteResponse& response);
+void AnswerUserChangePassword(const EtcdNode& node, Exchange& exchange,
+                              const etcdserverpb::AuthUserChangePasswordRequest& request,
+                              etcdserverpb::AuthUserChangePasswordResponse& response);
+void AnswerUserGrantRole(const EtcdNode& node, Exchange& exchange,
+                         const etcdserverpb::AuthUserGrantRoleRequest& request,
+                         etcdserverpb::AuthUserGrantRoleResponse& response);
+void AnswerUserRevokeRole(const EtcdNode& node, Exchange& exchange,
+                          const etcdserverpb::AuthUserRevokeRoleRequest& request,
+                          etcdserverpb::AuthUserRevokeRoleResponse& response);
+
+void AnswerRoleAdd(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthRoleAddRequest& request,
+                   etcdserverpb::AuthRoleAddResponse& response);
+void AnswerRoleGet(const EtcdNode& node, Exchange& exchange,
+                   const etcdserverpb::AuthRoleGetRequest& request,
+                   etcdserverpb::AuthRoleGetResponse& response);
+void AnswerRoleList(const EtcdNode& node, Exchange& exchange,
+                    const etcdserverpb::AuthRoleListRequest& request,
+                    etcdserverpb::AuthRoleListResponse& response);
+void AnswerRoleDelete(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::AuthRoleDeleteRequest& request,
+                      etcdserverpb::AuthRoleDeleteResponse& response);
+void AnswerRoleGrantPermission(const EtcdNode& node, Exchange& exchange,
+                               const etcdserverpb::AuthRoleGrantPermissionRequest& request,
+                               etcdserverpb::AuthRoleGrantPermissionResponse& response);
+void AnswerRoleRevokePermission(const EtcdNode& node, Exchange& exchange,
+                                const etcdserverpb::AuthRoleRevokePermissionRequest& request,
+                                etcdserverpb::AuthRoleRevokePermissionResponse& response);
+
+}  // namespace firn::server

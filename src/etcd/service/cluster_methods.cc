@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/cluster_methods.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+
+#include "base/propagate.h"
+#include "replica/etcd_history.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::chrono::seconds kMembersMax{2};
+
+using Members = google::protobuf::RepeatedPtrField<etcdserverpb::Member>;
+
+// A member that has not said where clients of etcd reach it has no name, as one of etcd's that was
+// never started.
+Result<void> List(const EtcdNode& node, Members& members) {
+  const ReplicaStatus status = node.node.replica.Status();
+  const std::shared_ptr<Engine> engine = node.node.replica.engine();
+  for (const MemberStatus& member : status.members) {
+    etcdserverpb::Member& shown = *members.Add();
+    shown.set_id(member.id.value);
+    shown.add_peerurls("http://" + member.member.peer_address);
+    shown.set_islearner(member.is_learner);
+    FIRN_TRY_ASSIGN(const TracedRead row, engine->Get(etcd::MemberRowName(member.id.value), {}));
+    if (row.value) {
+      FIRN_TRY_ASSIGN(const etcd::MemberRow known, etcd::DecodeMemberRow(*row.value));
+      shown.set_name(std::string(known.name));
+      shown.add_clienturls(std::string(known.client_url));
+    }
+  }
+  return {};
+}
+
+EtcdError ErrorOf(const MembershipRequest& request, const ReplicaStatus& status) {
+  const MemberStatus* member = FindMember(status, request.node);
+  if (member == nullptr) {
+    return EtcdError::kMemberNotFound;
+  }
+  if (request.kind == MembershipRequest::Kind::kPromote) {
+    return member->is_learner ? EtcdError::kLearnerNotReady : EtcdError::kMemberNotLearner;
+  }
+  return EtcdError::kTooFewMembers;
+}
+
+template <typename Response>
+void EndChange(const EtcdNode& node, Exchange& exchange, const MembershipRequest& request,
+               CommandStatus status, Response& response) {
+  if (status == CommandStatus::kRefused) {
+    return exchange.End(StatusOf(ErrorOf(request, node.node.replica.Status())));
+  }
+  if (status != CommandStatus::kDone) {
+    return exchange.End(EtcdStatusOf(status));
+  }
+  node.Fill(*response.mutable_header());
+  const Result<void> listed = List(node, *response.mutable_members());
+  const auto removed = [&request](const etcdserverpb::Member& member) {
+    return request.kind == MembershipRequest::Kind::kRemove && member.id() == request.node.value;
+  };
+  Members& members = *response.mutable_members();
+  members.erase(std::remove_if(members.begin(), members.end(), removed), members.end());
+  exchange.End(listed ? RpcStatus{} : EtcdStatusOf(listed.error()));
+}
+
+template <typename Response>
+void Change(const EtcdNode& node, Exchange& exchange, const MembershipRequest& request,
+            Response& response) {
+  const EtcdNode* const own = &node;
+  node.node.replica.ChangeMembership(
+      request, [own, &exchange, request, &response](const MembershipReply& reply) {
+        own->node.workers.Post([own, &exchange, request, &response, status = reply.status] {
+          if (status != CommandStatus::kNotLeader) {
+            return EndChange(*own, exchange, request, status, response);
+          }
+          const Result<void> changed = own->change_at_leader(request);
+          EndChange(*own, exchange, request,
+                    changed ? CommandStatus::kDone : CommandStatus::kRefused, response);
+        });
+      });
+}
+
+}  // namespace
+
+// As the cluster has them, and without a leader as this node does. One that has just joined learns
+// of them within a moment.
+void AnswerMemberList(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::MemberListRequest&,
+                      etcdserverpb::MemberListResponse& response) {
+  const auto end = [&node, &exchange, &response] {
+    node.Fill(*response.mutable_header());
+    response.mutable_header()->clear_revision();
+    const Result<void> listed = List(node, *response.mutable_members());
+    exchange.End(listed ? RpcStatus{} : EtcdStatusOf(listed.error()));
+  };
+  const auto is_member = [self = node.node.id()](const ReplicaStatus& status) {
+    return FindMember(status, self) != nullptr;
+  };
+  node.node.replica.Read([&node, end, is_member](CommandStatus) {
+    node.node.workers.Post([&node, end, is_member] {
+      if (is_member(node.node.replica.Status())) {
+        return end();
+      }
+      node.node.status_watch.Await(
+          {.holds = is_member,
+           .limit = kMembersMax,
+           .done = [&node, end](bool, const ReplicaStatus&) { node.node.workers.Post(end); }});
+    });
+  });
+}
+
+void AnswerMemberAdd(const EtcdNode&, Exchange& exchange, const etcdserverpb::MemberAddRequest&,
+                     etcdserverpb::MemberAddResponse&) {
+  exchange.End(NotImplemented("member add: start the new node with --join, and it is a member"));
+}
+
+void AnswerMemberUpdate(const EtcdNode&, Exchange& exchange,
+                        const etcdserverpb::MemberUpdateRequest&,
+                        etcdserverpb::MemberUpdateResponse&) {
+  exchange.End(NotImplemented("member update: a node that has moved tells the others by itself"));
+}
+
+void AnswerMemberRemove(const EtcdNode& node, Exchange& exchange,
+                        const etcdserverpb::MemberRemoveRequest& request,
+                        etcdserverpb::MemberRemoveResponse& response) {
+  const MembershipRequest change{
+      .kind = MembershipRequest::Kind::kRemove, .node = {request.id()}, .member = {}};
+  if (FindMember(node.node.replica.Status(), change.node) == nullptr) {
+    return exchange.End(StatusOf(EtcdError::kMemberNotFound));
+  }
+  Change(node, exchange, change, response);
+}
+
+void AnswerMemberPromote(const EtcdNode& node, Exchange& exchange,
+                         const etcdserverpb::MemberPromoteRequest& request,
+                         etcdserverpb::MemberPromoteResponse& response) {
+  const ReplicaStatus status = node.node.replica.Status();
+  const MemberStatus* member = FindMember(status, {request.id()});
+  if (member != nullptr && !member->is_learner) {
+    return exchange.End(StatusOf(EtcdError::kMemberNotLearner));
+  }
+  Change(node, exchange,
+         {.kind = MembershipRequest::Kind::kPromote, .node = {request.id()}, .member = {}},
+         response);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/etcd_api.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/propagate.h"
+#include "etcd/service/key_value.h"
+#include "etcd/service/snapshot_methods.h"
+#include "replica/etcd_history.h"
+#include "rpc/support/log.h"
+
+namespace firn::server {
+namespace {
+
+// Watches are long-lived, and one connection carries thousands of them.
+constexpr int kStreamsMax = 1'000'000;
+// For clients to hear that a connection ends.
+constexpr std::chrono::milliseconds kGoodbye{50};
+constexpr int kConnectionsMax = 10'000;
+// gRPC clients leave this many connections to health probes and metrics.
+constexpr int kHttpReserve = 64;
+// Of a request, beside what its limit is for.
+constexpr std::size_t kFramingBytes = std::size_t{512} << 10;
+
+// Base64 writes three bytes as four. What is somewhat too large is read, so that it is refused in
+// etcd's words.
+constexpr std::size_t JsonBytesMax(std::size_t request) {
+  return std::max(std::size_t{8} << 20, request / 3 * 4 + kFramingBytes);
+}
+
+etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
+  return {.scheduler = setup.scheduler,
+          .store =
+              [&replica = setup.node.replica] {
+                EtcdNow now = replica.etcd();
+                return etcd::WatchedStore{
+                    .history = std::make_shared<const EtcdHistory>(std::move(now.engine)),
+                    .state = now.state};
+              },
+          .encode = EncodeForWire,
+          .progress_interval = setup.progress_interval,
+          .on_error =
+              [](const Error& error) {
+                Log(LogLevel::kError, "a watch cannot read what happened",
+                    {{"what", error.Describe()}});
+              }};
+}
+
+}  // namespace
+
+EtcdApi::EtcdApi(Setup setup)
+    : setup_(std::move(setup)),
+      hub_(HubOf(setup_)),
+      ids_(setup_.seed),
+      streams_(setup_.node.clock),
+      passwords_(setup_.node.clock, setup_.server.loops),
+      throttle_(setup_.node.clock),
+      compaction_(setup_.retention),
+      node_{.node = setup_.node,
+            .hub = hub_,
+            .ids = ids_,
+            .access = setup_.node.access,
+            .streams = streams_,
+            .counts = counts_,
+            .passwords = passwords_,
+            .throttle = throttle_,
+            .change_at_leader = setup_.change_at_leader,
+            .snapshot_directory = setup_.directory},
+      methods_(node_),
+      gateway_(node_, methods_, gate_, setup_.render_metrics) {}
+
+Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
+  std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
+  FIRN_TRY(api->Listen());
+  return api;
+}
+
+// What a snapshot was written to when the node was killed.
+void EtcdApi::DeleteLeftFiles() const {
+  const std::shared_ptr<FileSystem> files = setup_.node.replica.engine()->files();
+  const Result<std::vector<std::string>> names = files->List(setup_.directory);
+  for (const std::string& name : names ? *names : std::vector<std::string>()) {
+    if (name.starts_with(kSnapshotPrefix)) {
+      static_cast<void>(files->Delete(JoinPath(setup_.directory, name)));
+    }
+  }
+}
+
+Result<void> EtcdApi::OpenPort() {
+  RpcServer::Options server = setup_.server;
+  server.session = SessionOptionsFor(setup_.node.limits, methods_.grpc_methods());
+  server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
+  server.session.streams_max = kStreamsMax;
+  server.session.renews_connections = false;
+  server.session.enforces_deadlines = false;
+  server.session.overloaded = StatusOf(EtcdError::kTooManyRequests);
+  FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
+                                             .server = std::move(server),
+                                             .health_of = {}}));
+  return {};
+}
+
+Result<void> EtcdApi::Listen() {
+  DeleteLeftFiles();
+  FIRN_TRY(OpenPort());
+  EventLoop& loop = port_->server().first_loop();
+  FIRN_TRY_ASSIGN(
+      http_,
+      HttpServer::Start(
+          {.loop = loop,
+           .clock = setup_.node.clock,
+           .handle =
+               [this](HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
+                 gateway_.Handle(std::move(request), std::move(writer));
+               },
+           .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},
+           .tls = setup_.server.tls,
+           .client_certificates = setup_.server.client_certificates}));
+  sorter_ = std::make_unique<ProtocolSorter>(
+      ProtocolSorter::Setup{.loop = loop,
+                            .has_tls = setup_.server.tls.is_on(),
+                            .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
+                            .take_http = std::bind_front(&HttpServer::Serve, http_.get())});
+  Limits limits = setup_.node.limits;
+  limits.connections_max = kConnectionsMax + kHttpReserve;
+  port_->Listen(limits, std::bind_front(&ProtocolSorter::Add, sorter_.get()));
+  return {};
+}
+
+// A held connection gets no handshake, so a client with several endpoints uses the other members.
+void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
+  gate_.Enter([&server = port_->server(), socket = std::move(socket)](bool is_admitted) {
+    if (is_admitted && server.connection_count() < kConnectionsMax) {
+      server.Serve(socket);
+    }
+  });
+}
+
+// Nothing is accepted, then sorted, then answered; and nobody is told anything by then.
+EtcdApi::~EtcdApi() {
+  gate_.Abandon();
+  hub_.Stop();
+  passwords_.Stop();
+  if (port_) {
+    port_->listener().Stop();
+  }
+  sorter_.reset();
+  http_.reset();
+  port_.reset();
+}
+
+void EtcdApi::StopAccepting() {
+  gate_.Abandon();
+  port_->listener().Stop();
+  passwords_.Stop();
+}
+
+// Clients hear first that they are to leave their connections, or they would begin their streams
+// anew on them, and be cancelled for good.
+void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
+  const TimerId ending =
+      setup_.scheduler->Every(kGoodbye, [this] { streams_.EndAll(StatusOf(EtcdError::kStopped)); });
+  port_->server().Shutdown(drain);
+  setup_.scheduler->Cancel(ending);
+}
+
+void EtcdApi::Poll(bool serves) {
+  port_->health().SetServing(serves);
+  gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
+  passwords_.Poll();
+  streams_.NoteLeader(setup_.node.replica.etcd().leader.value != 0, StatusOf(EtcdError::kNoLeader));
+  CompactWhenDue();
+  if (serves && !is_introduced_ && !is_introducing_.exchange(true)) {
+    Introduce();
+  }
+}
+
+void EtcdApi::CompactWhenDue() {
+  const EtcdNow now = setup_.node.replica.etcd();
+  const std::optional<std::uint64_t> revision =
+      compaction_.Next(setup_.node.clock.Now(), now.state.revision, now.state.compacted);
+  if (!revision || now.leader != setup_.node.id()) {
+    return;
+  }
+  const auto command = std::make_shared<const std::string>(etcd::Encode(
+      etcd::Compact{.revision = static_cast<std::int64_t>(*revision)}, now.state.auth_revision));
+  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, false,
+                             [command](const CommandReply&) {});
+}
+
+// Said again at each start, in case that something has changed.
+void EtcdApi::Introduce() {
+  const auto command = std::make_shared<const std::string>(etcd::Encode(
+      etcd::Introduce{.node = setup_.node.id().value,
+                      .member = {.name = setup_.name, .client_url = setup_.client_url}}));
+  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                             [this, command](const CommandReply& reply) {
+                               is_introduced_ = reply.status == CommandStatus::kDone;
+                               is_introducing_ = false;
+                             });
+}
+
+}  // namespace firn::server

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/etcd_node.h"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+namespace firn::server {
+namespace {
+
+// As long as etcd waits by default, beside two elections.
+constexpr std::chrono::seconds kPatience{7};
+// Leadership is handed over in less, and meanwhile nothing is taken.
+constexpr std::chrono::seconds kHandOverPatience{2};
+
+class Submission : public std::enable_shared_from_this<Submission> {
+ public:
+  using Then = std::function<void(const EtcdOutcome&)>;
+
+  Submission(const EtcdNode& node, TaskRunner& runner, std::string command, Then then)
+      : node_(node.node),
+        runner_(runner),
+        command_(std::move(command)),
+        then_(std::move(then)),
+        began_(node_.clock.Now()) {}
+
+  void Start() {
+    node_.replica.Submit(
+        {.kind = Command::Kind::kEtcd, .operations = command_}, true,
+        [own = shared_from_this()](const CommandReply& reply) { own->Take(reply); });
+  }
+
+ private:
+  // In the node's task.
+  void Take(const CommandReply& reply) {
+    if (node_.availability.is_open() && node_.clock.Now() < began_ + PatienceWith(reply.status)) {
+      return AwaitLeader();
+    }
+    runner_.Post([own = shared_from_this(), reply] { own->End(reply); });
+  }
+
+  // With what was certainly not done.
+  static std::chrono::nanoseconds PatienceWith(CommandStatus status) {
+    switch (status) {
+      case CommandStatus::kNotLeader: return kPatience;
+      case CommandStatus::kOverloaded: return kHandOverPatience;
+      default: return std::chrono::nanoseconds(0);
+    }
+  }
+
+  // Tells of it with the next look at the status, a few hundredths of a second later.
+  void AwaitLeader() {
+    node_.status_watch.Await(
+        {.holds = [](const ReplicaStatus& status) { return status.raft.leader.value != 0; },
+         .limit = began_ + kPatience - node_.clock.Now(),
+         .done = [own = shared_from_this()](bool, const ReplicaStatus&) { own->Start(); }});
+  }
+
+  void End(const CommandReply& reply) {
+    if (reply.status != CommandStatus::kDone) {
+      return then_({.status = EtcdStatusOf(reply.status)});
+    }
+    Result<etcd::TxnResult> result = etcd::DecodeResult(reply.outcome.details);
+    if (!result) {
+      return then_({.status = EtcdStatusOf(result.error())});
+    }
+    then_({.status = RpcStatus{}, .result = *std::move(result)});
+  }
+
+  const ServingNode& node_;
+  TaskRunner& runner_;
+  const std::string command_;
+  const Then then_;
+  const std::chrono::nanoseconds began_;
+};
+
+}  // namespace
+
+void EtcdNode::Fill(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const {
+  header.set_cluster_id(node.replica.identity().cluster);
+  header.set_member_id(node.id().value);
+  header.set_revision(static_cast<std::int64_t>(revision));
+  header.set_raft_term(node.replica.etcd().term.value);
+}
+
+void EtcdNode::Fill(etcdserverpb::ResponseHeader& header) const {
+  Fill(header, node.replica.etcd().state.revision);
+}
+
+void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
+            std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then) {
+  std::string bytes = etcd::Encode(command, auth_revision);
+  if (!node.node.availability.is_open()) {
+    return then({.status = StatusOf(EtcdError::kStopped)});
+  }
+  if (bytes.size() > node.node.limits.etcd_request_bytes_max) {
+    return then({.status = StatusOf(EtcdError::kRequestTooLarge)});
+  }
+  if (const std::size_t longest = etcd::LongestStoredKey(command);
+      longest > etcd::kEtcdKeyBytesMax) {
+    return then({.status = {RpcCode::kInvalidArgument,
+                            "etcdserver: a key or name of " + std::to_string(longest) +
+                                " bytes is too long: use at most " +
+                                std::to_string(etcd::kEtcdKeyBytesMax)}});
+  }
+  std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
+}
+
+void Submit(const EtcdNode& node, Exchange& exchange, const etcd::Command& command,
+            std::function<void(const EtcdOutcome&)> then) {
+  Submit(node, exchange, command, exchange.access().revision(),
+         [&exchange, then = std::move(then)](const EtcdOutcome& outcome) {
+           if (outcome.status.ok() && outcome.result.refusal == etcd::Refusal::kAuthChanged) {
+             return exchange.Restart();
+           }
+           then(outcome);
+         });
+}
+
+void AskLease(const EtcdNode& node, const etcd::AskLease& question,
+              std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) {
+  const auto command = std::make_shared<const std::string>(etcd::Encode(question));
+  node.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                           [command, then = std::move(then)](const CommandReply& reply) {
+                             const Result<etcd::LeaseAnswer> answer =
+                                 reply.status == CommandStatus::kDone
+                                     ? etcd::DecodeLeaseAnswer(reply.outcome.details)
+                                     : Result<etcd::LeaseAnswer>(etcd::LeaseAnswer());
+                             then(answer ? reply.status : CommandStatus::kUnknown,
+                                  answer ? *answer : etcd::LeaseAnswer());
+                           });
+}
+
+}  // namespace firn::server

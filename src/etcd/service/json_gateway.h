@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's API as JSON over HTTP/1.1, as its own gateway has it: the same methods under paths such as
+// /v3/kv/put, and the pages that monitors ask for. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "etcd/service/catch_up_gate.h"
+#include "etcd/service/etcd_node.h"
+#include "etcd/service/json_calls.h"
+#include "etcd/service/method_table.h"
+#include "rpc/support/worker_pool.h"
+#include "server/http/http_message.h"
+#include "server/http/response_writer.h"
+
+namespace firn::server {
+
+class JsonGateway {
+ public:
+  // All outlive the gateway. It outlives the HTTP server that it answers for.
+  JsonGateway(const EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
+              std::function<std::string()> render_metrics)
+      : node_(node), methods_(methods), gate_(gate), render_metrics_(std::move(render_metrics)) {}
+
+  // Does not wait: what there is to do is done by other threads.
+  void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
+
+ private:
+  HttpResponse Page(const std::string& path, const std::string& query) const;
+  enum class Probe : std::uint8_t { kLiveness, kReadiness };
+  HttpResponse Health(Probe probe) const;
+  std::string Metrics() const;
+
+  const EtcdNode& node_;
+  const MethodTable& methods_;
+  CatchUpGate& gate_;
+  const std::function<std::string()> render_metrics_;
+  WorkerPool pages_{"firn-health", 1};  // Monitors are answered whatever calls do.
+  JsonCalls calls_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/lease_methods.h"
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "etcd/service/wire_message.h"
+#include "replica/etcd_history.h"
+
+namespace firn::server {
+namespace {
+
+// As etcd has them, in seconds.
+constexpr std::int64_t kTtlMin = 2;
+constexpr std::int64_t kTtlMax = 9'000'000'000;
+
+// As of now, or nothing where nothing was ever written.
+std::unique_ptr<etcd::RowCursor> OpenNow(const EtcdNode& node, const etcd::RowRange& range) {
+  return OpenRows(*node.node.replica.engine(), range);
+}
+
+class Renewals final : public StreamHandler, public std::enable_shared_from_this<Renewals> {
+ public:
+  Renewals(const EtcdNode& node, std::shared_ptr<Outbox> outbox)
+      : node_(node), outbox_(std::move(outbox)) {}
+
+  // The header is older than the renewal, so that nobody sees a lease renewed at a revision at
+  // which it was revoked.
+  void Receive(const google::protobuf::Message& message, const Access&) override {
+    const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(message);
+    auto response = std::make_shared<etcdserverpb::LeaseKeepAliveResponse>();
+    node_.Fill(*response->mutable_header());
+    response->set_id(request.id());
+    Count(1);
+    AskLease(node_, {.lease = static_cast<std::uint64_t>(request.id()), .renews = true},
+             [own = shared_from_this(), response](CommandStatus status,
+                                                  const etcd::LeaseAnswer& answer) {
+               if (status != CommandStatus::kDone) {
+                 return own->outbox_->End(EtcdStatusOf(status));
+               }
+               response->set_ttl(static_cast<std::int64_t>(answer.granted_seconds));
+               own->outbox_->Put(Encode(*response));
+               own->Count(-1);
+             });
+  }
+  void ReceiveEnd() override { Count(-1); }
+
+ private:
+  // What is still to be said: answers, and the end.
+  void Count(int more) {
+    if (open_.fetch_add(more) + more == 0) {
+      outbox_->End(RpcStatus{});
+    }
+  }
+
+  std::atomic<int> open_{1};
+  const EtcdNode& node_;
+  const std::shared_ptr<Outbox> outbox_;
+};
+
+}  // namespace
+
+void AnswerLeaseGrant(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::LeaseGrantRequest& request,
+                      etcdserverpb::LeaseGrantResponse& response) {
+  if (request.ttl() > kTtlMax) {
+    return exchange.End(StatusOf(EtcdError::kLeaseTtlTooLarge));
+  }
+  const std::int64_t seconds = std::max(request.ttl(), kTtlMin);
+  const std::int64_t lease = request.id() != 0 ? request.id() : node.ids.Next();
+  Submit(node, exchange,
+         etcd::Grant{.lease = static_cast<std::uint64_t>(lease),
+                     .seconds = static_cast<std::uint64_t>(seconds)},
+         [&node, &exchange, &response, seconds, lease](const EtcdOutcome& outcome) {
+           node.Fill(*response.mutable_header(), outcome.result.revision);
+           response.set_id(lease);
+           response.set_ttl(seconds);
+           exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
+         });
+}
+
+// One with very many keys goes in parts.
+void AnswerLeaseRevoke(const EtcdNode& node, Exchange& exchange,
+                       const etcdserverpb::LeaseRevokeRequest& request,
+                       etcdserverpb::LeaseRevokeResponse& response) {
+  Submit(node, exchange, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
+         [&node, &exchange, &request, &response](const EtcdOutcome& outcome) {
+           if (outcome.status.ok() && outcome.result.refusal == etcd::Refusal::kTooManyKeys) {
+             return AnswerLeaseRevoke(node, exchange, request, response);
+           }
+           node.Fill(*response.mutable_header(), outcome.result.revision);
+           exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
+         });
+}
+
+void AnswerLeaseTimeToLive(const EtcdNode& node, Exchange& exchange,
+                           const etcdserverpb::LeaseTimeToLiveRequest& request,
+                           etcdserverpb::LeaseTimeToLiveResponse& response) {
+  const auto lease = static_cast<std::uint64_t>(request.id());
+  const auto end = [&node, &exchange, &request, &response, lease](CommandStatus status,
+                                                                  const etcd::LeaseAnswer& answer) {
+    if (status != CommandStatus::kDone) {
+      return exchange.End(EtcdStatusOf(status));
+    }
+    node.Fill(*response.mutable_header());
+    response.set_id(request.id());
+    response.set_ttl(answer.exists ? static_cast<std::int64_t>(answer.remaining_seconds) : -1);
+    response.set_grantedttl(static_cast<std::int64_t>(answer.granted_seconds));
+    if (request.keys() && answer.exists) {
+      const auto keys = OpenNow(node, etcd::LeaseKeyRowsOf(lease));
+      for (; keys->valid(); keys->Next()) {
+        response.add_keys(std::string(etcd::KeyOfLeaseRow(keys->name())));
+      }
+    }
+    exchange.End(RpcStatus{});
+  };
+  // The keys are read here, and so have to be fresh here.
+  node.node.replica.Read([&node, &exchange, lease, end](CommandStatus status) {
+    if (status != CommandStatus::kDone) {
+      return exchange.Post([&exchange, status] { exchange.End(EtcdStatusOf(status)); });
+    }
+    AskLease(node, {.lease = lease},
+             [&node, end](CommandStatus said, const etcd::LeaseAnswer& answer) {
+               node.node.workers.Post([end, said, answer] { end(said, answer); });
+             });
+  });
+}
+
+void AnswerLeaseLeases(const EtcdNode& node, Exchange& exchange,
+                       const etcdserverpb::LeaseLeasesRequest&,
+                       etcdserverpb::LeaseLeasesResponse& response) {
+  node.node.replica.Read([&node, &exchange, &response](CommandStatus status) {
+    node.node.workers.Post([&node, &exchange, &response, status] {
+      if (status != CommandStatus::kDone) {
+        return exchange.End(EtcdStatusOf(status));
+      }
+      node.Fill(*response.mutable_header());
+      std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // As they were granted.
+      for (const auto rows = OpenNow(node, etcd::LeaseRows()); rows->valid(); rows->Next()) {
+        leases.emplace_back(rows->moment(), etcd::LeaseOfRow(rows->name()));
+      }
+      std::ranges::sort(leases);
+      for (const auto& [moment, lease] : leases) {
+        response.add_leases()->set_id(static_cast<std::int64_t>(lease));
+      }
+      exchange.End(RpcStatus{});
+    });
+  });
+}
+
+std::shared_ptr<StreamHandler> KeepLeasesAlive(const EtcdNode& node, const Credentials&,
+                                               std::shared_ptr<Outbox> outbox) {
+  return std::make_shared<Renewals>(node, std::move(outbox));
+}
+
+}  // namespace firn::server

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Lease service. Leases are granted and revoked by the log; how much time one has left is
+// asked of the leader, whose word counts once a majority has confirmed that it leads.
+#pragma once
+
+#include "etcd/service/etcd_node.h"
+#include "server/services/guarded_stream.h"
+
+namespace firn::server {
+
+void AnswerLeaseGrant(const EtcdNode& node, Exchange& exchange,
+                      const etcdserverpb::LeaseGrantRequest& request,
+                      etcdserverpb::LeaseGrantResponse& response);
+void AnswerLeaseRevoke(const EtcdNode& node, Exchange& exchange,
+                       const etcdserverpb::LeaseRevokeRequest& request,
+                       etcdserverpb::LeaseRevokeResponse& response);
+void AnswerLeaseTimeToLive(const EtcdNode& node, Exchange& exchange,
+                           const etcdserverpb::LeaseTimeToLiveRequest& request,
+                           etcdserverpb::LeaseTimeToLiveResponse& response);
+void AnswerLeaseLeases(const EtcdNode& node, Exchange& exchange,
+                       const etcdserverpb::LeaseLeasesRequest& request,
+                       etcdserverpb::LeaseLeasesResponse& response);
+// A stream of renewals.
+std::shared_ptr<StreamHandler> KeepLeasesAlive(const EtcdNode& node, const Credentials& credentials,
+                                               std::shared_ptr<Outbox> outbox);
+
+}  // namespace firn::server

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Lock and Election services: what its clients do with keys and leases, done by the server
+// for those who cannot.
+#pragma once
+
+#include "etcd/election.pb.h"
+#include "etcd/lock.pb.h"
+#include "etcd/service/etcd_node.h"
+#include "server/services/guarded_stream.h"
+
+namespace firn::server {
+
+// These answer when it is the caller's turn.
+std::shared_ptr<StreamHandler> Lock(const EtcdNode& node, const Credentials& credentials,
+                                    std::shared_ptr<Outbox> outbox);
+std::shared_ptr<StreamHandler> Campaign(const EtcdNode& node, const Credentials& credentials,
+                                        std::shared_ptr<Outbox> outbox);
+// Answers whenever somebody else leads, or says something else.
+std::shared_ptr<StreamHandler> Observe(const EtcdNode& node, const Credentials& credentials,
+                                       std::shared_ptr<Outbox> outbox);
+
+void AnswerUnlock(const EtcdNode& node, Exchange& exchange, const v3lockpb::UnlockRequest& request,
+                  v3lockpb::UnlockResponse& response);
+void AnswerProclaim(const EtcdNode& node, Exchange& exchange,
+                    const v3electionpb::ProclaimRequest& request,
+                    v3electionpb::ProclaimResponse& response);
+void AnswerLeader(const EtcdNode& node, Exchange& exchange,
+                  const v3electionpb::LeaderRequest& request,
+                  v3electionpb::LeaderResponse& response);
+void AnswerResign(const EtcdNode& node, Exchange& exchange,
+                  const v3electionpb::ResignRequest& request,
+                  v3electionpb::ResignResponse& response);
+
+}  // namespace firn::server

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/login_throttle.h"
+
+#include <gtest/gtest.h>
+
+namespace firn::server::login_throttle_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+
+class LoginThrottleTest : public testing::Test {
+ protected:
+  // Tries a wrong password when it is due, and returns for how long that was put off.
+  milliseconds Guess(const std::string& user, const std::string& address) {
+    const nanoseconds delay = throttle_.Reserve(user, address).value();
+    clock_.Advance(delay);
+    throttle_.NoteFailure(user, address);
+    return std::chrono::duration_cast<milliseconds>(delay);
+  }
+
+  ManualClock clock_;
+  LoginThrottle throttle_{clock_};
+};
+
+TEST_F(LoginThrottleTest, GuessesGetSlowerUpToALimit) {
+  std::vector<std::int64_t> delays;
+  for (int i = 0; i < 9; ++i) {
+    delays.push_back(Guess("root", "10.0.0.9").count());
+  }
+  EXPECT_EQ(delays, (std::vector<std::int64_t>{0, 0, 0, 250, 500, 1'000, 2'000, 2'000, 2'000}));
+}
+
+TEST_F(LoginThrottleTest, AnAddressWithoutFailuresNeverWaits) {
+  for (int i = 0; i < 50; ++i) {
+    Guess("root", "10.0.0.9");
+  }
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.1"), nanoseconds(0));
+  // Once it fails itself, what others did to the user counts.
+  throttle_.NoteFailure("root", "10.0.0.1");
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.1"), LoginThrottle::kDelayMax);
+}
+
+TEST_F(LoginThrottleTest, AnAddressThatTriesManyUsersIsSlowedDownToo) {
+  for (int i = 0; i < 20; ++i) {
+    Guess("user" + std::to_string(i), "10.0.0.9");
+  }
+  EXPECT_EQ(throttle_.Reserve("another", "10.0.0.9"), LoginThrottle::kDelayMax);
+}
+
+TEST_F(LoginThrottleTest, AttemptsThatComeTogetherWaitForEachOtherAndTheLastAreRefused) {
+  for (int i = 0; i < 10; ++i) {
+    Guess("root", "10.0.0.9");
+  }
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), milliseconds(2'000));
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), milliseconds(4'000));
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), std::nullopt);
+  clock_.Advance(milliseconds(2'000));
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), milliseconds(4'000));
+}
+
+TEST_F(LoginThrottleTest, FailuresAreForgotten) {
+  for (int i = 0; i < 50; ++i) {
+    Guess("root", "10.0.0.9");
+  }
+  clock_.Advance(LoginThrottle::kForgetting * 10);
+  EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), nanoseconds(0));
+  EXPECT_EQ(Guess("root", "10.0.0.9").count(), 0);
+}
+
+TEST_F(LoginThrottleTest, ANetworkOfIpv6CountsAsOneAddress) {
+  for (int i = 0; i < 10; ++i) {
+    Guess("root", "2001:db8:0:1::" + std::to_string(i));
+  }
+  EXPECT_EQ(throttle_.Reserve("root", "2001:db8:0:1::99"), LoginThrottle::kDelayMax);
+  EXPECT_EQ(throttle_.Reserve("root", "2001:db8:0:2::1"), nanoseconds(0));
+}
+
+TEST_F(LoginThrottleTest, MemoryIsBounded) {
+  for (std::size_t i = 0; i < LoginThrottle::kEntriesMax + 100; ++i) {
+    throttle_.NoteFailure("user" + std::to_string(i), "host" + std::to_string(i));
+  }
+  EXPECT_LE(throttle_.size(), 2 * LoginThrottle::kEntriesMax);
+}
+
+}  // namespace
+}  // namespace firn::server::login_throttle_test

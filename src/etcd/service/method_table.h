@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All methods of etcd's API: by the name that gRPC has for them, and by the paths under which they
+// take JSON.
+#pragma once
+
+#include <google/protobuf/message.h>
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "etcd/service/etcd_node.h"
+#include "rpc/server_call.h"
+#include "server/services/guarded_stream.h"
+
+namespace firn::server {
+
+// A method with the types of its messages erased.
+struct MethodHandler {
+  // Types of the messages: their defaults, which live for ever.
+  const google::protobuf::Message* request = nullptr;
+  const google::protobuf::Message* response = nullptr;
+  // One of them.
+  std::function<void(Exchange&, const google::protobuf::Message&, google::protobuf::Message&)>
+      answer{};
+  MakeListener listen{};
+  bool answers_once = false;  // Of `listen`: the first response is the last.
+};
+
+class MethodTable {
+ public:
+  // `node` outlives the table and its service.
+  explicit MethodTable(const EtcdNode& node);
+
+  const MethodMap& grpc_methods() const { return grpc_; }
+  // Null: there is none.
+  const MethodHandler* Find(std::string_view path) const;
+
+ private:
+  using Paths = std::initializer_list<const char*>;
+  template <typename Request, typename Response>
+  using Answer = void (*)(const EtcdNode&, Exchange&, const Request&, Response&);
+  using Handle = std::shared_ptr<StreamHandler> (*)(const EtcdNode&, const Credentials&,
+                                                    std::shared_ptr<Outbox>);
+
+  void AddKv();
+  void AddLeaseAndWatch();
+  void AddCluster();
+  void AddMaintenance();
+  void AddAuth();
+  void AddLocks();
+
+  template <typename Request, typename Response>
+  void Add(Method method, Paths paths, Answer<Request, Response> answer);
+  void AddUnary(Method method, Paths paths, MethodHandler handler);
+  template <typename Request, typename Response>
+  void AddStreams(Method method, Paths paths, Handle handle, bool answers_once = false);
+
+  const EtcdNode& node_;
+  std::deque<MethodHandler> unary_;
+  MethodMap grpc_;
+  std::map<std::string, MethodHandler, std::less<>> json_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/snapshot_export.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/propagate.h"
+#include "etcd/auth.h"
+#include "etcd/auth.pb.h"
+#include "etcd/lease.pb.h"
+#include "etcd/range.h"
+#include "etcd/rows.h"
+#include "etcd/service/key_value.h"
+#include "replica/etcd_history.h"
+
+namespace firn::server {
+namespace {
+
+std::string BigEndian(std::uint64_t value) {
+  std::string bytes;
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    bytes.push_back(static_cast<char>(value >> shift));
+  }
+  return bytes;
+}
+
+// As the keys of the bucket "key".
+std::string RevisionKey(std::uint64_t revision, std::uint64_t change) {
+  return BigEndian(revision) + "_" + BigEndian(change);
+}
+
+Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& state,
+                        etcd::BoltWriter& writer) {
+  FIRN_TRY(writer.BeginBucket("auth"));
+  FIRN_TRY(writer.Add("authEnabled", std::string(1, state.auth_enabled ? '\1' : '\0')));
+  FIRN_TRY(writer.Add("authRevision", BigEndian(state.auth_revision)));
+  FIRN_TRY(writer.BeginBucket("authRoles"));
+  for (const auto& [name, role] : auth.roles) {
+    authpb::Role shown;
+    shown.set_name(name);
+    for (const etcd::Permission& permission : role.permissions) {
+      authpb::Permission& held = *shown.add_keypermission();
+      held.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
+      held.set_key(permission.key);
+      held.set_range_end(permission.end);
+    }
+    FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
+  }
+  FIRN_TRY(writer.BeginBucket("authUsers"));
+  for (const auto& [name, user] : auth.users) {
+    authpb::User shown;
+    shown.set_name(name);
+    shown.set_password(user.password_hash);
+    shown.mutable_roles()->Assign(user.roles.begin(), user.roles.end());
+    shown.mutable_options()->set_no_password(user.password_hash.empty());
+    FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
+  }
+  return {};
+}
+
+Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
+  mvccpb::KeyValue shown;
+  FIRN_TRY(etcd::ReadKey(
+      rows, key, [&shown](std::string_view name, const etcd::KeyRow& row, std::string_view value) {
+        FillKey({.key = name, .row = row, .value = value}, shown);
+      }));
+  return shown.SerializeAsString();
+}
+
+// The keys of one moment, in the order of their revisions, as etcd has them.
+Result<void> ExportKeys(const PastRows& rows, etcd::BoltWriter& writer) {
+  std::vector<std::pair<std::uint64_t, std::string>> keys;
+  const std::string_view all("\0", 1);
+  FIRN_TRY(
+      etcd::ReadRange(rows, {.key = all, .end = all}, {.keys_only = true},
+                      [&keys](std::string_view key, const etcd::KeyRow& row, std::string_view) {
+                        keys.emplace_back(row.mod_revision, key);
+                      }));
+  std::ranges::sort(keys);
+  std::uint64_t revision = 0;
+  std::uint64_t change = 0;
+  for (const auto& [modified, key] : keys) {
+    change = modified == revision ? change + 1 : 0;
+    revision = modified;
+    FIRN_TRY_ASSIGN(const std::string shown, KeyAt(rows, key));
+    FIRN_TRY(writer.Add(RevisionKey(revision, change), shown));
+  }
+  return {};
+}
+
+// What one revision has changed, as its row tells.
+Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const etcd::RowCursor& row,
+                            etcd::BoltWriter& writer) {
+  FIRN_TRY_ASSIGN(const std::vector<etcd::Change> changes, etcd::DecodeChanges(row.value()));
+  std::uint64_t number = 0;
+  for (const etcd::Change& change : changes) {
+    const std::string name = RevisionKey(revision, number++);
+    if (change.is_delete) {
+      mvccpb::KeyValue shown;
+      shown.set_key(change.key.data(), change.key.size());
+      FIRN_TRY(writer.Add(name + "t", shown.SerializeAsString()));
+      continue;
+    }
+    const auto rows = RowsAt(now.engine, change.moment != 0 ? change.moment : row.moment());
+    if (rows == nullptr) {
+      return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
+    }
+    FIRN_TRY_ASSIGN(const std::string shown, KeyAt(*rows, change.key));
+    FIRN_TRY(writer.Add(name, shown));
+  }
+  return {};
+}
+
+// The revision whose state comes whole, before the changes since.
+std::uint64_t FirstRevision(const etcd::StoreState& state) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, state.compacted));
+}
+
+Result<void> ExportPast(const HeldStore& store, etcd::BoltWriter& writer) {
+  if (store.first == nullptr) {
+    return {};
+  }
+  FIRN_TRY(ExportKeys(*store.first, writer));
+  etcd::RowCursor& row = *store.changes;
+  for (std::uint64_t revision = FirstRevision(store.now.state) + 1;
+       revision <= store.now.state.revision; ++revision, row.Next()) {
+    if (!row.valid() || row.name() != etcd::HistoryRowName(revision)) {
+      FIRN_TRY(row.status());
+      return Error{ErrorCode::kCorruption,
+                   "etcd row: revision " + std::to_string(revision) + " is missing"};
+    }
+    FIRN_TRY(ExportRevision(store.now, revision, row, writer));
+  }
+  return {};
+}
+
+Result<void> ExportLeases(const PastRows& rows, etcd::BoltWriter& writer) {
+  FIRN_TRY(writer.BeginBucket("lease"));
+  return rows.Scan(
+      etcd::LeaseRows(), [&writer](std::string_view name, std::string_view value) -> Result<bool> {
+        FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(value));
+        leasepb::Lease shown;
+        shown.set_id(static_cast<std::int64_t>(etcd::LeaseOfRow(name)));
+        shown.set_ttl(static_cast<std::int64_t>(seconds));
+        FIRN_TRY(writer.Add(BigEndian(etcd::LeaseOfRow(name)), shown.SerializeAsString()));
+        return true;
+      });
+}
+
+}  // namespace
+
+Result<HeldStore> HoldStore(const Replica& replica) {
+  constexpr int kTriesMax = 100;
+  for (int tries = 0; tries < kTriesMax; ++tries) {
+    HeldStore store{.now = replica.etcd()};
+    const etcd::StoreState& state = store.now.state;
+    if (state.revision == 1) {
+      return store;
+    }
+    store.first = RowsAt(store.now.engine, state.compacted_moment);
+    const std::unique_ptr<PastRows> last = RowsAt(store.now.engine, state.moment);
+    if (store.first == nullptr || last == nullptr) {
+      continue;
+    }
+    // The cursor keeps the rows that it is over, which a compaction before it may have taken.
+    store.changes = last->Open({.from = etcd::HistoryRowName(FirstRevision(state) + 1),
+                                .to = etcd::HistoryRowName(state.revision + 1)});
+    if (replica.etcd().state.compacted == state.compacted) {
+      return store;
+    }
+  }
+  return Error{ErrorCode::kBusy, "the past is compacted again and again: try again"};
+}
+
+Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append) {
+  const EtcdNow& now = store.now;
+  const PastRows rows(now.engine, now.engine->TakeSnapshot());
+  etcd::BoltWriter writer(std::move(append));
+  FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(rows));
+  FIRN_TRY(ExportAuth(auth, now.state, writer));
+  FIRN_TRY(writer.BeginBucket("key"));
+  FIRN_TRY(ExportPast(store, writer));
+  FIRN_TRY(ExportLeases(rows, writer));
+  FIRN_TRY(writer.BeginBucket("meta"));
+  if (now.state.compacted > 0) {
+    const std::string compacted = RevisionKey(static_cast<std::uint64_t>(now.state.compacted), 0);
+    FIRN_TRY(writer.Add("finishedCompactRev", compacted));
+    FIRN_TRY(writer.Add("scheduledCompactRev", compacted));
+  }
+  return writer.Finish();
+}
+
+}  // namespace firn::server

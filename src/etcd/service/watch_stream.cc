@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/watch_stream.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/coding.h"
+#include "etcd/service/wire_message.h"
+
+namespace firn::server {
+namespace {
+
+using etcdserverpb::WatchCreateRequest;
+using etcdserverpb::WatchResponse;
+
+// Larger responses are cut for clients that ask for it, as etcd does.
+constexpr std::size_t kFragmentBytesMax = std::size_t{2} << 20;
+// Smaller events are copied; larger ones are shared by all streams that send them.
+constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
+// Of `events` in WatchResponse: field 11, with a length.
+constexpr char kEventsTag = 11 << 3 | 2;
+
+bool Wants(const WatchCreateRequest& request, WatchCreateRequest::FilterType unwanted) {
+  return std::ranges::find(request.filters(), unwanted) == request.filters().end();
+}
+
+// As requests name ranges: no key is the first of all.
+etcd::WatchRequest RequestOf(const WatchCreateRequest& request, std::int64_t id,
+                             std::uint64_t revision) {
+  return {.id = id,
+          .key = request.key().empty() ? std::string(1, '\0') : request.key(),
+          .end = request.range_end(),
+          .start = request.start_revision() > 0
+                       ? static_cast<std::uint64_t>(request.start_revision())
+                       : revision + 1,
+          .wants_puts = Wants(request, WatchCreateRequest::NOPUT),
+          .wants_deletes = Wants(request, WatchCreateRequest::NODELETE),
+          .wants_previous = request.prev_kv(),
+          .wants_progress = request.progress_notify()};
+}
+
+bool IsEmpty(const etcd::WatchRequest& request) {
+  const std::string_view end = request.end;
+  return !end.empty() && end != std::string_view("\0", 1) && request.key >= end;
+}
+
+// A response with events, from its head and what all who hear of them share.
+class EventsMessage {
+ public:
+  explicit EventsMessage(const WatchResponse& head) : bytes_(head.SerializeAsString()) {}
+
+  void Add(const etcd::SharedEvent& event) {
+    bytes_.push_back(kEventsTag);
+    if (event->size() < kSharedBytesMin) {
+      PutString(bytes_, *event);
+      return;
+    }
+    PutVarint(bytes_, event->size());
+    Cut();
+    message_.AppendShared(event);
+  }
+  Rope Take() {
+    Cut();
+    return std::move(message_);
+  }
+
+ private:
+  void Cut() { message_.Append(Rope(std::exchange(bytes_, {}))); }
+
+  std::string bytes_;
+  Rope message_;
+};
+
+}  // namespace
+
+void WatchStream::Receive(const google::protobuf::Message& message, const Access& access) {
+  const auto& request = static_cast<const etcdserverpb::WatchRequest&>(message);
+  if (request.has_create_request()) {
+    Create(request, access.revision());
+  } else if (request.has_cancel_request()) {
+    Cancel(request.cancel_request().watch_id());
+  } else if (request.has_progress_request()) {
+    AskProgress();
+  }
+}
+
+// As the Go client compares it, to see whether another token would help.
+std::string InGo(const RpcStatus& status) {
+  const auto code = [&status] {
+    switch (status.code) {
+      case RpcCode::kUnauthenticated: return "Unauthenticated";
+      case RpcCode::kPermissionDenied: return "PermissionDenied";
+      case RpcCode::kInvalidArgument: return "InvalidArgument";
+      case RpcCode::kFailedPrecondition: return "FailedPrecondition";
+      default: return "Unknown";
+    }
+  };
+  return std::string("rpc error: code = ") + code() + " desc = " + status.message;
+}
+
+// The others go on.
+bool WatchStream::ReceiveRefused(const RpcStatus& status) {
+  Refuse(InGo(status));
+  return true;
+}
+
+void WatchStream::Say(WatchResponse& response) { outbox_->Put(Encode(response)); }
+
+void WatchStream::Refuse(const std::string& why) {
+  WatchResponse response;
+  node_.Fill(*response.mutable_header());
+  response.set_watch_id(etcd::kAllWatches);
+  response.set_created(true);
+  response.set_canceled(true);
+  response.set_cancel_reason(why);
+  Say(response);
+}
+
+// 0 leaves the choice to the server. Nothing: the client has a watch of this name.
+std::optional<std::int64_t> WatchStream::TakeId(const etcdserverpb::WatchRequest& request,
+                                                std::uint64_t auth_revision) {
+  MutexLock lock(mutex_);
+  std::int64_t id = request.create_request().watch_id();
+  if (id == 0) {
+    while (watches_.contains(next_id_)) {
+      ++next_id_;
+    }
+    id = next_id_++;
+  }
+  ++created_count_;
+  const bool is_new =
+      watches_
+          .try_emplace(id,
+                       Watch{.request = std::make_shared<const etcdserverpb::WatchRequest>(request),
+                             .permitted_at = auth_revision})
+          .second;
+  return is_new ? std::optional(id) : std::nullopt;
+}
+
+void WatchStream::Create(const etcdserverpb::WatchRequest& asked, std::uint64_t auth_revision) {
+  const WatchCreateRequest& request = asked.create_request();
+  const std::uint64_t revision = node_.node.replica.etcd().state.revision;
+  if (IsEmpty(RequestOf(request, 0, revision))) {
+    return Refuse("mvcc: watcher range is empty");
+  }
+  if (request.start_revision() < 0) {
+    return Refuse("mvcc: required revision has been compacted");
+  }
+  const std::optional<std::int64_t> id = TakeId(asked, auth_revision);
+  if (!id) {
+    return Refuse("mvcc: duplicate watch ID provided on the WatchStream");
+  }
+  WatchResponse response;
+  node_.Fill(*response.mutable_header(), revision);
+  response.set_watch_id(*id);
+  response.set_created(true);
+  Say(response);
+  etcd::WatcherPointer watcher =
+      node_.hub.Add(shared_from_this(), RequestOf(request, *id, revision));
+  MutexLock lock(mutex_);
+  const auto watch = watches_.find(*id);
+  if (has_left_ || watch == watches_.end()) {
+    node_.hub.Remove(*watcher);
+  } else {
+    watch->second.watcher = std::move(watcher);
+  }
+}
+
+void WatchStream::Cancel(std::int64_t id, const std::string& why) {
+  Watch watch;
+  {
+    MutexLock lock(mutex_);
+    const auto found = watches_.find(id);
+    if (found == watches_.end()) {
+      return;
+    }
+    watch = std::move(found->second);
+    watches_.erase(found);
+  }
+  if (watch.watcher != nullptr) {
+    node_.hub.Remove(*watch.watcher);
+  }
+  WatchResponse response;
+  node_.Fill(*response.mutable_header());
+  response.set_watch_id(id);
+  response.set_canceled(true);
+  response.set_cancel_reason(why);
+  Say(response);
+}
+
+// Users and roles may have changed since the watch was made.
+bool WatchStream::IsStillPermitted(Watch& watch) const {
+  const AccessGuard& guard = node_.node.guard;
+  const std::uint64_t revision = guard.revision();
+  if (revision != watch.permitted_at) {
+    if (!guard
+             .CheckNow({.method = Method::kEtcdWatch,
+                        .credentials = credentials_,
+                        .request = *watch.request})
+             .ok()) {
+      return false;
+    }
+    watch.permitted_at = revision;
+  }
+  return true;
+}
+
+void WatchStream::AskProgress() {
+  std::vector<etcd::WatcherPointer> watchers;
+  std::uint64_t created = 0;
+  {
+    MutexLock lock(mutex_);
+    created = created_count_;
+    for (const auto& [id, watch] : watches_) {
+      watchers.push_back(watch.watcher);
+    }
+  }
+  node_.hub.AskProgress(shared_from_this(), std::move(watchers), created);
+}
+
+void WatchStream::Leave() {
+  std::map<std::int64_t, Watch> watches;
+  {
+    MutexLock lock(mutex_);
+    has_left_ = true;
+    watches = std::exchange(watches_, {});
+  }
+  for (const auto& [id, watch] : watches) {
+    if (watch.watcher != nullptr) {
+      node_.hub.Remove(*watch.watcher);
+    }
+  }
+}
+
+// The mutex keeps a watch from speaking after its end was announced. A client takes progress to be
+// that of all its watches: it does not hear of it when one has come since it asked.
+void WatchStream::Take(etcd::WatchNews news) {
+  WatchResponse head;
+  node_.Fill(*head.mutable_header(), news.revision);
+  head.set_watch_id(news.watch);
+  MutexLock lock(mutex_);
+  const auto watch = watches_.find(news.watch);
+  if (news.watch == etcd::kAllWatches ? news.question != created_count_ : watch == watches_.end()) {
+    return;
+  }
+  if (news.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
+    return node_.node.workers.Post([own = shared_from_this(), id = news.watch] {
+      own->Cancel(id, InGo(StatusOf(EtcdError::kDenied)));
+    });
+  }
+  if (news.compacted != 0) {
+    head.mutable_header()->clear_revision();  // As etcd has it.
+    head.set_canceled(true);
+    head.set_compact_revision(static_cast<std::int64_t>(news.compacted));
+    watches_.erase(watch);
+    return Say(head);
+  }
+  if (news.events.empty()) {
+    return Say(head);
+  }
+  const bool may_fragment = watch->second.request->create_request().fragment();
+  WatchResponse part = head;
+  part.set_fragment(true);
+  for (std::size_t next = 0; next < news.events.size();) {
+    std::size_t end = next;
+    std::size_t bytes = 0;
+    while (end < news.events.size() &&
+           (!may_fragment || end == next || bytes + news.events[end]->size() < kFragmentBytesMax)) {
+      bytes += news.events[end++]->size();
+    }
+    EventsMessage message(end < news.events.size() ? part : head);
+    for (; next < end; ++next) {
+      message.Add(news.events[next]);
+    }
+    outbox_->Put(message.Take());
+  }
+}
+
+std::shared_ptr<StreamHandler> Watch(const EtcdNode& node, const Credentials& credentials,
+                                     std::shared_ptr<Outbox> outbox) {
+  return std::make_shared<WatchStream>(node, credentials, std::move(outbox));
+}
+
+}  // namespace firn::server

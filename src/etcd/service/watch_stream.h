@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Watch service: a stream of requests that make and end watches, and of what happens to
+// their keys. All that is said goes through one outbox, so that a watch is announced before its
+// first event, and word of progress never overtakes an event. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/mutex.h"
+#include "etcd/service/etcd_node.h"
+#include "server/services/guarded_stream.h"
+
+namespace firn::server {
+
+class WatchStream final : public StreamHandler,
+                          public etcd::WatchReceiver,
+                          public std::enable_shared_from_this<WatchStream> {
+ public:
+  WatchStream(const EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
+      : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
+
+  void Receive(const google::protobuf::Message& request, const Access& access) override;
+  bool ReceiveRefused(const RpcStatus& status) override;
+  void Leave() override FIRN_EXCLUDES(mutex_);
+  void HasRoomAgain() override { node_.hub.NoteRoom(); }
+
+  void Take(etcd::WatchNews news) override FIRN_EXCLUDES(mutex_);
+  bool HasRoom() const override { return outbox_->HasRoom(); }
+
+ private:
+  struct Watch {
+    etcd::WatcherPointer watcher{};  // Null until the hub has it.
+    std::shared_ptr<const etcdserverpb::WatchRequest> request{};
+    std::uint64_t permitted_at = 0;  // The revision of users and roles.
+  };
+
+  void Create(const etcdserverpb::WatchRequest& request, std::uint64_t auth_revision)
+      FIRN_EXCLUDES(mutex_);
+  std::optional<std::int64_t> TakeId(const etcdserverpb::WatchRequest& request,
+                                     std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
+  bool IsStillPermitted(Watch& watch) const FIRN_REQUIRES(mutex_);
+  void Refuse(const std::string& why);
+  void Cancel(std::int64_t id, const std::string& why = {}) FIRN_EXCLUDES(mutex_);
+  void AskProgress() FIRN_EXCLUDES(mutex_);
+  void Say(etcdserverpb::WatchResponse& response);
+
+  const EtcdNode& node_;
+  const Credentials credentials_;
+  const std::shared_ptr<Outbox> outbox_;
+
+  Mutex mutex_;
+  std::int64_t next_id_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::map<std::int64_t, Watch> watches_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t created_count_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+std::shared_ptr<StreamHandler> Watch(const EtcdNode& node, const Credentials& credentials,
+                                     std::shared_ptr<Outbox> outbox);
+
+}  // namespace firn::server

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What all connections of one transport share. But for the statistics and the queues everything
+// belongs to the thread that runs `io`.
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <asio/ssl/context.hpp>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/mutex.h"
+#include "base/random.h"
+#include "replica/peer/peer_queues.h"
+#include "replica/peer/peer_transport.h"
+#include "replica/peer/reach.h"
+
+namespace firn {
+
+// Thread-safe.
+class PeerTally {
+ public:
+  template <typename Change>
+  void Update(const Change& change) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    change(statistics_);
+  }
+  PeerTransportStatistics Snapshot() const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    return statistics_;
+  }
+
+ private:
+  mutable Mutex mutex_;
+  PeerTransportStatistics statistics_ FIRN_GUARDED_BY(mutex_);
+};
+
+struct TransportCore {
+  explicit TransportCore(PeerTransportConfig with)
+      : config(std::move(with)),
+        random(config.seed),
+        queues({.urgent_bytes_max = config.urgent_bytes_max,
+                .bulk_bytes_max = config.bulk_bytes_max}) {}
+
+  void Log(const std::string& line, bool is_refusal = false) const {
+    if (config.log) {
+      config.log(line, is_refusal);
+    }
+  }
+  asio::ssl::context* tls_or_null() { return tls ? &*tls : nullptr; }
+
+  const PeerTransportConfig config;
+  std::string advertised;  // Where this node can be dialled.
+  PeerEvents events;
+  Random random;
+  PeerQueues queues;
+  PeerTally tally;
+  ReachTable reach;
+  std::map<NodeId, Member> members;
+  // Where members are said to be by now: by themselves, or by whoever called Suggest. Only tried
+  // where their address in the membership fails, and believed no more than that one.
+  std::map<NodeId, std::string> sightings;
+  std::optional<asio::ssl::context> tls;
+  asio::io_context io{1};  // Last: what it destroys unfinished may use the rest.
+};
+
+}  // namespace firn

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node that is alone and is taken for a member of another cluster has most likely founded its own
+// after a lost disk, while the others were away: it stops taking requests. The file CLAIMED tells
+// the next start, which listens for a moment whether that still holds before it serves. A node that
+// was recovered from the other cluster on purpose (replica/recovery.h) serves on.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "env/scheduler.h"
+#include "firn/result.h"
+#include "replica/peer/peer_transport.h"
+#include "server/services/availability.h"
+
+namespace firn::server {
+
+class Claims {
+ public:
+  // Of the node with this data directory.
+  Claims(std::string data, Availability& standing)
+      : data_(std::move(data)), availability_(standing) {}
+
+  // `by`: who takes the node for theirs.
+  void Take(const std::string& by);
+  // Before the node takes its peer port: `wire` is for that. `is_stopping` may be null.
+  Result<void> Recall(PeerTransportConfig wire, Scheduler& scheduler,
+                      const std::function<bool()>& is_stopping);
+
+ private:
+  std::string MarkPath() const;
+
+  const std::string data_;
+  Availability& availability_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/cluster_client.h"
+
+#include <grpc/support/log.h>
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
+
+#include <chrono>
+#include <utility>
+
+#include "base/propagate.h"
+#include "client/grpc_call.h"
+#include "client/retry_policy.h"
+#include "env/posix_file_system.h"
+#include "firn/v1/cluster.grpc.pb.h"
+#include "rpc/support/log.h"
+#include "server/services/credentials.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::chrono::milliseconds kAttemptMax{5'000};
+constexpr std::chrono::milliseconds kGlimpseMax{1'000};
+constexpr std::chrono::milliseconds kRetry{200};
+
+// Nobody may have said it: the connection failed, or the time was up.
+bool IsSilence(grpc::StatusCode code) {
+  return code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED ||
+         code == grpc::StatusCode::CANCELLED;
+}
+
+// A new channel for each question: one that was made while a node was down would wait out gRPC's
+// own back-off, and a name may have got another address meanwhile.
+std::unique_ptr<v1::ClusterService::Stub> StubOf(
+    const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Nodes reach each other without one.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  return v1::ClusterService::NewStub(grpc::CreateCustomChannel(endpoint, credentials, arguments));
+}
+
+void EndWithin(grpc::ClientContext& context, std::chrono::milliseconds limit) {
+  context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                                    gpr_time_from_millis(limit.count(), GPR_TIMESPAN)));
+}
+
+void LogForGrpc(gpr_log_func_args* line) {
+  Log(line->severity == GPR_LOG_SEVERITY_ERROR ? LogLevel::kWarning : LogLevel::kInfo, "grpc",
+      {{"what", line->message}});
+}
+
+}  // namespace
+
+Result<std::unique_ptr<ClusterClient>> ClusterClient::Make(Setup setup) {
+  gpr_set_log_function(LogForGrpc);
+  std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
+  client::ClientOptions settings{.endpoints = setup.endpoints, .timeout = kAttemptMax};
+  if (setup.tls.is_on()) {
+    const auto files = PosixFileSystem();
+    grpc::SslCredentialsOptions options;
+    FIRN_TRY_ASSIGN(options.pem_cert_chain, ReadWholeFile(*files, setup.tls.certificate));
+    FIRN_TRY_ASSIGN(options.pem_private_key, ReadWholeFile(*files, setup.tls.key));
+    for (const std::string& file : setup.authorities) {
+      FIRN_TRY_ASSIGN(const std::string authority, ReadWholeFile(*files, file));
+      options.pem_root_certs += authority + "\n";
+    }
+    settings.tls = {.is_on = true,
+                    .authorities = options.pem_root_certs,
+                    .certificate = options.pem_cert_chain,
+                    .key = options.pem_private_key};
+    credentials = grpc::SslCredentials(options);
+  }
+  FIRN_TRY_ASSIGN(std::unique_ptr<client::Client> client,
+                  client::Client::Make(std::move(settings)));
+  return std::unique_ptr<ClusterClient>(
+      new ClusterClient(std::move(setup), std::move(credentials), std::move(client)));
+}
+
+bool ClusterClient::Pause() {
+  if (setup_.is_stopping && setup_.is_stopping()) {
+    return false;
+  }
+  setup_.scheduler->Pause(kRetry);
+  return true;
+}
+
+Result<Neighbour> ClusterClient::Ask(const std::string& endpoint) {
+  const auto stub = StubOf(endpoint, credentials_);
+  grpc::ClientContext context;
+  EndWithin(context, kGlimpseMax);
+  v1::GetStatusResponse response;
+  const grpc::Status status = stub->GetStatus(&context, {}, &response);
+  if (!status.ok()) {
+    const bool is_silent = IsSilence(status.error_code());
+    return Error{is_silent ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
+                 endpoint + ": " + status.error_message()};
+  }
+  const auto& awaited = response.awaited_addresses();
+  Neighbour neighbour{.cluster = response.cluster_id(),
+                      .node = {response.node_id()},
+                      .directory = response.directory_id(),
+                      .peer_address = response.peer_address(),
+                      .awaited_addresses = {awaited.begin(), awaited.end()},
+                      .applied = response.applied_index(),
+                      .members = {},
+                      .supported_level = response.supported_level()};
+  for (const v1::Member& member : response.members()) {
+    neighbour.members.push_back({member.node_id()});
+  }
+  return neighbour;
+}
+
+Result<std::uint64_t> ClusterClient::AskLevel(std::uint64_t cluster, const MemberStatus& member) {
+  const std::string& address = member.member.client_address;
+  FIRN_TRY_ASSIGN(const Neighbour met, Ask(address));
+  if (met.cluster != cluster || met.node != member.id) {
+    return Error{ErrorCode::kNotFound, address + ": another node is there now"};
+  }
+  return met.supported_level;
+}
+
+// Until it is answered. `is_patient`: what is refused is refused for now.
+template <typename Attempt>
+auto ClusterClient::Persist(bool is_patient, const Attempt& attempt)
+    -> Result<std::variant_alternative_t<0, std::invoke_result_t<Attempt>>> {
+  for (std::string reported;;) {
+    auto outcome = attempt();
+    if (auto* const response = std::get_if<0>(&outcome)) {
+      return std::move(*response);
+    }
+    const Problem& problem = std::get<Problem>(outcome);
+    if (problem.is_final) {
+      return Error{ErrorCode::kInvalidArgument, problem.text};
+    }
+    if (std::exchange(reported, problem.text) != problem.text) {  // Nothing is told twice.
+      Log(is_patient ? LogLevel::kInfo : LogLevel::kWarning,
+          "the cluster was asked and will be again", {{"answer", problem.text}});
+    }
+    if (!Pause()) {
+      return Error{ErrorCode::kClosed,
+                   "told to stop before the cluster had agreed: " + problem.text};
+    }
+  }
+}
+
+template <typename Request>
+ClusterClient::Outcome<client::ResponseTo<Request>> ClusterClient::Try(const Request& request,
+                                                                       std::uint64_t cluster,
+                                                                       bool is_patient) {
+  const auto prove = [&](bool was_refused) -> Result<std::string> {
+    return setup_.prove ? setup_.prove(request, cluster, was_refused) : std::string();
+  };
+  Result<std::string> proof = prove(false);
+  if (proof && proof->empty()) {
+    auto outcome = Send(request, "", is_patient);
+    const Problem* const problem = std::get_if<Problem>(&outcome);
+    if (problem == nullptr || !problem->is_refusal) {
+      return outcome;
+    }
+    proof = prove(true);
+    if (proof && proof->empty()) {
+      return outcome;
+    }
+  }
+  if (!proof) {
+    return Problem{.text = proof.error().context};
+  }
+  return Send(request, *proof, is_patient);
+}
+
+template <typename Request>
+ClusterClient::Outcome<client::ResponseTo<Request>> ClusterClient::Send(const Request& request,
+                                                                        const std::string& proof,
+                                                                        bool is_patient) {
+  client::CallOptions options;
+  if (!proof.empty()) {
+    options.metadata.emplace_back(kNodeProofMetadata, proof);
+  }
+  client::Reply<client::ResponseTo<Request>> reply = client_->Call(request, options);
+  if (reply) {
+    return *std::move(reply);
+  }
+  const client::Failure& failure = reply.error();
+  return Problem{.text = failure.context,
+                 .is_final = failure.kind == client::FailureKind::kInvalid ||
+                             (failure.kind == client::FailureKind::kRefused && !is_patient),
+                 .is_refusal = failure.kind == client::FailureKind::kRefused};
+}
+
+// A member that does not lead answers with a proof that root has asked for this, which the leader
+// takes from anybody: so the token goes nowhere else.
+ClusterClient::Outcome<v1::AddMemberResponse> ClusterClient::TryWithToken(
+    const v1::AddMemberRequest& request) {
+  Problem problem;
+  for (const std::string& endpoint : setup_.endpoints) {
+    const auto stub = StubOf(endpoint, credentials_);
+    grpc::ClientContext context;
+    EndWithin(context, kAttemptMax);
+    context.AddMetadata("token", setup_.token);
+    v1::AddMemberResponse response;
+    const grpc::Status status = stub->AddMember(&context, request, &response);
+    if (status.ok()) {
+      return response;
+    }
+    const auto& trailers = context.GetServerTrailingMetadata();
+    if (const auto proof = trailers.find(kNodeProofMetadata); proof != trailers.end()) {
+      return Send(request, std::string(proof->second.data(), proof->second.size()), false);
+    }
+    const client::Attempt attempt = client::AttemptOf(status, context);
+    problem = {.text = endpoint + ": " + attempt.text,
+               .is_final = client::Diagnose(attempt).remedy == client::Remedy::kGiveUp};
+    if (problem.is_final) {
+      break;
+    }
+  }
+  return problem;
+}
+
+Result<ClusterClient::Admission> ClusterClient::AddMember(const Member& member,
+                                                          std::uint64_t cluster) {
+  v1::AddMemberRequest request;
+  request.set_peer_address(member.peer_address);
+  request.set_client_address(member.client_address);
+  request.set_directory_id(member.directory);
+  FIRN_TRY_ASSIGN(const v1::AddMemberResponse response, Persist(false, [&] {
+                    return setup_.token.empty() ? Try(request, cluster, false)
+                                                : TryWithToken(request);
+                  }));
+  Admission admission{
+      .cluster = response.cluster_id(), .node = {response.node_id()}, .members = {}};
+  for (const v1::Member& known : response.members()) {
+    admission.members.emplace_back(NodeId{known.node_id()},
+                                   Member{.directory = known.directory_id(),
+                                          .peer_address = known.peer_address(),
+                                          .client_address = known.client_address()});
+  }
+  return admission;
+}
+
+Result<void> ClusterClient::Promote(NodeId node, std::uint64_t cluster) {
+  v1::PromoteMemberRequest request;
+  request.set_node_id(node.value);
+  FIRN_TRY(Persist(true, [&] { return Try(request, cluster, true); }));
+  return {};
+}
+
+Result<void> ClusterClient::RemoveMember(NodeId node, std::uint64_t cluster) {
+  v1::RemoveMemberRequest request;
+  request.set_node_id(node.value);
+  FIRN_TRY(Persist(false, [&] { return Try(request, cluster, false); }));
+  return {};
+}
+
+Result<void> ClusterClient::PromoteNow(NodeId node, std::uint64_t cluster) {
+  v1::PromoteMemberRequest request;
+  request.set_node_id(node.value);
+  FIRN_TRY(Persist(false, [&] { return Try(request, cluster, false); }));
+  return {};
+}
+
+}  // namespace firn::server

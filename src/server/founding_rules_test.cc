@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/founding_rules.h"
+
+#include <gtest/gtest.h>
+
+namespace firn::server::founding_rules_test {
+namespace {
+
+using Kind = Encounter::Kind;
+using List = std::vector<std::string>;
+
+const List kList{"a:1", "b:1", "c:1"};
+
+Encounter Self(const std::string& address) { return {.address = address, .kind = Kind::kSelf}; }
+Encounter Waiting(const std::string& address, const std::string& directory = "5",
+                  const List& list = kList) {
+  return {.address = address,
+          .kind = Kind::kWaiting,
+          .directory = directory,
+          .awaited_addresses = list};
+}
+Encounter InCluster(const std::string& address) {
+  return {.address = address, .kind = Kind::kMember};
+}
+Encounter Nobody(const std::string& address) { return {.address = address}; }
+
+TEST(FoundingRules, OfNodesWithOneListTheFirstAloneFounds) {
+  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Waiting("c:1")}, "7", false), Beginning::kFound);
+  for (const bool is_patience_over : {false, true}) {
+    EXPECT_EQ(Decide({Waiting("a:1"), Self("b:1"), Waiting("c:1")}, "1", is_patience_over),
+              Beginning::kWait);
+    EXPECT_EQ(Decide({Nobody("a:1"), Self("b:1"), Nobody("c:1")}, "1", is_patience_over),
+              Beginning::kWait);
+  }
+}
+
+TEST(FoundingRules, ANewDirectoryNeverFoundsWhileAnyMemberAnswers) {
+  EXPECT_EQ(Decide({Self("a:1"), Nobody("b:1"), InCluster("c:1")}, "1", true), Beginning::kJoin);
+  EXPECT_EQ(Decide({InCluster("a:1"), Self("b:1"), Nobody("c:1")}, "1", false), Beginning::kJoin);
+}
+
+TEST(FoundingRules, TheFirstWaitsAMomentForThoseWhoDoNotAnswer) {
+  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", false), Beginning::kWait);
+  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", true), Beginning::kFound);
+  EXPECT_EQ(Decide({Self("a:1")}, "1", false), Beginning::kFound);
+}
+
+TEST(FoundingRules, WhoIsNotInTheListNeverFounds) {
+  EXPECT_EQ(Decide({Nobody("a:1")}, "1", true), Beginning::kWait);
+  EXPECT_EQ(Decide({Waiting("a:1"), Waiting("b:1")}, "1", true), Beginning::kWait);
+}
+
+TEST(FoundingRules, OfTwoFirstsOfTwoListsOneFounds) {
+  const Encounter other = Waiting("b:1", "5", {"b:1", "a:1"});
+  EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), Beginning::kFound);
+  EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), Beginning::kWait);
+}
+
+TEST(FoundingRules, ListsAreWrittenWithCommas) {
+  EXPECT_EQ(SplitAddresses("a:1, b:1,,c:1 "), kList);
+  EXPECT_EQ(SplitAddresses("a:1"), List{"a:1"});
+  EXPECT_EQ(SplitAddresses(""), List{});
+}
+
+}  // namespace
+}  // namespace firn::server::founding_rules_test

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/membership_care.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/propagate.h"
+#include "rpc/support/log.h"
+#include "server/founding_rules.h"
+#include "server/join_file.h"
+#include "server/services/serving_node.h"
+
+namespace firn::server {
+namespace {
+
+// Of asking all others, a moment apart: about as long as it takes to elect a leader.
+constexpr int kMeetingRounds = 8;
+// So many pauses without a leader are longer than an election.
+constexpr int kSilentRounds = 15;
+
+}  // namespace
+
+MembershipCare::MembershipCare(Setup setup) : setup_(std::move(setup)), thread_("firn-join", 1) {
+  thread_.Post([this] {
+    const Result<void> ran = Run();
+    if (!ran &&
+        ran.error().code != ErrorCode::kClosed) {  // What is left is done at the next start.
+      Log(LogLevel::kError, "the membership of this node is not as it should be",
+          {{"why", ran.error().context}});
+    }
+  });
+}
+
+MembershipCare::~MembershipCare() { Stop(); }
+
+Result<std::unique_ptr<ClusterClient>> MembershipCare::Ask(
+    std::vector<std::string> endpoints) const {
+  return setup_.ask(std::move(endpoints), [this] { return stopping_.load(); });
+}
+
+Result<void> MembershipCare::Run() {
+  FIRN_TRY(FindOthers());
+  FIRN_TRY(TellAddresses());
+  FIRN_TRY(SeekVote());
+  FIRN_TRY(TellOfOtherClusters());
+  return AwaitRemoval();
+}
+
+// While a leader is known, members find each other by themselves. One that cannot reach this node
+// is not: then it is enough to have met somebody who can pass on where it is. Who starts later
+// looks for the others itself.
+Result<void> MembershipCare::FindOthers() {
+  if (setup_.others.empty()) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto others, Ask(setup_.others));
+  const Identity& self = setup_.replica.identity();
+  bool has_met = false;
+  for (int round = 0; setup_.replica.Status().raft.leader == NodeId{}; ++round) {
+    if (has_met && round >= kMeetingRounds) {
+      return {};
+    }
+    for (const std::string& address : setup_.others) {
+      const Result<Neighbour> met = others->Ask(address);
+      if (met && met->cluster == self.cluster && met->node != self.node &&
+          !met->peer_address.empty()) {
+        setup_.transport.Suggest(met->node, met->peer_address);
+        has_met = true;
+      }
+    }
+    if (!others->Pause()) {
+      return Error{ErrorCode::kClosed, "told to stop"};
+    }
+  }
+  return {};
+}
+
+Result<void> MembershipCare::TellAddresses() {
+  const ReplicaStatus status = setup_.replica.Status();
+  const MemberStatus* self = FindMember(status, setup_.replica.identity().node);
+  if (self == nullptr || (self->member.peer_address == setup_.advertised.peer &&
+                          self->member.client_address == setup_.advertised.client)) {
+    return {};
+  }
+  std::vector<std::string> endpoints{setup_.advertised.client};
+  for (const MemberStatus& member : status.members) {
+    if (member.id != self->id) {
+      endpoints.push_back(member.member.client_address);
+    }
+  }
+  endpoints.insert(endpoints.end(), setup_.others.begin(), setup_.others.end());
+  FIRN_TRY_ASSIGN(const auto cluster, Ask(std::move(endpoints)));
+  FIRN_TRY(cluster->AddMember({.directory = self->member.directory,
+                               .peer_address = setup_.advertised.peer,
+                               .client_address = setup_.advertised.client},
+                              setup_.replica.identity().cluster));
+  Log(LogLevel::kInfo, "the cluster knows where this node is now",
+      {{"clients", setup_.advertised.client}, {"peers", setup_.advertised.peer}});
+  return {};
+}
+
+// A node that joined is a learner until it has caught up; it asks for its vote itself, also after a
+// restart, for as long as JOIN is there.
+Result<void> MembershipCare::SeekVote() {
+  FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(setup_.directory));
+  if (!attempt) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto cluster, Ask(SplitAddresses(attempt->through)));
+  const Identity& self = setup_.replica.identity();
+  Result<void> promoted = cluster->Promote(self.node, self.cluster);
+  if (promoted) {
+    Log(LogLevel::kInfo, "this node has its vote");
+  } else if (promoted.error().code == ErrorCode::kClosed) {
+    return promoted;
+  } else {
+    Log(LogLevel::kError, "this node stays a learner",
+        {{"through", attempt->through}, {"why", promoted.error().context}});
+  }
+  return DeleteJoinFile(setup_.directory);
+}
+
+// A node that has data goes on with them, whomever --join names.
+Result<void> MembershipCare::TellOfOtherClusters() {
+  if (setup_.others.empty()) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto others, Ask(setup_.others));
+  for (const std::string& address : setup_.others) {
+    const Result<Neighbour> met = others->Ask(address);
+    if (met && met->cluster != 0 && met->cluster != setup_.replica.identity().cluster) {
+      Log(LogLevel::kWarning, "--join names a node of another cluster, which this node is not in",
+          {{"address", address},
+           {"advice",
+            "to join it, stop this node, empty " + setup_.directory + " and start it again"}});
+    }
+  }
+  return {};
+}
+
+// The others close their connections to a node that is removed, mostly before it has heard of it.
+// One that still joins has its members from hearsay, in which it is a learner: it cannot tell yet.
+Result<void> MembershipCare::AwaitRemoval() {
+  std::vector<std::string> endpoints{setup_.advertised.client};
+  const NodeId self = setup_.replica.identity().node;
+  FIRN_TRY_ASSIGN(const auto others, Ask(std::move(endpoints)));
+  for (int silent = 0; others->Pause();) {
+    const ReplicaStatus status = setup_.replica.Status();
+    const MemberStatus* own = FindMember(status, self);
+    const bool is_told = own == nullptr && !status.members.empty();
+    const bool may_be_removed =
+        own != nullptr && !own->is_learner && status.raft.leader == NodeId{};
+    silent = may_be_removed ? silent + 1 : 0;
+    if (is_told || (silent >= kSilentRounds && IsRemovedBySomebody(*others))) {
+      setup_.on_removed();
+      Log(LogLevel::kError, "this node was removed from its cluster",
+          {{"advice", "delete " + setup_.directory +
+                          ", and start it with --join to let it take "
+                          "part again"}});
+      return {};
+    }
+    silent %= kSilentRounds;
+  }
+  return {};
+}
+
+// Who has applied what this voter has, and is not a member together with it, has applied its
+// removal.
+bool MembershipCare::IsRemovedBySomebody(ClusterClient& others) const {
+  const Identity& self = setup_.replica.identity();
+  const ReplicaStatus status = setup_.replica.Status();
+  return std::ranges::any_of(status.members, [&](const MemberStatus& member) {
+    if (member.id == self.node || member.member.client_address.empty()) {
+      return false;
+    }
+    const Result<Neighbour> met = others.Ask(member.member.client_address);
+    return met && met->cluster == self.cluster && !met->members.empty() &&
+           met->applied >= status.applied.value && std::ranges::count(met->members, self.node) == 0;
+  });
+}
+
+}  // namespace firn::server

@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/node_admission.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/propagate.h"
+#include "rpc/support/log.h"
+#include "server/call_watch.h"
+#include "server/founding_rules.h"
+#include "server/join_file.h"
+#include "server/waiting_room.h"
+
+namespace firn::server {
+namespace {
+
+constexpr NodeId kFirstNode{1};
+// Where the log of every cluster begins: as if an entry before the first had made the membership.
+constexpr LogIndex kFirstIndex{1};
+constexpr Term kFirstTerm{1};
+// For nodes of the list that do not answer, before its first node founds without them.
+constexpr std::chrono::milliseconds kPatience{5'000};
+constexpr std::chrono::milliseconds kEndLookInterval{50};
+
+// "a:7101 does not answer, b:7101 waits too"
+std::string Describe(const std::vector<Encounter>& met) {
+  std::string text;
+  for (const Encounter& other : met) {
+    const char* what = other.kind == Encounter::Kind::kNobody ? " does not answer"
+                       : other.kind == Encounter::Kind::kSelf ? " is this node"
+                                                              : " waits too";
+    text += (text.empty() ? "" : ", ") + other.address + what;
+  }
+  return text;
+}
+
+class Admitter {
+ public:
+  explicit Admitter(const AdmissionSetup& setup) : setup_(setup) {}
+
+  Result<AdmittedNode> Run();
+
+ private:
+  Result<AdmittedNode> Begin();
+  Result<AdmittedNode> Found(std::uint64_t directory);
+  // A member that calls at this node's address, which nobody does where a new cluster begins.
+  Result<std::string> FindCaller(std::uint64_t directory);
+  // Of a directory that others may take for a member's.
+  Error AwaitEnd(const std::string& caller);
+
+  Result<AdmittedNode> Enter(const std::string& through);
+  std::vector<Encounter> Meet(ClusterClient& others);
+  Result<AdmittedNode> Join(ClusterClient& members, std::uint64_t cluster);
+  Result<void> NoteAttempt(const std::string& through);
+  Result<void> OpenRoom(const std::string& why);
+
+  bool IsStopping() const { return setup_.is_stopping && setup_.is_stopping(); }
+
+  const AdmissionSetup& setup_;
+  JoinAttempt attempt_;
+  std::vector<std::string> list_;
+  std::unique_ptr<WaitingRoom> room_;
+};
+
+Result<AdmittedNode> Admitter::Run() {
+  Result<Identity> known = ReadIdentity(*setup_.node.environment.files, setup_.config.data);
+  if (known) {
+    return AdmittedNode{.identity = *known, .arrival = Arrival::kReturned};
+  }
+  if (known.error().code != ErrorCode::kNotFound) {
+    return known.error();
+  }
+  FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(setup_.config.data));
+  if (!setup_.config.join.empty()) {
+    return Enter(setup_.config.join);
+  }
+  return attempt ? Enter(attempt->through) : Begin();
+}
+
+// --- Told of no others.
+
+Result<AdmittedNode> Admitter::Begin() {
+  const std::uint64_t directory = NewId();
+  FIRN_TRY_ASSIGN(const std::string caller, FindCaller(directory));
+  return caller.empty() ? Found(directory) : AwaitEnd(caller);
+}
+
+Result<std::string> Admitter::FindCaller(std::uint64_t directory) {
+  if (setup_.config.peer_listen.ends_with(":0")) {
+    return std::string();
+  }
+  PeerTransportConfig wire = setup_.wire;
+  wire.identity = {.cluster = NewId(), .node = kFirstNode, .directory = directory};
+  return ListenForCallers(std::move(wire), *setup_.scheduler, setup_.is_stopping);
+}
+
+Result<AdmittedNode> Admitter::Found(std::uint64_t directory) {
+  const Identity identity{.cluster = NewId(), .node = kFirstNode, .directory = directory};
+  ReplicaState initial;
+  initial.index = kFirstIndex;
+  initial.term = kFirstTerm;
+  initial.membership = {.voters = {kFirstNode}, .learners = {}};
+  initial.members[kFirstNode] = {.directory = FormatId(identity.directory),
+                                 .peer_address = setup_.advertised.peer,
+                                 .client_address = setup_.advertised.client};
+  initial.largest_node = kFirstNode;
+  FIRN_TRY(CreateNode(setup_.node, identity, initial));
+  return AdmittedNode{.identity = identity, .arrival = Arrival::kFounded};
+}
+
+Error Admitter::AwaitEnd(const std::string& caller) {
+  const std::string why = caller + " takes this node for a member, but " + setup_.config.data +
+                          " is empty: if its disk is not mounted, mount it and start again; if it "
+                          "is lost, start with --join and the client address of a member";
+  Log(LogLevel::kError, "no cluster is founded here", {{"why", why}});
+  if (const Result<void> opened = OpenRoom(why); !opened) {
+    return opened.error();
+  }
+  while (!IsStopping()) {
+    setup_.scheduler->Pause(kEndLookInterval);
+  }
+  return {ErrorCode::kClosed, why};
+}
+
+// --- Told of others.
+
+Result<void> Admitter::NoteAttempt(const std::string& through) {
+  FIRN_TRY_ASSIGN(std::optional<JoinAttempt> earlier, ReadJoinFile(setup_.config.data));
+  attempt_ = earlier.value_or(
+      JoinAttempt{.directory = NewId(), .through = "", .client_address = "", .peer_address = ""});
+  attempt_.through = through;
+  attempt_.client_address = setup_.advertised.client;
+  attempt_.peer_address = setup_.advertised.peer;
+  if (attempt_ != earlier) {  // Written down before anybody hears of it.
+    FIRN_TRY(WriteJoinFile(setup_.config.data, attempt_));
+  }
+  return {};
+}
+
+Result<AdmittedNode> Admitter::Enter(const std::string& through) {
+  FIRN_TRY(NoteAttempt(through));
+  list_ = SplitAddresses(through);
+  FIRN_TRY_ASSIGN(const auto others, setup_.ask(list_));
+  Log(LogLevel::kInfo, "asking to be added to a cluster", {{"through", through}});
+  if (list_.size() > 1) {  // Others of the list may ask this node before it has asked them.
+    FIRN_TRY(OpenRoom("it asks " + through));
+  }
+  std::string caller;
+  const std::chrono::nanoseconds patience = setup_.scheduler->clock().Now() + kPatience;
+  for (bool is_told = false;;) {
+    const std::vector<Encounter> met = Meet(*others);
+    const bool is_patience_over = setup_.scheduler->clock().Now() >= patience;
+    const Beginning beginning = Decide(met, FormatId(attempt_.directory), is_patience_over);
+    if (beginning == Beginning::kJoin) {
+      const auto member =
+          std::ranges::find_if(met, [](const Encounter& other) { return other.cluster != 0; });
+      return Join(*others, member == met.end() ? 0 : member->cluster);
+    }
+    if (beginning == Beginning::kFound && caller.empty()) {
+      FIRN_TRY_ASSIGN(caller, FindCaller(attempt_.directory));
+      if (caller.empty()) {
+        FIRN_TRY_ASSIGN(const AdmittedNode founded, Found(attempt_.directory));
+        FIRN_TRY(DeleteJoinFile(setup_.config.data));
+        return founded;
+      }
+      Log(LogLevel::kError, "no cluster is founded here",
+          {{"why", caller + " takes this node for a member, whose disk is lost or not mounted"}});
+    }
+    if (is_patience_over && !std::exchange(is_told, true)) {
+      Log(LogLevel::kWarning, "nobody is found who belongs to a cluster", {{"met", Describe(met)}});
+    }
+    FIRN_TRY(OpenRoom("it waits for a member of a cluster at " + through));
+    if (IsStopping() || !others->Pause()) {
+      return Error{ErrorCode::kClosed,
+                   "told to stop before a member of a cluster was found at " + through};
+    }
+  }
+}
+
+std::vector<Encounter> Admitter::Meet(ClusterClient& others) {
+  std::vector<Encounter> met;
+  for (const std::string& address : list_) {
+    Encounter& encounter = met.emplace_back(Encounter{.address = address});
+    if (address == setup_.advertised.client) {
+      encounter.kind = Encounter::Kind::kSelf;
+      continue;
+    }
+    Result<Neighbour> neighbour = others.Ask(address);
+    if (!neighbour) {
+      encounter.kind = neighbour.error().code == ErrorCode::kIo ? Encounter::Kind::kNobody
+                                                                : Encounter::Kind::kMember;
+    } else if (neighbour->cluster != 0) {
+      encounter.kind = Encounter::Kind::kMember;
+      encounter.cluster = neighbour->cluster;
+    } else {
+      const bool is_self = neighbour->directory == FormatId(attempt_.directory);
+      encounter.kind = is_self ? Encounter::Kind::kSelf : Encounter::Kind::kWaiting;
+      encounter.directory = std::move(neighbour->directory);
+      encounter.awaited_addresses = std::move(neighbour->awaited_addresses);
+    }
+  }
+  return met;
+}
+
+Result<AdmittedNode> Admitter::Join(ClusterClient& members, std::uint64_t cluster) {
+  FIRN_TRY_ASSIGN(const ClusterClient::Admission admission,
+                  members.AddMember({.directory = FormatId(attempt_.directory),
+                                     .peer_address = setup_.advertised.peer,
+                                     .client_address = setup_.advertised.client},
+                                    cluster));
+  const Identity identity{
+      .cluster = admission.cluster, .node = admission.node, .directory = attempt_.directory};
+  ReplicaState initial;  // Of before the first entry: what it is to know comes from the leader.
+  for (const auto& [node, member] : admission.members) {
+    initial.members[node] = member;
+  }
+  FIRN_TRY(CreateNode(setup_.node, identity, initial));
+  return AdmittedNode{.identity = identity, .arrival = Arrival::kJoined};
+}
+
+Result<void> Admitter::OpenRoom(const std::string& why) {
+  if (setup_.on_wait) {
+    setup_.on_wait(why);
+  }
+  if (room_ != nullptr) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(room_, WaitingRoom::Open({.listener = std::move(setup_.listener),
+                                            .config = setup_.config,
+                                            .clock = setup_.scheduler->clock(),
+                                            .directory = FormatId(attempt_.directory),
+                                            .peer_address = setup_.advertised.peer,
+                                            .awaited_addresses = list_,
+                                            .why = why}));
+  return {};
+}
+
+}  // namespace
+
+Result<AdmittedNode> Admit(const AdmissionSetup& setup) { return Admitter(setup).Run(); }
+
+}  // namespace firn::server

@@ -1,0 +1,594 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Order matters at both ends. The client port is bound first, so that a taken one costs nothing;
+// pages tell from the start why the node does not serve yet; the peer port is reserved before
+// others are told of it; services start when the replica is there. At the end calls go before the
+// threads that answer them, those before the replica, and the replica before the wire that it sends
+// on.
+#include "server/server.h"
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/propagate.h"
+#include "base/random.h"
+#include "env/posix_file_system.h"
+#include "etcd/service/etcd_api.h"
+#include "replica/peer/peer_transport.h"
+#include "rpc/port_reservation.h"
+#include "rpc/support/log.h"
+#include "server/claims.h"
+#include "server/founding_rules.h"
+#include "server/http/node_pages.h"
+#include "server/join_file.h"
+#include "server/membership_care.h"
+#include "server/node_clients.h"
+#include "server/node_setup.h"
+#include "server/process_limits.h"
+#include "server/services/access_guard.h"
+#include "server/services/client_port.h"
+#include "server/services/cluster_service.h"
+#include "server/services/kv_service.h"
+#include "server/services/serving_node.h"
+#include "server/services/storage_service.h"
+#include "server/setting_text.h"
+#include "server/startup_progress.h"
+
+namespace firn::server {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kWatchInterval{50};
+constexpr milliseconds kSweepInterval{1'000};
+constexpr milliseconds kHandOverMax{2'000};
+// A full disk has some space now and then, for as long as a merge needs to fill it.
+constexpr std::chrono::seconds kSpaceAgain{10};
+constexpr milliseconds kLookInterval{5};
+// For clients to take the last answers and to hear that the connection ends.
+constexpr milliseconds kFarewell{250};
+constexpr milliseconds kFarewellOfStreams{1'000};
+constexpr std::size_t kWorkersMin = 4;
+
+}  // namespace
+
+class Server::Node {
+ public:
+  Node(const Config& config, Events events)
+      : config_(config),
+        events_(std::move(events)),
+        clock_(scheduler_->clock()),
+        started_(clock_.Now()),
+        pins_(clock_,
+              {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
+        streams_(clock_,
+                 {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
+        backups_(clock_, {.count_max = config.limits.backups_max,
+                          .idle_max = config.limits.backup_idle_max}) {}
+  ~Node();
+  Node(const Node&) = delete;
+  Node& operator=(const Node&) = delete;
+
+  Result<void> Start();
+  Result<void> ReadCertificates();
+  Result<void> Drain();
+
+  const Identity& identity() const { return admitted_.identity; }
+  Arrival arrival() const { return admitted_.arrival; }
+  const ServerAddresses& addresses() const { return addresses_; }
+
+ private:
+  Result<void> Admit(const NodeSetup& setup, const std::string& peer_address,
+                     std::unique_ptr<ClientListener>& listener);
+  PeerTransportConfig WireAt(const std::string& peer_address) const;
+  Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
+  void StartAccessControl();
+  Result<void> StartServices(std::unique_ptr<ClientListener> listener);
+  Result<void> StartEtcd(std::unique_ptr<ClientListener> listener);
+  MemberContext AsMember() const {
+    return {.config = config_, .scheduler = scheduler_, .replica = *replica_, .proofs = *proofs_};
+  }
+  Result<void> StartPages(const std::string& listen);
+  NodeReport Report() const;
+  Result<void> CareForMembership();
+  void OnClaim(const std::string& by);
+  void OnRemoved();
+  void Watch();
+  void LogFullDisk(bool is_full);
+  void HandOver();
+  void AwaitCalls();
+  void StopTimers();
+  const char* DurabilityName() const {
+    return config_.durability == Durability::kDisk ? "disk" : "process";
+  }
+
+  const Config config_;
+  const Events events_;
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
+  const Clock& clock_;
+  const std::chrono::nanoseconds started_;
+  AdmittedNode admitted_;
+  ServerAddresses addresses_;
+  AdvertisedAddresses advertised_;
+  StartupProgress startup_;
+  Mutex ending_mutex_;  // Of etcd's API.
+  PageTokenSeal seal_;
+  ScanPins pins_;
+  StreamWatch streams_;
+  StreamWatch backups_;
+  RpcCounts counts_;
+  AccessLog access_log_{clock_};
+  NodeTimings timings_;
+  RecentPast past_;
+  std::atomic<bool> stopping_{false};  // Health says so.
+  Availability availability_;
+  Claims claims_{config_.data, availability_};
+  std::unique_ptr<PeerTransport> transport_;
+  std::unique_ptr<Replica> replica_;
+  std::optional<StatusWatch> status_watch_;
+  std::optional<NodeKeys> keys_;
+  std::optional<NodeProofs> proofs_;
+  std::optional<ClusterLevel> level_;
+  std::optional<AccessControl> access_;
+  std::optional<AccessGuard> guard_;
+  std::unique_ptr<WorkerPool> maintenance_;
+  std::unique_ptr<WorkerPool> copying_;
+  std::unique_ptr<WorkerPool> workers_;
+  std::optional<ServingNode> serving_;
+  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
+  std::unique_ptr<ClientPort> port_;
+  std::unique_ptr<EtcdApi> etcd_;                // Null unless it is asked for.
+  std::atomic<EtcdApi*> told_of_etcd_{nullptr};  // The same, for the replica's task.
+  std::unique_ptr<NodePages> http_;
+  std::unique_ptr<MembershipCare> care_;
+  std::vector<TimerId> timers_;
+  // The timers' thread.
+  std::optional<bool> health_;                            // As it was told last.
+  std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last, until the log says otherwise.
+};
+
+Server::Node::~Node() {
+  stopping_.store(true);
+  availability_.Drain();
+  StopTimers();
+  care_.reset();
+  if (status_watch_) {
+    status_watch_->End();
+  }
+  http_.reset();
+  port_.reset();
+  told_of_etcd_ = nullptr;
+  etcd_.reset();
+  workers_.reset();
+  maintenance_.reset();
+  copying_.reset();
+  pins_.Clear();
+  if (transport_) {
+    transport_->Stop();
+  }
+  replica_.reset();
+}
+
+Result<void> Server::Node::Start() {
+  // Before a cluster is founded, which a start with the mistake corrected would return to.
+  FIRN_TRY(CheckTlsFiles(config_.tls));
+  FIRN_TRY(CheckTlsFiles(config_.peer_tls));
+  FIRN_TRY_ASSIGN(const BoundAddresses former, FormerAddresses(config_.data));
+  FIRN_TRY_ASSIGN(
+      auto listener,
+      Naming("listen", ClientListener::Bind(WithFormerPort(config_.listen, former.client))));
+  addresses_.client = listener->address();
+  std::unique_ptr<ClientListener> etcd_listener;
+  if (!config_.etcd_listen.empty()) {
+    FIRN_TRY_ASSIGN(etcd_listener, Naming("etcd-listen", ClientListener::Bind(WithFormerPort(
+                                                             config_.etcd_listen, former.etcd))));
+    addresses_.etcd = etcd_listener->address();
+  }
+  FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
+  const NodeSetup setup = NodeSetupOf(config_, scheduler_);
+  {
+    FIRN_TRY_ASSIGN(const PortReservation peer_port,
+                    Naming("peer-listen", PortReservation::Take(
+                                              WithFormerPort(config_.peer_listen, former.peer))));
+    advertised_ = {.client = AdvertisedOr(config_.advertise, addresses_.client),
+                   .peer = AdvertisedOr(config_.peer_advertise, peer_port.address())};
+    FIRN_TRY(Admit(setup, peer_port.address(), listener));
+    FIRN_TRY(claims_.Recall(WireAt(peer_port.address()), *scheduler_, events_.is_stopping));
+    FIRN_TRY(StartReplica(setup, peer_port.address()));
+  }
+  FIRN_TRY(StartServices(std::move(listener)));
+  FIRN_TRY(StartEtcd(std::move(etcd_listener)));
+  startup_.End();
+  FIRN_TRY(WriteAddressesFile(config_.data, {.client = addresses_.client,
+                                             .peer = addresses_.peer,
+                                             .http = addresses_.http,
+                                             .etcd = addresses_.etcd}));
+  return CareForMembership();
+}
+
+// Pages and, where it has to wait, calls are answered meanwhile.
+Result<void> Server::Node::Admit(const NodeSetup& setup, const std::string& peer_address,
+                                 std::unique_ptr<ClientListener>& listener) {
+  FIRN_TRY_ASSIGN(
+      admitted_, server::Admit({.config = config_,
+                                .node = setup,
+                                .scheduler = scheduler_,
+                                .advertised = advertised_,
+                                .wire = WireAt(peer_address),
+                                .listener = listener,
+                                .ask =
+                                    [this](std::vector<std::string> endpoints) {
+                                      return MakeNewcomerClient(
+                                          config_, scheduler_,
+                                          {std::move(endpoints), events_.is_stopping});
+                                    },
+                                .is_stopping = events_.is_stopping,
+                                .on_wait = [this](const std::string& why) { startup_.Set(why); }}));
+  if (!listener) {
+    FIRN_TRY_ASSIGN(listener, ClientListener::Bind(addresses_.client));
+  }
+  return {};
+}
+
+// Client ports reload their certificates for each connection, so those are only checked here.
+Result<void> Server::Node::ReadCertificates() {
+  if (const Result<void> fit = CheckTlsFiles(config_.tls); !fit) {
+    return Error{fit.error().code,
+                 fit.error().context + "; clients still see the former certificate"};
+  }
+  return transport_->ReadCertificates();
+}
+
+PeerTransportConfig Server::Node::WireAt(const std::string& peer_address) const {
+  PeerTransportConfig wire;
+  wire.identity = admitted_.identity;
+  wire.listen = peer_address;
+  wire.advertise = advertised_.peer;
+  if (config_.peer_tls.is_on()) {
+    wire.tls = PeerTls{.ca_file = config_.peer_tls.authority,
+                       .certificate_file = config_.peer_tls.certificate,
+                       .key_file = config_.peer_tls.key};
+  }
+  wire.log = [](const std::string& line, bool is_refusal) {
+    Log(is_refusal ? LogLevel::kWarning : LogLevel::kInfo, "peers", {{"what", line}});
+  };
+  return wire;
+}
+
+Result<void> Server::Node::StartReplica(const NodeSetup& setup, const std::string& peer_address) {
+  FIRN_TRY_ASSIGN(transport_, PeerTransport::Listen(WireAt(peer_address)));
+  addresses_.peer = transport_->address();
+
+  ReplicaSetup replica;
+  replica.node = setup;
+  replica.peers = transport_.get();
+  replica.tick = config_.tick;
+  replica.driver.log_bytes_kept = config_.log_kept_bytes;
+  replica.on_failure = events_.on_failure;
+  replica.driver.timings = &timings_.replica;
+  replica.on_etcd = [this] {
+    if (EtcdApi* etcd = told_of_etcd_) {
+      etcd->NoteChange();
+    }
+  };
+  FIRN_TRY_ASSIGN(replica_, Replica::Start(std::move(replica)));
+  if (!replica_->notice().empty()) {
+    Log(LogLevel::kWarning, "what was synced", {{"what", replica_->notice()}});
+  }
+  transport_->Start(
+      {.receive = [this](NodeId from, PeerMessageKind kind,
+                         std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
+       .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
+       .claimed = [this](const std::string& by) { OnClaim(by); }});
+  return {};
+}
+
+void Server::Node::StartAccessControl() {
+  keys_.emplace(NodeKeys::ClusterOf(*replica_), config_.data, clock_);
+  proofs_.emplace(NodeProofs::Setup{.keys = *keys_,
+                                    .identity = identity(),
+                                    .peer_authority = config_.peer_tls.authority,
+                                    .clock = clock_});
+  level_.emplace(ClusterLevel::Setup{
+      .replica = *replica_,
+      .scheduler = *scheduler_,
+      .clock = clock_,
+      .workers = *workers_,
+      .ask = [this](const MemberStatus& member) -> Result<std::uint64_t> {
+        FIRN_TRY_ASSIGN(const auto client,
+                        MakeMemberClient(AsMember(), {{member.member.client_address}}));
+        return client->AskLevel(identity().cluster, member);
+      },
+      .is_stopping = [this] { return stopping_.load(); },
+      .serves_etcd = !config_.etcd_listen.empty()});
+  access_.emplace(*replica_, *keys_, *level_);
+  guard_.emplace(AccessGuard::Setup{
+      .replica = *replica_,
+      .control = *access_,
+      .proofs = *proofs_,
+      .workers = *workers_,
+      .level = *level_,
+      .log = access_log_,
+      .etcd_status_of_denial = [](Access::Denial denial) { return StatusOf(denial); },
+      .etcd_status_of_command = EtcdStatusOf});
+}
+
+Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listener) {
+  const std::size_t worker_count =
+      config_.workers != 0 ? config_.workers : std::max(kWorkersMin, 2 * ProcessorCount());
+  workers_ = std::make_unique<WorkerPool>("firn-worker", worker_count);
+  maintenance_ = std::make_unique<WorkerPool>("firn-maint", 1);
+  copying_ = std::make_unique<WorkerPool>("firn-backup", 1);
+  status_watch_.emplace(*replica_, clock_);
+  StartAccessControl();
+  serving_.emplace(ServingNode{.replica = *replica_,
+                               .limits = config_.limits,
+                               .workers = *workers_,
+                               .maintenance = *maintenance_,
+                               .copying = *copying_,
+                               .pins = pins_,
+                               .streams = streams_,
+                               .backups = backups_,
+                               .status_watch = *status_watch_,
+                               .seal = seal_,
+                               .counts = counts_,
+                               .clock = clock_,
+                               .timings = timings_,
+                               .past = past_,
+                               .availability = availability_,
+                               .access = *access_,
+                               .proofs = *proofs_,
+                               .guard = *guard_,
+                               .access_log = access_log_,
+                               .keys = *keys_,
+                               .level = *level_,
+                               .peers = *transport_,
+                               .peer_address = advertised_.peer});
+  MethodMap methods;
+  AddKvService(methods, *serving_);
+  AddStorageService(methods, *serving_);
+  AddClusterService(methods, *serving_,
+                    {.version = FIRN_VERSION,
+                     .durability = DurabilityName(),
+                     .clock = clock_,
+                     .started = started_});
+  FIRN_TRY_ASSIGN(port_, ClientPort::Create(
+                             {.listener = std::move(listener),
+                              .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),
+                              .reflection = config_.reflection}));
+  port_->Listen(config_.limits);
+  Watch();
+  timers_.push_back(scheduler_->Every(kWatchInterval, [this] { Watch(); }));
+  timers_.push_back(scheduler_->Every(RecentPast::kStep, [this] {
+    past_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
+  }));
+  timers_.push_back(scheduler_->Every(kSweepInterval, [this] {
+    pins_.Sweep();
+    streams_.Sweep();
+    backups_.Sweep();
+    access_log_.ReportOmitted();
+  }));
+  return {};
+}
+
+Result<void> Server::Node::StartEtcd(std::unique_ptr<ClientListener> listener) {
+  if (!listener) {
+    return {};
+  }
+  const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
+  FIRN_TRY_ASSIGN(
+      etcd_,
+      EtcdApi::Start({.node = *serving_,
+                      .directory = config_.data,
+                      .scheduler = scheduler_,
+                      .listener = std::move(listener),
+                      .name = "node" + std::to_string(identity().node.value),
+                      .client_url = scheme + AdvertisedOr(config_.etcd_advertise, addresses_.etcd),
+                      .server = RpcOptionsOf(config_, clock_, budget_, {}),
+                      .seed = EntropySeed(),
+                      .retention = config_.etcd_retention,
+                      .progress_interval = config_.etcd_progress,
+                      .change_at_leader =
+                          [this](const MembershipRequest& request) {
+                            return ChangeAtLeader(AsMember(), request,
+                                                  [this] { return stopping_.load(); });
+                          },
+                      .render_metrics = [this] { return RenderMetrics(Report()); }}));
+  told_of_etcd_ = etcd_.get();
+  Watch();
+  return {};
+}
+
+Result<void> Server::Node::StartPages(const std::string& listen) {
+  if (listen.empty()) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(auto listener, Naming("http-listen", ClientListener::Bind(listen)));
+  FIRN_TRY_ASSIGN(http_, NodePages::Start({.listener = std::move(listener),
+                                           .report = [this] { return Report(); },
+                                           .clock = clock_}));
+  addresses_.http = http_->address();
+  return {};
+}
+
+NodeReport Server::Node::Report() const {
+  if (const std::optional<std::string> why = startup_.Get()) {
+    return {.version = FIRN_VERSION, .durability = DurabilityName(), .awaits = *why};
+  }
+  const std::shared_ptr<Engine> engine = replica_->engine();
+  const ClientListener::Statistics connections = port_->listener().GetStatistics();
+  const Measured times = Measure(timings_, engine->GetStatistics());
+  ReplicaStatus replica = replica_->Status();
+  std::vector<std::string> causes =
+      CausesOfSlowness(past_.Since(times), RecentPast::kLength, replica.needs_space);
+  return {.version = FIRN_VERSION,
+          .durability = DurabilityName(),
+          .identity = identity(),
+          .uptime = std::chrono::duration_cast<std::chrono::seconds>(clock_.Now() - started_),
+          .is_draining = stopping_.load(),
+          .claimed_by = availability_.claimed_by(),
+          .was_removed = availability_.was_removed(),
+          .replica = std::move(replica),
+          .engine = engine->GetStatistics(),
+          .levels = engine->Levels(),
+          .peers = transport_->Statistics(),
+          .rpc = {.calls = counts_.All(),
+                  .connections_accepted = connections.accepted,
+                  .connections_refused = connections.refused,
+                  .access = access_log_.counters()},
+          .times = times,
+          .slow_because = std::move(causes)};
+}
+
+Result<void> Server::Node::CareForMembership() {
+  if (config_.learner) {
+    FIRN_TRY(DeleteJoinFile(config_.data));
+  }
+  care_ = std::make_unique<MembershipCare>(MembershipCare::Setup{
+      .replica = *replica_,
+      .transport = *transport_,
+      .on_removed = [this] { OnRemoved(); },
+      .advertised = advertised_,
+      .others = SplitAddresses(config_.join),
+      .directory = config_.data,
+      .ask =
+          [this](std::vector<std::string> endpoints, std::function<bool()> is_stopping) {
+            return MakeMemberClient(AsMember(), {std::move(endpoints), std::move(is_stopping)});
+          }});
+  return {};
+}
+
+// A cluster of several goes on, whoever errs about it.
+void Server::Node::OnClaim(const std::string& by) {
+  if (replica_->Status().members.size() == 1) {
+    claims_.Take(by);
+  }
+}
+
+// Clients of etcd stay with a node for as long as it takes connections, and would wait here.
+void Server::Node::OnRemoved() {
+  availability_.NoteRemoved();
+  const MutexLock lock(ending_mutex_);
+  if (etcd_) {
+    etcd_->StopAccepting();
+    etcd_->Shutdown(kFarewellOfStreams);
+  }
+}
+
+void Server::Node::Watch() {
+  const ReplicaStatus status = replica_->Status();
+  const bool serves = !stopping_.load() && availability_.is_open() &&
+                      status.raft.leader.value != 0 && !status.failure && !status.is_catching_up;
+  if (health_ != serves) {
+    health_ = serves;
+    port_->health().SetServing(serves);
+  }
+  if (EtcdApi* etcd = told_of_etcd_) {
+    etcd->Poll(serves);
+  }
+  LogFullDisk(status.needs_space);
+  status_watch_->Poll();
+  level_->Tend();
+}
+
+void Server::Node::LogFullDisk(bool is_full) {
+  const std::chrono::nanoseconds now = clock_.Now();
+  if (is_full) {
+    if (!disk_full_at_) {
+      Log(LogLevel::kWarning, "the disk is full: this node writes again when there is space",
+          {{"data", config_.data}});
+    }
+    disk_full_at_ = now;
+  } else if (disk_full_at_ && now - *disk_full_at_ >= kSpaceAgain) {
+    Log(LogLevel::kInfo, "the disk has space again");
+    disk_full_at_.reset();
+  }
+}
+
+void Server::Node::StopTimers() {
+  for (const TimerId timer : std::exchange(timers_, {})) {
+    scheduler_->Cancel(timer);
+  }
+}
+
+void Server::Node::HandOver() {
+  const ReplicaStatus status = replica_->Status();
+  const NodeId self = identity().node;
+  const bool has_heir = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
+    return member.id != self && !member.is_learner && member.is_active;
+  });
+  if (status.raft.role != RaftRole::kLeader || !IsVoter(status, self) || !has_heir) {
+    return;
+  }
+  const bool has_moved = status_watch_->WaitFor(
+      *scheduler_, [this] { replica_->TransferLeadership({}); },
+      [self](const ReplicaStatus& now) {
+        return now.raft.leader != self && now.raft.leader.value != 0;
+      },
+      kHandOverMax);
+  Log(has_moved ? LogLevel::kInfo : LogLevel::kWarning,
+      has_moved ? "leadership was handed over" : "nobody took over the leadership in time");
+}
+
+// Waits for calls, not for connections, which idle clients keep open. A requested compaction may
+// take minutes; closing the store ends it.
+void Server::Node::AwaitCalls() {
+  const std::chrono::nanoseconds limit = clock_.Now() + config_.drain;
+  while (counts_.under_way() > 0 && clock_.Now() < limit) {
+    scheduler_->Pause(kLookInterval);
+  }
+  if (counts_.under_way() > 0) {
+    Log(LogLevel::kWarning, "calls are cut short",
+        {{"under_way", std::to_string(counts_.under_way())}});
+    replica_->GiveUpWaiting();
+    static_cast<void>(replica_->engine()->Flush());
+    static_cast<void>(replica_->engine()->Close());
+  }
+}
+
+Result<void> Server::Node::Drain() {
+  stopping_.store(true);
+  port_->health().SetServing(false);
+  port_->listener().Stop();
+  if (etcd_) {
+    const MutexLock lock(ending_mutex_);
+    etcd_->StopAccepting();
+  }
+  care_->Stop();
+  HandOver();
+  availability_.Drain();
+  pins_.Clear();
+  if (etcd_) {
+    const MutexLock lock(ending_mutex_);
+    etcd_->Shutdown(kFarewellOfStreams);
+  }
+  port_->server().BeginDrain();
+  AwaitCalls();
+  port_->server().Shutdown(kFarewell);
+  const Result<FlushResult> flushed = replica_->engine()->Flush();
+  if (!flushed && flushed.error().code != ErrorCode::kClosed) {
+    return flushed.error();
+  }
+  return {};
+}
+
+Result<std::unique_ptr<Server>> Server::Start(const Config& config, Events events) {
+  auto node = std::make_unique<Node>(config, std::move(events));
+  FIRN_TRY(node->Start());
+  return std::unique_ptr<Server>(new Server(std::move(node)));
+}
+
+Server::Server(std::unique_ptr<Node> node) : node_(std::move(node)) {}
+Server::~Server() = default;
+
+const Identity& Server::identity() const { return node_->identity(); }
+Arrival Server::arrival() const { return node_->arrival(); }
+const ServerAddresses& Server::addresses() const { return node_->addresses(); }
+Result<void> Server::ReadCertificates() { return node_->ReadCertificates(); }
+Result<void> Server::Drain() { return node_->Drain(); }
+
+}  // namespace firn::server

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/access_control.h"
+
+#include <openssl/crypto.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/propagate.h"
+#include "replica/etcd_history.h"
+#include "server/services/node_proof.h"
+#include "server/services/user_token.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::string_view kTokenContext = "user token";
+
+std::optional<std::string> UserOfFormerToken(const std::string& token,
+                                             const etcd::AuthState& state) {
+  std::string user = token.substr(0, token.rfind('.'));
+  if (!state.users.contains(user)) {
+    return std::nullopt;
+  }
+  const std::string expected = MakeFormerToken(state, user);
+  const bool is_right = expected.size() == token.size() &&
+                        CRYPTO_memcmp(expected.data(), token.data(), token.size()) == 0;
+  return is_right ? std::optional(std::move(user)) : std::nullopt;
+}
+
+}  // namespace
+
+Access::Access(std::shared_ptr<const NodeProof> node)
+    : denial_(node->is_for_administrator() ? Denial::kNone : Denial::kDenied),
+      user_(node->name()),
+      node_(std::move(node)) {}
+
+const etcd::User* Access::FindUser() const {
+  const auto user = state_->users.find(user_);
+  return user == state_->users.end() ? nullptr : &user->second;
+}
+
+Access::Denial Access::May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const {
+  if (state_ == nullptr) {
+    return denial_;
+  }
+  const etcd::User* user = FindUser();
+  return user != nullptr && state_->Permits(*user, kind, keys) ? Denial::kNone : Denial::kDenied;
+}
+
+Access::Denial Access::MayAdminister() const {
+  return state_ == nullptr || HasRole(etcd::kRootName) ? denial_ : Denial::kDenied;
+}
+
+bool Access::HasRole(std::string_view role) const {
+  const etcd::User* user = state_ == nullptr ? nullptr : FindUser();
+  return user != nullptr && user->HasRole(role);
+}
+
+// The state is read after its revision is known, so that it is not older.
+Result<AccessControl::Known> AccessControl::Get() const {
+  const EtcdNow now = replica_.etcd();
+  {
+    MutexLock lock(mutex_);
+    if (known_.state != nullptr && known_.revision == now.state.auth_revision) {
+      return known_;
+    }
+  }
+  FIRN_TRY_ASSIGN(etcd::AuthState state,
+                  etcd::ReadAuth(PastRows(now.engine, now.engine->TakeSnapshot())));
+  const Known read{.revision = now.state.auth_revision,
+                   .state = std::make_shared<const etcd::AuthState>(std::move(state))};
+  MutexLock lock(mutex_);
+  known_ = read;
+  return read;
+}
+
+bool AccessControl::IdentifiesAtOnce(const Credentials& caller) const {
+  const std::uint64_t revision = replica_.etcd().state.auth_revision;
+  {
+    MutexLock lock(mutex_);
+    if (known_.state == nullptr || known_.revision != revision) {
+      return false;
+    }
+  }
+  if (caller.token.empty()) {
+    return true;
+  }
+  const std::optional<std::uint64_t> generation = keys_.GenerationInMemory();
+  MutexLock lock(verified_mutex_);
+  return generation &&
+         verified_.basis == Basis{.revision = revision,
+                                  .generation = *generation,
+                                  .is_raised = level_.is_raised()} &&
+         verified_.tokens.contains(caller.token);
+}
+
+Result<std::shared_ptr<const etcd::AuthState>> AccessControl::State() const {
+  FIRN_TRY_ASSIGN(const Known known, Get());
+  return known.state;
+}
+
+std::string TokenFrom(const std::string& token, const std::string& authorization) {
+  constexpr std::string_view kBearer = "bearer ";
+  if (!token.empty()) {
+    return token;
+  }
+  const bool has_scheme =
+      authorization.size() > kBearer.size() &&
+      std::ranges::equal(
+          std::string_view(authorization).substr(0, kBearer.size()), kBearer, {},
+          [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 32) : c; });
+  return has_scheme ? authorization.substr(kBearer.size()) : authorization;
+}
+
+Result<Access> AccessControl::Identify(const Credentials& caller) const {
+  if (!is_on()) {
+    return Access();
+  }
+  FIRN_TRY_ASSIGN(const Known known, Get());
+  const std::string& name = caller.certificate_name;
+  if (caller.token.empty()) {
+    return known.state->users.contains(name) ? Access(known.state, known.revision, name)
+                                             : Access(Access::Denial::kNobody);
+  }
+  FIRN_TRY_ASSIGN(const std::optional<std::string> user, UserOf(caller.token, known));
+  return user ? Access(known.state, known.revision, *user) : Access(Access::Denial::kBadToken);
+}
+
+Result<std::optional<std::string>> AccessControl::UserOf(const std::string& token,
+                                                         const Known& known) const {
+  FIRN_TRY_ASSIGN(const std::uint64_t generation, keys_.Generation());
+  const Basis basis{
+      .revision = known.revision, .generation = generation, .is_raised = level_.is_raised()};
+  {
+    MutexLock lock(verified_mutex_);
+    if (verified_.basis != basis) {
+      verified_ = {.basis = basis, .tokens = {}};
+    }
+    if (const auto found = verified_.tokens.find(token); found != verified_.tokens.end()) {
+      return std::optional(found->second);
+    }
+  }
+  FIRN_TRY_ASSIGN(std::optional<std::string> user, Verify(token, known));
+  if (!user && !basis.is_raised) {
+    user = UserOfFormerToken(token, *known.state);
+  }
+  MutexLock lock(verified_mutex_);
+  if (user && verified_.basis == basis) {
+    if (verified_.tokens.size() >= kVerifiedMax) {
+      verified_.tokens.clear();
+    }
+    verified_.tokens.emplace(token, *user);
+  }
+  return user;
+}
+
+Result<std::optional<std::string>> AccessControl::Verify(const std::string& token,
+                                                         const Known& known) const {
+  std::optional<UserToken> parts = DecodeUserToken(token);
+  if (!parts || !known.state->users.contains(parts->user)) {
+    return std::optional<std::string>();
+  }
+  FIRN_TRY_ASSIGN(const bool is_signed,
+                  keys_.Verify(parts->node, kTokenContext, SignedBytes(*known.state, parts->user),
+                               parts->signature));
+  return is_signed ? std::optional(std::move(parts->user)) : std::nullopt;
+}
+
+Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
+                                              const std::string& user) const {
+  if (!level_.is_raised() && !level_.Raise()) {
+    return MakeFormerToken(state, user);
+  }
+  FIRN_TRY_ASSIGN(std::string signature, keys_.Sign(kTokenContext, SignedBytes(state, user)));
+  return Encode(
+      UserToken{.user = user, .node = replica_.identity().node, .signature = std::move(signature)});
+}
+
+}  // namespace firn::server

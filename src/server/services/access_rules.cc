@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/access_rules.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+
+#include "base/check.h"
+#include "etcd/election.pb.h"
+#include "etcd/lock.pb.h"
+#include "etcd/rpc.pb.h"
+#include "firn/v1/cluster.pb.h"
+#include "firn/v1/kv.pb.h"
+#include "replica/etcd_history.h"
+
+namespace firn::server {
+namespace {
+
+using google::protobuf::Message;
+using Denial = Access::Denial;
+using Freshness = AccessRule::Freshness;
+using Who = AccessRule::Who;
+using Kind = etcd::Permission::Kind;
+
+// How requests of etcd's API write a range without an end, and one that begins at the first key.
+constexpr std::string_view kUnbounded("\0", 1);
+
+template <typename... Denials>
+Denial FirstOf(Denial first, Denials... rest) {
+  if constexpr (sizeof...(rest) > 0) {
+    return first != Denial::kNone ? first : FirstOf(rest...);
+  }
+  return first;
+}
+
+Denial MayReadAndWrite(const AccessQuery& query, const etcd::KeyInterval& keys) {
+  return FirstOf(query.MayRead(keys), query.MayWrite(keys));
+}
+
+// --- firn.v1
+
+Denial CheckGet(const AccessQuery& query, const v1::GetRequest& request) {
+  return query.MayRead({.key = request.key()});
+}
+
+template <typename Request>
+Denial CheckWrite(const AccessQuery& query, const Request& request) {
+  return query.MayWrite({.key = request.key()});
+}
+
+// The answer tells whether the condition holds.
+Denial CheckCompareAndSet(const AccessQuery& query, const v1::CompareAndSetRequest& request) {
+  return MayReadAndWrite(query, {.key = request.key()});
+}
+
+Denial CheckBatch(const AccessQuery& query, const v1::BatchWriteRequest& request) {
+  for (const v1::Operation& operation : request.operations()) {
+    const std::string& key =
+        operation.has_put() ? operation.put().key() : operation.delete_().key();
+    if (const Denial denial = query.MayWrite({.key = key}); denial != Denial::kNone) {
+      return denial;
+    }
+  }
+  return query.access().IsKnown();
+}
+
+// Here an empty bound is the first key, or the end of all. No key sorts below "\0", so that a scan
+// up to it is of nothing.
+Denial CheckScan(const AccessQuery& query, const v1::ScanRequest& request) {
+  const std::string_view end = request.end();
+  if (end == kUnbounded) {
+    return query.access().IsKnown();
+  }
+  return query.MayRead({.key = request.start().empty() ? kUnbounded : request.start(),
+                        .end = end.empty() ? kUnbounded : end});
+}
+
+template <typename Request>
+bool IsStale(const Message& request) {
+  return static_cast<const Request&>(request).consistency().has_stale();
+}
+
+// --- etcd's KV
+
+Denial CheckRange(const AccessQuery& query, const etcdserverpb::RangeRequest& request) {
+  return query.MayRead({.key = request.key(), .end = request.range_end()});
+}
+
+// A key that is put on a lease ends with it, and so do its others.
+Denial CheckPut(const AccessQuery& query, const etcdserverpb::PutRequest& request) {
+  const etcd::KeyInterval key{.key = request.key()};
+  return FirstOf(
+      query.MayWrite(key), request.prev_kv() ? query.MayRead(key) : Denial::kNone,
+      request.lease() != 0 ? query.MayUseLease(request.lease(), Kind::kWrite) : Denial::kNone);
+}
+
+Denial CheckDeleteRange(const AccessQuery& query, const etcdserverpb::DeleteRangeRequest& request) {
+  const etcd::KeyInterval keys{.key = request.key(), .end = request.range_end()};
+  return FirstOf(query.MayWrite(keys), request.prev_kv() ? query.MayRead(keys) : Denial::kNone);
+}
+
+Denial CheckTxn(const AccessQuery& query, const etcdserverpb::TxnRequest& request);
+
+Denial CheckOperation(const AccessQuery& query, const etcdserverpb::RequestOp& operation) {
+  switch (operation.request_case()) {
+    case etcdserverpb::RequestOp::kRequestRange:
+      return CheckRange(query, operation.request_range());
+    case etcdserverpb::RequestOp::kRequestPut: return CheckPut(query, operation.request_put());
+    case etcdserverpb::RequestOp::kRequestDeleteRange:
+      return CheckDeleteRange(query, operation.request_delete_range());
+    case etcdserverpb::RequestOp::kRequestTxn: return CheckTxn(query, operation.request_txn());
+    case etcdserverpb::RequestOp::REQUEST_NOT_SET: break;
+  }
+  return query.access().IsKnown();
+}
+
+// Both branches: which one runs is for the store to find.
+Denial CheckTxn(const AccessQuery& query, const etcdserverpb::TxnRequest& request) {
+  for (const etcdserverpb::Compare& compare : request.compare()) {
+    const Denial denial = query.MayRead({.key = compare.key(), .end = compare.range_end()});
+    if (denial != Denial::kNone) {
+      return denial;
+    }
+  }
+  for (const auto* operations : {&request.success(), &request.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *operations) {
+      if (const Denial denial = CheckOperation(query, operation); denial != Denial::kNone) {
+        return denial;
+      }
+    }
+  }
+  return query.access().IsKnown();
+}
+
+bool IsSerializableRange(const Message& request) {
+  return static_cast<const etcdserverpb::RangeRequest&>(request).serializable();
+}
+
+// One that writes carries the revision of users into the log.
+bool IsWriteOrSerializable(const Message& request) {
+  const auto& txn = static_cast<const etcdserverpb::TxnRequest&>(request);
+  return !IsReadOnly(txn) || IsSerializable(txn);
+}
+
+Denial CheckWatch(const AccessQuery& query, const etcdserverpb::WatchRequest& request) {
+  if (!request.has_create_request()) {  // About the caller's own watches.
+    return query.access().IsKnown();
+  }
+  const etcdserverpb::WatchCreateRequest& create = request.create_request();
+  return query.MayRead(
+      {.key = create.key().empty() ? kUnbounded : create.key(), .end = create.range_end()});
+}
+
+// --- Leases. They belong to those who may write the keys that are attached to them.
+
+template <typename Request>
+Denial CheckLease(const AccessQuery& query, const Request& request) {
+  return query.MayUseLease(request.id(), Kind::kWrite);
+}
+
+Denial CheckTimeToLive(const AccessQuery& query,
+                       const etcdserverpb::LeaseTimeToLiveRequest& request) {
+  return request.keys() ? query.MayUseLease(request.id(), Kind::kRead) : query.access().IsKnown();
+}
+
+Denial CheckLeases(const AccessQuery& query, const etcdserverpb::LeaseLeasesRequest&) {
+  return query.MayReadAllLeases();
+}
+
+// --- Locks and elections: keys below a name, which are read and written for the caller.
+
+template <typename Request>
+Denial CheckQueue(const AccessQuery& query, const Request& request) {
+  const std::string begin = request.name() + "/";
+  const std::string end = request.name() + "0";  // '/' + 1
+  return FirstOf(
+      MayReadAndWrite(query, {.key = begin, .end = end}),
+      request.lease() != 0 ? query.MayUseLease(request.lease(), Kind::kWrite) : Denial::kNone);
+}
+
+Denial CheckUnlock(const AccessQuery& query, const v3lockpb::UnlockRequest& request) {
+  return query.MayWrite({.key = request.key()});
+}
+
+// The key counts, whatever name the request gives beside it.
+template <typename Request>
+Denial CheckLeaderKey(const AccessQuery& query, const Request& request) {
+  return MayReadAndWrite(query, {.key = request.leader().key()});
+}
+
+Denial CheckLeader(const AccessQuery& query, const v3electionpb::LeaderRequest& request) {
+  return query.MayRead({.key = request.name() + "/", .end = request.name() + "0"});
+}
+
+// --- Users, roles and alarms
+
+Denial CheckUserGet(const AccessQuery& query, const etcdserverpb::AuthUserGetRequest& request) {
+  return query.access().user() == request.name() ? query.access().IsKnown()
+                                                 : query.access().MayAdminister();
+}
+
+Denial CheckRoleGet(const AccessQuery& query, const etcdserverpb::AuthRoleGetRequest& request) {
+  return query.access().HasRole(request.role()) ? Denial::kNone : query.access().MayAdminister();
+}
+
+Denial CheckAlarm(const AccessQuery& query, const etcdserverpb::AlarmRequest& request) {
+  return request.action() == etcdserverpb::AlarmRequest::GET ? query.access().IsKnown()
+                                                             : query.access().MayAdminister();
+}
+
+// --- The table
+
+template <auto Function>
+struct Checked;
+template <typename Request, Denial (*Function)(const AccessQuery&, const Request&)>
+struct Checked<Function> {
+  static Denial Check(const AccessQuery& query, const Message& request) {
+    FIRN_CHECK(request.GetDescriptor() == Request::descriptor());
+    return Function(query, static_cast<const Request&>(request));
+  }
+};
+
+constexpr AccessRule Everybody(Method method) {
+  return {.method = method, .who = Who::kEverybody, .needs = "", .freshness = Freshness::kLog};
+}
+constexpr AccessRule User(Method method) {
+  return {.method = method, .who = Who::kUser, .needs = "a login"};
+}
+constexpr AccessRule Administrator(Method method) {
+  return {.method = method, .who = Who::kAdministrator, .needs = "the role root"};
+}
+// A change that carries the revision of users into the log.
+constexpr AccessRule LoggedAdministrator(Method method) {
+  return {.method = method,
+          .who = Who::kAdministrator,
+          .needs = "the role root",
+          .freshness = Freshness::kLog};
+}
+constexpr AccessRule AdministratorOrMember(Method method) {
+  return {.method = method,
+          .who = Who::kAdministratorOrMember,
+          .needs = "the role root, or a member's signature"};
+}
+template <auto Function>
+constexpr AccessRule ByRequest(Method method, std::string_view needs,
+                               Freshness freshness = Freshness::kQuorum) {
+  return {.method = method,
+          .who = Who::kByRequest,
+          .needs = needs,
+          .freshness = freshness,
+          .check = Checked<Function>::Check};
+}
+constexpr AccessRule OrStale(AccessRule rule, bool (*may_be_stale)(const Message&)) {
+  rule.may_be_stale = may_be_stale;
+  return rule;
+}
+
+// In the order of Method.
+constexpr std::array kRules = std::to_array<AccessRule>({
+    OrStale(ByRequest<CheckGet>(Method::kGet, "read the key"), IsStale<v1::GetRequest>),
+    ByRequest<CheckWrite<v1::PutRequest>>(Method::kPut, "write the key", Freshness::kLog),
+    ByRequest<CheckWrite<v1::DeleteRequest>>(Method::kDelete, "write the key", Freshness::kLog),
+    OrStale(ByRequest<CheckScan>(Method::kScan, "read the range"), IsStale<v1::ScanRequest>),
+    OrStale(ByRequest<CheckScan>(Method::kScanStream, "read the range"), IsStale<v1::ScanRequest>),
+    ByRequest<CheckBatch>(Method::kBatchWrite, "write each key", Freshness::kLog),
+    ByRequest<CheckCompareAndSet>(Method::kCompareAndSet, "read and write the key",
+                                  Freshness::kLog),
+    User(Method::kOpenSession),
+    User(Method::kCloseSession),  // Sessions of others are unknown to the log.
+    Administrator(Method::kFlushMemTable),
+    Administrator(Method::kTriggerCompaction),
+    Administrator(Method::kGetLevels),  // They name keys.
+    User(Method::kGetStorageStats),
+    Administrator(Method::kBackup),
+    Everybody(Method::kGetStatus),  // Clients and members find the leader by it.
+    AdministratorOrMember(Method::kAddMember),
+    AdministratorOrMember(Method::kPromoteMember),
+    AdministratorOrMember(Method::kRemoveMember),
+    Administrator(Method::kTransferLeadership),
+    OrStale(ByRequest<CheckRange>(Method::kEtcdRange, "read the range"), IsSerializableRange),
+    ByRequest<CheckPut>(Method::kEtcdPut,
+                        "write the key and those of the lease; read it for prev_kv",
+                        Freshness::kLog),
+    ByRequest<CheckDeleteRange>(Method::kEtcdDeleteRange, "write the range; read it for prev_kv",
+                                Freshness::kLog),
+    OrStale(ByRequest<CheckTxn>(Method::kEtcdTxn, "what each comparison and operation needs"),
+            IsWriteOrSerializable),
+    LoggedAdministrator(Method::kEtcdCompact),
+    OrStale(ByRequest<CheckRange>(Method::kEtcdRangeStream, "read the range"), IsSerializableRange),
+    ByRequest<CheckWatch>(Method::kEtcdWatch, "read the range", Freshness::kQuorumIfAny),
+    User(Method::kEtcdLeaseGrant),
+    ByRequest<CheckLease<etcdserverpb::LeaseRevokeRequest>>(Method::kEtcdLeaseRevoke,
+                                                            "write the keys of the lease"),
+    ByRequest<CheckLease<etcdserverpb::LeaseKeepAliveRequest>>(
+        Method::kEtcdLeaseKeepAlive, "write the keys of the lease", Freshness::kQuorumIfAny),
+    ByRequest<CheckTimeToLive>(Method::kEtcdLeaseTimeToLive, "a login; read the keys to see them"),
+    ByRequest<CheckLeases>(Method::kEtcdLeaseLeases, "read the keys of every lease"),
+    Administrator(Method::kEtcdMemberAdd),
+    Administrator(Method::kEtcdMemberRemove),
+    Administrator(Method::kEtcdMemberUpdate),
+    User(Method::kEtcdMemberList),
+    Administrator(Method::kEtcdMemberPromote),
+    ByRequest<CheckAlarm>(Method::kEtcdAlarm, "a login; the role root to change one",
+                          Freshness::kQuorumIfAny),
+    User(Method::kEtcdStatus),
+    Administrator(Method::kEtcdDefragment),
+    Administrator(Method::kEtcdHash),
+    Administrator(Method::kEtcdHashKV),
+    Administrator(Method::kEtcdSnapshot),
+    Administrator(Method::kEtcdMoveLeader),
+    Administrator(Method::kEtcdDowngrade),
+    LoggedAdministrator(Method::kEtcdAuthEnable),
+    LoggedAdministrator(Method::kEtcdAuthDisable),
+    Administrator(Method::kEtcdAuthStatus),
+    Everybody(Method::kEtcdAuthenticate),
+    LoggedAdministrator(Method::kEtcdUserAdd),
+    ByRequest<CheckUserGet>(Method::kEtcdUserGet, "to be that user, or the role root"),
+    Administrator(Method::kEtcdUserList),
+    LoggedAdministrator(Method::kEtcdUserDelete),
+    LoggedAdministrator(Method::kEtcdUserChangePassword),
+    LoggedAdministrator(Method::kEtcdUserGrantRole),
+    LoggedAdministrator(Method::kEtcdUserRevokeRole),
+    LoggedAdministrator(Method::kEtcdRoleAdd),
+    ByRequest<CheckRoleGet>(Method::kEtcdRoleGet, "to have that role, or the role root"),
+    Administrator(Method::kEtcdRoleList),
+    LoggedAdministrator(Method::kEtcdRoleDelete),
+    LoggedAdministrator(Method::kEtcdRoleGrantPermission),
+    LoggedAdministrator(Method::kEtcdRoleRevokePermission),
+    ByRequest<CheckQueue<v3lockpb::LockRequest>>(Method::kEtcdLock,
+                                                 "read and write below the name"),
+    ByRequest<CheckUnlock>(Method::kEtcdUnlock, "write the key", Freshness::kLog),
+    ByRequest<CheckQueue<v3electionpb::CampaignRequest>>(Method::kEtcdCampaign,
+                                                         "read and write below the name"),
+    ByRequest<CheckLeaderKey<v3electionpb::ProclaimRequest>>(
+        Method::kEtcdProclaim, "read and write the leader's key", Freshness::kLog),
+    ByRequest<CheckLeader>(Method::kEtcdLeader, "read below the name"),
+    ByRequest<CheckLeader>(Method::kEtcdObserve, "read below the name", Freshness::kQuorumIfAny),
+    ByRequest<CheckLeaderKey<v3electionpb::ResignRequest>>(
+        Method::kEtcdResign, "read and write the leader's key", Freshness::kLog),
+    LoggedAdministrator(Method::kEtcdImport),
+});
+
+constexpr bool EachMethodHasItsRule() {
+  for (std::size_t i = 0; i < kRules.size(); ++i) {
+    if (kRules[i].method != static_cast<Method>(i) ||
+        (kRules[i].who == Who::kByRequest) != (kRules[i].check != nullptr)) {
+      return false;
+    }
+  }
+  return kRules.size() == kMethodCount;
+}
+static_assert(EachMethodHasItsRule(), "each method needs one rule, in the order of Method");
+
+}  // namespace
+
+Denial AccessQuery::MayUseLease(std::int64_t lease, Kind kind) const {
+  Denial denial = access_.IsKnown();
+  if (engine_ == nullptr) {
+    needs_store_ = true;
+    return denial;
+  }
+  const auto keys = OpenRows(*engine_, etcd::LeaseKeyRowsOf(static_cast<std::uint64_t>(lease)));
+  for (; denial == Denial::kNone && keys->valid(); keys->Next()) {
+    denial = access_.May(kind, {.key = etcd::KeyOfLeaseRow(keys->name())});
+  }
+  return denial;
+}
+
+bool IsReadOnly(const etcdserverpb::TxnRequest& request) {
+  const auto is_range = [](const etcdserverpb::RequestOp& operation) {
+    return operation.has_request_range();
+  };
+  return std::ranges::all_of(request.success(), is_range) &&
+         std::ranges::all_of(request.failure(), is_range);
+}
+
+bool IsSerializable(const etcdserverpb::TxnRequest& request) {
+  const auto is_serializable = [](const etcdserverpb::RequestOp& operation) {
+    return operation.request_range().serializable();
+  };
+  return std::ranges::all_of(request.success(), is_serializable) &&
+         std::ranges::all_of(request.failure(), is_serializable);
+}
+
+Denial AccessQuery::MayReadAllLeases() const {
+  Denial denial = access_.IsKnown();
+  if (engine_ == nullptr) {
+    needs_store_ = true;
+    return denial;
+  }
+  const auto leases = OpenRows(*engine_, etcd::LeaseRows());
+  for (; denial == Denial::kNone && leases->valid(); leases->Next()) {
+    denial = MayUseLease(static_cast<std::int64_t>(etcd::LeaseOfRow(leases->name())), Kind::kRead);
+  }
+  return denial;
+}
+
+const AccessRule& RuleOf(Method method) { return kRules[static_cast<std::size_t>(method)]; }
+std::span<const AccessRule> AccessRules() { return kRules; }
+
+std::string_view Name(Who who) {
+  switch (who) {
+    case Who::kEverybody: return "everybody";
+    case Who::kUser: return "users";
+    case Who::kByRequest: return "by request";
+    case Who::kAdministrator: return "administrators";
+    case Who::kAdministratorOrMember: return "administrators and members";
+  }
+  return "nobody";
+}
+
+}  // namespace firn::server

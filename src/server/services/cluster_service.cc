@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/cluster_service.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+#include "firn/v1/cluster.pb.h"
+#include "rpc/support/log.h"
+#include "server/services/member_authority.h"
+#include "server/services/operator_validation.h"
+#include "server/services/unary_call.h"
+#include "server/services/vacancy.h"
+
+namespace firn::server {
+namespace {
+
+// A transfer that has not happened after a few election timeouts will not: Raft gives it up.
+constexpr std::chrono::seconds kTransferMax{5};
+constexpr std::uint64_t kLaterMs = 1'000;
+
+v1::Role RoleOf(const ReplicaStatus& status, NodeId self) {
+  const MemberStatus* member = FindMember(status, self);
+  if (member != nullptr && member->is_learner) {
+    return v1::ROLE_LEARNER;
+  }
+  switch (status.raft.role) {
+    case RaftRole::kFollower: return v1::ROLE_FOLLOWER;
+    case RaftRole::kCandidate:
+    case RaftRole::kPreCandidate: return v1::ROLE_CANDIDATE;
+    case RaftRole::kLeader: return v1::ROLE_LEADER;
+  }
+  return v1::ROLE_UNSPECIFIED;
+}
+
+void DescribeMember(const MemberStatus& member, const ReplicaStatus& status,
+                    v1::Member& described) {
+  described.set_node_id(member.id.value);
+  described.set_is_learner(member.is_learner);
+  described.set_peer_address(member.member.peer_address);
+  described.set_client_address(member.member.client_address);
+  described.set_directory_id(member.member.directory);
+  described.set_match_index(member.match.value);
+  if (status.raft.role == RaftRole::kLeader) {
+    const std::uint64_t last = std::max(status.durable.value, status.raft.hard.commit.value);
+    described.set_lag(last - std::min(last, member.match.value));
+  }
+  described.set_is_active(member.is_active);
+  described.set_gets_snapshot(member.gets_snapshot);
+}
+
+// What a request asks for, and what is told once the change is applied.
+MembershipOrRefusal Validated(const v1::AddMemberRequest& request, const Limits& limits) {
+  return Validate(request, limits);
+}
+template <typename Request>
+MembershipOrRefusal Validated(const Request& request, const Limits&) {
+  return Validate(request);
+}
+
+template <typename Request, typename Response>
+void DescribeChange(const Replica&, NodeId, const Request&, Response&) {}
+
+void DescribeChange(const Replica&, NodeId, const v1::PromoteMemberRequest& request,
+                    v1::PromoteMemberResponse& response) {
+  response.set_replaced(request.replaces());
+}
+
+// The status may be a moment older than the change.
+void DescribeChange(const Replica& replica, NodeId added, const v1::AddMemberRequest& request,
+                    v1::AddMemberResponse& response) {
+  const ReplicaStatus status = replica.Status();
+  response.set_cluster_id(replica.identity().cluster);
+  response.set_node_id(added.value);
+  for (const MemberStatus& member : status.members) {
+    DescribeMember(member, status, *response.add_members());
+  }
+  if (FindMember(status, added) == nullptr) {
+    v1::Member& member = *response.add_members();
+    member.set_node_id(added.value);
+    member.set_is_learner(true);
+    member.set_peer_address(request.peer_address());
+    member.set_client_address(request.client_address());
+    member.set_directory_id(request.directory_id());
+  }
+}
+
+// Whether the change would take the leadership away from the node that is to make it.
+bool RemovesLeader(const MembershipRequest& request, const ReplicaStatus& status, NodeId self) {
+  const auto voters = std::ranges::count(status.members, false, &MemberStatus::is_learner);
+  return request.kind == MembershipRequest::Kind::kRemove && request.node == self &&
+         status.raft.role == RaftRole::kLeader && voters > 1;
+}
+
+template <typename Request, typename Response>
+class ChangeCall final : public TypedCall<Request, Response> {
+ public:
+  using TypedCall<Request, Response>::TypedCall;
+
+ private:
+  void Begin() override {
+    const ServingNode& node = this->node_;
+    const MembershipOrRefusal validated = Validated(this->request_, node.limits);
+    if (const auto* refusal = std::get_if<Refusal>(&validated)) {
+      return this->Refuse(*refusal);
+    }
+    if (this->IsClosed()) {
+      return this->Refuse(node.availability.WhyClosed());
+    }
+    const auto& request = std::get<MembershipRequest>(validated);
+    const ReplicaStatus status = node.replica.Status();
+    if (const NodeProof* proof = this->access().node();
+        proof != nullptr && !proof->is_for_administrator()) {
+      if (status.raft.role != RaftRole::kLeader) {  // Who may know the members only of before.
+        return this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership);
+      }
+      if (const auto refusal = CheckAuthority(request, *proof, status.members)) {
+        return this->Refuse(*refusal);
+      }
+    }
+    if (RemovesLeader(request, status, node.id())) {
+      return HandOver();
+    }
+    if (request.replaces != NodeId{} && status.raft.role == RaftRole::kLeader) {
+      node.workers.Post([this, request] {
+        this->node_.level.Raise();  // If that fails, the replica refuses the joint change.
+        Change(request);
+      });
+      return;
+    }
+    const Vacancy vacancy = LookForVacancy(request, node);
+    if (vacancy.refusal) {
+      return this->Refuse(*vacancy.refusal);
+    }
+    if (vacancy.lost != NodeId{}) {
+      return Replace(vacancy.lost, request);
+    }
+    Change(request);
+  }
+
+  // The disk of the member that was at the newcomer's address is lost: it goes first.
+  void Replace(NodeId lost, const MembershipRequest& newcomer) {
+    Log(LogLevel::kWarning, "a member's disk is lost, another takes its place",
+        {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
+    this->node_.replica.ChangeMembership(
+        {.kind = MembershipRequest::Kind::kRemove, .node = lost, .member = {}},
+        [this, newcomer](const MembershipReply& reply) {
+          reply_ = reply;
+          this->Post([this, newcomer] {
+            if (reply_.status == CommandStatus::kDone) {
+              Change(newcomer);
+            } else if (reply_.status == CommandStatus::kRefused) {  // It may be taken out later.
+              this->Refuse(Overloaded(reply_.reason, kLaterMs));
+            } else {
+              Complete();
+            }
+          });
+        });
+  }
+
+  void Change(const MembershipRequest& request) {
+    this->node_.replica.ChangeMembership(
+        request, [this, replaces = request.replaces](const MembershipReply& reply) {
+          reply_ = reply;
+          const bool hands_over =
+              reply.status == CommandStatus::kNotLeader && replaces == this->node_.id();
+          this->Post([this, hands_over] { hands_over ? HandOver() : Complete(); });
+        });
+  }
+
+  // The leader that is to go names the new one, which is to be asked again.
+  void HandOver() {
+    const ServingNode& node = this->node_;
+    Replica& replica = node.replica;
+    node.status_watch.Await(
+        {.holds =
+             [self = node.id()](const ReplicaStatus& status) {
+               return status.raft.leader != self && status.raft.leader.value != 0;
+             },
+         .limit = kTransferMax,
+         .done =
+             [this](bool, const ReplicaStatus&) {
+               this->Post(
+                   [this] { this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership); });
+             }});
+    replica.TransferLeadership({});
+  }
+
+  void Complete() {
+    const Replica& replica = this->node_.replica;
+    if (reply_.status == CommandStatus::kNotLeader && IsForNewcomerWithToken()) {
+      return Vouch();
+    }
+    if (reply_.status != CommandStatus::kDone) {
+      return this->Refuse(
+          RefusalOf(reply_.status, RequestKind::kMembership, LeaderOf(replica), reply_.reason));
+    }
+    DescribeChange(replica, reply_.node, this->request_, this->response_);
+    this->Succeed();
+  }
+
+  // A user who may add members, and has sent a token for that.
+  bool IsForNewcomerWithToken() const {
+    return std::is_same_v<Request, v1::AddMemberRequest> && !this->access().user().empty() &&
+           this->access().node() == nullptr;
+  }
+
+  // The newcomer takes the proof to the leader, so that its token has to go no further.
+  void Vouch() {
+    this->node_.workers.Post([this] {
+      const Result<std::string> proof =
+          this->node_.proofs.Prove(this->request_, ProofFor::kAdministrator);
+      RpcStatus status = StatusOf(RefusalOf(CommandStatus::kNotLeader, RequestKind::kMembership,
+                                            LeaderOf(this->node_.replica)));
+      if (proof) {
+        status.trailers.emplace_back(kNodeProofMetadata, *proof);
+      }
+      this->End(status);
+    });
+  }
+
+  MembershipReply reply_;
+};
+
+class TransferCall final
+    : public TypedCall<v1::TransferLeadershipRequest, v1::TransferLeadershipResponse> {
+ public:
+  using TypedCall::TypedCall;
+
+ private:
+  void Begin() override {
+    to_ = {request_.node_id()};
+    const ReplicaStatus status = node_.replica.Status();
+    if (status.raft.role != RaftRole::kLeader) {
+      return Refuse(CommandStatus::kNotLeader, RequestKind::kMembership);
+    }
+    if (const auto refusal = Check(status)) {
+      return Refuse(*refusal);
+    }
+    if (to_ == node_.id()) {
+      response_.set_leader_id(to_.value);
+      return Succeed();
+    }
+    Replica& replica = node_.replica;
+    const NodeId to = to_;
+    node_.status_watch.Await({.holds =
+                                  [to, self = node_.id()](const ReplicaStatus& now) {
+                                    const NodeId leader = now.raft.leader;
+                                    return leader.value != 0 && leader != self &&
+                                           (to.value == 0 || leader == to);
+                                  },
+                              .limit = kTransferMax,
+                              .done =
+                                  [this](bool holds, const ReplicaStatus& now) {
+                                    leader_ = holds ? now.raft.leader : NodeId{};
+                                    Post([this] { Complete(); });
+                                  }});
+    replica.TransferLeadership(to);
+  }
+
+  // Raft is silent about a transfer to somebody who cannot lead.
+  std::optional<Refusal> Check(const ReplicaStatus& status) const {
+    const auto may_lead = [this](const MemberStatus& member) {
+      return !member.is_learner && (to_.value == 0 ? member.id != node_.id() : member.id == to_);
+    };
+    if (std::ranges::any_of(status.members, may_lead)) {
+      return std::nullopt;
+    }
+    return RefusalOf(CommandStatus::kRefused, RequestKind::kMembership, {},
+                     to_.value == 0 ? "no other voter could lead: add and promote one first"
+                                    : "node " + std::to_string(to_.value) +
+                                          " is no voter: name one of those that GetStatus shows");
+  }
+
+  void Complete() {
+    if (leader_.value == 0) {
+      return Refuse({.code = RpcCode::kUnavailable,
+                     .text = "leadership has not moved within " +
+                             std::to_string(kTransferMax.count()) +
+                             " s; look at the members' lag and activity, then ask again"});
+    }
+    response_.set_leader_id(leader_.value);
+    Succeed();
+  }
+
+  NodeId to_;
+  NodeId leader_;
+};
+
+void DescribeNode(const ServingNode& node, const NodeFacts& facts,
+                  v1::GetStatusResponse& response) {
+  server::Describe(node.replica.Status(), node.replica.identity(), response);
+  response.set_version(facts.version);
+  response.set_durability(facts.durability);
+  const auto uptime =
+      std::chrono::duration_cast<std::chrono::milliseconds>(facts.clock.Now() - facts.started);
+  response.set_uptime_ms(static_cast<std::uint64_t>(uptime.count()));
+  response.set_directory_id(FormatId(node.replica.identity().directory));
+  response.set_peer_address(node.peer_address);
+  response.set_supported_level(kClusterLevel);
+  if (!node.availability.claimed_by().empty()) {
+    response.set_failure(Claimed(node.availability.claimed_by()).text);
+  }
+}
+
+}  // namespace
+
+void AddClusterService(MethodMap& methods, const ServingNode& node, const NodeFacts& facts) {
+  using StatusCall = TaskCall<v1::GetStatusRequest, v1::GetStatusResponse>;
+  using AddCall = ChangeCall<v1::AddMemberRequest, v1::AddMemberResponse>;
+  using PromoteCall = ChangeCall<v1::PromoteMemberRequest, v1::PromoteMemberResponse>;
+  using RemoveCall = ChangeCall<v1::RemoveMemberRequest, v1::RemoveMemberResponse>;
+  const StatusCall::Task describe = [&node, facts](const auto&, auto& response) {
+    DescribeNode(node, facts, response);
+    return std::optional<Refusal>();
+  };
+  AddMethod<StatusCall>(methods, node, Method::kGetStatus, StatusCall::Length::kShort, describe);
+  AddMethod<AddCall>(methods, node, Method::kAddMember);
+  AddMethod<PromoteCall>(methods, node, Method::kPromoteMember);
+  AddMethod<RemoveCall>(methods, node, Method::kRemoveMember);
+  AddMethod<TransferCall>(methods, node, Method::kTransferLeadership);
+}
+
+void Describe(const ReplicaStatus& status, const Identity& identity,
+              v1::GetStatusResponse& response) {
+  response.set_cluster_id(identity.cluster);
+  response.set_node_id(identity.node.value);
+  response.set_role(RoleOf(status, identity.node));
+  response.set_term(status.raft.hard.term.value);
+  response.set_leader_id(status.raft.leader.value);
+  if (const MemberStatus* leader = FindMember(status, status.raft.leader)) {
+    response.set_leader_address(leader->member.client_address);
+  }
+  response.set_commit_index(status.raft.hard.commit.value);
+  response.set_applied_index(status.applied.value);
+  response.set_durable_index(status.durable.value);
+  for (const MemberStatus& member : status.members) {
+    DescribeMember(member, status, *response.add_members());
+  }
+  if (status.failure) {
+    response.set_failure(status.failure->Describe());
+  }
+}
+
+}  // namespace firn::server

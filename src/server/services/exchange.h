@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A call as those who answer it see it, whichever way it came: over gRPC or as JSON over HTTP.
+#pragma once
+
+#include <google/protobuf/message.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "rpc/status.h"
+#include "rpc/support/worker_pool.h"
+#include "server/services/access_control.h"
+#include "server/services/credentials.h"
+#include "server/services/outbox.h"
+#include "server/services/rpc_counts.h"
+
+namespace firn::server {
+
+class AccessGuard;
+
+// The client of a call. Constant while the call lasts.
+class Caller {
+ public:
+  virtual ~Caller() = default;
+  // The first value of metadata, or of a header, with this name in lower case; empty: none. Any
+  // client can send any of it: identity is in the credentials.
+  virtual std::string Metadata(const std::string& name) const = 0;
+  virtual Credentials GetCredentials() const = 0;
+};
+
+// Where somebody goes on who was told something in a thread that must not be held up.
+class TaskRunner {
+ public:
+  virtual ~TaskRunner() = default;
+  // Runs the task soon. Any thread.
+  virtual void Post(std::function<void()> task) = 0;
+};
+
+// One request and one response. Lives until End was called, once. Tasks run in the thread that
+// sends answers: they are short and do not wait.
+class Exchange : public Caller, public TaskRunner {
+ public:
+  // With the response as it is, if the status is OK. Any thread.
+  virtual void End(const RpcStatus& status) = 0;
+  // Whether the client is known to have gone, so that building a response would be wasted work.
+  virtual bool IsAbandoned() const { return false; }
+  // Runs a task that builds the response on a worker. The exchange may delay it while its client
+  // has many responses to read, or end without it if the client has gone. Any thread.
+  virtual void PostRead(WorkerPool& workers, std::function<void()> task) {
+    workers.Post(std::move(task));
+  }
+
+  // What the caller was found to be permitted; all, where users are disabled.
+  const Access& access() const { return access_; }
+  // Whether the store is known to hold all that was acknowledged before the call.
+  bool is_fresh() const { return is_fresh_; }
+  // Checks the caller anew and runs the handler again: the log refused the command, since what is
+  // permitted has changed.
+  void Restart();
+  // Whether users or roles have changed since the call was let in. To be asked once it is decided
+  // which state of the store a read shows, and before it is shown.
+  bool NeedsRestart() const;
+
+ private:
+  friend class AccessGuard;
+
+  const AccessGuard* guard_ = nullptr;
+  Method method_{};
+  const google::protobuf::Message* request_ = nullptr;
+  std::function<void()> handler_;
+  Access access_;
+  bool is_fresh_ = false;
+};
+
+// Takes the requests of a stream and answers them by an outbox. GuardedStream alone implements it
+// for transports: it passes on to a StreamHandler what the caller is permitted.
+class RequestListener {
+ public:
+  virtual ~RequestListener() = default;
+  virtual void Receive(const google::protobuf::Message& request) = 0;
+  // The client says no more, but listens.
+  virtual void ReceiveEnd() {}
+  // The client is gone. Nothing is called after it.
+  virtual void Leave() {}
+  virtual void HasRoomAgain() {}
+};
+// Made when a stream begins; null: the outbox was ended.
+using MakeListener =
+    std::function<std::shared_ptr<RequestListener>(const Caller&, std::shared_ptr<Outbox>)>;
+
+}  // namespace firn::server

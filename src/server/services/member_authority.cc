@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/member_authority.h"
+
+#include <algorithm>
+#include <string>
+
+#include "replica/member.h"
+
+namespace firn::server {
+namespace {
+
+Refusal Denied(const std::string& why) {
+  return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
+}
+
+std::optional<Refusal> CheckAddition(const Member& newcomer, const NodeProof& proof,
+                                     const std::vector<MemberStatus>& members) {
+  const auto known = std::ranges::find(
+      members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
+  if (known != members.end()) {
+    const bool is_unchanged = known->member == newcomer;
+    return is_unchanged || proof.IsOf(known->id, known->member.peer_address)
+               ? std::nullopt
+               : std::optional(Denied(proof.name() + " cannot change the addresses of " +
+                                      NodeLabel(known->id) + ": that node itself or root can"));
+  }
+  const auto occupant =
+      std::ranges::find(members, newcomer.peer_address,
+                        [](const MemberStatus& each) { return each.member.peer_address; });
+  if (occupant != members.end() && !proof.IsOf(occupant->id, newcomer.peer_address)) {
+    return Denied(proof.name() + " cannot replace " + NodeLabel(occupant->id) + " at " +
+                  newcomer.peer_address + ": it takes a certificate for that address, or root");
+  }
+  return proof.IsOfNewcomer(newcomer.peer_address)
+             ? std::nullopt
+             : std::optional(Denied(proof.name() + " cannot add a node at " +
+                                    newcomer.peer_address +
+                                    ": it takes a certificate for that address, or root"));
+}
+
+}  // namespace
+
+std::optional<Refusal> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
+                                      const std::vector<MemberStatus>& members) {
+  switch (request.kind) {
+    case MembershipRequest::Kind::kAdd: return CheckAddition(request.member, proof, members);
+    case MembershipRequest::Kind::kPromote: {
+      if (request.replaces != NodeId{}) {
+        break;
+      }
+      const auto member = std::ranges::find(members, request.node, &MemberStatus::id);
+      const std::string address = member == members.end() ? "" : member->member.peer_address;
+      return proof.IsOf(request.node, address)
+                 ? std::nullopt
+                 : std::optional(Denied("only " + NodeLabel(request.node) +
+                                        " itself or root can ask for "
+                                        "its vote"));
+    }
+    case MembershipRequest::Kind::kRemove: break;
+  }
+  return Denied("only root can remove members");
+}
+
+}  // namespace firn::server

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/node_proof.h"
+
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <map>
+
+#include "env/testing/temporary_directory.h"
+#include "firn/v1/cluster.pb.h"
+#include "rpc/tls/certificates.h"
+
+namespace firn::server::node_proof_test {
+namespace {
+
+// A cluster of one, whose store is a map.
+class NodeProofTest : public testing::Test {
+ protected:
+  NodeProofTest() {
+    MemberStatus& member = members_.emplace_back();
+    member.id = identity_.node;
+    member.member.directory = FormatId(identity_.directory);
+    request_.set_node_id(1);
+    addition_.set_peer_address("db2:7201");
+  }
+
+  std::string Write(const std::string& name, const std::string& text) const {
+    std::ofstream(directory_ / name) << text;
+    return directory_ / name;
+  }
+  TlsFiles CertificateOf(NodeId node) const {
+    const PemPair pair = IssueNodeCertificate(authority_, node, {}).value();
+    return {.certificate = Write("node.pem", pair.certificate),
+            .key = Write("node.key", pair.key),
+            .authority = Write("ca.pem", authority_.certificate)};
+  }
+  NodeProofs Proofs(const std::string& peer_authority) {
+    return NodeProofs(
+        {.keys = keys_, .identity = identity_, .peer_authority = peer_authority, .clock = clock_});
+  }
+
+  const Identity identity_{.cluster = 7, .node = {1}, .directory = 0x11};
+  const PemPair authority_ = MakeCertificateAuthority("test").value();
+  const TemporaryDirectory directory_;
+  ManualClock clock_;
+  std::vector<MemberStatus> members_;
+  std::map<std::string, std::string> rows_;
+  NodeKeys keys_{
+      {.identity = identity_,
+       .members = [this] { return members_; },
+       .read = [this](const std::string& row) -> Result<std::optional<std::string>> {
+         const auto found = rows_.find(row);
+         return found == rows_.end() ? std::nullopt : std::optional(found->second);
+       },
+       .write = [this](const std::string& row, const std::string& value) -> Result<void> {
+         rows_[row] = value;
+         return {};
+       }},
+      directory_.path(),
+      clock_};
+  v1::PromoteMemberRequest request_;
+  v1::AddMemberRequest addition_;
+};
+
+TEST_F(NodeProofTest, AMembersProofIsGoodForOneRequestAndFiveMinutes) {
+  const NodeProofs proofs = Proofs("");
+  const std::string proof = proofs.Prove(request_, ProofFor::kItself).value();
+  const auto checked = proofs.Check(request_, proof).value();
+  EXPECT_TRUE(checked->IsOf({1}, ""));
+  EXPECT_FALSE(checked->is_for_administrator());
+
+  v1::PromoteMemberRequest other;
+  other.set_node_id(2);
+  EXPECT_FALSE(proofs.Check(other, proof));
+  v1::RemoveMemberRequest same_bytes;
+  same_bytes.set_node_id(1);
+  EXPECT_FALSE(proofs.Check(same_bytes, proof));
+
+  clock_.Advance(NodeProofs::kToleranceMax);
+  EXPECT_TRUE(proofs.Check(request_, proof));
+  clock_.Advance(std::chrono::seconds(1));
+  const auto late = proofs.Check(request_, proof);
+  ASSERT_FALSE(late);
+  EXPECT_NE(late.error().context.find("301 s ago"), std::string::npos) << late.error().context;
+}
+
+TEST_F(NodeProofTest, NobodyMakesMoreOfAProofThanItIs) {
+  const NodeProofs proofs = Proofs("");
+  const std::string proof = proofs.Prove(request_, ProofFor::kItself).value();
+  for (std::size_t i = 0; i < proof.size(); ++i) {  // Such as into one for an administrator.
+    std::string changed = proof;
+    changed[i] = static_cast<char>(changed[i] ^ 1);
+    EXPECT_FALSE(proofs.Check(request_, changed)) << i;
+    EXPECT_FALSE(proofs.Check(request_, proof.substr(0, i))) << i;
+  }
+  members_.clear();  // A member that was removed.
+  clock_.Advance(NodeKeys::kRefreshInterval);
+  EXPECT_FALSE(proofs.Check(request_, proof));
+}
+
+TEST_F(NodeProofTest, ANewcomerProvesItselfToOneCluster) {
+  const TlsFiles tls = CertificateOf({2});
+  const std::string proof = ProveAsNewcomer(tls, identity_.cluster, addition_, clock_).value();
+  const auto checked = Proofs(tls.authority).Check(addition_, proof).value();
+  EXPECT_TRUE(checked->IsOfNewcomer("db2:7201"));
+  EXPECT_TRUE(checked->IsOf({2}, "db2:7201"));
+  EXPECT_FALSE(checked->IsOf({1}, "db2:7201"));
+
+  EXPECT_FALSE(Proofs("").Check(addition_, proof)) << "nodes have no certificates there";
+  const std::string elsewhere = ProveAsNewcomer(tls, 8, addition_, clock_).value();
+  EXPECT_FALSE(Proofs(tls.authority).Check(addition_, elsewhere));
+  EXPECT_EQ(ProveAsNewcomer({}, identity_.cluster, addition_, clock_).value(), "");
+}
+
+}  // namespace
+}  // namespace firn::server::node_proof_test

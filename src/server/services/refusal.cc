@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/refusal.h"
+
+#include <google/protobuf/any.pb.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
+namespace firn::server {
+namespace {
+
+using Reason = v1::ErrorDetail;
+
+// About the time in which an election, a group commit and a flush can change the answer.
+constexpr std::uint64_t kElectionRetryMs = 100;
+constexpr std::uint64_t kOverloadRetryMs = 50;
+// Another node may lead by then.
+constexpr std::uint64_t kFullRetryMs = 200;
+
+Refusal NotLeader(const LeaderHint& leader) {
+  if (leader.node.value == 0) {
+    return {.code = RpcCode::kUnavailable,
+            .reason = Reason::NO_LEADER,
+            .text = "no leader is known; nothing was done, ask again soon or ask another node",
+            .retry_after_ms = kElectionRetryMs};
+  }
+  return {.code = RpcCode::kFailedPrecondition,
+          .reason = Reason::NOT_LEADER,
+          .text = "this node does not lead; nothing was done, ask node " +
+                  std::to_string(leader.node.value) + " at " + leader.address,
+          .leader = leader.node,
+          .leader_address = leader.address};
+}
+
+// A read whose answer was lost has done nothing, so that asking again is safe.
+Refusal Unknown(RequestKind kind, const LeaderHint& leader) {
+  if (kind == RequestKind::kRead) {
+    return {.code = RpcCode::kUnavailable,
+            .reason = Reason::NO_LEADER,
+            .text = "no leader confirmed the read in time; ask again",
+            .leader = leader.node,
+            .leader_address = leader.address,
+            .retry_after_ms = kElectionRetryMs};
+  }
+  return {.code = RpcCode::kUnknown,
+          .reason = Reason::OUTCOME_UNKNOWN,
+          .text = kind == RequestKind::kWrite
+                      ? "leadership or the answer was lost before the outcome was seen; it was "
+                        "applied or not, ask again with the same request id"
+                      : "leadership or the answer was lost before the outcome was seen; look at "
+                        "the members, then ask again",
+          .leader = leader.node,
+          .leader_address = leader.address};
+}
+
+RpcCode CodeOf(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::kInvalidArgument: return RpcCode::kInvalidArgument;
+    case ErrorCode::kNotFound: return RpcCode::kNotFound;
+    case ErrorCode::kAlreadyExists: return RpcCode::kAlreadyExists;
+    case ErrorCode::kBusy: return RpcCode::kUnavailable;
+    case ErrorCode::kCorruption: return RpcCode::kDataLoss;
+    case ErrorCode::kIo: return RpcCode::kInternal;
+    case ErrorCode::kNoSpace: return RpcCode::kResourceExhausted;
+    case ErrorCode::kReadOnly: return RpcCode::kInternal;
+    case ErrorCode::kUnsupported: return RpcCode::kUnimplemented;
+    case ErrorCode::kClosed: return RpcCode::kUnavailable;
+    case ErrorCode::kConflict: return RpcCode::kAborted;
+  }
+  return RpcCode::kInternal;
+}
+
+std::string_view AdviceFor(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::kInvalidArgument: return "change the request";
+    case ErrorCode::kNotFound: return "check the name";
+    case ErrorCode::kAlreadyExists: return "choose another name";
+    case ErrorCode::kBusy: return "ask again soon";
+    case ErrorCode::kCorruption: return "ask another node, and replace this one's data";
+    case ErrorCode::kIo: return "ask another node, and see this one's system log";
+    case ErrorCode::kNoSpace: return "free space on the node's disk, then ask again";
+    case ErrorCode::kReadOnly: return "ask another node, and restart this one";
+    case ErrorCode::kUnsupported: return "ask a node of a newer version";
+    case ErrorCode::kClosed: return "ask another node";
+    case ErrorCode::kConflict: return "ask again";
+  }
+  return "ask another node";
+}
+
+}  // namespace
+
+Refusal RefusalOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
+                  std::string_view reason) {
+  switch (status) {
+    case CommandStatus::kNotLeader: return NotLeader(leader);
+    case CommandStatus::kOverloaded:
+      return Overloaded("too many requests wait for the disk or for a quorum", kOverloadRetryMs);
+    case CommandStatus::kStopped:
+      return {.code = RpcCode::kUnavailable,
+              .reason = Reason::NODE_STOPPED,
+              .text = kind == RequestKind::kRead
+                          ? "the node takes no part any more; ask another"
+                          : "the node takes no part any more; it was done or not, ask another "
+                            "with the same request id"};
+    case CommandStatus::kTooStale:
+      return {.code = RpcCode::kUnavailable,
+              .reason = Reason::TOO_STALE,
+              .text =
+                  "no state here is known to be as fresh as was asked; ask another node, or "
+                  "accept an older state",
+              .leader = leader.node,
+              .leader_address = leader.address};
+    case CommandStatus::kRefused:
+      return {.code = RpcCode::kFailedPrecondition,
+              .reason = Reason::REFUSED,
+              .text = std::string(reason)};
+    case CommandStatus::kFull:
+      return Overloaded("the disk of the leader is full: free space on it", kFullRetryMs);
+    case CommandStatus::kUnknown:
+    case CommandStatus::kDone: break;
+  }
+  return Unknown(kind, leader);
+}
+
+std::optional<Refusal> RefusalOf(const Outcome& outcome) {
+  switch (outcome.code) {
+    case Outcome::Code::kApplied:
+    case Outcome::Code::kConditionFailed: return std::nullopt;
+    case Outcome::Code::kUnknownSession:
+      return Refusal{.code = RpcCode::kFailedPrecondition,
+                     .reason = Reason::SESSION_EXPIRED,
+                     .text =
+                         "the session was closed, has expired or never was; open another, and "
+                         "read before you repeat what may have been done"};
+    case Outcome::Code::kForgotten:
+      return Refusal{.code = RpcCode::kFailedPrecondition,
+                     .reason = Reason::RESULT_FORGOTTEN,
+                     .text =
+                         "the request is older than what its session remembers; read before "
+                         "you repeat it under a new sequence"};
+    case Outcome::Code::kAuthChanged:
+      return Refusal{.code = RpcCode::kUnavailable,
+                     .text = "users or roles changed meanwhile; nothing was done, ask again"};
+  }
+  return std::nullopt;
+}
+
+Refusal RefusalOf(const Error& error) {
+  return {.code = CodeOf(error.code),
+          .text = error.Describe() + "; " + std::string(AdviceFor(error.code))};
+}
+
+Refusal InvalidRequest(std::string text) {
+  return {.code = RpcCode::kInvalidArgument, .text = std::move(text)};
+}
+
+Refusal Overloaded(std::string text, std::uint64_t retry_after_ms) {
+  return {.code = RpcCode::kResourceExhausted,
+          .reason = Reason::OVERLOADED,
+          .text = std::move(text) + "; nothing was done, ask again after " +
+                  std::to_string(retry_after_ms) + " ms",
+          .retry_after_ms = retry_after_ms};
+}
+
+Refusal ScanExpired(std::string text) {
+  return {.code = RpcCode::kAborted,
+          .reason = Reason::SCAN_EXPIRED,
+          .text = std::move(text) + "; begin the scan anew"};
+}
+
+Refusal Draining() {
+  return {.code = RpcCode::kUnavailable,
+          .reason = Reason::DRAINING,
+          .text = "the node is being stopped; nothing was done, ask another"};
+}
+
+Refusal Claimed(const std::string& by) {
+  return {.code = RpcCode::kUnavailable,
+          .reason = Reason::DRAINING,
+          .text = by + " takes this node for a member of its own, so that the data here are most " +
+                  "likely not what you look for; nothing was done, ask another node"};
+}
+
+Refusal NotLetInYet(const std::string& why) {
+  return {.code = RpcCode::kUnavailable,
+          .reason = Reason::NO_LEADER,
+          .text = "this node is in no cluster yet: " + why + "; nothing was done, ask another",
+          .retry_after_ms = kElectionRetryMs};
+}
+
+Refusal Cancelled() {
+  return {.code = RpcCode::kCancelled, .text = "the caller went away or its deadline passed"};
+}
+
+namespace {
+
+// The bytes of a google.rpc.Status: code 1, message 2, details 3.
+std::string DetailsOf(const Refusal& refusal) {
+  v1::ErrorDetail detail;
+  detail.set_reason(refusal.reason);
+  detail.set_leader_id(refusal.leader.value);
+  detail.set_leader_address(refusal.leader_address);
+  detail.set_retry_after_ms(refusal.retry_after_ms);
+  google::protobuf::Any any;
+  any.PackFrom(detail);
+  const std::string packed = any.SerializeAsString();
+  std::string details;
+  {
+    google::protobuf::io::StringOutputStream stream(&details);
+    google::protobuf::io::CodedOutputStream out(&stream);
+    constexpr std::uint32_t kVarint = 0;
+    constexpr std::uint32_t kLengthDelimited = 2;
+    out.WriteTag(1 << 3 | kVarint);
+    out.WriteVarint32(static_cast<std::uint32_t>(refusal.code));
+    out.WriteTag(2 << 3 | kLengthDelimited);
+    out.WriteVarint32(static_cast<std::uint32_t>(refusal.text.size()));
+    out.WriteString(refusal.text);
+    out.WriteTag(3 << 3 | kLengthDelimited);
+    out.WriteVarint32(static_cast<std::uint32_t>(packed.size()));
+    out.WriteString(packed);
+  }
+  return details;
+}
+
+MetadataList TrailersOf(const Refusal& refusal) {
+  MetadataList metadata;
+  if (refusal.reason != Reason::REASON_UNSPECIFIED) {
+    metadata.emplace_back("grpc-status-details-bin", DetailsOf(refusal));
+    metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(refusal.reason));
+  }
+  if (refusal.leader.value != 0) {
+    metadata.emplace_back("firn-leader-id", std::to_string(refusal.leader.value));
+    metadata.emplace_back("firn-leader", refusal.leader_address);
+  }
+  if (refusal.retry_after_ms != 0) {
+    metadata.emplace_back("firn-retry-after-ms", std::to_string(refusal.retry_after_ms));
+  }
+  return metadata;
+}
+
+}  // namespace
+
+RpcStatus StatusOf(const Refusal& refusal) {
+  return {refusal.code, refusal.text, TrailersOf(refusal)};
+}
+
+}  // namespace firn::server

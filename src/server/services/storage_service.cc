@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/services/storage_service.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "db/version/table_meta.h"
+#include "firn/v1/storage.pb.h"
+#include "server/services/backup_call.h"
+#include "server/services/operator_validation.h"
+#include "server/services/unary_call.h"
+
+namespace firn::server {
+namespace {
+
+using Ended = std::optional<Refusal>;
+
+Ended Flush(Replica& replica, v1::FlushMemTableResponse& response) {
+  const Result<FlushResult> flushed = replica.engine()->Flush();
+  if (!flushed) {
+    return RefusalOf(flushed.error());
+  }
+  if (flushed->table.entries > 0) {
+    response.set_sstable(flushed->table.name);
+    response.set_entries(flushed->table.entries);
+    response.set_size_bytes(flushed->table.size_bytes);
+  }
+  return std::nullopt;
+}
+
+Ended Compact(Replica& replica, const v1::TriggerCompactionRequest& request,
+              v1::TriggerCompactionResponse& response) {
+  const auto asked = Validate(request);
+  if (const auto* refusal = std::get_if<Refusal>(&asked)) {
+    return *refusal;
+  }
+  const auto& levels = std::get<LevelsToCompact>(asked);
+  const std::shared_ptr<Engine> engine = replica.engine();
+  const Result<CompactionResult> compacted =
+      levels.all ? engine->CompactRange({}) : engine->CompactLevel(levels.level);
+  if (!compacted) {
+    return RefusalOf(compacted.error());
+  }
+  response.set_tables_read(compacted->tables_merged + compacted->tables_moved);
+  response.set_tables_written(compacted->tables_written + compacted->tables_moved);
+  response.set_bytes_read(compacted->bytes_read);
+  response.set_bytes_written(compacted->bytes_written);
+  return std::nullopt;
+}
+
+void AddStall(std::chrono::nanoseconds duration, const char* cause,
+              v1::GetStorageStatsResponse& response) {
+  v1::Stall& stall = *response.add_stalls();
+  stall.set_cause(cause);
+  stall.set_duration_us(static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::microseconds>(duration).count()));
+}
+
+void DescribeStore(const Engine& engine, v1::GetStorageStatsResponse& response) {
+  Describe(engine.GetStatistics(), response);
+  response.set_space_amplification(SpaceAmplification(engine.Levels()));
+  response.set_memory_budget(engine.options().memory_budget_bytes);
+}
+
+void AddTiming(const std::string& what, const Histogram::Values& all,
+               const Histogram::Values& lately, v1::GetStorageStatsResponse& response) {
+  constexpr double kMedian = 0.5;
+  constexpr double kNearlyAll = 0.99;
+  v1::Timing& timing = *response.add_timings();
+  timing.set_what(what);
+  timing.set_count(all.count());
+  timing.set_total_us(all.sum);
+  timing.set_median_us(all.Quantile(kMedian));
+  timing.set_p99_us(all.Quantile(kNearlyAll));
+  timing.set_recent_median_us(lately.Quantile(kMedian));
+}
+
+void DescribeTimes(const ServingNode& node, v1::GetStorageStatsResponse& response) {
+  const Measured all = Measure(node.timings, node.replica.engine()->GetStatistics());
+  const Measured lately = node.past.Since(all);
+  AddTiming("write to the log", all.log_writes, lately.log_writes, response);
+  AddTiming("apply of an entry", all.applies, lately.applies, response);
+  AddTiming("call that writes", all.writes, lately.writes, response);
+  AddTiming("call that reads", all.reads, lately.reads, response);
+  for (const std::string& cause :
+       CausesOfSlowness(lately, RecentPast::kLength, node.replica.Status().needs_space)) {
+    response.add_slow_because(cause);
+  }
+}
+
+}  // namespace
+
+void AddStorageService(MethodMap& methods, const ServingNode& node) {
+  using FlushCall = TaskCall<v1::FlushMemTableRequest, v1::FlushMemTableResponse>;
+  using CompactCall = TaskCall<v1::TriggerCompactionRequest, v1::TriggerCompactionResponse>;
+  using LevelsCall = TaskCall<v1::GetLevelsRequest, v1::GetLevelsResponse>;
+  using StatsCall = TaskCall<v1::GetStorageStatsRequest, v1::GetStorageStatsResponse>;
+  const FlushCall::Task flush = [&node](const auto&, auto& response) {
+    return Flush(node.replica, response);
+  };
+  const CompactCall::Task compact = [&node](const auto& request, auto& response) {
+    return Compact(node.replica, request, response);
+  };
+  const LevelsCall::Task levels = [&node](const auto&, auto& response) {
+    Describe(node.replica.engine()->Levels(), response);
+    return Ended();
+  };
+  const StatsCall::Task stats = [&node](const auto&, auto& response) {
+    DescribeStore(*node.replica.engine(), response);
+    DescribeTimes(node, response);
+    return Ended();
+  };
+  AddMethod<FlushCall>(methods, node, Method::kFlushMemTable, FlushCall::Length::kChore, flush);
+  AddMethod<CompactCall>(methods, node, Method::kTriggerCompaction, CompactCall::Length::kChore,
+                         compact);
+  AddMethod<LevelsCall>(methods, node, Method::kGetLevels, LevelsCall::Length::kShort, levels);
+  AddMethod<StatsCall>(methods, node, Method::kGetStorageStats, StatsCall::Length::kShort, stats);
+  AddMethod<BackupCall>(methods, node, Method::kBackup);
+}
+
+double SpaceAmplification(const std::vector<LevelInfo>& levels) {
+  std::uint64_t total = 0;
+  std::uint64_t deepest = 0;
+  for (const LevelInfo& level : levels) {
+    total += level.total_bytes;
+    if (level.total_bytes > 0) {
+      deepest = level.total_bytes;
+    }
+  }
+  return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
+}
+
+void Describe(const std::vector<LevelInfo>& levels, v1::GetLevelsResponse& response) {
+  for (const LevelInfo& level : levels) {
+    v1::Level& described = *response.add_levels();
+    described.set_level(static_cast<std::uint32_t>(level.level));
+    described.set_total_bytes(level.total_bytes);
+    described.set_max_bytes(level.max_bytes);
+    described.set_sorted(level.sorted);
+    for (const TableInfo& table : level.tables) {
+      v1::SSTable& sstable = *described.add_sstables();
+      sstable.set_name(table.name);
+      sstable.set_size_bytes(table.size_bytes);
+      sstable.set_entries(table.entries);
+      sstable.set_min_key(table.min_key);
+      sstable.set_max_key(table.max_key);
+    }
+  }
+}
+
+void Describe(const Statistics& statistics, v1::GetStorageStatsResponse& response) {
+  response.set_read_amplification(statistics.ReadAmplification());
+  response.set_write_amplification(statistics.WriteAmplification());
+  response.set_point_reads(statistics.gets);
+  response.set_blocks_consulted(statistics.blocks_consulted);
+  response.set_filter_checks(statistics.filter_checks);
+  response.set_filter_rejections(statistics.filter_useful);
+  response.set_filter_false_positives(statistics.filter_false_positives);
+  response.set_cache_hits(statistics.cache_hits);
+  response.set_cache_misses(statistics.cache_misses);
+  response.set_memory_bytes(statistics.memtable_bytes + statistics.cache_bytes);
+  AddStall(statistics.delay_memtables, "memtables", response);
+  AddStall(statistics.delay_level0, "level 0", response);
+  AddStall(statistics.delay_debt, "compaction debt", response);
+}
+
+}  // namespace firn::server

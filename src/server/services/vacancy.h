@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Whether a node may come to the addresses that it names: two nodes are never taken for one, nor
+// one for two. What the leader sees of its peers decides; what only the membership can tell stands
+// in replica/membership_rules.h.
+#pragma once
+
+#include <optional>
+
+#include "server/services/refusal.h"
+#include "server/services/serving_node.h"
+
+namespace firn::server {
+
+struct Vacancy {
+  std::optional<Refusal> refusal;  // May pass, so that the node asks again.
+  NodeId lost;  // The member that was at the address and is silent, to be removed first; 0: none.
+};
+
+// Of anything but an addition, and on a node that does not lead: nothing stands in the way.
+Vacancy LookForVacancy(const MembershipRequest& request, const ServingNode& node);
+
+// The same, of what is known of the members.
+Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& members,
+                       const std::function<PeerReach(NodeId)>& reach_of);
+
+}  // namespace firn::server

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/waiting_room.h"
+
+#include <utility>
+
+#include "base/propagate.h"
+#include "firn/v1/cluster.pb.h"
+#include "server/node_setup.h"
+#include "server/services/refusal.h"
+#include "server/services/rpc_counts.h"
+
+namespace firn::server {
+namespace {
+
+// Ignores its request. The answer belongs to the method map, which outlives all calls.
+class FixedReply final : public ServerCall {
+ public:
+  FixedReply(const RpcStatus& outcome, const v1::GetStatusResponse& response)
+      : ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
+
+ private:
+  void OnMessage(std::string_view) override { Respond(outcome_, response_); }
+
+  const RpcStatus& outcome_;
+  const v1::GetStatusResponse& response_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<WaitingRoom>> WaitingRoom::Open(Setup setup) {
+  v1::GetStatusResponse status;
+  status.set_directory_id(setup.directory);
+  status.set_peer_address(setup.peer_address);
+  for (const std::string& address : setup.awaited_addresses) {
+    status.add_awaited_addresses(address);
+  }
+  status.set_version(FIRN_VERSION);
+  status.set_failure("in no cluster yet: " + setup.why);
+  const auto reply = [&status](const RpcStatus& outcome) {
+    return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
+  };
+  const MethodMap methods = {{PathOf(Method::kGetStatus), reply({})},
+                             {"", reply(StatusOf(NotLetInYet(setup.why)))}};
+
+  const Config& config = setup.config;
+  std::unique_ptr<WaitingRoom> room(new WaitingRoom(config.limits));
+  FIRN_TRY_ASSIGN(
+      room->port_,
+      ClientPort::Create({.listener = std::move(setup.listener),
+                          .server = RpcOptionsOf(config, setup.clock, room->budget_, methods),
+                          .reflection = config.reflection}));
+  room->port_->Listen(config.limits);
+  return room;
+}
+
+}  // namespace firn::server

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sstable/page_runs.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+#include <vector>
+
+#include "base/page.h"
+#include "base/random.h"
+
+namespace firn::page_runs_test {
+namespace {
+
+std::ptrdiff_t Mappings() {
+  std::ifstream maps("/proc/self/maps");
+  return std::count(std::istreambuf_iterator<char>(maps), {}, '\n');
+}
+
+// With a mapping for each, those between freed ones could not be joined.
+TEST(PageRuns, TakeFewMappings) {
+  constexpr std::size_t kRuns = 1000;
+  const std::size_t bytes = SystemPageUp(300'000);
+  PageRuns runs;
+  const std::ptrdiff_t before = Mappings();
+  std::vector<char*> all(kRuns);
+  for (char*& run : all) {
+    run = runs.Allocate(bytes);
+    ASSERT_NE(run, nullptr);
+  }
+  for (std::size_t i = 0; i < kRuns; i += 2) {
+    runs.Free(all[i], bytes);
+  }
+  EXPECT_LT(Mappings() - before, 50);
+  for (std::size_t i = 1; i < kRuns; i += 2) {
+    runs.Free(all[i], bytes);
+  }
+}
+
+TEST(PageRuns, NeverShareAByteAndServeAgain) {
+  struct Run {
+    char* memory = nullptr;
+    std::size_t bytes = 0;
+    char mark = 0;
+  };
+  Random random(1);
+  PageRuns runs;
+  std::vector<Run> live(200);
+  for (int step = 0; step < 5000; ++step) {
+    Run& run = live[random.Below(live.size())];
+    if (run.memory != nullptr) {
+      ASSERT_EQ(run.memory[0], run.mark);
+      ASSERT_EQ(run.memory[run.bytes - 1], run.mark);
+      runs.Free(run.memory, run.bytes);
+    }
+    run.bytes = SystemPageUp(1 + random.Below(2'000'000));
+    run.memory = runs.Allocate(run.bytes);
+    run.mark = static_cast<char>(1 + step % 100);
+    run.memory[0] = run.memory[run.bytes - 1] = run.mark;
+  }
+  for (const Run& run : live) {
+    if (run.memory != nullptr) {
+      runs.Free(run.memory, run.bytes);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace firn::page_runs_test

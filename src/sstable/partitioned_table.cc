@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sstable/partitioned_table.h"
+
+#include <algorithm>
+#include <array>
+#include <new>
+#include <string>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "base/propagate.h"
+#include "sstable/block_builder.h"
+
+namespace firn {
+
+using table_format::Extent;
+using table_format::kTrailerBytes;
+
+namespace {
+
+// Blocks that a partition names: with their slots it takes about as much memory as a block.
+constexpr std::uint32_t kPartitionBlocks = 128;
+// What is read and checked at once of filter and index. A piece of the filter has whole lines.
+constexpr std::size_t kPieceBytes = 4096;
+constexpr std::size_t kLinesPerPiece = kPieceBytes / kBloomLineBytes;
+// Of PartitionedTable::recently_found_.
+constexpr int kFoundMax = 16;
+// Pieces that are read onto the stack.
+constexpr std::size_t kPiecesOnStack = 4;
+
+std::string_view PieceOf(std::string_view stored, std::size_t piece) {
+  return stored.substr(piece * kPieceBytes, kPieceBytes);
+}
+
+std::string KeyOf(const Block& block, std::uint32_t i) {
+  const std::string_view prefix = block.prefix();
+  const std::size_t bytes = block.KeyBytes(i);
+  std::string key(bytes + kHeadBytes, '\0');  // StoreSuffix writes a little more.
+  prefix.copy(key.data(), prefix.size());
+  block.StoreSuffix(i, key.data() + prefix.size());
+  key.resize(bytes);
+  return key;
+}
+
+}  // namespace
+
+PartitionReference IndexPartition::Make(std::shared_ptr<const TableSource> source,
+                                        TableIndex index) {
+  void* const memory = block_memory::Allocate(sizeof(IndexPartition));
+  return PartitionReference::Adopt(new (memory)
+                                       IndexPartition(std::move(source), std::move(index)));
+}
+
+std::size_t IndexPartition::charge() const {
+  return block_memory::Footprint(sizeof(IndexPartition)) + table_.index_bytes();
+}
+
+void IndexPartition::Destroy() const noexcept {
+  this->~IndexPartition();
+  block_memory::Free(const_cast<IndexPartition*>(this), sizeof(IndexPartition));
+}
+
+PartitionedTable::PartitionedTable(const TableSections& sections)
+    : source_(sections.source),
+      filter_lines_(sections.filter.bytes().size() / kBloomLineBytes),
+      columns_(sections.stored().substr(source_->description.filter.stored_bytes)) {
+  const std::string_view stored = sections.stored();
+  const std::size_t pieces = (stored.size() + kPieceBytes - 1) / kPieceBytes;
+  checksums_.reserve(pieces);
+  for (std::size_t piece = 0; piece < pieces; ++piece) {
+    checksums_.push_back(Crc32c(PieceOf(stored, piece)));
+  }
+  const Block& separators = sections.index.separators();
+  BlockBuilder fences;
+  for (std::uint32_t first = 0; first < separators.count();) {
+    starts_.push_back({.block = first, .offset = sections.index.extent(first).offset});
+    std::uint32_t last = std::min(first + kPartitionBlocks, separators.count()) - 1;
+    // A separator has a sequence where versions of its key go on in the next block.
+    while (last + 1 < separators.count() && separators.sequence(last) != SequenceNumber{}) {
+      ++last;
+    }
+    fences.Add({.key = KeyOf(separators, last), .sequence = {}, .kind = Kind::kPut, .value = {}});
+    first = last + 1;
+  }
+  partitions_ = std::vector<CacheSlot<IndexPartition>>(starts_.size());
+  filter_pieces_ = std::vector<BlockSlot>((filter_lines_ + kLinesPerPiece - 1) / kLinesPerPiece);
+  starts_.push_back({.block = separators.count(), .offset = source_->description.filter.offset});
+  fences.Finish(fence_bytes_);
+  const std::size_t bytes = fence_bytes_.size();
+  fence_bytes_.resize(bytes + block_format::kSlackBytes);
+  fence_bytes_.shrink_to_fit();
+  fences_ = Block::Parse({fence_bytes_.data(), bytes}).value();
+}
+
+PartitionedTable::~PartitionedTable() {
+  cache().Remove(partitions_);
+  cache().Remove(filter_pieces_);
+}
+
+std::size_t PartitionedTable::resident_bytes() const {
+  return sizeof(PartitionedTable) + sizeof(TableSource) + columns_.memory_bytes() +
+         checksums_.capacity() * sizeof(std::uint32_t) + starts_.capacity() * sizeof(Start) +
+         fence_bytes_.capacity() + filter_pieces_.size() * sizeof(BlockSlot) +
+         partitions_.size() * sizeof(BlockSlot) + properties().smallest_key.capacity() +
+         properties().largest_key.capacity();
+}
+
+Result<void> PartitionedTable::ReadStored(std::uint64_t at, std::span<char> out) const {
+  const Extent& index = source_->description.index;
+  const std::uint64_t begin = source_->description.filter.offset;
+  const std::size_t first = at / kPieceBytes;
+  const std::size_t pieces = (at + out.size() - 1) / kPieceBytes - first + 1;
+  const std::uint64_t from = first * kPieceBytes;
+  const auto bytes = static_cast<std::size_t>(
+      std::min<std::uint64_t>(pieces * kPieceBytes, index.end() - begin - from));
+  std::array<char, kPiecesOnStack * kPieceBytes> on_stack;
+  std::unique_ptr<char[]> on_heap;
+  char* read = on_stack.data();
+  if (pieces > kPiecesOnStack) {
+    on_heap = std::make_unique_for_overwrite<char[]>(bytes);
+    read = on_heap.get();
+  }
+  FIRN_TRY(source_->reader.Read(begin + from, {read, bytes}));
+  for (std::size_t piece = 0; piece < pieces; ++piece) {
+    if (Crc32c(PieceOf({read, bytes}, piece)) != checksums_[first + piece]) {
+      return source_->reader.At(
+          begin + from + piece * kPieceBytes,
+          {ErrorCode::kCorruption, "filter or index has changed since the table was opened"});
+    }
+  }
+  std::copy_n(read + (at - from), out.size(), out.data());
+  return {};
+}
+
+Result<BlockReference> PartitionedTable::LoadFilterPiece(std::size_t piece, bool fill_cache) const {
+  if (BlockReference cached = BlockCache::Pin(filter_pieces_[piece])) {
+    return cached;
+  }
+  const std::size_t at = piece * kPieceBytes;
+  const std::size_t bytes = std::min(kPieceBytes, filter_lines_ * kBloomLineBytes - at);
+  auto loaded = CachedBlock::Make(bytes);
+  FIRN_TRY(ReadStored(at, loaded->room()));
+  BlockReference filled = std::move(loaded);
+  return fill_cache
+             ? cache().Insert(filter_pieces_[piece], std::move(filled), BlockCache::kMetadata)
+             : std::move(filled);
+}
+
+bool PartitionedTable::ExpectsKeys() const {
+  return recently_found_.load(std::memory_order_relaxed) > kFoundMax / 2;
+}
+
+void PartitionedTable::RememberOutcome(bool found) const {
+  const int before = recently_found_.load(std::memory_order_relaxed);
+  const int after = std::clamp(before + (found ? 1 : -1), 0, kFoundMax);
+  if (after != before) {
+    recently_found_.store(after, std::memory_order_relaxed);
+  }
+}
+
+Result<PartitionedTable::FilterAnswer> PartitionedTable::AskFilter(const Lookup& lookup,
+                                                                   ReadScope& scope) const {
+  if (filter_lines_ == 0) {
+    return FilterAnswer::kNotAsked;
+  }
+  const std::size_t line = BloomFilter::LineOf(lookup.hash, filter_lines_);
+  const std::size_t piece = line / kLinesPerPiece;
+  const CachedBlock* block =
+      scope.in_epoch() ? filter_pieces_[piece].load(std::memory_order_acquire) : nullptr;
+  BlockReference loaded;
+  if (!ExpectsKeys()) {
+    if (block == nullptr) {
+      FIRN_TRY(scope.PrepareForDisk());
+      FIRN_TRY_ASSIGN(loaded, LoadFilterPiece(piece, scope.fill_cache()));
+      block = loaded.get();
+    }
+    block->MarkUsed();
+  } else if (block == nullptr) {
+    return FilterAnswer::kNotAsked;
+  }
+  BloomLine copy;
+  std::copy_n(block->room().data() + line % kLinesPerPiece * kBloomLineBytes, kBloomLineBytes,
+              reinterpret_cast<char*>(copy.words.data()));
+  return BloomFilter::MayContain(copy, lookup.hash, source_->description.filter_probes)
+             ? FilterAnswer::kMaybe
+             : FilterAnswer::kAbsent;
+}
+
+Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fill_cache) const {
+  if (PartitionReference cached = BlockCache::Pin(partitions_[partition])) {
+    cached->MarkUsed();
+    return cached;
+  }
+  const Start& start = starts_[partition];
+  const Start& end = starts_[partition + 1];
+  const std::uint64_t index_at = source_->description.filter.stored_bytes;
+  FIRN_TRY_ASSIGN(
+      const std::string bytes,
+      columns_.Cut(start.block, end.block, [this, index_at](std::uint64_t at, std::span<char> out) {
+        return ReadStored(index_at + at, out);
+      }));
+  auto index = TableIndex::Parse(bytes, end.offset, start.offset);
+  if (!index) {
+    return source_->reader.At(source_->description.index.offset, index.error());
+  }
+  PartitionReference loaded = IndexPartition::Make(source_, (*std::move(index)).Compacted());
+  return fill_cache
+             ? cache().Insert(partitions_[partition], std::move(loaded), BlockCache::kMetadata)
+             : std::move(loaded);
+}
+
+Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadScope& scope,
+                                     TableReadTrace& trace) const {
+  if (lookup.key < properties().smallest_key || lookup.key > properties().largest_key) {
+    return Found{};
+  }
+  FIRN_TRY_ASSIGN(const FilterAnswer answer, AskFilter(lookup, scope));
+  trace.filter_checked |= answer != FilterAnswer::kNotAsked;
+  trace.filter_excluded = answer == FilterAnswer::kAbsent;
+  TableCounters& counters = cache().counters();
+  if (trace.filter_excluded) {
+    counters.Add(TableCounter::kFilterUseful);
+    RememberOutcome(false);
+    return Found{};
+  }
+  const std::uint32_t number = fences_.LowerBound(lookup.key, lookup.sequence);
+  if (number == partition_count()) {
+    return Found{};
+  }
+  const IndexPartition* partition =
+      scope.in_epoch() ? partitions_[number].load(std::memory_order_acquire) : nullptr;
+  PartitionReference loaded;
+  if (partition == nullptr) {
+    FIRN_TRY(scope.PrepareForDisk());
+    FIRN_TRY_ASSIGN(loaded, Load(number, scope.fill_cache()));
+    partition = loaded.get();
+  } else {
+    scope.Protect(*partition);
+    partition->MarkUsed();
+  }
+  Result<Found> found = partition->table().Search(lookup, std::nullopt, scope, trace);
+  RememberOutcome(found && found->has_value());
+  if (answer == FilterAnswer::kMaybe) {
+    counters.Add(TableCounter::kFilterPassed);
+    if (found && !found->has_value()) {
+      counters.Add(TableCounter::kFilterFalsePositives);
+    }
+  }
+  return found;
+}
+
+}  // namespace firn

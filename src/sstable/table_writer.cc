@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sstable/table_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/page.h"
+#include "base/propagate.h"
+#include "db/format/operand.h"
+#include "sstable/block_format.h"
+#include "sstable/bloom_filter.h"
+#include "sstable/table_format.h"
+
+namespace firn {
+
+using table_format::BlockExtent;
+using table_format::Extent;
+using table_format::kTrailerBytes;
+
+namespace {
+
+constexpr std::size_t kAppendBytes = std::size_t{256} << 10;
+// At most this part of a block is spent on padding.
+constexpr std::size_t kPaddingShare = 16;
+static_assert(kPageBytes - 1 <= block_format::kPaddingBytesMax);
+
+}  // namespace
+
+Result<std::unique_ptr<TableWriter>> TableWriter::Create(TableWriterOptions options) {
+  FIRN_TRY_ASSIGN(auto file, options.files.CreateAppendable(options.path));
+  return std::unique_ptr<TableWriter>(new TableWriter(std::move(options), std::move(file)));
+}
+
+TableWriter::TableWriter(TableWriterOptions options, std::unique_ptr<AppendableFile> file)
+    : options_(std::move(options)),
+      file_(options_.files, options_.path, std::move(file)),
+      compressor_(options_.compression),
+      expiries_(options_.now),
+      last_shrank_(compressor_.codec() != Codec::kNone) {
+  buffer_.reserve(kAppendBytes + 4 * options_.block_bytes);
+  if (options_.bloom_bits_per_key != 0) {
+    hashes_.reserve(options_.expected_entries);
+  }
+}
+
+bool TableWriter::CheckOrder(const Entry& entry) const {
+  const bool first = properties_.entry_count == 0;
+  const int order = first ? -1 : std::string_view(last_key_).compare(entry.key);
+  FIRN_CHECK(order < 0 || (order == 0 && entry.sequence < last_sequence_), last_sequence_,
+             entry.sequence);
+  FIRN_CHECK(IsOfEntries(entry.kind) && entry.sequence <= kSequenceMax, entry.sequence);
+  return order != 0;
+}
+
+Result<void> TableWriter::Add(const Entry& entry) {
+  if (entry.value.size() >= kLargeValueBytes) [[unlikely]] {
+    return AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+  }
+  const bool new_key = CheckOrder(entry);
+  const bool stands_alone = entry.value.size() > options_.block_bytes / 2;
+  const bool shares = !stands_alone && !last_stands_alone_;
+  if (!block_.TryAdd(entry, shares ? RoomForBlock() : 0)) {
+    FIRN_TRY(FinishBlock(entry));
+    block_.Add(entry);
+  }
+  last_stands_alone_ = stands_alone;
+  if (entry.kind == Kind::kPutWithExpiry) {
+    if (!options_.needs_expired_entries || !IsExpired(entry.value, options_.now)) {
+      expiries_.Add(ExpiryOf(entry.value), entry.key.size() + entry.value.size());
+    }
+  } else if (entry.kind == Kind::kMerge) {
+    holds_operands_ = holds_operands_ || HasTimes(entry.value);
+  }
+  Count(entry, new_key);
+  return {};
+}
+
+Result<void> TableWriter::AddLarge(const Entry& entry, std::unique_ptr<ValueSource> value) {
+  FIRN_CHECK(entry.value.size() > options_.block_bytes / 2, entry.value.size());
+  const bool new_key = CheckOrder(entry);
+  if (!block_.empty()) {
+    FIRN_TRY(FinishBlock(entry));
+  }
+  block_.AddWithoutValue(entry);
+  large_value_ = std::move(value);
+  large_value_bytes_ = entry.value.size();
+  large_value_expires_ = entry.kind == Kind::kPutWithExpiry;
+  holds_operands_ = holds_operands_ || entry.kind == Kind::kMerge;  // Which may have times.
+  last_stands_alone_ = true;
+  Count(entry, new_key);
+  return {};
+}
+
+// A block that will lie in the file as it is ends where a page ends: a read of it touches as few
+// pages as can be.
+std::size_t TableWriter::RoomForBlock() const {
+  const std::uint64_t aim = offset() + options_.block_bytes;
+  const std::uint64_t page_end = (aim + kPageBytes / 2) / kPageBytes * kPageBytes;
+  const std::uint64_t distance = page_end > aim ? page_end - aim : aim - page_end;
+  const bool aligns = !last_shrank_ && distance <= options_.block_bytes / 4;
+  return static_cast<std::size_t>((aligns ? page_end : aim) - offset()) - kTrailerBytes;
+}
+
+// Fills the block that ends the buffer up to the end of its page, if little is missing there.
+void TableWriter::PadBlock() {
+  const std::uint64_t end = offset() + kTrailerBytes;
+  const std::size_t missing = -end & (kPageBytes - 1);
+  if (!last_stands_alone_ && missing <= options_.block_bytes / kPaddingShare) {
+    buffer_.append(missing, '\0');
+  }
+}
+
+void TableWriter::Count(const Entry& entry, bool new_key) {
+  if (properties_.entry_count++ == 0) {
+    properties_.smallest_key = entry.key;
+    properties_.smallest_sequence = entry.sequence;
+  }
+  properties_.tombstone_count += entry.kind == Kind::kDelete ? 1 : 0;
+  properties_.key_bytes += entry.key.size();
+  properties_.value_bytes += entry.value.size();
+  properties_.smallest_sequence = std::min(properties_.smallest_sequence, entry.sequence);
+  properties_.largest_sequence = std::max(properties_.largest_sequence, entry.sequence);
+  if (new_key) {
+    last_key_.assign(entry.key);
+    if (options_.bloom_bits_per_key != 0) {
+      hashes_.push_back(Hash64(entry.key));
+    }
+  }
+  last_sequence_ = entry.sequence;
+}
+
+Result<void> TableWriter::FinishBlock(const Entry& next) {
+  const bool splits_key = next.key == last_key_;
+  if (splits_key) {
+    block_.MarkMultiVersion();
+  }
+  if (buffer_.size() + block_.estimated_bytes() + kPageBytes > buffer_.capacity()) {
+    FIRN_TRY(FlushBuffer());  // Rather than let one value double the buffer.
+  }
+  FIRN_TRY_ASSIGN(const BlockExtent extent, StoreBlock());
+  index_.Add(extent, {.key = last_key_, .sequence = last_sequence_, .value = {}}, next.key);
+  if (splits_key) {
+    block_.MarkMultiVersion();  // The next block, which was started by StoreBlock.
+  }
+  return buffer_.size() >= kAppendBytes ? FlushBuffer() : Result<void>{};
+}
+
+Result<BlockExtent> TableWriter::StoreBlock() {
+  return large_value_ == nullptr ? StoreSmallBlock() : StoreLargeValue();
+}
+
+// The block of a large value is in memory a piece at a time.
+Result<BlockExtent> TableWriter::StoreLargeValue() {
+  const std::unique_ptr<ValueSource> value = std::move(large_value_);
+  const std::uint64_t start = offset();
+  Hasher64 content;
+  std::size_t piece_start = buffer_.size();
+  block_.Finish(buffer_);
+  content.Add(std::string_view(buffer_).substr(piece_start));
+  for (std::size_t left = large_value_bytes_; left > 0;) {
+    const std::size_t bytes = std::min(left, kAppendBytes);
+    piece_start = buffer_.size();
+    buffer_.resize(piece_start + bytes);
+    FIRN_TRY(value->Read({buffer_.data() + piece_start, bytes}));
+    if (std::exchange(large_value_expires_, false)) {
+      expiries_.Add(ExpiryOf(std::string_view(buffer_).substr(piece_start)), large_value_bytes_);
+    }
+    content.Add(std::string_view(buffer_).substr(piece_start));
+    left -= bytes;
+    FIRN_TRY(FlushBuffer());
+  }
+  const auto raw_bytes = static_cast<std::uint32_t>(offset() - start);
+  table_format::PutTrailer(buffer_, content, {options_.table_id, start});
+  return BlockExtent{.offset = start,
+                     .stored_bytes = static_cast<std::uint32_t>(raw_bytes + kTrailerBytes),
+                     .raw_bytes = raw_bytes};
+}
+
+// Appends the block to the buffer. One that does not shrink by an eighth is stored as it is.
+BlockExtent TableWriter::StoreSmallBlock() {
+  const std::size_t start = buffer_.size();
+  BlockExtent extent{.offset = offset()};
+  std::size_t raw_bytes = 0;
+  Codec codec = Codec::kNone;
+  Compressor& compressor = CompressorFor(last_key_);
+  if (compressor.codec() == Codec::kNone || last_stands_alone_) {
+    block_.Finish(buffer_);
+  } else {
+    raw_.clear();
+    block_.Finish(raw_);
+    raw_bytes = raw_.size();
+    codec = AppendCompressed(compressor);
+    last_shrank_ = codec != Codec::kNone;
+  }
+  if (codec == Codec::kNone) {
+    PadBlock();
+    raw_bytes = buffer_.size() - start;
+  }
+  table_format::PutTrailer(buffer_, start, codec, {options_.table_id, extent.offset});
+  extent.stored_bytes = static_cast<std::uint32_t>(buffer_.size() - start);
+  extent.raw_bytes = static_cast<std::uint32_t>(raw_bytes);
+  return extent;
+}
+
+// A block may end with another keyspace than it began with: the last one counts.
+Compressor& TableWriter::CompressorFor(std::string_view key) {
+  const Compression compression = options_.codecs == nullptr
+                                      ? options_.compression
+                                      : options_.codecs->CodecFor(key, options_.compression);
+  if (compression == options_.compression) [[likely]] {
+    return compressor_;
+  }
+  std::unique_ptr<Compressor>& other = others_[static_cast<std::size_t>(compression)];
+  if (other == nullptr) {
+    other = std::make_unique<Compressor>(compression);
+  }
+  return *other;
+}
+
+// Appends raw_, compressed if that makes it an eighth smaller. Returns how it is stored.
+Codec TableWriter::AppendCompressed(Compressor& compressor) {
+  const std::size_t start = buffer_.size();
+  const std::size_t room = raw_.size() - (raw_.size() + 7) / 8;
+  buffer_.resize(start + room);
+  const std::size_t used = compressor.Compress(raw_, {buffer_.data() + start, room});
+  buffer_.resize(start + used);
+  if (used == 0) {
+    buffer_.append(raw_);
+    return Codec::kNone;
+  }
+  return compressor.codec();
+}
+
+Extent TableWriter::StoreSection(std::string_view bytes) {
+  const std::uint64_t at = offset();
+  const std::size_t start = buffer_.size();
+  buffer_.append(bytes);
+  table_format::PutTrailer(buffer_, start, Codec::kNone, {options_.table_id, at});
+  return {.offset = at, .stored_bytes = buffer_.size() - start};
+}
+
+// Appends what the buffer holds, up to the middle of a page. Where all appends end with pages, the
+// kernel keeps the file in larger pieces of memory; freed with the table, they go back to the host
+// of a virtual machine, and have to be fetched from it again: merging everything took 1.6 times as
+// long.
+Result<void> TableWriter::FlushBuffer() {
+  const auto kept = static_cast<std::size_t>((offset() + kPageBytes / 2) % kPageBytes);
+  return kept < buffer_.size() ? Append(buffer_.size() - kept) : Result<void>{};
+}
+
+// Appends the first `bytes` of the buffer to the file.
+Result<void> TableWriter::Append(std::size_t bytes) {
+  FIRN_TRY(file_.Append(std::string_view(buffer_).substr(0, bytes)));
+  written_bytes_ += bytes;
+  buffer_.erase(0, bytes);
+  return {};
+}
+
+std::uint64_t TableWriter::estimated_file_bytes() const {
+  const std::uint64_t filter = hashes_.size() * options_.bloom_bits_per_key / 8;
+  return offset() + block_.estimated_bytes() + filter + index_.estimated_bytes() +
+         last_key_.size() + properties_.smallest_key.size() + table_format::kFooterBytes;
+}
+
+Result<TableProperties> TableWriter::Finish() {
+  FIRN_TRY_ASSIGN(TableProperties properties, Complete());
+  FIRN_TRY(file_.Keep());
+  return properties;
+}
+
+Result<TableProperties> TableWriter::Complete() {
+  FIRN_CHECK(file_.is_open());
+  if (!block_.empty()) {
+    FIRN_TRY_ASSIGN(const BlockExtent extent, StoreBlock());
+    index_.AddLast(extent, last_key_);
+    properties_.largest_key = last_key_;
+  }
+  properties_.block_count = index_.block_count();
+  FIRN_TRY(StoreDescription());
+  properties_.file_bytes = offset();
+  return properties_;
+}
+
+Result<void> TableWriter::StoreDescription() {
+  const BloomFilter filter(hashes_, options_.bloom_bits_per_key);
+  properties_.filter_bits = filter.bits();
+  table_format::Description description{.properties = properties_,
+                                        .creation = options_.creation,
+                                        .filter_probes = filter.probes(),
+                                        .filter = StoreSection(filter.bytes()),
+                                        .index = {}};
+  raw_.clear();
+  index_.Finish(raw_);
+  description.index = StoreSection(raw_);
+  raw_.clear();
+  table_format::PutDescription(raw_, description);
+  const Extent properties = StoreSection(raw_);
+  table_format::PutFooter(
+      buffer_,
+      {.table_id = options_.table_id,
+       .features = holds_operands_ ? table_format::kMergeOperands : std::uint32_t{0},
+       .properties = properties},
+      offset());
+  return Append(buffer_.size());
+}
+
+}  // namespace firn

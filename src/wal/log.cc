@@ -1,0 +1,549 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Three parties meet here. The appender alone touches the current segment's memory, the running
+// checksum and the offset, without a lock. Syncers elect one of them, who syncs what was appended
+// before it began and wakes the rest. Release runs beside both on files that neither touches. They
+// share, under the mutex, the list of segments; and two positions, bytes since the log began: what
+// was appended (released by the appender) and what is synced (released by the syncer).
+//
+// Nothing is acknowledged to disk in a segment before the segments under it and the names in the
+// directory are synced: one sync does all of that, oldest first, so that a position below which
+// everything is synced always exists and can be written into records and headers.
+#include "wal/log.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstring>
+#include <deque>
+#include <optional>
+#include <thread>
+#include <vector>
+
+#include "base/check.h"
+#include "base/mutex.h"
+#include "base/page.h"
+#include "base/propagate.h"
+#include "wal/log_format.h"
+#include "wal/segment_pool.h"
+#include "wal/sync_group.h"
+
+namespace firn {
+
+using wal::kFirstRecord;
+using wal::kRecordHeaderBytes;
+using wal::RecordBytes;
+using wal::RecordHeader;
+using wal::RecordKind;
+
+namespace {
+
+// The bytes [begin, end) of the file, as they are read.
+Result<void> WriteAgain(FileSystem& files, const std::string& path, std::uint64_t begin,
+                        std::uint64_t end) {
+  constexpr std::uint64_t kPieceBytes = 256 << 10;
+  FIRN_TRY_ASSIGN(const auto source, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const auto target, files.OpenSlotted(path));
+  std::string piece;
+  for (std::uint64_t at = begin; at < end; at += piece.size()) {
+    piece.resize(std::min(end - at, kPieceBytes));
+    FIRN_TRY_ASSIGN(const std::size_t count, source->Read(at, piece));
+    if (count < piece.size()) {
+      return Error{ErrorCode::kCorruption, path + ": ends at " + std::to_string(at + count) +
+                                               ", but was longer a moment ago"};
+    }
+    FIRN_TRY(target->Write(at, piece));
+  }
+  return {};
+}
+
+}  // namespace
+
+namespace {
+
+// Below it a segment is made when it is wanted.
+constexpr std::uint64_t kSmallSegmentBytes = std::uint64_t{1} << 20;
+
+// What is lent of the file at once: memory is taken for as much.
+constexpr std::uint64_t kLentBytesMax = std::uint64_t{1} << 20;
+
+// Fills a part of the file from front to back, a piece at a time.
+class PieceWriter {
+ public:
+  PieceWriter(LogFile& file, std::uint64_t begin, std::uint64_t end)
+      : file_(file), begin_(begin), end_(end) {}
+
+  // What is full is the file's at once, and what ends with the part.
+  Result<void> Put(std::string_view bytes) {
+    while (!bytes.empty()) {
+      if (filled_ == lent_.size()) {
+        FIRN_TRY_ASSIGN(lent_, file_.Lend(begin_, std::min(end_ - begin_, kLentBytesMax)));
+        filled_ = 0;
+      }
+      const std::size_t count = bytes.copy(lent_.data() + filled_, lent_.size() - filled_);
+      bytes.remove_prefix(count);
+      filled_ += count;
+      if (filled_ == lent_.size()) {
+        FIRN_TRY(file_.Commit(begin_, filled_));
+        begin_ += filled_;
+      }
+    }
+    return {};
+  }
+
+ private:
+  LogFile& file_;
+  std::uint64_t begin_;  // Of what is not yet committed.
+  const std::uint64_t end_;
+  std::span<char> lent_;
+  std::size_t filled_ = 0;  // Of that.
+};
+
+}  // namespace
+
+class Log::State {
+ public:
+  explicit State(LogSetup setup)
+      : setup_(std::move(setup)),
+        pool_({.files = setup_.files,
+               .directory = setup_.directory,
+               .segment_bytes = setup_.segment_bytes,
+               .first_bytes = setup_.first_segment_bytes,
+               .way = setup_.way,
+               .next = setup_.first_segment,
+               .existing = setup_.earlier_segments}) {}
+
+  Result<void> Begin();
+  Result<void> Append(RecordKind kind, SequenceNumber first,
+                      std::span<const std::string_view> parts);
+  Result<void> StartSegment(std::uint64_t record_bytes);
+  Result<void> Sync() FIRN_EXCLUDES(mutex_);
+  Result<void> MarkSynced();
+  Result<void> Release(WalNumber min_live) FIRN_EXCLUDES(mutex_, preparing_);
+  void Prepare() FIRN_EXCLUDES(mutex_, preparing_);
+  void ReleaseSpareSegments() { pool_.ReleaseSpareSegments(); }
+
+  std::uint64_t end_position() const { return current_->start + offset_; }
+  std::uint64_t synced_position() const { return synced_.load(std::memory_order_acquire); }
+  WalNumber current_segment() const { return current_->number; }
+  LogPlace last_place() const { return last_place_; }
+  RecordKind content() const { return static_cast<RecordKind>(setup_.content); }
+  LogCounters counters() const {
+    return {.appended_bytes = appended_bytes_.load(std::memory_order_relaxed),
+            .syncs = syncs_.load(std::memory_order_relaxed)};
+  }
+
+ private:
+  struct Segment {
+    WalNumber number;
+    std::shared_ptr<LogFile> file;
+    std::uint64_t start = 0;   // Position of its first byte.
+    bool name_synced = false;  // Only the one who syncs looks at it.
+  };
+  using Segments = std::vector<std::shared_ptr<Segment>>;
+  // What one sync of the device is to cover.
+  struct Round {
+    std::uint64_t covers = 0;  // Position.
+    Segments segments;
+  };
+
+  Result<void> SyncEarlierSegments();
+  Result<void> WriteUnsyncedAgain();
+  Result<void> WriteHeader(const Segment& segment, const wal::SegmentHeader& header);
+  Result<void> WriteRecord(const RecordHeader& header, std::span<const std::string_view> parts);
+  Result<void> WriteLargeRecord(const RecordHeader& header,
+                                std::span<const std::string_view> parts);
+  // Keeps kIo for ever.
+  Result<void> Keep(Result<void> result) FIRN_EXCLUDES(mutex_);
+  Result<void> Failure() const FIRN_EXCLUDES(mutex_);
+  // Waits until `wanted` is synced by others (false) or the caller is to sync.
+  Result<bool> JoinSync(std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
+  Round BeginRound() FIRN_EXCLUDES(mutex_);
+  Result<void> EndRound(const Round& round, Result<void> result) FIRN_EXCLUDES(mutex_);
+  Result<void> SyncAll(const Segments& segments);
+
+  const LogSetup setup_;
+
+  // The appender's.
+  std::shared_ptr<Segment> current_;
+  std::uint64_t offset_ = 0;
+  std::uint64_t progress_at_ = 0;  // Offset of the record that is told to on_progress.
+  std::uint32_t running_crc_ = 0;
+  LogPlace last_place_;
+  std::uint64_t last_record_end_ = 0;  // Position.
+  std::uint64_t recorded_synced_ = 0;  // Largest synced position that a record or header states.
+
+  // Read by any thread.
+  std::atomic<std::uint64_t> appended_{0};  // Position.
+  std::atomic<std::uint64_t> synced_{0};    // Position.
+  std::atomic<bool> failed_{false};
+  std::atomic<std::uint64_t> appended_bytes_{0};
+  std::atomic<std::uint64_t> syncs_{0};
+
+  wal::SegmentPool pool_;  // Synchronises itself.
+  wal::SyncGroup group_;
+
+  Mutex preparing_;  // Held by Prepare; taken before mutex_.
+  mutable Mutex mutex_;
+  ConditionVariable sync_ended_;
+  bool syncing_ FIRN_GUARDED_BY(mutex_) = false;
+  std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position: of the last round.
+  std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
+  // Segments that may hold unsynced bytes, ascending; the last one is the current.
+  std::deque<std::shared_ptr<Segment>> unsynced_ FIRN_GUARDED_BY(mutex_);
+};
+
+Result<void> Log::State::Keep(Result<void> result) {
+  if (!result && result.error().code != ErrorCode::kNoSpace) {
+    MutexLock lock(mutex_);
+    if (!failure_) {
+      failure_ = result.error();
+    }
+    failed_.store(true, std::memory_order_release);
+  }
+  return result;
+}
+
+Result<void> Log::State::Failure() const {
+  if (failed_.load(std::memory_order_acquire)) [[unlikely]] {
+    MutexLock lock(mutex_);
+    return *failure_;
+  }
+  return {};
+}
+
+// A failed sync leaves bytes in memory that are not on disk and that the system takes for written:
+// it tells so once, to a process that may be gone, and no later sync writes them. So what the log
+// does not call synced is written again, from the last segment back. After a clean end that is one
+// page.
+Result<void> Log::State::WriteUnsyncedAgain() {
+  LogEnd end = setup_.predecessor;
+  while (end.position > setup_.synced_position &&
+         std::ranges::find(setup_.earlier_segments, end.segment) != setup_.earlier_segments.end()) {
+    const std::string path = JoinPath(setup_.directory, WalFileName(end.segment));
+    const std::uint64_t start = end.position - end.offset;
+    const std::uint64_t synced = setup_.synced_position - std::min(start, setup_.synced_position);
+    FIRN_TRY(WriteAgain(setup_.files, path, SystemPageDown(synced), end.offset));
+    char bytes[wal::kSegmentHeaderBytes];
+    FIRN_TRY_ASSIGN(const auto file, setup_.files.OpenReadable(path));
+    FIRN_TRY_ASSIGN(const std::size_t count, file->Read(0, bytes));
+    FIRN_TRY_ASSIGN(const auto header, wal::DecodeSegmentHeader({bytes, count}));
+    end = header.predecessor;
+  }
+  return {};
+}
+
+// A process that was killed may have left them, and their names, in memory only. The first header
+// will call them synced, so they are before it is written.
+Result<void> Log::State::SyncEarlierSegments() {
+  FIRN_TRY(WriteUnsyncedAgain());
+  for (const WalNumber number : setup_.earlier_segments) {
+    const std::string path = JoinPath(setup_.directory, WalFileName(number));
+    FIRN_TRY_ASSIGN(const auto file, setup_.files.OpenSlotted(path));
+    FIRN_TRY(file->Sync());
+  }
+  return setup_.earlier_segments.empty() ? Result<void>()
+                                         : setup_.files.SyncDirectory(setup_.directory);
+}
+
+Result<void> Log::State::Begin() {
+  FIRN_TRY(SyncEarlierSegments());
+  appended_ = synced_ = setup_.predecessor.position;
+  FIRN_TRY(StartSegment(0));
+  return Sync();
+}
+
+Result<void> Log::State::WriteHeader(const Segment& segment, const wal::SegmentHeader& header) {
+  const std::string bytes = wal::EncodeSegmentHeader(header);
+  FIRN_TRY_ASSIGN(const auto memory, segment.file->Lend(0, bytes.size()));
+  std::memcpy(memory.data(), bytes.data(), bytes.size());
+  return segment.file->Commit(0, bytes.size());
+}
+
+// Nothing of the log changes before the new segment has its header, so that a full disk leaves the
+// current one as it was.
+Result<void> Log::State::StartSegment(std::uint64_t record_bytes) {
+  FIRN_TRY(Failure());
+  wal::SegmentHeader header = {.predecessor = setup_.predecessor,
+                               .durable_manifest = setup_.durable_manifest()};
+  if (current_ != nullptr) {
+    header.predecessor = {.segment = current_->number,
+                          .offset = offset_,
+                          .position = end_position(),
+                          .running_crc = running_crc_};
+  }
+  FIRN_TRY_ASSIGN(wal::SegmentPool::Taken taken,
+                  pool_.Take(kFirstRecord + record_bytes + kRecordHeaderBytes));
+  auto segment = std::make_shared<Segment>(
+      Segment{taken.number, std::move(taken.file), header.predecessor.position});
+  const std::uint64_t synced = synced_.load(std::memory_order_acquire);
+  header.number = segment->number;
+  header.capacity = segment->file->capacity();
+  header.unsynced = segment->start - synced;
+  if (auto written = WriteHeader(*segment, header); !written) {
+    pool_.GiveBack(segment->number);
+    return Keep(std::move(written));
+  }
+  FIRN_TRY_ASSIGN(const auto decoded, wal::DecodeSegmentHeader(wal::EncodeSegmentHeader(header)));
+  running_crc_ = decoded.crc;
+  offset_ = kFirstRecord;
+  // A log that never comes this far needs nothing made ready, nor does one with the first small
+  // segments.
+  progress_at_ = header.capacity < std::min(kSmallSegmentBytes, setup_.segment_bytes)
+                     ? header.capacity
+                     : std::min(LogFile::kPartBytes, header.capacity) / 2;
+  recorded_synced_ = synced;
+  current_ = segment;
+  {
+    MutexLock lock(mutex_);
+    unsynced_.push_back(std::move(segment));
+  }
+  appended_.store(end_position(), std::memory_order_release);
+  return {};
+}
+
+Result<void> Log::State::WriteRecord(const RecordHeader& header,
+                                     std::span<const std::string_view> parts) {
+  const std::uint64_t bytes = RecordBytes(header.length);
+  if (bytes > kLentBytesMax) [[unlikely]] {
+    return WriteLargeRecord(header, parts);
+  }
+  FIRN_TRY_ASSIGN(const std::span<char> memory, current_->file->Lend(offset_, bytes));
+  char fields[kRecordHeaderBytes];
+  wal::StoreRecordFields(fields, header);
+  std::uint32_t running_crc = wal::RunningCrcOfFields(fields, running_crc_);
+  char* out = memory.data() + kRecordHeaderBytes;
+  for (const std::string_view part : parts) {
+    running_crc = Crc32c(part, running_crc);
+    if (!part.empty()) {  // Without bytes it may have no place either.
+      std::memcpy(out, part.data(), part.size());
+      out += part.size();
+    }
+  }
+  std::memset(out, 0, static_cast<std::size_t>(memory.data() + bytes - out));
+  wal::SealRecordHeader(fields, {current_->number, offset_}, running_crc);
+  std::memcpy(memory.data(), fields, sizeof fields);
+  FIRN_TRY(current_->file->Commit(offset_, bytes));
+  running_crc_ = running_crc;
+  offset_ += bytes;
+  return {};
+}
+
+// From front to back: after a sync the file may make zeros of what is behind a piece that it lends.
+Result<void> Log::State::WriteLargeRecord(const RecordHeader& header,
+                                          std::span<const std::string_view> parts) {
+  const std::uint64_t bytes = RecordBytes(header.length);
+  char fields[kRecordHeaderBytes];
+  wal::StoreRecordFields(fields, header);
+  std::uint32_t running_crc = wal::RunningCrcOfFields(fields, running_crc_);
+  for (const std::string_view part : parts) {
+    running_crc = Crc32c(part, running_crc);
+  }
+  wal::SealRecordHeader(fields, {current_->number, offset_}, running_crc);
+  PieceWriter out(*current_->file, offset_, offset_ + bytes);
+  FIRN_TRY(out.Put({fields, sizeof fields}));
+  for (const std::string_view part : parts) {
+    FIRN_TRY(out.Put(part));
+  }
+  constexpr char kZeros[wal::kRecordAlignment] = {};
+  FIRN_TRY(out.Put({kZeros, bytes - kRecordHeaderBytes - header.length}));
+  running_crc_ = running_crc;
+  offset_ += bytes;
+  return {};
+}
+
+Result<void> Log::State::Append(RecordKind kind, SequenceNumber first,
+                                std::span<const std::string_view> parts) {
+  FIRN_TRY(Failure());
+  std::uint64_t length = 0;
+  for (const std::string_view part : parts) {
+    length += part.size();
+  }
+  FIRN_CHECK(length <= wal::kPayloadBytesMax && first <= kSequenceMax, length, first);
+  // Room for a marker is always left: marking an idle log needs no new segment.
+  const std::uint64_t bytes = RecordBytes(length);
+  const std::uint64_t reserve = kind == RecordKind::kMarker ? 0 : kRecordHeaderBytes;
+  if (offset_ + bytes + reserve > current_->file->capacity()) [[unlikely]] {
+    FIRN_TRY(StartSegment(bytes));
+  }
+  const std::uint64_t synced = synced_.load(std::memory_order_acquire);
+  const std::uint64_t unsynced = end_position() - synced;
+  const RecordHeader header = {.kind = kind,
+                               .first = first,
+                               .length = static_cast<std::uint32_t>(length),
+                               .unsynced = static_cast<std::uint32_t>(
+                                   std::min<std::uint64_t>(unsynced, wal::kUnsyncedUnknown))};
+  const LogPlace place = {current_->number, offset_, running_crc_};
+  if (auto written = WriteRecord(header, parts); !written) [[unlikely]] {
+    return Keep(std::move(written));
+  }
+  recorded_synced_ = synced;
+  const std::uint64_t end = end_position();
+  if (kind != RecordKind::kMarker) {
+    last_place_ = place;
+    last_record_end_ = end;
+  }
+  appended_bytes_.store(appended_bytes_.load(std::memory_order_relaxed) + bytes,
+                        std::memory_order_relaxed);
+  appended_.store(end, std::memory_order_release);
+  if (place.offset >= progress_at_) [[unlikely]] {
+    progress_at_ = (place.offset / LogFile::kPartBytes + 1) * LogFile::kPartBytes;
+    if (setup_.on_progress) {
+      setup_.on_progress();
+    }
+  }
+  return {};
+}
+
+Result<void> Log::State::MarkSynced() {
+  if (recorded_synced_ >= last_record_end_ ||
+      synced_.load(std::memory_order_acquire) < last_record_end_) {
+    return {};
+  }
+  return Append(RecordKind::kMarker, {}, {});
+}
+
+Result<void> Log::State::SyncAll(const Segments& segments) {
+  bool names_synced = true;
+  for (const auto& segment : segments) {
+    FIRN_TRY(segment->file->Sync());
+    names_synced = names_synced && segment->name_synced;
+  }
+  syncs_.fetch_add(1, std::memory_order_relaxed);
+  if (names_synced) {
+    return {};
+  }
+  FIRN_TRY(setup_.files.SyncDirectory(setup_.directory));
+  for (const auto& segment : segments) {
+    segment->name_synced = true;
+  }
+  return {};
+}
+
+Result<void> Log::State::Sync() {
+  const std::uint64_t wanted = appended_.load(std::memory_order_acquire);
+  FIRN_TRY_ASSIGN(const bool is_to_sync, JoinSync(wanted));
+  if (!is_to_sync) {
+    return {};
+  }
+  group_.AwaitOthers([] { std::this_thread::yield(); });
+  const Round round = BeginRound();
+  Result<void> result = EndRound(round, SyncAll(round.segments));
+  sync_ended_.NotifyAll();  // Without the mutex, which they take.
+  return result;
+}
+
+Result<void> Log::State::EndRound(const Round& round, Result<void> result) {
+  MutexLock lock(mutex_);
+  syncing_ = false;
+  group_.End();
+  if (!result) {
+    // Whatever the reason: the kernel may have dropped the pages, and nothing brings them back.
+    failure_ = failure_.value_or(result.error());
+    failed_.store(true, std::memory_order_release);
+    return result;
+  }
+  synced_.store(round.covers, std::memory_order_release);
+  while (!unsynced_.empty() && unsynced_.front()->number < round.segments.back()->number) {
+    unsynced_.pop_front();
+  }
+  return {};
+}
+
+Result<bool> Log::State::JoinSync(std::uint64_t wanted) {
+  MutexLock lock(mutex_);
+  if (synced_.load(std::memory_order_relaxed) < wanted) {
+    group_.Join(wanted <= covering_);
+  }
+  while (syncing_ && !failure_ && synced_.load(std::memory_order_relaxed) < wanted) {
+    sync_ended_.Wait(mutex_);
+  }
+  if (failure_) {
+    return *failure_;
+  }
+  if (synced_.load(std::memory_order_relaxed) >= wanted) {
+    return false;
+  }
+  syncing_ = true;
+  return true;
+}
+
+Log::State::Round Log::State::BeginRound() {
+  MutexLock lock(mutex_);
+  group_.Begin();
+  // In this order: a segment is listed before a position in it is appended.
+  covering_ = appended_.load(std::memory_order_acquire);
+  return {covering_, Segments(unsynced_.begin(), unsynced_.end())};
+}
+
+Result<void> Log::State::Release(WalNumber min_live) {
+  Segments dropped;  // Their files close outside the mutex.
+  {
+    MutexLock lock(mutex_);
+    while (!unsynced_.empty() && unsynced_.front()->number < min_live) {
+      dropped.push_back(std::move(unsynced_.front()));
+      unsynced_.pop_front();
+    }
+  }
+  dropped.clear();
+  {
+    MutexLock lock(preparing_);  // Whoever makes one of them ready still writes zeros there.
+  }
+  return pool_.Release(min_live);
+}
+
+void Log::State::Prepare() {
+  MutexLock preparing(preparing_);
+  std::shared_ptr<Segment> current;
+  {
+    MutexLock lock(mutex_);
+    current = unsynced_.back();
+  }
+  const std::uint64_t appended = appended_.load(std::memory_order_acquire);
+  if (appended < current->start) {
+    return;  // It begins just now.
+  }
+  const std::uint64_t offset = appended - current->start;
+  current->file->Prepare(offset);
+  const std::uint64_t next = (offset / LogFile::kPartBytes + 1) * LogFile::kPartBytes;
+  const std::uint64_t capacity = current->file->capacity();
+  // Late, so that most often one was recycled before.
+  if (next >= capacity - capacity / 4) {
+    pool_.MakeReady();
+  }
+  // The new file cannot know that the one before was synced in its last two parts.
+  const std::uint64_t synced = synced_.load(std::memory_order_acquire);
+  if (next >= capacity && synced + 2 * LogFile::kPartBytes <= current->start + next) {
+    pool_.Prepare();
+  }
+}
+
+Log::Log(std::unique_ptr<State> state) : state_(std::move(state)) {}
+Log::~Log() = default;
+
+Result<std::unique_ptr<Log>> Log::Create(LogSetup setup) {
+  auto state = std::make_unique<State>(std::move(setup));
+  FIRN_TRY(state->Begin());
+  return std::unique_ptr<Log>(new Log(std::move(state)));
+}
+
+Result<void> Log::Append(SequenceNumber first, std::span<const std::string_view> parts) {
+  return state_->Append(state_->content(), first, parts);
+}
+
+Result<WalNumber> Log::StartSegment() {
+  FIRN_TRY(state_->StartSegment(0));
+  return state_->current_segment();
+}
+
+Result<void> Log::Sync() { return state_->Sync(); }
+Result<void> Log::MarkSynced() { return state_->MarkSynced(); }
+Result<void> Log::Release(WalNumber min_live) { return state_->Release(min_live); }
+void Log::Prepare() { state_->Prepare(); }
+void Log::ReleaseSpareSegments() { state_->ReleaseSpareSegments(); }
+std::uint64_t Log::end_position() const { return state_->end_position(); }
+std::uint64_t Log::synced_position() const { return state_->synced_position(); }
+WalNumber Log::current_segment() const { return state_->current_segment(); }
+LogPlace Log::last_place() const { return state_->last_place(); }
+LogCounters Log::counters() const { return state_->counters(); }
+
+}  // namespace firn

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "wal/operations.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "db/format/operand.h"
+
+namespace firn {
+namespace {
+
+Error Damaged(const std::string& reason) {
+  return {ErrorCode::kCorruption, std::string("operation: ").append(reason)};
+}
+
+Error UnknownKind(std::uint8_t kind) {
+  std::string_view name = "unknown";
+  switch (static_cast<Kind>(kind)) {
+    case Kind::kReservedBlobReference: name = "blob reference"; break;
+    case Kind::kPut:
+    case Kind::kDelete:
+    case Kind::kRangeDelete:
+    case Kind::kMerge:
+    case Kind::kPutWithExpiry:
+    case Kind::kMergeWithTimes: break;
+  }
+  return {ErrorCode::kUnsupported, std::string("operation: kind ")
+                                       .append(std::to_string(kind))
+                                       .append(" (")
+                                       .append(name)
+                                       .append(") needs a newer version")};
+}
+
+void EncodeHead(std::string& out, Kind kind, std::string_view key) {
+  out.push_back(static_cast<char>(kind));
+  PutVarint(out, key.size());
+}
+
+// The same batch with what `replace(operation, out)` appends; false: the operation as it is.
+template <typename Replace>
+std::string WithValues(std::string_view operations, Replace&& replace) {
+  std::string replaced;
+  replaced.reserve(operations.size() + operations.size() / 2);
+  while (!operations.empty()) {
+    const std::string_view before = operations;
+    const Result<BatchOperation> operation = DecodeOperation(operations);
+    FIRN_CHECK(operation.has_value());
+    if (!replace(*operation, replaced)) {
+      replaced.append(before.substr(0, before.size() - operations.size()));
+    }
+  }
+  return replaced;
+}
+
+Result<BatchOperation> DecodeRangeDelete(Decoder& decoder, std::string_view& rest) {
+  const std::uint64_t lower_bytes = decoder.Varint();
+  const std::uint64_t upper_bytes = decoder.Varint();
+  if (decoder.ok() && (lower_bytes > kKeyBytesMax || upper_bytes > kKeyBytesMax + 1)) {
+    return Damaged("range between keys of " + std::to_string(lower_bytes) + " and " +
+                   std::to_string(upper_bytes) + " bytes");
+  }
+  const BatchOperation operation = {
+      .kind = Kind::kRangeDelete,
+      .key = decoder.Bytes(lower_bytes),
+      .value = decoder.Bytes(upper_bytes - std::min<std::uint64_t>(upper_bytes, 1)),
+      .reaches_end = upper_bytes == 0};
+  if (!decoder.ok()) {
+    return Damaged("ends after " + std::to_string(rest.size()) + " bytes");
+  }
+  rest = decoder.rest();
+  return operation;
+}
+
+}  // namespace
+
+void EncodePut(std::string& out, std::string_view key, std::string_view value, Kind kind) {
+  EncodeHead(out, kind == Kind::kMerge && HasTimes(value) ? Kind::kMergeWithTimes : kind, key);
+  PutVarint(out, value.size());
+  out.append(key).append(value);
+}
+
+std::string WithWritingTimes(std::string_view operations, UnixTime now) {
+  return WithValues(operations, [now](const BatchOperation& operation, std::string& out) {
+    if (operation.kind != Kind::kMerge) {
+      return false;
+    }
+    EncodePut(out, operation.key, WithWritingTime(operation.value, now), Kind::kMerge);
+    return true;
+  });
+}
+
+std::string WithLifetimes(std::string_view operations, UnixTime now,
+                          std::chrono::milliseconds lifetime) {
+  return WithValues(operations, [&](const BatchOperation& operation, std::string& out) {
+    if (operation.kind == Kind::kMerge) {
+      EncodePut(out, operation.key, WithLifetime(operation.value, lifetime), Kind::kMerge);
+      return true;
+    }
+    const bool expires = operation.kind == Kind::kPutWithExpiry;
+    if (expires || operation.kind == Kind::kPut) {
+      const std::string_view value = expires ? WithoutExpiry(operation.value) : operation.value;
+      EncodePut(out, operation.key, WithExpiry(EndAfter(now, lifetime), value),
+                Kind::kPutWithExpiry);
+      return true;
+    }
+    return false;
+  });
+}
+
+void EncodeDelete(std::string& out, std::string_view key) {
+  EncodeHead(out, Kind::kDelete, key);
+  out.append(key);
+}
+
+// The length of the upper bound is one more than it is, so that 0 can say that there is none.
+void EncodeRangeDelete(std::string& out, std::string_view lower,
+                       const std::optional<std::string_view>& upper) {
+  EncodeHead(out, Kind::kRangeDelete, lower);
+  PutVarint(out, upper ? upper->size() + 1 : 0);
+  out.append(lower).append(upper.value_or(""));
+}
+
+Result<BatchOperation> DecodeOperation(std::string_view& rest) {
+  Decoder decoder(rest);
+  auto kind = decoder.Little<std::uint8_t>();
+  if (kind == static_cast<std::uint8_t>(Kind::kRangeDelete)) {
+    return DecodeRangeDelete(decoder, rest);
+  }
+  std::size_t value_bytes_max = kValueBytesMax;
+  if (kind == static_cast<std::uint8_t>(Kind::kMergeWithTimes)) {
+    kind = static_cast<std::uint8_t>(Kind::kMerge);
+    value_bytes_max = kStoredValueBytesMax;
+  }
+  if (!IsOfEntries(static_cast<Kind>(kind))) {
+    return UnknownKind(kind);
+  }
+  const bool has_value = static_cast<Kind>(kind) != Kind::kDelete;
+  const std::uint64_t key_bytes = decoder.Varint();
+  const std::uint64_t value_bytes = has_value ? decoder.Varint() : 0;
+  if (decoder.ok() && key_bytes > kKeyBytesMax) {
+    return Damaged("key of " + std::to_string(key_bytes) + " bytes");
+  }
+  if (decoder.ok() && value_bytes > value_bytes_max) {
+    return Damaged("value of " + std::to_string(value_bytes) + " bytes");
+  }
+  const BatchOperation operation = {.kind = static_cast<Kind>(kind),
+                                    .key = decoder.Bytes(key_bytes),
+                                    .value = decoder.Bytes(value_bytes)};
+  if (!decoder.ok()) {
+    return Damaged("ends after " + std::to_string(rest.size()) + " bytes");
+  }
+  rest = decoder.rest();
+  return operation;
+}
+
+}  // namespace firn
