@@ -79,9 +79,9 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
         std::max({*edit.last_sequence, meta.properties.largest_sequence, meta.clean_up_to});
   }
   FIRN_TRY(files->SyncDirectory(directory));
-  const auto catalog = Catalog::Fresh(
+  const auto versions = VersionSet::Fresh(
       files, directory, std::make_shared<TableDirectory>(files, directory, memory_->cache()));
-  return catalog->StartManifestFrom(edit);
+  return versions->StartManifestFrom(edit);
 }
 
 Result<std::uint64_t> Engine::Verify() const {

@@ -15,7 +15,7 @@
 #include "db/compaction/retention.h"
 #include "db/format/codecs.h"
 #include "db/format/merge_registry.h"
-#include "db/version/catalog.h"
+#include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
@@ -26,8 +26,8 @@ namespace firn {
 struct Environment {
   std::shared_ptr<FileSystem> files;
   std::shared_ptr<Scheduler> scheduler;
-  std::uint64_t seed = 0;                                      // Of everything random: table ids.
-  std::uint64_t manifest_bytes_max = Catalog::kRollOverBytes;  // See there; tests make it small.
+  std::uint64_t seed = 0;  // Of everything random: table ids.
+  std::uint64_t manifest_bytes_max = VersionSet::kRollOverBytes;  // See there; tests make it small.
   // What is kept of the past, by the state of the replica whose store it is. Asked when it is
   // opened, before any merge, and for each state that comes to tables: `since` and what is
   // forgotten never go back, nor does the prefix change. Null: nothing is kept.

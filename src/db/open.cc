@@ -47,7 +47,7 @@ class Opener {
   }
 
   std::shared_ptr<Engine> MakeClosed() {
-    catalog_ = Catalog::Fresh(setup_.environment.files, setup_.directory, tables_);
+    versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
     active_ = std::make_shared<Memtable>();
     return MakeEngine();
   }
@@ -56,7 +56,7 @@ class Opener {
   Result<std::shared_ptr<Engine>> Open() {
     FIRN_TRY_ASSIGN(lock_, LockDirectory(files(), setup_.directory, setup_.options));
     FIRN_TRY_ASSIGN(listing_, ListDirectory(files(), setup_.directory));
-    FIRN_TRY(RecoverCatalog());
+    FIRN_TRY(RecoverVersionSet());
     if (!setup_.options.read_only) {
       FIRN_TRY(CompareTables());
     }
@@ -64,11 +64,11 @@ class Opener {
     if (setup_.options.read_only) {
       return StartEngine();
     }
-    const bool skips = ChangeRetention().count() > 0 && !is_new_ && !catalog_->clean_end();
+    const bool skips = ChangeRetention().count() > 0 && !is_new_ && !versions_->clean_end();
     if (skips) {
       last_sequence_ = SkipLostSequences(*active_, last_sequence_, setup_.UnixNow());
     }
-    const std::chrono::seconds stored_retention = catalog_->change_retention();
+    const std::chrono::seconds stored_retention = versions_->change_retention();
     FIRN_TRY(StartManifest());
     FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, StartEngine());
     // A full disk must not prevent opening: deletes free space.
@@ -81,7 +81,7 @@ class Opener {
 
   // Changes in the log are retained as their writer asked, even if this opening does not ask.
   std::chrono::seconds ChangeRetention() const {
-    return std::max(setup_.options.keep_changes_for, catalog_->change_retention());
+    return std::max(setup_.options.keep_changes_for, versions_->change_retention());
   }
 
   // Flushes the rows of the change log that the next replay could not rebuild.
@@ -114,31 +114,31 @@ class Opener {
     return !super && super.error().code == ErrorCode::kCorruption;
   }
 
-  Result<void> RecoverCatalog() {
+  Result<void> RecoverVersionSet() {
     is_new_ = WasNeverMade();
-    FIRN_TRY(is_new_ ? CreateCatalog() : ReadCatalog());
-    catalog_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
+    FIRN_TRY(is_new_ ? CreateVersionSet() : ReadVersionSet());
+    versions_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
     return {};
   }
 
-  Result<void> ReadCatalog() {
+  Result<void> ReadVersionSet() {
     if (setup_.options.error_if_exists) {
       return Error{ErrorCode::kAlreadyExists, setup_.directory + ": there is a database"};
     }
-    FIRN_TRY_ASSIGN(catalog_,
-                    Catalog::Recover(setup_.environment.files, setup_.directory, tables_));
+    FIRN_TRY_ASSIGN(versions_,
+                    VersionSet::Recover(setup_.environment.files, setup_.directory, tables_));
     for (const TableName& table : listing_.tables) {
-      catalog_->NoteExisting(table.number);
+      versions_->NoteExisting(table.number);
     }
     for (ManifestNumber manifest : listing_.manifests) {
-      catalog_->NoteExisting(manifest);
+      versions_->NoteExisting(manifest);
     }
     return {};
   }
 
   // SUPER is durable before the first log or table is made, so that without it there was never any
   // data: a manifest alone is what a crash left of an earlier attempt.
-  Result<void> CreateCatalog() {
+  Result<void> CreateVersionSet() {
     if (listing_.has_repair_mark) {
       return Error{ErrorCode::kCorruption,
                    setup_.directory +
@@ -152,9 +152,9 @@ class Opener {
     if (!setup_.options.create_if_missing || setup_.options.read_only) {
       return Error{ErrorCode::kNotFound, setup_.directory + ": no database in it"};
     }
-    catalog_ = Catalog::Fresh(setup_.environment.files, setup_.directory, tables_);
+    versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
     for (ManifestNumber manifest : listing_.manifests) {
-      catalog_->NoteExisting(manifest);
+      versions_->NoteExisting(manifest);
     }
     return {};
   }
@@ -164,7 +164,7 @@ class Opener {
   Result<void> CompareTables() {
     std::vector<TableName> live;
     live.reserve(listing_.tables.size());
-    catalog_->version()->ForEachTable(
+    versions_->version()->ForEachTable(
         [&live](int, const TableMeta& table) { live.push_back(table.name); });
     std::ranges::sort(live);
     std::ranges::sort(listing_.tables);
@@ -180,9 +180,10 @@ class Opener {
   // Replay never flushes: full memtables are frozen and left to the background.
   Result<void> ReplayIntoMemtables() {
     BeginReplay();
-    Result<ReplayReport> replay = ReplayLog(
-        files(), setup_.directory, {.min_live = catalog_->min_wal(), .segments = listing_.segments},
-        [this](const LogRecord& record) { return Replay(record.first, record.payload); });
+    Result<ReplayReport> replay =
+        ReplayLog(files(), setup_.directory,
+                  {.min_live = versions_->min_wal(), .segments = listing_.segments},
+                  [this](const LogRecord& record) { return Replay(record.first, record.payload); });
     if (replay) {
       replay_ = *std::move(replay);
     } else if (setup_.options.read_only && (replay.error().code == ErrorCode::kCorruption ||
@@ -192,9 +193,9 @@ class Opener {
       return std::move(replay).error();
     }
     DrainReplayed();
-    FIRN_TRY(catalog_->RequireDurable(replay_.durable_manifest));
+    FIRN_TRY(versions_->RequireDurable(replay_.durable_manifest));
     FIRN_TRY(CheckCleanEnd());
-    first_new_segment_ = std::max(replay_.largest_segment, catalog_->min_wal()).Next();
+    first_new_segment_ = std::max(replay_.largest_segment, versions_->min_wal()).Next();
     const bool has_unflushed = !active_->empty() || !frozen_.empty();
     if (has_unflushed && !setup_.options.wal && !setup_.options.read_only) {
       return Error{ErrorCode::kInvalidArgument,
@@ -210,7 +211,7 @@ class Opener {
     frozen_.clear();
     active_ = memory_->NewMemtable();
     insertions_.emplace(*active_);
-    last_sequence_ = catalog_->last_sequence();
+    last_sequence_ = versions_->last_sequence();
   }
 
   // A state that the database was in: what came after the damage is newer, but not all of it is
@@ -237,9 +238,9 @@ class Opener {
     FIRN_TRY_ASSIGN(
         const SalvagedLog log,
         SalvageLog(originals, setup_.directory,
-                   {.min_live = catalog_->min_wal(), .in_tables = last_sequence_}, receiver));
+                   {.min_live = versions_->min_wal(), .in_tables = last_sequence_}, receiver));
     replay_.durable_manifest = log.durable_manifest;
-    const std::optional<CleanEnd>& end = catalog_->clean_end();
+    const std::optional<CleanEnd>& end = versions_->clean_end();
     const bool has_all = end && end->last_sequence == last_sequence_;
     if (!log.gaps.empty() && !has_all) {
       not_shown->error = {ErrorCode::kCorruption,
@@ -252,7 +253,7 @@ class Opener {
   // Closing noted what the log held: a copy may lack its newest segment, of which nothing else
   // tells.
   Result<void> CheckCleanEnd() {
-    const std::optional<CleanEnd>& end = catalog_->clean_end();
+    const std::optional<CleanEnd>& end = versions_->clean_end();
     if (!end || end->last_sequence <= last_sequence_ || not_shown_ != nullptr) {
       return {};
     }
@@ -331,20 +332,20 @@ class Opener {
       VersionEdit edit;
       edit.min_wal = first_new_segment_;
       edit.last_sequence = last_sequence_;  // Also of writes that have changed nothing.
-      return catalog_->StartManifestFrom(edit);
+      return versions_->StartManifestFrom(edit);
     }
     if (segments >= kSegmentsMax && !active_->empty()) {
       Freeze();
       frozen_.front().next_wal = first_new_segment_;
     }
-    return catalog_->StartManifest();
+    return versions_->StartManifest();
   }
 
   // Checkpoints and backups of release 3a37f27 may record a last sequence below the range
   // tombstones that their tables have applied. Returns whether this is one.
   bool SkipAppliedRangeDeletes() {
     const SequenceNumber recorded = last_sequence_;
-    catalog_->version()->ForEachTable([this](int, const TableMeta& table) {
+    versions_->version()->ForEachTable([this](int, const TableMeta& table) {
       last_sequence_ = std::max(last_sequence_, table.clean_up_to);
     });
     return last_sequence_ > recorded;
@@ -352,7 +353,7 @@ class Opener {
 
   std::vector<WalNumber> NeededSegments() const {
     std::vector<WalNumber> needed = replay_.segments;
-    std::erase_if(needed, [this](WalNumber segment) { return segment < catalog_->min_wal(); });
+    std::erase_if(needed, [this](WalNumber segment) { return segment < versions_->min_wal(); });
     return needed;
   }
 
@@ -362,7 +363,7 @@ class Opener {
     memory_->NoteFrozen(active_);
     frozen_.insert(frozen_.begin(), {.memtable = std::exchange(active_, memory_->NewMemtable()),
                                      .ticket = next_ticket_++,
-                                     .next_wal = catalog_->min_wal(),
+                                     .next_wal = versions_->min_wal(),
                                      .last_sequence = last_sequence_,
                                      .applied = {}});
   }
@@ -371,19 +372,19 @@ class Opener {
     auto view = std::make_shared<View>();
     view->active = active_;
     view->frozen_newest_first = std::move(frozen_);
-    view->version = catalog_->version();
+    view->version = versions_->version();
     view->oldest_readable = last_sequence_;
     view->not_shown = std::move(not_shown_);
     return {new Engine(setup_, std::move(memory_),
                        {.tables = std::move(tables_),
-                        .catalog = std::move(catalog_),
+                        .versions = std::move(versions_),
                         .view = std::move(view),
                         .lock = std::move(lock_)}),
             Engine::Ending()};
   }
 
   Result<std::shared_ptr<Engine>> StartEngine() {
-    const AppliedPoint applied = catalog_->version()->applied();
+    const AppliedPoint applied = versions_->version()->applied();
     LogSetup log = SetupOfLog();
     const std::vector<std::string> orphans = Orphans();
     const std::shared_ptr<Engine> engine = MakeEngine();
@@ -435,14 +436,14 @@ class Opener {
     for (const TableName& table : orphans_) {
       paths.push_back(tables_->PathOf(table));
     }
-    const ManifestNumber current = catalog_->durable_position().manifest;
+    const ManifestNumber current = versions_->durable_position().manifest;
     for (ManifestNumber manifest : listing_.manifests) {
       if (manifest != current) {
         paths.push_back(JoinPath(setup_.directory, ManifestFileName(manifest)));
       }
     }
     for (WalNumber segment : listing_.segments) {
-      if (segment < catalog_->min_wal()) {
+      if (segment < versions_->min_wal()) {
         paths.push_back(JoinPath(setup_.directory, WalFileName(segment)));
       }
     }
@@ -452,7 +453,7 @@ class Opener {
   EngineSetup setup_;
   std::unique_ptr<MemoryBudget> memory_;
   std::shared_ptr<TableDirectory> tables_;
-  std::unique_ptr<Catalog> catalog_;
+  std::unique_ptr<VersionSet> versions_;
   std::shared_ptr<const FileLock> lock_;
   DirectoryListing listing_;
   bool is_new_ = false;

@@ -5,7 +5,7 @@
 
 #include "base/hash.h"
 #include "base/propagate.h"
-#include "db/version/catalog.h"
+#include "db/version/version_set.h"
 #include "sstable/block_cache.h"
 
 namespace firn {
@@ -88,8 +88,8 @@ Result<void> RepairOutput::Verify(const TableMeta& meta) const {
 
 Result<void> RepairOutput::Finish(const VersionEdit& edit) {
   FIRN_TRY(files_->SyncDirectory(directory_));
-  const auto catalog = Catalog::Fresh(files_, directory_, tables_);
-  FIRN_TRY(catalog->StartManifestFrom(edit));
+  const auto versions = VersionSet::Fresh(files_, directory_, tables_);
+  FIRN_TRY(versions->StartManifestFrom(edit));
   finished_ = true;
   static_cast<void>(files_->Delete(MarkPath()));  // With a SUPER beside it nobody reads it.
   return files_->SyncDirectory(directory_);

@@ -69,7 +69,7 @@ Tree::Tree(const EngineSetup& setup, Start start, Health& health,
            std::function<void(const TreeChange&)> after_install)
     : setup_(setup),
       tables_(std::move(start.tables)),
-      catalog_(std::move(start.catalog)),
+      versions_(std::move(start.versions)),
       view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)),
       health_(health),
       after_install_(std::move(after_install)) {}
@@ -93,11 +93,11 @@ Result<bool> Tree::Install(const TreeChange& change) {
     setup_.scheduler().Wait(mutex_, free_, [this]() FIRN_REQUIRES(mutex_) { return !installing_; });
     installing_ = true;
   }
-  const std::shared_ptr<const Version> before = catalog_->version();
+  const std::shared_ptr<const Version> before = versions_->version();
   const VersionEdit edit = WithoutWhatIsGone(change.edit, *before);
   Result<bool> installed = true;
-  if (Result<void> logged = catalog_->Log(edit); logged) {
-    HandOver(std::move(opened), *catalog_->version());
+  if (Result<void> logged = versions_->Log(edit); logged) {
+    HandOver(std::move(opened), *versions_->version());
     installed = Show(change, edit, *before);
   } else {
     installed = logged.error();
@@ -116,7 +116,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
 Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const Version& before) {
   const auto show = [&] {
     view_->Change([&](View& view) {
-      view.version = catalog_->version();
+      view.version = versions_->version();
       if (change.show_if) {  // A bulk load fills ranges that later scans may have found empty.
         view.empty_ranges = std::make_shared<EmptyRanges>();
       }
@@ -131,7 +131,7 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
     for (const VersionEdit::Added& added : edit.added) {
       reverse.removed.push_back({.level = added.level, .table = added.table.name});
     }
-    if (Result<void> logged = catalog_->Log(reverse); !logged) {
+    if (Result<void> logged = versions_->Log(reverse); !logged) {
       health_.Stop(logged.error());  // The next change would show it.
       return std::move(logged).error();
     }
@@ -142,7 +142,7 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
   }
   MarkRemoved(before, edit);
   if (setup_.environment.after_change) {
-    setup_.environment.after_change(*catalog_->version(), edit);
+    setup_.environment.after_change(*versions_->version(), edit);
   }
   after_install_(change);
   return true;
@@ -191,7 +191,7 @@ void Tree::DeleteRemoved() {
 TableOutput::Setup Tree::output_setup() const {
   return {.files = setup_.files(),
           .tables = *tables_,
-          .catalog = *catalog_,
+          .versions = *versions_,
           .options = setup_.options,
           .codecs = setup_.codecs.get(),
           .seed = setup_.environment.seed,

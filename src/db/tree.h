@@ -13,8 +13,8 @@
 #include "db/backoff.h"
 #include "db/engine_setup.h"
 #include "db/health.h"
-#include "db/version/catalog.h"
 #include "db/version/table_output.h"
+#include "db/version/version_set.h"
 #include "db/view.h"
 #include "firn/result.h"
 
@@ -37,7 +37,7 @@ class Tree {
   // What opening has made of the directory.
   struct Start {
     std::shared_ptr<TableDirectory> tables;
-    std::unique_ptr<Catalog> catalog;
+    std::unique_ptr<VersionSet> versions;
     std::shared_ptr<const View> view;
     std::shared_ptr<const FileLock> lock;
   };
@@ -76,9 +76,9 @@ class Tree {
   }
 
   // Which manifest edits are durable.
-  ManifestPosition durable_position() const { return catalog_->durable_position(); }
+  ManifestPosition durable_position() const { return versions_->durable_position(); }
   // Notes what the log holds, now that it is synced and closed. No change comes after it.
-  Result<void> NoteCleanEnd(const CleanEnd& end) { return catalog_->NoteCleanEnd(end); }
+  Result<void> NoteCleanEnd(const CleanEnd& end) { return versions_->NoteCleanEnd(end); }
   // The directory may be opened again once the last reader is gone.
   void Unlock();
 
@@ -90,7 +90,7 @@ class Tree {
 
   const EngineSetup& setup_;
   const std::shared_ptr<TableDirectory> tables_;
-  const std::unique_ptr<Catalog> catalog_;
+  const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
   Health& health_;
   const std::function<void(const TreeChange&)> after_install_;

@@ -33,7 +33,7 @@ class RecoveryTest : public testing::Test {
     return {.environment = {.files = files_,
                             .scheduler = std::make_shared<SteppedScheduler>(1),
                             .seed = 1,
-                            .manifest_bytes_max = Catalog::kRollOverBytes},
+                            .manifest_bytes_max = VersionSet::kRollOverBytes},
             .directory = directory,
             .engine = SmallOptions()};
   }

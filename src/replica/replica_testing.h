@@ -159,7 +159,7 @@ class TestReplica {
     return {.environment = {.files = files_,
                             .scheduler = scheduler_,
                             .seed = setup_.seed,
-                            .manifest_bytes_max = Catalog::kRollOverBytes},
+                            .manifest_bytes_max = VersionSet::kRollOverBytes},
             .directory = kNodeDirectory,
             .engine = SmallOptions(),
             .log_segment_bytes = 64 << 10,

@@ -51,7 +51,7 @@ class RestorationTest : public testing::Test {
     return {.environment = {.files = std::move(files),
                             .scheduler = std::make_shared<SteppedScheduler>(1),
                             .seed = 1,
-                            .manifest_bytes_max = Catalog::kRollOverBytes},
+                            .manifest_bytes_max = VersionSet::kRollOverBytes},
             .directory = kNew,
             .engine = SmallOptions()};
   }

@@ -171,7 +171,7 @@ class TestEngine {
   }
 
   std::uint64_t seed_;
-  std::uint64_t manifest_bytes_max_ = Catalog::kRollOverBytes;
+  std::uint64_t manifest_bytes_max_ = VersionSet::kRollOverBytes;
   std::function<Result<Retention>(const AppliedPoint&)> retention_;
   std::shared_ptr<MemoryFileSystem> memory_;
   std::shared_ptr<FaultyFileSystem> files_;

@@ -49,7 +49,7 @@ TEST(VersionOrder, VerifyNamesWhatLiesInTheWrongOrder) {
     edit.last_sequence = added.table.properties.largest_sequence;
   }
   const auto cache = std::make_shared<BlockCache>(std::size_t{1} << 20);
-  Catalog::Fresh(files, kWrong, std::make_shared<TableDirectory>(files, kWrong, cache))
+  VersionSet::Fresh(files, kWrong, std::make_shared<TableDirectory>(files, kWrong, cache))
       ->StartManifestFrom(edit)
       .value();
   const auto wrong =

@@ -40,7 +40,7 @@ class JobTest : public testing::Test {
     options_.table_bytes = 16 << 10;
     options_.block_bytes = 1 << 10;
     options_.compression = Compression::kNone;
-    catalog_->StartManifest().value();
+    versions_->StartManifest().value();
   }
 
   // A table of level 0 with newer versions of these keys.
@@ -62,8 +62,8 @@ class JobTest : public testing::Test {
   }
 
   Result<void> Install(const VersionEdit& edit) {
-    const std::shared_ptr<const Version> before = catalog_->version();
-    FIRN_TRY(catalog_->Log(edit));
+    const std::shared_ptr<const Version> before = versions_->version();
+    FIRN_TRY(versions_->Log(edit));
     for (const VersionEdit::Removed& removed : edit.removed) {
       for (const auto& table : before->tables(removed.level)) {
         if (table->meta().name == removed.table) {
@@ -77,12 +77,12 @@ class JobTest : public testing::Test {
   // Parts from `failing` on cannot be put into effect.
   Result<void> MergeLevel0(int failing = INT_MAX) { return MergeInParts(0, failing); }
   Result<void> MergeInParts(int level, int failing = INT_MAX) {
-    std::optional<CompactionPlan> plan = PlanLevel(*catalog_->version(), level);
+    std::optional<CompactionPlan> plan = PlanLevel(*versions_->version(), level);
     plan->in_parts = true;
     parts_ = 0;
     CompactionSetup setup{.output = setup_,
                           .directory = "/",
-                          .version = catalog_->version(),
+                          .version = versions_->version(),
                           .readers = {.sequences = {{last_sequence_}}, .retention = {}},
                           .read_memory_bytes = 1 << 20,
                           .pause = [](std::uint64_t) { return Result<void>(); },
@@ -106,10 +106,10 @@ class JobTest : public testing::Test {
   void Check() {
     tables_->DeleteNoted().value();
     files_max_ = std::max(files_max_, TableFiles());
-    ASSERT_TRUE(catalog_->version()->CheckInvariants());
+    ASSERT_TRUE(versions_->version()->CheckInvariants());
     std::map<std::string, std::uint64_t> found;
     for (int level = 0; level < kLevelCount; ++level) {
-      for (const auto& file : catalog_->version()->tables(level)) {
+      for (const auto& file : versions_->version()->tables(level)) {
         for (Table::Scan scan(file->Open().value()); scan.valid(); scan.Next()) {
           const Entry& entry = scan.entry();
           found.try_emplace(std::string(entry.key),
@@ -129,7 +129,7 @@ class JobTest : public testing::Test {
   }
   std::uint64_t EntriesOfLevel1() const {
     std::uint64_t entries = 0;
-    for (const auto& table : catalog_->version()->tables(1)) {
+    for (const auto& table : versions_->version()->tables(1)) {
       entries += table->meta().properties.entry_count;
     }
     return entries;
@@ -138,10 +138,10 @@ class JobTest : public testing::Test {
   const std::shared_ptr<MemoryFileSystem> files_ = std::make_shared<MemoryFileSystem>();
   const std::shared_ptr<TableDirectory> tables_ =
       std::make_shared<TableDirectory>(files_, "/", std::make_shared<BlockCache>(1 << 20));
-  const std::unique_ptr<Catalog> catalog_ = Catalog::Fresh(files_, "/", tables_);
+  const std::unique_ptr<VersionSet> versions_ = VersionSet::Fresh(files_, "/", tables_);
   Options options_;
   const TableOutput::Setup setup_{
-      .files = *files_, .tables = *tables_, .catalog = *catalog_, .options = options_};
+      .files = *files_, .tables = *tables_, .versions = *versions_, .options = options_};
   std::map<std::string, std::uint64_t> newest_;  // Sequences, 0 for what was deleted.
   std::uint64_t last_sequence_ = 0;
   int parts_ = 0;
@@ -152,13 +152,13 @@ TEST_F(JobTest, WithoutALevelOneNothingIsReplaced) {
   Flush({});
   MergeLevel0().value();
   EXPECT_EQ(parts_, 0);
-  EXPECT_GE(catalog_->version()->tables(1).size(), 14u);
+  EXPECT_GE(versions_->version()->tables(1).size(), 14u);
 }
 
 TEST_F(JobTest, LevelOneIsReplacedPartByPartAndItsFilesGo) {
   Flush({});
   MergeLevel0().value();
-  const std::size_t before = catalog_->version()->tables(1).size();
+  const std::size_t before = versions_->version()->tables(1).size();
   Flush({.step = 2});
   Flush({.first = 1, .step = 4});
   files_max_ = 0;
@@ -189,11 +189,11 @@ TEST_F(JobTest, WhatAFailedMergeHasDoneStaysAndTheNextOneEndsIt) {
   EXPECT_EQ(failed.error().code, ErrorCode::kNoSpace);
   EXPECT_EQ(parts_, 3);
   Check();
-  EXPECT_EQ(catalog_->version()->level0_newest_first().size(), 2u);
+  EXPECT_EQ(versions_->version()->level0_newest_first().size(), 2u);
 
   Flush({.first = 5, .end = 3900, .step = 7});
   MergeLevel0().value();
-  EXPECT_TRUE(catalog_->version()->level0_newest_first().empty());
+  EXPECT_TRUE(versions_->version()->level0_newest_first().empty());
   const auto live = std::ranges::count_if(newest_, [](const auto& key) { return key.second != 0; });
   EXPECT_EQ(EntriesOfLevel1(), static_cast<std::uint64_t>(live));
 }
@@ -222,18 +222,18 @@ TEST_F(JobTest, DeeperLevelsAreReplacedPartByPartToo) {
   Flush({.step = 3});
   Flush({.first = 700, .end = 6200, .step = 2, .kind = Kind::kDelete});
   MergeLevel0().value();
-  const std::size_t before = catalog_->version()->tables(2).size();
+  const std::size_t before = versions_->version()->tables(2).size();
   const Result<void> failed = MergeInParts(1, 3);
   ASSERT_FALSE(failed);
   Check();
-  EXPECT_FALSE(catalog_->version()->tables(1).empty());
+  EXPECT_FALSE(versions_->version()->tables(1).empty());
 
   Flush({.first = 5, .end = 3900, .step = 7});
   MergeLevel0().value();
   files_max_ = 0;
-  const std::size_t upper = catalog_->version()->tables(1).size();
+  const std::size_t upper = versions_->version()->tables(1).size();
   MergeInParts(1).value();
-  EXPECT_TRUE(catalog_->version()->tables(1).empty());
+  EXPECT_TRUE(versions_->version()->tables(1).empty());
   EXPECT_LE(files_max_, upper + before + 5);
 }
 

@@ -322,7 +322,7 @@ class Salvage {
 
   // A table of the blocks of `stretch` as they are, with damaged ones marked as such.
   Result<void> WriteLost(const Stretch& stretch) {
-    const TableName name{.birth_level = level_, .number = setup_.output.catalog.NewTableNumber()};
+    const TableName name{.birth_level = level_, .number = setup_.output.versions.NewTableNumber()};
     const std::string path = setup_.output.tables.PathOf(name);
     const std::uint64_t id = Mix64(setup_.output.seed, name.number.value);
     FIRN_TRY_ASSIGN(auto created, setup_.output.files.CreateAppendable(path));

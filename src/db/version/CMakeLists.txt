@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(version
-  SOURCES catalog.cc manifest.cc superblock.cc table_file.cc table_meta.cc version.cc
+  SOURCES version_set.cc manifest.cc superblock.cc table_file.cc table_meta.cc version.cc
           table_output.cc version_edit.cc
   USES format sstable wal env base)
 if(FIRN_TESTS)

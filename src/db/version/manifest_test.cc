@@ -10,7 +10,7 @@
 
 #include "base/printable.h"
 #include "base/random.h"
-#include "db/version/catalog.h"
+#include "db/version/version_set.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"
 #include "golden/golden.h"
@@ -44,11 +44,11 @@ std::shared_ptr<TableDirectory> Tables(const std::shared_ptr<FileSystem>& files)
 std::shared_ptr<MemoryFileSystem> Logged(int edits) {
   auto files = std::make_shared<MemoryFileSystem>();
   EXPECT_TRUE(files->CreateDirectory("/db"));
-  auto catalog = Catalog::Fresh(files, "/db", Tables(files));
-  EXPECT_TRUE(catalog->StartManifest());
+  auto versions = VersionSet::Fresh(files, "/db", Tables(files));
+  EXPECT_TRUE(versions->StartManifest());
   for (int i = 1; i <= edits; ++i) {
-    catalog->NoteExisting(TableNumber{static_cast<std::uint64_t>(i)});
-    EXPECT_TRUE(catalog->Log(EditFor(static_cast<std::uint64_t>(i))));
+    versions->NoteExisting(TableNumber{static_cast<std::uint64_t>(i)});
+    EXPECT_TRUE(versions->Log(EditFor(static_cast<std::uint64_t>(i))));
   }
   return files;
 }
@@ -93,30 +93,30 @@ TEST(VersionEdit, AnyPrefixOfAnEditIsRefusedOrAWholeFieldShorter) {
   EXPECT_EQ(DecodeVersionEdit("\x63").error().code, ErrorCode::kUnsupported);
 }
 
-TEST(Catalog, RecoversWhatWasLogged) {
+TEST(VersionSet, RecoversWhatWasLogged) {
   const auto files = Logged(5);
-  const auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-  EXPECT_EQ(catalog->version()->table_count(), 5u);
-  EXPECT_EQ(catalog->last_sequence(), SequenceNumber{50});
-  EXPECT_EQ(catalog->min_wal(), WalNumber{5});
-  EXPECT_EQ(catalog->version()->applied().index, 35u);
-  EXPECT_EQ(catalog->NewTableNumber(), TableNumber{6});
+  const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+  EXPECT_EQ(versions->version()->table_count(), 5u);
+  EXPECT_EQ(versions->last_sequence(), SequenceNumber{50});
+  EXPECT_EQ(versions->min_wal(), WalNumber{5});
+  EXPECT_EQ(versions->version()->applied().index, 35u);
+  EXPECT_EQ(versions->NewTableNumber(), TableNumber{6});
 }
 
-TEST(Catalog, KnowsWhenTheLogSawAnEditThatItLacks) {
+TEST(VersionSet, KnowsWhenTheLogSawAnEditThatItLacks) {
   const auto files = Logged(2);
-  const auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-  EXPECT_TRUE(catalog->RequireDurable({.manifest = {1}, .edit = 3}));
-  EXPECT_EQ(catalog->RequireDurable({.manifest = {1}, .edit = 4}).error().context,
+  const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+  EXPECT_TRUE(versions->RequireDurable({.manifest = {1}, .edit = 3}));
+  EXPECT_EQ(versions->RequireDurable({.manifest = {1}, .edit = 4}).error().context,
             "MANIFEST-000001: ends after 3 edits, but the log was written after edit 4 of "
             "MANIFEST-000001");
 }
 
 // Every byte of both files: a recovered state is the right one, or the damage is named.
-TEST(Catalog, EveryFlippedByteIsFoundOrHarmless) {
+TEST(VersionSet, EveryFlippedByteIsFoundOrHarmless) {
   const auto reference = Logged(4);
   const std::string want =
-      Describe(*Catalog::Recover(reference, "/db", Tables(reference)).value()->version());
+      Describe(*VersionSet::Recover(reference, "/db", Tables(reference)).value()->version());
   int refused = 0;
   for (const char* name : {"SUPER", "MANIFEST-000001"}) {
     const std::string path = JoinPath("/db", name);
@@ -125,13 +125,13 @@ TEST(Catalog, EveryFlippedByteIsFoundOrHarmless) {
       std::string damaged = original;
       damaged[at] = static_cast<char>(damaged[at] ^ (1 << (at % 8)));
       Replace(*reference, path, damaged);
-      const auto catalog = Catalog::Recover(reference, "/db", Tables(reference));
-      if (catalog) {
-        ASSERT_EQ(Describe(*(*catalog)->version()), want) << path << " @" << at;
+      const auto versions = VersionSet::Recover(reference, "/db", Tables(reference));
+      if (versions) {
+        ASSERT_EQ(Describe(*(*versions)->version()), want) << path << " @" << at;
       } else {
         ++refused;
-        ASSERT_NE(catalog.error().context.find(name), std::string::npos)
-            << catalog.error().Describe();
+        ASSERT_NE(versions.error().context.find(name), std::string::npos)
+            << versions.error().Describe();
       }
     }
     Replace(*reference, path, original);
@@ -139,27 +139,27 @@ TEST(Catalog, EveryFlippedByteIsFoundOrHarmless) {
   EXPECT_GT(refused, 100);
 }
 
-TEST(Catalog, EveryCutOfTheManifestIsFound) {
+TEST(VersionSet, EveryCutOfTheManifestIsFound) {
   const auto files = Logged(4);
   const std::string path = "/db/MANIFEST-000001";
   const std::string original = Read(*files, path);
   for (std::size_t length = 0; length < original.size(); ++length) {
     Replace(*files, path, original.substr(0, length));
-    const auto catalog = Catalog::Recover(files, "/db", Tables(files));
-    ASSERT_FALSE(catalog.has_value()) << length;
-    ASSERT_EQ(catalog.error().code, ErrorCode::kCorruption);
+    const auto versions = VersionSet::Recover(files, "/db", Tables(files));
+    ASSERT_FALSE(versions.has_value()) << length;
+    ASSERT_EQ(versions.error().code, ErrorCode::kCorruption);
   }
 }
 
-TEST(Catalog, ATornTailBeyondTheDurableEditsIsLeftOut) {
+TEST(VersionSet, ATornTailBeyondTheDurableEditsIsLeftOut) {
   const auto files = Logged(4);
   const std::string path = "/db/MANIFEST-000001";
   const std::string original = Read(*files, path);
   Replace(*files, path, original + EncodeManifestFrame({1}, original.size(), "x").substr(0, 8));
-  EXPECT_EQ(Catalog::Recover(files, "/db", Tables(files)).value()->version()->table_count(), 4u);
+  EXPECT_EQ(VersionSet::Recover(files, "/db", Tables(files)).value()->version()->table_count(), 4u);
 }
 
-TEST(Catalog, SurvivesPowerLossAtEverySync) {
+TEST(VersionSet, SurvivesPowerLossAtEverySync) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     Random random(seed);
     auto memory = std::make_shared<MemoryFileSystem>();
@@ -168,22 +168,22 @@ TEST(Catalog, SurvivesPowerLossAtEverySync) {
     std::uint64_t acknowledged = 0;
     auto check = [&] {
       auto clone = memory->CloneAfterPowerLoss(random);
-      const auto catalog = Catalog::Recover(clone, "/db", Tables(clone));
-      if (!catalog) {
-        EXPECT_EQ(acknowledged, 0u) << catalog.error().Describe();
+      const auto versions = VersionSet::Recover(clone, "/db", Tables(clone));
+      if (!versions) {
+        EXPECT_EQ(acknowledged, 0u) << versions.error().Describe();
         return;
       }
-      const std::uint64_t tables = (*catalog)->version()->table_count();
+      const std::uint64_t tables = (*versions)->version()->table_count();
       EXPECT_TRUE(tables == acknowledged || tables == acknowledged + 1) << tables;
     };
     files->SetHook([&](const Operation&) { check(); });
-    auto catalog = Catalog::Fresh(files, "/db", Tables(files));
-    ASSERT_TRUE(catalog->StartManifest());
+    auto versions = VersionSet::Fresh(files, "/db", Tables(files));
+    ASSERT_TRUE(versions->StartManifest());
     for (std::uint64_t i = 1; i <= 10; ++i) {
       if (i % 4 == 0) {
-        ASSERT_TRUE(catalog->StartManifest());  // As a roll-over does.
+        ASSERT_TRUE(versions->StartManifest());  // As a roll-over does.
       }
-      ASSERT_TRUE(catalog->Log(EditFor(i)));
+      ASSERT_TRUE(versions->Log(EditFor(i)));
       acknowledged = i;
     }
   }
@@ -197,8 +197,8 @@ std::size_t ManifestsIn(FileSystem& files) {
 
 // Some file systems need room to write over what is there. With a manifest for each edit, the want
 // of it also meets the change from one manifest to the next.
-TEST(Catalog, GoesOnWhereThereIsNoRoomForSuper) {
-  for (const std::uint64_t roll_over_bytes : {std::uint64_t{1}, Catalog::kRollOverBytes}) {
+TEST(VersionSet, GoesOnWhereThereIsNoRoomForSuper) {
+  for (const std::uint64_t roll_over_bytes : {std::uint64_t{1}, VersionSet::kRollOverBytes}) {
     for (const bool half_done : {false, true}) {
       for (std::uint64_t nth = 1; nth <= 6; ++nth) {
         SCOPED_TRACE(std::to_string(nth) + (half_done ? " half done, " : ", ") +
@@ -206,9 +206,9 @@ TEST(Catalog, GoesOnWhereThereIsNoRoomForSuper) {
         auto memory = std::make_shared<MemoryFileSystem>();
         auto files = std::make_shared<FaultyFileSystem>(memory);
         ASSERT_TRUE(files->CreateDirectory("/db"));
-        auto catalog = Catalog::Fresh(files, "/db", Tables(files));
-        catalog->set_roll_over_bytes(roll_over_bytes);
-        ASSERT_TRUE(catalog->StartManifest());
+        auto versions = VersionSet::Fresh(files, "/db", Tables(files));
+        versions->set_roll_over_bytes(roll_over_bytes);
+        ASSERT_TRUE(versions->StartManifest());
         files->Plant({.kind = OperationKind::kWrite,
                       .name_part = "SUPER",
                       .nth = nth,
@@ -221,13 +221,13 @@ TEST(Catalog, GoesOnWhereThereIsNoRoomForSuper) {
           if (i == 7) {
             files->ClearFaults();
           }
-          const Result<void> result = catalog->Log(EditFor(i));
+          const Result<void> result = versions->Log(EditFor(i));
           ASSERT_TRUE(result || (i < 7 && result.error().code == ErrorCode::kNoSpace));
           logged += result ? 1 : 0;
           for (const auto& clone :
                {memory->CloneAfterKill(), memory->CloneAfterPowerLoss(random, 0),
                 memory->CloneAfterPowerLoss(random)}) {
-            const auto recovered = Catalog::Recover(clone, "/db", Tables(clone));
+            const auto recovered = VersionSet::Recover(clone, "/db", Tables(clone));
             ASSERT_TRUE(recovered.has_value()) << recovered.error().Describe();
             ASSERT_EQ((*recovered)->version()->table_count(), logged);
           }
@@ -240,55 +240,55 @@ TEST(Catalog, GoesOnWhereThereIsNoRoomForSuper) {
   }
 }
 
-TEST(Catalog, RememberedEndOfTheLogLastsUntilTheNextManifest) {
+TEST(VersionSet, RememberedEndOfTheLogLastsUntilTheNextManifest) {
   const auto files = Logged(2);
   const CleanEnd end{.segment = {7}, .last_sequence = {100}};
   {
-    auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-    EXPECT_EQ(catalog->clean_end(), std::nullopt);
-    ASSERT_TRUE(catalog->StartManifest());
-    ASSERT_TRUE(catalog->NoteCleanEnd(end));
+    auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+    EXPECT_EQ(versions->clean_end(), std::nullopt);
+    ASSERT_TRUE(versions->StartManifest());
+    ASSERT_TRUE(versions->NoteCleanEnd(end));
   }
-  auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-  EXPECT_EQ(catalog->clean_end(), end);
-  ASSERT_TRUE(catalog->StartManifest());
-  EXPECT_EQ(Catalog::Recover(files, "/db", Tables(files)).value()->clean_end(), std::nullopt);
+  auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+  EXPECT_EQ(versions->clean_end(), end);
+  ASSERT_TRUE(versions->StartManifest());
+  EXPECT_EQ(VersionSet::Recover(files, "/db", Tables(files)).value()->clean_end(), std::nullopt);
 }
 
-std::vector<std::string> EditsOf(FileSystem& files, const Catalog& catalog) {
+std::vector<std::string> EditsOf(FileSystem& files, const VersionSet& versions) {
   std::vector<std::string> encoded;
   for (const VersionEdit& edit :
-       ReadManifest(files, "/db", catalog.durable_position()).value().edits) {
+       ReadManifest(files, "/db", versions.durable_position()).value().edits) {
     encoded.push_back(Encode(edit));
   }
   return encoded;
 }
 
 // So that `firn levels` shows how the tree grew, whenever the database was opened since.
-TEST(Catalog, ShortHistoryGoesOnInTheNextManifest) {
+TEST(VersionSet, ShortHistoryGoesOnInTheNextManifest) {
   const auto files = Logged(3);
   std::vector<std::string> before;
   for (int openings = 0; openings < 3; ++openings) {
-    auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-    const std::vector<std::string> found = EditsOf(*files, *catalog);
+    auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+    const std::vector<std::string> found = EditsOf(*files, *versions);
     EXPECT_GE(found.size(), 4u);
     EXPECT_TRUE(std::ranges::equal(before, std::span(found).first(before.size())));
     before = found;
-    ASSERT_TRUE(catalog->StartManifest());
-    EXPECT_EQ(catalog->version()->table_count(), 3u);
+    ASSERT_TRUE(versions->StartManifest());
+    EXPECT_EQ(versions->version()->table_count(), 3u);
   }
   {
-    auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-    ASSERT_TRUE(catalog->StartManifest());
+    auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+    ASSERT_TRUE(versions->StartManifest());
     VersionEdit large;
     large.applied_index = 1;
     large.replica_state = std::string(std::size_t{300} << 10, 's');
-    ASSERT_TRUE(catalog->Log(large));
+    ASSERT_TRUE(versions->Log(large));
   }
-  auto catalog = Catalog::Recover(files, "/db", Tables(files)).value();
-  ASSERT_TRUE(catalog->StartManifest());
-  EXPECT_EQ(EditsOf(*files, *catalog).size(), 1u);
-  EXPECT_EQ(catalog->version()->table_count(), 3u);
+  auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
+  ASSERT_TRUE(versions->StartManifest());
+  EXPECT_EQ(EditsOf(*files, *versions).size(), 1u);
+  EXPECT_EQ(versions->version()->table_count(), 3u);
 }
 
 // Opening applies them all at once, thousands of them to thousands of tables.
@@ -325,7 +325,7 @@ TEST(VersionEdit, ManyTogetherDoWhatEachInTurnDoes) {
 
 // A terabyte has so many tables, and a manifest many edits before it is replaced. A version for
 // each edit would take longer than the test may.
-TEST(Catalog, TakesAllEditsInOneStep) {
+TEST(VersionSet, TakesAllEditsInOneStep) {
   constexpr std::uint64_t kTables = 16'000;
   constexpr std::uint64_t kFlushes = 150'000;
   VersionEdit everything;
@@ -347,9 +347,9 @@ TEST(Catalog, TakesAllEditsInOneStep) {
   }
   const auto files = Logged(0);
   Replace(*files, "/db/MANIFEST-000001", bytes);
-  const auto catalog = Catalog::Recover(files, "/db", Tables(files));
-  ASSERT_TRUE(catalog.has_value()) << catalog.error().Describe();
-  EXPECT_EQ((*catalog)->version()->table_count(), kTables + 1);
+  const auto versions = VersionSet::Recover(files, "/db", Tables(files));
+  ASSERT_TRUE(versions.has_value()) << versions.error().Describe();
+  EXPECT_EQ((*versions)->version()->table_count(), kTables + 1);
 }
 
 TEST(Super, FallsBackToTheOtherSlot) {

@@ -9,7 +9,7 @@
 namespace firn {
 
 Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries) {
-  name_ = {.birth_level = level, .number = setup_.catalog.NewTableNumber()};
+  name_ = {.birth_level = level, .number = setup_.versions.NewTableNumber()};
   FIRN_TRY_ASSIGN(writer_, TableWriter::Create({
                                .files = setup_.files,
                                .path = setup_.tables.PathOf(name_),

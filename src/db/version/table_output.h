@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "db/format/codecs.h"
-#include "db/version/catalog.h"
 #include "db/version/table_file.h"
+#include "db/version/version_set.h"
 #include "env/provisional_file.h"
 #include "firn/options.h"
 #include "firn/result.h"
@@ -29,7 +29,7 @@ class TableOutput {
   struct Setup {
     FileSystem& files;
     const TableDirectory& tables;
-    Catalog& catalog;  // For numbers alone.
+    VersionSet& versions;  // For numbers alone.
     const Options& options;
     const KeyspaceCodecs* codecs = nullptr;  // Null: all blocks have the codec of the options.
     std::uint64_t seed = 0;

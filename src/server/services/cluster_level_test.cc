@@ -50,7 +50,7 @@ class ClusterLevelTest : public testing::Test {
     setup.node.environment = {.files = PosixFileSystem(),
                               .scheduler = scheduler_,
                               .seed = EntropySeed(),
-                              .manifest_bytes_max = Catalog::kRollOverBytes};
+                              .manifest_bytes_max = VersionSet::kRollOverBytes};
     setup.node.directory = directory_ / "node";
     setup.node.engine.memtable_bytes = std::size_t{1} << 20;
     setup.node.engine.memory_budget_bytes = std::size_t{16} << 20;

@@ -21,17 +21,17 @@
 
 namespace firn {
 
-class Catalog {
+class VersionSet {
  public:
   // A catalog for a directory without one. Writes nothing until StartManifest.
-  static std::unique_ptr<Catalog> Fresh(std::shared_ptr<FileSystem> files, std::string directory,
-                                        std::shared_ptr<TableDirectory> tables);
+  static std::unique_ptr<VersionSet> Fresh(std::shared_ptr<FileSystem> files, std::string directory,
+                                           std::shared_ptr<TableDirectory> tables);
 
   // Reads SUPER and the manifest it names. kNotFound when there is no SUPER; kCorruption names file
   // and offset. Writes nothing.
-  static Result<std::unique_ptr<Catalog>> Recover(std::shared_ptr<FileSystem> files,
-                                                  std::string directory,
-                                                  std::shared_ptr<TableDirectory> tables);
+  static Result<std::unique_ptr<VersionSet>> Recover(std::shared_ptr<FileSystem> files,
+                                                     std::string directory,
+                                                     std::shared_ptr<TableDirectory> tables);
 
   // kCorruption when the manifest lacks edits that a log segment knows to be durable.
   Result<void> RequireDurable(ManifestPosition position) const;
@@ -74,8 +74,8 @@ class Catalog {
   ManifestPosition durable_position() const;
 
  private:
-  Catalog(std::shared_ptr<FileSystem> files, std::string directory,
-          std::shared_ptr<TableDirectory> tables);
+  VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
+             std::shared_ptr<TableDirectory> tables);
   // All that edits change.
   struct State {
     std::shared_ptr<const Version> version = std::make_shared<Version>();

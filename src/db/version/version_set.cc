@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/version/catalog.h"
+#include "db/version/version_set.h"
 
 #include <algorithm>
 #include <utility>
@@ -16,45 +16,46 @@ constexpr std::uint64_t kHistoryBytesMax = std::uint64_t{256} << 10;
 
 }  // namespace
 
-Catalog::Catalog(std::shared_ptr<FileSystem> files, std::string directory,
-                 std::shared_ptr<TableDirectory> tables)
+VersionSet::VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
+                       std::shared_ptr<TableDirectory> tables)
     : files_(std::move(files)), directory_(std::move(directory)), tables_(std::move(tables)) {}
 
-std::unique_ptr<Catalog> Catalog::Fresh(std::shared_ptr<FileSystem> files, std::string directory,
-                                        std::shared_ptr<TableDirectory> tables) {
-  return std::unique_ptr<Catalog>(
-      new Catalog(std::move(files), std::move(directory), std::move(tables)));
+std::unique_ptr<VersionSet> VersionSet::Fresh(std::shared_ptr<FileSystem> files,
+                                              std::string directory,
+                                              std::shared_ptr<TableDirectory> tables) {
+  return std::unique_ptr<VersionSet>(
+      new VersionSet(std::move(files), std::move(directory), std::move(tables)));
 }
 
-Result<std::unique_ptr<Catalog>> Catalog::Recover(std::shared_ptr<FileSystem> files,
-                                                  std::string directory,
-                                                  std::shared_ptr<TableDirectory> tables) {
+Result<std::unique_ptr<VersionSet>> VersionSet::Recover(std::shared_ptr<FileSystem> files,
+                                                        std::string directory,
+                                                        std::shared_ptr<TableDirectory> tables) {
   FIRN_TRY_ASSIGN(const SuperSlot super, Superblock::Read(*files, directory));
   FIRN_TRY_ASSIGN(ManifestContent content, ReadManifest(*files, directory, super.durable));
-  auto catalog = Fresh(std::move(files), std::move(directory), std::move(tables));
+  auto versions = Fresh(std::move(files), std::move(directory), std::move(tables));
   const std::size_t edits = content.edits.size();
   if (content.valid_bytes <= kHistoryBytesMax) {
     for (const VersionEdit& edit : content.edits) {
-      catalog->history_.push_back(Encode(edit));
+      versions->history_.push_back(Encode(edit));
     }
   }
   Result<VersionEdit> everything = Combine(std::move(content.edits));
-  Result<void> applied = everything ? catalog->ApplyInMemory(*std::move(everything))
+  Result<void> applied = everything ? versions->ApplyInMemory(*std::move(everything))
                                     : Result<void>(everything.error());
   if (!applied) {
     return Error{applied.error().code,
                  ManifestFileName(super.durable.manifest) + ": " + applied.error().context};
   }
-  catalog->last_super_ = super;
-  catalog->NoteExisting(super.durable.manifest);
+  versions->last_super_ = super;
+  versions->NoteExisting(super.durable.manifest);
   {
-    MutexLock lock(catalog->mutex_);
-    catalog->durable_ = {.manifest = super.durable.manifest, .edit = edits};
+    MutexLock lock(versions->mutex_);
+    versions->durable_ = {.manifest = super.durable.manifest, .edit = edits};
   }
-  return catalog;
+  return versions;
 }
 
-Result<void> Catalog::RequireDurable(ManifestPosition position) const {
+Result<void> VersionSet::RequireDurable(ManifestPosition position) const {
   const ManifestPosition durable = durable_position();
   if (position <= durable) {
     return {};
@@ -65,16 +66,16 @@ Result<void> Catalog::RequireDurable(ManifestPosition position) const {
                    " of " + ManifestFileName(position.manifest)};
 }
 
-void Catalog::NoteExisting(TableNumber table) {
+void VersionSet::NoteExisting(TableNumber table) {
   next_table_.store(std::max(next_table_.load(std::memory_order_relaxed), table.value + 1),
                     std::memory_order_relaxed);
 }
 
-void Catalog::NoteExisting(ManifestNumber manifest) {
+void VersionSet::NoteExisting(ManifestNumber manifest) {
   next_manifest_ = std::max(next_manifest_, manifest.Next());
 }
 
-Result<void> Catalog::StartManifest() {
+Result<void> VersionSet::StartManifest() {
   if (super_ == nullptr) {
     // A new file's name becomes durable with that of the manifest.
     FIRN_TRY_ASSIGN(super_, Superblock::Open(*files_, directory_, last_super_));
@@ -107,7 +108,7 @@ Result<void> Catalog::StartManifest() {
   return !both && both.error().code != ErrorCode::kNoSpace ? both : Result<void>();
 }
 
-Result<void> Catalog::StartManifestFrom(const VersionEdit& edit) {
+Result<void> VersionSet::StartManifestFrom(const VersionEdit& edit) {
   FIRN_TRY(ApplyInMemory(edit));
   if (!history_.empty()) {
     history_.push_back(Encode(edit));
@@ -118,7 +119,7 @@ Result<void> Catalog::StartManifestFrom(const VersionEdit& edit) {
   return StartManifest();
 }
 
-Result<void> Catalog::Log(const VersionEdit& edit) {
+Result<void> VersionSet::Log(const VersionEdit& edit) {
   FIRN_CHECK(manifest_ != nullptr);
   if (other_manifest_) {
     FIRN_TRY(WriteSuper());
@@ -151,12 +152,12 @@ Result<void> Catalog::Log(const VersionEdit& edit) {
   return {};
 }
 
-ManifestPosition Catalog::durable_position() const {
+ManifestPosition VersionSet::durable_position() const {
   MutexLock lock(mutex_);
   return durable_;
 }
 
-Result<Catalog::State> Catalog::After(VersionEdit edit) const {
+Result<VersionSet::State> VersionSet::After(VersionEdit edit) const {
   State next = state_;
   next.min_wal = std::max(next.min_wal, edit.min_wal.value_or(next.min_wal));
   next.last_sequence = std::max(next.last_sequence, edit.last_sequence.value_or(SequenceNumber{}));
@@ -165,7 +166,7 @@ Result<Catalog::State> Catalog::After(VersionEdit edit) const {
   return next;
 }
 
-Result<void> Catalog::ApplyInMemory(VersionEdit edit) {
+Result<void> VersionSet::ApplyInMemory(VersionEdit edit) {
   const std::optional<TableNumber> next_table = edit.next_table;
   FIRN_TRY_ASSIGN(state_, After(std::move(edit)));
   if (next_table) {
@@ -174,13 +175,13 @@ Result<void> Catalog::ApplyInMemory(VersionEdit edit) {
   return {};
 }
 
-Result<void> Catalog::NoteCleanEnd(const CleanEnd& end) {
+Result<void> VersionSet::NoteCleanEnd(const CleanEnd& end) {
   FIRN_CHECK(manifest_ != nullptr);
   Result<void> written = WriteSuper(end);
   return !written && written.error().code != ErrorCode::kNoSpace ? written : Result<void>();
 }
 
-Result<void> Catalog::WriteSuper(const std::optional<CleanEnd>& clean_end) {
+Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   const ManifestPosition position = manifest_->position();
   FIRN_TRY(super_->Write(position, clean_end));
   if (other_manifest_) {  // Both slots name the present one now.
@@ -192,7 +193,7 @@ Result<void> Catalog::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   return {};
 }
 
-std::vector<std::string> Catalog::FirstEdits() {
+std::vector<std::string> VersionSet::FirstEdits() {
   std::vector<std::string> edits = std::exchange(history_, {});
   if (edits.empty()) {
     return {SnapshotOfEverything()};
@@ -204,7 +205,7 @@ std::vector<std::string> Catalog::FirstEdits() {
 }
 
 // As an edit with a copy of what is known of each table would be, of which there may be thousands.
-std::string Catalog::SnapshotOfEverything() const {
+std::string VersionSet::SnapshotOfEverything() const {
   std::string snapshot;
   state_.version->ForEachTable(
       [&snapshot](int level, const TableMeta& table) { PutAddedTable(snapshot, level, table); });
