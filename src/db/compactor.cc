@@ -42,7 +42,7 @@ std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyR
 }  // namespace
 
 void Compactor::Schedule() {
-  if (!setup_.live->auto_compaction || health_.stopped()) {
+  if (!setup_.live->auto_compaction || background_error_.stopped()) {
     return;
   }
   MutexLock lock(mutex_);
@@ -121,7 +121,7 @@ void Compactor::RunLane(Lane lane) {
     } else {
       StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
       if (result.error().code == ErrorCode::kIo) {
-        health_.Stop(result.error());
+        background_error_.Stop(result.error());
       }
     }
     PutBack(inputs);
@@ -233,7 +233,7 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
 }
 
 Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
-  FIRN_TRY(health_.CheckWritable());
+  FIRN_TRY(background_error_.CheckWritable());
   const auto start = setup_.Now();
   FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages       ? Salvage(plan, lane)
                                            : plan.forgets      ? Forget(plan)

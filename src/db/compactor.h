@@ -35,13 +35,14 @@ namespace firn {
 
 class Compactor {
  public:
-  Compactor(const EngineSetup& setup, const MemoryBudget& memory, Tree& tree, Health& health,
-            const SnapshotList& snapshots, WriteController& controller, SpaceReserve& space_reserve,
-            Flusher& flusher, EventLog& events)
+  Compactor(const EngineSetup& setup, const MemoryBudget& memory, Tree& tree,
+            BackgroundError& background_error, const SnapshotList& snapshots,
+            WriteController& controller, SpaceReserve& space_reserve, Flusher& flusher,
+            EventLog& events)
       : setup_(setup),
         memory_(memory),
         tree_(tree),
-        health_(health),
+        background_error_(background_error),
         snapshots_(snapshots),
         controller_(controller),
         space_reserve_(space_reserve),
@@ -139,7 +140,7 @@ class Compactor {
   const EngineSetup& setup_;
   const MemoryBudget& memory_;
   Tree& tree_;
-  Health& health_;
+  BackgroundError& background_error_;
   const SnapshotList& snapshots_;
   WriteController& controller_;
   SpaceReserve& space_reserve_;

@@ -28,7 +28,7 @@ Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
   if (throttle != nullptr) {
     Throttle(*throttle);
   }
-  return health_.CheckWritable();
+  return background_error_.CheckWritable();
 }
 
 // Flushes go on meanwhile, and whoever ends the merge waits for a nap at most.

@@ -44,14 +44,14 @@ Result<std::optional<KeyRange>> RangeOf(const ScanOptions& options) {
 Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree)
     : setup_(std::move(setup)),
       memory_(std::move(memory)),
-      tree_(setup_, std::move(tree), health_,
+      tree_(setup_, std::move(tree), background_error_,
             [this](const TreeChange& change) { AfterInstall(change); }),
-      flusher_(setup_, *memory_, tree_, health_, snapshots_, controller_, write_counters_.writes,
-               events_),
-      compactor_(setup_, *memory_, tree_, health_, snapshots_, controller_, space_reserve_,
-                 flusher_, events_),
-      write_path_(setup_, *memory_, tree_, health_, snapshots_, controller_, write_counters_,
-                  flusher_),
+      flusher_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
+               write_counters_.writes, events_),
+      compactor_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
+                 space_reserve_, flusher_, events_),
+      write_path_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
+                  write_counters_, flusher_),
       read_path_(setup_, tree_.view(), snapshots_, keyspaces_.exist()) {}
 
 void Engine::Ending::operator()(Engine* engine) const {
@@ -79,7 +79,7 @@ void Engine::Begin(Start start) {
   write_path_.Begin(std::move(start.writing));
   is_open_.store(true, std::memory_order_relaxed);
   if (setup_.options.read_only) {
-    health_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
+    background_error_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
     return;
   }
   events_.Report({.kind = Event::Kind::kOpened, .text = setup_.directory});
@@ -111,7 +111,7 @@ void Engine::AfterInstall(const TreeChange& change) {
   if (change.edit.min_wal && log_ != nullptr) {
     // What was flushed is in tables. A failure to clear up shows at the next opening.
     if (Result<void> released = log_->Release(*change.edit.min_wal); !released) {
-      health_.NoteFailure(released.error());
+      background_error_.NoteFailure(released.error());
     }
   }
   if (change.edit.replica_state && setup_.environment.retention) {
@@ -125,7 +125,7 @@ void Engine::AfterInstall(const TreeChange& change) {
 void Engine::FollowReplica(const AppliedPoint& applied) {
   Result<Retention> retention = setup_.environment.retention(applied);
   if (!retention) {
-    health_.NoteFailure(retention.error());
+    background_error_.NoteFailure(retention.error());
   } else if (!retention->prefix.empty()) {  // One may have begun after this state.
     snapshots_.SetRetention(*std::move(retention));
   }
@@ -140,7 +140,7 @@ void Engine::Tick() {
   compactor_.LookForSpace();
   compactor_.WatchSpace();
   write_path_.SyncSometimes();
-  if (health_.no_space()) {
+  if (background_error_.no_space()) {
     flusher_.Schedule();
   }
   if (EpochRetiredBytes() > 0) {
@@ -162,16 +162,16 @@ void Engine::Tick() {
 
 // What no single piece of work tells of.
 void Engine::ReportChanges() {
-  const auto no_space = health_.no_space();
+  const auto no_space = background_error_.no_space();
   const bool lacks_space = no_space || space_reserve_.is_short();
   if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
     const std::string why = no_space ? no_space->context : "the rest is for deletes and merges";
     events_.Report({.kind = lacks_space ? Event::Kind::kNoSpace : Event::Kind::kSpaceAgain,
                     .text = lacks_space ? why : "writes go on"});
   }
-  if (health_.stopped() && !std::exchange(had_stopped_, true)) {
-    events_.Report(
-        {.kind = Event::Kind::kReadOnly, .text = health_.CheckWritable().error().context});
+  if (background_error_.stopped() && !std::exchange(had_stopped_, true)) {
+    events_.Report({.kind = Event::Kind::kReadOnly,
+                    .text = background_error_.CheckWritable().error().context});
   }
   if (setup_.Now() - delays_seen_at_ < std::chrono::seconds(1)) {
     return;
@@ -269,7 +269,7 @@ std::size_t Engine::UnflushedBytes() const {
 Result<void> Engine::FlushBeforeClosing() {
   const bool wal = setup_.options.wal;
   const bool is_worth_it = !wal || UnflushedBytes() > kLeftInLogMax;
-  if (health_.stopped() || setup_.options.in_memory) {
+  if (background_error_.stopped() || setup_.options.in_memory) {
     return {};
   }
   if (!is_worth_it || CurrentViewReference()->active->empty()) {

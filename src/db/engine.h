@@ -163,7 +163,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Of the latest write that readers see.
   SequenceNumber LatestSequence() const { return snapshots_.latest(); }
   // Whether background work has met a full disk and not succeeded since.
-  bool lacks_space() const { return health_.no_space().has_value(); }
+  bool lacks_space() const { return background_error_.no_space().has_value(); }
   const Options& options() const { return setup_.options; }
   const std::shared_ptr<FileSystem>& files() const { return setup_.environment.files; }
   const MemoryBudget& memory() const { return *memory_; }
@@ -212,7 +212,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   const ProcessMark mark_;
   const EngineSetup setup_;
   const std::unique_ptr<MemoryBudget> memory_;
-  Health health_;
+  BackgroundError background_error_;
   mutable SnapshotList snapshots_;
   Tree tree_;
   WriteController controller_;

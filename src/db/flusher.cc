@@ -36,7 +36,7 @@ void Flusher::LookForSpace() {
 }
 
 std::optional<FrozenMemtable> Flusher::Next() const {
-  if (stopped_ || health_.stopped() || !backoff_.IsDue(setup_.Now())) {
+  if (stopped_ || background_error_.stopped() || !backoff_.IsDue(setup_.Now())) {
     return std::nullopt;
   }
   const std::shared_ptr<const View> view = tree_.view().Get();
@@ -97,7 +97,7 @@ void Flusher::SyncAndShow(Written written) {
     GiveUp(ticket, flushed.error());
     return;
   }
-  health_.NoteSpace();
+  background_error_.NoteSpace();
   if (backoff_.waiting()) {
     backoff_.NoteSuccess();
     Schedule();  // What found no space meanwhile; ticks do it only while health knows of that.
@@ -133,9 +133,9 @@ std::uint64_t Flusher::WritesSoFar() const { return writes_.load(std::memory_ord
 // gone. Nobody may wait for a flush that only an error of another kind would end.
 void Flusher::NoteFailure(const Error& error) {
   if (error.code == ErrorCode::kNoSpace) {
-    health_.NoteFailure(error);
+    background_error_.NoteFailure(error);
   } else {
-    health_.Stop(error);
+    background_error_.Stop(error);
   }
 }
 
@@ -319,8 +319,8 @@ bool Flusher::IsExpected(std::uint64_t ticket) const {
 }
 
 Result<void> Flusher::WhyNot() const {
-  FIRN_TRY(health_.CheckWritable());
-  if (auto no_space = health_.no_space()) {
+  FIRN_TRY(background_error_.CheckWritable());
+  if (auto no_space = background_error_.no_space()) {
     return *std::move(no_space);
   }
   return {};

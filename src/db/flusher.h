@@ -33,13 +33,13 @@ namespace firn {
 class Flusher {
  public:
   // `writes` says whether somebody writes.
-  Flusher(const EngineSetup& setup, MemoryBudget& memory, Tree& tree, Health& health,
-          const SnapshotList& snapshots, WriteController& controller, const Counter& writes,
-          EventLog& events)
+  Flusher(const EngineSetup& setup, MemoryBudget& memory, Tree& tree,
+          BackgroundError& background_error, const SnapshotList& snapshots,
+          WriteController& controller, const Counter& writes, EventLog& events)
       : setup_(setup),
         memory_(memory),
         tree_(tree),
-        health_(health),
+        background_error_(background_error),
         snapshots_(snapshots),
         controller_(controller),
         writes_(writes),
@@ -112,7 +112,7 @@ class Flusher {
   const EngineSetup& setup_;
   MemoryBudget& memory_;
   Tree& tree_;
-  Health& health_;
+  BackgroundError& background_error_;
   const SnapshotList& snapshots_;
   WriteController& controller_;
   const Counter& writes_;

@@ -14,7 +14,7 @@
 
 namespace firn {
 
-class Health {
+class BackgroundError {
  public:
   // Notes a failure of writing. kNoSpace and kCorruption do not end writing: the one passes, the
   // other was met while reading.

@@ -65,13 +65,13 @@ void HandOver(OpenTables opened, const Version& version) {
 
 }  // namespace
 
-Tree::Tree(const EngineSetup& setup, Start start, Health& health,
+Tree::Tree(const EngineSetup& setup, Start start, BackgroundError& background_error,
            std::function<void(const TreeChange&)> after_install)
     : setup_(setup),
       tables_(std::move(start.tables)),
       versions_(std::move(start.versions)),
       view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)),
-      health_(health),
+      background_error_(background_error),
       after_install_(std::move(after_install)) {}
 
 Tree::~Tree() {
@@ -104,7 +104,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
     if (logged.error().code == ErrorCode::kNoSpace) {
       DeleteOutputs(edit);
     } else {
-      health_.Stop(logged.error());
+      background_error_.Stop(logged.error());
     }
   }
   MutexLock lock(mutex_);
@@ -132,7 +132,7 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
       reverse.removed.push_back({.level = added.level, .table = added.table.name});
     }
     if (Result<void> logged = versions_->Log(reverse); !logged) {
-      health_.Stop(logged.error());  // The next change would show it.
+      background_error_.Stop(logged.error());  // The next change would show it.
       return std::move(logged).error();
     }
     return false;

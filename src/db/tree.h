@@ -43,7 +43,7 @@ class Tree {
   };
   // `after_install` is called after every change that was installed, on the thread that made it and
   // before the next.
-  Tree(const EngineSetup& setup, Start start, Health& health,
+  Tree(const EngineSetup& setup, Start start, BackgroundError& background_error,
        std::function<void(const TreeChange&)> after_install);
   // Frees what nobody reads any more.
   ~Tree();
@@ -92,7 +92,7 @@ class Tree {
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
-  Health& health_;
+  BackgroundError& background_error_;
   const std::function<void(const TreeChange&)> after_install_;
   Backoff deletion_backoff_;  // Of tables that the system refused to delete.
 

@@ -38,7 +38,7 @@ void WritePath::Begin(Start start) {
 }
 
 Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
-  FIRN_TRY(health_.CheckWritable());
+  FIRN_TRY(background_error_.CheckWritable());
   request.is_for_disk = durability == Durability::kDisk && log_ != nullptr;
   FIRN_TRY(CommitWithRoom(request));
   if (!request.result) [[unlikely]] {
@@ -244,7 +244,7 @@ void WritePath::KeepChange(SequenceNumber first, std::string_view operations) {
 // A log that found no space has lost nothing and may find some the next time.
 void WritePath::StopUnlessFull(const Error& error) {
   if (error.code != ErrorCode::kNoSpace) {
-    health_.Stop(error);
+    background_error_.Stop(error);
   }
 }
 
@@ -316,7 +316,7 @@ Result<void> WritePath::SyncLog() {
   const std::uint64_t appended = appended_.load(std::memory_order_acquire);
   Result<void> synced = log_->Sync();
   if (!synced) {
-    health_.Stop(synced.error());
+    background_error_.Stop(synced.error());
     publisher_.NoteFailure(synced.error());
     return synced;
   }
@@ -329,7 +329,7 @@ Result<void> WritePath::SyncLog() {
 }
 
 Result<void> WritePath::Sync() {
-  FIRN_TRY(health_.CheckWritable());
+  FIRN_TRY(background_error_.CheckWritable());
   return log_ == nullptr ? Result<void>() : SyncLog();
 }
 
@@ -343,7 +343,7 @@ Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& acti
 Result<std::uint64_t> WritePath::Freeze() {
   std::uint64_t ticket = 0;
   FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
-    FIRN_TRY(health_.CheckWritable());
+    FIRN_TRY(background_error_.CheckWritable());
     const std::uint64_t expected = active_ticket_;
     flusher_.Expect(expected);
     Result<std::uint64_t> switched = SwitchMemtable();
@@ -360,7 +360,7 @@ Result<std::uint64_t> WritePath::Freeze() {
 
 Result<void> WritePath::FlushSoon() {
   return RunExclusively([this]() -> Result<void> {
-    FIRN_TRY(health_.CheckWritable());
+    FIRN_TRY(background_error_.CheckWritable());
     if (tree_.view().Get()->frozen_newest_first.empty()) {
       FIRN_TRY(SwitchMemtable());
     }
@@ -405,7 +405,7 @@ Result<std::uint64_t> WritePath::AppliedIndex() {
 }
 
 void WritePath::SyncSometimes() {
-  if (log_ == nullptr || health_.stopped()) {
+  if (log_ == nullptr || background_error_.stopped()) {
     return;
   }
   if (appended_.load(std::memory_order_acquire) == synced_.load(std::memory_order_relaxed)) {
@@ -422,7 +422,7 @@ Result<void> WritePath::Close() {
       return {};
     }
     // Where writing has ended, what was acknowledged last may not be on disk: the caller must know.
-    FIRN_TRY(health_.CheckWritable());
+    FIRN_TRY(background_error_.CheckWritable());
     if (log_ == nullptr) {
       return {};
     }

@@ -31,13 +31,13 @@ namespace firn {
 
 class WritePath {
  public:
-  WritePath(const EngineSetup& setup, MemoryBudget& memory, Tree& tree, Health& health,
-            SnapshotList& snapshots, WriteController& controller, WriteCounters& counters,
-            Flusher& flusher)
+  WritePath(const EngineSetup& setup, MemoryBudget& memory, Tree& tree,
+            BackgroundError& background_error, SnapshotList& snapshots, WriteController& controller,
+            WriteCounters& counters, Flusher& flusher)
       : setup_(setup),
         memory_(memory),
         tree_(tree),
-        health_(health),
+        background_error_(background_error),
         controller_(controller),
         counters_(counters),
         flusher_(flusher),
@@ -113,7 +113,7 @@ class WritePath {
   const EngineSetup& setup_;
   MemoryBudget& memory_;
   Tree& tree_;
-  Health& health_;
+  BackgroundError& background_error_;
   WriteController& controller_;
   WriteCounters& counters_;
   Flusher& flusher_;
