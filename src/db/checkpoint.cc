@@ -87,8 +87,8 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
 Result<std::uint64_t> Engine::Verify() const {
   FIRN_TRY(CheckOpen());
   FIRN_TRY(CheckInvariants());
-  if (const auto not_shown = CurrentViewReference()->not_shown) {
-    return not_shown->error;
+  if (const auto unrecovered_writes = CurrentViewReference()->unrecovered_writes) {
+    return unrecovered_writes->error;
   }
   std::uint64_t bytes = 0;
   const std::shared_ptr<const Version> version = CurrentViewReference()->version;

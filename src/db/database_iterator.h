@@ -99,8 +99,8 @@ class DatabaseIterator {
       return usable_;
     }
     Result<void> status = merge_->status();
-    const auto& not_shown = setup_->hold.view->not_shown;
-    return status && !valid() && not_shown != nullptr ? not_shown->error : status;
+    const auto& unrecovered_writes = setup_->hold.view->unrecovered_writes;
+    return status && !valid() && unrecovered_writes != nullptr ? unrecovered_writes->error : status;
   }
   // Steps over tombstones beyond the first ones of each walk: what tests count instead of time.
   std::uint64_t long_walk_steps() const { return long_walk_steps_; }

@@ -219,18 +219,18 @@ class Opener {
   Result<void> ReplayUpToDamage() {
     BeginReplay();
     OriginalFiles originals(setup_.environment.files);
-    auto not_shown = std::make_shared<NotShown>();
+    auto unrecovered_writes = std::make_shared<UnrecoveredWrites>();
     const LogReceiver receiver{
         .apply = [this](const LogRecord& record) { return Replay(record.first, record.payload); },
         .behind_gap =
-            [&not_shown](std::string_view payload) {
+            [&unrecovered_writes](std::string_view payload) {
               // Of a damaged record as many as make sense.
               static_cast<void>(VisitOperations(payload, [&](const BatchOperation& operation) {
                 if (operation.kind == Kind::kRangeDelete) {
                   const RangeTombstone range = operation.Tombstone(kSequenceMax);
-                  not_shown->ranges.Append(RangeSet::Of({range}, {}));
+                  unrecovered_writes->ranges.Append(RangeSet::Of({range}, {}));
                 } else {
-                  not_shown->keys.insert(Hash64(operation.key));
+                  unrecovered_writes->keys.insert(Hash64(operation.key));
                 }
                 return Result<void>();
               }));
@@ -243,9 +243,9 @@ class Opener {
     const std::optional<CleanEnd>& end = versions_->clean_end();
     const bool has_all = end && end->last_sequence == last_sequence_;
     if (!log.gaps.empty() && !has_all) {
-      not_shown->error = {ErrorCode::kCorruption,
-                          Describe(log.gaps.front()) + "; shown is the state before that"};
-      not_shown_ = std::move(not_shown);
+      unrecovered_writes->error = {ErrorCode::kCorruption,
+                                   Describe(log.gaps.front()) + "; shown is the state before that"};
+      unrecovered_writes_ = std::move(unrecovered_writes);
     }
     return {};
   }
@@ -254,7 +254,7 @@ class Opener {
   // tells.
   Result<void> CheckCleanEnd() {
     const std::optional<CleanEnd>& end = versions_->clean_end();
-    if (!end || end->last_sequence <= last_sequence_ || not_shown_ != nullptr) {
+    if (!end || end->last_sequence <= last_sequence_ || unrecovered_writes_ != nullptr) {
       return {};
     }
     const bool is_there = std::ranges::binary_search(replay_.segments, end->segment);
@@ -266,7 +266,8 @@ class Opener {
     if (!setup_.options.read_only) {
       return error;
     }
-    not_shown_ = std::make_shared<NotShown>(NotShown{.error = std::move(error)});
+    unrecovered_writes_ =
+        std::make_shared<UnrecoveredWrites>(UnrecoveredWrites{.error = std::move(error)});
     return {};
   }
 
@@ -374,7 +375,7 @@ class Opener {
     view->frozen_newest_first = std::move(frozen_);
     view->version = versions_->version();
     view->oldest_readable = last_sequence_;
-    view->not_shown = std::move(not_shown_);
+    view->unrecovered_writes = std::move(unrecovered_writes_);
     return {new Engine(setup_, std::move(memory_),
                        {.tables = std::move(tables_),
                         .versions = std::move(versions_),
@@ -464,7 +465,7 @@ class Opener {
   std::optional<InsertionQueue> insertions_;  // Operations on their way into active_.
   std::string replayed_;                      // The records that insertions_ points into.
   std::vector<FrozenMemtable> frozen_;
-  std::shared_ptr<const NotShown> not_shown_;
+  std::shared_ptr<const UnrecoveredWrites> unrecovered_writes_;
   SequenceNumber last_sequence_;
   std::uint64_t next_ticket_ = 1;
 };

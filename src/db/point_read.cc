@@ -68,8 +68,8 @@ Result<Found> PointRead::FindIn(const Place& place, ReadScope& scope) const {
 
 Result<Found> PointRead::Find(ReadScope& scope, ReadTrace& trace) const {
   trace.source = ReadTrace::kMemtable;
-  if (view_.not_shown != nullptr && view_.not_shown->Has(lookup_)) [[unlikely]] {
-    return view_.not_shown->error;
+  if (view_.unrecovered_writes != nullptr && view_.unrecovered_writes->Has(lookup_)) [[unlikely]] {
+    return view_.unrecovered_writes->error;
   }
   if (Found found = view_.active->Find(lookup_)) {
     return found;

@@ -29,7 +29,7 @@ Error BelongsToParent() {
           "it after"};
 }
 
-[[gnu::cold, gnu::noinline]] bool NotShown::Has(const Lookup& lookup) const {
+[[gnu::cold, gnu::noinline]] bool UnrecoveredWrites::Has(const Lookup& lookup) const {
   return keys.contains(lookup.hash) || ranges.Newest(lookup.key, kSequenceMax).value > 0;
 }
 
@@ -41,7 +41,7 @@ std::shared_ptr<const View> WithOwnWrites(const View& view,
   seen->frozen_newest_first = view.frozen_newest_first;
   seen->version = view.version;
   seen->oldest_readable = view.oldest_readable;
-  seen->not_shown = view.not_shown;
+  seen->unrecovered_writes = view.unrecovered_writes;
   seen->own_writes = std::move(own_writes);
   seen->last_own = last_own;
   return seen;

@@ -36,7 +36,7 @@ struct FrozenMemtable {
 
 // What a View lacks of a database whose log is damaged, opened read-only: writes that are newer
 // than all it has. Reads of keys that are known to be among them fail with the error.
-struct NotShown {
+struct UnrecoveredWrites {
   Error error;
   std::unordered_set<std::uint64_t> keys{};  // Their hashes.
   RangeSet ranges{};                         // Of keys that were deleted together.
@@ -51,7 +51,7 @@ struct View final : ReadOwner {
   // Versions hidden from readers at or above this sequence may be gone. A reader without a snapshot
   // that chose an older sequence chooses again (docs/invariants.md I-E2).
   SequenceNumber oldest_readable;
-  std::shared_ptr<const NotShown> not_shown;  // Mostly null.
+  std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Mostly null.
   // What scans have learnt; shared by all Views between two bulk loads.
   std::shared_ptr<EmptyRanges> empty_ranges = std::make_shared<EmptyRanges>();
 

@@ -74,7 +74,7 @@ class DamageTrial {
       }
       return;
     }
-    is_cut_ = engine.engine().CurrentViewReference()->not_shown != nullptr;
+    is_cut_ = engine.engine().CurrentViewReference()->unrecovered_writes != nullptr;
     EXPECT_TRUE(!is_cut_ || options.read_only);
     History::Content expected = Settle(engine, damage);
     Examine(engine, damage, expected);
