@@ -8,13 +8,13 @@ firn_part(db
           repair_output.cc table_remains.cc
           database_iterator.cc iterator.cc merged_value.cc merging_cursor.cc read_set.cc run_cursor.cc
           scan_bounds.cc
-          directory_listing.cc directory_lock.cc empty_ranges.cc
+          directory_listing.cc directory_lock.cc tombstone_skip_cache.cc
           original_files.cc point_read.cc tree.cc view.cc
   USES compaction version sstable memtable wal format env base)
 if(FIRN_TESTS)
   firn_test(db_test
     SOURCES commit_queue_test.cc flush_cut_test.cc flusher_test.cc options_check_test.cc
-      prepared_memory_test.cc publisher_test.cc empty_ranges_test.cc tree_test.cc
+      prepared_memory_test.cc publisher_test.cc tombstone_skip_cache_test.cc tree_test.cc
       view_test.cc
     LINKS firn_db
     SLOW OpeningAhead.KeepsWholeOnly*

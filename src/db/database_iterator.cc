@@ -96,7 +96,7 @@ bool DatabaseIterator::LeaveDeletedRange() {
 // From a tombstone to a key that lives, or to the end. Asks for a range that is known to be empty,
 // again after twice as many steps, and anew behind each that has helped.
 void DatabaseIterator::PassManyTombstones(bool forward) {
-  EmptyRanges& ranges = *setup_->hold.view->empty_ranges;
+  TombstoneSkipCache& ranges = *setup_->hold.view->skip_cache;
   std::string from(merge_->key());
   bool is_outdated = false;
   std::uint64_t steps = 0;
@@ -153,7 +153,7 @@ void DatabaseIterator::Remember(std::string from, bool forward) {
   }
   if (setup_->scope != ScanScope::kAllButKeyspaces || range.lower >= kKeyspacesEnd ||
       (range.upper && *range.upper <= kKeyspaceMark)) {
-    setup_->hold.view->empty_ranges->Add(std::move(range));
+    setup_->hold.view->skip_cache->Add(std::move(range));
   }
 }
 

@@ -5,8 +5,8 @@
 // moved no more, since a memtable may be as another thread left it in the midst of a change.
 //
 // A walk over many tombstones first asks whether somebody has found their keys absent before, and
-// leaves word of what it finds itself (empty_ranges.h). What a range tombstone hides is passed in
-// one step.
+// leaves word of what it finds itself (tombstone_skip_cache.h). What a range tombstone hides is
+// passed in one step.
 #pragma once
 
 #include <algorithm>
@@ -16,12 +16,12 @@
 #include <string>
 
 #include "base/fork.h"
-#include "db/empty_ranges.h"
 #include "db/merged_value.h"
 #include "db/merging_cursor.h"
 #include "db/range_deletions.h"
 #include "db/read_set.h"
 #include "db/scan_bounds.h"
+#include "db/tombstone_skip_cache.h"
 #include "db/view.h"
 #include "firn/database.h"
 

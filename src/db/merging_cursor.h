@@ -23,9 +23,9 @@
 
 #include "base/key_head.h"
 #include "base/loser_tree.h"
-#include "db/empty_ranges.h"
 #include "db/run_cursor.h"
 #include "db/scan_bounds.h"
+#include "db/tombstone_skip_cache.h"
 #include "db/view.h"
 #include "firn/result.h"
 #include "memtable/memtable.h"

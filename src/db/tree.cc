@@ -118,7 +118,7 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
     view_->Change([&](View& view) {
       view.version = versions_->version();
       if (change.show_if) {  // A bulk load fills ranges that later scans may have found empty.
-        view.empty_ranges = std::make_shared<EmptyRanges>();
+        view.skip_cache = std::make_shared<TombstoneSkipCache>();
       }
       view.oldest_readable = std::max(view.oldest_readable, change.oldest_readable);
       if (change.drops_oldest_frozen) {

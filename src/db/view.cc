@@ -96,7 +96,7 @@ void CurrentView::Change(const std::function<void(View&)>& change) {
     next->frozen_newest_first = owner_->frozen_newest_first;
     next->version = owner_->version;
     next->oldest_readable = owner_->oldest_readable;
-    next->empty_ranges = owner_->empty_ranges;
+    next->skip_cache = owner_->skip_cache;
     change(*next);
     old = std::exchange(owner_, std::move(next));
     current_.store(owner_.get(), std::memory_order_release);

@@ -18,7 +18,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/read_scope.h"
-#include "db/empty_ranges.h"
+#include "db/tombstone_skip_cache.h"
 #include "db/version/version.h"
 #include "env/file_system.h"
 #include "memtable/memtable.h"
@@ -53,7 +53,7 @@ struct View final : ReadOwner {
   SequenceNumber oldest_readable;
   std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Mostly null.
   // What scans have learnt; shared by all Views between two bulk loads.
-  std::shared_ptr<EmptyRanges> empty_ranges = std::make_shared<EmptyRanges>();
+  std::shared_ptr<TombstoneSkipCache> skip_cache = std::make_shared<TombstoneSkipCache>();
 
   // Of a transaction, which alone sees it, above all else: its writes, with sequences that no other
   // write has. Mostly null.

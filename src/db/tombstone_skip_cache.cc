@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/empty_ranges.h"
+#include "db/tombstone_skip_cache.h"
 
 #include <algorithm>
 #include <iterator>
@@ -17,11 +17,12 @@ std::size_t KeyBytes(const EmptyRange& range) {
 
 }  // namespace
 
-std::size_t EmptyRanges::Remembered::bytes() const {
+std::size_t TombstoneSkipCache::Remembered::bytes() const {
   return KeyBytes(range) + (before ? KeyBytes(*before) : 0);
 }
 
-std::optional<EmptyRange> EmptyRanges::Find(std::string_view key, const ReadHorizon& reader) {
+std::optional<EmptyRange> TombstoneSkipCache::Find(std::string_view key,
+                                                   const ReadHorizon& reader) {
   if (count() == 0) {
     return std::nullopt;
   }
@@ -45,7 +46,7 @@ std::optional<EmptyRange> EmptyRanges::Find(std::string_view key, const ReadHori
 
 // What a reader has found replaces what others found before it. One that is older than they leaves
 // that alone, and remembers for itself.
-void EmptyRanges::Add(EmptyRange range) {
+void TombstoneSkipCache::Add(EmptyRange range) {
   MutexLock lock(mutex_);
   const auto [first, last] = Overlapping({}, range);
   const bool is_old = std::any_of(first, last, [&range](const auto& other) {
@@ -58,8 +59,8 @@ void EmptyRanges::Add(EmptyRange range) {
   count_.store(ranges_.size(), std::memory_order_relaxed);
 }
 
-std::pair<EmptyRanges::Ranges::iterator, EmptyRanges::Ranges::iterator> EmptyRanges::Overlapping(
-    SequenceNumber reader, const EmptyRange& range) {
+std::pair<TombstoneSkipCache::Ranges::iterator, TombstoneSkipCache::Ranges::iterator>
+TombstoneSkipCache::Overlapping(SequenceNumber reader, const EmptyRange& range) {
   auto first = ranges_.upper_bound({.reader = reader, .lower = range.lower});
   if (first != ranges_.begin()) {
     const auto before = std::prev(first);
@@ -73,7 +74,8 @@ std::pair<EmptyRanges::Ranges::iterator, EmptyRanges::Ranges::iterator> EmptyRan
 
 // Takes away what the range overlaps, and leaves what others have on its sides. Returns the newest
 // that was there.
-std::optional<EmptyRange> EmptyRanges::CutOut(SequenceNumber reader, const EmptyRange& range) {
+std::optional<EmptyRange> TombstoneSkipCache::CutOut(SequenceNumber reader,
+                                                     const EmptyRange& range) {
   std::optional<EmptyRange> newest;
   auto [at, last] = Overlapping(reader, range);
   while (at != last) {
@@ -92,19 +94,19 @@ std::optional<EmptyRange> EmptyRanges::CutOut(SequenceNumber reader, const Empty
   return newest;
 }
 
-void EmptyRanges::Insert(SequenceNumber reader, Remembered remembered) {
+void TombstoneSkipCache::Insert(SequenceNumber reader, Remembered remembered) {
   bytes_ += remembered.bytes();
   Place place{.reader = reader, .lower = remembered.range.lower};
   ranges_.emplace(std::move(place), std::move(remembered));
 }
 
-EmptyRanges::Ranges::iterator EmptyRanges::Erase(Ranges::iterator at) {
+TombstoneSkipCache::Ranges::iterator TombstoneSkipCache::Erase(Ranges::iterator at) {
   bytes_ -= at->second.bytes();
   return ranges_.erase(at);
 }
 
 // The hand of a clock passes those that were used since it came by last, and takes the others away.
-void EmptyRanges::MakeRoom() {
+void TombstoneSkipCache::MakeRoom() {
   while (ranges_.size() > kRangesMax || bytes_ > kRangeBytesMax) {
     auto at = ranges_.lower_bound(hand_);
     if (at == ranges_.end()) {

@@ -48,7 +48,7 @@ struct EmptyRange {
   }
 };
 
-class EmptyRanges {
+class TombstoneSkipCache {
  public:
   // A range with `key` that the reader may rely on.
   std::optional<EmptyRange> Find(std::string_view key, const ReadHorizon& reader);

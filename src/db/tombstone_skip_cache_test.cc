@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/empty_ranges.h"
+#include "db/tombstone_skip_cache.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 
-namespace firn::empty_ranges_test {
+namespace firn::tombstone_skip_cache_test {
 namespace {
 
 ReadHorizon At(std::uint64_t sequence) { return {.complete = {sequence}, .as_of = {sequence}}; }
@@ -20,8 +20,8 @@ EmptyRange Range(std::string lower, std::optional<std::string> upper, std::uint6
   return {.lower = std::move(lower), .upper = std::move(upper), .seen = At(sequence)};
 }
 
-TEST(EmptyRanges, ServeReadersFromTheirMomentOn) {
-  EmptyRanges ranges;
+TEST(TombstoneSkipCache, ServeReadersFromTheirMomentOn) {
+  TombstoneSkipCache ranges;
   EXPECT_FALSE(ranges.Find("m", At(9)));
   ranges.Add({.lower = "b", .upper = "t", .seen = {.complete = {10}, .as_of = {12}}});
   EXPECT_FALSE(ranges.Find("m", At(11)));
@@ -34,13 +34,13 @@ TEST(EmptyRanges, ServeReadersFromTheirMomentOn) {
   EXPECT_EQ(found->HidesUpTo(At(12)), SequenceNumber{10});
 }
 
-TEST(EmptyRanges, HideEverythingFromWhoSeesTheSameState) {
+TEST(TombstoneSkipCache, HideEverythingFromWhoSeesTheSameState) {
   EXPECT_EQ(Range("a", {}, 7).HidesUpTo(At(7)), kSequenceMax);
   EXPECT_EQ(Range("a", {}, 7).HidesUpTo(At(8)), SequenceNumber{7});
 }
 
-TEST(EmptyRanges, OfOldReadersStayBesideNewerOnes) {
-  EmptyRanges ranges;
+TEST(TombstoneSkipCache, OfOldReadersStayBesideNewerOnes) {
+  TombstoneSkipCache ranges;
   ranges.Add(Range("a", "m", 20));
   ranges.Add(Range("a", "f", 10));  // An old snapshot, which sees more.
   for (std::uint64_t sequence = 21; sequence < 5'000; ++sequence) {
@@ -55,9 +55,9 @@ TEST(EmptyRanges, OfOldReadersStayBesideNewerOnes) {
 
 // Whatever comes in whatever order: an answer is part of a range that was added, and of the newest
 // ranges each key keeps one.
-TEST(EmptyRanges, AreOnlyCutAndNeverMadeUp) {
+TEST(TombstoneSkipCache, AreOnlyCutAndNeverMadeUp) {
   Random random(3);
-  EmptyRanges ranges;
+  TombstoneSkipCache ranges;
   std::vector<EmptyRange> all;
   const auto key = [&random] { return std::to_string(1000 + random.Below(400)); };
   for (std::uint64_t sequence = 1; sequence < 600; ++sequence) {
@@ -83,8 +83,8 @@ TEST(EmptyRanges, AreOnlyCutAndNeverMadeUp) {
   }
 }
 
-TEST(EmptyRanges, AreForgottenWhereNobodyAsksForThem) {
-  EmptyRanges ranges;
+TEST(TombstoneSkipCache, AreForgottenWhereNobodyAsksForThem) {
+  TombstoneSkipCache ranges;
   ranges.Add(Range("hot", "hot;", 1));
   for (std::uint64_t i = 1; i < 20'000; ++i) {
     const std::string key = std::to_string(100'000 + i);
@@ -100,4 +100,4 @@ TEST(EmptyRanges, AreForgottenWhereNobodyAsksForThem) {
 }
 
 }  // namespace
-}  // namespace firn::empty_ranges_test
+}  // namespace firn::tombstone_skip_cache_test
