@@ -79,9 +79,9 @@ bool Database::is_open() const { return handle_ != nullptr && handle_->engine().
 
 Result<Database> Database::Keyspace(std::string_view name) const {
   FIRN_TRY_ASSIGN(firn::Keyspaces::Reference keyspace, handle().engine().OpenKeyspace(name));
-  return Database(
-      std::make_unique<internal::DatabaseHandle>(handle().engine_reference(), std::move(keyspace),
-                                                 internal::DatabaseHandle::Ending::kLeavesOpen));
+  return Database(std::make_unique<internal::DatabaseHandle>(
+      handle().engine_reference(), std::move(keyspace),
+      internal::DatabaseHandle::OnDestruction::kLeavesOpen));
 }
 
 Result<Database> Database::Keyspace(std::string_view name, const KeyspaceOptions& options) const {

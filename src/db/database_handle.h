@@ -32,16 +32,19 @@ struct PlacedBatch {
 class DatabaseHandle {
  public:
   // What becomes of the engine when the handle ends.
-  enum class Ending { kCloses, kLeavesOpen };
+  enum class OnDestruction { kCloses, kLeavesOpen };
 
   // Of the whole database, which it closes when it ends.
   explicit DatabaseHandle(std::shared_ptr<Engine> engine)
-      : DatabaseHandle(std::move(engine), nullptr, Ending::kCloses) {}
-  DatabaseHandle(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace, Ending ending)
-      : engine_(std::move(engine)), keyspace_(std::move(keyspace)), ending_(ending) {}
+      : DatabaseHandle(std::move(engine), nullptr, OnDestruction::kCloses) {}
+  DatabaseHandle(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
+                 OnDestruction on_destruction)
+      : engine_(std::move(engine)),
+        keyspace_(std::move(keyspace)),
+        on_destruction_(on_destruction) {}
   // NOLINTNEXTLINE(bugprone-exception-escape): Close returns its failures; a throw is fatal.
   ~DatabaseHandle() {
-    if (ending_ == Ending::kCloses) {
+    if (on_destruction_ == OnDestruction::kCloses) {
       static_cast<void>(engine_->Close());
     }
   }
@@ -92,7 +95,7 @@ class DatabaseHandle {
  private:
   const std::shared_ptr<Engine> engine_;
   const Keyspaces::Reference keyspace_;
-  const Ending ending_;
+  const OnDestruction on_destruction_;
 };
 
 }  // namespace firn::internal

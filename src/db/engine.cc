@@ -54,7 +54,7 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
                   write_counters_, flusher_),
       read_path_(setup_, tree_.view(), snapshots_, keyspaces_.exist()) {}
 
-void Engine::Ending::operator()(Engine* engine) const {
+void Engine::EngineDeleter::operator()(Engine* engine) const {
   if (!engine->is_inherited()) {
     const std::unique_ptr<Engine> ended(engine);
   }

@@ -50,7 +50,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
  public:
   // Ends an engine, but not in a forked child: there its threads are missing, its mutexes may be
   // locked for ever, and its files are the parent's.
-  struct Ending {
+  struct EngineDeleter {
     void operator()(Engine* engine) const;
   };
 

@@ -381,7 +381,7 @@ class Opener {
                         .versions = std::move(versions_),
                         .view = std::move(view),
                         .lock = std::move(lock_)}),
-            Engine::Ending()};
+            Engine::EngineDeleter()};
   }
 
   Result<std::shared_ptr<Engine>> StartEngine() {

@@ -29,14 +29,14 @@ void OpenTransaction::SetKeyspace(const DatabaseHandle& keyspace) {
 
 Result<std::optional<std::string>> OpenTransaction::Get(std::string_view key) {
   FIRN_TRY(failure_);
-  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::Ending::kLeavesOpen);
+  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
   return handle.WithKey(key, [&](std::string_view stored) -> Result<std::optional<std::string>> {
     return engine_->GetIn(ViewWithOwnWrites(), stored, snapshot_, *reads_);
   });
 }
 
 Iterator OpenTransaction::NewIterator(const ScanOptions& options) {
-  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::Ending::kLeavesOpen);
+  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
   ScanOptions stored = handle.Stored(options);
   stored.snapshot = &snapshot_;
   auto iterator = engine_->NewIteratorIn(ViewWithOwnWrites(), stored, handle.scope(),
@@ -46,7 +46,7 @@ Iterator OpenTransaction::NewIterator(const ScanOptions& options) {
 }
 
 void OpenTransaction::Write(const WriteBatch& batch) {
-  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::Ending::kLeavesOpen);
+  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
   Result<PlacedBatch> placed = handle.Place(batch);
   if (!placed) {
     failure_ = failure_ ? Result<void>(std::move(placed).error()) : failure_;

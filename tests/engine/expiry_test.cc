@@ -73,7 +73,7 @@ class ExpiryRun {
         random_.OneIn(2) ? std::optional(milliseconds(random_.Below(100))) : std::nullopt;
     const std::shared_ptr<Engine> engine = engine_.engine().shared_from_this();
     const internal::DatabaseHandle handle(engine, nullptr,
-                                          internal::DatabaseHandle::Ending::kLeavesOpen);
+                                          internal::DatabaseHandle::OnDestruction::kLeavesOpen);
     if (const auto found = model_.find(key);
         found != model_.end() && found->second.expires && *found->second.expires <= now) {
       model_.erase(found);

@@ -110,7 +110,7 @@ class TestEngine {
   Database Handle() {
     engine_->LookForKeyspaces();
     return Database(std::make_unique<internal::DatabaseHandle>(
-        engine_, nullptr, internal::DatabaseHandle::Ending::kLeavesOpen));
+        engine_, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
   }
 
   // From the next Open on.
