@@ -67,7 +67,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   }
   const std::shared_ptr<const Version> version = tree_.version();
   const bool is_deep = lane != Lane::kFlush;
-  const Readers readers = is_deep ? snapshots_.CurrentReaders() : Readers{};
+  const LiveSnapshots readers = is_deep ? snapshots_.CurrentSnapshots() : LiveSnapshots{};
   if (is_deep) {
     if (auto forgotten = PickForgotten(*version, readers.retention, busy_)) {
       return forgotten;
@@ -330,7 +330,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   const UnixTime now = setup_.UnixNow();
   std::vector<TableNumber> inputs = NumbersOf(plan);
   std::ranges::sort(inputs);
-  const Readers readers = snapshots_.CurrentReaders();
+  const LiveSnapshots readers = snapshots_.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = tree_.output_setup();
   output.now = now;
@@ -375,7 +375,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
 }
 
 // Its inputs may go, and its outputs further down.
-Result<void> Compactor::InstallPart(VersionEdit part, const Readers& readers) {
+Result<void> Compactor::InstallPart(VersionEdit part, const LiveSnapshots& readers) {
   part.readers = readers.SequencesOfRanges();
   FIRN_TRY(tree_.Install({.edit = std::move(part),
                           .drops_oldest_frozen = false,

@@ -110,7 +110,7 @@ class Compactor {
   Result<CompactionResult> Move(const CompactionPlan& plan);
   Result<CompactionResult> Forget(const CompactionPlan& plan);
   Result<CompactionResult> Merge(CompactionPlan plan, Lane lane);
-  Result<void> InstallPart(VersionEdit part, const Readers& readers);
+  Result<void> InstallPart(VersionEdit part, const LiveSnapshots& readers);
   // How a merge of level 0 goes that began before level 0 was full.
   struct IdleThrottle {
     std::chrono::nanoseconds works_since;

@@ -141,7 +141,7 @@ void Flusher::NoteFailure(const Error& error) {
 
 Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   const auto start = setup_.Now();
-  Readers readers = snapshots_.CurrentReaders();
+  LiveSnapshots readers = snapshots_.CurrentSnapshots();
   RangeSet range_tombstones =
       RangeSet::Of(frozen.memtable->ranges().All(), readers.SequencesOfRanges());
   FIRN_TRY_ASSIGN(std::vector<UnsyncedTable> tables,
@@ -223,7 +223,7 @@ void Flusher::DropOldEmptyTables(VersionEdit& edit) const {
 }
 
 Result<std::vector<UnsyncedTable>> Flusher::WriteTables(const FrozenMemtable& frozen,
-                                                        const Readers& readers,
+                                                        const LiveSnapshots& readers,
                                                         const RangeSet& range_tombstones) const {
   std::vector<UnsyncedTable> tables;
   const std::uint64_t entries = frozen.memtable->entry_count();

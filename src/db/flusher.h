@@ -84,7 +84,7 @@ class Flusher {
     FrozenMemtable frozen;  // Without the memtable, which the View keeps.
     std::vector<UnsyncedTable> tables;
     RangeSet range_tombstones;
-    Readers readers;
+    LiveSnapshots readers;
     std::chrono::nanoseconds start;
   };
 
@@ -94,7 +94,7 @@ class Flusher {
   Result<Written> Write(FrozenMemtable frozen) const;
   // One, or a few with keys apart from each other (flush_cut.h).
   Result<std::vector<UnsyncedTable>> WriteTables(const FrozenMemtable& frozen,
-                                                 const Readers& readers,
+                                                 const LiveSnapshots& readers,
                                                  const RangeSet& range_tombstones) const;
   // The second step, on the sync lane.
   void SyncAndShow(Written written);

@@ -82,7 +82,7 @@ class SnapshotList {
 
   // Whom old versions must be kept for: each open snapshot once, and the latest published write. A
   // snapshot taken later is not below that, unless it is of a past that is kept.
-  Readers CurrentReaders() const {
+  LiveSnapshots CurrentSnapshots() const {
     MutexLock lock(mutex_);
     std::vector<SequenceNumber> readers;
     for (SequenceNumber sequence : open_) {

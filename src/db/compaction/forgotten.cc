@@ -92,7 +92,7 @@ std::optional<CompactionPlan> PickForgotten(const Version& version, const Retent
   return std::nullopt;
 }
 
-std::optional<CompactionPlan> PickHidden(const Version& version, const Readers& readers,
+std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
                                          const BusyTables& busy) {
   if (version.range_tombstones().empty()) {
     return std::nullopt;
@@ -124,7 +124,7 @@ std::optional<CompactionPlan> PickExpired(const Version& version, UnixTime now,
   });
 }
 
-std::optional<CompactionPlan> PickPartlyHidden(const Version& version, const Readers& readers,
+std::optional<CompactionPlan> PickPartlyHidden(const Version& version, const LiveSnapshots& readers,
                                                const BusyTables& busy) {
   if (version.range_tombstones().empty()) {
     return std::nullopt;

@@ -13,7 +13,7 @@ std::optional<CompactionPlan> PickForgotten(const Version& version, const Retent
                                             const BusyTables& busy);
 
 // Tables of one level of which range tombstones hide all from everybody.
-std::optional<CompactionPlan> PickHidden(const Version& version, const Readers& readers,
+std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
                                          const BusyTables& busy);
 
 // A table below level 0 to be written again, since at least half of it has expired.
@@ -22,7 +22,7 @@ std::optional<CompactionPlan> PickExpired(const Version& version, UnixTime now,
 
 // One to be written again while nobody writes: range tombstones hide much of it, or are so many
 // that they take memory and time.
-std::optional<CompactionPlan> PickPartlyHidden(const Version& version, const Readers& readers,
+std::optional<CompactionPlan> PickPartlyHidden(const Version& version, const LiveSnapshots& readers,
                                                const BusyTables& busy);
 
 }  // namespace firn

@@ -36,7 +36,7 @@ struct CompactionSetup {
   TableOutput::Setup output;
   std::string directory;
   std::shared_ptr<const Version> version;  // That the plan was made from.
-  Readers readers;
+  LiveSnapshots readers;
   // Shared by all inputs for what is read ahead of them.
   std::size_t read_memory_bytes = 0;
   // An output ends when its filter to be has taken as much.

@@ -32,7 +32,7 @@ struct Retention {
 };
 
 // Who may still read what.
-struct Readers {
+struct LiveSnapshots {
   // All open snapshots and, last, the latest published write; ascending.
   std::vector<SequenceNumber> sequences;
   Retention retention;

@@ -25,7 +25,7 @@ class VersionFilter {
  public:
   // Versions above the last of the sequences are too new to judge and always kept. The range
   // tombstones stay for as long as they are needed elsewhere.
-  explicit VersionFilter(Readers readers, RangeSet range_tombstones = {})
+  explicit VersionFilter(LiveSnapshots readers, RangeSet range_tombstones = {})
       : readers_(std::move(readers)),
         past_(readers_.SequencesOfPast()),
         range_tombstones_(std::move(range_tombstones)) {}
@@ -81,7 +81,7 @@ class VersionFilter {
                                     sequences_->begin());
   }
 
-  const Readers readers_;
+  const LiveSnapshots readers_;
   const std::vector<SequenceNumber> past_;
   const RangeSet range_tombstones_;
   const std::vector<SequenceNumber>* sequences_ = nullptr;  // Of the key's readers.

@@ -8,7 +8,7 @@ namespace firn {
 namespace {
 
 // Whether every reader, of now or later, that sees a write at `older` sees one at `newer` too.
-bool AreSeenTogether(SequenceNumber older, SequenceNumber newer, RangeSet::Readers readers) {
+bool AreSeenTogether(SequenceNumber older, SequenceNumber newer, RangeSet::LiveSnapshots readers) {
   const auto first = std::ranges::lower_bound(readers, older);
   return first != readers.end() && *first >= newer;
 }
@@ -29,7 +29,7 @@ RangeLayer MergeAll(std::span<const std::shared_ptr<const RangeLayer>> layers) {
 
 }  // namespace
 
-RangeSet RangeSet::Of(std::vector<RangeTombstone> tombstones, Readers readers) {
+RangeSet RangeSet::Of(std::vector<RangeTombstone> tombstones, LiveSnapshots readers) {
   std::ranges::sort(tombstones, {}, &RangeTombstone::sequence);
   RangeSet set;
   for (auto begin = tombstones.begin(); begin != tombstones.end();) {
@@ -48,7 +48,7 @@ void RangeSet::Append(const RangeSet& newer) {
   layers_.insert(layers_.end(), newer.layers_.begin(), newer.layers_.end());
 }
 
-RangeSet RangeSet::Merged(Readers readers) const {
+RangeSet RangeSet::Merged(LiveSnapshots readers) const {
   RangeSet merged;
   for (auto begin = layers_.begin(); begin != layers_.end();) {
     const auto end = std::find_if(std::next(begin), layers_.end(), [&](const auto& layer) {

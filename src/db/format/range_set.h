@@ -20,15 +20,15 @@ class RangeSet {
  public:
   // Who may still read: ascending sequences, and everybody at or above the last one. With none,
   // nobody is known, and all layers stay apart.
-  using Readers = std::span<const SequenceNumber>;
+  using LiveSnapshots = std::span<const SequenceNumber>;
 
   RangeSet() = default;
   // In any order; of those with the same sequence none overlap. Copies the keys.
-  static RangeSet Of(std::vector<RangeTombstone> tombstones, Readers readers);
+  static RangeSet Of(std::vector<RangeTombstone> tombstones, LiveSnapshots readers);
 
   // All of `newer` are.
   void Append(const RangeSet& newer);
-  RangeSet Merged(Readers readers) const;
+  RangeSet Merged(LiveSnapshots readers) const;
 
   bool empty() const { return layers_.empty(); }
   // The newest tombstone up to `as_of` that covers the key; 0: none does.
