@@ -2,7 +2,7 @@
 //
 // Objects that count their references themselves, for blocks of the cache: a pointer to one is a
 // single word that an atomic slot can hold, and a reader inside an epoch may turn the bare pointer
-// it found there into a reference. Counting is thread-safe; one CountedPointer is not.
+// it found there into a reference. Counting is thread-safe; one RefPointer is not.
 #pragma once
 
 #include <atomic>
@@ -13,20 +13,20 @@
 
 namespace firn {
 
-// Born with one reference, which CountedPointer::Adopt takes over. A forked child does not end what
+// Born with one reference, which RefPointer::Adopt takes over. A forked child does not end what
 // its parent made: the memory was taken from the parent's stock.
-class Counted {
+class RefCounted {
  public:
-  Counted(const Counted&) = delete;
-  Counted& operator=(const Counted&) = delete;
+  RefCounted(const RefCounted&) = delete;
+  RefCounted& operator=(const RefCounted&) = delete;
 
  protected:
-  Counted() = default;
-  virtual ~Counted() = default;
+  RefCounted() = default;
+  virtual ~RefCounted() = default;
 
  private:
   template <typename T>
-  friend class CountedPointer;
+  friend class RefPointer;
 
   // Ends the object and frees its memory.
   virtual void Destroy() const noexcept = 0;
@@ -41,31 +41,30 @@ class Counted {
 };
 
 template <typename T>
-class CountedPointer {
+class RefPointer {
  public:
-  CountedPointer() = default;
-  static CountedPointer Adopt(T* object) { return CountedPointer(object); }
+  RefPointer() = default;
+  static RefPointer Adopt(T* object) { return RefPointer(object); }
   // Adds a reference. Something else must hold one meanwhile, or an epoch protect the object.
-  static CountedPointer Share(T* object) {
+  static RefPointer Share(T* object) {
     if (object != nullptr) {
-      static_cast<const Counted*>(object)->references_.fetch_add(1, std::memory_order_relaxed);
+      static_cast<const RefCounted*>(object)->references_.fetch_add(1, std::memory_order_relaxed);
     }
-    return CountedPointer(object);
+    return RefPointer(object);
   }
 
-  CountedPointer(const CountedPointer& other) : CountedPointer(Share(other.object_)) {}
-  CountedPointer(CountedPointer&& other) noexcept
-      : object_(std::exchange(other.object_, nullptr)) {}
+  RefPointer(const RefPointer& other) : RefPointer(Share(other.object_)) {}
+  RefPointer(RefPointer&& other) noexcept : object_(std::exchange(other.object_, nullptr)) {}
   template <typename U>
-  CountedPointer(CountedPointer<U>&& other) noexcept : object_(other.Release()) {}
-  CountedPointer& operator=(CountedPointer other) noexcept {
+  RefPointer(RefPointer<U>&& other) noexcept : object_(other.Release()) {}
+  RefPointer& operator=(RefPointer other) noexcept {
     std::swap(object_, other.object_);
     return *this;
   }
-  ~CountedPointer() {
-    if (object_ != nullptr && static_cast<const Counted*>(object_)->references_.fetch_sub(
+  ~RefPointer() {
+    if (object_ != nullptr && static_cast<const RefCounted*>(object_)->references_.fetch_sub(
                                   1, std::memory_order_acq_rel) == 1) {
-      static_cast<const Counted*>(object_)->End();
+      static_cast<const RefCounted*>(object_)->End();
     }
   }
 
@@ -77,7 +76,7 @@ class CountedPointer {
   [[nodiscard]] T* Release() { return std::exchange(object_, nullptr); }
 
  private:
-  explicit CountedPointer(T* object) : object_(object) {}
+  explicit RefPointer(T* object) : object_(object) {}
 
   T* object_ = nullptr;
 };

@@ -25,7 +25,7 @@ class ReadOwner : public std::enable_shared_from_this<ReadOwner> {
 
 class ReadScope {
  public:
-  using BlockReference = CountedPointer<const Counted>;
+  using BlockReference = RefPointer<const RefCounted>;
 
   ReadScope() = default;
 
@@ -68,10 +68,10 @@ class ReadScope {
 
   // The read goes by `index`, which may leave the cache meanwhile and which the epoch protects so
   // far. Requires in_epoch().
-  void Protect(const Counted& index) { index_in_use_ = &index; }
+  void Protect(const RefCounted& index) { index_in_use_ = &index; }
 
   // The answer lies in `block`, which the epoch protects so far. Requires in_epoch().
-  void LookAt(const Counted& block) { looked_at_ = &block; }
+  void LookAt(const RefCounted& block) { looked_at_ = &block; }
   // The answer lies in `block`, which is kept until the scope ends or another is.
   void KeepBlock(BlockReference block) {
     looked_at_ = nullptr;
@@ -100,8 +100,8 @@ class ReadScope {
   bool stays_in_memory_ = false;
   bool has_given_up_ = false;
   const ReadOwner* owner_ = nullptr;
-  const Counted* looked_at_ = nullptr;
-  const Counted* index_in_use_ = nullptr;
+  const RefCounted* looked_at_ = nullptr;
+  const RefCounted* index_in_use_ = nullptr;
   std::shared_ptr<const ReadOwner> owner_reference_;
   BlockReference block_;
   BlockReference index_;

@@ -29,7 +29,7 @@ internal::Pin PinOf(ReadScope& scope) {
   }
   if (Block block = scope.block()) {
     return {block.Release(), [](const void* holder) {
-              const Block last = Block::Adopt(static_cast<const Counted*>(holder));
+              const Block last = Block::Adopt(static_cast<const RefCounted*>(holder));
             }};
   }
   scope.LeaveEpoch();

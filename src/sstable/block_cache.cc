@@ -37,14 +37,14 @@ constexpr std::uint32_t kMetadataWorth = 256;
 // Of those, how many are looked at for each block that has to leave. Blocks wait for it.
 constexpr std::size_t kMetadataSteps = 16;
 
-using EntryReference = CountedPointer<const CacheEntry>;
+using EntryReference = RefPointer<const CacheEntry>;
 
 }  // namespace
 
-CountedPointer<CachedBlock> CachedBlock::Make(std::size_t bytes) {
+RefPointer<CachedBlock> CachedBlock::Make(std::size_t bytes) {
   auto* block = new (block_memory::Allocate(TotalBytes(bytes))) CachedBlock(bytes);
   std::memset(block->bytes() + bytes, 0, block_format::kSlackBytes);
-  return CountedPointer<CachedBlock>::Adopt(block);
+  return RefPointer<CachedBlock>::Adopt(block);
 }
 
 Result<void> CachedBlock::Parse(std::size_t size) {

@@ -30,7 +30,7 @@
 namespace firn {
 
 // What the cache holds and evicts: a block of a table, or a piece of a filter or of an index.
-class CacheEntry : public Counted {
+class CacheEntry : public RefCounted {
  public:
   // What the cache is charged: the memory that the entry takes.
   virtual std::size_t charge() const = 0;
@@ -66,14 +66,14 @@ class CacheSlot {
 };
 
 class CachedBlock;
-using BlockReference = CountedPointer<const CachedBlock>;
+using BlockReference = RefPointer<const CachedBlock>;
 using BlockSlot = CacheSlot<CachedBlock>;
 
 // A block with the memory it lies in, in one allocation; inside the cache or not.
 class CachedBlock final : public CacheEntry {
  public:
   // Room for a block of `bytes`; fill room(), then Parse.
-  static CountedPointer<CachedBlock> Make(std::size_t bytes);
+  static RefPointer<CachedBlock> Make(std::size_t bytes);
   std::span<char> room() { return {bytes(), size_}; }
   std::span<const char> room() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
   // Reads the block that room() holds now in its first `size` bytes.
@@ -148,18 +148,18 @@ class BlockCache {
   // thread was faster. An entry for which no room can be made is not cached. Not under an
   // EpochGuard.
   template <typename T>
-  CountedPointer<const T> Insert(CacheSlot<T>& slot, CountedPointer<const T> entry,
-                                 Temperature temperature) {
+  RefPointer<const T> Insert(CacheSlot<T>& slot, RefPointer<const T> entry,
+                             Temperature temperature) {
     const CacheEntry* const cached = InsertEntry(slot.entry_, *entry, temperature);
     return cached == entry.get() ? std::move(entry)
-                                 : CountedPointer<const T>::Adopt(static_cast<const T*>(cached));
+                                 : RefPointer<const T>::Adopt(static_cast<const T*>(cached));
   }
 
   // A reference to the entry in the slot, if there is one.
   template <typename T>
-  static CountedPointer<const T> Pin(const CacheSlot<T>& slot) {
+  static RefPointer<const T> Pin(const CacheSlot<T>& slot) {
     const EpochGuard guard;
-    return CountedPointer<const T>::Share(slot.load(std::memory_order_acquire));
+    return RefPointer<const T>::Share(slot.load(std::memory_order_acquire));
   }
 
   // Empties the slots of a table that ends. Not under an EpochGuard.

@@ -49,7 +49,7 @@ Result<Codec> BlockReader::CheckBlock(const BlockExtent& extent, std::string_vie
 }
 
 Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
-                                           CountedPointer<CachedBlock> block) const {
+                                           RefPointer<CachedBlock> block) const {
   if (auto parsed = block->Parse(extent.raw_bytes); !parsed) {
     return At(extent.offset, parsed.error());
   }

@@ -51,7 +51,7 @@ class BlockReader {
  private:
   Result<Codec> CheckBlock(const table_format::BlockExtent& extent, std::string_view stored) const;
   Result<BlockReference> Finish(const table_format::BlockExtent& extent,
-                                CountedPointer<CachedBlock> block) const;
+                                RefPointer<CachedBlock> block) const;
 
   const std::string name_;
   const std::unique_ptr<ReadableFile> file_;

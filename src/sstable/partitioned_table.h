@@ -33,8 +33,8 @@ namespace firn {
 // Part of an index, and the slots of its blocks, in the cache or not.
 class IndexPartition final : public CacheEntry {
  public:
-  static CountedPointer<const IndexPartition> Make(std::shared_ptr<const TableSource> source,
-                                                   TableIndex index);
+  static RefPointer<const IndexPartition> Make(std::shared_ptr<const TableSource> source,
+                                               TableIndex index);
 
   const Table& table() const { return table_; }
   std::size_t charge() const override;
@@ -47,7 +47,7 @@ class IndexPartition final : public CacheEntry {
 
   const Table table_;
 };
-using PartitionReference = CountedPointer<const IndexPartition>;
+using PartitionReference = RefPointer<const IndexPartition>;
 
 class PartitionedTable {
  public:
