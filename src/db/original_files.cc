@@ -12,9 +12,9 @@ namespace {
 // What devices refuse comes in sectors of this size at least.
 constexpr std::uint64_t kRetriedPieceBytes = 4096;
 
-class PatientFile final : public ReadableFile {
+class ZeroFillingFile final : public ReadableFile {
  public:
-  explicit PatientFile(std::unique_ptr<ReadableFile> file) : file_(std::move(file)) {}
+  explicit ZeroFillingFile(std::unique_ptr<ReadableFile> file) : file_(std::move(file)) {}
 
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
     Result<std::size_t> got = file_->Read(offset, out);
@@ -58,7 +58,7 @@ Error Refused(const std::string& path) {
 
 Result<std::unique_ptr<ReadableFile>> OriginalFiles::OpenReadable(const std::string& path) {
   FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files_->OpenReadable(path));
-  return std::unique_ptr<ReadableFile>(std::make_unique<PatientFile>(std::move(file)));
+  return std::unique_ptr<ReadableFile>(std::make_unique<ZeroFillingFile>(std::move(file)));
 }
 
 Result<std::unique_ptr<AppendableFile>> OriginalFiles::CreateAppendable(const std::string& path) {
