@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "base/read_scope.h"
+#include "base/read_context.h"
 #include "env/testing/memory_file_system.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_scan.h"
@@ -82,7 +82,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const auto owner = std::make_shared<Owner>();
   for (const auto& [key, value] : written.content) {
-    firn::ReadScope scope;
+    firn::ReadContext scope;
     scope.SetOwner(owner.get());
     firn::TableReadTrace trace;
     const auto found = (*table)->Find(firn::Lookup(key, firn::kSequenceMax), scope, trace);

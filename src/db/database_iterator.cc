@@ -51,7 +51,7 @@ bool DatabaseIterator::TakeOwnValue() {
     expires = ExpiryOf(merge_->value());
     own_value_.assign(WithoutExpiry(merge_->value()));
   } else {
-    ReadScope scope;
+    ReadContext scope;
     scope.SetOwner(setup_->hold.view.get());
     KeyState newest = state;
     newest.value = merge_->value();

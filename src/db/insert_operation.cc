@@ -40,7 +40,7 @@ std::optional<ChangingValue> ReadCounter(const FoundOperand& operand,
   if (view->active->Find(operand.lookup.Before(first))) {
     return std::nullopt;
   }
-  ReadScope scope;
+  ReadContext scope;
   scope.SetOwner(view.get());
   Result<ChangingValue> value =
       MergedValue(*view, operand, {.now = context.clock.UnixNow()}, scope);

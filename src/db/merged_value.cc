@@ -62,7 +62,7 @@ class OperandChain {
 }  // namespace
 
 Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
-                                  const ValueContext& context, ReadScope& scope) {
+                                  const ValueContext& context, ReadContext& scope) {
   const auto& [lookup, newest] = operand;
   OperandChain chain;
   chain.AddCopy(newest);
@@ -70,7 +70,7 @@ Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
   ChangingValue value;
   for (;;) {
     chain.AddFromMemtables(view, lookup);
-    ReadScope older_scope;
+    ReadContext older_scope;
     older_scope.SetOwner(&view);
     if (scope.stays_in_memory()) {
       older_scope.StayInMemory();

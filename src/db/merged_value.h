@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/read_scope.h"
+#include "base/read_context.h"
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
 #include "db/format/merge_registry.h"
@@ -32,6 +32,6 @@ struct FoundOperand {
 // Reads down to the key's base value and applies all operands to it. The result may have expired.
 // `scope` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
 Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
-                                  const ValueContext& context, ReadScope& scope);
+                                  const ValueContext& context, ReadContext& scope);
 
 }  // namespace firn

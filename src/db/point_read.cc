@@ -50,7 +50,7 @@ void PointRead::PrefetchBlocks() const {
   }
 }
 
-Result<Found> PointRead::FindIn(const Place& place, ReadScope& scope) const {
+Result<Found> PointRead::FindIn(const Place& place, ReadContext& scope) const {
   TableReadTrace unused;
   if (place.table != nullptr) [[likely]] {
     return place.table->Search(lookup_, place.near, scope, unused);
@@ -66,7 +66,7 @@ Result<Found> PointRead::FindIn(const Place& place, ReadScope& scope) const {
                           : place.file->partitioned()->Find(lookup_, scope, unused);
 }
 
-Result<Found> PointRead::Find(ReadScope& scope, ReadTrace& trace) const {
+Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
   trace.source = ReadTrace::kMemtable;
   if (view_.unrecovered_writes != nullptr && view_.unrecovered_writes->Has(lookup_)) [[unlikely]] {
     return view_.unrecovered_writes->error;
@@ -95,7 +95,7 @@ Result<Found> PointRead::Find(ReadScope& scope, ReadTrace& trace) const {
 }
 
 // An error settles a read as firmly as an answer: an older source must not mask it.
-Result<Found> PointRead::FindInTables(ReadScope& scope, ReadTrace& trace) const {
+Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) const {
   last_was_absent = false;
   trace.source = 0;
   trace.levels_checked = version_.deepest_level() < 0 ? 0 : 1;
@@ -129,12 +129,12 @@ Result<Found> PointRead::FindInTables(ReadScope& scope, ReadTrace& trace) const 
   return Found{};
 }
 
-Result<Found> FindNewest(const View& view, const Lookup& lookup, ReadScope& scope,
+Result<Found> FindNewest(const View& view, const Lookup& lookup, ReadContext& scope,
                          ReadTrace& trace) {
   return PointRead(view, lookup).Find(scope, trace);
 }
 
-Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadScope& scope,
+Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
                                 ReadTrace& trace) {
   if (view.own_writes != nullptr && lookup.sequence >= kFirstOwnSequence) {
     Lookup own = lookup;

@@ -9,7 +9,7 @@
 #include <optional>
 #include <span>
 
-#include "base/read_scope.h"
+#include "base/read_context.h"
 #include "db/format/entry.h"
 #include "db/view.h"
 #include "firn/result.h"
@@ -42,7 +42,7 @@ class PointRead {
   // The newest version of the key at or below the lookup's sequence, a tombstone included. `scope`
   // belongs to a reader of the view and keeps the value. May read from disk, and then leaves the
   // epoch. kCorruption or kIo of the one table that stood in the way.
-  Result<Found> Find(ReadScope& scope, ReadTrace& trace) const;
+  Result<Found> Find(ReadContext& scope, ReadTrace& trace) const;
 
  private:
   // A table on the way to the key, and where in it the key is.
@@ -57,9 +57,9 @@ class PointRead {
   };
 
   Place PrefetchIndex(const TableFile* file) const;
-  Result<Found> FindInTables(ReadScope& scope, ReadTrace& trace) const;
+  Result<Found> FindInTables(ReadContext& scope, ReadTrace& trace) const;
   void HideUnderRanges(KeyState& found) const;
-  Result<Found> FindIn(const Place& place, ReadScope& scope) const;
+  Result<Found> FindIn(const Place& place, ReadContext& scope) const;
   std::span<const Place> sorted_levels() const {
     return {levels_.data(), static_cast<std::size_t>(std::max(version_.deepest_level(), 0))};
   }
@@ -72,10 +72,10 @@ class PointRead {
 };
 
 // One of them from beginning to end.
-[[gnu::noinline]] Result<Found> FindNewest(const View& view, const Lookup& lookup, ReadScope& scope,
-                                           ReadTrace& trace);
+[[gnu::noinline]] Result<Found> FindNewest(const View& view, const Lookup& lookup,
+                                           ReadContext& scope, ReadTrace& trace);
 // The same in a view that may be a transaction's, whose own writes come first.
-Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadScope& scope,
+Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
                                 ReadTrace& trace);
 
 }  // namespace firn

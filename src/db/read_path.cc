@@ -18,8 +18,8 @@ constexpr std::size_t kReadsAtOnce = 16;
 // Keeps what a read has found beyond its scope: a value made for it, the block, which needs neither
 // cache nor table, or the view whose memtable it is in, and whose end a forked child leaves to its
 // parent.
-internal::Pin PinOf(ReadScope& scope) {
-  using Block = ReadScope::BlockReference;
+internal::Pin PinOf(ReadContext& scope) {
+  using Block = ReadContext::BlockReference;
   using Owner = LeftToParent<std::shared_ptr<const ReadOwner>>;
   if (std::unique_ptr<const std::string> value = scope.TakeValue()) {
     return {
@@ -62,7 +62,7 @@ ReadPath::HeldReadPoint ReadPath::ChooseAndHold(const Snapshot* snapshot) const 
   return {.hold = std::move(hold), .sequence = sequence, .complete = complete};
 }
 
-Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, ReadScope& scope,
+Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
                              ReadTrace& trace) const {
   scope.SetFillCache(options.fill_cache);
   const ReadPoint point = Choose(options.snapshot);
@@ -82,7 +82,7 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
 
 [[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
                                                              const Found& newest,
-                                                             ReadScope& scope) const {
+                                                             ReadContext& scope) const {
   if (!newest || newest->kind == Kind::kPut) {
     return newest;
   }
@@ -114,7 +114,7 @@ void ReadPath::Count(const ReadTrace& trace, bool found) const {
 }
 
 Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options) const {
-  ReadScope scope;
+  ReadContext scope;
   TracedRead read;
   FIRN_TRY_ASSIGN(const Found found, Find(key, options, scope, read.trace));
   if (found) {
@@ -126,7 +126,7 @@ Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& option
 
 Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
                                                         const Snapshot* snapshot) const {
-  ReadScope scope;
+  ReadContext scope;
   scope.StayInMemory();
   TracedRead read;
   const Result<Found> found = Find(key, {.snapshot = snapshot}, scope, read.trace);
@@ -143,7 +143,7 @@ Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
 
 Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
                                                        const ReadOptions& options) const {
-  ReadScope scope;
+  ReadContext scope;
   ReadTrace trace;
   Result<Found> found = Find(key, options, scope, trace);
   if (!found) [[unlikely]] {
@@ -174,7 +174,7 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
       read.PrefetchBlocks();
     }
     for (const PointRead& read : reads) {
-      ReadScope scope;
+      ReadContext scope;
       scope.SetOwner(&view);
       scope.SetFillCache(options.fill_cache);
       ReadTrace trace;
@@ -196,7 +196,7 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(const ScanOpti
 Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
                                                    SequenceNumber as_of, ReadSet& reads) const {
   reads.AddKey(key);
-  ReadScope scope;
+  ReadContext scope;
   scope.SetOwner(&view);
   ReadTrace trace;
   Lookup lookup(key, kSequenceMax);

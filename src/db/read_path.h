@@ -79,11 +79,11 @@ class ReadPath {
   ReadPoint Choose(const Snapshot* snapshot) const;
   HeldReadPoint ChooseAndHold(const Snapshot* snapshot) const;
 
-  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadScope& scope,
+  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
                      ReadTrace& trace) const;
   // From the newest version to the value; nothing where there is none.
   Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
-                        ReadScope& scope) const;
+                        ReadContext& scope) const;
   void Count(const ReadTrace& trace, bool found) const;
 
   const EngineSetup& setup_;

@@ -77,7 +77,7 @@ class ConflictChecker {
     if (!has_newer_table_) {
       return deleted;
     }
-    ReadScope scope;
+    ReadContext scope;
     scope.SetOwner(&view_);
     ReadTrace trace;
     FIRN_TRY_ASSIGN(const Found found, FindNewest(view_, lookup, scope, trace));

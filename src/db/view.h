@@ -17,7 +17,7 @@
 
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "base/read_scope.h"
+#include "base/read_context.h"
 #include "db/tombstone_skip_cache.h"
 #include "db/version/version.h"
 #include "env/file_system.h"

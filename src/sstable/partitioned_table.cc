@@ -159,7 +159,7 @@ void PartitionedTable::RememberOutcome(bool found) const {
 }
 
 Result<PartitionedTable::FilterAnswer> PartitionedTable::AskFilter(const Lookup& lookup,
-                                                                   ReadScope& scope) const {
+                                                                   ReadContext& scope) const {
   if (filter_lines_ == 0) {
     return FilterAnswer::kNotAsked;
   }
@@ -209,7 +209,7 @@ Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fi
              : std::move(loaded);
 }
 
-Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadScope& scope,
+Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& scope,
                                      TableReadTrace& trace) const {
   if (lookup.key < properties().smallest_key || lookup.key > properties().largest_key) {
     return Found{};

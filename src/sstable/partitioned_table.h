@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/read_scope.h"
+#include "base/read_context.h"
 #include "db/format/entry.h"
 #include "firn/result.h"
 #include "sstable/block.h"
@@ -57,7 +57,7 @@ class PartitionedTable {
   PartitionedTable& operator=(const PartitionedTable&) = delete;
 
   // As Table::Find.
-  Result<Found> Find(const Lookup& lookup, ReadScope& scope, TableReadTrace& trace) const;
+  Result<Found> Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const;
 
   std::size_t partition_count() const { return partitions_.size(); }
   // The first one that holds anything at or after `key`; partition_count() if none does.
@@ -83,7 +83,7 @@ class PartitionedTable {
   };
 
   enum class FilterAnswer : std::uint8_t { kNotAsked, kAbsent, kMaybe };
-  Result<FilterAnswer> AskFilter(const Lookup& lookup, ReadScope& scope) const;
+  Result<FilterAnswer> AskFilter(const Lookup& lookup, ReadContext& scope) const;
   void RememberOutcome(bool found) const;
   // Whether most keys of late were here: then to read the filter costs more than it saves.
   bool ExpectsKeys() const;

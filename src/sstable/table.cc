@@ -47,7 +47,7 @@ Block::Range Table::PrefetchIndex(std::string_view key) const {
   return near;
 }
 
-Result<Found> Table::Find(const Lookup& lookup, ReadScope& scope, TableReadTrace& trace) const {
+Result<Found> Table::Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const {
   if (lookup.key < properties().smallest_key || lookup.key > properties().largest_key) {
     return Found{};
   }
@@ -58,7 +58,7 @@ Result<Found> Table::Find(const Lookup& lookup, ReadScope& scope, TableReadTrace
 }
 
 Result<Found> Table::Search(const Lookup& lookup, std::optional<Block::Range> near,
-                            ReadScope& scope, TableReadTrace& trace) const {
+                            ReadContext& scope, TableReadTrace& trace) const {
   if (!filter_.empty()) {
     cache_->counters().Add(TableCounter::kFilterPassed);
   }
@@ -89,7 +89,7 @@ bool Table::PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near
   return true;
 }
 
-Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number, ReadScope& scope,
+Result<Found> Table::FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& scope,
                                  TableReadTrace& trace) const {
   const CachedBlock* block = nullptr;
   if (scope.in_epoch()) {

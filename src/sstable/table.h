@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "base/read_scope.h"
+#include "base/read_context.h"
 #include "db/format/entry.h"
 #include "env/file_system.h"
 #include "firn/result.h"
@@ -51,9 +51,9 @@ class Table : public std::enable_shared_from_this<Table> {
   Table& operator=(const Table&) = delete;
 
   // The newest version at or below the lookup's sequence. Runs under the reader's epoch guard for
-  // as long as blocks are cached and leaves it for a disk read (see ReadScope). The value holds
+  // as long as blocks are cached and leaves it for a disk read (see ReadContext). The value holds
   // while the scope does and no other is found through it.
-  Result<Found> Find(const Lookup& lookup, ReadScope& scope, TableReadTrace& trace) const;
+  Result<Found> Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const;
   // The same in three steps, for a key between the smallest and the largest. The first asks for the
   // memory that the others look at, in filter, index and slots, so that a read waits for all of it
   // at once, and for that of several tables.
@@ -70,7 +70,7 @@ class Table : public std::enable_shared_from_this<Table> {
     return false;
   }
   // For a key that the filter lets through. Who asked for the filter alone has no range to give.
-  Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near, ReadScope& scope,
+  Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near, ReadContext& scope,
                        TableReadTrace& trace) const;
   // Before the second: asks for the block, if the filter lets the key through and it is cached.
   // Returns whether the filter does.
@@ -105,7 +105,7 @@ class Table : public std::enable_shared_from_this<Table> {
  private:
   // Narrows a search of the index and asks for what it will touch there, slots included.
   Block::Range PrefetchIndex(std::string_view key) const;
-  Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadScope& scope,
+  Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& scope,
                             TableReadTrace& trace) const;
   // From the cache or the file. Not under an EpochGuard.
   Result<BlockReference> PinBlock(std::uint32_t number, bool fill_cache,

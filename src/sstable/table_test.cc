@@ -338,7 +338,7 @@ TEST(Table, LeavesAValueReadableAfterItIsGoneFromTheCache) {
   auto table = tables.Make(entries);
   Reading().Find(*table, entries[7].key).value();
   auto owner = std::make_shared<Owner>();
-  ReadScope scope;
+  ReadContext scope;
   scope.SetOwner(owner.get());
   TableReadTrace trace;
   const Found found = table->Find(Lookup(entries[7].key, kSequenceMax), scope, trace).value();

@@ -152,12 +152,12 @@ class Reading {
     return std::optional(
         OwnedEntry{std::string(key), state.sequence.value, state.kind, std::string(state.value)});
   }
-  ReadScope& scope() { return scope_; }
+  ReadContext& scope() { return scope_; }
   const TableReadTrace& trace() const { return trace_; }
 
  private:
   std::shared_ptr<Owner> owner_ = std::make_shared<Owner>();
-  ReadScope scope_;
+  ReadContext scope_;
   TableReadTrace trace_;
 };
 

@@ -53,7 +53,7 @@ Result<void> LookUp(Engine& engine, const Request& request, JsonWriter& reply) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
   // After the view: no table in it holds anything newer.
   const SequenceNumber latest = engine.LatestSequence();
-  ReadScope scope;
+  ReadContext scope;
   scope.SetOwner(view.get());
   TableReadTrace trace;
   FIRN_TRY_ASSIGN(const Found found, table->Find(Lookup(key, latest), scope, trace));

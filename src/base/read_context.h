@@ -23,11 +23,11 @@ class ReadOwner : public std::enable_shared_from_this<ReadOwner> {
   virtual ~ReadOwner() = default;
 };
 
-class ReadScope {
+class ReadContext {
  public:
   using BlockReference = RefPointer<const RefCounted>;
 
-  ReadScope() = default;
+  ReadContext() = default;
 
   // Says what LeaveEpoch has to keep. Before any table is read.
   void SetOwner(const ReadOwner* owner) { owner_ = owner; }
