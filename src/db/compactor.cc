@@ -69,7 +69,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   const bool is_deep = lane != Lane::kFlush;
   const LiveSnapshots readers = is_deep ? snapshots_.CurrentSnapshots() : LiveSnapshots{};
   if (is_deep) {
-    if (auto forgotten = PickForgotten(*version, readers.retention, busy_)) {
+    if (auto forgotten = PickDeleteOnlyCompaction(*version, readers.retention, busy_)) {
       return forgotten;
     }
     if (auto hidden = PickHidden(*version, readers, busy_)) {

@@ -68,8 +68,9 @@ bool IsMuchHidden(const TableFile& file, const RangeSet& range_tombstones,
 
 }  // namespace
 
-std::optional<CompactionPlan> PickForgotten(const Version& version, const Retention& retention,
-                                            const BusyTables& busy) {
+std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
+                                                       const Retention& retention,
+                                                       const BusyTables& busy) {
   if (retention.forgotten_from >= retention.forgotten_to) {
     return std::nullopt;
   }

@@ -9,8 +9,9 @@
 namespace firn {
 
 // Tables of one level below level 0 that hold forgotten keys alone.
-std::optional<CompactionPlan> PickForgotten(const Version& version, const Retention& retention,
-                                            const BusyTables& busy);
+std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
+                                                       const Retention& retention,
+                                                       const BusyTables& busy);
 
 // Tables of one level of which range tombstones hide all from everybody.
 std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
