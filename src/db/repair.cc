@@ -213,7 +213,7 @@ class Repairer {
     edit_.added.push_back({.level = added.level,
                            .table = {.name = meta.name,
                                      .properties = std::move(properties),
-                                     .half_is_over = writer->half_is_over(),
+                                     .half_expired_at = writer->half_expired_at(),
                                      .holds_operands = writer->holds_operands()}});
     const std::uint64_t lost =
         meta.properties.entry_count - std::min(kept, meta.properties.entry_count);

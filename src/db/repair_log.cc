@@ -67,7 +67,7 @@ Result<void> LogTables::WriteTable() {
   FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
   tables_.push_back({.name = name,
                      .properties = std::move(properties),
-                     .half_is_over = writer->half_is_over(),
+                     .half_expired_at = writer->half_expired_at(),
                      .holds_operands = writer->holds_operands()});
   writes_.clear();
   bytes_.clear();

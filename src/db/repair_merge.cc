@@ -116,7 +116,7 @@ class Outputs {
       FIRN_TRY_ASSIGN(TableProperties properties, writer_->Finish());
       tables_.push_back({.name = name_,
                          .properties = std::move(properties),
-                         .half_is_over = writer_->half_is_over(),
+                         .half_expired_at = writer_->half_expired_at(),
                          .holds_operands = writer_->holds_operands()});
       writer_.reset();
     }

@@ -79,7 +79,7 @@ class TableWriter {
   ProvisionalFile TakeFile() { return std::move(file_); }
 
   // When at least half of the bytes of the completed table have expired; 0: never.
-  UnixTime half_is_over() const {
+  UnixTime half_expired_at() const {
     return expiries_.HalfExpiredAt(properties_.key_bytes + properties_.value_bytes);
   }
 

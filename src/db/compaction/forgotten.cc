@@ -121,7 +121,7 @@ std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnaps
 std::optional<CompactionPlan> PickExpired(const Version& version, UnixTime now,
                                           const BusyTables& busy) {
   return PickRewriteOf(version, busy, [now](const TableFile& table) {
-    return table.meta().half_is_over.count() > 0 && table.meta().half_is_over <= now;
+    return table.meta().half_expired_at.count() > 0 && table.meta().half_expired_at <= now;
   });
 }
 

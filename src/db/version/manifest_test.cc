@@ -67,7 +67,7 @@ TEST(VersionEdit, EveryFieldComesBack) {
   edit.next_table = TableNumber{78};
   edit.replica_state = std::string("\0state", 6);
   edit.added.front().table.clean_up_to = {29};
-  edit.added.front().table.half_is_over = UnixTime(1'800'000'000'000);
+  edit.added.front().table.half_expired_at = UnixTime(1'800'000'000'000);
   edit.added.front().table.holds_operands = true;
   const SequenceNumber reader{40};
   edit.range_tombstones = RangeSet::Of({{.lower = "", .upper = "b", .sequence = {30}},
@@ -78,7 +78,7 @@ TEST(VersionEdit, EveryFieldComesBack) {
   EXPECT_EQ(back.removed.at(0).level, 2);
   EXPECT_EQ(back.replica_state, edit.replica_state);
   EXPECT_EQ(back.added.at(0).table.clean_up_to, SequenceNumber{29});
-  EXPECT_EQ(back.added.at(0).table.half_is_over, UnixTime(1'800'000'000'000));
+  EXPECT_EQ(back.added.at(0).table.half_expired_at, UnixTime(1'800'000'000'000));
   EXPECT_TRUE(back.added.at(0).table.holds_operands);
   EXPECT_EQ(back.range_tombstones.Newest("a", reader), SequenceNumber{30});
   EXPECT_EQ(back.range_tombstones.Newest("z", reader), SequenceNumber{31});

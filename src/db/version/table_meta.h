@@ -38,7 +38,7 @@ struct TableMeta {
   // No range tombstone up to this one hides anything that the table holds.
   SequenceNumber clean_up_to{};
   // When at least half of its bytes have expired; 0: never.
-  UnixTime half_is_over{0};
+  UnixTime half_expired_at{0};
   // Whether it may hold operands that have times; earlier versions must not read it.
   bool holds_operands = false;
 

@@ -40,7 +40,7 @@ Result<UnsyncedTable> TableOutput::Complete() {
   return UnsyncedTable{.meta = {.name = name_,
                                 .properties = std::move(properties),
                                 .clean_up_to = setup_.clean_up_to,
-                                .half_is_over = writer->half_is_over(),
+                                .half_expired_at = writer->half_expired_at(),
                                 .holds_operands = writer->holds_operands()},
                        .file = writer->TakeFile()};
 }

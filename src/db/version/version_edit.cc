@@ -145,7 +145,7 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
       if (edit.added.empty()) {
         return Malformed("a table that is not there expires");
       }
-      edit.added.back().table.half_is_over = UnixTime(in.Varint());
+      edit.added.back().table.half_expired_at = UnixTime(in.Varint());
       return {};
     case Field::kFeatures: {
       const std::uint64_t features = in.Varint();
@@ -262,8 +262,8 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   if (table.clean_up_to.value > 0) {
     PutNumber(out, Field::kCleanUpTo, table.clean_up_to.value);
   }
-  if (table.half_is_over.count() > 0) {
-    PutNumber(out, Field::kHalfIsOver, static_cast<std::uint64_t>(table.half_is_over.count()));
+  if (table.half_expired_at.count() > 0) {
+    PutNumber(out, Field::kHalfIsOver, static_cast<std::uint64_t>(table.half_expired_at.count()));
   }
   if (table.holds_operands) {
     PutNumber(out, Field::kFeatures, table_format::kMergeOperands);
