@@ -74,9 +74,9 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
     FIRN_TRY(CheckOpen());  // Closing ends what copies the database.
     const TableMeta& meta = table->meta();
     FIRN_TRY(copy(tree_.PathOf(meta.name), JoinPath(directory, Describe(meta.name))));
-    // A new range tombstone below `clean_up_to` would count as already applied.
-    edit.last_sequence =
-        std::max({*edit.last_sequence, meta.properties.largest_sequence, meta.clean_up_to});
+    // A new range tombstone below `range_deletes_applied_to` would count as already applied.
+    edit.last_sequence = std::max(
+        {*edit.last_sequence, meta.properties.largest_sequence, meta.range_deletes_applied_to});
   }
   FIRN_TRY(files->SyncDirectory(directory));
   const auto versions = VersionSet::Fresh(

@@ -201,7 +201,7 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
   const CompactionInput& input = plan.inputs.front();
   const TableMeta& table = input.tables.front()->meta();
   TableOutput::Setup output = tree_.output_setup();
-  output.clean_up_to = table.clean_up_to;
+  output.range_deletes_applied_to = table.range_deletes_applied_to;
   Result<SalvageOutcome> tried = SalvageTable(
       table, input.level, {.output = output, .directory = setup_.directory, .pause = [this, lane] {
                              return Pause(lane, nullptr);
@@ -335,7 +335,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   TableOutput::Setup output = tree_.output_setup();
   output.now = now;
   output.needs_expired_entries = true;
-  output.clean_up_to = readers.SeenByAll(version->newest_range_tombstone());
+  output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
   const bool is_early = lane == Lane::kFlush && !IsLevel0Full();
   // Not the View: it would keep the memtables of now for as long as the merge takes. Nor the

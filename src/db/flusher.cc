@@ -230,7 +230,7 @@ Result<std::vector<UnsyncedTable>> Flusher::WriteTables(const FrozenMemtable& fr
   const bool is_one_table = IsExpected(frozen.ticket);
   FlushCut cut(entries);
   TableOutput::Setup setup = tree_.output_setup();
-  setup.clean_up_to = readers.SeenByAll(range_tombstones.newest());
+  setup.range_deletes_applied_to = readers.SeenByAll(range_tombstones.newest());
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);

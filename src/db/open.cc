@@ -347,7 +347,7 @@ class Opener {
   bool SkipAppliedRangeDeletes() {
     const SequenceNumber recorded = last_sequence_;
     versions_->version()->ForEachTable([this](int, const TableMeta& table) {
-      last_sequence_ = std::max(last_sequence_, table.clean_up_to);
+      last_sequence_ = std::max(last_sequence_, table.range_deletes_applied_to);
     });
     return last_sequence_ > recorded;
   }

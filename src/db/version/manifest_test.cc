@@ -66,7 +66,7 @@ TEST(VersionEdit, EveryFieldComesBack) {
   edit.removed.push_back({.level = 2, .table = {.birth_level = 1, .number = {77}}});
   edit.next_table = TableNumber{78};
   edit.replica_state = std::string("\0state", 6);
-  edit.added.front().table.clean_up_to = {29};
+  edit.added.front().table.range_deletes_applied_to = {29};
   edit.added.front().table.half_expired_at = UnixTime(1'800'000'000'000);
   edit.added.front().table.holds_operands = true;
   const SequenceNumber reader{40};
@@ -77,7 +77,7 @@ TEST(VersionEdit, EveryFieldComesBack) {
   EXPECT_EQ(Encode(back), Encode(edit));
   EXPECT_EQ(back.removed.at(0).level, 2);
   EXPECT_EQ(back.replica_state, edit.replica_state);
-  EXPECT_EQ(back.added.at(0).table.clean_up_to, SequenceNumber{29});
+  EXPECT_EQ(back.added.at(0).table.range_deletes_applied_to, SequenceNumber{29});
   EXPECT_EQ(back.added.at(0).table.half_expired_at, UnixTime(1'800'000'000'000));
   EXPECT_TRUE(back.added.at(0).table.holds_operands);
   EXPECT_EQ(back.range_tombstones.Newest("a", reader), SequenceNumber{30});

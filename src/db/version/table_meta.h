@@ -36,7 +36,7 @@ struct TableMeta {
   TableName name;
   TableProperties properties;
   // No range tombstone up to this one hides anything that the table holds.
-  SequenceNumber clean_up_to{};
+  SequenceNumber range_deletes_applied_to{};
   // When at least half of its bytes have expired; 0: never.
   UnixTime half_expired_at{0};
   // Whether it may hold operands that have times; earlier versions must not read it.
@@ -44,7 +44,8 @@ struct TableMeta {
 
   // Whether the tombstone, which overlaps the table, may hide something of it.
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {
-    return properties.smallest_sequence < range_tombstone && clean_up_to < range_tombstone;
+    return properties.smallest_sequence < range_tombstone &&
+           range_deletes_applied_to < range_tombstone;
   }
   bool empty() const { return properties.entry_count == 0; }
   std::uint64_t bytes() const { return properties.file_bytes; }

@@ -39,7 +39,7 @@ Result<UnsyncedTable> TableOutput::Complete() {
   FIRN_TRY_ASSIGN(TableProperties properties, writer->Complete());
   return UnsyncedTable{.meta = {.name = name_,
                                 .properties = std::move(properties),
-                                .clean_up_to = setup_.clean_up_to,
+                                .range_deletes_applied_to = setup_.range_deletes_applied_to,
                                 .half_expired_at = writer->half_expired_at(),
                                 .holds_operands = writer->holds_operands()},
                        .file = writer->TakeFile()};

@@ -33,7 +33,7 @@ class TableOutput {
     const Options& options;
     const KeyspaceCodecs* codecs = nullptr;  // Null: all blocks have the codec of the options.
     std::uint64_t seed = 0;
-    SequenceNumber clean_up_to{};  // TableMeta
+    SequenceNumber range_deletes_applied_to{};  // TableMeta
     UnixTime now{0};
     bool needs_expired_entries = false;  // TableWriterOptions
   };

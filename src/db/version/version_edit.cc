@@ -139,7 +139,7 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
       if (edit.added.empty()) {
         return Malformed("a table that is not there is clean");
       }
-      edit.added.back().table.clean_up_to = {in.Varint()};
+      edit.added.back().table.range_deletes_applied_to = {in.Varint()};
       return {};
     case Field::kHalfIsOver:
       if (edit.added.empty()) {
@@ -259,8 +259,8 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   PutNumber(out, Field::kAdded, static_cast<std::uint64_t>(level));
   PutTableName(out, table.name);
   PutProperties(out, table.properties);
-  if (table.clean_up_to.value > 0) {
-    PutNumber(out, Field::kCleanUpTo, table.clean_up_to.value);
+  if (table.range_deletes_applied_to.value > 0) {
+    PutNumber(out, Field::kCleanUpTo, table.range_deletes_applied_to.value);
   }
   if (table.half_expired_at.count() > 0) {
     PutNumber(out, Field::kHalfIsOver, static_cast<std::uint64_t>(table.half_expired_at.count()));
