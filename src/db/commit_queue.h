@@ -58,8 +58,9 @@ struct CommitRequest {
 
   // Set by the leader.
   Result<void> result;
-  std::uint64_t seen_from = 0;  // When readers see this sequence they see the write; 0: they do.
-  bool lacks_memory = false;    // Nothing was done: it is to wait for memory and to come again.
+  std::uint64_t visible_sequence =
+      0;                      // When readers see this sequence they see the write; 0: they do.
+  bool lacks_memory = false;  // Nothing was done: it is to wait for memory and to come again.
 
   // Null: none was.
   const internal::Keyspace* FindDropped() const {

@@ -47,9 +47,9 @@ Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
   if (request.is_for_disk) {
     FIRN_TRY(SyncLog());
   }
-  if (request.seen_from > 0 && !request.returns_unseen && !publisher_.IsSeen(request.seen_from))
-      [[unlikely]] {
-    FIRN_TRY(publisher_.Await(request.seen_from));
+  if (request.visible_sequence > 0 && !request.returns_unseen &&
+      !publisher_.IsSeen(request.visible_sequence)) [[unlikely]] {
+    FIRN_TRY(publisher_.Await(request.visible_sequence));
   }
   if (controller_.under_pressure() && request.may_wait) [[unlikely]] {
     SlowDown(request.user_bytes());
@@ -160,7 +160,7 @@ void WritePath::Publish(Requests requests) {
     return;
   }
   for (CommitRequest* request : requests) {
-    request->seen_from = last_sequence_;
+    request->visible_sequence = last_sequence_;
   }
 }
 
