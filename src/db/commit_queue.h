@@ -59,8 +59,8 @@ struct CommitRequest {
   // Set by the leader.
   Result<void> result;
   std::uint64_t visible_sequence =
-      0;                      // When readers see this sequence they see the write; 0: they do.
-  bool lacks_memory = false;  // Nothing was done: it is to wait for memory and to come again.
+      0;                       // When readers see this sequence they see the write; 0: they do.
+  bool memtable_full = false;  // Nothing was done: it is to wait for memory and to come again.
 
   // Null: none was.
   const internal::Keyspace* FindDropped() const {
@@ -76,7 +76,7 @@ struct CommitRequest {
   }
   // Before a request that was done comes again.
   void Renew() {
-    lacks_memory = false;
+    memtable_full = false;
     state_.store(kWaiting, std::memory_order_relaxed);
   }
 

@@ -67,7 +67,7 @@ Result<void> WritePath::CommitWithRoom(CommitRequest& request) {
       FIRN_TRY(AwaitMemory());
     }
     queue_.Commit(request, [this](const CommitQueue::Group& group) { CommitGroup(group); });
-  } while (request.lacks_memory);
+  } while (request.memtable_full);
   return {};
 }
 
@@ -117,7 +117,7 @@ std::size_t WritePath::CountForOneRecord(Requests requests) {
 Result<void> WritePath::CommitRecord(Requests requests) {
   FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
   if (!has_room) [[unlikely]] {
-    requests.front()->lacks_memory = true;  // It is large, and so alone in its record.
+    requests.front()->memtable_full = true;  // It is large, and so alone in its record.
     return {};
   }
   PrefetchInsertions(requests);
