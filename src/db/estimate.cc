@@ -31,8 +31,8 @@ Result<void> AddTable(const TableFile& file, const ScanBounds& bounds, RangeEsti
       (bounds.upper && table.largest_key() >= *bounds.upper)) {
     FIRN_TRY(file.OpenForReads());
     share = ShareOf(bounds, [&file](std::string_view key) {
-      return file.opened() != nullptr ? file.opened()->ShareBefore(key)
-                                      : file.partitioned()->ShareBefore(key);
+      return file.opened() != nullptr ? file.opened()->ApproximateFractionBefore(key)
+                                      : file.partitioned()->ApproximateFractionBefore(key);
     });
   }
   Add(sum, table.bytes(), table.properties.entry_count, share);
@@ -41,7 +41,9 @@ Result<void> AddTable(const TableFile& file, const ScanBounds& bounds, RangeEsti
 
 void AddMemtable(const Memtable& memtable, const ScanBounds& bounds, RangeEstimate& sum) {
   Add(sum, memtable.data_bytes(), memtable.entry_count(),
-      ShareOf(bounds, [&memtable](std::string_view key) { return memtable.ShareBefore(key); }));
+      ShareOf(bounds, [&memtable](std::string_view key) {
+        return memtable.ApproximateFractionBefore(key);
+      }));
 }
 
 }  // namespace

@@ -56,7 +56,9 @@ std::size_t Memtable::tombstone_count() const { return tree_->tombstone_count();
 bool Memtable::has_large_records() const {
   return data_bytes() > entry_count() * Arena::kSmallPagedBytesMin;
 }
-double Memtable::ShareBefore(std::string_view key) const { return tree_->ShareBefore(key); }
+double Memtable::ApproximateFractionBefore(std::string_view key) const {
+  return tree_->ApproximateFractionBefore(key);
+}
 void Memtable::CheckInvariants() const { tree_->CheckInvariants(); }
 
 }  // namespace firn

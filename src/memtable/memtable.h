@@ -69,7 +69,7 @@ class Memtable {
   bool has_large_records() const;
 
   // About how many of the keys lie before this one, from 0 to 1.
-  double ShareBefore(std::string_view key) const;
+  double ApproximateFractionBefore(std::string_view key) const;
 
   // For tests: walks everything and aborts where it is not as docs/invariants.md says. While nobody
   // inserts.

@@ -108,7 +108,7 @@ std::optional<MemtableTree::Visit> MemtableTree::TryDescend(std::string_view key
   return visit;
 }
 
-double MemtableTree::ShareBefore(std::string_view key) const {
+double MemtableTree::ApproximateFractionBefore(std::string_view key) const {
   for (;;) {
     if (const auto share = TryShare(key)) {
       return *share;

@@ -65,8 +65,8 @@ class MemtableTree {
   ArenaRef EndOfTombstones(std::string_view key, SequenceNumber as_of) const;
   ArenaRef BeginOfTombstones(std::string_view key, SequenceNumber as_of) const;
 
-  // As Memtable::ShareBefore: as if all nodes of a level held as many keys.
-  double ShareBefore(std::string_view key) const;
+  // As Memtable::ApproximateFractionBefore: as if all nodes of a level held as many keys.
+  double ApproximateFractionBefore(std::string_view key) const;
 
   const Arena& records() const { return records_; }
   const KeyRecord& Record(ArenaRef ref) const { return *records_.At<const KeyRecord>(ref); }

@@ -65,7 +65,7 @@ class PartitionedTable {
     return fences_.LowerBound(key, kSequenceMax);
   }
   // About how much of it lies before the key, from 0 to 1.
-  double ShareBefore(std::string_view key) const {
+  double ApproximateFractionBefore(std::string_view key) const {
     return static_cast<double>(LowerBound(key)) / static_cast<double>(partition_count());
   }
   // From the cache or the file. Not under an EpochGuard. kCorruption, kIo.

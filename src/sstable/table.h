@@ -79,7 +79,7 @@ class Table : public std::enable_shared_from_this<Table> {
   void PrefetchFilter(const Lookup& lookup) const { filter_.Prefetch(lookup.hash); }
 
   // About how much of it lies before the key, from 0 to 1.
-  double ShareBefore(std::string_view key) const {
+  double ApproximateFractionBefore(std::string_view key) const {
     return index_.block_count() == 0 ? 0
                                      : static_cast<double>(index_.Find(key, kSequenceMax)) /
                                            static_cast<double>(index_.block_count());

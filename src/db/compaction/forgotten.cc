@@ -52,7 +52,9 @@ bool IsMuchHidden(const TableFile& file, const RangeSet& range_tombstones,
   for (std::string_view key = table.smallest_key();;) {
     const RangeCover cover = range_tombstones.At(key, seen_by_all);
     const bool is_last = !cover.upper || *cover.upper > table.largest_key();
-    const double end = is_last ? 1 : opened != nullptr ? opened->ShareBefore(*cover.upper) : begin;
+    const double end = is_last             ? 1
+                       : opened != nullptr ? opened->ApproximateFractionBefore(*cover.upper)
+                                           : begin;
     hidden += cover.sequence > table.properties.largest_sequence ? end - begin : 0;
     tombstones += table.MayBeHiddenBy(cover.sequence) ? 1 : 0;
     if (hidden >= kHiddenShareMin || tombstones >= kTombstonesMax) {
