@@ -7,11 +7,11 @@
 // it, and goes when the child ends or executes a program.
 //
 //   ProcessMark      whether an object is of this process
-//   LeftToParent<T>  a member that a child does not destroy
+//   ForkSafe<T>  a member that a child does not destroy
 //   OncePerProcess<T>  what static objects hold, new in each child
 //
 // All of them know of children made by fork(3), which calls the handlers of pthread_atfork(3).
-// Thread-safe, but for LeftToParent, which is as its T.
+// Thread-safe, but for ForkSafe, which is as its T.
 #pragma once
 
 #include <atomic>
@@ -41,17 +41,17 @@ class ProcessMark {
 };
 
 template <typename T>
-class LeftToParent {
+class ForkSafe {
  public:
   template <typename... Arguments>
-  explicit LeftToParent(Arguments&&... arguments) : value_(std::forward<Arguments>(arguments)...) {}
-  ~LeftToParent() {
+  explicit ForkSafe(Arguments&&... arguments) : value_(std::forward<Arguments>(arguments)...) {}
+  ~ForkSafe() {
     if (!mark_.is_inherited()) {
       value_.~T();
     }
   }
-  LeftToParent(const LeftToParent&) = delete;
-  LeftToParent& operator=(const LeftToParent&) = delete;
+  ForkSafe(const ForkSafe&) = delete;
+  ForkSafe& operator=(const ForkSafe&) = delete;
 
   bool is_inherited() const { return mark_.is_inherited(); }
   T& operator*() { return value_; }

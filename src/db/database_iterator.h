@@ -185,11 +185,11 @@ class DatabaseIterator {
   [[gnu::visibility("hidden")]] bool IsOutdated(const EmptyRange& range) const;
   [[gnu::visibility("hidden")]] void Remember(std::string from, bool forward);
 
-  const LeftToParent<Setup> setup_;
+  const ForkSafe<Setup> setup_;
   Result<void> usable_;
   const ReadHorizon horizon_;
-  LeftToParent<MergingCursor> merge_;
-  LeftToParent<RangeDeletions> ranges_;
+  ForkSafe<MergingCursor> merge_;
+  ForkSafe<RangeDeletions> ranges_;
   const std::size_t prefix_bytes_;  // Of the keyspace, which users do not see.
   std::string target_;
   std::string own_value_;  // Of an entry that does not hold its value as it is.

@@ -20,7 +20,7 @@ constexpr std::size_t kReadsAtOnce = 16;
 // parent.
 internal::Pin PinOf(ReadContext& scope) {
   using Block = ReadContext::BlockReference;
-  using Owner = LeftToParent<std::shared_ptr<const ReadOwner>>;
+  using Owner = ForkSafe<std::shared_ptr<const ReadOwner>>;
   if (std::unique_ptr<const std::string> value = scope.TakeValue()) {
     return {
         value.release(), [](const void* holder) {

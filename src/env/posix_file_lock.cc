@@ -73,7 +73,7 @@ class PosixFileLock final : public FileLock {
 
  private:
   const pid_t process_ = ::getpid();
-  const LeftToParent<SharedDescriptor> file_;
+  const ForkSafe<SharedDescriptor> file_;
 };
 
 }  // namespace
