@@ -2,7 +2,7 @@
 firn_part(replica
   SOURCES auditor.cc backup_source.cc vote_file.cc checkpoint_fetcher.cc checkpoint_source.cc command.cc driver.cc
     etcd_history.cc etcd_rows.cc forwarder.cc identity.cc membership_rules.cc node_directory.cc proposals.cc
-    raft_log.cc read_rounds.cc recovery.cc replica.cc replica_state.cc requests.cc restoration.cc session_table.cc
+    raft_log.cc read_index_queue.cc recovery.cc replica.cc replica_state.cc requests.cc restoration.cc session_table.cc
     state_machine.cc state_transfer.cc unfinished_node.cc unsynced_mark.cc
   USES etcd db version wal raft backup env base)
 if(FIRN_TESTS)

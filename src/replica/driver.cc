@@ -319,7 +319,7 @@ void Driver::RevokeExpired() {
   }
 }
 
-void Driver::Read(ReadRounds::Reply reply) {
+void Driver::Read(ReadIndexQueue::Reply reply) {
   if (Has(PlantedDefect::kReadWithoutQuorum)) {
     reply(CommandStatus::kDone);
     return;

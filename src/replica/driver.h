@@ -37,7 +37,7 @@
 #include "replica/node_directory.h"
 #include "replica/peer_message.h"
 #include "replica/proposals.h"
-#include "replica/read_rounds.h"
+#include "replica/read_index_queue.h"
 #include "replica/requests.h"
 #include "replica/retired_stores.h"
 #include "replica/timings.h"
@@ -92,8 +92,8 @@ class Driver final : private RaftHost {
   void Submit(const Command& command, bool may_forward, Proposals::Reply reply);
   // Replies with kDone once the state machine holds every write that was acknowledged anywhere
   // before the call, with kUnknown when that could not be found out.
-  void Read(ReadRounds::Reply reply);
-  void ReadStale(std::uint64_t age_ms_max, const ReadRounds::Reply& reply) {
+  void Read(ReadIndexQueue::Reply reply);
+  void ReadStale(std::uint64_t age_ms_max, const ReadIndexQueue::Reply& reply) {
     reads_.AddStale(age_ms_max, applied(), reply);
   }
   // One at a time; the reply comes when it was applied.
@@ -236,7 +236,7 @@ class Driver final : private RaftHost {
   std::uint64_t store_ = 0;                            // The number of the store that counts.
 
   Proposals proposals_;
-  ReadRounds reads_;
+  ReadIndexQueue reads_;
   Forwarder forwarder_;
   Auditor auditor_;
   CheckpointSource source_;

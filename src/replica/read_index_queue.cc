@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replica/read_rounds.h"
+#include "replica/read_index_queue.h"
 
 #include <algorithm>
 #include <iterator>
@@ -21,7 +21,7 @@ constexpr std::size_t kKnownMax = 64;
 
 }  // namespace
 
-ReadRounds::~ReadRounds() {
+ReadIndexQueue::~ReadIndexQueue() {
   for (const Reply& reply : new_) {
     reply(CommandStatus::kStopped);
   }
@@ -38,13 +38,13 @@ ReadRounds::~ReadRounds() {
   }
 }
 
-void ReadRounds::AwaitIndex(LogIndex index, Reply reply) {
+void ReadIndexQueue::AwaitIndex(LogIndex index, Reply reply) {
   awaited_.emplace(index, Awaited{.reply = std::move(reply)});
 }
 
 // A round that a change of the leader or a lost message has made hopeless is begun anew, under
 // another context.
-std::optional<std::string> ReadRounds::StartRound(const LeaderInfo& leader_info) {
+std::optional<std::string> ReadIndexQueue::StartRound(const LeaderInfo& leader_info) {
   if (round_ &&
       (round_->ticks >= setup_.patience_ticks || round_->leader_info.leader != leader_info.leader ||
        round_->leader_info.term != leader_info.term)) {
@@ -76,7 +76,7 @@ std::optional<std::string> ReadRounds::StartRound(const LeaderInfo& leader_info)
   return context;
 }
 
-void ReadRounds::Confirm(LogIndex index, std::string_view context) {
+void ReadIndexQueue::Confirm(LogIndex index, std::string_view context) {
   if (!round_ || context != round_->context) {
     return;
   }
@@ -89,7 +89,7 @@ void ReadRounds::Confirm(LogIndex index, std::string_view context) {
   round_.reset();
 }
 
-void ReadRounds::Answer(LogIndex applied) {
+void ReadIndexQueue::Answer(LogIndex applied) {
   stalled_ticks_ = std::exchange(applied_, applied) != applied ? 0 : stalled_ticks_;
   while (!awaited_.empty() && awaited_.begin()->first <= applied) {
     const Reply reply = std::move(awaited_.begin()->second.reply);
@@ -105,7 +105,7 @@ void ReadRounds::Answer(LogIndex applied) {
   }
 }
 
-void ReadRounds::GiveUp() {
+void ReadIndexQueue::GiveUp() {
   std::vector<Reply> replies = std::exchange(new_, {});
   if (round_) {
     std::ranges::move(round_->replies, std::back_inserter(replies));
@@ -119,7 +119,7 @@ void ReadRounds::GiveUp() {
   }
 }
 
-void ReadRounds::Tick() {
+void ReadIndexQueue::Tick() {
   const bool is_waited_for = !new_.empty() || round_ || !confirmed_.empty();
   stalled_ticks_ = is_waited_for ? stalled_ticks_ + 1 : 0;
   if (stalled_ticks_ >= kStallPatience * setup_.patience_ticks) {
@@ -141,7 +141,7 @@ void ReadRounds::Tick() {
   }
 }
 
-void ReadRounds::AddStale(std::uint64_t age_ms_max, LogIndex applied, const Reply& reply) {
+void ReadIndexQueue::AddStale(std::uint64_t age_ms_max, LogIndex applied, const Reply& reply) {
   const std::chrono::nanoseconds now = setup_.clock.Now();
   std::optional<std::chrono::duration<double, std::milli>> age_ms;
   for (const Known& known : known_) {

@@ -27,7 +27,7 @@
 
 namespace firn {
 
-class ReadRounds {
+class ReadIndexQueue {
  public:
   using Reply = std::function<void(CommandStatus)>;
   struct Setup {
@@ -44,10 +44,10 @@ class ReadRounds {
     NodeId leader;  // 0: unknown.
   };
 
-  explicit ReadRounds(const Setup& setup) : setup_(setup), gathering_(setup.gathers) {}
-  ~ReadRounds();
-  ReadRounds(const ReadRounds&) = delete;
-  ReadRounds& operator=(const ReadRounds&) = delete;
+  explicit ReadIndexQueue(const Setup& setup) : setup_(setup), gathering_(setup.gathers) {}
+  ~ReadIndexQueue();
+  ReadIndexQueue(const ReadIndexQueue&) = delete;
+  ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
 
   void Add(Reply reply) { new_.push_back(std::move(reply)); }
   // Answers at once where a round that is young enough is known, and else after another one.
