@@ -763,12 +763,12 @@ Result<void> Driver::SyncBehind() {
 }
 
 Result<void> Driver::WatchDisk() {
-  const DiskWatch::Advice advice = disk_.Tick(write_.is_under_way(), IsFull(), is_leader());
+  const DiskStallDetector::Advice advice = disk_.Tick(write_.is_under_way(), IsFull(), is_leader());
   raft_->ReportDisk(disk_.is_stalled());
   switch (advice) {
-    case DiskWatch::Advice::kGoOn: return {};
-    case DiskWatch::Advice::kHandOver: TransferLeadership({}); return {};
-    case DiskWatch::Advice::kGiveUp: break;
+    case DiskStallDetector::Advice::kGoOn: return {};
+    case DiskStallDetector::Advice::kHandOver: TransferLeadership({}); return {};
+    case DiskStallDetector::Advice::kGiveUp: break;
   }
   return Error{ErrorCode::kIo, parts_.setup.directory + ": the disk has not finished a write for " +
                                    std::to_string(disk_.write_ticks()) + " ticks"};

@@ -31,7 +31,7 @@
 #include "replica/auditor.h"
 #include "replica/checkpoint_fetcher.h"
 #include "replica/checkpoint_source.h"
-#include "replica/disk_watch.h"
+#include "replica/disk_stall_detector.h"
 #include "replica/forwarder.h"
 #include "replica/lane_task.h"
 #include "replica/node_directory.h"
@@ -225,7 +225,7 @@ class Driver final : private RaftHost {
   std::size_t revocations_in_flight_ = 0;                                  // Of expired leases.
 
   LogWrite* writing_ = nullptr;  // From Raft::BeginWrite to FinishWrite.
-  DiskWatch disk_;
+  DiskStallDetector disk_;
   bool retry_write_ = false;  // There was no space; to be tried again at the next tick.
   VoteRecord durable_vote_;
   bool is_unsynced_ = false;  // Entries were written since a sync of SyncBehind began.

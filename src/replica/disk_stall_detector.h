@@ -11,10 +11,10 @@
 
 namespace firn {
 
-class DiskWatch {
+class DiskStallDetector {
  public:
   // A write may take so many ticks.
-  DiskWatch(std::uint64_t election_ticks, std::uint64_t patience_ticks)
+  DiskStallDetector(std::uint64_t election_ticks, std::uint64_t patience_ticks)
       : election_ticks_(election_ticks), patience_ticks_(patience_ticks) {}
 
   enum class Advice : std::uint8_t { kGoOn, kHandOver, kGiveUp };
