@@ -44,7 +44,7 @@ std::unique_ptr<etcd::RowCursor> OpenRows(const Engine& engine, const etcd::RowR
   return std::make_unique<EngineCursor>(engine.NewSequencedIterator(options));
 }
 
-Result<std::optional<etcd::RowReader::Row>> PastRows::Get(std::string_view name) const {
+Result<std::optional<etcd::RowReader::Row>> HistoricalReader::Get(std::string_view name) const {
   if (!stays_in_memory_) {
     FIRN_TRY_ASSIGN(TracedRead read, engine_->Get(name, {.snapshot = &snapshot_}));
     return RowOf(std::move(read));
@@ -55,10 +55,11 @@ Result<std::optional<etcd::RowReader::Row>> PastRows::Get(std::string_view name)
 }
 
 // Where nothing was written since, there is no snapshot of the moment yet, but one of the same.
-std::unique_ptr<PastRows> RowsAt(const std::shared_ptr<Engine>& engine, std::uint64_t moment) {
+std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
+                                         std::uint64_t moment) {
   std::optional<Snapshot> snapshot =
       engine->SnapshotAt({std::min(moment, engine->LatestSequence().value)});
-  return snapshot ? std::make_unique<PastRows>(engine, *std::move(snapshot)) : nullptr;
+  return snapshot ? std::make_unique<HistoricalReader>(engine, *std::move(snapshot)) : nullptr;
 }
 
 }  // namespace firn

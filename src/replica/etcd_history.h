@@ -19,9 +19,9 @@ namespace firn {
 std::unique_ptr<etcd::RowCursor> OpenRows(const Engine& engine, const etcd::RowRange& range,
                                           const Snapshot* snapshot = nullptr);
 
-class PastRows final : public etcd::RowReader {
+class HistoricalReader final : public etcd::RowReader {
  public:
-  PastRows(std::shared_ptr<Engine> engine, Snapshot snapshot)
+  HistoricalReader(std::shared_ptr<Engine> engine, Snapshot snapshot)
       : engine_(std::move(engine)), snapshot_(std::move(snapshot)) {}
 
   // From then on a row that memory does not hold is kBusy, and nobody waits for the disk.
@@ -39,7 +39,8 @@ class PastRows final : public etcd::RowReader {
 };
 
 // Null when that moment is no longer kept. Whatever was written up to it has to be applied here.
-std::unique_ptr<PastRows> RowsAt(const std::shared_ptr<Engine>& engine, std::uint64_t moment);
+std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
+                                         std::uint64_t moment);
 
 class EtcdHistory final : public etcd::History {
  public:

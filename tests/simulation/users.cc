@@ -35,7 +35,8 @@ bool MayWrite(TestReplica& node) {
     return true;
   }
   const std::shared_ptr<Engine> engine = node.machine().shared_engine();
-  const etcd::AuthState state = etcd::ReadAuth(PastRows(engine, engine->TakeSnapshot())).value();
+  const etcd::AuthState state =
+      etcd::ReadAuth(HistoricalReader(engine, engine->TakeSnapshot())).value();
   const auto user = state.users.find(kUser);
   return user != state.users.end() &&
          state.Permits(user->second, etcd::Permission::Kind::kWrite, {.key = kKey});

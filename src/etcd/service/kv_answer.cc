@@ -16,8 +16,8 @@ Error Compacted() { return {ErrorCode::kNotFound, "etcd row: a moment that is no
 
 }  // namespace
 
-Result<std::unique_ptr<PastRows>> KvAnswer::RowsOf(std::uint64_t moment) const {
-  std::unique_ptr<PastRows> rows = RowsAt(now_.engine, moment);
+Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t moment) const {
+  std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, moment);
   if (rows == nullptr) {
     return Compacted();
   }
@@ -36,7 +36,7 @@ Result<std::uint64_t> KvAnswer::MomentOf(std::int64_t revision) const {
   if (number == 1) {
     return std::uint64_t{0};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<PastRows> rows, RowsOf(now_.state.moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(now_.state.moment));
   FIRN_TRY_ASSIGN(const auto row, rows->Get(etcd::HistoryRowName(number)));
   return row ? Result<std::uint64_t>(row->moment) : Compacted();
 }
@@ -49,7 +49,7 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
   if (reach_ == Reach::kMemory && !request.range_end().empty()) {
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<PastRows> rows, RowsOf(moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(moment));
   etcd::RangeView view = ViewOf(request);
   const bool is_page = view.is_plain() && view.limit > 0 && !request.range_end().empty();
   if (is_page) {
@@ -85,7 +85,7 @@ Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
   if (!request.prev_kv()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<PastRows> rows, RowsOf(result.moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.moment));
   FIRN_TRY(etcd::ReadKey(
       *rows, request.key(),
       [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
@@ -104,7 +104,7 @@ Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
   if (reach_ == Reach::kMemory && !request.range_end().empty()) {
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<PastRows> rows, RowsOf(result.moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.moment));
   FIRN_TRY(etcd::ReadRange(
       *rows, {.key = request.key(), .end = request.range_end()}, {},
       [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {

@@ -51,7 +51,7 @@ class KvAnswer {
                     etcdserverpb::ResponseOp& response);
   Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t moment,
                       etcdserverpb::RangeResponse& response);
-  Result<std::unique_ptr<PastRows>> RowsOf(std::uint64_t moment) const;
+  Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t moment) const;
   Result<std::uint64_t> MomentOf(std::int64_t revision) const;
 
   const EtcdNow now_;

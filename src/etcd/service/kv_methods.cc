@@ -91,7 +91,7 @@ void ReadTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRe
              etcdserverpb::TxnResponse& response) {
   exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
     EtcdNow now = node.node.replica.etcd();
-    std::unique_ptr<PastRows> past = RowsAt(now.engine, now.state.moment);
+    std::unique_ptr<HistoricalReader> past = RowsAt(now.engine, now.state.moment);
     while (past == nullptr && now.state.revision != 1) {  // It was compacted just then.
       now = node.node.replica.etcd();
       past = RowsAt(now.engine, now.state.moment);

@@ -27,7 +27,7 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
     FIRN_TRY_ASSIGN(const TracedRead row, now.engine->Get(etcd::HistoryRowName(revision), {}));
     moment = row.sequence.value;
   }
-  const std::unique_ptr<PastRows> rows = RowsAt(now.engine, moment);
+  const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, moment);
   if (rows == nullptr) {
     return Error{ErrorCode::kNotFound, "etcd row: a revision that is not kept"};
   }

@@ -71,7 +71,7 @@ Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
 }
 
 // The keys of one moment, in the order of their revisions, as etcd has them.
-Result<void> ExportKeys(const PastRows& rows, etcd::BoltWriter& writer) {
+Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) {
   std::vector<std::pair<std::uint64_t, std::string>> keys;
   const std::string_view all("\0", 1);
   FIRN_TRY(
@@ -137,7 +137,7 @@ Result<void> ExportPast(const HeldStore& store, etcd::BoltWriter& writer) {
   return {};
 }
 
-Result<void> ExportLeases(const PastRows& rows, etcd::BoltWriter& writer) {
+Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer) {
   FIRN_TRY(writer.BeginBucket("lease"));
   return rows.Scan(
       etcd::LeaseRows(), [&writer](std::string_view name, std::string_view value) -> Result<bool> {
@@ -161,7 +161,7 @@ Result<HeldStore> HoldStore(const Replica& replica) {
       return store;
     }
     store.first = RowsAt(store.now.engine, state.compacted_moment);
-    const std::unique_ptr<PastRows> last = RowsAt(store.now.engine, state.moment);
+    const std::unique_ptr<HistoricalReader> last = RowsAt(store.now.engine, state.moment);
     if (store.first == nullptr || last == nullptr) {
       continue;
     }
@@ -177,7 +177,7 @@ Result<HeldStore> HoldStore(const Replica& replica) {
 
 Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append) {
   const EtcdNow& now = store.now;
-  const PastRows rows(now.engine, now.engine->TakeSnapshot());
+  const HistoricalReader rows(now.engine, now.engine->TakeSnapshot());
   etcd::BoltWriter writer(std::move(append));
   FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(rows));
   FIRN_TRY(ExportAuth(auth, now.state, writer));

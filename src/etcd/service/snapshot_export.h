@@ -18,7 +18,7 @@ namespace firn::server {
 // A store whose past stays readable while this is there, though it may be compacted meanwhile.
 struct HeldStore {
   EtcdNow now;
-  std::unique_ptr<PastRows> first{};           // At the last compaction. Null: nothing was written.
+  std::unique_ptr<HistoricalReader> first{};   // At the last compaction. Null: nothing was written.
   std::unique_ptr<etcd::RowCursor> changes{};  // The row of each revision since.
 };
 // kBusy: it is compacted again and again.

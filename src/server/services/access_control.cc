@@ -67,7 +67,7 @@ Result<AccessControl::Known> AccessControl::Get() const {
     }
   }
   FIRN_TRY_ASSIGN(etcd::AuthState state,
-                  etcd::ReadAuth(PastRows(now.engine, now.engine->TakeSnapshot())));
+                  etcd::ReadAuth(HistoricalReader(now.engine, now.engine->TakeSnapshot())));
   const Known read{.revision = now.state.auth_revision,
                    .state = std::make_shared<const etcd::AuthState>(std::move(state))};
   MutexLock lock(mutex_);
