@@ -9,7 +9,7 @@
 #include "rpc/support/log.h"
 #include "server/founding_rules.h"
 #include "server/join_file.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 namespace {

@@ -33,7 +33,7 @@
 #include "server/services/client_port.h"
 #include "server/services/cluster_service.h"
 #include "server/services/kv_service.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 #include "server/services/storage_service.h"
 #include "server/setting_text.h"
 #include "server/startup_progress.h"
@@ -138,7 +138,7 @@ class Server::Node {
   std::unique_ptr<WorkerPool> maintenance_;
   std::unique_ptr<WorkerPool> copying_;
   std::unique_ptr<WorkerPool> workers_;
-  std::optional<ServingNode> serving_;
+  std::optional<ServiceContext> serving_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                // Null unless it is asked for.
@@ -325,29 +325,29 @@ Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listene
   copying_ = std::make_unique<WorkerPool>("firn-backup", 1);
   status_watch_.emplace(*replica_, clock_);
   StartAccessControl();
-  serving_.emplace(ServingNode{.replica = *replica_,
-                               .limits = config_.limits,
-                               .workers = *workers_,
-                               .maintenance = *maintenance_,
-                               .copying = *copying_,
-                               .pins = pins_,
-                               .streams = streams_,
-                               .backups = backups_,
-                               .status_watch = *status_watch_,
-                               .seal = seal_,
-                               .counts = counts_,
-                               .clock = clock_,
-                               .timings = timings_,
-                               .past = past_,
-                               .availability = availability_,
-                               .access = *access_,
-                               .proofs = *proofs_,
-                               .guard = *guard_,
-                               .access_log = access_log_,
-                               .keys = *keys_,
-                               .level = *level_,
-                               .peers = *transport_,
-                               .peer_address = advertised_.peer});
+  serving_.emplace(ServiceContext{.replica = *replica_,
+                                  .limits = config_.limits,
+                                  .workers = *workers_,
+                                  .maintenance = *maintenance_,
+                                  .copying = *copying_,
+                                  .pins = pins_,
+                                  .streams = streams_,
+                                  .backups = backups_,
+                                  .status_watch = *status_watch_,
+                                  .seal = seal_,
+                                  .counts = counts_,
+                                  .clock = clock_,
+                                  .timings = timings_,
+                                  .past = past_,
+                                  .availability = availability_,
+                                  .access = *access_,
+                                  .proofs = *proofs_,
+                                  .guard = *guard_,
+                                  .access_log = access_log_,
+                                  .keys = *keys_,
+                                  .level = *level_,
+                                  .peers = *transport_,
+                                  .peer_address = advertised_.peer});
   MethodMap methods;
   AddKvService(methods, *serving_);
   AddStorageService(methods, *serving_);

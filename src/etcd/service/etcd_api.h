@@ -21,14 +21,14 @@
 #include "rpc/protocol_sorter.h"
 #include "server/http/http_server.h"
 #include "server/services/client_port.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
 class EtcdApi {
  public:
   struct Setup {
-    const ServingNode& node;
+    const ServiceContext& node;
     std::string directory;  // For files that are there for a while.
     std::shared_ptr<Scheduler> scheduler;
     std::unique_ptr<ClientListener> listener;  // Bound, not started.

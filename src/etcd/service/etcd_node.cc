@@ -67,7 +67,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
     then_({.status = RpcStatus{}, .result = *std::move(result)});
   }
 
-  const ServingNode& node_;
+  const ServiceContext& node_;
   TaskRunner& runner_;
   const std::string command_;
   const Then then_;

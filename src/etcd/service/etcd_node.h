@@ -19,7 +19,7 @@
 #include "etcd/watch_hub.h"
 #include "server/services/access_control.h"
 #include "server/services/exchange.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
@@ -39,7 +39,7 @@ class LeaseIds {
 };
 
 struct EtcdNode {
-  const ServingNode& node;
+  const ServiceContext& node;
   etcd::WatchHub& hub;
   LeaseIds& ids;
   const AccessControl& access;

@@ -23,7 +23,7 @@ using google::protobuf::Message;
 // A unary call that is answered like its JSON counterpart.
 class EtcdCall final : public UnaryCall {
  public:
-  EtcdCall(const ServingNode& node, Method method, const MethodHandler* handler)
+  EtcdCall(const ServiceContext& node, Method method, const MethodHandler* handler)
       : UnaryCall(node, method), handler_(*handler) {}
 
  private:

@@ -5,7 +5,7 @@ firn_part(services
   SOURCES access_control.cc access_guard.cc access_log.cc access_rules.cc backup_call.cc
     client_port.cc cluster_level.cc cluster_service.cc duplex_call.cc guarded_stream.cc kv_service.cc
     member_authority.cc node_key.cc node_proof.cc operator_validation.cc outbox.cc page.cc
-    page_token.cc refusal.cc rpc_counts.cc scan_calls.cc scan_pins.cc serving_node.cc status_watch.cc
+    page_token.cc refusal.cc rpc_counts.cc scan_calls.cc scan_pins.cc service_context.cc status_watch.cc
     storage_service.cc stream_call.cc stream_watch.cc unary_call.cc user_token.cc vacancy.cc
     write_validation.cc
   USES rpc http peer support tls replica etcd db env base

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "server/services/refusal.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 namespace {

@@ -99,7 +99,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
 
  private:
   void Begin() override {
-    const ServingNode& node = this->node_;
+    const ServiceContext& node = this->node_;
     const MembershipOrRefusal validated = Validated(this->request_, node.limits);
     if (const auto* refusal = std::get_if<Refusal>(&validated)) {
       return this->Refuse(*refusal);
@@ -170,7 +170,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
 
   // The leader that is to go names the new one, which is to be asked again.
   void HandOver() {
-    const ServingNode& node = this->node_;
+    const ServiceContext& node = this->node_;
     Replica& replica = node.replica;
     node.status_watch.Await(
         {.holds =
@@ -287,7 +287,7 @@ class TransferCall final
   NodeId leader_;
 };
 
-void DescribeNode(const ServingNode& node, const NodeFacts& facts,
+void DescribeNode(const ServiceContext& node, const NodeFacts& facts,
                   v1::GetStatusResponse& response) {
   server::Describe(node.replica.Status(), node.replica.identity(), response);
   response.set_version(facts.version);
@@ -305,7 +305,7 @@ void DescribeNode(const ServingNode& node, const NodeFacts& facts,
 
 }  // namespace
 
-void AddClusterService(MethodMap& methods, const ServingNode& node, const NodeFacts& facts) {
+void AddClusterService(MethodMap& methods, const ServiceContext& node, const NodeFacts& facts) {
   using StatusCall = TaskCall<v1::GetStatusRequest, v1::GetStatusResponse>;
   using AddCall = ChangeCall<v1::AddMemberRequest, v1::AddMemberResponse>;
   using PromoteCall = ChangeCall<v1::PromoteMemberRequest, v1::PromoteMemberResponse>;

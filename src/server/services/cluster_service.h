@@ -8,7 +8,7 @@
 
 #include "firn/v1/cluster.pb.h"
 #include "rpc/server_call.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
@@ -21,7 +21,7 @@ struct NodeFacts {
 };
 
 // `node` outlives the service.
-void AddClusterService(MethodMap& methods, const ServingNode& node, const NodeFacts& facts);
+void AddClusterService(MethodMap& methods, const ServiceContext& node, const NodeFacts& facts);
 
 void Describe(const ReplicaStatus& status, const Identity& identity,
               v1::GetStatusResponse& response);

@@ -7,7 +7,7 @@
 
 namespace firn::server {
 
-DuplexCall::DuplexCall(const ServingNode& node, Method method,
+DuplexCall::DuplexCall(const ServiceContext& node, Method method,
                        const google::protobuf::Message* prototype, MakeListener make)
     : ServerCall(Shape::kBidirectional),
       node_(node),

@@ -8,14 +8,14 @@
 
 #include "rpc/server_call.h"
 #include "server/services/exchange.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
 class DuplexCall final : public ServerCall, private Caller {
  public:
   // `prototype` is the default instance of the request type.
-  DuplexCall(const ServingNode& node, Method method, const google::protobuf::Message* prototype,
+  DuplexCall(const ServiceContext& node, Method method, const google::protobuf::Message* prototype,
              MakeListener make);
 
  private:
@@ -30,7 +30,7 @@ class DuplexCall final : public ServerCall, private Caller {
   void OnWritable() override;
   void OnClose() override;
 
-  const ServingNode& node_;
+  const ServiceContext& node_;
   const Method method_;
   const google::protobuf::Message& prototype_;
   const MakeListener make_;

@@ -118,7 +118,7 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
 
 }  // namespace
 
-void AddKvService(MethodMap& methods, const ServingNode& node) {
+void AddKvService(MethodMap& methods, const ServiceContext& node) {
   AddMethod<GetCall>(methods, node, Method::kGet);
   AddMethod<WriteCall<v1::PutRequest, v1::PutResponse>>(methods, node, Method::kPut);
   AddMethod<WriteCall<v1::DeleteRequest, v1::DeleteResponse>>(methods, node, Method::kDelete);

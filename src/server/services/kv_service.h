@@ -8,11 +8,11 @@
 #pragma once
 
 #include "rpc/server_call.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
 // `node` outlives the service.
-void AddKvService(MethodMap& methods, const ServingNode& node);
+void AddKvService(MethodMap& methods, const ServiceContext& node);
 
 }  // namespace firn::server

@@ -8,7 +8,7 @@
 
 #include "firn/v1/kv.pb.h"
 #include "server/services/page.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 #include "server/services/stream_call.h"
 #include "server/services/unary_call.h"
 

@@ -76,7 +76,7 @@ void AddTiming(const std::string& what, const Histogram::Values& all,
   timing.set_recent_median_us(lately.Quantile(kMedian));
 }
 
-void DescribeTimes(const ServingNode& node, v1::GetStorageStatsResponse& response) {
+void DescribeTimes(const ServiceContext& node, v1::GetStorageStatsResponse& response) {
   const Measured all = Measure(node.timings, node.replica.engine()->GetStatistics());
   const Measured lately = node.past.Since(all);
   AddTiming("write to the log", all.log_writes, lately.log_writes, response);
@@ -91,7 +91,7 @@ void DescribeTimes(const ServingNode& node, v1::GetStorageStatsResponse& respons
 
 }  // namespace
 
-void AddStorageService(MethodMap& methods, const ServingNode& node) {
+void AddStorageService(MethodMap& methods, const ServiceContext& node) {
   using FlushCall = TaskCall<v1::FlushMemTableRequest, v1::FlushMemTableResponse>;
   using CompactCall = TaskCall<v1::TriggerCompactionRequest, v1::TriggerCompactionResponse>;
   using LevelsCall = TaskCall<v1::GetLevelsRequest, v1::GetLevelsResponse>;

@@ -8,12 +8,12 @@
 #include "firn/statistics.h"
 #include "firn/v1/storage.pb.h"
 #include "rpc/server_call.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
 // `node` outlives the service.
-void AddStorageService(MethodMap& methods, const ServingNode& node);
+void AddStorageService(MethodMap& methods, const ServiceContext& node);
 
 // What the tables hold for each byte that a full merge would leave, estimated by the deepest level
 // that holds anything: all else is newer, and at worst replaces what is there. 1 for an empty

@@ -12,13 +12,13 @@
 #include "rpc/server_call.h"
 #include "server/services/access_guard.h"
 #include "server/services/refusal.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
 class StreamCall : public ServerCall, public TaskRunner {
  public:
-  StreamCall(const ServingNode& node, Method method)
+  StreamCall(const ServiceContext& node, Method method)
       : ServerCall(Shape::kServerStreaming), node_(node), method_(method) {}
 
   void Post(std::function<void()> task) final { PostToLoop(std::move(task)); }
@@ -46,7 +46,7 @@ class StreamCall : public ServerCall, public TaskRunner {
   // Checks the caller again, then continues on the loop or ends the call. Any thread.
   void AdmitAgain(std::function<void()> then);
 
-  const ServingNode& node_;
+  const ServiceContext& node_;
 
  private:
   void OnMessage(std::string_view bytes) final;

@@ -14,13 +14,13 @@
 #include "rpc/server_call.h"
 #include "server/services/exchange.h"
 #include "server/services/refusal.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
 // Serves `method` with calls that are constructed from the node, the method and `arguments`.
 template <typename Call, typename... Arguments>
-void AddMethod(MethodMap& methods, const ServingNode& node, Method method,
+void AddMethod(MethodMap& methods, const ServiceContext& node, Method method,
                const Arguments&... arguments) {
   methods[PathOf(method)] = [&node, method, arguments...] {
     return std::make_shared<Call>(node, method, arguments...);
@@ -31,7 +31,7 @@ Credentials CredentialsOf(const ServerCall& call);
 
 class UnaryCall : public ServerCall, public Exchange {
  public:
-  UnaryCall(const ServingNode& node, Method method)
+  UnaryCall(const ServiceContext& node, Method method)
       : ServerCall(Shape::kUnary), node_(node), method_(method) {}
   ~UnaryCall() override;
 
@@ -66,7 +66,7 @@ class UnaryCall : public ServerCall, public Exchange {
   // Whether a follower may forward the request to the leader.
   bool MayForward() const { return FindMetadata("firn-forward") != "no"; }
 
-  const ServingNode& node_;
+  const ServiceContext& node_;
 
  private:
   virtual google::protobuf::Message& request() = 0;
@@ -107,12 +107,12 @@ class TaskCall final : public TypedCall<Request, Response> {
     kChore,  // After other long work; refused when too much of it waits or the node is closed.
   };
 
-  TaskCall(const ServingNode& node, Method method, Length length, Task task)
+  TaskCall(const ServiceContext& node, Method method, Length length, Task task)
       : TypedCall<Request, Response>(node, method), length_(length), task_(std::move(task)) {}
 
  private:
   void Begin() override {
-    const ServingNode& node = this->node_;
+    const ServiceContext& node = this->node_;
     const auto perform = [this] { this->Conclude(task_(this->request_, this->response_)); };
     if (length_ == Length::kShort) {
       node.workers.Post(perform);

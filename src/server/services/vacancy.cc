@@ -41,7 +41,7 @@ Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& 
   return {.refusal = {}, .lost = occupant};
 }
 
-Vacancy LookForVacancy(const MembershipRequest& request, const ServingNode& node) {
+Vacancy LookForVacancy(const MembershipRequest& request, const ServiceContext& node) {
   const ReplicaStatus status = node.replica.Status();
   if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
     return {};

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "server/services/refusal.h"
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
@@ -18,7 +18,7 @@ struct Vacancy {
 };
 
 // Of anything but an addition, and on a node that does not lead: nothing stands in the way.
-Vacancy LookForVacancy(const MembershipRequest& request, const ServingNode& node);
+Vacancy LookForVacancy(const MembershipRequest& request, const ServiceContext& node);
 
 // The same, of what is known of the members.
 Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& members,

@@ -26,7 +26,7 @@ namespace firn::server {
 class AccessGuard;
 class NodeProofs;
 
-struct ServingNode {
+struct ServiceContext {
   Replica& replica;
   const Limits& limits;
   WorkerPool& workers;      // Short work that may wait for a disk.

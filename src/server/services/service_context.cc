@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/serving_node.h"
+#include "server/services/service_context.h"
 
 #include <algorithm>
 
