@@ -10,7 +10,7 @@
 #include "server/call_watch.h"
 #include "server/founding_rules.h"
 #include "server/join_file.h"
-#include "server/waiting_room.h"
+#include "server/pre_join_service.h"
 
 namespace firn::server {
 namespace {
@@ -60,7 +60,7 @@ class Admitter {
   const AdmissionSetup& setup_;
   JoinAttempt attempt_;
   std::vector<std::string> list_;
-  std::unique_ptr<WaitingRoom> room_;
+  std::unique_ptr<PreJoinService> room_;
 };
 
 Result<AdmittedNode> Admitter::Run() {
@@ -226,13 +226,13 @@ Result<void> Admitter::OpenRoom(const std::string& why) {
   if (room_ != nullptr) {
     return {};
   }
-  FIRN_TRY_ASSIGN(room_, WaitingRoom::Open({.listener = std::move(setup_.listener),
-                                            .config = setup_.config,
-                                            .clock = setup_.scheduler->clock(),
-                                            .directory = FormatId(attempt_.directory),
-                                            .peer_address = setup_.advertised.peer,
-                                            .awaited_addresses = list_,
-                                            .why = why}));
+  FIRN_TRY_ASSIGN(room_, PreJoinService::Open({.listener = std::move(setup_.listener),
+                                               .config = setup_.config,
+                                               .clock = setup_.scheduler->clock(),
+                                               .directory = FormatId(attempt_.directory),
+                                               .peer_address = setup_.advertised.peer,
+                                               .awaited_addresses = list_,
+                                               .why = why}));
   return {};
 }
 

@@ -15,7 +15,7 @@
 
 namespace firn::server {
 
-class WaitingRoom {
+class PreJoinService {
  public:
   struct Setup {
     std::unique_ptr<ClientListener> listener;  // Bound, not started. Closed at the end.
@@ -27,10 +27,10 @@ class WaitingRoom {
     std::string why;  // Lower case, without a final period.
   };
   // Fails like RpcServer::Start.
-  static Result<std::unique_ptr<WaitingRoom>> Open(Setup setup);
+  static Result<std::unique_ptr<PreJoinService>> Open(Setup setup);
 
  private:
-  explicit WaitingRoom(const Limits& limits) : budget_{limits.RequestBudgetBytes()} {}
+  explicit PreJoinService(const Limits& limits) : budget_{limits.RequestBudgetBytes()} {}
 
   RequestBudget budget_;
   std::unique_ptr<ClientPort> port_;

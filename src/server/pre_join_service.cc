@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/waiting_room.h"
+#include "server/pre_join_service.h"
 
 #include <utility>
 
@@ -27,7 +27,7 @@ class FixedReply final : public ServerCall {
 
 }  // namespace
 
-Result<std::unique_ptr<WaitingRoom>> WaitingRoom::Open(Setup setup) {
+Result<std::unique_ptr<PreJoinService>> PreJoinService::Open(Setup setup) {
   v1::GetStatusResponse status;
   status.set_directory_id(setup.directory);
   status.set_peer_address(setup.peer_address);
@@ -43,7 +43,7 @@ Result<std::unique_ptr<WaitingRoom>> WaitingRoom::Open(Setup setup) {
                              {"", reply(StatusOf(NotLetInYet(setup.why)))}};
 
   const Config& config = setup.config;
-  std::unique_ptr<WaitingRoom> room(new WaitingRoom(config.limits));
+  std::unique_ptr<PreJoinService> room(new PreJoinService(config.limits));
   FIRN_TRY_ASSIGN(
       room->port_,
       ClientPort::Create({.listener = std::move(setup.listener),
