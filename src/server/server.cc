@@ -25,7 +25,7 @@
 #include "server/founding_rules.h"
 #include "server/http/node_pages.h"
 #include "server/join_file.h"
-#include "server/membership_care.h"
+#include "server/membership_reconciler.h"
 #include "server/node_clients.h"
 #include "server/node_setup.h"
 #include "server/process_limits.h"
@@ -144,7 +144,7 @@ class Server::Node {
   std::unique_ptr<EtcdApi> etcd_;                // Null unless it is asked for.
   std::atomic<EtcdApi*> told_of_etcd_{nullptr};  // The same, for the replica's task.
   std::unique_ptr<NodePages> http_;
-  std::unique_ptr<MembershipCare> care_;
+  std::unique_ptr<MembershipReconciler> care_;
   std::vector<TimerId> timers_;
   // The timers' thread.
   std::optional<bool> health_;                            // As it was told last.
@@ -448,7 +448,7 @@ Result<void> Server::Node::CareForMembership() {
   if (config_.learner) {
     FIRN_TRY(DeleteJoinFile(config_.data));
   }
-  care_ = std::make_unique<MembershipCare>(MembershipCare::Setup{
+  care_ = std::make_unique<MembershipReconciler>(MembershipReconciler::Setup{
       .replica = *replica_,
       .transport = *transport_,
       .on_removed = [this] { OnRemoved(); },

@@ -20,7 +20,7 @@
 
 namespace firn::server {
 
-class MembershipCare {
+class MembershipReconciler {
  public:
   // Replica and transport outlive it.
   struct Setup {
@@ -35,10 +35,10 @@ class MembershipCare {
                                                          std::function<bool()> is_stopping)>
         ask;
   };
-  explicit MembershipCare(Setup setup);
-  ~MembershipCare();  // As Stop, and waits.
-  MembershipCare(const MembershipCare&) = delete;
-  MembershipCare& operator=(const MembershipCare&) = delete;
+  explicit MembershipReconciler(Setup setup);
+  ~MembershipReconciler();  // As Stop, and waits.
+  MembershipReconciler(const MembershipReconciler&) = delete;
+  MembershipReconciler& operator=(const MembershipReconciler&) = delete;
 
   // It gives up soon.
   void Stop() { stopping_.store(true); }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/membership_care.h"
+#include "server/membership_reconciler.h"
 
 #include <algorithm>
 #include <optional>
@@ -21,7 +21,8 @@ constexpr int kSilentRounds = 15;
 
 }  // namespace
 
-MembershipCare::MembershipCare(Setup setup) : setup_(std::move(setup)), thread_("firn-join", 1) {
+MembershipReconciler::MembershipReconciler(Setup setup)
+    : setup_(std::move(setup)), thread_("firn-join", 1) {
   thread_.Post([this] {
     const Result<void> ran = Run();
     if (!ran &&
@@ -32,14 +33,14 @@ MembershipCare::MembershipCare(Setup setup) : setup_(std::move(setup)), thread_(
   });
 }
 
-MembershipCare::~MembershipCare() { Stop(); }
+MembershipReconciler::~MembershipReconciler() { Stop(); }
 
-Result<std::unique_ptr<ClusterClient>> MembershipCare::Ask(
+Result<std::unique_ptr<ClusterClient>> MembershipReconciler::Ask(
     std::vector<std::string> endpoints) const {
   return setup_.ask(std::move(endpoints), [this] { return stopping_.load(); });
 }
 
-Result<void> MembershipCare::Run() {
+Result<void> MembershipReconciler::Run() {
   FIRN_TRY(FindOthers());
   FIRN_TRY(TellAddresses());
   FIRN_TRY(SeekVote());
@@ -50,7 +51,7 @@ Result<void> MembershipCare::Run() {
 // While a leader is known, members find each other by themselves. One that cannot reach this node
 // is not: then it is enough to have met somebody who can pass on where it is. Who starts later
 // looks for the others itself.
-Result<void> MembershipCare::FindOthers() {
+Result<void> MembershipReconciler::FindOthers() {
   if (setup_.others.empty()) {
     return {};
   }
@@ -76,7 +77,7 @@ Result<void> MembershipCare::FindOthers() {
   return {};
 }
 
-Result<void> MembershipCare::TellAddresses() {
+Result<void> MembershipReconciler::TellAddresses() {
   const ReplicaStatus status = setup_.replica.Status();
   const MemberStatus* self = FindMember(status, setup_.replica.identity().node);
   if (self == nullptr || (self->member.peer_address == setup_.advertised.peer &&
@@ -102,7 +103,7 @@ Result<void> MembershipCare::TellAddresses() {
 
 // A node that joined is a learner until it has caught up; it asks for its vote itself, also after a
 // restart, for as long as JOIN is there.
-Result<void> MembershipCare::SeekVote() {
+Result<void> MembershipReconciler::SeekVote() {
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(setup_.directory));
   if (!attempt) {
     return {};
@@ -122,7 +123,7 @@ Result<void> MembershipCare::SeekVote() {
 }
 
 // A node that has data goes on with them, whomever --join names.
-Result<void> MembershipCare::TellOfOtherClusters() {
+Result<void> MembershipReconciler::TellOfOtherClusters() {
   if (setup_.others.empty()) {
     return {};
   }
@@ -141,7 +142,7 @@ Result<void> MembershipCare::TellOfOtherClusters() {
 
 // The others close their connections to a node that is removed, mostly before it has heard of it.
 // One that still joins has its members from hearsay, in which it is a learner: it cannot tell yet.
-Result<void> MembershipCare::AwaitRemoval() {
+Result<void> MembershipReconciler::AwaitRemoval() {
   std::vector<std::string> endpoints{setup_.advertised.client};
   const NodeId self = setup_.replica.identity().node;
   FIRN_TRY_ASSIGN(const auto others, Ask(std::move(endpoints)));
@@ -167,7 +168,7 @@ Result<void> MembershipCare::AwaitRemoval() {
 
 // Who has applied what this voter has, and is not a member together with it, has applied its
 // removal.
-bool MembershipCare::IsRemovedBySomebody(ClusterClient& others) const {
+bool MembershipReconciler::IsRemovedBySomebody(ClusterClient& others) const {
   const Identity& self = setup_.replica.identity();
   const ReplicaStatus status = setup_.replica.Status();
   return std::ranges::any_of(status.members, [&](const MemberStatus& member) {
