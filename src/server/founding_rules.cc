@@ -7,32 +7,32 @@
 namespace firn::server {
 namespace {
 
-using Kind = Encounter::Kind;
+using Kind = ProbeResult::Kind;
 
 // Whether that node takes itself for the first of a list, which is then another list than ours.
-bool TakesItselfForFirst(const Encounter& other) {
+bool TakesItselfForFirst(const ProbeResult& other) {
   return !other.awaited_addresses.empty() && other.awaited_addresses.front() == other.address;
 }
 
 }  // namespace
 
-Beginning Decide(const std::vector<Encounter>& met, const std::string& directory,
+Beginning Decide(const std::vector<ProbeResult>& met, const std::string& directory,
                  bool is_patience_over) {
   const auto any = [&](const auto& holds) { return std::ranges::any_of(met, holds); };
-  if (any([](const Encounter& other) { return other.kind == Kind::kMember; })) {
+  if (any([](const ProbeResult& other) { return other.kind == Kind::kMember; })) {
     return Beginning::kJoin;
   }
   if (met.empty() || met.front().kind != Kind::kSelf) {
     return Beginning::kWait;
   }
   // Two lists with two firsts, both here: the smaller directory founds, and the other joins it.
-  if (any([&](const Encounter& other) {
+  if (any([&](const ProbeResult& other) {
         return other.kind == Kind::kWaiting && TakesItselfForFirst(other) &&
                other.directory < directory;
       })) {
     return Beginning::kWait;
   }
-  const bool all_wait = !any([](const Encounter& other) { return other.kind == Kind::kNobody; });
+  const bool all_wait = !any([](const ProbeResult& other) { return other.kind == Kind::kNobody; });
   return all_wait || is_patience_over ? Beginning::kFound : Beginning::kWait;
 }
 

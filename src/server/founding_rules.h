@@ -13,7 +13,7 @@
 namespace firn::server {
 
 // What came of asking one address.
-struct Encounter {
+struct ProbeResult {
   enum class Kind {
     kNobody,   // No answer.
     kSelf,     // The asking node itself.
@@ -36,7 +36,7 @@ enum class Beginning {
 
 // `met` in the order of the list. `is_patience_over`: the same was seen for as long as nodes may
 // take to answer.
-Beginning Decide(const std::vector<Encounter>& met, const std::string& directory,
+Beginning Decide(const std::vector<ProbeResult>& met, const std::string& directory,
                  bool is_patience_over);
 
 // "a:1,b:1" as two addresses; blanks around them are passed over.

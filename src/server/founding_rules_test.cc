@@ -6,23 +6,23 @@
 namespace firn::server::founding_rules_test {
 namespace {
 
-using Kind = Encounter::Kind;
+using Kind = ProbeResult::Kind;
 using List = std::vector<std::string>;
 
 const List kList{"a:1", "b:1", "c:1"};
 
-Encounter Self(const std::string& address) { return {.address = address, .kind = Kind::kSelf}; }
-Encounter Waiting(const std::string& address, const std::string& directory = "5",
-                  const List& list = kList) {
+ProbeResult Self(const std::string& address) { return {.address = address, .kind = Kind::kSelf}; }
+ProbeResult Waiting(const std::string& address, const std::string& directory = "5",
+                    const List& list = kList) {
   return {.address = address,
           .kind = Kind::kWaiting,
           .directory = directory,
           .awaited_addresses = list};
 }
-Encounter InCluster(const std::string& address) {
+ProbeResult InCluster(const std::string& address) {
   return {.address = address, .kind = Kind::kMember};
 }
-Encounter Nobody(const std::string& address) { return {.address = address}; }
+ProbeResult Nobody(const std::string& address) { return {.address = address}; }
 
 TEST(FoundingRules, OfNodesWithOneListTheFirstAloneFounds) {
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Waiting("c:1")}, "7", false), Beginning::kFound);
@@ -51,7 +51,7 @@ TEST(FoundingRules, WhoIsNotInTheListNeverFounds) {
 }
 
 TEST(FoundingRules, OfTwoFirstsOfTwoListsOneFounds) {
-  const Encounter other = Waiting("b:1", "5", {"b:1", "a:1"});
+  const ProbeResult other = Waiting("b:1", "5", {"b:1", "a:1"});
   EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), Beginning::kFound);
   EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), Beginning::kWait);
 }

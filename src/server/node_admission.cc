@@ -24,12 +24,12 @@ constexpr std::chrono::milliseconds kPatience{5'000};
 constexpr std::chrono::milliseconds kEndLookInterval{50};
 
 // "a:7101 does not answer, b:7101 waits too"
-std::string Describe(const std::vector<Encounter>& met) {
+std::string Describe(const std::vector<ProbeResult>& met) {
   std::string text;
-  for (const Encounter& other : met) {
-    const char* what = other.kind == Encounter::Kind::kNobody ? " does not answer"
-                       : other.kind == Encounter::Kind::kSelf ? " is this node"
-                                                              : " waits too";
+  for (const ProbeResult& other : met) {
+    const char* what = other.kind == ProbeResult::Kind::kNobody ? " does not answer"
+                       : other.kind == ProbeResult::Kind::kSelf ? " is this node"
+                                                                : " waits too";
     text += (text.empty() ? "" : ", ") + other.address + what;
   }
   return text;
@@ -50,7 +50,7 @@ class Admitter {
   Error AwaitEnd(const std::string& caller);
 
   Result<AdmittedNode> Enter(const std::string& through);
-  std::vector<Encounter> Meet(ClusterClient& others);
+  std::vector<ProbeResult> Meet(ClusterClient& others);
   Result<AdmittedNode> Join(ClusterClient& members, std::uint64_t cluster);
   Result<void> NoteAttempt(const std::string& through);
   Result<void> OpenRoom(const std::string& why);
@@ -149,12 +149,12 @@ Result<AdmittedNode> Admitter::Enter(const std::string& through) {
   std::string caller;
   const std::chrono::nanoseconds patience = setup_.scheduler->clock().Now() + kPatience;
   for (bool is_told = false;;) {
-    const std::vector<Encounter> met = Meet(*others);
+    const std::vector<ProbeResult> met = Meet(*others);
     const bool is_patience_over = setup_.scheduler->clock().Now() >= patience;
     const Beginning beginning = Decide(met, FormatId(attempt_.directory), is_patience_over);
     if (beginning == Beginning::kJoin) {
       const auto member =
-          std::ranges::find_if(met, [](const Encounter& other) { return other.cluster != 0; });
+          std::ranges::find_if(met, [](const ProbeResult& other) { return other.cluster != 0; });
       return Join(*others, member == met.end() ? 0 : member->cluster);
     }
     if (beginning == Beginning::kFound && caller.empty()) {
@@ -178,24 +178,24 @@ Result<AdmittedNode> Admitter::Enter(const std::string& through) {
   }
 }
 
-std::vector<Encounter> Admitter::Meet(ClusterClient& others) {
-  std::vector<Encounter> met;
+std::vector<ProbeResult> Admitter::Meet(ClusterClient& others) {
+  std::vector<ProbeResult> met;
   for (const std::string& address : list_) {
-    Encounter& encounter = met.emplace_back(Encounter{.address = address});
+    ProbeResult& encounter = met.emplace_back(ProbeResult{.address = address});
     if (address == setup_.advertised.client) {
-      encounter.kind = Encounter::Kind::kSelf;
+      encounter.kind = ProbeResult::Kind::kSelf;
       continue;
     }
     Result<Neighbour> neighbour = others.Ask(address);
     if (!neighbour) {
-      encounter.kind = neighbour.error().code == ErrorCode::kIo ? Encounter::Kind::kNobody
-                                                                : Encounter::Kind::kMember;
+      encounter.kind = neighbour.error().code == ErrorCode::kIo ? ProbeResult::Kind::kNobody
+                                                                : ProbeResult::Kind::kMember;
     } else if (neighbour->cluster != 0) {
-      encounter.kind = Encounter::Kind::kMember;
+      encounter.kind = ProbeResult::Kind::kMember;
       encounter.cluster = neighbour->cluster;
     } else {
       const bool is_self = neighbour->directory == FormatId(attempt_.directory);
-      encounter.kind = is_self ? Encounter::Kind::kSelf : Encounter::Kind::kWaiting;
+      encounter.kind = is_self ? ProbeResult::Kind::kSelf : ProbeResult::Kind::kWaiting;
       encounter.directory = std::move(neighbour->directory);
       encounter.awaited_addresses = std::move(neighbour->awaited_addresses);
     }
