@@ -16,24 +16,24 @@ bool TakesItselfForFirst(const ProbeResult& other) {
 
 }  // namespace
 
-Beginning Decide(const std::vector<ProbeResult>& met, const std::string& directory,
-                 bool is_patience_over) {
+BootstrapDecision Decide(const std::vector<ProbeResult>& met, const std::string& directory,
+                         bool is_patience_over) {
   const auto any = [&](const auto& holds) { return std::ranges::any_of(met, holds); };
   if (any([](const ProbeResult& other) { return other.kind == Kind::kMember; })) {
-    return Beginning::kJoin;
+    return BootstrapDecision::kJoin;
   }
   if (met.empty() || met.front().kind != Kind::kSelf) {
-    return Beginning::kWait;
+    return BootstrapDecision::kWait;
   }
   // Two lists with two firsts, both here: the smaller directory founds, and the other joins it.
   if (any([&](const ProbeResult& other) {
         return other.kind == Kind::kWaiting && TakesItselfForFirst(other) &&
                other.directory < directory;
       })) {
-    return Beginning::kWait;
+    return BootstrapDecision::kWait;
   }
   const bool all_wait = !any([](const ProbeResult& other) { return other.kind == Kind::kNobody; });
-  return all_wait || is_patience_over ? Beginning::kFound : Beginning::kWait;
+  return all_wait || is_patience_over ? BootstrapDecision::kFound : BootstrapDecision::kWait;
 }
 
 std::vector<std::string> SplitAddresses(const std::string& list) {

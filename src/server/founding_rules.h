@@ -28,7 +28,7 @@ struct ProbeResult {
   std::vector<std::string> awaited_addresses{};
 };
 
-enum class Beginning {
+enum class BootstrapDecision {
   kWait,
   kFound,
   kJoin,
@@ -36,8 +36,8 @@ enum class Beginning {
 
 // `met` in the order of the list. `is_patience_over`: the same was seen for as long as nodes may
 // take to answer.
-Beginning Decide(const std::vector<ProbeResult>& met, const std::string& directory,
-                 bool is_patience_over);
+BootstrapDecision Decide(const std::vector<ProbeResult>& met, const std::string& directory,
+                         bool is_patience_over);
 
 // "a:1,b:1" as two addresses; blanks around them are passed over.
 std::vector<std::string> SplitAddresses(const std::string& list);

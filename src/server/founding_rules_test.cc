@@ -25,35 +25,40 @@ ProbeResult InCluster(const std::string& address) {
 ProbeResult Nobody(const std::string& address) { return {.address = address}; }
 
 TEST(FoundingRules, OfNodesWithOneListTheFirstAloneFounds) {
-  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Waiting("c:1")}, "7", false), Beginning::kFound);
+  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Waiting("c:1")}, "7", false),
+            BootstrapDecision::kFound);
   for (const bool is_patience_over : {false, true}) {
     EXPECT_EQ(Decide({Waiting("a:1"), Self("b:1"), Waiting("c:1")}, "1", is_patience_over),
-              Beginning::kWait);
+              BootstrapDecision::kWait);
     EXPECT_EQ(Decide({Nobody("a:1"), Self("b:1"), Nobody("c:1")}, "1", is_patience_over),
-              Beginning::kWait);
+              BootstrapDecision::kWait);
   }
 }
 
 TEST(FoundingRules, ANewDirectoryNeverFoundsWhileAnyMemberAnswers) {
-  EXPECT_EQ(Decide({Self("a:1"), Nobody("b:1"), InCluster("c:1")}, "1", true), Beginning::kJoin);
-  EXPECT_EQ(Decide({InCluster("a:1"), Self("b:1"), Nobody("c:1")}, "1", false), Beginning::kJoin);
+  EXPECT_EQ(Decide({Self("a:1"), Nobody("b:1"), InCluster("c:1")}, "1", true),
+            BootstrapDecision::kJoin);
+  EXPECT_EQ(Decide({InCluster("a:1"), Self("b:1"), Nobody("c:1")}, "1", false),
+            BootstrapDecision::kJoin);
 }
 
 TEST(FoundingRules, TheFirstWaitsAMomentForThoseWhoDoNotAnswer) {
-  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", false), Beginning::kWait);
-  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", true), Beginning::kFound);
-  EXPECT_EQ(Decide({Self("a:1")}, "1", false), Beginning::kFound);
+  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", false),
+            BootstrapDecision::kWait);
+  EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", true),
+            BootstrapDecision::kFound);
+  EXPECT_EQ(Decide({Self("a:1")}, "1", false), BootstrapDecision::kFound);
 }
 
 TEST(FoundingRules, WhoIsNotInTheListNeverFounds) {
-  EXPECT_EQ(Decide({Nobody("a:1")}, "1", true), Beginning::kWait);
-  EXPECT_EQ(Decide({Waiting("a:1"), Waiting("b:1")}, "1", true), Beginning::kWait);
+  EXPECT_EQ(Decide({Nobody("a:1")}, "1", true), BootstrapDecision::kWait);
+  EXPECT_EQ(Decide({Waiting("a:1"), Waiting("b:1")}, "1", true), BootstrapDecision::kWait);
 }
 
 TEST(FoundingRules, OfTwoFirstsOfTwoListsOneFounds) {
   const ProbeResult other = Waiting("b:1", "5", {"b:1", "a:1"});
-  EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), Beginning::kFound);
-  EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), Beginning::kWait);
+  EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), BootstrapDecision::kFound);
+  EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), BootstrapDecision::kWait);
 }
 
 TEST(FoundingRules, ListsAreWrittenWithCommas) {

@@ -151,13 +151,13 @@ Result<AdmittedNode> Admitter::Enter(const std::string& through) {
   for (bool is_told = false;;) {
     const std::vector<ProbeResult> met = Meet(*others);
     const bool is_patience_over = setup_.scheduler->clock().Now() >= patience;
-    const Beginning beginning = Decide(met, FormatId(attempt_.directory), is_patience_over);
-    if (beginning == Beginning::kJoin) {
+    const BootstrapDecision beginning = Decide(met, FormatId(attempt_.directory), is_patience_over);
+    if (beginning == BootstrapDecision::kJoin) {
       const auto member =
           std::ranges::find_if(met, [](const ProbeResult& other) { return other.cluster != 0; });
       return Join(*others, member == met.end() ? 0 : member->cluster);
     }
-    if (beginning == Beginning::kFound && caller.empty()) {
+    if (beginning == BootstrapDecision::kFound && caller.empty()) {
       FIRN_TRY_ASSIGN(caller, FindCaller(attempt_.directory));
       if (caller.empty()) {
         FIRN_TRY_ASSIGN(const AdmittedNode founded, Found(attempt_.directory));
