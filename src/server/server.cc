@@ -424,7 +424,7 @@ NodeReport Server::Node::Report() const {
   const Measured times = Measure(timings_, engine->GetStatistics());
   ReplicaStatus replica = replica_->Status();
   std::vector<std::string> causes =
-      CausesOfSlowness(past_.Since(times), RecentPast::kLength, replica.needs_space);
+      DiagnoseLatency(past_.Since(times), RecentPast::kLength, replica.needs_space);
   return {.version = FIRN_VERSION,
           .durability = DurabilityName(),
           .identity = identity(),

@@ -53,7 +53,7 @@ struct NodeReport {
   std::optional<PeerTransportStatistics> peers{};
   RpcCounters rpc{};
   Measured times{};
-  std::vector<std::string> slow_because{};  // See CausesOfSlowness.
+  std::vector<std::string> slow_because{};  // See DiagnoseLatency.
 };
 
 // Why the node should not be sent requests; empty: it should.

@@ -37,8 +37,8 @@ Measured Measure(const NodeTimings& timings, const Statistics& engine) {
           .held_back = engine.delay_memtables + engine.delay_level0 + engine.delay_debt};
 }
 
-std::vector<std::string> CausesOfSlowness(const Measured& lately, std::chrono::nanoseconds time,
-                                          bool needs_space) {
+std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::nanoseconds time,
+                                         bool needs_space) {
   const std::uint64_t sync = lately.log_writes.Quantile(0.5);
   const std::uint64_t write = lately.writes.Quantile(0.5);
   std::vector<std::string> causes;

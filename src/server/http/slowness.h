@@ -38,8 +38,8 @@ Measured Measure(const NodeTimings& timings, const Statistics& engine);
 
 // One sentence for each cause; none: nothing is slow. `time` is that in which it was measured;
 // `needs_space` is the replica's.
-std::vector<std::string> CausesOfSlowness(const Measured& lately, std::chrono::nanoseconds time,
-                                          bool needs_space = false);
+std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::nanoseconds time,
+                                         bool needs_space = false);
 
 // Remembers what was measured half a minute ago.
 class RecentPast {

@@ -9,7 +9,7 @@ namespace {
 constexpr std::chrono::seconds kTime{30};
 
 std::string FirstCause(const NodeTimings& timings, const Statistics& engine = {}) {
-  const auto causes = CausesOfSlowness(Measure(timings, engine), kTime);
+  const auto causes = DiagnoseLatency(Measure(timings, engine), kTime);
   return causes.empty() ? "" : causes.front();
 }
 
@@ -49,7 +49,7 @@ TEST(Slowness, WritesThatAreHeldBackAreNoticed) {
 
 TEST(Slowness, AFullDiskIsNamedFirst) {
   EXPECT_TRUE(
-      CausesOfSlowness({}, kTime, true).front().starts_with("the disk of this node is full"));
+      DiagnoseLatency({}, kTime, true).front().starts_with("the disk of this node is full"));
 }
 
 TEST(Slowness, OnlyTheLastHalfMinuteCounts) {
@@ -57,9 +57,9 @@ TEST(Slowness, OnlyTheLastHalfMinuteCounts) {
   RecentPast past;
   timings.replica.log_writes.Add(200'000);
   past.Note(Measure(timings, {}));
-  EXPECT_TRUE(CausesOfSlowness(past.Since(Measure(timings, {})), kTime).empty());
+  EXPECT_TRUE(DiagnoseLatency(past.Since(Measure(timings, {})), kTime).empty());
   timings.replica.log_writes.Add(120'000);
-  EXPECT_EQ(CausesOfSlowness(past.Since(Measure(timings, {})), kTime).size(), 1U);
+  EXPECT_EQ(DiagnoseLatency(past.Since(Measure(timings, {})), kTime).size(), 1U);
 }
 
 }  // namespace
