@@ -18,7 +18,7 @@
 #include "etcd/watch_hub.h"
 #include "firn/result.h"
 #include "rpc/client_listener.h"
-#include "rpc/protocol_sorter.h"
+#include "rpc/connection_mux.h"
 #include "server/http/http_server.h"
 #include "server/services/client_port.h"
 #include "server/services/service_context.h"
@@ -80,7 +80,7 @@ class EtcdApi {
   JsonGateway gateway_;
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<ProtocolSorter> sorter_;
+  std::unique_ptr<ConnectionMux> sorter_;
   // Whether the others know how clients reach this node.
   std::atomic<bool> is_introduced_{false};
   std::atomic<bool> is_introducing_{false};

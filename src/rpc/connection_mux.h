@@ -22,7 +22,7 @@ enum class ClientProtocol : std::uint8_t { kGrpc, kHttp };
 // What a connection that begins with these bytes speaks. Nothing: more of them are needed.
 std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls);
 
-class ProtocolSorter {
+class ConnectionMux {
  public:
   struct Setup {
     EventLoop& loop;  // Outlives the sorter.
@@ -31,10 +31,10 @@ class ProtocolSorter {
     SocketHandler take_http;
     std::chrono::milliseconds patience{5'000};  // With a client that says nothing.
   };
-  explicit ProtocolSorter(Setup setup);
-  ~ProtocolSorter();  // Closes connections that have not said anything.
-  ProtocolSorter(const ProtocolSorter&) = delete;
-  ProtocolSorter& operator=(const ProtocolSorter&) = delete;
+  explicit ConnectionMux(Setup setup);
+  ~ConnectionMux();  // Closes connections that have not said anything.
+  ConnectionMux(const ConnectionMux&) = delete;
+  ConnectionMux& operator=(const ConnectionMux&) = delete;
 
   // Any thread.
   void Add(std::shared_ptr<AcceptedSocket> socket);

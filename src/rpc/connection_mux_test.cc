@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/protocol_sorter.h"
+#include "rpc/connection_mux.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-namespace firn::server::protocol_sorter_test {
+namespace firn::server::connection_mux_test {
 namespace {
 
 using enum ClientProtocol;
@@ -33,7 +33,7 @@ std::string Hello(const std::string& protocols) {
   return "\x16\x03\x01" + BigEndian16(handshake.size()) + handshake;
 }
 
-TEST(ProtocolSorter, KnowsGrpcByTheFirstWordsOfHttp2) {
+TEST(ConnectionMux, KnowsGrpcByTheFirstWordsOfHttp2) {
   EXPECT_EQ(ProtocolOf(kHttp2, false), kGrpc);
   EXPECT_EQ(ProtocolOf("POST /v3/kv/put HTTP/1.1\r\n", false), kHttp);
   EXPECT_EQ(ProtocolOf("PUT /v3 HTTP/1.1\r\n", false), kHttp);
@@ -41,7 +41,7 @@ TEST(ProtocolSorter, KnowsGrpcByTheFirstWordsOfHttp2) {
   EXPECT_EQ(ProtocolOf("", false), std::nullopt);
 }
 
-TEST(ProtocolSorter, KnowsItUnderTlsByWhatTheClientOffers) {
+TEST(ConnectionMux, KnowsItUnderTlsByWhatTheClientOffers) {
   const std::string grpc = Hello("\x02h2");
   EXPECT_EQ(ProtocolOf(grpc, true), kGrpc);
   EXPECT_EQ(ProtocolOf(Hello("\x08http/1.1"), true), kHttp);
@@ -72,9 +72,9 @@ class SortingTest : public testing::Test {
   std::promise<std::string> grpc_;
   std::promise<std::string> http_;
   const std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", clock_).value();
-  ProtocolSorter sorter_{{.loop = *loop_,
-                          .take_grpc = [this](const auto&) { grpc_.set_value("gRPC"); },
-                          .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};
+  ConnectionMux sorter_{{.loop = *loop_,
+                         .take_grpc = [this](const auto&) { grpc_.set_value("gRPC"); },
+                         .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};
 };
 
 TEST_F(SortingTest, GivesConnectionsToWhoSpeaksTheirProtocol) {
@@ -100,4 +100,4 @@ TEST_F(SortingTest, ClosesConnectionsThatSayTooLittle) {
 }
 
 }  // namespace
-}  // namespace firn::server::protocol_sorter_test
+}  // namespace firn::server::connection_mux_test

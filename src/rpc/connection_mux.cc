@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/protocol_sorter.h"
+#include "rpc/connection_mux.h"
 
 #include <openssl/ssl.h>
 #include <sys/epoll.h>
@@ -71,14 +71,14 @@ std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls) {
   return hello.has_come && hello.speaks_http1 ? ClientProtocol::kHttp : ClientProtocol::kGrpc;
 }
 
-struct ProtocolSorter::State {
+struct ConnectionMux::State {
   const Setup setup;
   bool is_ending = false;  // Of the loop's thread.
 };
 
 // A connection until it is known what it speaks. It is told of new bytes alone (EPOLLET): those
 // that are there stay there.
-class ProtocolSorter::Newcomer final : public EventLoop::Connection {
+class ConnectionMux::Newcomer final : public EventLoop::Connection {
  public:
   Newcomer(std::shared_ptr<State> state, std::shared_ptr<AcceptedSocket> socket)
       : state_(std::move(state)), socket_(std::move(socket)) {}
@@ -113,15 +113,15 @@ class ProtocolSorter::Newcomer final : public EventLoop::Connection {
   bool is_over_ = false;
 };
 
-ProtocolSorter::ProtocolSorter(Setup setup)
+ConnectionMux::ConnectionMux(Setup setup)
     : state_(std::make_shared<State>(State{.setup = std::move(setup)})) {}
 
 // Those that wait are closed when their time is up.
-ProtocolSorter::~ProtocolSorter() {
+ConnectionMux::~ConnectionMux() {
   state_->setup.loop.PostAndWait([this] { state_->is_ending = true; });
 }
 
-void ProtocolSorter::Add(std::shared_ptr<AcceptedSocket> socket) {
+void ConnectionMux::Add(std::shared_ptr<AcceptedSocket> socket) {
   state_->setup.loop.Post([state = state_, socket = std::move(socket)] {
     if (state->is_ending) {
       return;
