@@ -3,7 +3,7 @@ find_package(CLI11 REQUIRED)
 firn_part(client_verbs
   SOURCES backup_verb.cc batch_lines.cc child_process.cc client_arguments.cc cluster_verbs.cc client_words.cc
     demo_board.cc demo_cluster.cc demo_load.cc demo_play.cc demo_script.cc demo_terminal.cc dialogue.cc
-    draft_file.cc
+    atomic_file.cc
     input.cc json_text.cc key_verbs.cc levels_drawing.cc levels_page.cc notation.cc private_files.cc
     range_verbs.cc storage_verbs.cc text_table.cc
   USES client backup node tls env base
@@ -12,7 +12,7 @@ firn_literal(levels_page.html levels_page.cc)
 if(FIRN_TESTS)
   firn_test(cli_test
     SOURCES batch_lines_test.cc client_against_server_test.cc client_verbs_golden_test.cc
-      demo_script_test.cc draft_file_test.cc notation_test.cc private_files_test.cc
+      demo_script_test.cc atomic_file_test.cc notation_test.cc private_files_test.cc
     LINKS firn_client_verbs firn_server
     CONCURRENT *)
 endif()

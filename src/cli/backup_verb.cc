@@ -9,8 +9,8 @@
 #include <optional>
 
 #include "base/propagate.h"
+#include "cli/atomic_file.h"
 #include "cli/client_verbs.h"
-#include "cli/draft_file.h"
 #include "cli/json_text.h"
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
@@ -32,7 +32,7 @@ class Output {
       }
       return Output(standard, std::nullopt);
     }
-    FIRN_TRY_ASSIGN(DraftFile file, DraftFile::Begin(arguments.file, arguments.may_replace));
+    FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(arguments.file, arguments.may_replace));
     return Output(standard, std::move(file));
   }
 
@@ -51,7 +51,7 @@ class Output {
   }
 
  private:
-  Output(std::FILE* standard, std::optional<DraftFile> file)
+  Output(std::FILE* standard, std::optional<AtomicFile> file)
       : standard_(standard), file_(std::move(file)) {}
 
   static Error CannotWrite() {
@@ -59,7 +59,7 @@ class Output {
   }
 
   std::FILE* standard_;
-  std::optional<DraftFile> file_;
+  std::optional<AtomicFile> file_;
 };
 
 void SayDone(const Dialogue& dialogue, const std::string& file, const BackupReader& reader) {

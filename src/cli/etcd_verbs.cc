@@ -9,8 +9,8 @@
 #include "base/coding.h"
 #include "base/propagate.h"
 #include "base/random.h"
+#include "cli/atomic_file.h"
 #include "cli/commands.h"
-#include "cli/draft_file.h"
 #include "cli/etcd_connection.h"
 #include "cli/private_files.h"
 #include "env/posix_file_system.h"
@@ -253,7 +253,7 @@ Result<void> Import(const EtcdArguments& arguments) {
 Result<void> Export(const EtcdArguments& arguments) {
   FIRN_TRY_ASSIGN(const std::unique_ptr<EtcdConnection> connection,
                   EtcdConnection::Open(arguments));
-  FIRN_TRY_ASSIGN(DraftFile file, DraftFile::Begin(arguments.file, arguments.may_replace));
+  FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(arguments.file, arguments.may_replace));
   etcdserverpb::SnapshotResponse response;
   FIRN_TRY(connection->Receive("/etcdserverpb.Maintenance/Snapshot",
                                etcdserverpb::SnapshotRequest(), response,

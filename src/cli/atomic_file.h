@@ -16,25 +16,25 @@
 
 namespace firn::cli {
 
-class DraftFile {
+class AtomicFile {
  public:
   // kAlreadyExists unless the file may be replaced; kNotFound, kIo, kNoSpace.
-  static Result<DraftFile> Begin(const std::string& path, bool may_replace);
-  DraftFile(DraftFile&& other) noexcept
+  static Result<AtomicFile> Begin(const std::string& path, bool may_replace);
+  AtomicFile(AtomicFile&& other) noexcept
       : path_(std::move(other.path_)),
         may_replace_(other.may_replace_),
         draft_(std::exchange(other.draft_, {})),
         is_unnamed_(other.is_unnamed_),
         file_(std::move(other.file_)) {}
-  DraftFile& operator=(DraftFile&&) = delete;
-  ~DraftFile();
+  AtomicFile& operator=(AtomicFile&&) = delete;
+  ~AtomicFile();
 
   Result<void> Append(std::string_view bytes);
   // Gives it its name, for good. kAlreadyExists: another file has it now.
   Result<void> Finish();
 
  private:
-  DraftFile(std::string path, bool may_replace)
+  AtomicFile(std::string path, bool may_replace)
       : path_(std::move(path)), may_replace_(may_replace) {}
 
   std::string path_;

@@ -2,7 +2,7 @@
 //
 // The handler of signals removes the draft and lets the signal do what it does by itself, so that
 // whoever started the program sees by what it ended. It makes only async-signal-safe calls.
-#include "cli/draft_file.h"
+#include "cli/atomic_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -71,11 +71,11 @@ Error IsThere(const std::string& path) {
 
 }  // namespace
 
-Result<DraftFile> DraftFile::Begin(const std::string& path, bool may_replace) {
+Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace) {
   if (path.empty()) {
     return Error{ErrorCode::kInvalidArgument, "the name of the file is empty"};
   }
-  DraftFile file(path, may_replace);
+  AtomicFile file(path, may_replace);
   const Kind kind = KindOf(path);
   if (kind == Kind::kOther) {
     return Error{ErrorCode::kInvalidArgument, path + " is a directory or device: name a file"};
@@ -110,13 +110,13 @@ Result<DraftFile> DraftFile::Begin(const std::string& path, bool may_replace) {
   return file;
 }
 
-DraftFile::~DraftFile() {
+AtomicFile::~AtomicFile() {
   if (!draft_.empty()) {
     ::unlink(draft_.c_str());
   }
 }
 
-Result<void> DraftFile::Append(std::string_view bytes) {
+Result<void> AtomicFile::Append(std::string_view bytes) {
   const ssize_t written = posix::TransferAll(bytes.size(), [&](std::size_t done) {
     return ::write(file_.get(), bytes.data() + done, bytes.size() - done);
   });
@@ -126,7 +126,7 @@ Result<void> DraftFile::Append(std::string_view bytes) {
   return {};
 }
 
-Result<void> DraftFile::Finish() {
+Result<void> AtomicFile::Finish() {
   if (draft_.empty()) {
     return file_.Close() == 0 ? Result<void>() : posix::SystemError("close", path_, errno);
   }
