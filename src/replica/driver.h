@@ -55,7 +55,7 @@ struct DriverConfig {
   std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // For peers that were away.
   // A follower accepts no more entries while so many committed bytes wait for its memtables.
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
-  // Commands and reads wait for others when many came lately; the owner bounds that (EndGathering).
+  // Commands and reads wait for others when many came lately; the owner bounds that (StopBatching).
   bool gathers = false;
   std::uint64_t disk_patience_ticks = 600;       // A write that takes longer ends the node.
   std::uint64_t audit_history_interval = 1'024;  // Entries between comparisons of checksums,
@@ -108,7 +108,7 @@ class Driver final : private RaftHost {
   Result<void> Turn();
 
   // How many more would make a group of those that wait; 0: none are waited for. A Turn after
-  // EndGathering goes on with what is there.
+  // StopBatching goes on with what is there.
   struct Missing {
     std::size_t commands = 0;
     std::size_t reads = 0;
@@ -116,12 +116,12 @@ class Driver final : private RaftHost {
     bool any() const { return commands + reads > 0; }
   };
   Missing missing() const {
-    return {.commands = is_leader() ? proposals_.gathering_count() : 0,
-            .reads = reads_.gathering_count()};
+    return {.commands = is_leader() ? proposals_.missing_from_batch() : 0,
+            .reads = reads_.missing_from_batch()};
   }
-  void EndGathering() {
-    proposals_.EndGathering();
-    reads_.EndGathering();
+  void StopBatching() {
+    proposals_.StopBatching();
+    reads_.StopBatching();
   }
 
   bool is_leader() const { return state_.role == RaftRole::kLeader; }

@@ -47,11 +47,11 @@ bool Proposals::IsGroupDue() const {
     return false;
   }
   return waiting_bytes_ >= kGatheredBytesMax ||
-         gathering_.IsDue(waiting_.size() + large_.size(), proposed_count_);
+         batcher_.IsDue(waiting_.size() + large_.size(), proposed_count_);
 }
 
-std::size_t Proposals::gathering_count() const {
-  return IsGroupDue() ? 0 : gathering_.Missing(waiting_.size(), proposed_count_);
+std::size_t Proposals::missing_from_batch() const {
+  return IsGroupDue() ? 0 : batcher_.Missing(waiting_.size(), proposed_count_);
 }
 
 std::vector<Proposals::Waiting> Proposals::TakeGroup(GroupBuilder& group) {
@@ -88,7 +88,7 @@ void Proposals::ProposeGroup(const std::function<Answered(std::string)>& propose
       had_large_ = is_large;
       elapsed_ms_ = 0;
       proposed_count_ += taken.size();
-      gathering_.NoteGroup(taken.size());
+      batcher_.NoteGroup(taken.size());
       proposed_[proposal] = std::move(taken);
       return;
     case Answered::kNotYet:

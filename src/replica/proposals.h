@@ -14,8 +14,8 @@
 #include <map>
 #include <vector>
 
+#include "replica/adaptive_batcher.h"
 #include "replica/command.h"
-#include "replica/gathering.h"
 #include "replica/requests.h"
 #include "replica/state_machine.h"
 
@@ -31,16 +31,16 @@ class Proposals {
     bool gathers = false;                 // The first of many waits.
   };
 
-  explicit Proposals(const Setup& setup) : setup_(setup), gathering_(setup.gathers) {}
+  explicit Proposals(const Setup& setup) : setup_(setup), batcher_(setup.gathers) {}
 
   // The command's views must hold until the reply.
   void Add(const Command& command, Reply reply);
   std::uint64_t waiting_bytes() const { return waiting_bytes_; }
-  // Whether a group should be proposed now (gathering.h).
+  // Whether a group should be proposed now (adaptive_batcher.h).
   bool IsGroupDue() const;
   // How many more commands the first group waits for; 0: none.
-  std::size_t gathering_count() const;
-  void EndGathering() { gathering_.End(); }
+  std::size_t missing_from_batch() const;
+  void StopBatching() { batcher_.End(); }
   // Whether every member can apply wide groups (GroupHeader::is_wide).
   void AllowWideGroups(bool allowed) { allows_wide_groups_ = allowed; }
   void Tick(std::uint64_t elapsed_ms) { elapsed_ms_ += elapsed_ms; }
@@ -71,7 +71,7 @@ class Proposals {
   std::vector<Waiting> TakeGroup(GroupBuilder& group);
 
   const Setup setup_;
-  Gathering gathering_;
+  AdaptiveBatcher batcher_;
   bool allows_wide_groups_ = false;
   std::deque<Waiting> waiting_;
   std::deque<Waiting> large_;  // Those that fill an entry alone.

@@ -57,7 +57,7 @@ INSTANTIATE_TEST_SUITE_P(WithAndWithoutGathering, ProposalsTest, testing::Bool()
 TEST_P(ProposalsTest, ACommandAloneNeverWaits) {
   for (int i = 0; i < 10; ++i) {
     Add(1);
-    EXPECT_EQ(proposals_.gathering_count(), 0U);
+    EXPECT_EQ(proposals_.missing_from_batch(), 0U);
     EXPECT_EQ(ProposeIfDue(), 1U);
     ApplyOldest();
   }
@@ -93,13 +93,13 @@ TEST_P(ProposalsTest, TheFirstOfManyWaitsForMostOfThemOrUntilTold) {
   EXPECT_EQ(ProposeIfDue(), 100U);
   ApplyOldest();
   Add(10);
-  EXPECT_EQ(proposals_.gathering_count(), GetParam() ? 65U : 0U);
+  EXPECT_EQ(proposals_.missing_from_batch(), GetParam() ? 65U : 0U);
   if (GetParam()) {
     EXPECT_EQ(ProposeIfDue(), 0U);
-    proposals_.EndGathering();
+    proposals_.StopBatching();
   }
   EXPECT_EQ(ProposeIfDue(), 10U);
-  EXPECT_EQ(proposals_.gathering_count(), 0U);
+  EXPECT_EQ(proposals_.missing_from_batch(), 0U);
 }
 
 TEST_P(ProposalsTest, WhatFindsNoRoomWaitsUntilSomethingWasApplied) {
@@ -108,7 +108,7 @@ TEST_P(ProposalsTest, WhatFindsNoRoomWaitsUntilSomethingWasApplied) {
   EXPECT_EQ(answered_, 0);
   EXPECT_FALSE(proposals_.IsGroupDue());
   proposals_.NoteApplied();
-  proposals_.EndGathering();
+  proposals_.StopBatching();
   EXPECT_EQ(ProposeIfDue(), 2U);
   ApplyOldest();
   EXPECT_EQ(answered_, 2);

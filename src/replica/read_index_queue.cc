@@ -51,7 +51,7 @@ std::optional<std::string> ReadIndexQueue::StartRound(const LeaderInfo& leader_i
     std::ranges::move(round_->replies, std::back_inserter(new_));
     round_.reset();
   }
-  if (round_ || !gathering_.IsDue(new_.size(), 0)) {
+  if (round_ || !batcher_.IsDue(new_.size(), 0)) {
     return std::nullopt;
   }
   if (leader_info.leader == NodeId{}) {
@@ -62,7 +62,7 @@ std::optional<std::string> ReadIndexQueue::StartRound(const LeaderInfo& leader_i
     }
     return std::nullopt;
   }
-  gathering_.NoteGroup(new_.size());
+  batcher_.NoteGroup(new_.size());
   std::string context;
   PutLittle(context, setup_.node.value);
   PutLittle(context, setup_.boot);

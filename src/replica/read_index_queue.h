@@ -22,7 +22,7 @@
 
 #include "base/clock.h"
 #include "raft/raft.h"
-#include "replica/gathering.h"
+#include "replica/adaptive_batcher.h"
 #include "replica/requests.h"
 
 namespace firn {
@@ -36,7 +36,7 @@ class ReadIndexQueue {
     std::uint64_t boot = 0;
     std::uint64_t patience_ticks = 10;  // With one round; another is tried then.
     bool reuses_contexts = false;       // A planted defect.
-    bool gathers = false;               // The first of many waits (gathering.h).
+    bool gathers = false;               // The first of many waits (adaptive_batcher.h).
   };
   // Who leads the cluster, as this node knows it.
   struct LeaderInfo {
@@ -44,7 +44,7 @@ class ReadIndexQueue {
     NodeId leader;  // 0: unknown.
   };
 
-  explicit ReadIndexQueue(const Setup& setup) : setup_(setup), gathering_(setup.gathers) {}
+  explicit ReadIndexQueue(const Setup& setup) : setup_(setup), batcher_(setup.gathers) {}
   ~ReadIndexQueue();
   ReadIndexQueue(const ReadIndexQueue&) = delete;
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
@@ -57,8 +57,8 @@ class ReadIndexQueue {
   void AwaitIndex(LogIndex index, Reply reply);
 
   // How many more reads the first round waits for; 0: none.
-  std::size_t gathering_count() const { return round_ ? 0 : gathering_.Missing(new_.size(), 0); }
-  void EndGathering() { gathering_.End(); }
+  std::size_t missing_from_batch() const { return round_ ? 0 : batcher_.Missing(new_.size(), 0); }
+  void StopBatching() { batcher_.End(); }
 
   // Contexts are unique for ever (I-R7): what has come of one round is never taken for another's.
   // Returns the context of a round to ask Raft for now.
@@ -92,7 +92,7 @@ class ReadIndexQueue {
   void GiveUp();
 
   const Setup setup_;
-  Gathering gathering_;
+  AdaptiveBatcher batcher_;
   std::uint64_t contexts_ = 0;
   std::vector<Reply> new_;
   std::uint64_t new_ticks_ = 0;  // For which nothing could be asked for them.

@@ -323,7 +323,7 @@ Result<void> Replica::RunUntilStopped() {
     inputs.clear();
     FIRN_TRY(TickWhenDue(tick_due));
     if (gathered_due <= clock.Now()) {
-      driver_->EndGathering();
+      driver_->StopBatching();
     }
     FIRN_TRY(driver_->Turn());
     CheckCatchUp();

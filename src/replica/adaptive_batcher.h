@@ -13,9 +13,9 @@
 
 namespace firn {
 
-class Gathering {
+class AdaptiveBatcher {
  public:
-  explicit Gathering(bool first_waits) : first_waits_(first_waits) {}
+  explicit AdaptiveBatcher(bool first_waits) : first_waits_(first_waits) {}
 
   // Whether the `waiting` should go on now.
   bool IsDue(std::size_t waiting, std::size_t under_way) const {
