@@ -68,7 +68,7 @@ Driver::Driver(const DriverConfig& config, const DriverParts& parts)
               .gathers = config.gathers}),
       forwarder_(
           {.peers = parts.peers, .boot = config.boot, .born = parts.node.vote_file->record().term}),
-      auditor_({.node = config.id,
+      checker_({.node = config.id,
                 .peers = parts.peers,
                 .scheduler = parts.scheduler,
                 .history_interval = config.audit_history_interval,
@@ -191,7 +191,7 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
       return;
     case PeerMessageKind::kAudit:
       if (const Result<AuditSum> sum = DecodeAuditSum(bytes)) {
-        auditor_.Receive(from, *sum);
+        checker_.Receive(from, *sum);
       }
       return;
   }
@@ -486,7 +486,7 @@ Result<void> Driver::Turn() {
   ProposeGroup();
   BeginWrite();
   reads_.Answer(applied());
-  return auditor_.Turn(replica_state().membership);
+  return checker_.Turn(replica_state().membership);
 }
 
 // While a write is under way only a large group is worth an entry.
@@ -620,7 +620,7 @@ Result<void> Driver::ApplyEntry(const LogEntry& entry) {
     proposals_.Answer(applied);
   }
   proposals_.NoteApplied();
-  auditor_.NoteApplied(machine());
+  checker_.NoteApplied(machine());
   return {};
 }
 

@@ -28,9 +28,9 @@
 #include "base/planted_defect.h"
 #include "env/scheduler.h"
 #include "raft/raft.h"
-#include "replica/auditor.h"
 #include "replica/checkpoint_fetcher.h"
 #include "replica/checkpoint_source.h"
+#include "replica/consistency_checker.h"
 #include "replica/disk_stall_detector.h"
 #include "replica/forwarder.h"
 #include "replica/lane_task.h"
@@ -238,7 +238,7 @@ class Driver final : private RaftHost {
   Proposals proposals_;
   ReadIndexQueue reads_;
   Forwarder forwarder_;
-  Auditor auditor_;
+  ConsistencyChecker checker_;
   CheckpointSource source_;
   CheckpointFetcher fetcher_;
   // Last: they wait for lanes that use what stands above.

@@ -20,7 +20,7 @@ enum class PeerMessageKind : std::uint8_t {
   kFetch = 4,         // Asks for a part of a checkpoint (state_transfer.h).
   kChunk = 5,         // That part.
   kInstalled = 6,     // The checkpoint is in place.
-  kAudit = 7,         // What a node's state sums up to at an index (auditor.h).
+  kAudit = 7,         // What a node's state sums up to at an index (consistency_checker.h).
 };
 
 struct PeerMessage {

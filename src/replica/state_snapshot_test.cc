@@ -468,7 +468,7 @@ TEST(StaleReads, AreServedWithinTheirBoundAndNotBeyond) {
   EXPECT_EQ(ask(0), CommandStatus::kDone) << "any age will do";
 }
 
-TEST(Auditor, ANodeWhoseRowsHaveChangedStopsItself) {
+TEST(ConsistencyChecker, ANodeWhoseRowsHaveChangedStopsItself) {
   Cluster cluster(3);
   cluster.Fill(20, 10, "x");
   const NodeId bad{cluster.leader().id().value % 3 + 1};

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "golden/golden.h"
-#include "replica/auditor.h"
+#include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
 #include "replica/peer/frame.h"
 #include "replica/peer/handshake.h"

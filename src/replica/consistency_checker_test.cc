@@ -2,13 +2,13 @@
 //
 // What the hash of all rows sees, and what it must not see. That nodes act upon it is tested where
 // there are several, in state_snapshot_test.cc.
-#include "replica/auditor.h"
+#include "replica/consistency_checker.h"
 
 #include <gtest/gtest.h>
 
 #include "engine/test_engine.h"
 
-namespace firn::auditor_test {
+namespace firn::consistency_checker_test {
 namespace {
 
 constexpr int kRows = 400;
@@ -86,4 +86,4 @@ TEST(HashRows, IgnoresWhatIsWrittenOrForgottenAfterItWasPrepared) {
 }
 
 }  // namespace
-}  // namespace firn::auditor_test
+}  // namespace firn::consistency_checker_test

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The layout, and what is summed up, are in docs/protocol/peer.md, "Audits".
-#include "replica/auditor.h"
+#include "replica/consistency_checker.h"
 
 #include <algorithm>
 #include <memory>
@@ -63,9 +63,10 @@ std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
   };
 }
 
-Auditor::Auditor(Setup setup) : setup_(std::move(setup)), hash_(setup_.scheduler, setup_.wake) {}
+ConsistencyChecker::ConsistencyChecker(Setup setup)
+    : setup_(std::move(setup)), hash_(setup_.scheduler, setup_.wake) {}
 
-void Auditor::NoteApplied(const StateMachine& machine) {
+void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
   const ReplicaState& state = machine.state();
   if (state.index.value % setup_.history_interval == 0) {
     to_announce_.push_back(
@@ -80,7 +81,7 @@ void Auditor::NoteApplied(const StateMachine& machine) {
   }
 }
 
-void Auditor::Receive(NodeId from, const AuditSum& sum) {
+void ConsistencyChecker::Receive(NodeId from, const AuditSum& sum) {
   sums_[{sum.index, sum.kind}][from] = sum.sum;
   has_news_ = true;
   while (sums_.size() > kPointsMax) {
@@ -88,7 +89,7 @@ void Auditor::Receive(NodeId from, const AuditSum& sum) {
   }
 }
 
-void Auditor::Announce(const AuditSum& sum, const Membership& membership) {
+void ConsistencyChecker::Announce(const AuditSum& sum, const Membership& membership) {
   Receive(setup_.node, sum);
   for (const NodeId node : membership.AllMembers()) {
     if (node != setup_.node) {
@@ -97,7 +98,7 @@ void Auditor::Announce(const AuditSum& sum, const Membership& membership) {
   }
 }
 
-Result<void> Auditor::Turn(const Membership& membership) {
+Result<void> ConsistencyChecker::Turn(const Membership& membership) {
   if (const std::optional<Result<std::uint64_t>> hash = hash_.Take()) {
     // Rows that cannot be read are reported by whoever asks for them; the rest goes on being
     // served.
@@ -116,8 +117,9 @@ Result<void> Auditor::Turn(const Membership& membership) {
   return {};
 }
 
-Result<void> Auditor::Compare(const Key& key, const std::map<NodeId, std::uint64_t>& sums,
-                              const Membership& membership) const {
+Result<void> ConsistencyChecker::Compare(const Key& key,
+                                         const std::map<NodeId, std::uint64_t>& sums,
+                                         const Membership& membership) const {
   const auto own = sums.find(setup_.node);
   if (own == sums.end()) {
     return {};

@@ -44,7 +44,7 @@ Result<AuditSum> DecodeAuditSum(std::string_view bytes);
 std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
                                                          Retention retention = {});
 
-class Auditor {
+class ConsistencyChecker {
  public:
   struct Setup {
     NodeId node;
@@ -55,7 +55,7 @@ class Auditor {
     std::function<void()> wake;
   };
 
-  explicit Auditor(Setup setup);
+  explicit ConsistencyChecker(Setup setup);
 
   // An entry has been applied.
   void NoteApplied(const StateMachine& machine);
