@@ -380,7 +380,7 @@ void Driver::NoteState() {
     LoseLeadership();
   }
   if (is_new_term) {
-    forwarder_.LoseAllBefore(state.hard.term);
+    forwarder_.AbortPendingBefore(state.hard.term);
   }
   if (begins) {
     if (!Has(PlantedDefect::kLeasesNotExtended)) {
@@ -392,7 +392,7 @@ void Driver::NoteState() {
 }
 
 void Driver::LoseLeadership() {
-  proposals_.Lose();
+  proposals_.AbortPending();
   if (change_) {
     std::exchange(change_, std::nullopt)
         ->reply({.status = CommandStatus::kUnknown, .node = {}, .reason = {}});
@@ -422,7 +422,7 @@ void Driver::TransferLeadership(NodeId to) {
 void Driver::PeerUnreachable(NodeId peer) {
   raft_->ReportUnreachable(peer);
   heard_.erase(peer);
-  forwarder_.Lose(peer);
+  forwarder_.AbortPending(peer);
   if (source_.IsAwaitedBy(peer)) {
     raft_->ReportSnapshot(peer, false);
   }

@@ -101,7 +101,7 @@ class Driver final : private RaftHost {
                         std::function<void(const MembershipReply&)> reply);
   void TransferLeadership(NodeId to);  // 0: the voter that is furthest.
   // Answers the commands that wait here: kUnknown for those that are in the log already.
-  void GiveUpWaiting() { proposals_.Lose(); }
+  void GiveUpWaiting() { proposals_.AbortPending(); }
   void PeerUnreachable(NodeId peer);
 
   // Does all there is to do and does not wait. An error is final: the node must stop.

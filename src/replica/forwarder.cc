@@ -205,7 +205,7 @@ void Forwarder::Hasten(Waiting& waiting) const {
   waiting.ticks = std::max(waiting.ticks, setup_.patience_ticks - kFarewellTicks);
 }
 
-void Forwarder::Lose(NodeId leader) {
+void Forwarder::AbortPending(NodeId leader) {
   for (auto& [number, waiting] : waiting_) {
     if (waiting.leader == leader) {
       Hasten(waiting);
@@ -213,7 +213,7 @@ void Forwarder::Lose(NodeId leader) {
   }
 }
 
-void Forwarder::LoseAllBefore(Term term) {
+void Forwarder::AbortPendingBefore(Term term) {
   for (auto& [number, waiting] : waiting_) {
     if (waiting.term < term) {
       Hasten(waiting);

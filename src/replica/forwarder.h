@@ -75,8 +75,8 @@ class Forwarder {
 
   // The wire has lost this node, or a term has begun: those who wait for a leader that was are
   // answered soon, if it does not do that itself.
-  void Lose(NodeId leader);
-  void LoseAllBefore(Term term);
+  void AbortPending(NodeId leader);
+  void AbortPendingBefore(Term term);
 
   // To the leader of the term. The command is copied.
   void Send(const Command& command, Term term, NodeId leader, Reply reply);

@@ -120,7 +120,7 @@ void Proposals::Answer(const StateMachine::Applied& applied) {
   }
 }
 
-void Proposals::Lose() {
+void Proposals::AbortPending() {
   for (const auto& [proposal, group] : std::exchange(proposed_, {})) {
     for (const Waiting& waiting : group) {
       waiting.reply({.status = CommandStatus::kUnknown, .outcome = {}});

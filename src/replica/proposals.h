@@ -58,7 +58,7 @@ class Proposals {
   void Answer(const StateMachine::Applied& applied);
   // Leadership is lost: what was proposed may still be committed by the next leader, what was not
   // is certain.
-  void Lose();
+  void AbortPending();
 
  private:
   struct Waiting {
