@@ -45,7 +45,7 @@ std::string SubjectOf(const etcd::ChangeAuth& change) {
 // which it is permitted; nothing: as it was when the call was let in.
 template <typename Response>
 // NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
-void Change(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& change,
+void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
             Response& response, const std::shared_ptr<const std::string>& held = nullptr,
             std::optional<std::uint64_t> revision = std::nullopt) {
   Submit(node, exchange, change, revision.value_or(exchange.access().revision()),
@@ -65,7 +65,7 @@ void Change(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& ch
 }
 
 // Once the users and roles here are no older than the call, in a thread for passwords.
-void RunWhenFresh(const EtcdNode& node, Exchange& exchange, PasswordWork::Task task) {
+void RunWhenFresh(const EtcdNode& node, CallContext& exchange, PasswordWork::Task task) {
   node.node.replica.Read([&node, &exchange, task = std::move(task)](CommandStatus read) {
     exchange.Post([&node, &exchange, task, read] {
       read == CommandStatus::kDone ? node.passwords.Run(task) : exchange.End(EtcdStatusOf(read));
@@ -91,7 +91,7 @@ std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state
 // The text of the change is the password. Others may have changed users while it was hashed, so the
 // caller is identified anew.
 template <typename Response>
-void ChangePassword(const EtcdNode& node, Exchange& exchange, const etcd::ChangeAuth& change,
+void ChangePassword(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
                     Response& response) {
   if (const std::string_view why = WhyUnusable(change.text); !why.empty()) {
     return exchange.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
@@ -114,7 +114,7 @@ void ChangePassword(const EtcdNode& node, Exchange& exchange, const etcd::Change
 // --- Logging in.
 
 // In a thread for passwords.
-void LogIn(const EtcdNode& node, Exchange& exchange,
+void LogIn(const EtcdNode& node, CallContext& exchange,
            const etcdserverpb::AuthenticateRequest& request,
            etcdserverpb::AuthenticateResponse& response) {
   const auto state = node.access.State();
@@ -142,7 +142,7 @@ void LogIn(const EtcdNode& node, Exchange& exchange,
 }
 
 // In a thread for passwords, too: attempts that came together wait for what the first ones show.
-void LogInWhenDue(const EtcdNode& node, Exchange& exchange,
+void LogInWhenDue(const EtcdNode& node, CallContext& exchange,
                   const etcdserverpb::AuthenticateRequest& request,
                   etcdserverpb::AuthenticateResponse& response) {
   const std::string address = exchange.GetCredentials().address;
@@ -165,7 +165,7 @@ void LogInWhenDue(const EtcdNode& node, Exchange& exchange,
 
 // Answers from users and roles as they are now.
 template <typename Response>
-void Show(const EtcdNode& node, Exchange& exchange, Response& response,
+void Show(const EtcdNode& node, CallContext& exchange, Response& response,
           const std::function<RpcStatus(const etcd::AuthState&)>& show) {
   const auto answer = [&node, &exchange, &response, show] {
     node.node.workers.Post([&node, &exchange, &response, show] {
@@ -197,7 +197,7 @@ bool IsRange(std::string_view key, std::string_view end) {
 
 }  // namespace
 
-void AnswerAuthEnable(const EtcdNode& node, Exchange& exchange,
+void AnswerAuthEnable(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
   node.node.workers.Post([&node, &exchange, &response] {
@@ -208,13 +208,13 @@ void AnswerAuthEnable(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerAuthDisable(const EtcdNode& node, Exchange& exchange,
+void AnswerAuthDisable(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::AuthDisableRequest&,
                        etcdserverpb::AuthDisableResponse& response) {
   Change(node, exchange, {.kind = Kind::kDisable}, response);
 }
 
-void AnswerAuthStatus(const EtcdNode& node, Exchange& exchange,
+void AnswerAuthStatus(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthStatusRequest&,
                       etcdserverpb::AuthStatusResponse& response) {
   const etcd::StoreState state = node.node.replica.etcd().state;
@@ -224,7 +224,7 @@ void AnswerAuthStatus(const EtcdNode& node, Exchange& exchange,
   exchange.End(RpcStatus{});
 }
 
-void AnswerAuthenticate(const EtcdNode& node, Exchange& exchange,
+void AnswerAuthenticate(const EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response) {
   RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const RpcStatus& turn) {
@@ -241,7 +241,7 @@ void AnswerAuthenticate(const EtcdNode& node, Exchange& exchange,
 
 // --- Users.
 
-void AnswerUserAdd(const EtcdNode& node, Exchange& exchange,
+void AnswerUserAdd(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserAddRequest& request,
                    etcdserverpb::AuthUserAddResponse& response) {
   if (request.name().empty()) {
@@ -255,7 +255,7 @@ void AnswerUserAdd(const EtcdNode& node, Exchange& exchange,
                  response);
 }
 
-void AnswerUserChangePassword(const EtcdNode& node, Exchange& exchange,
+void AnswerUserChangePassword(const EtcdNode& node, CallContext& exchange,
                               const etcdserverpb::AuthUserChangePasswordRequest& request,
                               etcdserverpb::AuthUserChangePasswordResponse& response) {
   ChangePassword(
@@ -264,7 +264,7 @@ void AnswerUserChangePassword(const EtcdNode& node, Exchange& exchange,
       response);
 }
 
-void AnswerUserGet(const EtcdNode& node, Exchange& exchange,
+void AnswerUserGet(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserGetRequest& request,
                    etcdserverpb::AuthUserGetResponse& response) {
   Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
@@ -277,7 +277,7 @@ void AnswerUserGet(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerUserList(const EtcdNode& node, Exchange& exchange,
+void AnswerUserList(const EtcdNode& node, CallContext& exchange,
                     const etcdserverpb::AuthUserListRequest&,
                     etcdserverpb::AuthUserListResponse& response) {
   Show(node, exchange, response, [&response](const etcd::AuthState& state) {
@@ -288,20 +288,20 @@ void AnswerUserList(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerUserDelete(const EtcdNode& node, Exchange& exchange,
+void AnswerUserDelete(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthUserDeleteRequest& request,
                       etcdserverpb::AuthUserDeleteResponse& response) {
   Change(node, exchange, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
 }
 
-void AnswerUserGrantRole(const EtcdNode& node, Exchange& exchange,
+void AnswerUserGrantRole(const EtcdNode& node, CallContext& exchange,
                          const etcdserverpb::AuthUserGrantRoleRequest& request,
                          etcdserverpb::AuthUserGrantRoleResponse& response) {
   Change(node, exchange, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
          response);
 }
 
-void AnswerUserRevokeRole(const EtcdNode& node, Exchange& exchange,
+void AnswerUserRevokeRole(const EtcdNode& node, CallContext& exchange,
                           const etcdserverpb::AuthUserRevokeRoleRequest& request,
                           etcdserverpb::AuthUserRevokeRoleResponse& response) {
   Change(node, exchange,
@@ -310,7 +310,7 @@ void AnswerUserRevokeRole(const EtcdNode& node, Exchange& exchange,
 
 // --- Roles.
 
-void AnswerRoleAdd(const EtcdNode& node, Exchange& exchange,
+void AnswerRoleAdd(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleAddRequest& request,
                    etcdserverpb::AuthRoleAddResponse& response) {
   if (request.name().empty()) {
@@ -319,7 +319,7 @@ void AnswerRoleAdd(const EtcdNode& node, Exchange& exchange,
   Change(node, exchange, {.kind = Kind::kAddRole, .name = request.name()}, response);
 }
 
-void AnswerRoleGet(const EtcdNode& node, Exchange& exchange,
+void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleGetRequest& request,
                    etcdserverpb::AuthRoleGetResponse& response) {
   Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
@@ -343,7 +343,7 @@ void AnswerRoleGet(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerRoleList(const EtcdNode& node, Exchange& exchange,
+void AnswerRoleList(const EtcdNode& node, CallContext& exchange,
                     const etcdserverpb::AuthRoleListRequest&,
                     etcdserverpb::AuthRoleListResponse& response) {
   Show(node, exchange, response, [&response](const etcd::AuthState& state) {
@@ -354,13 +354,13 @@ void AnswerRoleList(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerRoleDelete(const EtcdNode& node, Exchange& exchange,
+void AnswerRoleDelete(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthRoleDeleteRequest& request,
                       etcdserverpb::AuthRoleDeleteResponse& response) {
   Change(node, exchange, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
 }
 
-void AnswerRoleGrantPermission(const EtcdNode& node, Exchange& exchange,
+void AnswerRoleGrantPermission(const EtcdNode& node, CallContext& exchange,
                                const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                etcdserverpb::AuthRoleGrantPermissionResponse& response) {
   const authpb::Permission& permission = request.perm();
@@ -378,7 +378,7 @@ void AnswerRoleGrantPermission(const EtcdNode& node, Exchange& exchange,
          response);
 }
 
-void AnswerRoleRevokePermission(const EtcdNode& node, Exchange& exchange,
+void AnswerRoleRevokePermission(const EtcdNode& node, CallContext& exchange,
                                 const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                                 etcdserverpb::AuthRoleRevokePermissionResponse& response) {
   Change(node, exchange,

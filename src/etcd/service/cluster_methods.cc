@@ -47,7 +47,7 @@ EtcdError ErrorOf(const MembershipRequest& request, const ReplicaStatus& status)
 }
 
 template <typename Response>
-void EndChange(const EtcdNode& node, Exchange& exchange, const MembershipRequest& request,
+void EndChange(const EtcdNode& node, CallContext& exchange, const MembershipRequest& request,
                CommandStatus status, Response& response) {
   if (status == CommandStatus::kRefused) {
     return exchange.End(StatusOf(ErrorOf(request, node.node.replica.Status())));
@@ -66,7 +66,7 @@ void EndChange(const EtcdNode& node, Exchange& exchange, const MembershipRequest
 }
 
 template <typename Response>
-void Change(const EtcdNode& node, Exchange& exchange, const MembershipRequest& request,
+void Change(const EtcdNode& node, CallContext& exchange, const MembershipRequest& request,
             Response& response) {
   const EtcdNode* const own = &node;
   node.node.replica.ChangeMembership(
@@ -86,7 +86,7 @@ void Change(const EtcdNode& node, Exchange& exchange, const MembershipRequest& r
 
 // As the cluster has them, and without a leader as this node does. One that has just joined learns
 // of them within a moment.
-void AnswerMemberList(const EtcdNode& node, Exchange& exchange,
+void AnswerMemberList(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::MemberListRequest&,
                       etcdserverpb::MemberListResponse& response) {
   const auto end = [&node, &exchange, &response] {
@@ -111,18 +111,18 @@ void AnswerMemberList(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerMemberAdd(const EtcdNode&, Exchange& exchange, const etcdserverpb::MemberAddRequest&,
+void AnswerMemberAdd(const EtcdNode&, CallContext& exchange, const etcdserverpb::MemberAddRequest&,
                      etcdserverpb::MemberAddResponse&) {
   exchange.End(NotImplemented("member add: start the new node with --join, and it is a member"));
 }
 
-void AnswerMemberUpdate(const EtcdNode&, Exchange& exchange,
+void AnswerMemberUpdate(const EtcdNode&, CallContext& exchange,
                         const etcdserverpb::MemberUpdateRequest&,
                         etcdserverpb::MemberUpdateResponse&) {
   exchange.End(NotImplemented("member update: a node that has moved tells the others by itself"));
 }
 
-void AnswerMemberRemove(const EtcdNode& node, Exchange& exchange,
+void AnswerMemberRemove(const EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::MemberRemoveRequest& request,
                         etcdserverpb::MemberRemoveResponse& response) {
   const MembershipRequest change{
@@ -133,7 +133,7 @@ void AnswerMemberRemove(const EtcdNode& node, Exchange& exchange,
   Change(node, exchange, change, response);
 }
 
-void AnswerMemberPromote(const EtcdNode& node, Exchange& exchange,
+void AnswerMemberPromote(const EtcdNode& node, CallContext& exchange,
                          const etcdserverpb::MemberPromoteRequest& request,
                          etcdserverpb::MemberPromoteResponse& response) {
   const ReplicaStatus status = node.node.replica.Status();

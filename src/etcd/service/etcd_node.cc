@@ -106,7 +106,7 @@ void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& comma
   std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
 }
 
-void Submit(const EtcdNode& node, Exchange& exchange, const etcd::Command& command,
+void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then) {
   Submit(node, exchange, command, exchange.access().revision(),
          [&exchange, then = std::move(then)](const EtcdOutcome& outcome) {

@@ -69,7 +69,7 @@ struct EtcdOutcome {
 void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then);
 // The same for the caller of an exchange, which begins anew if what he may do has changed.
-void Submit(const EtcdNode& node, Exchange& exchange, const etcd::Command& command,
+void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then);
 
 // What the leader knows of a lease. Any thread.

@@ -52,7 +52,7 @@ class JsonCalls::Call {
 };
 
 // One request and one response.
-class JsonCalls::Once final : public Exchange, public std::enable_shared_from_this<Once> {
+class JsonCalls::Once final : public CallContext, public std::enable_shared_from_this<Once> {
  public:
   template <typename... Arguments>
   explicit Once(Arguments&&... arguments) : call_(std::forward<Arguments>(arguments)...) {}

@@ -24,7 +24,7 @@ enum class Shown : std::uint8_t { kRead, kWrite };
 // Fills the response by `show`, first from memory alone, and ends the exchange. A read begins anew
 // if users or roles have changed: it may have seen what is written since.
 template <typename Response>
-void ShowAndEnd(const EtcdNode& node, Exchange& exchange, Shown kind, Response& response,
+void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Response& response,
                 std::function<Result<void>(Reach)> show) {
   if (exchange.IsAbandoned()) {
     return exchange.End({RpcCode::kCancelled});
@@ -51,7 +51,7 @@ void ShowAndEnd(const EtcdNode& node, Exchange& exchange, Shown kind, Response& 
 }
 
 // Goes on once the store here holds all that was acknowledged anywhere before.
-void AwaitFresh(const EtcdNode& node, Exchange& exchange, bool is_serializable,
+void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializable,
                 std::function<void()> then) {
   if (!node.node.availability.is_open()) {
     return exchange.End(StatusOf(EtcdError::kStopped));
@@ -87,7 +87,7 @@ std::shared_ptr<const Snapshot> HoldStates(const EtcdNode& node, bool is_needed)
 }
 
 // A transaction that only reads needs no place in the log.
-void ReadTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRequest& request,
+void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
              etcdserverpb::TxnResponse& response) {
   exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
     EtcdNow now = node.node.replica.etcd();
@@ -134,7 +134,7 @@ Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::Ra
 
 // Of a request that is a transaction of one operation.
 template <typename Request, typename Response>
-void RunAlone(const EtcdNode& node, Exchange& exchange, const Request& request,
+void RunAlone(const EtcdNode& node, CallContext& exchange, const Request& request,
               Response& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
@@ -159,7 +159,7 @@ void RunAlone(const EtcdNode& node, Exchange& exchange, const Request& request,
 
 }  // namespace
 
-void AnswerRange(const EtcdNode& node, Exchange& exchange,
+void AnswerRange(const EtcdNode& node, CallContext& exchange,
                  const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
@@ -174,18 +174,18 @@ void AnswerRange(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerPut(const EtcdNode& node, Exchange& exchange, const etcdserverpb::PutRequest& request,
+void AnswerPut(const EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
                etcdserverpb::PutResponse& response) {
   RunAlone(node, exchange, request, response);
 }
 
-void AnswerDeleteRange(const EtcdNode& node, Exchange& exchange,
+void AnswerDeleteRange(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::DeleteRangeRequest& request,
                        etcdserverpb::DeleteRangeResponse& response) {
   RunAlone(node, exchange, request, response);
 }
 
-void AnswerTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRequest& request,
+void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response) {
   const int operations_max = node.node.limits.etcd_operations_max;
   if (const RpcStatus status = Check(request, operations_max); !status.ok()) {
@@ -213,7 +213,7 @@ void AnswerTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::Txn
 }
 
 // Space comes back by itself, as tables are merged: there is nothing to wait for.
-void AnswerCompact(const EtcdNode& node, Exchange& exchange,
+void AnswerCompact(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response) {
   Submit(node, exchange, etcd::Compact{.revision = request.revision()},

@@ -10,16 +10,16 @@
 
 namespace firn::server {
 
-void AnswerRange(const EtcdNode& node, Exchange& exchange,
+void AnswerRange(const EtcdNode& node, CallContext& exchange,
                  const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response);
-void AnswerPut(const EtcdNode& node, Exchange& exchange, const etcdserverpb::PutRequest& request,
+void AnswerPut(const EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
                etcdserverpb::PutResponse& response);
-void AnswerDeleteRange(const EtcdNode& node, Exchange& exchange,
+void AnswerDeleteRange(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::DeleteRangeRequest& request,
                        etcdserverpb::DeleteRangeResponse& response);
-void AnswerTxn(const EtcdNode& node, Exchange& exchange, const etcdserverpb::TxnRequest& request,
+void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response);
-void AnswerCompact(const EtcdNode& node, Exchange& exchange,
+void AnswerCompact(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response);
 

@@ -64,7 +64,7 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
 
 }  // namespace
 
-void AnswerLeaseGrant(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response) {
   if (request.ttl() > kTtlMax) {
@@ -84,7 +84,7 @@ void AnswerLeaseGrant(const EtcdNode& node, Exchange& exchange,
 }
 
 // One with very many keys goes in parts.
-void AnswerLeaseRevoke(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response) {
   Submit(node, exchange, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
@@ -97,7 +97,7 @@ void AnswerLeaseRevoke(const EtcdNode& node, Exchange& exchange,
          });
 }
 
-void AnswerLeaseTimeToLive(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
                            const etcdserverpb::LeaseTimeToLiveRequest& request,
                            etcdserverpb::LeaseTimeToLiveResponse& response) {
   const auto lease = static_cast<std::uint64_t>(request.id());
@@ -130,7 +130,7 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerLeaseLeases(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseLeasesRequest&,
                        etcdserverpb::LeaseLeasesResponse& response) {
   node.node.replica.Read([&node, &exchange, &response](CommandStatus status) {

@@ -9,16 +9,16 @@
 
 namespace firn::server {
 
-void AnswerLeaseGrant(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response);
-void AnswerLeaseRevoke(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response);
-void AnswerLeaseTimeToLive(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
                            const etcdserverpb::LeaseTimeToLiveRequest& request,
                            etcdserverpb::LeaseTimeToLiveResponse& response);
-void AnswerLeaseLeases(const EtcdNode& node, Exchange& exchange,
+void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseLeasesRequest& request,
                        etcdserverpb::LeaseLeasesResponse& response);
 // A stream of renewals.

@@ -124,8 +124,9 @@ class LeaderObserver final : public StreamHandler,
 
 // Changes the key of a leader, if he still is the one who was elected.
 template <typename Response>
-void ChangeAsLeader(const EtcdNode& node, Exchange& exchange, const v3electionpb::LeaderKey& leader,
-                    const etcd::Operation& change, Response& response) {
+void ChangeAsLeader(const EtcdNode& node, CallContext& exchange,
+                    const v3electionpb::LeaderKey& leader, const etcd::Operation& change,
+                    Response& response) {
   if (leader.key().empty()) {
     return exchange.End({RpcCode::kUnknown, "\"leader\" field must be provided"});
   }
@@ -177,8 +178,8 @@ std::shared_ptr<StreamHandler> Observe(const EtcdNode& node, const Credentials& 
   return std::make_shared<LeaderObserver>(node, credentials, std::move(outbox));
 }
 
-void AnswerUnlock(const EtcdNode& node, Exchange& exchange, const v3lockpb::UnlockRequest& request,
-                  v3lockpb::UnlockResponse& response) {
+void AnswerUnlock(const EtcdNode& node, CallContext& exchange,
+                  const v3lockpb::UnlockRequest& request, v3lockpb::UnlockResponse& response) {
   etcd::Txn txn;
   txn.success.push_back({etcd::Delete{.keys = {.key = request.key()}}});
   Submit(node, exchange, txn, [&node, &exchange, &response](const EtcdOutcome& outcome) {
@@ -187,7 +188,7 @@ void AnswerUnlock(const EtcdNode& node, Exchange& exchange, const v3lockpb::Unlo
   });
 }
 
-void AnswerProclaim(const EtcdNode& node, Exchange& exchange,
+void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
                     const v3electionpb::ProclaimRequest& request,
                     v3electionpb::ProclaimResponse& response) {
   ChangeAsLeader(
@@ -196,7 +197,7 @@ void AnswerProclaim(const EtcdNode& node, Exchange& exchange,
       response);
 }
 
-void AnswerLeader(const EtcdNode& node, Exchange& exchange,
+void AnswerLeader(const EtcdNode& node, CallContext& exchange,
                   const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response) {
   node.node.replica.Read([&node, &exchange, &request, &response](CommandStatus status) {
@@ -218,7 +219,7 @@ void AnswerLeader(const EtcdNode& node, Exchange& exchange,
   });
 }
 
-void AnswerResign(const EtcdNode& node, Exchange& exchange,
+void AnswerResign(const EtcdNode& node, CallContext& exchange,
                   const v3electionpb::ResignRequest& request,
                   v3electionpb::ResignResponse& response) {
   ChangeAsLeader(node, exchange, request.leader(),

@@ -20,15 +20,15 @@ std::shared_ptr<StreamHandler> Campaign(const EtcdNode& node, const Credentials&
 std::shared_ptr<StreamHandler> Observe(const EtcdNode& node, const Credentials& credentials,
                                        std::shared_ptr<Outbox> outbox);
 
-void AnswerUnlock(const EtcdNode& node, Exchange& exchange, const v3lockpb::UnlockRequest& request,
-                  v3lockpb::UnlockResponse& response);
-void AnswerProclaim(const EtcdNode& node, Exchange& exchange,
+void AnswerUnlock(const EtcdNode& node, CallContext& exchange,
+                  const v3lockpb::UnlockRequest& request, v3lockpb::UnlockResponse& response);
+void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
                     const v3electionpb::ProclaimRequest& request,
                     v3electionpb::ProclaimResponse& response);
-void AnswerLeader(const EtcdNode& node, Exchange& exchange,
+void AnswerLeader(const EtcdNode& node, CallContext& exchange,
                   const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response);
-void AnswerResign(const EtcdNode& node, Exchange& exchange,
+void AnswerResign(const EtcdNode& node, CallContext& exchange,
                   const v3electionpb::ResignRequest& request,
                   v3electionpb::ResignResponse& response);
 

@@ -43,8 +43,8 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
 }
 
 template <typename Response>
-void HashAndEnd(const EtcdNode& node, Exchange& exchange, std::int64_t revision, Response& response,
-                const std::function<void(const etcd::StoreState&)>& fill) {
+void HashAndEnd(const EtcdNode& node, CallContext& exchange, std::int64_t revision,
+                Response& response, const std::function<void(const etcd::StoreState&)>& fill) {
   node.node.workers.Post([&node, &exchange, revision, &response, fill] {
     const EtcdNow now = node.node.replica.etcd();
     const std::uint64_t chosen =
@@ -75,7 +75,7 @@ std::int64_t StoredBytes(const Engine& engine) {
   return static_cast<std::int64_t>(bytes);
 }
 
-void AnswerStatus(const EtcdNode& node, Exchange& exchange, const etcdserverpb::StatusRequest&,
+void AnswerStatus(const EtcdNode& node, CallContext& exchange, const etcdserverpb::StatusRequest&,
                   etcdserverpb::StatusResponse& response) {
   node.node.workers.Post([&node, &exchange, &response] {
     const ReplicaStatus status = node.node.replica.Status();
@@ -102,7 +102,7 @@ void AnswerStatus(const EtcdNode& node, Exchange& exchange, const etcdserverpb::
 }
 
 // A full disk is the only alarm. It goes off by itself when there is space.
-void AnswerAlarm(const EtcdNode& node, Exchange& exchange, const etcdserverpb::AlarmRequest&,
+void AnswerAlarm(const EtcdNode& node, CallContext& exchange, const etcdserverpb::AlarmRequest&,
                  etcdserverpb::AlarmResponse& response) {
   node.Fill(*response.mutable_header());
   if (node.node.replica.Status().needs_space) {
@@ -113,19 +113,19 @@ void AnswerAlarm(const EtcdNode& node, Exchange& exchange, const etcdserverpb::A
   exchange.End(RpcStatus{});
 }
 
-void AnswerDefragment(const EtcdNode& node, Exchange& exchange,
+void AnswerDefragment(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
   node.Fill(*response.mutable_header());
   exchange.End(RpcStatus{});
 }
 
-void AnswerHash(const EtcdNode& node, Exchange& exchange, const etcdserverpb::HashRequest&,
+void AnswerHash(const EtcdNode& node, CallContext& exchange, const etcdserverpb::HashRequest&,
                 etcdserverpb::HashResponse& response) {
   HashAndEnd(node, exchange, 0, response, [](const etcd::StoreState&) {});
 }
 
-void AnswerHashKV(const EtcdNode& node, Exchange& exchange,
+void AnswerHashKV(const EtcdNode& node, CallContext& exchange,
                   const etcdserverpb::HashKVRequest& request,
                   etcdserverpb::HashKVResponse& response) {
   HashAndEnd(node, exchange, request.revision(), response,
@@ -137,7 +137,7 @@ void AnswerHashKV(const EtcdNode& node, Exchange& exchange,
              });
 }
 
-void AnswerMoveLeader(const EtcdNode& node, Exchange& exchange,
+void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::MoveLeaderRequest& request,
                       etcdserverpb::MoveLeaderResponse& response) {
   const ReplicaStatus status = node.node.replica.Status();
@@ -162,7 +162,7 @@ void AnswerMoveLeader(const EtcdNode& node, Exchange& exchange,
   node.node.replica.TransferLeadership(to);
 }
 
-void AnswerDowngrade(const EtcdNode&, Exchange& exchange, const etcdserverpb::DowngradeRequest&,
+void AnswerDowngrade(const EtcdNode&, CallContext& exchange, const etcdserverpb::DowngradeRequest&,
                      etcdserverpb::DowngradeResponse&) {
   exchange.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }

@@ -15,23 +15,23 @@ inline constexpr const char* kEtcdClusterVersion = "3.6.0";
 // In tables and memtables.
 std::int64_t StoredBytes(const Engine& engine);
 
-void AnswerStatus(const EtcdNode& node, Exchange& exchange,
+void AnswerStatus(const EtcdNode& node, CallContext& exchange,
                   const etcdserverpb::StatusRequest& request,
                   etcdserverpb::StatusResponse& response);
-void AnswerAlarm(const EtcdNode& node, Exchange& exchange,
+void AnswerAlarm(const EtcdNode& node, CallContext& exchange,
                  const etcdserverpb::AlarmRequest& request, etcdserverpb::AlarmResponse& response);
-void AnswerDefragment(const EtcdNode& node, Exchange& exchange,
+void AnswerDefragment(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::DefragmentRequest& request,
                       etcdserverpb::DefragmentResponse& response);
-void AnswerHash(const EtcdNode& node, Exchange& exchange, const etcdserverpb::HashRequest& request,
-                etcdserverpb::HashResponse& response);
-void AnswerHashKV(const EtcdNode& node, Exchange& exchange,
+void AnswerHash(const EtcdNode& node, CallContext& exchange,
+                const etcdserverpb::HashRequest& request, etcdserverpb::HashResponse& response);
+void AnswerHashKV(const EtcdNode& node, CallContext& exchange,
                   const etcdserverpb::HashKVRequest& request,
                   etcdserverpb::HashKVResponse& response);
-void AnswerMoveLeader(const EtcdNode& node, Exchange& exchange,
+void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::MoveLeaderRequest& request,
                       etcdserverpb::MoveLeaderResponse& response);
-void AnswerDowngrade(const EtcdNode& node, Exchange& exchange,
+void AnswerDowngrade(const EtcdNode& node, CallContext& exchange,
                      const etcdserverpb::DowngradeRequest& request,
                      etcdserverpb::DowngradeResponse& response);
 

@@ -45,7 +45,7 @@ void MethodTable::Add(Method method, Paths paths, Answer<Request, Response> answ
   AddUnary(method, paths,
            {.request = &Request::default_instance(),
             .response = &Response::default_instance(),
-            .answer = [&node = node_, answer](Exchange& exchange, const Message& request,
+            .answer = [&node = node_, answer](CallContext& exchange, const Message& request,
                                               Message& response) {
               answer(node, exchange, static_cast<const Request&>(request),
                      static_cast<Response&>(response));
@@ -55,7 +55,7 @@ void MethodTable::Add(Method method, Paths paths, Answer<Request, Response> answ
 void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
   const MethodHandler& unguarded = unary_.emplace_back(handler);
   AddMethod<EtcdCall>(grpc_, node_.node, method, &unguarded);  // UnaryCall runs the guard.
-  handler.answer = [this, method, &unguarded](Exchange& exchange, const Message& request,
+  handler.answer = [this, method, &unguarded](CallContext& exchange, const Message& request,
                                               Message& response) {
     node_.node.guard.Run(method, exchange, request,
                          [&] { unguarded.answer(exchange, request, response); });

@@ -25,7 +25,7 @@ struct MethodHandler {
   const google::protobuf::Message* request = nullptr;
   const google::protobuf::Message* response = nullptr;
   // One of them.
-  std::function<void(Exchange&, const google::protobuf::Message&, google::protobuf::Message&)>
+  std::function<void(CallContext&, const google::protobuf::Message&, google::protobuf::Message&)>
       answer{};
   MakeListener listen{};
   bool answers_once = false;  // Of `listen`: the first response is the last.
@@ -43,7 +43,7 @@ class MethodTable {
  private:
   using Paths = std::initializer_list<const char*>;
   template <typename Request, typename Response>
-  using Answer = void (*)(const EtcdNode&, Exchange&, const Request&, Response&);
+  using Answer = void (*)(const EtcdNode&, CallContext&, const Request&, Response&);
   using Handle = std::shared_ptr<StreamHandler> (*)(const EtcdNode&, const Credentials&,
                                                     std::shared_ptr<Outbox>);
 

@@ -146,7 +146,7 @@ std::shared_ptr<StreamHandler> SendSnapshot(const EtcdNode& node, const Credenti
   return std::make_shared<SnapshotSender>(node, std::move(outbox));
 }
 
-void AnswerImport(const EtcdNode& node, Exchange& exchange, const v1::ImportRequest& request,
+void AnswerImport(const EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
   if (!decoded || !IsOfImport(decoded->command)) {

@@ -15,7 +15,7 @@ inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
 
 std::shared_ptr<StreamHandler> SendSnapshot(const EtcdNode& node, const Credentials& credentials,
                                             std::shared_ptr<Outbox> outbox);
-void AnswerImport(const EtcdNode& node, Exchange& exchange, const v1::ImportRequest& request,
+void AnswerImport(const EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
                   v1::ImportResponse& response);
 
 }  // namespace firn::server

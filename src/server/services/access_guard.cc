@@ -70,7 +70,8 @@ struct AccessGuard::Pending {
   Then then;
 };
 
-void AccessGuard::Run(Method method, Exchange& exchange, const google::protobuf::Message& request,
+void AccessGuard::Run(Method method, CallContext& exchange,
+                      const google::protobuf::Message& request,
                       std::function<void()> handler) const {
   exchange.guard_ = this;
   exchange.method_ = method;
@@ -79,11 +80,11 @@ void AccessGuard::Run(Method method, Exchange& exchange, const google::protobuf:
   Ask(exchange, false);
 }
 
-void Exchange::Restart() { guard_->Ask(*this, true); }
+void CallContext::Restart() { guard_->Ask(*this, true); }
 
-bool Exchange::NeedsRestart() const { return guard_->revision() != access_.revision(); }
+bool CallContext::NeedsRestart() const { return guard_->revision() != access_.revision(); }
 
-void AccessGuard::Ask(Exchange& exchange, bool has_changed) const {
+void AccessGuard::Ask(CallContext& exchange, bool has_changed) const {
   if (!is_on()) {
     exchange.access_ = Access();
     return exchange.handler_();

@@ -49,7 +49,7 @@ class AccessGuard {
 
   // Runs `handler` once the call is permitted, or ends the exchange. To be called in the exchange's
   // thread, where the handler runs too.
-  void Run(Method method, Exchange& exchange, const google::protobuf::Message& request,
+  void Run(Method method, CallContext& exchange, const google::protobuf::Message& request,
            std::function<void()> handler) const;
 
   struct Verdict {
@@ -72,10 +72,10 @@ class AccessGuard {
   RpcStatus CheckNow(const Question& question) const;
 
  private:
-  friend class Exchange;
+  friend class CallContext;
   struct Pending;
 
-  void Ask(Exchange& exchange, bool has_changed) const;
+  void Ask(CallContext& exchange, bool has_changed) const;
   void Begin(const std::shared_ptr<const Pending>& pending) const;
   void Decide(const std::shared_ptr<const Pending>& pending, bool is_fresh) const;
   // Nothing: it takes a thread that may wait.

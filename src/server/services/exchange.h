@@ -40,7 +40,7 @@ class TaskRunner {
 
 // One request and one response. Lives until End was called, once. Tasks run in the thread that
 // sends answers: they are short and do not wait.
-class Exchange : public Caller, public TaskRunner {
+class CallContext : public Caller, public TaskRunner {
  public:
   // With the response as it is, if the status is OK. Any thread.
   virtual void End(const RpcStatus& status) = 0;

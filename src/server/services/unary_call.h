@@ -29,7 +29,7 @@ void AddMethod(MethodMap& methods, const ServiceContext& node, Method method,
 
 Credentials CredentialsOf(const ServerCall& call);
 
-class UnaryCall : public ServerCall, public Exchange {
+class UnaryCall : public ServerCall, public CallContext {
  public:
   UnaryCall(const ServiceContext& node, Method method)
       : ServerCall(Shape::kUnary), node_(node), method_(method) {}
