@@ -7,10 +7,10 @@
 
 #include "firn/v1/cluster.pb.h"
 #include "rpc/support/log.h"
+#include "server/services/address_conflict.h"
 #include "server/services/member_authority.h"
 #include "server/services/operator_validation.h"
 #include "server/services/unary_call.h"
-#include "server/services/vacancy.h"
 
 namespace firn::server {
 namespace {
@@ -128,12 +128,12 @@ class ChangeCall final : public TypedCall<Request, Response> {
       });
       return;
     }
-    const Vacancy vacancy = LookForVacancy(request, node);
-    if (vacancy.refusal) {
-      return this->Refuse(*vacancy.refusal);
+    const AddressConflict conflict = FindAddressConflict(request, node);
+    if (conflict.refusal) {
+      return this->Refuse(*conflict.refusal);
     }
-    if (vacancy.lost != NodeId{}) {
-      return Replace(vacancy.lost, request);
+    if (conflict.lost != NodeId{}) {
+      return Replace(conflict.lost, request);
     }
     Change(request);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/vacancy.h"
+#include "server/services/address_conflict.h"
 
 #include <map>
 
@@ -13,8 +13,9 @@ constexpr std::uint64_t kRetryMs = 1'000;
 
 }  // namespace
 
-Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& members,
-                       const std::function<PeerReach(NodeId)>& reach_of) {
+AddressConflict FindAddressConflict(const Member& newcomer,
+                                    const std::vector<MemberStatus>& members,
+                                    const std::function<PeerReach(NodeId)>& reach_of) {
   std::map<NodeId, Member> known;
   for (const MemberStatus& member : members) {
     known[member.id] = member.member;
@@ -41,12 +42,12 @@ Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& 
   return {.refusal = {}, .lost = occupant};
 }
 
-Vacancy LookForVacancy(const MembershipRequest& request, const ServiceContext& node) {
+AddressConflict FindAddressConflict(const MembershipRequest& request, const ServiceContext& node) {
   const ReplicaStatus status = node.replica.Status();
   if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
     return {};
   }
-  return LookForVacancy(request.member, status.members, [&node](NodeId id) {
+  return FindAddressConflict(request.member, status.members, [&node](NodeId id) {
     return id == node.id()
                ? PeerReach{.is_heard = true, .advertised = node.peer_address, .address = {}}
                : node.peers.ReachOf(id);

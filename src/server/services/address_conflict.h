@@ -12,16 +12,17 @@
 
 namespace firn::server {
 
-struct Vacancy {
+struct AddressConflict {
   std::optional<Refusal> refusal;  // May pass, so that the node asks again.
   NodeId lost;  // The member that was at the address and is silent, to be removed first; 0: none.
 };
 
 // Of anything but an addition, and on a node that does not lead: nothing stands in the way.
-Vacancy LookForVacancy(const MembershipRequest& request, const ServiceContext& node);
+AddressConflict FindAddressConflict(const MembershipRequest& request, const ServiceContext& node);
 
 // The same, of what is known of the members.
-Vacancy LookForVacancy(const Member& newcomer, const std::vector<MemberStatus>& members,
-                       const std::function<PeerReach(NodeId)>& reach_of);
+AddressConflict FindAddressConflict(const Member& newcomer,
+                                    const std::vector<MemberStatus>& members,
+                                    const std::function<PeerReach(NodeId)>& reach_of);
 
 }  // namespace firn::server
