@@ -12,9 +12,9 @@
 
 namespace firn::server {
 
-std::string Claims::MarkPath() const { return JoinPath(data_, "CLAIMED"); }
+std::string ForeignClusterGuard::MarkPath() const { return JoinPath(data_, "CLAIMED"); }
 
-void Claims::Take(const std::string& by) {
+void ForeignClusterGuard::Take(const std::string& by) {
   if (ReadWholeFile(*PosixFileSystem(), JoinPath(data_, kRecoveredFileName))) {
     return;  // Its data come from that cluster, of which others are left.
   }
@@ -32,8 +32,8 @@ void Claims::Take(const std::string& by) {
   }
 }
 
-Result<void> Claims::Recall(PeerTransportConfig wire, Scheduler& scheduler,
-                            const std::function<bool()>& is_stopping) {
+Result<void> ForeignClusterGuard::Recall(PeerTransportConfig wire, Scheduler& scheduler,
+                                         const std::function<bool()>& is_stopping) {
   if (!ReadWholeFile(*PosixFileSystem(), MarkPath())) {
     return {};
   }

@@ -16,10 +16,10 @@
 
 namespace firn::server {
 
-class Claims {
+class ForeignClusterGuard {
  public:
   // Of the node with this data directory.
-  Claims(std::string data, Availability& standing)
+  ForeignClusterGuard(std::string data, Availability& standing)
       : data_(std::move(data)), availability_(standing) {}
 
   // `by`: who takes the node for theirs.

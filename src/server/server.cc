@@ -126,7 +126,7 @@ class Server::Node {
   RecentPast past_;
   std::atomic<bool> stopping_{false};  // Health says so.
   Availability availability_;
-  Claims claims_{config_.data, availability_};
+  ForeignClusterGuard claims_{config_.data, availability_};
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Replica> replica_;
   std::optional<StatusWatch> status_watch_;
