@@ -71,7 +71,7 @@ class Changer {
   Changer(const ChangeAuth& change, RowStore& rows, StoreState& state)
       : change_(change), rows_(rows), state_(state) {}
 
-  Result<Refusal> Run() {
+  Result<TxnError> Run() {
     using enum ChangeAuth::Kind;
     switch (change_.kind) {
       case kEnable: return Enable();
@@ -86,13 +86,13 @@ class Changer {
       case kGrantPermission: return GrantPermission();
       case kRevokePermission: return RevokePermission();
     }
-    return Refusal::kNone;
+    return TxnError::kNone;
   }
 
  private:
-  Refusal Done() {
+  TxnError Done() {
     ++state_.auth_revision;
-    return Refusal::kNone;
+    return TxnError::kNone;
   }
   Result<std::optional<User>> FindUser(std::string_view name) const {
     FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(UserRow(name)));
@@ -111,106 +111,106 @@ class Changer {
     return std::optional(std::move(role));
   }
 
-  Result<Refusal> Enable() {
+  Result<TxnError> Enable() {
     if (state_.auth_enabled) {
-      return Refusal::kNone;
+      return TxnError::kNone;
     }
     FIRN_TRY_ASSIGN(const std::optional<User> root, FindUser(kRootName));
     if (!root) {
-      return Refusal::kNoRootUser;
+      return TxnError::kNoRootUser;
     }
     if (!root->HasRole(kRootName)) {
-      return Refusal::kNoRootRole;
+      return TxnError::kNoRootRole;
     }
     state_.auth_enabled = true;
     rows_.Put(NonceRow(), change_.text);
     return Done();
   }
-  Result<Refusal> Disable() {
+  Result<TxnError> Disable() {
     if (!state_.auth_enabled) {
-      return Refusal::kNone;
+      return TxnError::kNone;
     }
     state_.auth_enabled = false;
     return Done();
   }
 
-  Result<Refusal> AddUser() {
+  Result<TxnError> AddUser() {
     FIRN_TRY_ASSIGN(const std::optional<User> user, FindUser(change_.name));
     if (user) {
-      return Refusal::kUserExists;
+      return TxnError::kUserExists;
     }
     rows_.Put(UserRow(change_.name),
               Encode(User{.password_hash = std::string(change_.text), .roles = {}}));
     return Done();
   }
-  Result<Refusal> DeleteUser() {
+  Result<TxnError> DeleteUser() {
     if (state_.auth_enabled && change_.name == kRootName) {
-      return Refusal::kInvalidAuthChange;
+      return TxnError::kInvalidAuthChange;
     }
     FIRN_TRY_ASSIGN(const std::optional<User> user, FindUser(change_.name));
     if (!user) {
-      return Refusal::kUserNotFound;
+      return TxnError::kUserNotFound;
     }
     rows_.Delete(UserRow(change_.name));
     return Done();
   }
-  Result<Refusal> ChangePassword() {
+  Result<TxnError> ChangePassword() {
     FIRN_TRY_ASSIGN(std::optional<User> user, FindUser(change_.name));
     if (!user) {
-      return Refusal::kUserNotFound;
+      return TxnError::kUserNotFound;
     }
     user->password_hash = change_.text;
     rows_.Put(UserRow(change_.name), Encode(*user));
     return Done();
   }
-  Result<Refusal> GrantRole() {
+  Result<TxnError> GrantRole() {
     FIRN_TRY_ASSIGN(std::optional<User> user, FindUser(change_.name));
     if (!user) {
-      return Refusal::kUserNotFound;
+      return TxnError::kUserNotFound;
     }
     FIRN_TRY_ASSIGN(const std::optional<Role> role, FindRole(change_.text));
     if (!role && change_.text != kRootName) {
-      return Refusal::kRoleNotFound;
+      return TxnError::kRoleNotFound;
     }
     if (user->HasRole(change_.text)) {
-      return Refusal::kNone;
+      return TxnError::kNone;
     }
     user->roles.emplace_back(change_.text);
     std::ranges::sort(user->roles);
     rows_.Put(UserRow(change_.name), Encode(*user));
     return Done();
   }
-  Result<Refusal> RevokeRole() {
+  Result<TxnError> RevokeRole() {
     if (state_.auth_enabled && change_.name == kRootName && change_.text == kRootName) {
-      return Refusal::kInvalidAuthChange;
+      return TxnError::kInvalidAuthChange;
     }
     FIRN_TRY_ASSIGN(std::optional<User> user, FindUser(change_.name));
     if (!user) {
-      return Refusal::kUserNotFound;
+      return TxnError::kUserNotFound;
     }
     if (std::erase(user->roles, change_.text) == 0) {
-      return Refusal::kRoleNotGranted;
+      return TxnError::kRoleNotGranted;
     }
     rows_.Put(UserRow(change_.name), Encode(*user));
     return Done();
   }
 
-  Result<Refusal> AddRole() {
+  Result<TxnError> AddRole() {
     FIRN_TRY_ASSIGN(const std::optional<Role> role, FindRole(change_.name));
     if (role) {
-      return Refusal::kRoleExists;
+      return TxnError::kRoleExists;
     }
     rows_.Put(RoleRow(change_.name), Encode(Role()));
     return Done();
   }
   // From all who have it, too.
-  Result<Refusal> DeleteRole() {
+  Result<TxnError> DeleteRole() {
     if (state_.auth_enabled && change_.name == kRootName) {
-      return Refusal::kInvalidAuthChange;
+      return TxnError::kInvalidAuthChange;
     }
     FIRN_TRY_ASSIGN(const std::optional<Role> role, FindRole(change_.name));
     if (!role) {
-      return Refusal::kRoleNotFound;
+      return TxnError::kRoleNotFound;
     }
     FIRN_TRY_ASSIGN(AuthState all, ReadAuth(rows_));
     for (auto& [name, user] : all.users) {
@@ -224,10 +224,10 @@ class Changer {
   bool IsAboutTheseKeys(const Permission& permission) const {
     return permission.key == change_.keys.key && permission.end == change_.keys.end;
   }
-  Result<Refusal> GrantPermission() {
+  Result<TxnError> GrantPermission() {
     FIRN_TRY_ASSIGN(std::optional<Role> role, FindRole(change_.name));
     if (!role) {
-      return Refusal::kRoleNotFound;
+      return TxnError::kRoleNotFound;
     }
     std::vector<Permission>& permissions = role->permissions;
     std::erase_if(permissions, [this](const Permission& each) { return IsAboutTheseKeys(each); });
@@ -239,14 +239,14 @@ class Changer {
     rows_.Put(RoleRow(change_.name), Encode(*role));
     return Done();
   }
-  Result<Refusal> RevokePermission() {
+  Result<TxnError> RevokePermission() {
     FIRN_TRY_ASSIGN(std::optional<Role> role, FindRole(change_.name));
     if (!role) {
-      return Refusal::kRoleNotFound;
+      return TxnError::kRoleNotFound;
     }
     if (std::erase_if(role->permissions,
                       [this](const Permission& each) { return IsAboutTheseKeys(each); }) == 0) {
-      return Refusal::kPermissionNotGranted;
+      return TxnError::kPermissionNotGranted;
     }
     rows_.Put(RoleRow(change_.name), Encode(*role));
     return Done();
@@ -302,7 +302,7 @@ Result<ChangeAuth> DecodeChangeAuth(Decoder& in) {
   return change;
 }
 
-Result<Refusal> Run(const ChangeAuth& change, RowStore& rows, StoreState& state) {
+Result<TxnError> Run(const ChangeAuth& change, RowStore& rows, StoreState& state) {
   return Changer(change, rows, state).Run();
 }
 

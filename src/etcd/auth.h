@@ -75,7 +75,7 @@ void Encode(std::string& out, const ChangeAuth& change);
 Result<ChangeAuth> DecodeChangeAuth(Decoder& in);
 
 // Errors are the disk's.
-Result<Refusal> Run(const ChangeAuth& change, RowStore& rows, StoreState& state);
+Result<TxnError> Run(const ChangeAuth& change, RowStore& rows, StoreState& state);
 
 // All that is permitted, as of one revision.
 struct AuthState {

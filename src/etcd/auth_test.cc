@@ -13,11 +13,11 @@ class AuthTest : public testing::Test {
  protected:
   using Kind = ChangeAuth::Kind;
 
-  Refusal Change(Kind kind, std::string_view name = {}, std::string_view text = {}) {
+  TxnError Change(Kind kind, std::string_view name = {}, std::string_view text = {}) {
     return etcd::Run(ChangeAuth{.kind = kind, .name = name, .text = text}, rows_, state_).value();
   }
-  Refusal Grant(std::string_view role, Permission::Kind kind, std::string_view key,
-                std::string_view end = {}) {
+  TxnError Grant(std::string_view role, Permission::Kind kind, std::string_view key,
+                 std::string_view end = {}) {
     return etcd::Run(ChangeAuth{.kind = Kind::kGrantPermission,
                                 .name = role,
                                 .keys = {.key = key, .end = end},
@@ -37,36 +37,36 @@ class AuthTest : public testing::Test {
 
 TEST_F(AuthTest, RolesPermitRangesTogether) {
   using enum Permission::Kind;
-  EXPECT_EQ(Change(Kind::kAddUser, "ann", "hash"), Refusal::kNone);
-  EXPECT_EQ(Change(Kind::kAddRole, "one"), Refusal::kNone);
-  EXPECT_EQ(Change(Kind::kAddRole, "two"), Refusal::kNone);
-  EXPECT_EQ(Grant("one", kRead, "a", "c"), Refusal::kNone);
-  EXPECT_EQ(Grant("two", kBoth, "c", kOpen), Refusal::kNone);
+  EXPECT_EQ(Change(Kind::kAddUser, "ann", "hash"), TxnError::kNone);
+  EXPECT_EQ(Change(Kind::kAddRole, "one"), TxnError::kNone);
+  EXPECT_EQ(Change(Kind::kAddRole, "two"), TxnError::kNone);
+  EXPECT_EQ(Grant("one", kRead, "a", "c"), TxnError::kNone);
+  EXPECT_EQ(Grant("two", kBoth, "c", kOpen), TxnError::kNone);
   EXPECT_FALSE(May("ann", kRead, "a"));
-  EXPECT_EQ(Change(Kind::kGrantRole, "ann", "one"), Refusal::kNone);
+  EXPECT_EQ(Change(Kind::kGrantRole, "ann", "one"), TxnError::kNone);
   EXPECT_TRUE(May("ann", kRead, "a"));
   EXPECT_FALSE(May("ann", kWrite, "a"));
   EXPECT_TRUE(May("ann", kRead, "a", "c"));
   EXPECT_FALSE(May("ann", kRead, "a", "d"));
   EXPECT_FALSE(May("ann", kRead, "d", "a"));  // Empty, but it begins at a foreign key.
-  EXPECT_EQ(Change(Kind::kGrantRole, "ann", "two"), Refusal::kNone);
+  EXPECT_EQ(Change(Kind::kGrantRole, "ann", "two"), TxnError::kNone);
   EXPECT_TRUE(May("ann", kRead, "b", kOpen));
   EXPECT_TRUE(May("ann", kWrite, "x"));
-  EXPECT_EQ(Change(Kind::kDeleteRole, "two"), Refusal::kNone);
+  EXPECT_EQ(Change(Kind::kDeleteRole, "two"), TxnError::kNone);
   EXPECT_FALSE(May("ann", kWrite, "x"));
 }
 
 TEST_F(AuthTest, NeedsARootToBeEnabledAndKeepsIt) {
-  EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), Refusal::kNoRootUser);
-  EXPECT_EQ(Change(Kind::kAddUser, "root", "hash"), Refusal::kNone);
-  EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), Refusal::kNoRootRole);
-  EXPECT_EQ(Change(Kind::kGrantRole, "root", "root"), Refusal::kNone);
-  EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), Refusal::kNone);
+  EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), TxnError::kNoRootUser);
+  EXPECT_EQ(Change(Kind::kAddUser, "root", "hash"), TxnError::kNone);
+  EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), TxnError::kNoRootRole);
+  EXPECT_EQ(Change(Kind::kGrantRole, "root", "root"), TxnError::kNone);
+  EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), TxnError::kNone);
   EXPECT_TRUE(May("root", Permission::Kind::kBoth, "a", kOpen));
-  EXPECT_EQ(Change(Kind::kDeleteUser, "root"), Refusal::kInvalidAuthChange);
-  EXPECT_EQ(Change(Kind::kRevokeRole, "root", "root"), Refusal::kInvalidAuthChange);
-  EXPECT_EQ(Change(Kind::kDisable), Refusal::kNone);
-  EXPECT_EQ(Change(Kind::kDeleteUser, "root"), Refusal::kNone);
+  EXPECT_EQ(Change(Kind::kDeleteUser, "root"), TxnError::kInvalidAuthChange);
+  EXPECT_EQ(Change(Kind::kRevokeRole, "root", "root"), TxnError::kInvalidAuthChange);
+  EXPECT_EQ(Change(Kind::kDisable), TxnError::kNone);
+  EXPECT_EQ(Change(Kind::kDeleteUser, "root"), TxnError::kNone);
 }
 
 TEST_F(AuthTest, ACommandThatWasPermittedByOlderRolesIsVoid) {
@@ -82,10 +82,10 @@ TEST_F(AuthTest, ACommandThatWasPermittedByOlderRolesIsVoid) {
         .value()
         .refusal;
   };
-  EXPECT_EQ(run(0), Refusal::kAuthChanged);
-  EXPECT_EQ(run(revision), Refusal::kNone);
+  EXPECT_EQ(run(0), TxnError::kAuthChanged);
+  EXPECT_EQ(run(revision), TxnError::kNone);
   Change(Kind::kAddRole, "one");
-  EXPECT_EQ(run(revision), Refusal::kAuthChanged);
+  EXPECT_EQ(run(revision), TxnError::kAuthChanged);
   EXPECT_EQ(state_.revision, 2u);
 }
 

@@ -158,7 +158,7 @@ struct Runner {
   Result<TxnResult> operator()(const Compact& compact) {
     return End(store.Compact(compact.revision));
   }
-  Result<TxnResult> operator()(const AskLease&) const { return End(Refusal::kNone); }
+  Result<TxnResult> operator()(const AskLease&) const { return End(TxnError::kNone); }
   Result<TxnResult> operator()(const ChangeAuth& change) const {
     return End(etcd::Run(change, place.rows, place.state));
   }
@@ -167,9 +167,9 @@ struct Runner {
   }
   Result<TxnResult> operator()(const Introduce& introduce) const {
     place.rows.Put(MemberRowName(introduce.node), Encode(introduce.member));
-    return End(Refusal::kNone);
+    return End(TxnError::kNone);
   }
-  Result<TxnResult> End(const Result<Refusal>& refusal) const {
+  Result<TxnResult> End(const Result<TxnError>& refusal) const {
     FIRN_TRY(refusal);
     TxnResult result;
     result.refusal = *refusal;
@@ -226,10 +226,10 @@ Result<TxnResult> DecodeResult(std::string_view bytes) {
     operation.deleted = in.Varint();
     result.operations.push_back(operation);
   }
-  if (!in.ok() || refusal > static_cast<std::uint8_t>(Refusal::kRevisionExists)) {
+  if (!in.ok() || refusal > static_cast<std::uint8_t>(TxnError::kRevisionExists)) {
     return BadCommand("no result");
   }
-  result.refusal = static_cast<Refusal>(refusal);
+  result.refusal = static_cast<TxnError>(refusal);
   return result;
 }
 
@@ -293,7 +293,7 @@ Result<TxnResult> Run(const Request& request, const Place& place) {
                           std::holds_alternative<Introduce>(request.command);
   if (place.state.auth_enabled && !is_of_node &&
       request.auth_revision != place.state.auth_revision) {
-    return runner.End(Refusal::kAuthChanged);
+    return runner.End(TxnError::kAuthChanged);
   }
   return std::visit(runner, request.command);
 }

@@ -92,9 +92,9 @@ Result<Import> DecodeImport(Decoder& in) {
                  : Error{ErrorCode::kCorruption, "etcd import: ends too early"};
 }
 
-Result<Refusal> Run(const Import& import, RowStore& rows, StoreState& state) {
+Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state) {
   if (import.begins && state.revision != 1) {
-    return Refusal::kRevisionExists;
+    return TxnError::kRevisionExists;
   }
   std::uint64_t last = state.revision;
   std::uint64_t room = rows.room();
@@ -102,14 +102,14 @@ Result<Refusal> Run(const Import& import, RowStore& rows, StoreState& state) {
   for (const Import::Revision& revision : import.revisions) {
     const std::uint64_t needed = 1 + revision.keys.size() * kRowsPerImportedKey;
     if (revision.number <= last) {
-      return Refusal::kRevisionExists;
+      return TxnError::kRevisionExists;
     }
     bytes += BytesOfDelete({});  // Covers the name of the history row.
     for (const ImportedKey& key : revision.keys) {
       bytes += key.is_delete ? BytesOfDelete(key.key) : BytesOfPut(key.key, key.value);
     }
     if (needed > room || bytes > rows.byte_budget().per_command) {
-      return Refusal::kTooManyKeys;
+      return TxnError::kTooManyKeys;
     }
     last = revision.number;
     room -= needed;
@@ -129,7 +129,7 @@ Result<Refusal> Run(const Import& import, RowStore& rows, StoreState& state) {
     state.compacted = static_cast<std::int64_t>(state.revision);
     state.compacted_moment = state.moment;
   }
-  return Refusal::kNone;
+  return TxnError::kNone;
 }
 
 }  // namespace firn::etcd

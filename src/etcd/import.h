@@ -45,6 +45,6 @@ Result<Import> DecodeImport(Decoder& in);
 
 // kRevisionExists: the store has it already, and nothing was done. kTooManyKeys. Errors are the
 // disk's.
-Result<Refusal> Run(const Import& import, RowStore& rows, StoreState& state);
+Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state);
 
 }  // namespace firn::etcd

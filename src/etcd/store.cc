@@ -105,10 +105,10 @@ bool Store::Room::Deduct(const Room& cost) {
   return true;
 }
 
-Result<Refusal> Store::CheckDelete(const KeyInterval& keys, Room& room) const {
+Result<TxnError> Store::CheckDelete(const KeyInterval& keys, Room& room) const {
   if (keys.is_one_key()) {
     const Room cost{.rows = std::min(room.rows, kRowsPerKey), .bytes = BytesOfDelete(keys.key)};
-    return room.Deduct(cost) ? Refusal::kNone : Refusal::kTooManyKeys;
+    return room.Deduct(cost) ? TxnError::kNone : TxnError::kTooManyKeys;
   }
   bool fits = true;
   FIRN_TRY(rows_.ScanKeys(keys, [&](std::string_view name, std::string_view bytes) -> Result<bool> {
@@ -117,68 +117,69 @@ Result<Refusal> Store::CheckDelete(const KeyInterval& keys, Room& room) const {
     fits = room.Deduct({.rows = rows, .bytes = BytesOfDelete(KeyOfRow(name), rows)});
     return fits;
   }));
-  return fits ? Refusal::kNone : Refusal::kTooManyKeys;
+  return fits ? TxnError::kNone : TxnError::kTooManyKeys;
 }
 
-Result<Refusal> Store::CheckPut(const Put& put, Room& room) const {
+Result<TxnError> Store::CheckPut(const Put& put, Room& room) const {
   if (!room.Deduct({.rows = kRowsPerKey, .bytes = BytesOfPut(put.key, put.value)})) {
-    return Refusal::kTooManyKeys;
+    return TxnError::kTooManyKeys;
   }
   if (put.keeps_value || put.keeps_lease) {
     FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(KeyRowName(put.key)));
     if (!row) {
-      return Refusal::kKeyNotFound;
+      return TxnError::kKeyNotFound;
     }
   }
   if (put.lease != 0) {
     FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> lease, rows_.Get(LeaseRowName(put.lease)));
     if (!lease) {
-      return Refusal::kLeaseNotFound;
+      return TxnError::kLeaseNotFound;
     }
   }
-  return Refusal::kNone;
+  return TxnError::kNone;
 }
 
-Refusal Store::CheckRange(const Range& range) const {
+TxnError Store::CheckRange(const Range& range) const {
   if (range.revision > state_.revision) {
-    return Refusal::kFutureRevision;
+    return TxnError::kFutureRevision;
   }
   const auto revision = static_cast<std::int64_t>(range.revision);
-  return revision != 0 && revision < state_.compacted ? Refusal::kCompacted : Refusal::kNone;
+  return revision != 0 && revision < state_.compacted ? TxnError::kCompacted : TxnError::kNone;
 }
 
-Result<Refusal> Store::Check(const Txn& txn, const std::vector<bool>& successes, std::size_t& next,
-                             const CheckOperation& check) {
+Result<TxnError> Store::Check(const Txn& txn, const std::vector<bool>& successes, std::size_t& next,
+                              const CheckOperation& check) {
   for (const Operation& operation : ChosenOf(txn, successes[next++])) {
     const auto* inner = std::get_if<Txn>(&operation.what);
-    FIRN_TRY_ASSIGN(const Refusal refusal,
+    FIRN_TRY_ASSIGN(const TxnError refusal,
                     inner != nullptr ? Check(*inner, successes, next, check) : check(operation));
-    if (refusal != Refusal::kNone) {
+    if (refusal != TxnError::kNone) {
       return refusal;
     }
   }
-  return Refusal::kNone;
+  return TxnError::kNone;
 }
 
 // Writes first: of two reasons clients are told the one that etcd would name.
-Result<Refusal> Store::CheckAll(const Txn& txn, const std::vector<bool>& successes) const {
+Result<TxnError> Store::CheckAll(const Txn& txn, const std::vector<bool>& successes) const {
   Room room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
   std::size_t next = 0;
-  FIRN_TRY_ASSIGN(const Refusal of_writes,
-                  Check(txn, successes, next, [&](const Operation& operation) -> Result<Refusal> {
+  FIRN_TRY_ASSIGN(const TxnError of_writes,
+                  Check(txn, successes, next, [&](const Operation& operation) -> Result<TxnError> {
                     if (const auto* put = std::get_if<Put>(&operation.what)) {
                       return CheckPut(*put, room);
                     }
                     const auto* deletion = std::get_if<Delete>(&operation.what);
-                    return deletion == nullptr ? Refusal::kNone : CheckDelete(deletion->keys, room);
+                    return deletion == nullptr ? TxnError::kNone
+                                               : CheckDelete(deletion->keys, room);
                   }));
-  if (of_writes != Refusal::kNone) {
+  if (of_writes != TxnError::kNone) {
     return of_writes;
   }
   next = 0;
-  return Check(txn, successes, next, [&](const Operation& operation) -> Result<Refusal> {
+  return Check(txn, successes, next, [&](const Operation& operation) -> Result<TxnError> {
     const auto* range = std::get_if<Range>(&operation.what);
-    return range == nullptr ? Refusal::kNone : CheckRange(*range);
+    return range == nullptr ? TxnError::kNone : CheckRange(*range);
   });
 }
 
@@ -298,7 +299,7 @@ Result<TxnResult> Store::Run(const Txn& txn) {
   TxnResult result;
   FIRN_TRY(Choose(txn, result.successes));
   FIRN_TRY_ASSIGN(result.refusal, CheckAll(txn, result.successes));
-  if (result.refusal == Refusal::kNone) {
+  if (result.refusal == TxnError::kNone) {
     std::size_t next = 0;
     FIRN_TRY(RunChosen(txn, next, result));
     Finish();
@@ -307,21 +308,21 @@ Result<TxnResult> Store::Run(const Txn& txn) {
   return result;
 }
 
-Result<Refusal> Store::Grant(std::uint64_t lease, std::uint64_t seconds) {
+Result<TxnError> Store::Grant(std::uint64_t lease, std::uint64_t seconds) {
   const std::string name = LeaseRowName(lease);
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));
   if (present) {
-    return Refusal::kLeaseExists;
+    return TxnError::kLeaseExists;
   }
   rows_.Put(name, EncodeLeaseRow(seconds));
-  return Refusal::kNone;
+  return TxnError::kNone;
 }
 
-Result<Refusal> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
+Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   const std::string name = LeaseRowName(lease);
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));
   if (!present || (as_of != 0 && present->moment > as_of)) {
-    return Refusal::kLeaseNotFound;
+    return TxnError::kLeaseNotFound;
   }
   const ByteBudget budget = rows_.byte_budget();
   Room room{.rows = RoomForKeys(), .bytes = budget.per_command};
@@ -336,7 +337,7 @@ Result<Refusal> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
     return Result<bool>(!has_more);
   }));
   if (budget.per_command - room.bytes > budget.left_in_entry) {
-    return Refusal::kTooManyKeys;
+    return TxnError::kTooManyKeys;
   }
   for (const std::string& key : keys) {
     FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(KeyRowName(key)));
@@ -349,15 +350,15 @@ Result<Refusal> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
     rows_.Delete(name);
   }
   Finish();
-  return has_more ? Refusal::kTooManyKeys : Refusal::kNone;
+  return has_more ? TxnError::kTooManyKeys : TxnError::kNone;
 }
 
-Result<Refusal> Store::Compact(std::int64_t revision) {
+Result<TxnError> Store::Compact(std::int64_t revision) {
   if (revision > static_cast<std::int64_t>(state_.revision)) {
-    return Refusal::kFutureRevision;
+    return TxnError::kFutureRevision;
   }
   if (revision <= state_.compacted) {
-    return Refusal::kCompacted;
+    return TxnError::kCompacted;
   }
   if (revision > 1) {  // Nothing was written at 1.
     const std::string name = HistoryRowName(static_cast<std::uint64_t>(revision));
@@ -369,7 +370,7 @@ Result<Refusal> Store::Compact(std::int64_t revision) {
     state_.compacted_moment = row->moment;
   }
   state_.compacted = revision;
-  return Refusal::kNone;
+  return TxnError::kNone;
 }
 
 }  // namespace firn::etcd

@@ -62,7 +62,7 @@ struct StoreState {
 };
 
 // Why nothing was done.
-enum class Refusal : std::uint8_t {
+enum class TxnError : std::uint8_t {
   kNone = 0,
   kKeyNotFound = 1,
   kLeaseNotFound = 2,
@@ -95,7 +95,7 @@ struct OperationResult {
 };
 
 struct TxnResult {
-  Refusal refusal = Refusal::kNone;
+  TxnError refusal = TxnError::kNone;
   std::uint64_t revision = 0;  // Of the store, after all.
   // As one meets them from the first operation to the last: whether each transaction succeeded, and
   // what came of each other operation that was carried out.
@@ -112,23 +112,23 @@ class Store {
   // Errors are the disk's.
   Result<TxnResult> Run(const Txn& txn);
   // kLeaseExists.
-  Result<Refusal> Grant(std::uint64_t lease, std::uint64_t seconds);
+  Result<TxnError> Grant(std::uint64_t lease, std::uint64_t seconds);
   // Deletes the lease and all its keys in one revision. kLeaseNotFound. kTooManyKeys: the lease
   // remains, and the caller retries in a later entry. Some keys are gone then only if the lease is
   // too large for any entry. A lease granted after the moment `as_of` is not found; 0 means now.
-  Result<Refusal> Revoke(std::uint64_t lease, std::uint64_t as_of = 0);
+  Result<TxnError> Revoke(std::uint64_t lease, std::uint64_t as_of = 0);
   // States before `revision` may go. kCompacted, kFutureRevision.
-  Result<Refusal> Compact(std::int64_t revision);
+  Result<TxnError> Compact(std::int64_t revision);
 
  private:
   Result<bool> Holds(const Compare& compare) const;
   Result<bool> HoldsFor(const Compare& compare, std::string_view key, const KeyRow& row) const;
   Result<void> Choose(const Txn& txn, std::vector<bool>& successes) const;
   // Visits the chosen operations that are no transactions, in order, until one is refused.
-  using CheckOperation = std::function<Result<Refusal>(const Operation&)>;
-  static Result<Refusal> Check(const Txn& txn, const std::vector<bool>& successes,
-                               std::size_t& next, const CheckOperation& check);
-  Result<Refusal> CheckAll(const Txn& txn, const std::vector<bool>& successes) const;
+  using CheckOperation = std::function<Result<TxnError>(const Operation&)>;
+  static Result<TxnError> Check(const Txn& txn, const std::vector<bool>& successes,
+                                std::size_t& next, const CheckOperation& check);
+  Result<TxnError> CheckAll(const Txn& txn, const std::vector<bool>& successes) const;
   // What a transaction may still write. The checks below deduct from it.
   struct Room {
     std::uint64_t rows = 0;
@@ -137,9 +137,9 @@ class Store {
     // False if that much is not left.
     bool Deduct(const Room& cost);
   };
-  Result<Refusal> CheckPut(const Put& put, Room& room) const;
-  Result<Refusal> CheckDelete(const KeyInterval& keys, Room& room) const;
-  Refusal CheckRange(const Range& range) const;
+  Result<TxnError> CheckPut(const Put& put, Room& room) const;
+  Result<TxnError> CheckDelete(const KeyInterval& keys, Room& room) const;
+  TxnError CheckRange(const Range& range) const;
   Result<void> RunChosen(const Txn& txn, std::size_t& next, TxnResult& result);
   Result<void> RunPut(const Put& put);
   Result<std::uint64_t> RunDelete(const KeyInterval& keys);

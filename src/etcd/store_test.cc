@@ -145,35 +145,35 @@ TEST_F(StoreTest, WhatCannotBeDoneKeepsAllFromBeingDone) {
     txn.success = {{Put{.key = "a", .value = "2"}}, bad};
     return Run(txn).refusal;
   };
-  EXPECT_EQ(refusal({Put{.key = "no", .keeps_value = true}}), Refusal::kKeyNotFound);
-  EXPECT_EQ(refusal({Put{.key = "b", .lease = 9}}), Refusal::kLeaseNotFound);
-  EXPECT_EQ(refusal({Range{.keys = kAll, .revision = 3}}), Refusal::kFutureRevision);
-  EXPECT_EQ(store_.Compact(2).value(), Refusal::kNone);
-  EXPECT_EQ(refusal({Range{.keys = kAll, .revision = 1}}), Refusal::kCompacted);
+  EXPECT_EQ(refusal({Put{.key = "no", .keeps_value = true}}), TxnError::kKeyNotFound);
+  EXPECT_EQ(refusal({Put{.key = "b", .lease = 9}}), TxnError::kLeaseNotFound);
+  EXPECT_EQ(refusal({Range{.keys = kAll, .revision = 3}}), TxnError::kFutureRevision);
+  EXPECT_EQ(store_.Compact(2).value(), TxnError::kNone);
+  EXPECT_EQ(refusal({Range{.keys = kAll, .revision = 1}}), TxnError::kCompacted);
   EXPECT_EQ(Now("a"), "2 2 1 0 1");
   EXPECT_EQ(state_.revision, 2u);
-  EXPECT_EQ(store_.Compact(2).value(), Refusal::kCompacted);
-  EXPECT_EQ(store_.Compact(3).value(), Refusal::kFutureRevision);
+  EXPECT_EQ(store_.Compact(2).value(), TxnError::kCompacted);
+  EXPECT_EQ(store_.Compact(3).value(), TxnError::kFutureRevision);
 }
 
 TEST_F(StoreTest, ALeaseTakesItsKeysAlongAtOneRevision) {
   const std::string large(1'000, 'v');
-  EXPECT_EQ(store_.Grant(7, 30).value(), Refusal::kNone);
-  EXPECT_EQ(store_.Grant(7, 30).value(), Refusal::kLeaseExists);
+  EXPECT_EQ(store_.Grant(7, 30).value(), TxnError::kNone);
+  EXPECT_EQ(store_.Grant(7, 30).value(), TxnError::kLeaseExists);
   Run({Put{.key = "a", .value = "1", .lease = 7}});
   Run({Put{.key = "b", .value = large, .lease = 7}});
   Run({Put{.key = "c", .value = "3", .lease = 7}});
   Run({Put{.key = "c", .value = "4"}});  // Lets go of it.
   Run({Put{.key = "a", .value = "5", .keeps_lease = true}});
   EXPECT_EQ(state_.revision, 6u);
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kNone);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kNone);
   EXPECT_EQ(state_.revision, 7u);
   EXPECT_EQ(Now("a"), "-");
   EXPECT_EQ(Now("b"), "-");
   EXPECT_EQ(Now("c"), "4 5 2 0 4");
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kLeaseNotFound);
-  EXPECT_EQ(store_.Grant(8, 30).value(), Refusal::kNone);
-  EXPECT_EQ(store_.Revoke(8).value(), Refusal::kNone);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kLeaseNotFound);
+  EXPECT_EQ(store_.Grant(8, 30).value(), TxnError::kNone);
+  EXPECT_EQ(store_.Revoke(8).value(), TxnError::kNone);
   EXPECT_EQ(state_.revision, 7u) << "it had no keys";
 }
 
@@ -183,13 +183,13 @@ TEST_F(StoreTest, MoreKeysThanOneCommandMayDeleteStay) {
     Run({Put{.key = "key" + std::string(1, static_cast<char>('a' + i)), .value = "v", .lease = 7}});
   }
   rows_.set_room(32);
-  EXPECT_EQ(Run({Delete{.keys = kAll}}).refusal, Refusal::kTooManyKeys);
+  EXPECT_EQ(Run({Delete{.keys = kAll}}).refusal, TxnError::kTooManyKeys);
   EXPECT_EQ(state_.revision, 21u);
   EXPECT_EQ(Run({Delete{.keys = {.key = "keya", .end = "keyf"}}}).operations.front().deleted, 5u);
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kTooManyKeys);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kTooManyKeys);
   EXPECT_EQ(Now("keyo"), "-") << "ten are gone";
   EXPECT_EQ(Now("keyp"), "17 17 1 7 v");
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kNone);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kNone);
   EXPECT_EQ(Now("keyt"), "-");
 }
 
@@ -211,12 +211,12 @@ TEST_F(StoreTest, SplitsARevocationOnlyIfNoEntryCouldHoldIt) {
   }
   const std::uint64_t one = BytesOfDelete("a");
   rows_.set_byte_budget({.per_command = 3 * one, .left_in_entry = 2 * one});
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kTooManyKeys);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kTooManyKeys);
   EXPECT_EQ(state_.revision, 4u) << "deferred as a whole";
   rows_.set_byte_budget({.per_command = 2 * one, .left_in_entry = 2 * one});
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kTooManyKeys);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kTooManyKeys);
   EXPECT_EQ(Now("b"), "-");
-  EXPECT_EQ(store_.Revoke(7).value(), Refusal::kNone);
+  EXPECT_EQ(store_.Revoke(7).value(), TxnError::kNone);
   EXPECT_EQ(Now("c"), "-");
 }
 

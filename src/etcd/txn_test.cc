@@ -57,7 +57,7 @@ TEST(EtcdCommand, AndItsResultAreReadAsTheyWereWritten) {
     EXPECT_EQ(DecodeRequest(Encode(command, 9)).value(),
               (Request{.command = command, .auth_revision = 9}));
   }
-  const TxnResult result{.refusal = Refusal::kLeaseNotFound,
+  const TxnResult result{.refusal = TxnError::kLeaseNotFound,
                          .revision = 1'000,
                          .successes = {true, false, true},
                          .operations = {{.moment = 1, .revision = 2, .deleted = 3}}};

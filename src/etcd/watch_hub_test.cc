@@ -175,7 +175,7 @@ TEST_F(WatchHubTest, AWatchOfWhatIsNotKeptEnds) {
   for (int i = 0; i < 5; ++i) {
     Put("a", std::to_string(i));
   }
-  EXPECT_EQ(store_.Compact(5).value(), Refusal::kNone);
+  EXPECT_EQ(store_.Compact(5).value(), TxnError::kNone);
   Watch(1, "a", {}, 4);
   Watch(2, "a", {}, 5);
   Settle();

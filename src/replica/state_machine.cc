@@ -240,9 +240,9 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   FIRN_TRY_ASSIGN(const etcd::TxnResult result,
                   etcd::Run(request, {.rows = *group.etcd_rows, .state = state_.etcd}));
   const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
-  if (result.refusal == etcd::Refusal::kNone) {
+  if (result.refusal == etcd::TxnError::kNone) {
     TellLessor(request.command);
-  } else if (revoke != nullptr && result.refusal == etcd::Refusal::kTooManyKeys) {
+  } else if (revoke != nullptr && result.refusal == etcd::TxnError::kTooManyKeys) {
     lessor_.NoteRevokedInPart(revoke->lease);
   }
   if (before == etcd::StoreState{}) {

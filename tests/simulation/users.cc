@@ -102,7 +102,7 @@ void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
                          is_changing_ = false;
                          if (reply.status == CommandStatus::kDone &&
                              etcd::DecodeResult(reply.outcome.details).value().refusal !=
-                                 etcd::Refusal::kAuthChanged) {
+                                 etcd::TxnError::kAuthChanged) {
                            NoteChanged(change);
                          }
                        });

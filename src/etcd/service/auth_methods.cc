@@ -51,12 +51,12 @@ void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth&
   Submit(node, exchange, change, revision.value_or(exchange.access().revision()),
          [&node, &exchange, &response, held, method = MethodOf(change.kind),
           subject = SubjectOf(change)](const EtcdOutcome& outcome) {
-           const etcd::Refusal refusal = outcome.result.refusal;
-           if (outcome.status.ok() && refusal == etcd::Refusal::kAuthChanged) {
+           const etcd::TxnError refusal = outcome.result.refusal;
+           if (outcome.status.ok() && refusal == etcd::TxnError::kAuthChanged) {
              return exchange.Restart();
            }
            node.Fill(*response.mutable_header(), outcome.result.revision);
-           if (outcome.status.ok() && refusal == etcd::Refusal::kNone) {
+           if (outcome.status.ok() && refusal == etcd::TxnError::kNone) {
              node.node.access_log.NoteChange(method, exchange.access().user(),
                                              exchange.GetCredentials().address, subject);
            }
@@ -270,7 +270,7 @@ void AnswerUserGet(const EtcdNode& node, CallContext& exchange,
   Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
     const auto user = state.users.find(request.name());
     if (user == state.users.end()) {
-      return StatusOf(etcd::Refusal::kUserNotFound);
+      return StatusOf(etcd::TxnError::kUserNotFound);
     }
     response.mutable_roles()->Assign(user->second.roles.begin(), user->second.roles.end());
     return RpcStatus{};
@@ -325,7 +325,7 @@ void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
   Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
     const auto role = state.roles.find(request.role());
     if (role == state.roles.end()) {
-      return StatusOf(etcd::Refusal::kRoleNotFound);
+      return StatusOf(etcd::TxnError::kRoleNotFound);
     }
     if (request.role() == etcd::kRootName) {  // Its permissions are no rows.
       authpb::Permission& all = *response.add_perm();
@@ -368,7 +368,7 @@ void AnswerRoleGrantPermission(const EtcdNode& node, CallContext& exchange,
     return exchange.End(StatusOf(EtcdError::kNoPermissionGiven));
   }
   if (!IsRange(permission.key(), permission.range_end())) {
-    return exchange.End(StatusOf(etcd::Refusal::kInvalidAuthChange));
+    return exchange.End(StatusOf(etcd::TxnError::kInvalidAuthChange));
   }
   Change(node, exchange,
          {.kind = Kind::kGrantPermission,

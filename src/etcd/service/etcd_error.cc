@@ -79,18 +79,18 @@ RpcStatus StatusOf(EtcdError error) {
   return {named->code, named->text};
 }
 
-RpcStatus StatusOf(etcd::Refusal refusal) {
+RpcStatus StatusOf(etcd::TxnError refusal) {
   switch (refusal) {
-    case etcd::Refusal::kNone: return RpcStatus{};
-    case etcd::Refusal::kKeyNotFound: return StatusOf(EtcdError::kKeyNotFound);
-    case etcd::Refusal::kLeaseNotFound: return StatusOf(EtcdError::kLeaseNotFound);
-    case etcd::Refusal::kLeaseExists: return StatusOf(EtcdError::kLeaseExists);
-    case etcd::Refusal::kCompacted: return StatusOf(EtcdError::kCompacted);
-    case etcd::Refusal::kFutureRevision: return StatusOf(EtcdError::kFutureRevision);
-    case etcd::Refusal::kTooManyKeys: return StatusOf(EtcdError::kTooManyKeys);
-    case etcd::Refusal::kAuthChanged:
+    case etcd::TxnError::kNone: return RpcStatus{};
+    case etcd::TxnError::kKeyNotFound: return StatusOf(EtcdError::kKeyNotFound);
+    case etcd::TxnError::kLeaseNotFound: return StatusOf(EtcdError::kLeaseNotFound);
+    case etcd::TxnError::kLeaseExists: return StatusOf(EtcdError::kLeaseExists);
+    case etcd::TxnError::kCompacted: return StatusOf(EtcdError::kCompacted);
+    case etcd::TxnError::kFutureRevision: return StatusOf(EtcdError::kFutureRevision);
+    case etcd::TxnError::kTooManyKeys: return StatusOf(EtcdError::kTooManyKeys);
+    case etcd::TxnError::kAuthChanged:
       return {RpcCode::kInvalidArgument, "etcdserver: revision of auth store is old"};
-    case etcd::Refusal::kInvalidAuthChange:
+    case etcd::TxnError::kInvalidAuthChange:
       return {RpcCode::kInvalidArgument, "etcdserver: invalid auth management"};
     default: break;
   }
@@ -98,18 +98,19 @@ RpcStatus StatusOf(etcd::Refusal refusal) {
     return RpcStatus{RpcCode::kFailedPrecondition, text};
   };
   switch (refusal) {
-    case etcd::Refusal::kUserExists: return failed("etcdserver: user name already exists");
-    case etcd::Refusal::kUserNotFound: return failed("etcdserver: user name not found");
-    case etcd::Refusal::kRoleExists: return failed("etcdserver: role name already exists");
-    case etcd::Refusal::kRoleNotFound: return failed("etcdserver: role name not found");
-    case etcd::Refusal::kRoleNotGranted:
+    case etcd::TxnError::kUserExists: return failed("etcdserver: user name already exists");
+    case etcd::TxnError::kUserNotFound: return failed("etcdserver: user name not found");
+    case etcd::TxnError::kRoleExists: return failed("etcdserver: role name already exists");
+    case etcd::TxnError::kRoleNotFound: return failed("etcdserver: role name not found");
+    case etcd::TxnError::kRoleNotGranted:
       return failed("etcdserver: role is not granted to the user");
-    case etcd::Refusal::kPermissionNotGranted:
+    case etcd::TxnError::kPermissionNotGranted:
       return failed("etcdserver: permission is not granted to the role");
-    case etcd::Refusal::kRevisionExists:
+    case etcd::TxnError::kRevisionExists:
       return failed("the cluster has these revisions already: import into an empty one");
-    case etcd::Refusal::kNoRootUser: return failed("etcdserver: root user does not exist");
-    case etcd::Refusal::kNoRootRole: return failed("etcdserver: root user does not have root role");
+    case etcd::TxnError::kNoRootUser: return failed("etcdserver: root user does not exist");
+    case etcd::TxnError::kNoRootRole:
+      return failed("etcdserver: root user does not have root role");
     default: return StatusOf(EtcdError::kUnhealthy);
   }
 }

@@ -56,7 +56,7 @@ enum class EtcdError : std::uint8_t {
 
 RpcStatus StatusOf(EtcdError error);
 // Of kNone it is OK.
-RpcStatus StatusOf(etcd::Refusal refusal);
+RpcStatus StatusOf(etcd::TxnError refusal);
 // Of kNone it is OK.
 RpcStatus StatusOf(Access::Denial denial);
 // Of kDone it is OK.

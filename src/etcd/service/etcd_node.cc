@@ -110,7 +110,7 @@ void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& co
             std::function<void(const EtcdOutcome&)> then) {
   Submit(node, exchange, command, exchange.access().revision(),
          [&exchange, then = std::move(then)](const EtcdOutcome& outcome) {
-           if (outcome.status.ok() && outcome.result.refusal == etcd::Refusal::kAuthChanged) {
+           if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kAuthChanged) {
              return exchange.Restart();
            }
            then(outcome);

@@ -105,7 +105,7 @@ void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::Tx
     if (!result) {
       return exchange.End(EtcdStatusOf(result.error()));
     }
-    if (result->refusal != etcd::Refusal::kNone) {
+    if (result->refusal != etcd::TxnError::kNone) {
       return exchange.End(StatusOf(result->refusal));
     }
     const Result<void> shown =
@@ -144,7 +144,7 @@ void RunAlone(const EtcdNode& node, CallContext& exchange, const Request& reques
   Submit(node, exchange, std::move(txn),
          [&node, &exchange, &request, &response,
           held = HoldStates(node, request.prev_kv())](const EtcdOutcome& outcome) {
-           if (!outcome.status.ok() || outcome.result.refusal != etcd::Refusal::kNone) {
+           if (!outcome.status.ok() || outcome.result.refusal != etcd::TxnError::kNone) {
              return exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal)
                                                      : outcome.status);
            }
@@ -199,7 +199,7 @@ void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::
   Submit(node, exchange, TxnOf(request),
          [&node, &exchange, &request, &response,
           held = HoldStates(node, ShowsKeys(request))](const EtcdOutcome& outcome) {
-           if (!outcome.status.ok() || outcome.result.refusal != etcd::Refusal::kNone) {
+           if (!outcome.status.ok() || outcome.result.refusal != etcd::TxnError::kNone) {
              return exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal)
                                                      : outcome.status);
            }

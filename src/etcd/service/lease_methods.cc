@@ -89,7 +89,7 @@ void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
                        etcdserverpb::LeaseRevokeResponse& response) {
   Submit(node, exchange, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
          [&node, &exchange, &request, &response](const EtcdOutcome& outcome) {
-           if (outcome.status.ok() && outcome.result.refusal == etcd::Refusal::kTooManyKeys) {
+           if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kTooManyKeys) {
              return AnswerLeaseRevoke(node, exchange, request, response);
            }
            node.Fill(*response.mutable_header(), outcome.result.revision);

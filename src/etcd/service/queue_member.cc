@@ -79,7 +79,7 @@ void QueueMember::Enter() {
       node_, *this,
       etcd::Grant{.lease = static_cast<std::uint64_t>(place_.lease), .seconds = kOwnLeaseSeconds},
       auth_revision_, [own = shared_from_this()](const EtcdOutcome& outcome) {
-        if (!outcome.status.ok() || outcome.result.refusal != etcd::Refusal::kNone) {
+        if (!outcome.status.ok() || outcome.result.refusal != etcd::TxnError::kNone) {
           return own->End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
         }
         own->KeepLease();
