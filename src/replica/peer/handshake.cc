@@ -19,7 +19,7 @@ constexpr std::size_t kDirectoryBytesMax = 64;
 constexpr std::size_t kAddressBytesMax = 300;
 constexpr std::size_t kReasonBytesMax = 400;
 constexpr std::size_t kChecksumBytes = 4;
-constexpr auto kLastOnWire = Refusal::kTooMany;
+constexpr auto kLastOnWire = HandshakeError::kTooMany;
 
 std::string Frame(const std::string& fields) {
   std::string out(kMagic);
@@ -61,20 +61,20 @@ std::string Shown(const std::string& directory) {
 
 }  // namespace
 
-std::string_view Name(Refusal refusal) {
+std::string_view Name(HandshakeError refusal) {
   switch (refusal) {
-    case Refusal::kOtherCluster: return "other_cluster";
-    case Refusal::kOtherNode: return "other_node";
-    case Refusal::kOtherDirectory: return "other_directory";
-    case Refusal::kSenderDirectory: return "sender_directory";
-    case Refusal::kSenderIsSelf: return "sender_is_self";
-    case Refusal::kCertificate: return "certificate";
-    case Refusal::kVersion: return "version";
-    case Refusal::kTooMany: return "too_many";
-    case Refusal::kNotAPeer: return "not_a_peer";
-    case Refusal::kTls: return "tls";
-    case Refusal::kTimeout: return "timeout";
-    case Refusal::kUnreachable: return "unreachable";
+    case HandshakeError::kOtherCluster: return "other_cluster";
+    case HandshakeError::kOtherNode: return "other_node";
+    case HandshakeError::kOtherDirectory: return "other_directory";
+    case HandshakeError::kSenderDirectory: return "sender_directory";
+    case HandshakeError::kSenderIsSelf: return "sender_is_self";
+    case HandshakeError::kCertificate: return "certificate";
+    case HandshakeError::kVersion: return "version";
+    case HandshakeError::kTooMany: return "too_many";
+    case HandshakeError::kNotAPeer: return "not_a_peer";
+    case HandshakeError::kTls: return "tls";
+    case HandshakeError::kTimeout: return "timeout";
+    case HandshakeError::kUnreachable: return "unreachable";
   }
   return "unknown";
 }
@@ -98,7 +98,8 @@ std::string Encode(const Answer& answer) {
   PutLittle(fields, answer.cluster);
   PutLittle(fields, answer.node.value);
   PutString(fields, std::string_view(answer.directory).substr(0, kDirectoryBytesMax));
-  const auto verdict = static_cast<std::uint8_t>(answer.refused ? answer.refused->why : Refusal{});
+  const auto verdict =
+      static_cast<std::uint8_t>(answer.refused ? answer.refused->why : HandshakeError{});
   PutLittle(fields, verdict);
   if (answer.refused) {
     PutString(fields, std::string_view(answer.refused->text).substr(0, kReasonBytesMax));
@@ -156,7 +157,7 @@ Result<Answer> DecodeAnswer(std::string_view body) {
   const auto why = in.Little<std::uint8_t>();
   FIRN_TRY(CheckFeatures(features));
   if (why != 0) {
-    answer.refused = {.why = static_cast<Refusal>(why), .text = std::string(in.String())};
+    answer.refused = {.why = static_cast<HandshakeError>(why), .text = std::string(in.String())};
   }
   if (!in.ok() || !in.done() || why > static_cast<std::uint8_t>(kLastOnWire) ||
       answer.directory.size() > kDirectoryBytesMax ||
@@ -174,32 +175,32 @@ Answer AnswerNo(const Identity& self, Refused refused) {
 }
 
 Answer CheckHello(const Hello& hello, const Identity& self, const std::string& known_directory) {
-  const auto refuse = [&](Refusal why, std::string text) {
+  const auto refuse = [&](HandshakeError why, std::string text) {
     return AnswerNo(self, {.why = why, .text = std::move(text)});
   };
   if (hello.cluster != self.cluster) {
-    return refuse(Refusal::kOtherCluster, "node " + std::to_string(hello.from.value) +
-                                              " is of cluster " + FormatId(hello.cluster) +
-                                              ", this one of " + FormatId(self.cluster));
+    return refuse(HandshakeError::kOtherCluster, "node " + std::to_string(hello.from.value) +
+                                                     " is of cluster " + FormatId(hello.cluster) +
+                                                     ", this one of " + FormatId(self.cluster));
   }
   if (hello.to != self.node) {
-    return refuse(Refusal::kOtherNode, "node " + std::to_string(hello.to.value) +
-                                           " was meant, this is node " +
-                                           std::to_string(self.node.value));
+    return refuse(HandshakeError::kOtherNode, "node " + std::to_string(hello.to.value) +
+                                                  " was meant, this is node " +
+                                                  std::to_string(self.node.value));
   }
   if (hello.from == self.node || hello.from == NodeId{}) {
-    return refuse(Refusal::kSenderIsSelf, "node " + std::to_string(hello.from.value) +
-                                              " dials this one, which has that id itself");
+    return refuse(HandshakeError::kSenderIsSelf, "node " + std::to_string(hello.from.value) +
+                                                     " dials this one, which has that id itself");
   }
   const std::string directory = FormatId(self.directory);
   if (!hello.to_directory.empty() && hello.to_directory != directory) {
-    return refuse(Refusal::kOtherDirectory, "node " + std::to_string(self.node.value) +
-                                                " was meant with directory " + hello.to_directory +
-                                                ", this one is " + directory +
-                                                ": an id is never used again, join with a new one");
+    return refuse(HandshakeError::kOtherDirectory,
+                  "node " + std::to_string(self.node.value) + " was meant with directory " +
+                      hello.to_directory + ", this one is " + directory +
+                      ": an id is never used again, join with a new one");
   }
   if (!known_directory.empty() && hello.directory != known_directory) {
-    return refuse(Refusal::kSenderDirectory,
+    return refuse(HandshakeError::kSenderDirectory,
                   "node " + std::to_string(hello.from.value) + " is known with directory " +
                       known_directory + ", not " + Shown(hello.directory) +
                       ": an id is never used again, join with a new one");
@@ -212,15 +213,15 @@ std::optional<Refused> Check(const Answer& answer, const Hello& hello) {
     return answer.refused;
   }
   if (answer.cluster != hello.cluster) {
-    return Refused{Refusal::kOtherCluster, "it is of cluster " + FormatId(answer.cluster) +
-                                               ", not " + FormatId(hello.cluster)};
+    return Refused{HandshakeError::kOtherCluster, "it is of cluster " + FormatId(answer.cluster) +
+                                                      ", not " + FormatId(hello.cluster)};
   }
   if (answer.node != hello.to) {
-    return Refused{Refusal::kOtherNode, "it is node " + std::to_string(answer.node.value) +
-                                            ", not " + std::to_string(hello.to.value)};
+    return Refused{HandshakeError::kOtherNode, "it is node " + std::to_string(answer.node.value) +
+                                                   ", not " + std::to_string(hello.to.value)};
   }
   if (!hello.to_directory.empty() && answer.directory != hello.to_directory) {
-    return Refused{Refusal::kOtherDirectory,
+    return Refused{HandshakeError::kOtherDirectory,
                    "its directory is " + Shown(answer.directory) + ", not " + hello.to_directory};
   }
   return std::nullopt;

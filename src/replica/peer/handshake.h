@@ -18,7 +18,7 @@
 namespace firn {
 
 // Why two nodes do not talk. Numbers are those of the wire.
-enum class Refusal : std::uint8_t {
+enum class HandshakeError : std::uint8_t {
   kOtherCluster = 1,     // The two belong to different clusters.
   kOtherNode = 2,        // Somebody else than was meant is at this address.
   kOtherDirectory = 3,   // Whoever was dialled has another directory than the dialler knows of it.
@@ -36,16 +36,16 @@ enum class Refusal : std::uint8_t {
 inline constexpr std::size_t kRefusalCount = 12;
 
 // Whether somebody has to mend it: it does not pass by itself, as a node that is away does.
-constexpr bool NeedsMending(Refusal refusal) {
-  return refusal != Refusal::kUnreachable && refusal != Refusal::kTimeout &&
-         refusal != Refusal::kTooMany;
+constexpr bool NeedsMending(HandshakeError refusal) {
+  return refusal != HandshakeError::kUnreachable && refusal != HandshakeError::kTimeout &&
+         refusal != HandshakeError::kTooMany;
 }
 
 // "other_cluster", as metrics have it.
-std::string_view Name(Refusal refusal);
+std::string_view Name(HandshakeError refusal);
 
 struct Refused {
-  Refusal why{};
+  HandshakeError why{};
   std::string text;  // What was expected, what came, and what to do about it.
 
   friend bool operator==(const Refused&, const Refused&) = default;

@@ -29,7 +29,7 @@ std::string BodyAround(std::string fields) {
   return fields;
 }
 
-Refusal WhyNot(const Hello& hello, const std::string& known_directory = FormatId(0xB1)) {
+HandshakeError WhyNot(const Hello& hello, const std::string& known_directory = FormatId(0xB1)) {
   return CheckHello(hello, kSelf, known_directory).refused.value().why;
 }
 
@@ -44,7 +44,7 @@ TEST(Handshake, IsUnderstoodAsItWasMeant) {
   Answer answer = CheckHello(hello, kSelf, "");
   EXPECT_EQ(DecodeAnswer(Body(Encode(answer))).value(), answer);
   EXPECT_EQ(Check(answer, hello), std::nullopt);
-  answer.refused = Refused{.why = Refusal::kTooMany, .text = "no room"};
+  answer.refused = Refused{.why = HandshakeError::kTooMany, .text = "no room"};
   EXPECT_EQ(DecodeAnswer(Body(Encode(answer))).value(), answer);
   EXPECT_EQ(Check(answer, hello), answer.refused);
 }
@@ -59,35 +59,35 @@ TEST(Handshake, WelcomesStrangersOfTheSameCluster) {
 TEST(Handshake, RefusesWhoeverIsNotWhomItKnows) {
   Hello hello = GoodHello();
   hello.cluster = 0xBAD;
-  EXPECT_EQ(WhyNot(hello), Refusal::kOtherCluster);
+  EXPECT_EQ(WhyNot(hello), HandshakeError::kOtherCluster);
   hello = GoodHello();
   hello.to = {3};
-  EXPECT_EQ(WhyNot(hello), Refusal::kOtherNode);
+  EXPECT_EQ(WhyNot(hello), HandshakeError::kOtherNode);
   hello = GoodHello();
   hello.to_directory = FormatId(0xB3);
-  EXPECT_EQ(WhyNot(hello), Refusal::kOtherDirectory);
-  EXPECT_EQ(WhyNot(GoodHello(), FormatId(0xB9)), Refusal::kSenderDirectory);
+  EXPECT_EQ(WhyNot(hello), HandshakeError::kOtherDirectory);
+  EXPECT_EQ(WhyNot(GoodHello(), FormatId(0xB9)), HandshakeError::kSenderDirectory);
   hello = GoodHello();
   hello.directory.clear();
-  EXPECT_EQ(WhyNot(hello), Refusal::kSenderDirectory);
+  EXPECT_EQ(WhyNot(hello), HandshakeError::kSenderDirectory);
   hello = GoodHello();
   hello.from = {2};
-  EXPECT_EQ(WhyNot(hello), Refusal::kSenderIsSelf);
+  EXPECT_EQ(WhyNot(hello), HandshakeError::kSenderIsSelf);
   hello.from = {};
-  EXPECT_EQ(WhyNot(hello), Refusal::kSenderIsSelf);
+  EXPECT_EQ(WhyNot(hello), HandshakeError::kSenderIsSelf);
 }
 
 TEST(Handshake, DiallersRefuseWhoeverIsNotWhomTheyMeant) {
   const Answer good = CheckHello(GoodHello(), kSelf, "");
   Answer answer = good;
   answer.cluster = 1;
-  EXPECT_EQ(Check(answer, GoodHello())->why, Refusal::kOtherCluster);
+  EXPECT_EQ(Check(answer, GoodHello())->why, HandshakeError::kOtherCluster);
   answer = good;
   answer.node = {7};
-  EXPECT_EQ(Check(answer, GoodHello())->why, Refusal::kOtherNode);
+  EXPECT_EQ(Check(answer, GoodHello())->why, HandshakeError::kOtherNode);
   answer = good;
   answer.directory = FormatId(1);
-  EXPECT_EQ(Check(answer, GoodHello())->why, Refusal::kOtherDirectory);
+  EXPECT_EQ(Check(answer, GoodHello())->why, HandshakeError::kOtherDirectory);
   Hello hello = GoodHello();
   hello.to_directory.clear();
   EXPECT_EQ(Check(answer, hello), std::nullopt);
@@ -142,13 +142,13 @@ TEST(Handshake, RefusesFieldsThatNobodySends) {
 
 TEST(Handshake, CutsWhatIsTooLongToSay) {
   Answer answer = CheckHello(GoodHello(), kSelf, "");
-  answer.refused = Refused{.why = Refusal::kTooMany, .text = std::string(5000, 'r')};
+  answer.refused = Refused{.why = HandshakeError::kTooMany, .text = std::string(5000, 'r')};
   EXPECT_EQ(DecodeAnswer(Body(Encode(answer))).value().refused->text, std::string(400, 'r'));
 }
 
 TEST(Handshake, HasANameForEachRefusal) {
   for (std::size_t i = 1; i <= kRefusalCount; ++i) {
-    EXPECT_NE(Name(static_cast<Refusal>(i)), "unknown") << i;
+    EXPECT_NE(Name(static_cast<HandshakeError>(i)), "unknown") << i;
   }
 }
 

@@ -45,7 +45,7 @@ void IncomingConnection::Start() {
     if (is_open_) {
       Lose(LossCause::kStalled, "it did not take the answer in " + waited);
     } else {
-      Refuse(Refusal::kTimeout, "no hello in " + waited);
+      Refuse(HandshakeError::kTimeout, "no hello in " + waited);
     }
   }));
   stream_.Secure(PeerStream::Side::kAcceptor, Unended([this](const asio::error_code& error) {
@@ -71,7 +71,7 @@ void IncomingConnection::ReadHello() {
 void IncomingConnection::OnPreamble() {
   const Result<Preamble> preamble = DecodePreamble(heard_);
   if (!preamble) {
-    Refuse(Refusal::kNotAPeer, preamble.error().context);
+    Refuse(HandshakeError::kNotAPeer, preamble.error().context);
     return;
   }
   heard_.resize(preamble->body_bytes);
@@ -82,7 +82,7 @@ void IncomingConnection::OnPreamble() {
           FailHandshake("read the hello", error);
         } else if (version != kPeerVersion) {
           SendAnswer(AnswerNo(core_.config.identity,
-                              {.why = Refusal::kVersion,
+                              {.why = HandshakeError::kVersion,
                                .text = "it speaks version " + std::to_string(kPeerVersion) +
                                        ", the dialler " + std::to_string(version)}));
         } else {
@@ -97,10 +97,10 @@ void IncomingConnection::OnHello() {
     hello_ = *std::move(hello);
     SendAnswer(AnswerTo(hello_));
   } else if (hello.error().code == ErrorCode::kUnsupported) {
-    SendAnswer(
-        AnswerNo(core_.config.identity, {.why = Refusal::kVersion, .text = hello.error().context}));
+    SendAnswer(AnswerNo(core_.config.identity,
+                        {.why = HandshakeError::kVersion, .text = hello.error().context}));
   } else {
-    Refuse(Refusal::kNotAPeer, hello.error().context);
+    Refuse(HandshakeError::kNotAPeer, hello.error().context);
   }
 }
 
@@ -110,13 +110,13 @@ Answer IncomingConnection::AnswerTo(const Hello& hello) {
   Answer answer =
       CheckHello(hello, self, known == core_.members.end() ? "" : known->second.directory);
   if (!answer.refused && !stream_.CertificateNames(hello.from, hello.address)) {
-    answer.refused = Refused{Refusal::kCertificate,
+    answer.refused = Refused{HandshakeError::kCertificate,
                              "the dialler's certificate does not name node " +
                                  std::to_string(hello.from.value) + " at " + hello.address};
   }
   if (!answer.refused) {
     answer.refused = callbacks_.admit(*this);
-  } else if (answer.refused->why == Refusal::kOtherCluster && hello.to_member &&
+  } else if (answer.refused->why == HandshakeError::kOtherCluster && hello.to_member &&
              core_.events.claimed && stream_.CertificateNames(hello.from, hello.address)) {
     core_.events.claimed("node " + std::to_string(hello.from.value) + " at " + hello.address +
                          ", of cluster " + FormatId(hello.cluster));
@@ -203,11 +203,11 @@ void IncomingConnection::OnRead(std::string_view bytes) {
 }
 
 void IncomingConnection::FailHandshake(const std::string& doing, const asio::error_code& error) {
-  Refuse(PeerStream::IsTlsError(error) ? Refusal::kTls : Refusal::kUnreachable,
+  Refuse(PeerStream::IsTlsError(error) ? HandshakeError::kTls : HandshakeError::kUnreachable,
          doing + ": " + stream_.Describe(error));
 }
 
-void IncomingConnection::Refuse(Refusal why, const std::string& text) {
+void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
   core_.tally.Update([&](PeerTransportStatistics& all) {
     ++all.Incoming(why);
     --all.incoming_handshakes;

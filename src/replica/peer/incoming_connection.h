@@ -26,7 +26,7 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
     // Whether there is room for this peer; if so, the connection counts as open from now on.
     std::function<std::optional<Refused>(IncomingConnection&)> admit;
     std::function<void(IncomingConnection&)> ended;  // Once, whether it was open or not.
-    std::function<void(Refusal, const std::string& text)> refused;  // Before `ended`.
+    std::function<void(HandshakeError, const std::string& text)> refused;  // Before `ended`.
   };
 
   IncomingConnection(TransportCore& core, asio::ip::tcp::socket socket, Callbacks callbacks);
@@ -35,7 +35,7 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
   // Of one that is open.
   void Lose(LossCause cause, const std::string& text);
   // Of one that is not open yet.
-  void Refuse(Refusal why, const std::string& text);
+  void Refuse(HandshakeError why, const std::string& text);
 
   bool is_open() const { return is_open_; }
   const Hello& hello() const { return hello_; }  // Once it is open.

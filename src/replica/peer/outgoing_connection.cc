@@ -47,13 +47,13 @@ void OutgoingConnection::Dial() {
   timer_.expires_after(core_.config.handshake_timeout);
   timer_.async_wait(Unended([this](const asio::error_code& error) {
     if (!error && !is_open_) {
-      Refuse(Refusal::kTimeout,
+      Refuse(HandshakeError::kTimeout,
              "no answer in " + std::to_string(core_.config.handshake_timeout.count()) + " ms");
     }
   }));
   const Result<NetworkAddress> address = ParseNetworkAddress(address_);
   if (!address) {
-    Refuse(Refusal::kUnreachable, address.error().context);
+    Refuse(HandshakeError::kUnreachable, address.error().context);
     return;
   }
   asio::error_code not_numeric;
@@ -95,7 +95,7 @@ void OutgoingConnection::Connect(const tcp::resolver::results_type& endpoints) {
 
 void OutgoingConnection::SayHello() {
   if (!stream_.CertificateNames(peer_, address_)) {
-    Refuse(Refusal::kCertificate,
+    Refuse(HandshakeError::kCertificate,
            "its certificate does not name node " + std::to_string(peer_.value) + " at " + address_);
     return;
   }
@@ -123,12 +123,12 @@ void OutgoingConnection::ReadAnswer() {
 void OutgoingConnection::OnPreamble() {
   const Result<Preamble> preamble = DecodePreamble(heard_);
   if (!preamble) {
-    Refuse(Refusal::kNotAPeer, preamble.error().context);
+    Refuse(HandshakeError::kNotAPeer, preamble.error().context);
     return;
   }
   if (preamble->version != kPeerVersion) {
-    Refuse(Refusal::kVersion, "it speaks version " + std::to_string(preamble->version) +
-                                  ", this node " + std::to_string(kPeerVersion));
+    Refuse(HandshakeError::kVersion, "it speaks version " + std::to_string(preamble->version) +
+                                         ", this node " + std::to_string(kPeerVersion));
     return;
   }
   heard_.resize(preamble->body_bytes);
@@ -144,7 +144,7 @@ void OutgoingConnection::OnPreamble() {
 void OutgoingConnection::OnAnswer() {
   const Result<Answer> answer = DecodeAnswer(heard_);
   if (!answer) {
-    Refuse(Refusal::kNotAPeer, answer.error().context);
+    Refuse(HandshakeError::kNotAPeer, answer.error().context);
   } else if (const std::optional<Refused> refused = Check(*answer, hello_)) {
     Refuse(refused->why, refused->text);
   } else {
@@ -251,11 +251,11 @@ void OutgoingConnection::Beat() {
 }
 
 void OutgoingConnection::FailHandshake(const std::string& doing, const asio::error_code& error) {
-  Refuse(PeerStream::IsTlsError(error) ? Refusal::kTls : Refusal::kUnreachable,
+  Refuse(PeerStream::IsTlsError(error) ? HandshakeError::kTls : HandshakeError::kUnreachable,
          doing + ": " + stream_.Describe(error));
 }
 
-void OutgoingConnection::Refuse(Refusal why, const std::string& text) {
+void OutgoingConnection::Refuse(HandshakeError why, const std::string& text) {
   core_.tally.Update([&](PeerTransportStatistics& all) { ++all.Outgoing(why); });
   End(text, NeedsMending(why));
 }

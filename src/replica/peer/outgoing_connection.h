@@ -66,7 +66,7 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
   void BeatLater();
   void Beat();
 
-  void Refuse(Refusal why, const std::string& text);
+  void Refuse(HandshakeError why, const std::string& text);
   void FailHandshake(const std::string& doing, const asio::error_code& error);
   void Lose(LossCause cause, const std::string& text);
   void LoseBy(const asio::error_code& error);

@@ -96,14 +96,15 @@ void PeerAcceptor::PauseAccepting() {
 void PeerAcceptor::Welcome(tcp::socket socket) {
   if (handshakes_.size() >= core_.config.handshakes_max) {
     const Connection oldest = handshakes_.front();
-    oldest->Refuse(Refusal::kTooMany, "too many connections that have not said who they are");
+    oldest->Refuse(HandshakeError::kTooMany,
+                   "too many connections that have not said who they are");
   }
   handshakes_.push_back(std::make_shared<IncomingConnection>(
       core_, std::move(socket),
       IncomingConnection::Callbacks{
           .admit = [this](IncomingConnection& connection) { return Admit(connection); },
           .ended = [this](IncomingConnection& connection) { Remove(connection); },
-          .refused = [this](Refusal why, const std::string& text) { Report(why, text); }}));
+          .refused = [this](HandshakeError why, const std::string& text) { Report(why, text); }}));
   handshakes_.back()->Start();
 }
 
@@ -117,8 +118,8 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
     const Connection replaced = older->second;
     replaced->Lose(LossCause::kReplaced, "the peer dialled anew");
   } else if (!MakeRoomFor(peer)) {
-    return Refused{Refusal::kTooMany, "all " + std::to_string(core_.config.connections_max) +
-                                          " connections for peers are taken"};
+    return Refused{HandshakeError::kTooMany, "all " + std::to_string(core_.config.connections_max) +
+                                                 " connections for peers are taken"};
   }
   open_[peer] = connection.shared_from_this();
   const std::string& address = connection.hello().address;
@@ -140,7 +141,7 @@ std::optional<Refused> PeerAcceptor::CheckTwin(const Hello& hello, const Hello& 
   if (hello.address == older.address || core_.reach.Of(hello.from).address != older.address) {
     return std::nullopt;
   }
-  return Refused{Refusal::kSenderDirectory,
+  return Refused{HandshakeError::kSenderDirectory,
                  "node " + std::to_string(hello.from.value) + " is at " + older.address +
                      ", and somebody at " + hello.address +
                      " passes for it: two nodes have a copy of the same directory; stop one"};
@@ -210,7 +211,7 @@ void PeerAcceptor::Close() {
   timer_.cancel();
   while (!handshakes_.empty()) {
     const Connection connection = handshakes_.front();
-    connection->Refuse(Refusal::kUnreachable, "this node stops");
+    connection->Refuse(HandshakeError::kUnreachable, "this node stops");
   }
   while (!open_.empty()) {
     const Connection connection = open_.begin()->second;
@@ -220,7 +221,7 @@ void PeerAcceptor::Close() {
 
 // Anybody can cause refusals: the log gets the first of each kind, the second, the fourth, and so
 // on.
-void PeerAcceptor::Report(Refusal why, const std::string& text) {
+void PeerAcceptor::Report(HandshakeError why, const std::string& text) {
   const std::uint64_t count = core_.tally.Snapshot().Incoming(why);
   if (std::has_single_bit(count) && !is_closed_) {
     core_.Log("connection from " + text + " (" + std::string(Name(why)) + ", " +

@@ -52,7 +52,7 @@ class PeerAcceptor {
   bool MakeRoomFor(NodeId peer);
   void Remove(IncomingConnection& connection);
   void AnnounceChange(NodeId peer);
-  void Report(Refusal why, const std::string& text);
+  void Report(HandshakeError why, const std::string& text);
 
   TransportCore& core_;
   const std::function<void(NodeId)> on_change_;

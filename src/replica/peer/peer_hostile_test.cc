@@ -20,7 +20,7 @@ void Await(const std::function<bool()>& done) {
   }
 }
 
-std::optional<Refusal> WhyRefused(TestNode& node, const Hello& hello) {
+std::optional<HandshakeError> WhyRefused(TestNode& node, const Hello& hello) {
   const RawSocket socket = RawSocket::Connect(node.transport().address());
   EXPECT_TRUE(socket.Write(Encode(hello)));
   const std::optional<Answer> answer = ReadAnswer(socket);
@@ -35,8 +35,8 @@ TEST(PeerHandshake, KeepsClustersApart) {
   two.transport().SetMembers({{kOne, one.member()}});
   two.AwaitLog(": node 2 is of cluster 0000000000000bad, this one of 0000000000c0ffee");
   one.AwaitLog("refused: node 2 is of cluster");
-  EXPECT_GE(one.statistics().Incoming(Refusal::kOtherCluster), 1u);
-  EXPECT_GE(two.statistics().Outgoing(Refusal::kOtherCluster), 1u);
+  EXPECT_GE(one.statistics().Incoming(HandshakeError::kOtherCluster), 1u);
+  EXPECT_GE(two.statistics().Outgoing(HandshakeError::kOtherCluster), 1u);
   EXPECT_EQ(one.statistics().incoming_open, 0u);
 }
 
@@ -73,13 +73,13 @@ TEST(PeerHandshake, ClosesWhenTheMembershipLearnsOfAnotherDirectory) {
   one.transport().SetMembers(
       {{kTwo, {.directory = FormatId(7), .peer_address = {}, .client_address = {}}}});
   socket.AwaitEnd();
-  EXPECT_EQ(WhyRefused(one, TestHello(2, 1)), Refusal::kSenderDirectory);
+  EXPECT_EQ(WhyRefused(one, TestHello(2, 1)), HandshakeError::kSenderDirectory);
 }
 
 TEST(PeerHandshake, RefusesWhoeverClaimsItsOwnId) {
   TestNode one(1);
-  EXPECT_EQ(WhyRefused(one, TestHello(1, 1)), Refusal::kSenderIsSelf);
-  EXPECT_EQ(WhyRefused(one, TestHello(0, 1)), Refusal::kSenderIsSelf);
+  EXPECT_EQ(WhyRefused(one, TestHello(1, 1)), HandshakeError::kSenderIsSelf);
+  EXPECT_EQ(WhyRefused(one, TestHello(0, 1)), HandshakeError::kSenderIsSelf);
 }
 
 TEST(PeerHandshake, TellsNodesOfOtherVersionsWhy) {
@@ -89,7 +89,7 @@ TEST(PeerHandshake, TellsNodesOfOtherVersionsWhy) {
   const RawSocket socket = RawSocket::Connect(one.transport().address());
   EXPECT_TRUE(socket.Write(hello));
   const Refused refused = ReadAnswer(socket)->refused.value();
-  EXPECT_EQ(refused.why, Refusal::kVersion);
+  EXPECT_EQ(refused.why, HandshakeError::kVersion);
   EXPECT_EQ(refused.text, "it speaks version 1, the dialler 9");
 
   const RawSocket listener = RawSocket::Listen();
@@ -112,7 +112,7 @@ TEST(PeerHandshake, ClosesOnGarbage) {
     const RawSocket socket = RawSocket::Connect(one.transport().address());
     EXPECT_TRUE(socket.Write(words));
     EXPECT_EQ(ReadAnswer(socket), std::nullopt);
-    EXPECT_EQ(one.statistics().Incoming(Refusal::kNotAPeer), ++refused);
+    EXPECT_EQ(one.statistics().Incoming(HandshakeError::kNotAPeer), ++refused);
   }
 }
 
@@ -126,7 +126,7 @@ TEST(PeerHandshake, ClosesWhenItIsCutShort) {
     socket.EndWriting();
     EXPECT_EQ(ReadAnswer(socket), std::nullopt);
   }
-  Await([&] { return one.statistics().Incoming(Refusal::kUnreachable) == 5; });
+  Await([&] { return one.statistics().Incoming(HandshakeError::kUnreachable) == 5; });
   EXPECT_EQ(one.statistics().incoming_handshakes, 0u);
 }
 
@@ -139,7 +139,7 @@ TEST(PeerHandshake, EndsWhenNothingIsSaidInTime) {
   const RawSocket half = RawSocket::Connect(one.transport().address());
   half.Write("FIRNPEER");
   half.AwaitEnd();
-  EXPECT_GE(one.statistics().Incoming(Refusal::kTimeout), 1u);
+  EXPECT_GE(one.statistics().Incoming(HandshakeError::kTimeout), 1u);
 
   const RawSocket listener = RawSocket::Listen();
   one.transport().SetMembers(
@@ -160,7 +160,7 @@ TEST(PeerHandshake, LetsPeersThroughAFloodOfTheSilent) {
   two.AwaitLog("connected");
   flood.front().AwaitEnd();
   EXPECT_LE(one.statistics().incoming_handshakes, 4u);
-  EXPECT_GE(one.statistics().Incoming(Refusal::kTooMany), 56u);
+  EXPECT_GE(one.statistics().Incoming(HandshakeError::kTooMany), 56u);
 }
 
 TEST(PeerHandshake, IsCountedAgainstALimitWhereMembersComeFirst) {
@@ -170,7 +170,7 @@ TEST(PeerHandshake, IsCountedAgainstALimitWhereMembersComeFirst) {
   one.transport().SetMembers({{kTwo, {}}});
   const RawSocket stranger = ConnectAs(7, one);
   const RawSocket another = ConnectAs(8, one);
-  EXPECT_EQ(WhyRefused(one, TestHello(9, 1)), Refusal::kTooMany);
+  EXPECT_EQ(WhyRefused(one, TestHello(9, 1)), HandshakeError::kTooMany);
   const RawSocket member = ConnectAs(2, one);
   stranger.AwaitEnd();
   EXPECT_EQ(one.statistics().Of(LossCause::kCrowdedOut), 1u);

@@ -48,7 +48,7 @@ std::string AnswerOf(const golden::Command& command) {
                 .directory = command.Get("directory"),
                 .refused = {}};
   if (command.Get("refused") != "") {
-    answer.refused = Refused{.why = static_cast<Refusal>(Number(command, "refused")),
+    answer.refused = Refused{.why = static_cast<HandshakeError>(Number(command, "refused")),
                              .text = command.Get("reason")};
   }
   return Encode(answer);

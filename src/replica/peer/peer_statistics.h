@@ -52,16 +52,16 @@ struct PeerTransportStatistics {
 
   std::array<std::uint64_t, kDropCauseCount> drops{};
   std::array<std::uint64_t, kLossCauseCount> losses{};
-  // Handshakes that failed, by Refusal less one.
+  // Handshakes that failed, by HandshakeError less one.
   std::array<std::uint64_t, kRefusalCount> refused_incoming{};
   std::array<std::uint64_t, kRefusalCount> refused_outgoing{};
 
   std::uint64_t& Of(DropCause cause) { return drops.at(static_cast<std::size_t>(cause)); }
   std::uint64_t& Of(LossCause cause) { return losses.at(static_cast<std::size_t>(cause)); }
-  std::uint64_t& Incoming(Refusal why) {
+  std::uint64_t& Incoming(HandshakeError why) {
     return refused_incoming.at(static_cast<std::size_t>(why) - 1);
   }
-  std::uint64_t& Outgoing(Refusal why) {
+  std::uint64_t& Outgoing(HandshakeError why) {
     return refused_outgoing.at(static_cast<std::size_t>(why) - 1);
   }
 };

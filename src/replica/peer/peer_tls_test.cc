@@ -146,7 +146,7 @@ TEST_F(PeerTlsTest, ACertificateOfAnotherAuthorityIsRefused) {
   two.transport().SetMembers({{kOne, one.member()}});
   one.AwaitLog("TLS: certificate verify failed");
   two.AwaitLog("alert unknown ca");
-  EXPECT_GE(two.statistics().Outgoing(Refusal::kTls), 1u);
+  EXPECT_GE(two.statistics().Outgoing(HandshakeError::kTls), 1u);
 }
 
 TEST_F(PeerTlsTest, AnExpiredCertificateIsRefused) {
@@ -162,7 +162,7 @@ TEST_F(PeerTlsTest, TheDiallerRefusesACertificateOfAnotherNode) {
   TestNode three(Config(3, Files("node-3", Pair(3))));
   one.transport().SetMembers({{kTwo, three.member()}});
   one.AwaitLog("its certificate does not name node 2");
-  EXPECT_GE(one.statistics().Outgoing(Refusal::kCertificate), 1u);
+  EXPECT_GE(one.statistics().Outgoing(HandshakeError::kCertificate), 1u);
 }
 
 TEST_F(PeerTlsTest, TheDialledRefusesACertificateOfAnotherNode) {
@@ -172,7 +172,8 @@ TEST_F(PeerTlsTest, TheDialledRefusesACertificateOfAnotherNode) {
   EXPECT_TRUE(three.Write(Encode(TestHello(2, 1))));
   const Preamble preamble = DecodePreamble(three.Read(kPreambleBytes)).value();
   EXPECT_EQ(DecodeAnswer(three.Read(preamble.body_bytes)).value().refused,
-            (Refused{Refusal::kCertificate, "the dialler's certificate does not name node 2 at "}));
+            (Refused{HandshakeError::kCertificate,
+                     "the dialler's certificate does not name node 2 at "}));
   one.AwaitLog("(certificate, 1 so far)");
 }
 
@@ -183,7 +184,7 @@ TEST_F(PeerTlsTest, ACertificateForClientsIsNoPeer) {
   client.Write(Encode(TestHello(2, 1)));
   const Preamble preamble = DecodePreamble(client.Read(kPreambleBytes)).value();
   EXPECT_EQ(DecodeAnswer(client.Read(preamble.body_bytes)).value().refused->why,
-            Refusal::kCertificate);
+            HandshakeError::kCertificate);
 }
 
 TEST_F(PeerTlsTest, WithoutACertificateNobodyGetsIn) {
@@ -192,7 +193,7 @@ TEST_F(PeerTlsTest, WithoutACertificateNobodyGetsIn) {
   nobody.Write(Encode(TestHello(2, 1)));
   EXPECT_EQ(nobody.Read(1), "");
   one.AwaitLog("peer did not return a certificate");
-  EXPECT_EQ(one.statistics().Incoming(Refusal::kTls), 1u);
+  EXPECT_EQ(one.statistics().Incoming(HandshakeError::kTls), 1u);
 }
 
 TEST_F(PeerTlsTest, PlainNodesAndSecureOnesRefuseEachOther) {

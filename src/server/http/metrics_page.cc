@@ -224,8 +224,8 @@ void AddPeers(Families& all, const PeerTransportStatistics& peers) {
   all.Counter("firn_peer_lost_connections_total", "Open connections that ended, by cause.");
   AddByCause<LossCause>(all, peers.losses);
   all.Counter("firn_peer_refused_handshakes_total", "Handshakes that failed, by cause.");
-  AddByCause<Refusal>(all, peers.refused_incoming, incoming, 1);
-  AddByCause<Refusal>(all, peers.refused_outgoing, outgoing, 1);
+  AddByCause<HandshakeError>(all, peers.refused_incoming, incoming, 1);
+  AddByCause<HandshakeError>(all, peers.refused_outgoing, outgoing, 1);
 }
 
 void AddRpc(Families& all, const RpcCounters& rpc) {

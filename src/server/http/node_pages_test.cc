@@ -36,7 +36,7 @@ NodeReport ReportOfALeader() {
   report.engine.delay_level0 = std::chrono::milliseconds(1500);
   report.levels.push_back({.level = 0, .tables = {}, .total_bytes = 4096});
   report.peers.emplace();
-  ++report.peers->Incoming(firn::Refusal::kOtherCluster);
+  ++report.peers->Incoming(firn::HandshakeError::kOtherCluster);
   ++report.peers->Of(DropCause::kUrgentFull);
   report.rpc.calls[{"firn.v1.KVService/Put", "OK"}] = 5;
   report.rpc.access.refusals["invalid_token"] = 2;
