@@ -94,7 +94,7 @@ class Store {
 };
 
 // What an operator reads, and what a program gets in metadata, which gRPC bounds.
-void CheckRefusal(const Refusal& refusal) {
+void CheckRefusal(const RpcError& refusal) {
   constexpr std::size_t kTextBytesMax = 512;
   FIRN_CHECK(refusal.code != RpcCode::kOk);
   FIRN_CHECK(!refusal.text.empty() && refusal.text.size() <= kTextBytesMax);
@@ -157,8 +157,8 @@ void Write(const std::string& wire) {
   if (!request.ParseFromString(wire)) {
     return;
   }
-  const WriteOrRefusal validated = Validate(request, kLimits);
-  if (const auto* refusal = std::get_if<Refusal>(&validated)) {
+  const WriteOrError validated = Validate(request, kLimits);
+  if (const auto* refusal = std::get_if<RpcError>(&validated)) {
     return CheckRefusal(*refusal);
   }
   const Command command = std::get<ValidatedWrite>(validated).AsCommand({});
@@ -221,15 +221,15 @@ void Scan(const std::string& wire) {
     return;
   }
   auto plan = PlanOf(request, kLimits);
-  if (const auto* refusal = std::get_if<Refusal>(&plan)) {
+  if (const auto* refusal = std::get_if<RpcError>(&plan)) {
     return CheckRefusal(*refusal);
   }
   static Store store;  // Only read.
   static const PageTokenSeal seal;
   if (!request.page_token().empty()) {
     const auto token = TokenOf(request, seal, kSelf);
-    FIRN_CHECK(std::holds_alternative<Refusal>(token));  // Nobody guesses a seal.
-    CheckRefusal(std::get<Refusal>(token));
+    FIRN_CHECK(std::holds_alternative<RpcError>(token));  // Nobody guesses a seal.
+    CheckRefusal(std::get<RpcError>(token));
   }
   ScanPlan in_one = std::get<ScanPlan>(plan);
   FIRN_CHECK(!in_one.upper.empty() && in_one.upper <= kReservedPrefix);
@@ -248,8 +248,8 @@ void Scan(const std::string& wire) {
   FIRN_CHECK(keys == all, keys.size(), all.size());
 }
 
-void CheckMembership(const MembershipOrRefusal& validated) {
-  if (const auto* refusal = std::get_if<Refusal>(&validated)) {
+void CheckMembership(const MembershipOrError& validated) {
+  if (const auto* refusal = std::get_if<RpcError>(&validated)) {
     return CheckRefusal(*refusal);
   }
   const auto& asked = std::get<MembershipRequest>(validated);
@@ -282,7 +282,7 @@ void Compact(const std::string& wire) {
     return;
   }
   const auto validated = Validate(request);
-  if (const auto* refusal = std::get_if<Refusal>(&validated)) {
+  if (const auto* refusal = std::get_if<RpcError>(&validated)) {
     return CheckRefusal(*refusal);
   }
   const auto& asked = std::get<LevelsToCompact>(validated);

@@ -25,7 +25,7 @@ class RequestParser {
     kComplete,  // TakeRequest has a request.
     kRefused,   // For ever; `refusal` says why.
   };
-  struct Refusal {
+  struct ParseError {
     int status = 400;
     std::string reason;
   };
@@ -39,7 +39,7 @@ class RequestParser {
   std::size_t Feed(std::string_view bytes);
 
   State state() const { return state_; }
-  const Refusal& refusal() const { return refusal_; }
+  const ParseError& refusal() const { return refusal_; }
   // Whether a byte of the request has come.
   bool has_begun() const { return header_bytes_ > 0; }
   // In kBody: the client waits to be told that it may send the body.
@@ -67,7 +67,7 @@ class RequestParser {
   const HttpLimits& limits_;
   llhttp_t parser_{};
   State state_ = State::kHeaders;
-  Refusal refusal_;
+  ParseError refusal_;
 
   // Of the request that is being taken apart.
   HttpRequest request_;

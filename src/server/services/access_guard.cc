@@ -37,7 +37,7 @@ std::string_view ReasonOf(Access::Denial denial) {
   return refusal_reason::kPermissionDenied;
 }
 
-Refusal DenialOf(Method method, const std::string& user, Access::Denial denial) {
+RpcError DenialOf(Method method, const std::string& user, Access::Denial denial) {
   if (denial == Access::Denial::kNobody && method == Method::kAddMember) {
     return {.code = RpcCode::kUnauthenticated,
             .text =
@@ -60,7 +60,7 @@ Refusal DenialOf(Method method, const std::string& user, Access::Denial denial) 
                   "\" permits"};
 }
 
-AccessGuard::Verdict VerdictOf(const Refusal& refusal) { return {.status = StatusOf(refusal)}; }
+AccessGuard::Verdict VerdictOf(const RpcError& refusal) { return {.status = StatusOf(refusal)}; }
 
 }  // namespace
 
@@ -161,7 +161,7 @@ std::optional<AccessGuard::Verdict> AccessGuard::TryToDecide(const Question& que
   }
   Result<Access> access = setup_.control.Identify(question.credentials);
   if (!access) {
-    return VerdictOf(server::RefusalOf(access.error()));
+    return VerdictOf(server::RpcErrorOf(access.error()));
   }
   const std::shared_ptr<Engine> engine = may_wait ? setup_.replica.engine() : nullptr;
   const AccessQuery query(*access, engine.get());
@@ -200,7 +200,7 @@ AccessGuard::Verdict AccessGuard::Refuse(const Question& question, const std::st
 AccessGuard::Verdict AccessGuard::Refuse(const Question& question, CommandStatus status) const {
   return IsEtcdApi(question.method)
              ? Verdict{.status = setup_.etcd_status_of_command(status)}
-             : VerdictOf(server::RefusalOf(status, RequestKind::kRead, LeaderOf(setup_.replica)));
+             : VerdictOf(server::RpcErrorOf(status, RequestKind::kRead, LeaderOf(setup_.replica)));
 }
 
 }  // namespace firn::server

@@ -13,7 +13,7 @@
 namespace firn::server {
 
 struct AddressConflict {
-  std::optional<Refusal> refusal;  // May pass, so that the node asks again.
+  std::optional<RpcError> refusal;  // May pass, so that the node asks again.
   NodeId lost;  // The member that was at the address and is silent, to be removed first; 0: none.
 };
 

@@ -45,7 +45,7 @@ class Availability {
   }
 
   // Of a node that is not open.
-  Refusal WhyClosed() const {
+  RpcError WhyClosed() const {
     const std::string by = claimed_by();
     return by.empty() ? Draining() : Claimed(by);
   }

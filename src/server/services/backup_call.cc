@@ -34,7 +34,7 @@ void BackupCall::Accept() {
   if (status_ == CommandStatus::kDone) {
     Send(response_);
   } else {
-    Refuse(RefusalOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
+    Refuse(RpcErrorOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
   }
 }
 
@@ -51,13 +51,13 @@ void BackupCall::ReadPart() {
   if (source_ == nullptr) {
     Result<std::unique_ptr<BackupSource>> source = node_.replica.BeginBackup();
     if (!source) {
-      return Refuse(RefusalOf(source.error()));
+      return Refuse(RpcErrorOf(source.error()));
     }
     source_ = *std::move(source);
   }
   Result<std::string> part = source_->Next();
   if (!part) {
-    return Refuse(RefusalOf(part.error()));
+    return Refuse(RpcErrorOf(part.error()));
   }
   if (part->empty()) {
     return Succeed();

@@ -38,7 +38,7 @@ class BackupCallTest : public ServerTest {
         names, [](const std::string& name) { return name.starts_with("checkpoint-"); }));
   }
   // The reason why there is no backup, or nothing.
-  std::string Refusal() {
+  std::string RpcError() {
     grpc::ClientContext context;
     const Stream stream = storage_->Backup(&context, {});
     ReadOn(*stream);
@@ -96,13 +96,13 @@ TEST_F(BackupCallTest, ThatIsAbandonedLeavesNothingOnTheNode) {
     v1::BackupResponse response;
     ASSERT_TRUE(stream->Read(&response) && stream->Read(&response));
     EXPECT_EQ(Checkpoints(), 1u);
-    EXPECT_EQ(Refusal(), "OVERLOADED") << "there is one at a time here";
+    EXPECT_EQ(RpcError(), "OVERLOADED") << "there is one at a time here";
     Put("meanwhile", "1");
     context.TryCancel();
     EXPECT_EQ(stream->Finish().error_code(), StatusCode::CANCELLED);
   }
   Await([this] { return Checkpoints() == 0; });
-  EXPECT_EQ(Refusal(), "");
+  EXPECT_EQ(RpcError(), "");
 }
 
 TEST_F(BackupCallTest, WhoTakesNothingForTooLongLosesIt) {

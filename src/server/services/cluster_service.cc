@@ -50,11 +50,11 @@ void DescribeMember(const MemberStatus& member, const ReplicaStatus& status,
 }
 
 // What a request asks for, and what is told once the change is applied.
-MembershipOrRefusal Validated(const v1::AddMemberRequest& request, const Limits& limits) {
+MembershipOrError Validated(const v1::AddMemberRequest& request, const Limits& limits) {
   return Validate(request, limits);
 }
 template <typename Request>
-MembershipOrRefusal Validated(const Request& request, const Limits&) {
+MembershipOrError Validated(const Request& request, const Limits&) {
   return Validate(request);
 }
 
@@ -100,8 +100,8 @@ class ChangeCall final : public TypedCall<Request, Response> {
  private:
   void Begin() override {
     const ServiceContext& node = this->node_;
-    const MembershipOrRefusal validated = Validated(this->request_, node.limits);
-    if (const auto* refusal = std::get_if<Refusal>(&validated)) {
+    const MembershipOrError validated = Validated(this->request_, node.limits);
+    if (const auto* refusal = std::get_if<RpcError>(&validated)) {
       return this->Refuse(*refusal);
     }
     if (this->IsClosed()) {
@@ -193,7 +193,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
     }
     if (reply_.status != CommandStatus::kDone) {
       return this->Refuse(
-          RefusalOf(reply_.status, RequestKind::kMembership, LeaderOf(replica), reply_.reason));
+          RpcErrorOf(reply_.status, RequestKind::kMembership, LeaderOf(replica), reply_.reason));
     }
     DescribeChange(replica, reply_.node, this->request_, this->response_);
     this->Succeed();
@@ -210,8 +210,8 @@ class ChangeCall final : public TypedCall<Request, Response> {
     this->node_.workers.Post([this] {
       const Result<std::string> proof =
           this->node_.proofs.Prove(this->request_, ProofFor::kAdministrator);
-      RpcStatus status = StatusOf(RefusalOf(CommandStatus::kNotLeader, RequestKind::kMembership,
-                                            LeaderOf(this->node_.replica)));
+      RpcStatus status = StatusOf(RpcErrorOf(CommandStatus::kNotLeader, RequestKind::kMembership,
+                                             LeaderOf(this->node_.replica)));
       if (proof) {
         status.trailers.emplace_back(kNodeProofMetadata, *proof);
       }
@@ -259,17 +259,17 @@ class TransferCall final
   }
 
   // Raft is silent about a transfer to somebody who cannot lead.
-  std::optional<Refusal> Check(const ReplicaStatus& status) const {
+  std::optional<RpcError> Check(const ReplicaStatus& status) const {
     const auto may_lead = [this](const MemberStatus& member) {
       return !member.is_learner && (to_.value == 0 ? member.id != node_.id() : member.id == to_);
     };
     if (std::ranges::any_of(status.members, may_lead)) {
       return std::nullopt;
     }
-    return RefusalOf(CommandStatus::kRefused, RequestKind::kMembership, {},
-                     to_.value == 0 ? "no other voter could lead: add and promote one first"
-                                    : "node " + std::to_string(to_.value) +
-                                          " is no voter: name one of those that GetStatus shows");
+    return RpcErrorOf(CommandStatus::kRefused, RequestKind::kMembership, {},
+                      to_.value == 0 ? "no other voter could lead: add and promote one first"
+                                     : "node " + std::to_string(to_.value) +
+                                           " is no voter: name one of those that GetStatus shows");
   }
 
   void Complete() {
@@ -312,7 +312,7 @@ void AddClusterService(MethodMap& methods, const ServiceContext& node, const Nod
   using RemoveCall = ChangeCall<v1::RemoveMemberRequest, v1::RemoveMemberResponse>;
   const StatusCall::Task describe = [&node, facts](const auto&, auto& response) {
     DescribeNode(node, facts, response);
-    return std::optional<Refusal>();
+    return std::optional<RpcError>();
   };
   AddMethod<StatusCall>(methods, node, Method::kGetStatus, StatusCall::Length::kShort, describe);
   AddMethod<AddCall>(methods, node, Method::kAddMember);

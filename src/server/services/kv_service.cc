@@ -24,8 +24,8 @@ class WriteCall final : public TypedCall<Request, Response> {
     if (this->IsClosed()) {
       return this->Refuse(this->node_.availability.WhyClosed());
     }
-    WriteOrRefusal validated = Validate(this->request_, this->node_.limits);
-    if (const auto* refusal = std::get_if<Refusal>(&validated)) {
+    WriteOrError validated = Validate(this->request_, this->node_.limits);
+    if (const auto* refusal = std::get_if<RpcError>(&validated)) {
       return this->Refuse(*refusal);
     }
     write_ = std::move(std::get<ValidatedWrite>(validated));
@@ -85,7 +85,7 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
     const Result<std::optional<TracedRead>> read =
         node_.replica.engine()->GetInMemory(request_.key());
     if (!read) {
-      return Refuse(RefusalOf(read.error()));
+      return Refuse(RpcErrorOf(read.error()));
     }
     if (!*read) {
       return PostRead(node_.workers, [this] { ReadFromDisk(); });
@@ -96,7 +96,7 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
   void ReadFromDisk() {
     const Result<TracedRead> read = node_.replica.engine()->Get(request_.key(), {});
     if (!read) {
-      return Refuse(RefusalOf(read.error()));
+      return Refuse(RpcErrorOf(read.error()));
     }
     Show(*read);
   }

@@ -9,12 +9,12 @@
 namespace firn::server {
 namespace {
 
-Refusal Denied(const std::string& why) {
+RpcError Denied(const std::string& why) {
   return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
 }
 
-std::optional<Refusal> CheckAddition(const Member& newcomer, const NodeProof& proof,
-                                     const std::vector<MemberStatus>& members) {
+std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& proof,
+                                      const std::vector<MemberStatus>& members) {
   const auto known = std::ranges::find(
       members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
   if (known != members.end()) {
@@ -40,8 +40,8 @@ std::optional<Refusal> CheckAddition(const Member& newcomer, const NodeProof& pr
 
 }  // namespace
 
-std::optional<Refusal> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
-                                      const std::vector<MemberStatus>& members) {
+std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
+                                       const std::vector<MemberStatus>& members) {
   switch (request.kind) {
     case MembershipRequest::Kind::kAdd: return CheckAddition(request.member, proof, members);
     case MembershipRequest::Kind::kPromote: {

@@ -14,7 +14,7 @@
 namespace firn::server {
 
 // Nothing: it may. `members` as the leader knows them.
-std::optional<Refusal> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
-                                      const std::vector<MemberStatus>& members);
+std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
+                                       const std::vector<MemberStatus>& members);
 
 }  // namespace firn::server

@@ -28,7 +28,7 @@ bool IsDirectoryId(std::string_view id) {
          });
 }
 
-MembershipOrRefusal Named(MembershipRequest::Kind kind, std::uint64_t node) {
+MembershipOrError Named(MembershipRequest::Kind kind, std::uint64_t node) {
   if (node == 0) {
     return InvalidRequest("node 0 is nobody: name one");
   }
@@ -37,7 +37,7 @@ MembershipOrRefusal Named(MembershipRequest::Kind kind, std::uint64_t node) {
 
 }  // namespace
 
-MembershipOrRefusal Validate(const v1::AddMemberRequest& request, const Limits& limits) {
+MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits) {
   for (const std::string& address : {request.peer_address(), request.client_address()}) {
     if (address.size() > limits.address_bytes_max || !IsAddress(address)) {
       return InvalidRequest("peer_address and client_address have to be host:port, at most " +
@@ -54,19 +54,19 @@ MembershipOrRefusal Validate(const v1::AddMemberRequest& request, const Limits& 
                                       .client_address = request.client_address()}};
 }
 
-MembershipOrRefusal Validate(const v1::PromoteMemberRequest& request) {
-  MembershipOrRefusal validated = Named(MembershipRequest::Kind::kPromote, request.node_id());
+MembershipOrError Validate(const v1::PromoteMemberRequest& request) {
+  MembershipOrError validated = Named(MembershipRequest::Kind::kPromote, request.node_id());
   if (auto* promotion = std::get_if<MembershipRequest>(&validated)) {
     promotion->replaces = {request.replaces()};
   }
   return validated;
 }
 
-MembershipOrRefusal Validate(const v1::RemoveMemberRequest& request) {
+MembershipOrError Validate(const v1::RemoveMemberRequest& request) {
   return Named(MembershipRequest::Kind::kRemove, request.node_id());
 }
 
-std::variant<LevelsToCompact, Refusal> Validate(const v1::TriggerCompactionRequest& request) {
+std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request) {
   constexpr auto kLevelMax = static_cast<std::uint32_t>(kLevelCount - 2);
   if (request.level() > kLevelMax) {
     return InvalidRequest("level " + std::to_string(request.level()) +

@@ -15,11 +15,11 @@
 
 namespace firn::server {
 
-using MembershipOrRefusal = std::variant<MembershipRequest, Refusal>;
+using MembershipOrError = std::variant<MembershipRequest, RpcError>;
 
-MembershipOrRefusal Validate(const v1::AddMemberRequest& request, const Limits& limits);
-MembershipOrRefusal Validate(const v1::PromoteMemberRequest& request);
-MembershipOrRefusal Validate(const v1::RemoveMemberRequest& request);
+MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits);
+MembershipOrError Validate(const v1::PromoteMemberRequest& request);
+MembershipOrError Validate(const v1::RemoveMemberRequest& request);
 
 // Which levels are merged into the ones below them.
 struct LevelsToCompact {
@@ -27,6 +27,6 @@ struct LevelsToCompact {
   int level = 0;  // Unless all are.
 };
 
-std::variant<LevelsToCompact, Refusal> Validate(const v1::TriggerCompactionRequest& request);
+std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request);
 
 }  // namespace firn::server

@@ -31,8 +31,8 @@ TEST(OperatorDemand, RefusesWhatIsNoAddress) {
     v1::AddMemberRequest request = Joiner();
     request.set_peer_address(address);
     const auto validated = Validate(request, {});
-    ASSERT_TRUE(std::holds_alternative<Refusal>(validated)) << address;
-    EXPECT_EQ(std::get<Refusal>(validated).code, RpcCode::kInvalidArgument);
+    ASSERT_TRUE(std::holds_alternative<RpcError>(validated)) << address;
+    EXPECT_EQ(std::get<RpcError>(validated).code, RpcCode::kInvalidArgument);
   }
 }
 
@@ -40,17 +40,17 @@ TEST(OperatorDemand, RefusesWhatIsNoDirectory) {
   for (const char* id : {"", "0123456789abcde", "0123456789abcdefa", "0123456789ABCDEF"}) {
     v1::AddMemberRequest request = Joiner();
     request.set_directory_id(id);
-    EXPECT_TRUE(std::holds_alternative<Refusal>(Validate(request, {}))) << id;
+    EXPECT_TRUE(std::holds_alternative<RpcError>(Validate(request, {}))) << id;
   }
 }
 
 TEST(OperatorDemand, AboutNobodyIsRefused) {
   v1::RemoveMemberRequest removal;
-  EXPECT_TRUE(std::holds_alternative<Refusal>(Validate(removal)));
+  EXPECT_TRUE(std::holds_alternative<RpcError>(Validate(removal)));
   removal.set_node_id(3);
   EXPECT_EQ(std::get<MembershipRequest>(Validate(removal)).node, NodeId{3});
   v1::PromoteMemberRequest promotion;
-  EXPECT_TRUE(std::holds_alternative<Refusal>(Validate(promotion)));
+  EXPECT_TRUE(std::holds_alternative<RpcError>(Validate(promotion)));
   promotion.set_node_id(3);
   EXPECT_EQ(std::get<MembershipRequest>(Validate(promotion)).kind,
             MembershipRequest::Kind::kPromote);
@@ -62,7 +62,7 @@ TEST(OperatorDemand, CompactsNoLevelThatHasNoneBelow) {
   EXPECT_EQ(std::get<LevelsToCompact>(Validate(request)).level, 5);
   for (const std::uint32_t level : {6U, 7U, 0xffffffffU}) {
     request.set_level(level);
-    EXPECT_TRUE(std::holds_alternative<Refusal>(Validate(request))) << level;
+    EXPECT_TRUE(std::holds_alternative<RpcError>(Validate(request))) << level;
   }
 }
 

@@ -27,7 +27,7 @@ void ScanPlan::ContinueAfter(const std::string& last_key) {
   }
 }
 
-std::variant<ScanPlan, Refusal> PlanOf(const v1::ScanRequest& request, const Limits& limits) {
+std::variant<ScanPlan, RpcError> PlanOf(const v1::ScanRequest& request, const Limits& limits) {
   // A bound may be the successor of the longest key.
   const std::size_t bound_bytes_max = limits.key_bytes_max + 1;
   if (request.start().size() > bound_bytes_max || request.end().size() > bound_bytes_max) {
@@ -49,8 +49,8 @@ std::uint64_t QueryHash(const v1::ScanRequest& request) {
   return Mix64(Mix64(Hash64(request.start()), Hash64(request.end())), flags);
 }
 
-std::variant<PageToken, Refusal> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
-                                         NodeId self) {
+std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
+                                          NodeId self) {
   PageTokenSeal::Opened opened = seal.Open(request.page_token());
   if (!opened.is_token) {
     return InvalidRequest("the page token is none: give back the one that a page came with");

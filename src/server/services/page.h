@@ -32,12 +32,12 @@ struct ScanPlan {
   void ContinueAfter(const std::string& last_key);
 };
 
-std::variant<ScanPlan, Refusal> PlanOf(const v1::ScanRequest& request, const Limits& limits);
+std::variant<ScanPlan, RpcError> PlanOf(const v1::ScanRequest& request, const Limits& limits);
 // Equal for requests that may follow each other with page tokens.
 std::uint64_t QueryHash(const v1::ScanRequest& request);
 // Of a request that has one: its page token, if it is of this scan and of this run of this node.
-std::variant<PageToken, Refusal> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
-                                         NodeId self);
+std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
+                                          NodeId self);
 
 // At the first entry of the plan.
 Iterator OpenScan(const PinnedState& state, const ScanPlan& plan);

@@ -16,7 +16,7 @@ constexpr std::uint64_t kOverloadRetryMs = 50;
 // Another node may lead by then.
 constexpr std::uint64_t kFullRetryMs = 200;
 
-Refusal NotLeader(const LeaderHint& leader) {
+RpcError NotLeader(const LeaderHint& leader) {
   if (leader.node.value == 0) {
     return {.code = RpcCode::kUnavailable,
             .reason = Reason::NO_LEADER,
@@ -32,7 +32,7 @@ Refusal NotLeader(const LeaderHint& leader) {
 }
 
 // A read whose answer was lost has done nothing, so that asking again is safe.
-Refusal Unknown(RequestKind kind, const LeaderHint& leader) {
+RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
   if (kind == RequestKind::kRead) {
     return {.code = RpcCode::kUnavailable,
             .reason = Reason::NO_LEADER,
@@ -88,8 +88,8 @@ std::string_view AdviceFor(ErrorCode code) {
 
 }  // namespace
 
-Refusal RefusalOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
-                  std::string_view reason) {
+RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
+                    std::string_view reason) {
   switch (status) {
     case CommandStatus::kNotLeader: return NotLeader(leader);
     case CommandStatus::kOverloaded:
@@ -121,39 +121,39 @@ Refusal RefusalOf(CommandStatus status, RequestKind kind, const LeaderHint& lead
   return Unknown(kind, leader);
 }
 
-std::optional<Refusal> RefusalOf(const Outcome& outcome) {
+std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
   switch (outcome.code) {
     case Outcome::Code::kApplied:
     case Outcome::Code::kConditionFailed: return std::nullopt;
     case Outcome::Code::kUnknownSession:
-      return Refusal{.code = RpcCode::kFailedPrecondition,
-                     .reason = Reason::SESSION_EXPIRED,
-                     .text =
-                         "the session was closed, has expired or never was; open another, and "
-                         "read before you repeat what may have been done"};
+      return RpcError{.code = RpcCode::kFailedPrecondition,
+                      .reason = Reason::SESSION_EXPIRED,
+                      .text =
+                          "the session was closed, has expired or never was; open another, and "
+                          "read before you repeat what may have been done"};
     case Outcome::Code::kForgotten:
-      return Refusal{.code = RpcCode::kFailedPrecondition,
-                     .reason = Reason::RESULT_FORGOTTEN,
-                     .text =
-                         "the request is older than what its session remembers; read before "
-                         "you repeat it under a new sequence"};
+      return RpcError{.code = RpcCode::kFailedPrecondition,
+                      .reason = Reason::RESULT_FORGOTTEN,
+                      .text =
+                          "the request is older than what its session remembers; read before "
+                          "you repeat it under a new sequence"};
     case Outcome::Code::kAuthChanged:
-      return Refusal{.code = RpcCode::kUnavailable,
-                     .text = "users or roles changed meanwhile; nothing was done, ask again"};
+      return RpcError{.code = RpcCode::kUnavailable,
+                      .text = "users or roles changed meanwhile; nothing was done, ask again"};
   }
   return std::nullopt;
 }
 
-Refusal RefusalOf(const Error& error) {
+RpcError RpcErrorOf(const Error& error) {
   return {.code = CodeOf(error.code),
           .text = error.Describe() + "; " + std::string(AdviceFor(error.code))};
 }
 
-Refusal InvalidRequest(std::string text) {
+RpcError InvalidRequest(std::string text) {
   return {.code = RpcCode::kInvalidArgument, .text = std::move(text)};
 }
 
-Refusal Overloaded(std::string text, std::uint64_t retry_after_ms) {
+RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
   return {.code = RpcCode::kResourceExhausted,
           .reason = Reason::OVERLOADED,
           .text = std::move(text) + "; nothing was done, ask again after " +
@@ -161,40 +161,40 @@ Refusal Overloaded(std::string text, std::uint64_t retry_after_ms) {
           .retry_after_ms = retry_after_ms};
 }
 
-Refusal ScanExpired(std::string text) {
+RpcError ScanExpired(std::string text) {
   return {.code = RpcCode::kAborted,
           .reason = Reason::SCAN_EXPIRED,
           .text = std::move(text) + "; begin the scan anew"};
 }
 
-Refusal Draining() {
+RpcError Draining() {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
           .text = "the node is being stopped; nothing was done, ask another"};
 }
 
-Refusal Claimed(const std::string& by) {
+RpcError Claimed(const std::string& by) {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
           .text = by + " takes this node for a member of its own, so that the data here are most " +
                   "likely not what you look for; nothing was done, ask another node"};
 }
 
-Refusal NotLetInYet(const std::string& why) {
+RpcError NotLetInYet(const std::string& why) {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::NO_LEADER,
           .text = "this node is in no cluster yet: " + why + "; nothing was done, ask another",
           .retry_after_ms = kElectionRetryMs};
 }
 
-Refusal Cancelled() {
+RpcError Cancelled() {
   return {.code = RpcCode::kCancelled, .text = "the caller went away or its deadline passed"};
 }
 
 namespace {
 
 // The bytes of a google.rpc.Status: code 1, message 2, details 3.
-std::string DetailsOf(const Refusal& refusal) {
+std::string DetailsOf(const RpcError& refusal) {
   v1::ErrorDetail detail;
   detail.set_reason(refusal.reason);
   detail.set_leader_id(refusal.leader.value);
@@ -221,7 +221,7 @@ std::string DetailsOf(const Refusal& refusal) {
   return details;
 }
 
-MetadataList TrailersOf(const Refusal& refusal) {
+MetadataList TrailersOf(const RpcError& refusal) {
   MetadataList metadata;
   if (refusal.reason != Reason::REASON_UNSPECIFIED) {
     metadata.emplace_back("grpc-status-details-bin", DetailsOf(refusal));
@@ -239,7 +239,7 @@ MetadataList TrailersOf(const Refusal& refusal) {
 
 }  // namespace
 
-RpcStatus StatusOf(const Refusal& refusal) {
+RpcStatus StatusOf(const RpcError& refusal) {
   return {refusal.code, refusal.text, TrailersOf(refusal)};
 }
 

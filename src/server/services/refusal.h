@@ -19,7 +19,7 @@
 
 namespace firn::server {
 
-struct Refusal {
+struct RpcError {
   RpcCode code = RpcCode::kInternal;
   v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
   std::string text{};  // Lower case, without a final period; ends in what to do.
@@ -38,23 +38,23 @@ struct LeaderHint {
 };
 
 // Of every status but kDone. `reason` is of kRefused.
-Refusal RefusalOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
-                  std::string_view reason = {});
+RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
+                    std::string_view reason = {});
 // Nothing when the command was applied or its condition failed.
-std::optional<Refusal> RefusalOf(const Outcome& outcome);
-Refusal RefusalOf(const Error& error);
+std::optional<RpcError> RpcErrorOf(const Outcome& outcome);
+RpcError RpcErrorOf(const Error& error);
 // The server's own.
-Refusal InvalidRequest(std::string text);
-Refusal Overloaded(std::string text, std::uint64_t retry_after_ms);
-Refusal ScanExpired(std::string text);
-Refusal Draining();
+RpcError InvalidRequest(std::string text);
+RpcError Overloaded(std::string text, std::uint64_t retry_after_ms);
+RpcError ScanExpired(std::string text);
+RpcError Draining();
 // `by`: members of another cluster that take this node for theirs.
-Refusal Claimed(const std::string& by);
+RpcError Claimed(const std::string& by);
 // Of a node that is in no cluster yet.
-Refusal NotLetInYet(const std::string& why);
-Refusal Cancelled();
+RpcError NotLetInYet(const std::string& why);
+RpcError Cancelled();
 
 // The reason goes into the status details, and into plain trailers for clients that skip those.
-RpcStatus StatusOf(const Refusal& refusal);
+RpcStatus StatusOf(const RpcError& refusal);
 
 }  // namespace firn::server

@@ -12,7 +12,7 @@
 namespace firn::server::refusal_golden_test {
 namespace {
 
-std::string Describe(const Refusal& refusal) {
+std::string Describe(const RpcError& refusal) {
   const RpcStatus status = StatusOf(refusal);
   std::string text(Name(status.code));
   text += "\n  " + status.message;
@@ -29,7 +29,7 @@ std::string DescribeStatuses(RequestKind kind, const LeaderHint& leader) {
         CommandStatus::kStopped, CommandStatus::kTooStale, CommandStatus::kRefused,
         CommandStatus::kFull}) {
     text += std::string(Name(status)) + ": " +
-            Describe(RefusalOf(status, kind, leader, "node 4 has to catch up first; ask again"));
+            Describe(RpcErrorOf(status, kind, leader, "node 4 has to catch up first; ask again"));
   }
   return text;
 }
@@ -37,7 +37,7 @@ std::string DescribeStatuses(RequestKind kind, const LeaderHint& leader) {
 std::string DescribeErrors() {
   std::string text;
   for (int code = 0; code <= static_cast<int>(ErrorCode::kClosed); ++code) {
-    text += Describe(RefusalOf(Error{static_cast<ErrorCode>(code), "what happened where"}));
+    text += Describe(RpcErrorOf(Error{static_cast<ErrorCode>(code), "what happened where"}));
   }
   return text;
 }
@@ -47,7 +47,7 @@ std::string DescribeOutcomes() {
   for (const Outcome::Code code :
        {Outcome::Code::kApplied, Outcome::Code::kConditionFailed, Outcome::Code::kUnknownSession,
         Outcome::Code::kForgotten, Outcome::Code::kAuthChanged}) {
-    const auto refusal = RefusalOf(Outcome{.code = code, .revision = 7});
+    const auto refusal = RpcErrorOf(Outcome{.code = code, .revision = 7});
     text += std::to_string(static_cast<int>(code)) + ": " +
             (refusal ? Describe(*refusal) : std::string("answered\n"));
   }
@@ -82,8 +82,8 @@ TEST(Refusals, AreAsTheDocumentSays) {
 
 // The bytes are a google.rpc.Status: code, message, one detail.
 TEST(Refusals, CarryTheirReasonInTheDetailsOfTheStatus) {
-  const Refusal refusal =
-      RefusalOf(CommandStatus::kNotLeader, RequestKind::kWrite, {.node = {3}, .address = "h:1"});
+  const RpcError refusal =
+      RpcErrorOf(CommandStatus::kNotLeader, RequestKind::kWrite, {.node = {3}, .address = "h:1"});
   const std::string bytes = StatusOf(refusal).trailers.front().second;
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const std::uint8_t*>(bytes.data()),
                                             static_cast<int>(bytes.size()));

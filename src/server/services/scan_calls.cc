@@ -37,7 +37,7 @@ void ScanCall::Begin() {
     return Refuse(node_.availability.WhyClosed());
   }
   auto plan = PlanOf(request_, node_.limits);
-  if (const auto* refusal = std::get_if<Refusal>(&plan)) {
+  if (const auto* refusal = std::get_if<RpcError>(&plan)) {
     return Refuse(*refusal);
   }
   plan_ = std::move(std::get<ScanPlan>(plan));
@@ -57,9 +57,9 @@ void ScanCall::Begin() {
   AwaitFreshness(node_.replica, request_.consistency(), read);
 }
 
-std::optional<Refusal> ScanCall::Resume() {
+std::optional<RpcError> ScanCall::Resume() {
   const auto token = TokenOf(request_, node_.seal, node_.id());
-  if (const auto* refusal = std::get_if<Refusal>(&token)) {
+  if (const auto* refusal = std::get_if<RpcError>(&token)) {
     return *refusal;
   }
   const PageToken& left_off = std::get<PageToken>(token);
@@ -90,7 +90,7 @@ void ScanCall::ReadPage() {
     Iterator iterator = OpenScan(*state_, plan_);
     const Result<bool> filled = FillPage(iterator, plan_, node_.limits.page_bytes_max, response_);
     if (!filled) {
-      return Refuse(RefusalOf(filled.error()));
+      return Refuse(RpcErrorOf(filled.error()));
     }
     has_more = *filled;
   }
@@ -122,7 +122,7 @@ void ScanStreamCall::Begin() {
     return Refuse(node_.availability.WhyClosed());
   }
   auto plan = PlanOf(request_, node_.limits);
-  if (const auto* refusal = std::get_if<Refusal>(&plan)) {
+  if (const auto* refusal = std::get_if<RpcError>(&plan)) {
     return Refuse(*refusal);
   }
   if (!request_.page_token().empty()) {
@@ -144,7 +144,7 @@ void ScanStreamCall::Begin() {
 
 void ScanStreamCall::Open() {
   if (status_ != CommandStatus::kDone) {
-    return Refuse(RefusalOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
+    return Refuse(RpcErrorOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
   }
   if (plan_.is_empty()) {
     return Succeed();
@@ -161,7 +161,7 @@ void ScanStreamCall::ReadPage() {
   page_.Clear();
   const Result<bool> filled = FillPage(*iterator_, plan_, node_.limits.page_bytes_max, page_);
   if (!filled) {
-    return Refuse(RefusalOf(filled.error()));
+    return Refuse(RpcErrorOf(filled.error()));
   }
   if (*filled) {
     Send(page_);

@@ -25,7 +25,7 @@ class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
 
  private:
   void Begin() override;
-  std::optional<Refusal> Resume();
+  std::optional<RpcError> Resume();
   void ReadFirstPage();
   void ReadPage();
   void AttachPageToken();

@@ -14,12 +14,12 @@
 namespace firn::server {
 namespace {
 
-using Ended = std::optional<Refusal>;
+using Ended = std::optional<RpcError>;
 
 Ended Flush(Replica& replica, v1::FlushMemTableResponse& response) {
   const Result<FlushResult> flushed = replica.engine()->Flush();
   if (!flushed) {
-    return RefusalOf(flushed.error());
+    return RpcErrorOf(flushed.error());
   }
   if (flushed->table.entries > 0) {
     response.set_sstable(flushed->table.name);
@@ -32,7 +32,7 @@ Ended Flush(Replica& replica, v1::FlushMemTableResponse& response) {
 Ended Compact(Replica& replica, const v1::TriggerCompactionRequest& request,
               v1::TriggerCompactionResponse& response) {
   const auto asked = Validate(request);
-  if (const auto* refusal = std::get_if<Refusal>(&asked)) {
+  if (const auto* refusal = std::get_if<RpcError>(&asked)) {
     return *refusal;
   }
   const auto& levels = std::get<LevelsToCompact>(asked);
@@ -40,7 +40,7 @@ Ended Compact(Replica& replica, const v1::TriggerCompactionRequest& request,
   const Result<CompactionResult> compacted =
       levels.all ? engine->CompactRange({}) : engine->CompactLevel(levels.level);
   if (!compacted) {
-    return RefusalOf(compacted.error());
+    return RpcErrorOf(compacted.error());
   }
   response.set_tables_read(compacted->tables_merged + compacted->tables_moved);
   response.set_tables_written(compacted->tables_written + compacted->tables_moved);

@@ -37,7 +37,7 @@ class StreamCall : public ServerCall, public TaskRunner {
   // Each ends the call.
   void SendLast(const google::protobuf::Message& response) { End({}, Frame(response)); }
   void Succeed() { End({}); }
-  void Refuse(const Refusal& refusal) { End(StatusOf(refusal)); }
+  void Refuse(const RpcError& refusal) { End(StatusOf(refusal)); }
 
   // Whether the store is known to hold all that was acknowledged before the call.
   bool is_fresh() const { return is_fresh_; }

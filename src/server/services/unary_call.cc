@@ -13,7 +13,7 @@ constexpr std::uint64_t kChoreRetryMs = 1'000;
 
 }  // namespace
 
-Refusal TooManyChores() {
+RpcError TooManyChores() {
   return Overloaded("too many flushes and compactions wait", kChoreRetryMs);
 }
 

@@ -50,11 +50,11 @@ class UnaryCall : public ServerCall, public CallContext {
 
   // Each ends the call.
   void Succeed() { End(RpcStatus{}); }
-  void Refuse(const Refusal& refusal) { End(StatusOf(refusal)); }
+  void Refuse(const RpcError& refusal) { End(StatusOf(refusal)); }
   void Refuse(CommandStatus status, RequestKind kind) {
-    Refuse(RefusalOf(status, kind, LeaderOf(node_.replica)));
+    Refuse(RpcErrorOf(status, kind, LeaderOf(node_.replica)));
   }
-  void Conclude(const std::optional<Refusal>& refusal) {
+  void Conclude(const std::optional<RpcError>& refusal) {
     if (refusal) {
       Refuse(*refusal);
     } else {
@@ -95,13 +95,13 @@ class TypedCall : public UnaryCall {
 };
 
 // How a chore is refused that would have to wait for too many others.
-Refusal TooManyChores();
+RpcError TooManyChores();
 
 // Does its work in one go on a thread of a pool.
 template <typename Request, typename Response>
 class TaskCall final : public TypedCall<Request, Response> {
  public:
-  using Task = std::function<std::optional<Refusal>(const Request&, Response&)>;
+  using Task = std::function<std::optional<RpcError>(const Request&, Response&)>;
   enum class Length : std::uint8_t {
     kShort,  // On the workers.
     kChore,  // After other long work; refused when too much of it waits or the node is closed.

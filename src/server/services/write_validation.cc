@@ -9,7 +9,7 @@
 namespace firn::server {
 namespace {
 
-std::optional<Refusal> CheckValue(std::string_view value, const Limits& limits) {
+std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
   if (value.size() > limits.value_bytes_max) {
     return InvalidRequest("value of " + std::to_string(value.size()) + " bytes: at most " +
                           std::to_string(limits.value_bytes_max) + " here; split it");
@@ -18,7 +18,7 @@ std::optional<Refusal> CheckValue(std::string_view value, const Limits& limits) 
 }
 
 // Without a session nothing is remembered, so that half a request id is a mistake.
-std::variant<RequestTag, Refusal> TagOf(const v1::RequestId& id) {
+std::variant<RequestTag, RpcError> TagOf(const v1::RequestId& id) {
   if ((id.session() == 0) != (id.sequence() == 0)) {
     return InvalidRequest("request id with session " + std::to_string(id.session()) +
                           " and sequence " + std::to_string(id.sequence()) +
@@ -28,10 +28,10 @@ std::variant<RequestTag, Refusal> TagOf(const v1::RequestId& id) {
 }
 
 template <typename Request>
-WriteOrRefusal Tagged(const Request& request, ValidatedWrite validated) {
+WriteOrError Tagged(const Request& request, ValidatedWrite validated) {
   if (request.has_request_id()) {
     auto tag = TagOf(request.request_id());
-    if (auto* refusal = std::get_if<Refusal>(&tag)) {
+    if (auto* refusal = std::get_if<RpcError>(&tag)) {
       return std::move(*refusal);
     }
     validated.tag = std::get<RequestTag>(tag);
@@ -39,8 +39,8 @@ WriteOrRefusal Tagged(const Request& request, ValidatedWrite validated) {
   return validated;
 }
 
-std::optional<Refusal> AddPut(std::string_view key, std::string_view value, const Limits& limits,
-                              std::string& operations) {
+std::optional<RpcError> AddPut(std::string_view key, std::string_view value, const Limits& limits,
+                               std::string& operations) {
   if (auto refusal = CheckKey(key, limits)) {
     return refusal;
   }
@@ -51,8 +51,8 @@ std::optional<Refusal> AddPut(std::string_view key, std::string_view value, cons
   return std::nullopt;
 }
 
-std::optional<Refusal> AddDelete(std::string_view key, const Limits& limits,
-                                 std::string& operations) {
+std::optional<RpcError> AddDelete(std::string_view key, const Limits& limits,
+                                  std::string& operations) {
   if (auto refusal = CheckKey(key, limits)) {
     return refusal;
   }
@@ -60,8 +60,8 @@ std::optional<Refusal> AddDelete(std::string_view key, const Limits& limits,
   return std::nullopt;
 }
 
-std::optional<Refusal> AddOperation(const v1::Operation& operation, const Limits& limits,
-                                    std::string& operations) {
+std::optional<RpcError> AddOperation(const v1::Operation& operation, const Limits& limits,
+                                     std::string& operations) {
   switch (operation.operation_case()) {
     case v1::Operation::kPut:
       return AddPut(operation.put().key(), operation.put().value(), limits, operations);
@@ -71,8 +71,8 @@ std::optional<Refusal> AddOperation(const v1::Operation& operation, const Limits
   return InvalidRequest("neither a put nor a delete: set one");
 }
 
-std::variant<Condition, Refusal> ConditionOf(const v1::CompareAndSetRequest& request,
-                                             const Limits& limits) {
+std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& request,
+                                              const Limits& limits) {
   Condition condition;
   condition.key = request.key();
   switch (request.expected_case()) {
@@ -102,8 +102,8 @@ std::variant<Condition, Refusal> ConditionOf(const v1::CompareAndSetRequest& req
 }
 
 // A request id that comes back with another kind of request finds that one's outcome.
-std::optional<Refusal> RefusalFor(const Outcome& outcome) {
-  if (auto refusal = RefusalOf(outcome)) {
+std::optional<RpcError> RefusalFor(const Outcome& outcome) {
+  if (auto refusal = RpcErrorOf(outcome)) {
     return refusal;
   }
   if (outcome.code == Outcome::Code::kConditionFailed) {
@@ -115,7 +115,7 @@ std::optional<Refusal> RefusalFor(const Outcome& outcome) {
 }
 
 template <typename Response>
-std::optional<Refusal> AnswerRevision(const Outcome& outcome, Response& response) {
+std::optional<RpcError> AnswerRevision(const Outcome& outcome, Response& response) {
   auto refusal = RefusalFor(outcome);
   if (!refusal) {
     response.set_revision(outcome.revision);
@@ -125,7 +125,7 @@ std::optional<Refusal> AnswerRevision(const Outcome& outcome, Response& response
 
 }  // namespace
 
-std::optional<Refusal> CheckKey(std::string_view key, const Limits& limits) {
+std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
   if (key.empty()) {
     return InvalidRequest("the key is empty: it needs a byte at least");
   }
@@ -141,7 +141,7 @@ std::optional<Refusal> CheckKey(std::string_view key, const Limits& limits) {
   return std::nullopt;
 }
 
-WriteOrRefusal Validate(const v1::PutRequest& request, const Limits& limits) {
+WriteOrError Validate(const v1::PutRequest& request, const Limits& limits) {
   ValidatedWrite validated;
   if (auto refusal = AddPut(request.key(), request.value(), limits, validated.operations)) {
     return *std::move(refusal);
@@ -149,7 +149,7 @@ WriteOrRefusal Validate(const v1::PutRequest& request, const Limits& limits) {
   return Tagged(request, std::move(validated));
 }
 
-WriteOrRefusal Validate(const v1::DeleteRequest& request, const Limits& limits) {
+WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
   ValidatedWrite validated;
   if (auto refusal = AddDelete(request.key(), limits, validated.operations)) {
     return *std::move(refusal);
@@ -157,7 +157,7 @@ WriteOrRefusal Validate(const v1::DeleteRequest& request, const Limits& limits) 
   return Tagged(request, std::move(validated));
 }
 
-WriteOrRefusal Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
+WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
   const auto count = static_cast<std::size_t>(request.operations_size());
   if (count == 0) {
     return InvalidRequest("the batch is empty: it needs an operation at least");
@@ -183,12 +183,12 @@ WriteOrRefusal Validate(const v1::BatchWriteRequest& request, const Limits& limi
   return Tagged(request, std::move(validated));
 }
 
-WriteOrRefusal Validate(const v1::CompareAndSetRequest& request, const Limits& limits) {
+WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits) {
   if (auto refusal = CheckKey(request.key(), limits)) {
     return *std::move(refusal);
   }
   auto condition = ConditionOf(request, limits);
-  if (auto* refusal = std::get_if<Refusal>(&condition)) {
+  if (auto* refusal = std::get_if<RpcError>(&condition)) {
     return std::move(*refusal);
   }
   ValidatedWrite validated;
@@ -211,11 +211,11 @@ WriteOrRefusal Validate(const v1::CompareAndSetRequest& request, const Limits& l
   return Tagged(request, std::move(validated));
 }
 
-WriteOrRefusal Validate(const v1::OpenSessionRequest&, const Limits&) {
+WriteOrError Validate(const v1::OpenSessionRequest&, const Limits&) {
   return ValidatedWrite{.kind = Command::Kind::kOpenSession};
 }
 
-WriteOrRefusal Validate(const v1::CloseSessionRequest& request, const Limits&) {
+WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits&) {
   if (request.session() == 0) {
     return InvalidRequest("session 0: give the one that OpenSession answered");
   }
@@ -223,20 +223,20 @@ WriteOrRefusal Validate(const v1::CloseSessionRequest& request, const Limits&) {
                         .tag = {.session = request.session()}};
 }
 
-std::optional<Refusal> Answer(const Outcome& outcome, v1::PutResponse& response) {
+std::optional<RpcError> Answer(const Outcome& outcome, v1::PutResponse& response) {
   return AnswerRevision(outcome, response);
 }
 
-std::optional<Refusal> Answer(const Outcome& outcome, v1::DeleteResponse& response) {
+std::optional<RpcError> Answer(const Outcome& outcome, v1::DeleteResponse& response) {
   return AnswerRevision(outcome, response);
 }
 
-std::optional<Refusal> Answer(const Outcome& outcome, v1::BatchWriteResponse& response) {
+std::optional<RpcError> Answer(const Outcome& outcome, v1::BatchWriteResponse& response) {
   return AnswerRevision(outcome, response);
 }
 
-std::optional<Refusal> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response) {
-  auto refusal = RefusalOf(outcome);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response) {
+  auto refusal = RpcErrorOf(outcome);
   if (!refusal) {
     response.set_applied(outcome.code == Outcome::Code::kApplied);
     response.set_revision(outcome.revision);
@@ -244,7 +244,7 @@ std::optional<Refusal> Answer(const Outcome& outcome, v1::CompareAndSetResponse&
   return refusal;
 }
 
-std::optional<Refusal> Answer(const Outcome& outcome, v1::OpenSessionResponse& response) {
+std::optional<RpcError> Answer(const Outcome& outcome, v1::OpenSessionResponse& response) {
   auto refusal = RefusalFor(outcome);
   if (!refusal) {
     response.set_session(outcome.revision);
@@ -252,7 +252,7 @@ std::optional<Refusal> Answer(const Outcome& outcome, v1::OpenSessionResponse& r
   return refusal;
 }
 
-std::optional<Refusal> Answer(const Outcome& outcome, v1::CloseSessionResponse&) {
+std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse&) {
   return RefusalFor(outcome);
 }
 

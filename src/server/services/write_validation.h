@@ -34,24 +34,24 @@ struct ValidatedWrite {
   }
 };
 
-using WriteOrRefusal = std::variant<ValidatedWrite, Refusal>;
+using WriteOrError = std::variant<ValidatedWrite, RpcError>;
 
 // Nothing when it is a key that clients may use.
-std::optional<Refusal> CheckKey(std::string_view key, const Limits& limits);
+std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits);
 
-WriteOrRefusal Validate(const v1::PutRequest& request, const Limits& limits);
-WriteOrRefusal Validate(const v1::DeleteRequest& request, const Limits& limits);
-WriteOrRefusal Validate(const v1::BatchWriteRequest& request, const Limits& limits);
-WriteOrRefusal Validate(const v1::CompareAndSetRequest& request, const Limits& limits);
-WriteOrRefusal Validate(const v1::OpenSessionRequest& request, const Limits& limits);
-WriteOrRefusal Validate(const v1::CloseSessionRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::PutRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::OpenSessionRequest& request, const Limits& limits);
+WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits& limits);
 
 // Fills the response, or says why there is none.
-std::optional<Refusal> Answer(const Outcome& outcome, v1::PutResponse& response);
-std::optional<Refusal> Answer(const Outcome& outcome, v1::DeleteResponse& response);
-std::optional<Refusal> Answer(const Outcome& outcome, v1::BatchWriteResponse& response);
-std::optional<Refusal> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response);
-std::optional<Refusal> Answer(const Outcome& outcome, v1::OpenSessionResponse& response);
-std::optional<Refusal> Answer(const Outcome& outcome, v1::CloseSessionResponse& response);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::PutResponse& response);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::DeleteResponse& response);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::BatchWriteResponse& response);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::OpenSessionResponse& response);
+std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse& response);
 
 }  // namespace firn::server

@@ -17,12 +17,12 @@ Limits SmallLimits() {
   return limits;
 }
 
-std::string TextOf(const WriteOrRefusal& validated) {
-  const auto* refusal = std::get_if<Refusal>(&validated);
+std::string TextOf(const WriteOrError& validated) {
+  const auto* refusal = std::get_if<RpcError>(&validated);
   return refusal == nullptr ? "" : refusal->text;
 }
 
-std::vector<std::string> OperationsOf(const WriteOrRefusal& validated) {
+std::vector<std::string> OperationsOf(const WriteOrError& validated) {
   std::vector<std::string> shown;
   VisitOperations(std::get<ValidatedWrite>(validated).operations,
                   [&](const BatchOperation& operation) -> Result<void> {
@@ -39,7 +39,7 @@ TEST(ValidatedWrite, OfAPutIsOneOperation) {
   v1::PutRequest request;
   request.set_key("k");
   request.set_value("v");
-  const WriteOrRefusal validated = Validate(request, SmallLimits());
+  const WriteOrError validated = Validate(request, SmallLimits());
   EXPECT_EQ(OperationsOf(validated), std::vector<std::string>{"put k v"});
   EXPECT_EQ(std::get<ValidatedWrite>(validated).tag, RequestTag{});
 }
@@ -119,7 +119,7 @@ TEST(ValidatedWrite, OfACompareAndSetNeedsAnExpectationAndAnUpdate) {
   request.set_delete_(false);
   EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("delete is false"), std::string::npos);
   request.set_delete_(true);
-  const WriteOrRefusal validated = Validate(request, SmallLimits());
+  const WriteOrError validated = Validate(request, SmallLimits());
   EXPECT_EQ(OperationsOf(validated), std::vector<std::string>{"del k "});
   const Condition& condition = std::get<ValidatedWrite>(validated).condition;
   EXPECT_EQ(condition.kind, Condition::Kind::kValue);
@@ -131,7 +131,7 @@ TEST(ValidatedWrite, OfASessionToCloseNamesIt) {
   v1::CloseSessionRequest request;
   EXPECT_NE(TextOf(Validate(request, SmallLimits())), "");
   request.set_session(7);
-  const WriteOrRefusal validated = Validate(request, SmallLimits());
+  const WriteOrError validated = Validate(request, SmallLimits());
   EXPECT_EQ(std::get<ValidatedWrite>(validated).AsCommand({}).kind, Command::Kind::kCloseSession);
   EXPECT_EQ(std::get<ValidatedWrite>(validated).AsCommand({}).tag.session, 7U);
 }
