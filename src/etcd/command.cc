@@ -205,7 +205,7 @@ std::string Encode(const TxnResult& result) {
     out.push_back(success ? '\1' : '\0');
   }
   for (const OperationResult& operation : result.operations) {
-    PutVarint(out, operation.moment);
+    PutVarint(out, operation.sequence);
     PutVarint(out, operation.revision);
     PutVarint(out, operation.deleted);
   }
@@ -221,7 +221,7 @@ Result<TxnResult> DecodeResult(std::string_view bytes) {
     result.successes.push_back(success != '\0');
   }
   while (in.ok() && !in.done()) {
-    OperationResult operation{.moment = in.Varint(), .revision = 0, .deleted = 0};
+    OperationResult operation{.sequence = in.Varint(), .revision = 0, .deleted = 0};
     operation.revision = in.Varint();
     operation.deleted = in.Varint();
     result.operations.push_back(operation);

@@ -38,13 +38,13 @@ Result<OwnedKey> Read(const RowReader& rows, std::string_view key) {
 
 // Most keys have not changed again since: then they are as they were.
 Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revision,
-                                        const Moments& moments, bool with_previous) {
+                                        const Moments& sequences, bool with_previous) {
   OwnedKey now{.key = std::string(change.key), .value = {}, .row = {.mod_revision = revision}};
   if (!change.is_delete) {
     FIRN_TRY_ASSIGN(now, Read(*rows_, change.key));
-    if (!now.exists || now.row.mod_revision != revision || change.moment != 0) {
+    if (!now.exists || now.row.mod_revision != revision || change.sequence != 0) {
       const std::unique_ptr<RowReader> then =
-          store_->history->At(change.moment != 0 ? change.moment : moments.of);
+          store_->history->At(change.sequence != 0 ? change.sequence : sequences.of);
       if (then == nullptr) {
         return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
       }
@@ -54,8 +54,8 @@ Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revi
   Event event{.is_delete = change.is_delete, .key = now.view()};
   OwnedKey previous;
   const bool is_created = !change.is_delete && now.row.create_revision == revision;
-  if (with_previous && !is_created && moments.before != 0) {
-    if (const std::unique_ptr<RowReader> before = store_->history->At(moments.before)) {
+  if (with_previous && !is_created && sequences.before != 0) {
+    if (const std::unique_ptr<RowReader> before = store_->history->At(sequences.before)) {
       FIRN_TRY_ASSIGN(previous, Read(*before, change.key));
       if (previous.exists) {
         event.previous = previous.view();
@@ -66,7 +66,7 @@ Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revi
 }
 
 Result<void> EventReader::GatherChange(const Change& change, std::uint64_t revision,
-                                       const Moments& moments) {
+                                       const Moments& sequences) {
   Encoded encoded;
   Result<void> outcome;
   watchers_.VisitWatchersOf(change.key, [&](Watcher& watcher) {
@@ -77,7 +77,7 @@ Result<void> EventReader::GatherChange(const Change& change, std::uint64_t revis
     }
     SharedEvent& event = request.wants_previous ? encoded.with_previous : encoded.plain;
     if (event == nullptr) {
-      Result<SharedEvent> made = Encode(change, revision, moments, request.wants_previous);
+      Result<SharedEvent> made = Encode(change, revision, sequences, request.wants_previous);
       if (!made) {
         outcome = made.error();
         return;
@@ -105,25 +105,25 @@ Result<std::uint64_t> EventReader::Gather(const WatchedStore& store, const Revis
   }
   const std::unique_ptr<RowCursor> row = rows_->Open(
       {.from = HistoryRowName(revisions.first - 1), .to = HistoryRowName(revisions.last + 1)});
-  Moments moments;
+  Moments sequences;
   if (row->valid() && row->name() == HistoryRowName(revisions.first - 1)) {
-    moments.of = row->moment();
+    sequences.of = row->sequence();
     row->Next();
   }
   std::uint64_t revision = revisions.first;
   // Holds all states from the first on.
   const std::unique_ptr<RowReader> held = row->valid() && row->name() == HistoryRowName(revision)
-                                              ? store.history->At(row->moment())
+                                              ? store.history->At(row->sequence())
                                               : nullptr;
   for (; held != nullptr && revision <= revisions.last && bytes_ < kGatheredBytesMax;
        ++revision, row->Next()) {
     if (!row->valid() || row->name() != HistoryRowName(revision)) {
       break;
     }
-    moments = {.before = moments.of, .of = row->moment()};
+    sequences = {.before = sequences.of, .of = row->sequence()};
     FIRN_TRY_ASSIGN(const std::vector<Change> changes, DecodeChanges(row->value()));
     for (const Change& change : changes) {
-      FIRN_TRY(GatherChange(change, revision, moments));
+      FIRN_TRY(GatherChange(change, revision, sequences));
     }
   }
   FIRN_TRY(row->status());

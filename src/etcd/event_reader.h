@@ -68,8 +68,8 @@ class EventReader {
     SharedEvent with_previous;
   };
 
-  Result<void> GatherChange(const Change& change, std::uint64_t revision, const Moments& moments);
-  Result<SharedEvent> Encode(const Change& change, std::uint64_t revision, const Moments& moments,
+  Result<void> GatherChange(const Change& change, std::uint64_t revision, const Moments& sequences);
+  Result<SharedEvent> Encode(const Change& change, std::uint64_t revision, const Moments& sequences,
                              bool with_previous);
 
   const EncodeEvent& encode_;

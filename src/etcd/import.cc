@@ -47,7 +47,7 @@ void EndRevision(std::uint64_t revision, const std::vector<Change>& changes, Row
                  StoreState& state) {
   rows.Put(HistoryRowName(revision), Encode(changes));
   state.revision = revision;
-  state.moment = rows.moment();
+  state.sequence = rows.sequence();
 }
 
 }  // namespace
@@ -127,7 +127,7 @@ Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state) {
       EndRevision(import.compacted, {}, rows, state);
     }
     state.compacted = static_cast<std::int64_t>(state.revision);
-    state.compacted_moment = state.moment;
+    state.compacted_sequence = state.sequence;
   }
   return TxnError::kNone;
 }

@@ -23,7 +23,7 @@ class RowCursor {
   virtual bool valid() const = 0;
   virtual std::string_view name() const = 0;
   virtual std::string_view value() const = 0;
-  virtual std::uint64_t moment() const = 0;  // At which the row was written.
+  virtual std::uint64_t sequence() const = 0;  // At which the row was written.
   virtual void Next() = 0;
   // To the first row that is not before the name.
   virtual void Seek(std::string_view name) = 0;
@@ -35,7 +35,7 @@ class RowReader {
  public:
   struct Row {
     std::string value;
-    std::uint64_t moment = 0;  // At which it was written.
+    std::uint64_t sequence = 0;  // At which it was written.
   };
 
   virtual ~RowReader() = default;
@@ -55,7 +55,7 @@ class History {
  public:
   virtual ~History() = default;
   // Null when that moment is no longer kept. Later than all: now.
-  virtual std::unique_ptr<RowReader> At(std::uint64_t moment) const = 0;
+  virtual std::unique_ptr<RowReader> At(std::uint64_t sequence) const = 0;
 };
 
 }  // namespace firn::etcd

@@ -68,10 +68,10 @@ Result<KeyRow> DecodeKeyRow(std::string_view bytes) {
 std::string Encode(const std::vector<Change>& changes) {
   std::string out;
   for (const Change& change : changes) {
-    out.push_back(change.is_delete ? '\1' : change.moment != 0 ? '\2' : '\0');
+    out.push_back(change.is_delete ? '\1' : change.sequence != 0 ? '\2' : '\0');
     PutString(out, change.key);
-    if (change.moment != 0) {
-      PutVarint(out, change.moment);
+    if (change.sequence != 0) {
+      PutVarint(out, change.sequence);
     }
   }
   return out;
@@ -83,7 +83,7 @@ Result<std::vector<Change>> DecodeChanges(std::string_view bytes) {
   while (in.ok() && !in.done()) {
     const auto kind = in.Little<std::uint8_t>();
     changes.push_back({.is_delete = kind == 1, .key = in.String()});
-    changes.back().moment = kind == 2 ? in.Varint() : 0;
+    changes.back().sequence = kind == 2 ? in.Varint() : 0;
     if (kind > 2) {
       return BadRow("change");
     }

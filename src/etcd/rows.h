@@ -52,7 +52,7 @@ struct Change {
   bool is_delete = false;
   std::string_view key;
   // Of a put whose key the same revision has deleted again: when it was there. Else 0.
-  std::uint64_t moment = 0;
+  std::uint64_t sequence = 0;
 
   friend bool operator==(const Change&, const Change&) = default;
 };

@@ -188,7 +188,7 @@ Result<TxnError> Store::CheckAll(const Txn& txn, const std::vector<bool>& succes
 void Store::Note(bool is_delete, std::string_view key) {
   changes_.push_back({.is_delete = is_delete,
                       .key = std::string(key),
-                      .moment = rows_.moment(),
+                      .sequence = rows_.sequence(),
                       .is_undone = false});
 }
 
@@ -265,7 +265,7 @@ Result<void> Store::RunChosen(const Txn& txn, std::size_t& next, TxnResult& resu
       FIRN_TRY(RunChosen(*inner, next, result));
       continue;
     }
-    OperationResult own{.moment = rows_.moment(), .revision = 0, .deleted = 0};
+    OperationResult own{.sequence = rows_.sequence(), .revision = 0, .deleted = 0};
     if (const auto* put = std::get_if<Put>(&operation.what)) {
       FIRN_TRY(RunPut(*put));
     } else if (const auto* deletion = std::get_if<Delete>(&operation.what)) {
@@ -288,10 +288,10 @@ void Store::Finish() {
   for (const Changed& change : changes_) {
     changes.push_back({.is_delete = change.is_delete,
                        .key = change.key,
-                       .moment = change.is_undone ? change.moment : 0});
+                       .sequence = change.is_undone ? change.sequence : 0});
   }
   rows_.Put(HistoryRowName(state_.revision), Encode(changes));
-  state_.moment = rows_.moment();
+  state_.sequence = rows_.sequence();
   changes_.clear();
 }
 
@@ -321,7 +321,7 @@ Result<TxnError> Store::Grant(std::uint64_t lease, std::uint64_t seconds) {
 Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
   const std::string name = LeaseRowName(lease);
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> present, rows_.Get(name));
-  if (!present || (as_of != 0 && present->moment > as_of)) {
+  if (!present || (as_of != 0 && present->sequence > as_of)) {
     return TxnError::kLeaseNotFound;
   }
   const ByteBudget budget = rows_.byte_budget();
@@ -367,7 +367,7 @@ Result<TxnError> Store::Compact(std::int64_t revision) {
       return Error{ErrorCode::kCorruption,
                    "etcd row: a revision that was not compacted is missing"};
     }
-    state_.compacted_moment = row->moment;
+    state_.compacted_sequence = row->sequence;
   }
   state_.compacted = revision;
   return TxnError::kNone;

@@ -44,19 +44,19 @@ class RowStore : public RowReader {
   virtual void Put(std::string_view name, std::string_view value) = 0;
   virtual void Delete(std::string_view name) = 0;
   // Of the last write: a read at it sees all up to now and nothing after it.
-  virtual std::uint64_t moment() const = 0;
+  virtual std::uint64_t sequence() const = 0;
   // How many more rows may be written.
   virtual std::uint64_t room() const = 0;
   virtual ByteBudget byte_budget() const { return {}; }
 };
 
 struct StoreState {
-  std::uint64_t revision = 1;          // Of an empty store.
-  std::uint64_t moment = 0;            // Of that revision.
-  std::int64_t compacted = -1;         // States before this revision are gone; -1: none is.
-  std::uint64_t compacted_moment = 0;  // Of that revision.
-  bool auth_enabled = false;           // Users and roles (auth.h) count.
-  std::uint64_t auth_revision = 1;     // Of them.
+  std::uint64_t revision = 1;            // Of an empty store.
+  std::uint64_t sequence = 0;            // Of that revision.
+  std::int64_t compacted = -1;           // States before this revision are gone; -1: none is.
+  std::uint64_t compacted_sequence = 0;  // Of that revision.
+  bool auth_enabled = false;             // Users and roles (auth.h) count.
+  std::uint64_t auth_revision = 1;       // Of them.
 
   friend bool operator==(const StoreState&, const StoreState&) = default;
 };
@@ -87,7 +87,7 @@ enum class TxnError : std::uint8_t {
 struct OperationResult {
   // The state in which the operation found the keys. For a range it is the answer's, for the others
   // it has the keys before.
-  std::uint64_t moment = 0;
+  std::uint64_t sequence = 0;
   std::uint64_t revision = 0;  // Of the store, after the operation.
   std::uint64_t deleted = 0;
 
@@ -156,8 +156,8 @@ class Store {
   struct Changed {
     bool is_delete;
     std::string key;
-    std::uint64_t moment;  // After it.
-    bool is_undone;        // By a later one.
+    std::uint64_t sequence;  // After it.
+    bool is_undone;          // By a later one.
   };
 
   RowStore& rows_;

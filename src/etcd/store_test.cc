@@ -32,20 +32,20 @@ class StoreTest : public testing::Test {
     return Run(txn);
   }
   // "create mod version lease value", or "-".
-  std::string At(std::string_view key, std::uint64_t moment) {
-    const auto row = rows_.GetAt(KeyRowName(key), moment);
+  std::string At(std::string_view key, std::uint64_t sequence) {
+    const auto row = rows_.GetAt(KeyRowName(key), sequence);
     if (!row) {
       return "-";
     }
     const KeyRow state = DecodeKeyRow(row->value).value();
-    const std::string value = state.has_value_row ? rows_.GetAt(ValueRowName(key), moment)->value
+    const std::string value = state.has_value_row ? rows_.GetAt(ValueRowName(key), sequence)->value
                                                   : std::string(state.value);
     return std::to_string(state.create_revision) + " " + std::to_string(state.mod_revision) + " " +
            std::to_string(state.version) + " " + std::to_string(state.lease) + " " + value;
   }
-  std::string Now(std::string_view key) { return At(key, rows_.moment()); }
+  std::string Now(std::string_view key) { return At(key, rows_.sequence()); }
   std::string In(std::string_view key, std::uint64_t revision) {
-    return At(key, rows_.Get(HistoryRowName(revision)).value()->moment);
+    return At(key, rows_.Get(HistoryRowName(revision)).value()->sequence);
   }
 
   MemoryRows rows_;
@@ -94,13 +94,13 @@ TEST_F(StoreTest, AnOperationOfATransactionSeesThoseBeforeIt) {
                  {Delete{.keys = kAll}}};
   const TxnResult result = Run(txn);
   ASSERT_EQ(result.operations.size(), 5u);
-  EXPECT_EQ(At("a", result.operations[0].moment), "2 2 1 0 0");
-  EXPECT_EQ(At("a", result.operations[2].moment), "2 3 2 0 1");
-  EXPECT_EQ(At("b", result.operations[2].moment), "-");
+  EXPECT_EQ(At("a", result.operations[0].sequence), "2 2 1 0 0");
+  EXPECT_EQ(At("a", result.operations[2].sequence), "2 3 2 0 1");
+  EXPECT_EQ(At("b", result.operations[2].sequence), "-");
   EXPECT_EQ(result.operations[0].revision, 2u);
   EXPECT_EQ(result.operations[2].revision, 3u);
   EXPECT_EQ(result.operations[4].deleted, 2u);
-  EXPECT_EQ(At("b", result.operations[4].moment), "3 3 1 0 2") << "as it was before it went";
+  EXPECT_EQ(At("b", result.operations[4].sequence), "3 3 1 0 2") << "as it was before it went";
 }
 
 TEST_F(StoreTest, ComparisonsSeeTheStateBeforeTheWholeTransaction) {

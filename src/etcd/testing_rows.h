@@ -20,33 +20,33 @@ inline constexpr std::string_view kOpen("\0", 1);
 class MemoryRows final : public RowStore {
  public:
   Result<std::optional<Row>> Get(std::string_view name) const override {
-    return GetAt(name, moment_);
+    return GetAt(name, sequence_);
   }
-  std::optional<Row> GetAt(std::string_view name, std::uint64_t moment) const {
+  std::optional<Row> GetAt(std::string_view name, std::uint64_t sequence) const {
     const auto versions = rows_.find(name);
     if (versions == rows_.end()) {
       return std::nullopt;
     }
-    const auto later = versions->second.upper_bound(moment);
+    const auto later = versions->second.upper_bound(sequence);
     if (later == versions->second.begin() || !std::prev(later)->second) {
       return std::nullopt;
     }
-    return Row{.value = *std::prev(later)->second, .moment = std::prev(later)->first};
+    return Row{.value = *std::prev(later)->second, .sequence = std::prev(later)->first};
   }
   std::unique_ptr<RowCursor> Open(const RowRange& range) const override {
-    return std::make_unique<Cursor>(*this, range, moment_);
+    return std::make_unique<Cursor>(*this, range, sequence_);
   }
-  std::unique_ptr<RowReader> ReaderAt(std::uint64_t moment) const {
-    return std::make_unique<Past>(*this, std::min(moment, moment_));
+  std::unique_ptr<RowReader> ReaderAt(std::uint64_t sequence) const {
+    return std::make_unique<Past>(*this, std::min(sequence, sequence_));
   }
 
   void Put(std::string_view name, std::string_view value) override {
-    rows_[std::string(name)][++moment_] = std::string(value);
+    rows_[std::string(name)][++sequence_] = std::string(value);
   }
   void Delete(std::string_view name) override {
-    rows_[std::string(name)][++moment_] = std::nullopt;
+    rows_[std::string(name)][++sequence_] = std::nullopt;
   }
-  std::uint64_t moment() const override { return moment_; }
+  std::uint64_t sequence() const override { return sequence_; }
   std::uint64_t room() const override { return room_; }
   void set_room(std::uint64_t room) { room_ = room; }
   ByteBudget byte_budget() const override { return budget_; }
@@ -58,14 +58,14 @@ class MemoryRows final : public RowStore {
 
   class Cursor final : public RowCursor {
    public:
-    Cursor(const MemoryRows& rows, const RowRange& range, std::uint64_t moment)
-        : rows_(rows), moment_(moment), to_(range.to) {
+    Cursor(const MemoryRows& rows, const RowRange& range, std::uint64_t sequence)
+        : rows_(rows), sequence_(sequence), to_(range.to) {
       Seek(range.from);
     }
     bool valid() const override { return row_.has_value(); }
     std::string_view name() const override { return at_->first; }
     std::string_view value() const override { return row_->value; }
-    std::uint64_t moment() const override { return row_->moment; }
+    std::uint64_t sequence() const override { return row_->sequence; }
     void Next() override {
       ++at_;
       Find();
@@ -80,7 +80,7 @@ class MemoryRows final : public RowStore {
     void Find() {
       row_.reset();
       while (at_ != rows_.rows_.end() && at_->first < to_) {
-        row_ = rows_.GetAt(at_->first, moment_);
+        row_ = rows_.GetAt(at_->first, sequence_);
         if (row_) {
           return;
         }
@@ -89,7 +89,7 @@ class MemoryRows final : public RowStore {
     }
 
     const MemoryRows& rows_;
-    const std::uint64_t moment_;
+    const std::uint64_t sequence_;
     const std::string to_;
     Rows::const_iterator at_;
     std::optional<Row> row_;
@@ -97,21 +97,21 @@ class MemoryRows final : public RowStore {
 
   class Past final : public RowReader {
    public:
-    Past(const MemoryRows& rows, std::uint64_t moment) : rows_(rows), moment_(moment) {}
+    Past(const MemoryRows& rows, std::uint64_t sequence) : rows_(rows), sequence_(sequence) {}
     Result<std::optional<Row>> Get(std::string_view name) const override {
-      return rows_.GetAt(name, moment_);
+      return rows_.GetAt(name, sequence_);
     }
     std::unique_ptr<RowCursor> Open(const RowRange& range) const override {
-      return std::make_unique<Cursor>(rows_, range, moment_);
+      return std::make_unique<Cursor>(rows_, range, sequence_);
     }
 
    private:
     const MemoryRows& rows_;
-    const std::uint64_t moment_;
+    const std::uint64_t sequence_;
   };
 
   Rows rows_;
-  std::uint64_t moment_ = 0;
+  std::uint64_t sequence_ = 0;
   std::uint64_t room_ = 60'000;
   ByteBudget budget_;
 };

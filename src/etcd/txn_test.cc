@@ -60,7 +60,7 @@ TEST(EtcdCommand, AndItsResultAreReadAsTheyWereWritten) {
   const TxnResult result{.refusal = TxnError::kLeaseNotFound,
                          .revision = 1'000,
                          .successes = {true, false, true},
-                         .operations = {{.moment = 1, .revision = 2, .deleted = 3}}};
+                         .operations = {{.sequence = 1, .revision = 2, .deleted = 3}}};
   EXPECT_EQ(DecodeResult(Encode(result)).value(), result);
   EXPECT_FALSE(DecodeResult("").has_value());
   EXPECT_FALSE(DecodeRequest(Encode(Command(Revoke{.lease = 1})) + "x").has_value());

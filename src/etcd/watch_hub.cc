@@ -123,7 +123,7 @@ void WatchHub::Feed() {
   const WatchedStore store = setup_.store();
   TellSynced(store);
   Join(store, std::move(arrived));
-  held_ = synced_.empty() ? nullptr : store.history->At(store.state.moment);
+  held_ = synced_.empty() ? nullptr : store.history->At(store.state.sequence);
   for (const Question& question : questions) {
     AnswerProgress(question);
   }

@@ -48,8 +48,8 @@ class MemoryHistory final : public History {
  public:
   explicit MemoryHistory(const MemoryRows& rows, const StoreState& state)
       : rows_(rows), state_(state) {}
-  std::unique_ptr<RowReader> At(std::uint64_t moment) const override {
-    return moment < state_.compacted_moment ? nullptr : rows_.ReaderAt(moment);
+  std::unique_ptr<RowReader> At(std::uint64_t sequence) const override {
+    return sequence < state_.compacted_sequence ? nullptr : rows_.ReaderAt(sequence);
   }
 
  private:

@@ -310,9 +310,9 @@ void Driver::RevokeExpired() {
   }
   const bool is_wide = allows_wide_groups();
   for (const std::uint64_t lease : machine().lessor().TakeExpired(is_wide ? kRevokedAtOnce : 1)) {
-    const std::uint64_t moment = is_wide ? FirstRevisionAfter(replica_state()) - 1 : 0;
+    const std::uint64_t sequence = is_wide ? FirstRevisionAfter(replica_state()) - 1 : 0;
     const auto command = std::make_shared<const std::string>(
-        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = moment}));
+        etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence}));
     ++revocations_in_flight_;
     proposals_.Add({.kind = Command::Kind::kEtcd, .operations = *command},
                    [this, command](const CommandReply&) { --revocations_in_flight_; });

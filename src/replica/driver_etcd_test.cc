@@ -85,10 +85,10 @@ TEST_F(EtcdDriverTest, DeletesALargeRangeInOneRevisionOnceAllMembersSupportIt) {
   follower().machine().engine().Flush().value();
   follower().Kill();
   follower().Start();
-  EXPECT_GT(follower().machine().state().revision_floor, state().etcd.moment);
+  EXPECT_GT(follower().machine().state().revision_floor, state().etcd.sequence);
   std::string put;
   EncodePut(put, "own", "value");
-  std::uint64_t last = state().etcd.moment;
+  std::uint64_t last = state().etcd.sequence;
   for (int i = 0; i < 3; ++i) {
     const std::uint64_t revision = Execute(cluster_, leader(), {.operations = put}).revision;
     EXPECT_GT(revision, std::exchange(last, revision));

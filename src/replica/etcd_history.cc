@@ -18,7 +18,7 @@ class EngineCursor final : public etcd::RowCursor {
   bool valid() const override { return iterator_->valid(); }
   std::string_view name() const override { return iterator_->key(); }
   std::string_view value() const override { return iterator_->value(); }
-  std::uint64_t moment() const override { return iterator_->sequence().value; }
+  std::uint64_t sequence() const override { return iterator_->sequence().value; }
   void Next() override { iterator_->Next(); }
   void Seek(std::string_view name) override { iterator_->Seek(name); }
   Result<void> status() const override { return iterator_->status(); }
@@ -29,7 +29,7 @@ class EngineCursor final : public etcd::RowCursor {
 
 std::optional<etcd::RowReader::Row> RowOf(TracedRead read) {
   return read.value ? std::optional(etcd::RowReader::Row{.value = *std::move(read.value),
-                                                         .moment = read.sequence.value})
+                                                         .sequence = read.sequence.value})
                     : std::nullopt;
 }
 
@@ -56,9 +56,9 @@ Result<std::optional<etcd::RowReader::Row>> HistoricalReader::Get(std::string_vi
 
 // Where nothing was written since, there is no snapshot of the moment yet, but one of the same.
 std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
-                                         std::uint64_t moment) {
+                                         std::uint64_t sequence) {
   std::optional<Snapshot> snapshot =
-      engine->SnapshotAt({std::min(moment, engine->LatestSequence().value)});
+      engine->SnapshotAt({std::min(sequence, engine->LatestSequence().value)});
   return snapshot ? std::make_unique<HistoricalReader>(engine, *std::move(snapshot)) : nullptr;
 }
 

@@ -40,14 +40,14 @@ class HistoricalReader final : public etcd::RowReader {
 
 // Null when that moment is no longer kept. Whatever was written up to it has to be applied here.
 std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
-                                         std::uint64_t moment);
+                                         std::uint64_t sequence);
 
 class EtcdHistory final : public etcd::History {
  public:
   explicit EtcdHistory(std::shared_ptr<Engine> engine) : engine_(std::move(engine)) {}
 
-  std::unique_ptr<etcd::RowReader> At(std::uint64_t moment) const override {
-    return RowsAt(engine_, moment);
+  std::unique_ptr<etcd::RowReader> At(std::uint64_t sequence) const override {
+    return RowsAt(engine_, sequence);
   }
 
  private:

@@ -39,12 +39,12 @@ etcd::ByteBudget EtcdRows::byte_budget() const {
 Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) const {
   if (const auto found = written_.find(name); found != written_.end()) {
     const Written& written = found->second;
-    return written.value ? std::optional(Row{.value = *written.value, .moment = written.moment})
+    return written.value ? std::optional(Row{.value = *written.value, .sequence = written.sequence})
                          : std::nullopt;
   }
   FIRN_TRY_ASSIGN(TracedRead read, engine_.Get(name, {}));
   return read.value
-             ? std::optional(Row{.value = *std::move(read.value), .moment = read.sequence.value})
+             ? std::optional(Row{.value = *std::move(read.value), .sequence = read.sequence.value})
              : std::nullopt;
 }
 
@@ -67,8 +67,8 @@ class EtcdRows::Cursor final : public etcd::RowCursor {
   std::string_view value() const override {
     return is_written_ ? std::string_view(*written_->second.value) : stored_->value();
   }
-  std::uint64_t moment() const override {
-    return is_written_ ? written_->second.moment : stored_->moment();
+  std::uint64_t sequence() const override {
+    return is_written_ ? written_->second.sequence : stored_->sequence();
   }
   void Next() override {
     if (is_written_) {
@@ -119,13 +119,13 @@ std::unique_ptr<etcd::RowCursor> EtcdRows::Open(const etcd::RowRange& range) con
 void EtcdRows::Put(std::string_view name, std::string_view value) {
   EncodePut(operations_.encoded, name, value);
   ++operations_.count;
-  written_[std::string(name)] = {.value = std::string(value), .moment = moment()};
+  written_[std::string(name)] = {.value = std::string(value), .sequence = sequence()};
 }
 
 void EtcdRows::Delete(std::string_view name) {
   EncodeDelete(operations_.encoded, name);
   ++operations_.count;
-  written_[std::string(name)] = {.value = std::nullopt, .moment = moment()};
+  written_[std::string(name)] = {.value = std::nullopt, .sequence = sequence()};
 }
 
 }  // namespace firn

@@ -35,7 +35,7 @@ class EtcdRows final : public etcd::RowStore {
   std::unique_ptr<etcd::RowCursor> Open(const etcd::RowRange& range) const override;
   void Put(std::string_view name, std::string_view value) override;
   void Delete(std::string_view name) override;
-  std::uint64_t moment() const override {
+  std::uint64_t sequence() const override {
     return operations_.first_revision + operations_.count - 1;
   }
   std::uint64_t room() const override;
@@ -44,7 +44,7 @@ class EtcdRows final : public etcd::RowStore {
  private:
   struct Written {
     std::optional<std::string> value;  // Nothing: deleted.
-    std::uint64_t moment = 0;
+    std::uint64_t sequence = 0;
   };
   using WrittenRows = std::map<std::string, Written, std::less<>>;
   class Cursor;

@@ -82,9 +82,9 @@ std::string Encode(const ReplicaState& state) {
   PutVarint(out, state.min_log_segment.value);
   if (has_etcd) {
     PutVarint(out, state.etcd.revision);
-    PutVarint(out, state.etcd.moment);
+    PutVarint(out, state.etcd.sequence);
     PutVarint(out, static_cast<std::uint64_t>(state.etcd.compacted + 1));
-    PutVarint(out, state.etcd.compacted_moment);
+    PutVarint(out, state.etcd.compacted_sequence);
     out.push_back(state.etcd.auth_enabled ? '\1' : '\0');
     PutVarint(out, state.etcd.auth_revision);
   }
@@ -122,9 +122,9 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   state.min_log_segment = {in.Varint()};
   if (version >= kStateVersionWithEtcd) {
     state.etcd.revision = in.Varint();
-    state.etcd.moment = in.Varint();
+    state.etcd.sequence = in.Varint();
     state.etcd.compacted = static_cast<std::int64_t>(in.Varint()) - 1;
-    state.etcd.compacted_moment = in.Varint();
+    state.etcd.compacted_sequence = in.Varint();
     state.etcd.auth_enabled = in.Little<std::uint8_t>() != 0;
     state.etcd.auth_revision = in.Varint();
   }

@@ -242,7 +242,7 @@ TEST_F(RestorationTest, BumpsEtcdsRevisionAndCompactsItsHistoryEvenIfTheClockIsW
   EXPECT_GT(state.revision, 1'000'000'000u);
   EXPECT_EQ(state.compacted, static_cast<std::int64_t>(state.revision));
   const auto row =
-      RowsAt(parts.machine->shared_engine(), state.moment)->Get(etcd::KeyRowName("key"));
+      RowsAt(parts.machine->shared_engine(), state.sequence)->Get(etcd::KeyRowName("key"));
   EXPECT_EQ(etcd::DecodeKeyRow(row.value().value().value).value().mod_revision, 2u);
 }
 

@@ -31,7 +31,7 @@ Retention RetentionOf(const ReplicaState& state) {
   const auto compacted =
       static_cast<std::uint64_t>(std::max<std::int64_t>(state.etcd.compacted, 0));
   return {.prefix = std::string(etcd::kRowPrefix),
-          .since = {state.etcd.compacted_moment},
+          .since = {state.etcd.compacted_sequence},
           .forgotten_from = etcd::HistoryRowName(0),
           .forgotten_to = etcd::HistoryRowName(compacted)};
 }

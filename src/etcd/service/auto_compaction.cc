@@ -23,13 +23,13 @@ std::optional<std::uint64_t> AutoCompaction::Next(std::chrono::nanoseconds now,
   if (retention_.time.count() == 0) {
     return std::nullopt;
   }
-  if (moments_.empty() || now - moments_.back().at >= retention_.time / kParts) {
-    moments_.push_back({.at = now, .revision = revision});
+  if (sequences_.empty() || now - sequences_.back().at >= retention_.time / kParts) {
+    sequences_.push_back({.at = now, .revision = revision});
   }
   std::optional<std::uint64_t> old;
-  while (now - moments_.front().at >= retention_.time) {
-    old = moments_.front().revision;
-    moments_.pop_front();
+  while (now - sequences_.front().at >= retention_.time) {
+    old = sequences_.front().revision;
+    sequences_.pop_front();
   }
   return old && *old > done && *old > 1 ? old : std::nullopt;
 }

@@ -33,7 +33,7 @@ class AutoCompaction {
   };
 
   const EtcdRetention retention_;
-  std::deque<Moment> moments_;  // So many in the time that is kept.
+  std::deque<Moment> sequences_;  // So many in the time that is kept.
 };
 
 }  // namespace firn::server

@@ -16,8 +16,8 @@ Error Compacted() { return {ErrorCode::kNotFound, "etcd row: a moment that is no
 
 }  // namespace
 
-Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t moment) const {
-  std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, moment);
+Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t sequence) const {
+  std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, sequence);
   if (rows == nullptr) {
     return Compacted();
   }
@@ -31,30 +31,30 @@ Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t moment)
 Result<std::uint64_t> KvAnswer::MomentOf(std::int64_t revision) const {
   const auto number = static_cast<std::uint64_t>(revision);
   if (revision <= 0 || number == now_.state.revision) {
-    return now_.state.moment;
+    return now_.state.sequence;
   }
   if (number == 1) {
     return std::uint64_t{0};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(now_.state.moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(now_.state.sequence));
   FIRN_TRY_ASSIGN(const auto row, rows->Get(etcd::HistoryRowName(number)));
-  return row ? Result<std::uint64_t>(row->moment) : Compacted();
+  return row ? Result<std::uint64_t>(row->sequence) : Compacted();
 }
 
-Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t moment,
+Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                               etcdserverpb::RangeResponse& response) {
-  if (moment == 0 || now_.state.revision == 1) {  // Of an empty store.
+  if (sequence == 0 || now_.state.revision == 1) {  // Of an empty store.
     return {};
   }
   if (reach_ == Reach::kMemory && !request.range_end().empty()) {
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(sequence));
   etcd::RangeView view = ViewOf(request);
   const bool is_page = view.is_plain() && view.limit > 0 && !request.range_end().empty();
   if (is_page) {
     view.count =
-        counts_.Find({.moment = moment, .from = request.key(), .end = request.range_end()});
+        counts_.Find({.sequence = sequence, .from = request.key(), .end = request.range_end()});
   }
   FIRN_TRY_ASSIGN(
       const etcd::RangeSummary summary,
@@ -67,7 +67,7 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
   response.set_more(summary.has_more);
   if (is_page && summary.has_more && response.kvs_size() > 0) {
     const std::string& last = response.kvs(response.kvs_size() - 1).key();
-    counts_.Remember({.moment = moment, .from = last + '\0', .end = request.range_end()},
+    counts_.Remember({.sequence = sequence, .from = last + '\0', .end = request.range_end()},
                      summary.count - response.kvs_size());
   }
   return {};
@@ -75,8 +75,8 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
 
 Result<void> KvAnswer::Show(const etcdserverpb::RangeRequest& request,
                             etcdserverpb::RangeResponse& response) {
-  FIRN_TRY_ASSIGN(const std::uint64_t moment, MomentOf(request.revision()));
-  return ShowAt(request, moment, response);
+  FIRN_TRY_ASSIGN(const std::uint64_t sequence, MomentOf(request.revision()));
+  return ShowAt(request, sequence, response);
 }
 
 Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
@@ -85,7 +85,7 @@ Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
   if (!request.prev_kv()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
   FIRN_TRY(etcd::ReadKey(
       *rows, request.key(),
       [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
@@ -104,7 +104,7 @@ Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
   if (reach_ == Reach::kMemory && !request.range_end().empty()) {
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.moment));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
   FIRN_TRY(etcd::ReadRange(
       *rows, {.key = request.key(), .end = request.range_end()}, {},
       [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
@@ -154,7 +154,7 @@ Result<void> KvAnswer::Show(const etcdserverpb::RequestOp& request, Progress& pr
   if (range.revision() > 0) {
     return Show(range, shown);
   }
-  return ShowAt(range, result.moment, shown);
+  return ShowAt(range, result.sequence, shown);
 }
 
 }  // namespace firn::server

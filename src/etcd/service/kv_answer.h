@@ -49,9 +49,9 @@ class KvAnswer {
                     etcdserverpb::TxnResponse& response);
   Result<void> Show(const etcdserverpb::RequestOp& request, Progress& progress,
                     etcdserverpb::ResponseOp& response);
-  Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t moment,
+  Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                       etcdserverpb::RangeResponse& response);
-  Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t moment) const;
+  Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
   Result<std::uint64_t> MomentOf(std::int64_t revision) const;
 
   const EtcdNow now_;

@@ -91,16 +91,16 @@ void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::Tx
              etcdserverpb::TxnResponse& response) {
   exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
     EtcdNow now = node.node.replica.etcd();
-    std::unique_ptr<HistoricalReader> past = RowsAt(now.engine, now.state.moment);
+    std::unique_ptr<HistoricalReader> past = RowsAt(now.engine, now.state.sequence);
     while (past == nullptr && now.state.revision != 1) {  // It was compacted just then.
       now = node.node.replica.etcd();
-      past = RowsAt(now.engine, now.state.moment);
+      past = RowsAt(now.engine, now.state.sequence);
     }
     if (exchange.NeedsRestart()) {
       return exchange.Post([&exchange] { exchange.Restart(); });
     }
     etcd::StoreState state = now.state;
-    ReadOnlyRows rows(past.get(), state.moment);
+    ReadOnlyRows rows(past.get(), state.sequence);
     const Result<etcd::TxnResult> result = etcd::Store(rows, state).Run(TxnOf(request));
     if (!result) {
       return exchange.End(EtcdStatusOf(result.error()));

@@ -141,10 +141,10 @@ void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
       node.Fill(*response.mutable_header());
       std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // As they were granted.
       for (const auto rows = OpenNow(node, etcd::LeaseRows()); rows->valid(); rows->Next()) {
-        leases.emplace_back(rows->moment(), etcd::LeaseOfRow(rows->name()));
+        leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
       }
       std::ranges::sort(leases);
-      for (const auto& [moment, lease] : leases) {
+      for (const auto& [sequence, lease] : leases) {
         response.add_leases()->set_id(static_cast<std::int64_t>(lease));
       }
       exchange.End(RpcStatus{});

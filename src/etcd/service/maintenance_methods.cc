@@ -22,12 +22,12 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
   if (now.state.revision == 1) {
     return hash;
   }
-  std::uint64_t moment = now.state.moment;
+  std::uint64_t sequence = now.state.sequence;
   if (revision != now.state.revision) {
     FIRN_TRY_ASSIGN(const TracedRead row, now.engine->Get(etcd::HistoryRowName(revision), {}));
-    moment = row.sequence.value;
+    sequence = row.sequence.value;
   }
-  const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, moment);
+  const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, sequence);
   if (rows == nullptr) {
     return Error{ErrorCode::kNotFound, "etcd row: a revision that is not kept"};
   }

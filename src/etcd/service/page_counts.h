@@ -19,9 +19,9 @@ namespace firn::server {
 class PageCounts {
  public:
   struct Rest {
-    std::uint64_t moment = 0;  // Of the state that is read.
-    std::string from;          // What comes after the page,
-    std::string end;           // up to the end of the range.
+    std::uint64_t sequence = 0;  // Of the state that is read.
+    std::string from;            // What comes after the page,
+    std::string end;             // up to the end of the range.
 
     friend auto operator<=>(const Rest&, const Rest&) = default;
   };

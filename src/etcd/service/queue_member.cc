@@ -41,7 +41,7 @@ std::string PrefixEnd(std::string prefix) {
 Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now, const std::string& prefix,
                                                     std::uint64_t before, bool first) {
   using Found = std::optional<mvccpb::KeyValue>;
-  const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, now.state.moment);
+  const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, now.state.sequence);
   if (rows == nullptr) {
     return Found();
   }

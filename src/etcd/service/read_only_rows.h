@@ -15,7 +15,8 @@ namespace firn::server {
 class ReadOnlyRows final : public etcd::RowStore {
  public:
   // `rows` outlives it; null: there are none.
-  ReadOnlyRows(const etcd::RowReader* rows, std::uint64_t moment) : rows_(rows), moment_(moment) {}
+  ReadOnlyRows(const etcd::RowReader* rows, std::uint64_t sequence)
+      : rows_(rows), sequence_(sequence) {}
 
   Result<std::optional<Row>> Get(std::string_view name) const override {
     return rows_ == nullptr ? Result<std::optional<Row>>(std::nullopt) : rows_->Get(name);
@@ -25,7 +26,7 @@ class ReadOnlyRows final : public etcd::RowStore {
   }
   void Put(std::string_view, std::string_view) override { FIRN_CHECK(false); }
   void Delete(std::string_view) override { FIRN_CHECK(false); }
-  std::uint64_t moment() const override { return moment_; }
+  std::uint64_t sequence() const override { return sequence_; }
   std::uint64_t room() const override { return 0; }
 
  private:
@@ -34,14 +35,14 @@ class ReadOnlyRows final : public etcd::RowStore {
     bool valid() const override { return false; }
     std::string_view name() const override { return {}; }
     std::string_view value() const override { return {}; }
-    std::uint64_t moment() const override { return 0; }
+    std::uint64_t sequence() const override { return 0; }
     void Next() override {}
     void Seek(std::string_view) override {}
     Result<void> status() const override { return {}; }
   };
 
   const etcd::RowReader* const rows_;
-  const std::uint64_t moment_;
+  const std::uint64_t sequence_;
 };
 
 }  // namespace firn::server

@@ -104,7 +104,7 @@ Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const et
       FIRN_TRY(writer.Add(name + "t", shown.SerializeAsString()));
       continue;
     }
-    const auto rows = RowsAt(now.engine, change.moment != 0 ? change.moment : row.moment());
+    const auto rows = RowsAt(now.engine, change.sequence != 0 ? change.sequence : row.sequence());
     if (rows == nullptr) {
       return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
     }
@@ -160,8 +160,8 @@ Result<HeldStore> HoldStore(const Replica& replica) {
     if (state.revision == 1) {
       return store;
     }
-    store.first = RowsAt(store.now.engine, state.compacted_moment);
-    const std::unique_ptr<HistoricalReader> last = RowsAt(store.now.engine, state.moment);
+    store.first = RowsAt(store.now.engine, state.compacted_sequence);
+    const std::unique_ptr<HistoricalReader> last = RowsAt(store.now.engine, state.sequence);
     if (store.first == nullptr || last == nullptr) {
       continue;
     }
