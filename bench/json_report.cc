@@ -5,7 +5,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cluster/process_figures.h"
 #include "report.h"
 

@@ -7,7 +7,7 @@
 #include <exception>
 #include <fstream>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "bench_directory.h"
 #include "cluster/process_figures.h"
 #include "conductor.h"

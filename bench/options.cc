@@ -6,7 +6,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::bench {
 namespace {

@@ -8,7 +8,7 @@
 #include <grpcpp/impl/codegen/client_unary_call.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/rpc.pb.h"
 #include "measured_cluster.h"
 #include "node_channels.h"

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "measured_cluster.h"
 #include "node_channels.h"
 

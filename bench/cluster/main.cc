@@ -9,7 +9,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "bench_directory.h"
 #include "cli/child_process.h"
 #include "cli/demo_terminal.h"

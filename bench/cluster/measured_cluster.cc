@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <thread>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/demo_terminal.h"
 #include "env/posix_descriptor.h"
 

@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "process_figures.h"
 #include "watch_load.h"
 

@@ -14,7 +14,7 @@
 #include <sstream>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/posix_descriptor.h"
 #include "histogram.h"
 

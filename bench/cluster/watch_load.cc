@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/rpc.pb.h"
 
 namespace firn::bench {

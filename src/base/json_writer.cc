@@ -3,7 +3,7 @@
 
 #include <charconv>
 
-#include "base/utf8.h"
+#include "base/text.h"
 
 namespace firn {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Striped counters: nothing is lost when threads come, go and outnumber the stripes.
-#include "base/striped_counter.h"
+#include "base/counters.h"
 
 #include <gtest/gtest.h>
 

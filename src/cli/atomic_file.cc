@@ -17,7 +17,7 @@
 #include <cstdio>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 
 namespace firn::cli {

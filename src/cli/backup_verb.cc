@@ -8,7 +8,7 @@
 #include <cstring>
 #include <optional>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/atomic_file.h"
 #include "cli/client_verbs.h"
 #include "cli/json_text.h"

@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/commands.h"
 #include "env/posix_file_system.h"
 #include "rpc/tls/certificates.h"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/client_verbs.h"
 #include "cli/input.h"
 #include "cli/levels_drawing.h"

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/edit_distance.h"
-#include "base/propagate.h"
+#include "base/check.h"
+#include "base/text.h"
 
 namespace firn::cli {
 namespace {

@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/input.h"
 
 namespace firn::cli {

@@ -9,7 +9,7 @@
 #include <system_error>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/child_process.h"
 #include "cli/demo_play.h"
 

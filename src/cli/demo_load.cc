@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::cli {
 namespace {

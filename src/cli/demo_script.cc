@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/input.h"
 #include "env/posix_file_system.h"
 #include "etcd/rpc.pb.h"

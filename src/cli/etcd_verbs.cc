@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "base/random.h"
 #include "cli/atomic_file.h"
 #include "cli/commands.h"

@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <memory>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/commands.h"
 #include "cli/ownership.h"
 #include "cli/places.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdio>
 
-#include "base/printable.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "env/posix_file_system.h"
 #include "sstable/table.h"

@@ -4,8 +4,8 @@
 // checksums breaks. What counts at recovery is for replay to decide: it knows the other segments.
 #include <cstdio>
 
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/check.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "env/posix_file_system.h"
 #include "wal/operations.h"

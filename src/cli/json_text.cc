@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/json_text.h"
 
-#include "base/utf8.h"
+#include "base/text.h"
 
 namespace firn::cli {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The verbs on one key: get, put, del, cas.
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/client_verbs.h"
 #include "cli/input.h"
 #include "cli/json_text.h"

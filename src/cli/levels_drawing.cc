@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/json_text.h"
 #include "cli/notation.h"
 #include "cli/text_table.h"

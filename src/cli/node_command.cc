@@ -5,7 +5,7 @@
 
 #include <cstdio>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "cli/commands.h"
 #include "cli/node/data_directory.h"

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "base/utf8.h"
+#include "base/text.h"
 
 namespace firn::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/batch_lines.h"
 #include "cli/client_verbs.h"
 #include "cli/json_text.h"

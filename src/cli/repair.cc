@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "cli/commands.h"
 #include "cli/ownership.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "cli/commands.h"
 #include "cli/ownership.h"

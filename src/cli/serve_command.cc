@@ -12,8 +12,8 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "base/check.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "cli/commands.h"
 #include "cli/private_files.h"
 #include "cli/server_verbs.h"

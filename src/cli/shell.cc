@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/notation.h"
 #include "cli/text_table.h"
 

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "client/retry_policy.h"
 #include "firn/v1/storage.pb.h"
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "client/endpoint_text.h"
 #include "client/grpc_transport.h"

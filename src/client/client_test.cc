@@ -12,8 +12,8 @@
 #include <map>
 #include <thread>
 
+#include "base/check.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "client/grpc_call.h"
 #include "client/grpc_transport.h"
 #include "firn/v1/kv.grpc.pb.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "client/retry_policy.h"
 
 namespace firn::client {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/directory_listing.h"
 #include "db/engine.h"
 #include "db/version/superblock.h"

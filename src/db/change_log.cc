@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/propagate.h"
 #include "db/format/keyspace.h"
 #include "wal/batch_entry.h"
 

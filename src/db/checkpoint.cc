@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/compaction/version_order.h"
 #include "db/directory_listing.h"
 #include "db/engine.h"

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/epoch.h"
-#include "base/propagate.h"
 #include "db/compaction/forgotten.h"
 #include "db/compaction/job.h"
 #include "db/compaction/salvage.h"

@@ -4,7 +4,7 @@
 // that the user has set.
 #include <algorithm>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/compactor.h"
 
 namespace firn {

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "base/striped_counter.h"
+#include "base/counters.h"
 
 namespace firn {
 

@@ -8,7 +8,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "db/change_log.h"
 #include "db/database_handle.h"

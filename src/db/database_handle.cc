@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "wal/operations.h"

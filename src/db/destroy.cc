@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/directory_listing.h"
 #include "db/directory_lock.h"
 #include "db/version/superblock.h"

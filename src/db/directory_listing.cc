@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "db/directory_listing.h"
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/version/superblock.h"
 #include "wal/log.h"
 

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "db/directory_listing.h"
 #include "db/version/superblock.h"
 

@@ -7,8 +7,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/text.h"
 #include "db/estimate.h"
 #include "db/open.h"
 #include "db/options_check.h"

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <ctime>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/directory_listing.h"
 
 namespace firn {

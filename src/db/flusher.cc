@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
 #include "base/epoch.h"
-#include "base/propagate.h"
 #include "db/compaction/merge_helper.h"
 #include "db/compaction/version_filter.h"
 #include "db/flush_cut.h"

@@ -4,9 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/text.h"
 #include "db/change_log.h"
 #include "db/engine.h"
 #include "wal/operations.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/version/manifest.h"
 #include "wal/log_format.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/operand.h"
 #include "db/point_read.h"
 

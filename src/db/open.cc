@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "db/change_log.h"
 #include "db/directory_listing.h"
 #include "db/directory_lock.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/expiry.h"
 #include "db/format/value_source.h"
 #include "sstable/table_scan.h"

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/insert_operation.h"
 #include "wal/operations.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 namespace {

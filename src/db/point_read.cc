@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 namespace {

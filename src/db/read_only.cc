@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/directory_listing.h"
 #include "db/directory_lock.h"
 #include "db/open.h"

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/fork.h"
-#include "base/propagate.h"
 #include "db/merged_value.h"
 
 namespace firn {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/keyspace.h"
 #include "db/merging_cursor.h"
 #include "db/point_read.h"

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/check.h"
+#include "base/text.h"
 #include "db/directory_listing.h"
 #include "db/directory_lock.h"
 #include "db/known_tables.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "wal/operations.h"
 
 namespace firn {

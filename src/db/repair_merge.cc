@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/operand.h"
 
 namespace firn {

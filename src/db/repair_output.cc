@@ -3,8 +3,8 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "db/version/version_set.h"
 #include "sstable/block_cache.h"
 

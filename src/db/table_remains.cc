@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "sstable/block_format.h"
 #include "sstable/codec.h"
 

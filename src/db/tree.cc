@@ -8,8 +8,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "base/check.h"
 #include "base/epoch.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <utility>
 
+#include "base/counters.h"
 #include "base/epoch.h"
-#include "base/striped_counter.h"
 
 namespace firn {
 namespace {

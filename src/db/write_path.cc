@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/propagate.h"
 #include "db/change_log.h"
 #include "db/insert_operation.h"
 #include "db/keyspaces.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "env/file_system.h"
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 

@@ -11,7 +11,7 @@
 #include <optional>
 #include <system_error>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/descriptor_table.h"
 #include "env/posix_readable_file.h"
 

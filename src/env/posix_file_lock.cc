@@ -15,9 +15,9 @@
 #include <map>
 #include <utility>
 
+#include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {

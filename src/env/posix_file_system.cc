@@ -12,8 +12,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/check.h"
 #include "base/fork.h"
-#include "base/propagate.h"
 #include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_lock.h"

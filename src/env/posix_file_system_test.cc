@@ -14,8 +14,8 @@
 #include <fstream>
 #include <thread>
 
+#include "base/check.h"
 #include "base/page.h"
-#include "base/sanitized.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_readable_file.h"
 #include "env/testing/temporary_directory.h"

@@ -24,9 +24,9 @@
 #include <unordered_set>
 #include <vector>
 
+#include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/file_system.h"
 
 namespace firn {

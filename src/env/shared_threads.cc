@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/thread_start.h"
 
 namespace firn {

@@ -15,7 +15,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/scheduler.h"
 #include "env/thread_start.h"
 

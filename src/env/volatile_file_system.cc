@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 namespace {

@@ -4,8 +4,8 @@
 #include <span>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "etcd/bolt_format.h"
 
 namespace firn::etcd {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "etcd/bolt_writer.h"
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 
 namespace firn::etcd {
 

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::etcd {
 namespace {

@@ -4,8 +4,8 @@
 #include <compare>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 
 namespace firn::etcd {
 namespace {

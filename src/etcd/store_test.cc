@@ -8,7 +8,7 @@
 
 #include <iterator>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/testing_rows.h"
 
 namespace firn::etcd::store_test {

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::etcd {
 namespace {

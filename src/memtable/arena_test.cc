@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/page.h"
 #include "base/random.h"
-#include "base/sanitized.h"
 
 namespace firn::arena_test {
 namespace {

@@ -10,8 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
-#include "base/sanitized.h"
 #include "memtable/key_shapes_testing.h"
 #include "memtable/memtable.h"
 

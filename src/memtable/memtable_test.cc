@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
-#include "base/sanitized.h"
 #include "memtable/chunk_pool.h"
 #include "memtable/insertion.h"
 #include "memtable/key_shapes_testing.h"

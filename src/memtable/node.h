@@ -23,7 +23,7 @@
 #include <cstdint>
 #include <thread>
 
-#include "base/prefetch.h"
+#include "base/page.h"
 #include "memtable/arena.h"
 
 namespace firn {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "replica/node_directory.h"
 #include "replica/state_machine.h"

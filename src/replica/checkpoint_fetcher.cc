@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 namespace {

@@ -7,9 +7,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "db/database_iterator.h"
 #include "replica/identity.h"
 

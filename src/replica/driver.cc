@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/propagate.h"
 #include "replica/membership_rules.h"
 #include "wal/operations.h"
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 namespace {

@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "firn/limits.h"
 #include "replica/etcd_history.h"
 #include "wal/operations.h"

@@ -7,8 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/identity.h"
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/propagate.h"
 #include "base/random.h"
 
 namespace firn {

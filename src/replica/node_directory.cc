@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/command.h"
 #include "replica/etcd_history.h"
 #include "replica/unsynced_mark.h"

@@ -12,7 +12,6 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/directory_lock.h"
 #include "db/version/superblock.h"
 #include "raft/raft.h"

@@ -4,8 +4,8 @@
 // The second has fields for etcd's API, and is written only where that was used, so that earlier
 // releases read the state of a cluster that never did. The third adds the revision floor, and is
 // written only while there is one. The fourth is written only during a joint membership change.
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "replica/state_machine.h"
 
 namespace firn {

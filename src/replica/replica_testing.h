@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/propagate.h"
 #include "base/random.h"
 #include "engine/test_engine.h"
 #include "raft/safety_monitor.h"

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "replica/table_check.h"
 
 namespace firn {

@@ -9,8 +9,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "wal/operations.h"
 
 namespace firn {

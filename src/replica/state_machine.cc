@@ -9,7 +9,6 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "etcd/command.h"
 #include "replica/etcd_history.h"
 #include "replica/etcd_rows.h"

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <span>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

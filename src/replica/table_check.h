@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/version/table_meta.h"
 #include "env/file_system.h"
 #include "firn/result.h"

@@ -7,7 +7,7 @@
 #include <chrono>
 
 #include "base/clock.h"
-#include "base/histogram.h"
+#include "base/counters.h"
 
 namespace firn {
 

@@ -3,8 +3,8 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

@@ -12,7 +12,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/socket_address.h"
 
 namespace firn::server {

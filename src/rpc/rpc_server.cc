@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/stream_socket.h"
 #include "rpc/support/log.h"
 

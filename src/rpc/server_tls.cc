@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/posix_file_system.h"
 #include "rpc/support/log.h"
 #include "rpc/tls/certificates.h"

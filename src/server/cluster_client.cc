@@ -8,7 +8,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "client/grpc_call.h"
 #include "client/retry_policy.h"
 #include "env/posix_file_system.h"

@@ -8,8 +8,8 @@
 #include <iterator>
 #include <optional>
 
-#include "base/edit_distance.h"
-#include "base/propagate.h"
+#include "base/check.h"
+#include "base/text.h"
 #include "db/options_check.h"
 #include "firn/limits.h"
 #include "replica/command.h"

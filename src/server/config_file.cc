@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/posix_file_system.h"
 #include "server/config.h"
 

@@ -5,7 +5,7 @@
 
 #include <fstream>
 
-#include "base/edit_distance.h"
+#include "base/text.h"
 #include "env/testing/temporary_directory.h"
 #include "server/setting_text.h"
 

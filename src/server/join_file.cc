@@ -5,7 +5,7 @@
 #include <map>
 #include <string_view>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/posix_file_system.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"

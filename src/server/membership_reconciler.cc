@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/support/log.h"
 #include "server/founding_rules.h"
 #include "server/join_file.h"

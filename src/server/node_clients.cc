@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/posix_file_system.h"
 #include "server/node_setup.h"
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "firn/v1/cluster.pb.h"
 #include "server/node_setup.h"
 #include "server/services/refusal.h"

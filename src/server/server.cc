@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "etcd/service/etcd_api.h"

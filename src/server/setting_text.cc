@@ -6,7 +6,7 @@
 #include <charconv>
 #include <limits>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::server {
 namespace {

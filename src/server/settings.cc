@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "server/config.h"
 #include "server/founding_rules.h"
 #include "server/setting_text.h"

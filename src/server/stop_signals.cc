@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <csignal>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::server {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "base/coding.h"
 #include "base/key_head.h"
-#include "base/prefetch.h"
+#include "base/page.h"
 #include "base/strong_id.h"
 #include "db/format/entry.h"
 #include "firn/result.h"

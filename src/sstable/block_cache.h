@@ -21,9 +21,9 @@
 #include <span>
 #include <vector>
 
-#include "base/counted.h"
 #include "base/epoch.h"
 #include "base/mutex.h"
+#include "base/read_context.h"
 #include "sstable/block.h"
 #include "sstable/table_counters.h"
 

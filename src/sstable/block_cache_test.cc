@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/epoch.h"
-#include "base/sanitized.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_testing.h"

@@ -26,7 +26,6 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/page.h"
-#include "base/sanitized.h"
 #include "sstable/page_runs.h"
 
 namespace firn::block_memory {

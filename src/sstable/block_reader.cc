@@ -4,7 +4,7 @@
 #include <array>
 #include <cstring>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 

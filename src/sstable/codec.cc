@@ -10,7 +10,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "base/printable.h"
+#include "base/text.h"
 
 namespace firn {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "sstable/block_format.h"
 
 namespace firn {

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "sstable/block_memory.h"
 
 namespace firn {

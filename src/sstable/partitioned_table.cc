@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/crc32c.h"
-#include "base/propagate.h"
 #include "sstable/block_builder.h"
 
 namespace firn {

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/propagate.h"
 
 namespace firn {
 

@@ -4,7 +4,7 @@
 // block cache.
 #pragma once
 
-#include "base/striped_counter.h"
+#include "base/counters.h"
 
 namespace firn {
 

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "sstable/large_value.h"
 
 namespace firn {

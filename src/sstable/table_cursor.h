@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/key_buffer.h"
+#include "base/key_head.h"
 #include "db/format/entry.h"
 #include "firn/result.h"
 #include "sstable/block_cache.h"

@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/key_head.h"
-#include "base/propagate.h"
 
 namespace firn {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 

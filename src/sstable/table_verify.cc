@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "sstable/table.h"
 #include "sstable/table_scan.h"
 

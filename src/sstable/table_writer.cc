@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/page.h"
-#include "base/propagate.h"
 #include "db/format/operand.h"
 #include "sstable/block_format.h"
 #include "sstable/bloom_filter.h"

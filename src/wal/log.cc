@@ -22,7 +22,6 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "base/page.h"
-#include "base/propagate.h"
 #include "wal/log_format.h"
 #include "wal/segment_pool.h"
 #include "wal/sync_group.h"

@@ -12,7 +12,7 @@
 #include <limits>
 #include <map>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "wal/log.h"
 #include "wal/log_format.h"
 #include "wal/segment_reader.h"

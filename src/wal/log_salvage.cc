@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "wal/log_format.h"
 #include "wal/operations.h"
 #include "wal/segment_reader.h"

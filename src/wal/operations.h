@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
 #include "db/format/range_tombstone.h"

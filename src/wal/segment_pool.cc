@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "base/page.h"
-#include "base/propagate.h"
 #include "wal/log_format.h"
 
 namespace firn::wal {

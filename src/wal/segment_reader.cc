@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/page.h"
-#include "base/propagate.h"
 
 namespace firn::wal {
 namespace {

@@ -17,8 +17,8 @@
 #include <thread>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
-#include "base/sanitized.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "base/sanitized.h"
+#include "base/check.h"
 #include "db/compaction/damage.h"
 #include "engine/story.h"
 #include "engine/test_run.h"

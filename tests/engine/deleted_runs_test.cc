@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/random.h"
-#include "base/sanitized.h"
 #include "db/database_iterator.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"

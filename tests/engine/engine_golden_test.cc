@@ -17,7 +17,7 @@
 #include <functional>
 #include <map>
 
-#include "base/printable.h"
+#include "base/text.h"
 #include "db/open.h"
 #include "engine/test_engine.h"
 #include "golden/golden.h"

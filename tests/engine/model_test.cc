@@ -9,7 +9,7 @@
 #include <deque>
 #include <sstream>
 
-#include "base/printable.h"
+#include "base/text.h"
 #include "engine/model.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"

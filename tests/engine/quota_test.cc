@@ -8,7 +8,7 @@
 
 #include <cstdio>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "engine/story.h"
 
 namespace firn::quota_test {

@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/printable.h"
+#include "base/text.h"
 #include "engine/test_engine.h"
 
 namespace firn {

@@ -15,8 +15,8 @@
 #include <optional>
 #include <string>
 
+#include "base/check.h"
 #include "base/clock.h"
-#include "base/sanitized.h"
 
 namespace firn {
 

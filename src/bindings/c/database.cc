@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Errors, values and databases of firn/c.h.
-#include "base/printable.h"
+#include "base/text.h"
 #include "bindings/c/handles.h"
 
 namespace firn::c {

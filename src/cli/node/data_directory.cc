@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::node {
 

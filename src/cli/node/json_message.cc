@@ -13,9 +13,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/printable.h"
-#include "base/propagate.h"
-#include "base/utf8.h"
+#include "base/check.h"
+#include "base/text.h"
 
 namespace firn::node {
 namespace {

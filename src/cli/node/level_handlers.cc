@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The tree as a whole: its levels, reads through them, compactions.
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/node/handlers.h"
 
 namespace firn::node {

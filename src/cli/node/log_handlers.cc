@@ -3,7 +3,7 @@
 // The plain log, and the exercise of recovering from a log that is given in the message.
 #include <map>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/node/handlers.h"
 
 namespace firn::node {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes, point reads and range reads. A write is answered once it survives the end of the process.
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/node/handlers.h"
 
 namespace firn::node {

@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/text.h"
 
 namespace firn::node {
 namespace {

@@ -9,9 +9,9 @@
 #include <charconv>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "base/propagate.h"
 
 namespace firn::node {
 namespace {

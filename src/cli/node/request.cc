@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "firn/limits.h"
 
 namespace firn::node {

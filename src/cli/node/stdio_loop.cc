@@ -13,7 +13,7 @@
 #include <cerrno>
 #include <system_error>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn::node {
 namespace {

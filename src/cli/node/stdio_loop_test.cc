@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/propagate.h"
 
 namespace firn::node::stdio_loop_test {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Flushing on request, and reading one table by its name.
-#include "base/propagate.h"
+#include "base/check.h"
 #include "cli/node/handlers.h"
 #include "db/version/table_file.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/compaction/held_outputs.h"
 #include "db/compaction/merge.h"
 #include "db/compaction/merge_helper.h"

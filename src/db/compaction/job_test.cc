@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/operand.h"
 #include "env/testing/memory_file_system.h"
 #include "sstable/table_scan.h"

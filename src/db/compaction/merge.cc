@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/key_head.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "db/format/value_source.h"
 
 namespace firn {

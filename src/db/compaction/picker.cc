@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/printable.h"
+#include "base/text.h"
 
 namespace firn {
 namespace {

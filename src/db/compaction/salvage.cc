@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "env/provisional_file.h"
 #include "sstable/block.h"
 #include "sstable/codec.h"

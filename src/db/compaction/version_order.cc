@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/loser_tree.h"
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/text.h"
 #include "sstable/table_scan.h"
 
 namespace firn {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/printable.h"
+#include "base/text.h"
 #include "db/format/keyspace.h"
 
 namespace firn {

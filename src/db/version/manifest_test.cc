@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/printable.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "db/version/version_set.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"

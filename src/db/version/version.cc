@@ -6,9 +6,9 @@
 #include <span>
 #include <utility>
 
+#include "base/check.h"
 #include "base/key_head.h"
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/text.h"
 
 namespace firn {
 namespace {

@@ -5,8 +5,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "sstable/table_format.h"
 
 namespace firn {

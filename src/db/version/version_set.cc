@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/propagate.h"
 
 namespace firn {
 namespace {

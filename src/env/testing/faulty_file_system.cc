@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/testing/memory_file_system.h"
 
 namespace firn {

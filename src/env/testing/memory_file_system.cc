@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/propagate.h"
+#include "base/check.h"
 
 namespace firn {
 namespace {

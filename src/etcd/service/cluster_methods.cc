@@ -5,7 +5,7 @@
 #include <chrono>
 #include <string>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "replica/etcd_history.h"
 
 namespace firn::server {

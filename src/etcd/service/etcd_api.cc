@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/service/key_value.h"
 #include "etcd/service/snapshot_methods.h"
 #include "replica/etcd_history.h"

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/range.h"
 #include "etcd/service/key_value.h"
 #include "etcd/service/kv_request.h"

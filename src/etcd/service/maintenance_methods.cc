@@ -4,8 +4,8 @@
 #include <chrono>
 #include <memory>
 
+#include "base/check.h"
 #include "base/crc32c.h"
-#include "base/propagate.h"
 #include "etcd/range.h"
 #include "etcd/service/key_value.h"
 #include "replica/etcd_history.h"

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/range.h"
 #include "etcd/service/key_value.h"
 #include "replica/etcd_history.h"

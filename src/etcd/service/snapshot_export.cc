@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
 #include "etcd/lease.pb.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "etcd/service/snapshot_export.h"
 #include "etcd/service/wire_message.h"
 

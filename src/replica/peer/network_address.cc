@@ -3,7 +3,7 @@
 
 #include <charconv>
 
-#include "base/printable.h"
+#include "base/text.h"
 
 namespace firn {
 

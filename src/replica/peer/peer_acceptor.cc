@@ -8,7 +8,7 @@
 #include <bit>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "replica/peer/network_address.h"
 
 namespace firn {

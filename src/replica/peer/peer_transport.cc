@@ -12,7 +12,7 @@
 #include <set>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "base/random.h"
 #include "replica/peer/frame.h"
 #include "replica/peer/peer_acceptor.h"

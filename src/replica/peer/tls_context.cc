@@ -3,7 +3,7 @@
 
 #include <openssl/ssl.h>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/tls/node_name.h"
 
 namespace firn {

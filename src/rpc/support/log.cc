@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "base/printable.h"
+#include "base/text.h"
 
 namespace firn::server {
 namespace {

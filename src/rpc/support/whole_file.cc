@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::server {

@@ -14,8 +14,8 @@
 
 #include <memory>
 
-#include "base/printable.h"
-#include "base/propagate.h"
+#include "base/check.h"
+#include "base/text.h"
 #include "rpc/tls/node_name.h"
 #include "rpc/tls/openssl_types.h"
 

@@ -10,7 +10,7 @@
 
 #include <algorithm>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/tls/openssl_types.h"
 
 namespace firn {

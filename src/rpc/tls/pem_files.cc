@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/tls/certificates.h"
 
 namespace firn {

@@ -9,8 +9,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/check.h"
 #include "base/mutex.h"
-#include "base/propagate.h"
 #include "rpc/server_tls.h"
 #include "rpc/stream_socket.h"
 #include "server/http/connection_quota.h"

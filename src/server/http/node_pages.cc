@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/event_loop.h"
 #include "rpc/support/worker_pool.h"
 #include "server/http/http_server.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "replica/etcd_history.h"
 #include "server/services/node_proof.h"
 #include "server/services/user_token.h"

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "base/propagate.h"
+#include "base/check.h"
 #include "rpc/reflection_service.h"
 #include "server/services/refusal.h"
 

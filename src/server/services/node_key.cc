@@ -16,8 +16,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "wal/operations.h"

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coding.h"
-#include "base/propagate.h"
 #include "env/posix_file_system.h"
 #include "rpc/tls/certified_signature.h"
 #include "rpc/tls/node_name.h"

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/check.h"
 #include "base/hash.h"
-#include "base/propagate.h"
 #include "replica/session_table.h"
 
 namespace firn::server {

@@ -3,7 +3,7 @@
 // Hands stripe numbers to threads and takes them back when they end. A number is reused only after
 // its last owner's additions happened before, which the mutex sees to: a plain store of the new
 // owner never loses one of the old.
-#include "base/striped_counter.h"
+#include "base/counters.h"
 
 #include <pthread.h>
 
