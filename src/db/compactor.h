@@ -27,7 +27,7 @@
 #include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
-#include "env/repeating_task.h"
+#include "env/scheduler.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 

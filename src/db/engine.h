@@ -40,7 +40,7 @@
 #include "db/space_reserve.h"
 #include "db/tree.h"
 #include "db/write_path.h"
-#include "env/repeating_task.h"
+#include "env/scheduler.h"
 #include "firn/database.h"
 #include "wal/log.h"
 

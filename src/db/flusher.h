@@ -24,7 +24,7 @@
 #include "db/memory_budget.h"
 #include "db/snapshot_list.h"
 #include "db/tree.h"
-#include "env/repeating_task.h"
+#include "env/scheduler.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 

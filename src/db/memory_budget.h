@@ -14,7 +14,6 @@
 #include <memory>
 
 #include "db/live_memtables.h"
-#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
 #include "memtable/chunk_pool.h"

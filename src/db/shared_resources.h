@@ -12,7 +12,7 @@
 #include <memory>
 
 #include "base/mutex.h"
-#include "env/shared_threads.h"
+#include "env/scheduler.h"
 
 namespace firn::internal {
 

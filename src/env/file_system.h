@@ -13,16 +13,22 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn {
+
+// --- File system.
 
 // Read at any offset. Thread-safe.
 class ReadableFile {
@@ -139,5 +145,114 @@ inline std::string JoinPath(std::string_view directory, std::string_view name) {
 
 // The whole content; for files that are known to be small.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path);
+
+// --- Provisional file.
+//
+// A file that is being written and goes again unless it is kept: whoever fails before the end
+// leaves nothing behind. Not thread-safe, but may be handed to another thread.
+
+class ProvisionalFile {
+ public:
+  // `files` outlives the object.
+  ProvisionalFile(FileSystem& files, std::string path, std::unique_ptr<AppendableFile> file)
+      : files_(&files), path_(std::move(path)), file_(std::move(file)) {}
+  ~ProvisionalFile() { Abandon(); }
+  ProvisionalFile(ProvisionalFile&&) = default;
+  ProvisionalFile& operator=(ProvisionalFile&& other) noexcept {
+    std::swap(files_, other.files_);
+    std::swap(path_, other.path_);
+    std::swap(file_, other.file_);
+    return *this;
+  }
+  ProvisionalFile(const ProvisionalFile&) = delete;
+  ProvisionalFile& operator=(const ProvisionalFile&) = delete;
+
+  // Neither kept nor abandoned nor moved away.
+  bool is_open() const { return file_ != nullptr; }
+  Result<void> Append(std::string_view bytes) { return file_->Append(bytes); }
+
+  // Syncs and closes the file, which stays then. Blocks on the disk. After an error it still goes.
+  Result<void> Keep() {
+    FIRN_TRY(file_->Sync());
+    FIRN_TRY(file_->Close());
+    file_.reset();
+    return {};
+  }
+
+  // Closes and deletes it; harmless afterwards. Nobody can act on a failure here: whoever names
+  // files this way looks for those left behind.
+  void Abandon() {
+    if (file_ != nullptr) {
+      static_cast<void>(file_->Close());
+      file_.reset();
+      static_cast<void>(files_->Delete(path_));
+    }
+  }
+
+ private:
+  FileSystem* files_;
+  std::string path_;
+  std::unique_ptr<AppendableFile> file_;
+};
+
+// --- Two slot file.
+//
+// A small file that is changed as a whole and always has an old or a new content: two slots are
+// written in turn, each with a generation and a checksum, so that a torn write leaves the other
+// one. No file is renamed into place. What stands in a slot its owner says
+// (docs/format/manifest.md, docs/format/raft-log.md).
+
+inline constexpr std::size_t kSlotBytes = 4096;
+
+struct SlotFormat {
+  std::string_view name;   // Of the file, for errors.
+  std::string_view magic;  // Eight bytes.
+  std::uint32_t version = 1;
+  std::size_t field_bytes = 0;  // Of what the owner keeps.
+};
+
+struct Slot {
+  std::uint64_t generation = 0;
+  std::string_view fields;
+  std::uint32_t checksum = 0;
+};
+
+// One slot as it stands on disk, kSlotBytes long. Zeros follow the checksum, at
+// SlotHeadBytes(format).
+std::string EncodeSlot(const SlotFormat& format, std::uint64_t generation, std::string_view fields,
+                       std::size_t slot_index);
+std::size_t SlotHeadBytes(const SlotFormat& format);
+// Nothing when the checksum is wrong; kUnsupported when a newer version wrote it.
+Result<std::optional<Slot>> DecodeSlot(const SlotFormat& format, std::string_view bytes,
+                                       std::size_t slot_index);
+
+class TwoSlotFile {
+ public:
+  // A slot of a generation, in its place.
+  using Encoder = std::function<std::string(std::uint64_t generation, std::size_t slot_index)>;
+
+  struct Newest {
+    std::string bytes;
+    std::size_t slot_index = 0;
+  };
+  // The whole slot that counts. kNotFound, kCorruption when no slot is good, kUnsupported, kIo.
+  static Result<Newest> Read(FileSystem& files, const std::string& path, const SlotFormat& format);
+
+  // Makes the file if there is none; `generation` is that of the slot that counts, 0 without one.
+  static Result<std::unique_ptr<TwoSlotFile>> Open(FileSystem& files, const std::string& path,
+                                                   std::uint64_t generation);
+
+  // Durable once this returns; blocks on the disk. After kNoSpace either this or the slot before
+  // counts until a later call succeeds. One thread at a time.
+  Result<void> Write(const Encoder& encode);
+  void ReleaseDescriptor() { file_->ReleaseDescriptor(); }
+
+ private:
+  TwoSlotFile(std::unique_ptr<SlottedFile> file, std::uint64_t generation)
+      : file_(std::move(file)), generation_(generation) {}
+
+  const std::unique_ptr<SlottedFile> file_;
+  std::uint64_t generation_;
+};
 
 }  // namespace firn

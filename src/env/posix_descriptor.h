@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,8 @@
 #include "firn/result.h"
 
 namespace firn::posix {
+
+// --- Posix descriptor.
 
 class Descriptor {
  public:
@@ -77,7 +80,7 @@ ssize_t TransferAll(std::size_t length, Call transfer) {
 }
 
 // open(2) with O_CLOEXEC; files it creates are 0644. The descriptor is never one of the standard
-// ones, and forked children do not have it (descriptor_table.h). When descriptors have run out it
+// ones, and forked children do not have it (posix_descriptor.h). When descriptors have run out it
 // gives up idle readable files first. `operation` is for the error.
 Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags);
 
@@ -97,5 +100,26 @@ std::string WholeNameOf(const std::string& path);
 // Makes the names in a directory survive power loss, where the file system can do that.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path);
 Result<void> SyncDirectoryAt(const std::string& path);
+
+// --- Descriptor table.
+//
+// The numbers of all descriptors that were opened here. For two reasons:
+//   - None is 0, 1 or 2, whatever the program has closed: what anybody prints would go into a file
+//     of a database.
+//   - A forked child closes them all at once. It has no use for them, and would keep a database
+//     locked and the space of deleted files taken after its parent has ended.
+// Thread-safe. A fork waits for calls that are under way.
+
+// Runs `open`, which returns a new descriptor with O_CLOEXEC, or -1 with errno. So does this.
+int OpenInTable(const std::function<int()>& open);
+
+// Runs `close`, which closes `number`, from the table or not, and returns what it does, with errno.
+int CloseInTable(int number, const std::function<int()>& close);
+
+std::size_t OpenDescriptorCount();
+
+// Runs `call` while no child is being forked: for what takes several steps until a child does not
+// inherit it.
+void BetweenForks(const std::function<void()>& call);
 
 }  // namespace firn::posix

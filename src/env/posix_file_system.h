@@ -5,11 +5,22 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "env/file_system.h"
 
 namespace firn {
 
+// --- Posix file system.
+
 std::shared_ptr<FileSystem> PosixFileSystem();
+
+// --- Boot id.
+//
+// Which run of the machine this is: what the kernel had in memory is there as long as it is the
+// same (random(4), /proc/sys/kernel/random/boot_id).
+
+// The same until the machine starts again, and never twice. Empty when the system does not say.
+std::string BootId();
 
 }  // namespace firn

@@ -46,7 +46,6 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "base/page.h"
-#include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {

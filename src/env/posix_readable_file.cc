@@ -27,7 +27,6 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
-#include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "env/repeating_task.h"
+#include "env/scheduler.h"
 
 #include <gtest/gtest.h>
 

@@ -18,7 +18,6 @@
 
 #include "base/mutex.h"
 #include "base/planted_defect.h"
-#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "etcd/event_reader.h"
 #include "etcd/watcher.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The term a node is in, whom it voted for and which of its stores counts (node_directory.h), in
-// the file VOTE, which has two slots (env/two_slot_file.h, docs/format/raft-log.md). A node that
+// the file VOTE, which has two slots (env/file_system.h, docs/format/raft-log.md). A node that
 // forgets a vote can vote twice, so every change is synced before anybody hears of it, in every
 // durability mode (Raft §5.2; I-R2).
 #pragma once
@@ -13,7 +13,6 @@
 #include <string_view>
 
 #include "env/file_system.h"
-#include "env/two_slot_file.h"
 #include "firn/result.h"
 #include "raft/types.h"
 

@@ -2,7 +2,6 @@
 #include "server/node_setup.h"
 
 #include "base/random.h"
-#include "env/boot_id.h"
 #include "env/posix_file_system.h"
 #include "server/process_limits.h"
 #include "server/services/client_port.h"

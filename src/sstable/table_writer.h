@@ -19,7 +19,7 @@
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
 #include "db/format/value_source.h"
-#include "env/provisional_file.h"
+#include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "sstable/block_builder.h"

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "env/provisional_file.h"
+#include "env/file_system.h"
 #include "sstable/block.h"
 #include "sstable/codec.h"
 #include "sstable/table_format.h"

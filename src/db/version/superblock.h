@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SUPER names the current manifest and says how many of its edits are durable, in a file of two
-// slots (env/two_slot_file.h, docs/format/manifest.md). Closing notes there where the log ended, so
+// slots (env/file_system.h, docs/format/manifest.md). Closing notes there where the log ended, so
 // that a copy without its last segment is known for what it is.
 #pragma once
 
@@ -13,7 +13,6 @@
 
 #include "base/strong_id.h"
 #include "env/file_system.h"
-#include "env/two_slot_file.h"
 #include "firn/result.h"
 #include "wal/log.h"
 

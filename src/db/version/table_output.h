@@ -10,7 +10,7 @@
 #include "db/format/codecs.h"
 #include "db/version/table_file.h"
 #include "db/version/version_set.h"
-#include "env/provisional_file.h"
+#include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "sstable/table_writer.h"
