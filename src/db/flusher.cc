@@ -10,7 +10,7 @@
 #include "db/compaction/merge_helper.h"
 #include "db/compaction/version_filter.h"
 #include "db/flush_cut.h"
-#include "db/format/value_source.h"
+#include "db/format/entry.h"
 #include "db/version/table_output.h"
 
 namespace firn {

@@ -14,9 +14,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/format/codecs.h"
 #include "db/format/keyspace.h"
-#include "db/format/merge_registry.h"
+#include "db/format/operand.h"
 #include "firn/options.h"
 #include "firn/result.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "db/format/entry.h"
 #include "db/format/expiry.h"
-#include "db/format/value_source.h"
 #include "sstable/table_scan.h"
 #include "wal/operations.h"
 

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "db/format/keyspace.h"
-#include "db/format/range_history.h"
 #include "db/format/range_tombstone.h"
 #include "db/view.h"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "db/format/entry.h"
-#include "db/format/range_history.h"
+#include "db/format/range_tombstone.h"
 #include "db/repair_output.h"
 #include "db/version/table_meta.h"
 #include "firn/result.h"

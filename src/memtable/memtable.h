@@ -12,7 +12,7 @@
 
 #include "base/strong_id.h"
 #include "db/format/entry.h"
-#include "db/format/range_history.h"
+#include "db/format/range_tombstone.h"
 #include "memtable/leaf_view.h"
 
 namespace firn {

@@ -10,7 +10,7 @@
 #include <span>
 
 #include "base/hash.h"
-#include "db/format/value_source.h"
+#include "db/format/entry.h"
 #include "firn/result.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_reader.h"

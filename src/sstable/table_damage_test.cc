@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "db/format/value_source.h"
+#include "db/format/entry.h"
 #include "sstable/table.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"

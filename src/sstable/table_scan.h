@@ -11,7 +11,6 @@
 #include <string_view>
 
 #include "db/format/entry.h"
-#include "db/format/value_source.h"
 #include "firn/result.h"
 #include "sstable/block.h"
 #include "sstable/block_cache.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/page.h"
-#include "db/format/value_source.h"
+#include "db/format/entry.h"
 #include "sstable/block_builder.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"

@@ -15,10 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "db/format/codecs.h"
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
-#include "db/format/value_source.h"
+#include "db/format/keyspace.h"
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"

@@ -25,7 +25,7 @@
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
 #include "db/format/expiry.h"
-#include "db/format/merge_registry.h"
+#include "db/format/operand.h"
 #include "db/version/table_output.h"
 #include "firn/result.h"
 #include "firn/statistics.h"

@@ -15,7 +15,6 @@
 #include "base/loser_tree.h"
 #include "db/compaction/picker.h"
 #include "db/format/entry.h"
-#include "db/format/value_source.h"
 #include "firn/result.h"
 #include "sstable/table_scan.h"
 

@@ -15,7 +15,6 @@
 
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
-#include "db/format/merge_registry.h"
 #include "db/format/operand.h"
 #include "firn/result.h"
 

@@ -17,7 +17,7 @@
 #include "db/compaction/retention.h"
 #include "db/format/entry.h"
 #include "db/format/operand.h"
-#include "db/format/range_set.h"
+#include "db/format/range_tombstone.h"
 
 namespace firn {
 

@@ -11,13 +11,19 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/hash.h"
 #include "base/strong_id.h"
 #include "firn/limits.h"
+#include "firn/result.h"
 
 namespace firn {
+
+// --- Entry.
 
 // Stored in the log, in tables and in memtables. Numbers are for ever; the reserved ones are
 // refused by name until a version gives them meaning.
@@ -98,6 +104,51 @@ concept VisibleCursor = requires(C cursor, const C& constant, std::string_view k
   { constant.valid() } -> std::convertible_to<bool>;
   { constant.key() } -> std::convertible_to<std::string_view>;
   { constant.state() } -> std::convertible_to<KeyState>;
+};
+
+// --- Value source.
+//
+// A large value on its way into a table, which takes it piece by piece: a flush or a merge needs no
+// memory for the whole of it.
+
+// Values from this size on are large. More than half of any block, so that each has a block of its
+// own.
+inline constexpr std::size_t kLargeValueBytes = std::size_t{1} << 20;
+
+// Not thread-safe.
+class ValueSource {
+ public:
+  virtual ~ValueSource() = default;
+  // Fills `out` with the next bytes of the value, which has as many. All of them were right when
+  // the last ones came without an error.
+  virtual Result<void> Read(std::span<char> out) = 0;
+};
+
+// A value in memory that outlives the source.
+class ViewedValue final : public ValueSource {
+ public:
+  explicit ViewedValue(std::string_view value) : rest_(value) {}
+
+  Result<void> Read(std::span<char> out) override {
+    rest_.copy(out.data(), out.size());
+    rest_.remove_prefix(out.size());
+    return {};
+  }
+
+ private:
+  std::string_view rest_;
+};
+
+// A copy of a value.
+class CopiedValue final : public ValueSource {
+ public:
+  explicit CopiedValue(std::string_view value) : copy_(value), view_(copy_) {}
+
+  Result<void> Read(std::span<char> out) override { return view_.Read(out); }
+
+ private:
+  const std::string copy_;
+  ViewedValue view_;
 };
 
 }  // namespace firn

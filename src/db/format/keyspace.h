@@ -12,12 +12,17 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 
 #include "base/coding.h"
+#include "base/mutex.h"
+#include "firn/options.h"
 
 namespace firn {
+
+// --- Keyspace.
 
 inline constexpr std::string_view kKeyspaceMark("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE4", 8);
 inline constexpr std::string_view kKeyspacesEnd("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE5", 8);
@@ -69,4 +74,31 @@ struct Keyspace {
 };
 
 }  // namespace internal
+// --- Codecs.
+//
+// Which codec the blocks of a keyspace have, where that is another than the database's.
+// Thread-safe; to ask costs one load where no keyspace has one.
+
+class KeyspaceCodecs {
+ public:
+  void Set(std::uint32_t number, Compression compression) {
+    MutexLock lock(mutex_);
+    codecs_[number] = compression;
+    has_any_.store(true, std::memory_order_release);
+  }
+  Compression CodecFor(std::string_view key, Compression otherwise) const {
+    if (!has_any_.load(std::memory_order_acquire) || !IsOfKeyspaces(key)) {
+      return otherwise;
+    }
+    MutexLock lock(mutex_);
+    const auto found = codecs_.find(NumberOf(key));
+    return found == codecs_.end() ? otherwise : found->second;
+  }
+
+ private:
+  std::atomic<bool> has_any_{false};
+  mutable Mutex mutex_;
+  std::map<std::uint32_t, Compression> codecs_ FIRN_GUARDED_BY(mutex_);
+};
+
 }  // namespace firn

@@ -8,9 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "db/format/range_history.h"
-#include "db/format/range_layer.h"
-#include "db/format/range_set.h"
+#include "db/format/range_tombstone.h"
 
 namespace firn {
 namespace {

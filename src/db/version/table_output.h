@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "db/format/codecs.h"
+#include "db/format/keyspace.h"
 #include "db/version/table_file.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/format/range_set.h"
+#include "db/format/range_tombstone.h"
 #include "db/version/table_meta.h"
 #include "firn/result.h"
 
