@@ -8,8 +8,8 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "env/posix_file_system.h"
+#include "wal/log_format.h"
 #include "wal/operations.h"
-#include "wal/segment_reader.h"
 
 namespace firn::cli {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "db/format/keyspace.h"
-#include "wal/batch_entry.h"
+#include "wal/operations.h"
 
 namespace firn {
 namespace {

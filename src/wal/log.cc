@@ -17,16 +17,17 @@
 #include <deque>
 #include <optional>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/mutex.h"
 #include "base/page.h"
 #include "wal/log_format.h"
-#include "wal/segment_pool.h"
-#include "wal/sync_group.h"
 
 namespace firn {
+
+// --- Log.
 
 using wal::kFirstRecord;
 using wal::kRecordHeaderBytes;
@@ -546,3 +547,191 @@ LogPlace Log::last_place() const { return state_->last_place(); }
 LogCounters Log::counters() const { return state_->counters(); }
 
 }  // namespace firn
+
+namespace firn::wal {
+
+// --- Segment pool.
+//
+// A number given to a segment made ready may be overtaken: an oversized record, or one that came
+// while the file was being made, takes the next. The file is then of no use under its number;
+// it has no header, so no chain holds it, and it goes with the others below some later `min_live`.
+
+namespace {
+
+constexpr std::uint64_t kBytesMin = 1 << 20;
+constexpr std::uint64_t kGrowth = 4;
+
+}  // namespace
+
+SegmentPool::SegmentPool(Setup setup)
+    : setup_(std::move(setup)), next_(setup_.next), existing_(setup_.existing) {
+  FIRN_CHECK(existing_.empty() || existing_.back() < next_, next_);
+}
+
+SegmentPool::~SegmentPool() {
+  MutexLock lock(mutex_);
+  if (ready_) {
+    ready_->file.reset();
+    // It holds nothing: should it stay, the next replay passes over it.
+    static_cast<void>(setup_.files.Delete(PathOf(ready_->number)).has_value());
+  }
+}
+
+std::string SegmentPool::PathOf(WalNumber number) const {
+  return JoinPath(setup_.directory, WalFileName(number));
+}
+
+Result<std::unique_ptr<LogFile>> SegmentPool::Create(WalNumber number, std::uint64_t bytes,
+                                                     std::uint64_t bytes_min) {
+  for (;; bytes = std::max(bytes / kGrowth / kPageBytes * kPageBytes, bytes_min)) {
+    auto file = setup_.files.CreateLog(PathOf(number), bytes, setup_.way);
+    if (file || file.error().code != ErrorCode::kNoSpace || bytes <= bytes_min) {
+      return file;
+    }
+  }
+}
+
+void SegmentPool::AddExisting(WalNumber number) {
+  existing_.insert(std::upper_bound(existing_.begin(), existing_.end(), number), number);
+}
+
+std::uint64_t SegmentPool::BytesOfNext() const {
+  return std::min(setup_.segment_bytes, std::max(kGrowth * bytes_taken_, setup_.first_bytes));
+}
+
+Result<SegmentPool::Taken> SegmentPool::Take(std::uint64_t bytes) {
+  Taken taken;
+  const std::uint64_t pages = (bytes + kPageBytes - 1) / kPageBytes;
+  const std::uint64_t capacity_min = pages * kPageBytes;
+  std::uint64_t capacity = capacity_min;
+  {
+    MutexLock lock(mutex_);
+    capacity = std::max(capacity, BytesOfNext());
+    if (ready_ && bytes <= ready_->file->capacity()) {
+      taken = *std::move(ready_);
+    } else {
+      taken.number = next_;
+      next_ = next_.Next();
+      if (ready_) {
+        AddExisting(ready_->number);
+      }
+    }
+    ready_.reset();
+    last_taken_ = taken.number;
+  }
+  if (taken.file == nullptr) {
+    const std::uint64_t small = std::min(capacity, std::max(capacity_min, kBytesMin));
+    FIRN_TRY_ASSIGN(taken.file, Create(taken.number, capacity, small));
+  }
+  MutexLock lock(mutex_);
+  bytes_taken_ = taken.file->capacity();
+  AddExisting(taken.number);
+  return taken;
+}
+
+void SegmentPool::GiveBack(WalNumber number) {
+  if (setup_.files.Delete(PathOf(number))) {
+    MutexLock lock(mutex_);
+    std::erase(existing_, number);
+  }
+}
+
+std::optional<SegmentPool::Wanted> SegmentPool::BeginMaking(std::uint64_t bytes_min) {
+  MutexLock lock(mutex_);
+  if (ready_ || making_ || BytesOfNext() < bytes_min) {
+    return std::nullopt;
+  }
+  making_ = true;
+  const WalNumber number = next_;
+  next_ = next_.Next();
+  return Wanted{number, BytesOfNext()};
+}
+
+void SegmentPool::EndMaking(WalNumber number, std::shared_ptr<LogFile> file) {
+  MutexLock lock(mutex_);
+  making_ = false;
+  if (file == nullptr) {
+    return;
+  }
+  if (number < last_taken_) {
+    AddExisting(number);
+  } else {
+    ready_ = Taken{number, std::move(file)};
+  }
+}
+
+void SegmentPool::MakeReady() {
+  if (const std::optional<Wanted> wanted = BeginMaking()) {
+    auto file = Create(wanted->number, wanted->bytes, std::min(wanted->bytes, kBytesMin));
+    EndMaking(wanted->number, file ? *std::move(file) : nullptr);
+  }
+}
+
+bool SegmentPool::Recycle(WalNumber victim) {
+  // Smaller ones are soon made when they are wanted.
+  const std::optional<Wanted> wanted = BeginMaking(setup_.segment_bytes);
+  if (!wanted) {
+    return false;
+  }
+  auto file =
+      setup_.files.RecycleLog(PathOf(victim), PathOf(wanted->number), wanted->bytes, setup_.way);
+  const bool recycled = file.has_value();
+  EndMaking(wanted->number, recycled ? *std::move(file) : nullptr);
+  return recycled;  // Else deleted like the others: a full disk is all the more reason.
+}
+
+void SegmentPool::Prepare() {
+  std::shared_ptr<LogFile> file;
+  {
+    MutexLock lock(mutex_);
+    if (ready_) {
+      file = ready_->file;
+    }
+  }
+  if (file != nullptr) {
+    file->Prepare(0);
+  }
+}
+
+void SegmentPool::ReleaseSpareSegments() {
+  std::optional<Taken> unused;
+  {
+    MutexLock lock(mutex_);
+    unused = std::exchange(ready_, std::nullopt);
+    bytes_taken_ = 0;
+  }
+  if (unused) {
+    unused->file.reset();
+    if (!setup_.files.Delete(PathOf(unused->number))) {
+      MutexLock lock(mutex_);
+      AddExisting(unused->number);  // Until some Release.
+    }
+  }
+}
+
+Result<void> SegmentPool::Release(WalNumber min_live) {
+  std::vector<WalNumber> victims;
+  {
+    MutexLock lock(mutex_);
+    FIRN_CHECK(min_live <= last_taken_, min_live, last_taken_);
+    const auto live = std::lower_bound(existing_.begin(), existing_.end(), min_live);
+    victims.assign(existing_.begin(), live);
+    existing_.erase(existing_.begin(), live);
+  }
+  Result<void> result;
+  std::reverse(victims.begin(), victims.end());  // The last was the largest.
+  for (const WalNumber victim : victims) {
+    if (Recycle(victim)) {
+      continue;
+    }
+    Result<void> deleted = setup_.files.Delete(PathOf(victim));
+    if (!deleted && deleted.error().code != ErrorCode::kNotFound) {
+      MutexLock lock(mutex_);
+      AddExisting(victim);
+      result = std::move(deleted);
+    }
+  }
+  return result;
+}
+
+}  // namespace firn::wal

@@ -5,6 +5,8 @@
 // torn tail, and reports damage to what had been synced.
 #pragma once
 
+#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,12 +16,15 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "base/strong_id.h"
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn {
+
+// --- Log.
 
 // Where an accepted log ends: what the next segment records of its predecessor.
 struct LogEnd {
@@ -172,3 +177,139 @@ std::string WalFileName(WalNumber number);
 std::optional<WalNumber> ParseWalFileName(std::string_view name);
 
 }  // namespace firn
+
+namespace firn::wal {
+
+// --- Sync group.
+//
+// Whom a sync of the log serves, and whom it waits for (group commit). Writers whose records one
+// sync made durable come back with their next ones a few microseconds apart. Began the next sync
+// with the first of them, the others would wait for it and then for their own. So it begins when as
+// many have asked as there were when the last one ended, or after some pauses. Where these are in
+// vain, since the writers have more to do in between, fewer and fewer syncs try them.
+//
+// The log's mutex is held by whoever calls anything but AwaitOthers.
+
+class SyncGroup {
+ public:
+  static constexpr int kPauses = 100;
+  static constexpr int kSyncsWithoutPauses = 63;  // At most, one after another.
+
+  // A writer asks for a sync. Whether the one under way covers its records already.
+  void Join(bool is_covered) {
+    asking_.fetch_add(1, std::memory_order_relaxed);
+    covered_ += is_covered ? 1 : 0;
+  }
+
+  // Before Begin, by the one who is to sync; others join meanwhile.
+  template <typename Pause>
+  void AwaitOthers(Pause&& pause) {
+    if (IsComplete()) {
+      return;
+    }
+    if (without_pauses_ > 0) {
+      --without_pauses_;
+      return;
+    }
+    for (int i = 0; i < kPauses && !IsComplete(); ++i) {
+      pause();
+    }
+    in_vain_ = IsComplete() ? 0 : std::min(2 * in_vain_ + 1, kSyncsWithoutPauses);
+    without_pauses_ = in_vain_;
+  }
+
+  // The sync covers the records of all who have joined.
+  void Begin() { covered_ = asking_.load(std::memory_order_relaxed); }
+
+  void End() {
+    expected_ = asking_.fetch_sub(covered_, std::memory_order_relaxed);
+    covered_ = 0;
+  }
+
+ private:
+  bool IsComplete() const { return asking_.load(std::memory_order_relaxed) >= expected_; }
+
+  std::atomic<int> asking_{0};  // Their records are not known to be synced.
+  int covered_ = 0;             // Of them, by the sync under way.
+
+  // Of the one who syncs.
+  int expected_ = 0;
+  int in_vain_ = 0;  // Grows with each wait that was.
+  int without_pauses_ = 0;
+};
+
+// --- Segment pool.
+//
+// The segment files of one log: gives out new ones, and takes back those that are not needed, the
+// last of them to be given out again. Recycling zeroes the space and syncs that, so it happens
+// where files are taken back, on a background thread, and a new segment is ready before it is
+// wanted. Each is four times as large as the one before, up to what was set: a log with little in
+// it takes little.
+//
+// Thread-safe; Take may run beside Release. No file work is done under the mutex.
+
+class SegmentPool {
+ public:
+  struct Setup {
+    FileSystem& files;
+    std::string directory;
+    std::uint64_t segment_bytes = 0;  // At most.
+    std::uint64_t first_bytes = 0;    // Of the first one, and after a rest.
+    WalAppend way = WalAppend::kAuto;
+    WalNumber next;                   // Numbers from here on are free.
+    std::vector<WalNumber> existing;  // Files of earlier runs, ascending.
+  };
+  struct Taken {
+    WalNumber number;
+    std::shared_ptr<LogFile> file;
+  };
+
+  explicit SegmentPool(Setup setup);
+  ~SegmentPool();  // Deletes the segment made ready, if any.
+
+  // A file of zeros with room for `bytes`, numbered above all that were taken before. Its name and
+  // size are not synced yet. kNoSpace, kIo.
+  Result<Taken> Take(std::uint64_t bytes) FIRN_EXCLUDES(mutex_);
+  // Deletes the segment just taken, which could not be used.
+  void GiveBack(WalNumber number) FIRN_EXCLUDES(mutex_);
+  // Makes a segment ready, if none is or is about to be: Take would have to create it. Where that
+  // fails, Take will say why.
+  void MakeReady() FIRN_EXCLUDES(mutex_);
+  // Makes the first part of the segment that is ready, if one is, storable without waiting.
+  void Prepare() FIRN_EXCLUDES(mutex_);
+  // Nobody writes: gives back the segment that is ready, if one is, and begins with small ones
+  // again.
+  void ReleaseSpareSegments() FIRN_EXCLUDES(mutex_);
+  // Recycles or deletes all files below `min_live`. What failed is tried again by the next call.
+  Result<void> Release(WalNumber min_live) FIRN_EXCLUDES(mutex_);
+
+ private:
+  std::string PathOf(WalNumber number) const;
+  // Of `bytes`, or where there is no space for as many, of less: `bytes_min` at least.
+  Result<std::unique_ptr<LogFile>> Create(WalNumber number, std::uint64_t bytes,
+                                          std::uint64_t bytes_min);
+  std::uint64_t BytesOfNext() const FIRN_REQUIRES(mutex_);
+  // Makes `victim` the segment that is ready; whether its file is gone.
+  bool Recycle(WalNumber victim) FIRN_EXCLUDES(mutex_);
+  // The segment that the caller is to make ready; nothing when that is not wanted, or is smaller
+  // than `bytes_min`.
+  struct Wanted {
+    WalNumber number;
+    std::uint64_t bytes = 0;
+  };
+  std::optional<Wanted> BeginMaking(std::uint64_t bytes_min = 0) FIRN_EXCLUDES(mutex_);
+  void EndMaking(WalNumber number, std::shared_ptr<LogFile> file) FIRN_EXCLUDES(mutex_);
+  void AddExisting(WalNumber number) FIRN_REQUIRES(mutex_);
+
+  const Setup setup_;
+  Mutex mutex_;
+  WalNumber next_ FIRN_GUARDED_BY(mutex_);
+  WalNumber last_taken_ FIRN_GUARDED_BY(mutex_);
+  std::uint64_t bytes_taken_ FIRN_GUARDED_BY(mutex_) =
+      0;  // Size of segment last_taken_; 0: sizes begin anew.
+  std::vector<WalNumber> existing_ FIRN_GUARDED_BY(mutex_);  // Ascending.
+  std::optional<Taken> ready_ FIRN_GUARDED_BY(mutex_);
+  bool making_ FIRN_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace firn::wal

@@ -15,7 +15,6 @@
 #include "base/check.h"
 #include "wal/log.h"
 #include "wal/log_format.h"
-#include "wal/segment_reader.h"
 
 namespace firn {
 namespace wal {

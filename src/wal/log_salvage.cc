@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "wal/log_format.h"
 #include "wal/operations.h"
-#include "wal/segment_reader.h"
 
 namespace firn {
 namespace wal {

@@ -17,8 +17,11 @@
 #include "db/format/range_tombstone.h"
 #include "firn/limits.h"
 #include "firn/result.h"
+#include "firn/write_batch.h"
 
 namespace firn {
+
+// --- Operations.
 
 struct BatchOperation {
   Kind kind = Kind::kPut;
@@ -70,5 +73,10 @@ inline char* StoreOperationHead(char* out, const BatchOperation& operation) {
   out = StoreVarint(out, operation.key.size());
   return operation.kind == Kind::kDelete ? out : StoreVarint(out, operation.value.size());
 }
+
+// --- Batch entry.
+
+// The operation as users see it, for nobody in particular.
+BatchEntry EntryOf(const BatchOperation& operation);
 
 }  // namespace firn

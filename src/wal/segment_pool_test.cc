@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The next segment, made ready while the current one fills.
-#include "wal/segment_pool.h"
+#include "wal/log.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
