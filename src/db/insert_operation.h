@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "db/view.h"
-#include "memtable/insertion.h"
+#include "memtable/memtable.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -16,7 +16,7 @@
 #include "db/live_memtables.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
-#include "memtable/chunk_pool.h"
+#include "memtable/arena.h"
 #include "memtable/memtable.h"
 #include "sstable/block_cache.h"
 

@@ -15,7 +15,7 @@
 #include "db/insert_operation.h"
 #include "db/options_check.h"
 #include "db/original_files.h"
-#include "memtable/insertion.h"
+#include "memtable/memtable.h"
 #include "wal/log_salvage.h"
 #include "wal/operations.h"
 

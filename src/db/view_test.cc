@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/epoch.h"
-#include "memtable/chunk_pool.h"
+#include "memtable/arena.h"
 
 namespace firn::view_test {
 namespace {

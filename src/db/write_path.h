@@ -24,7 +24,7 @@
 #include "db/snapshot_list.h"
 #include "db/tree.h"
 #include "firn/result.h"
-#include "memtable/insertion.h"
+#include "memtable/memtable.h"
 #include "wal/log.h"
 
 namespace firn {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "memtable/key_filter.h"
+#include "memtable/tree.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,9 @@
 // docs/invariants.md (I-M1…) has the rules that make this safe.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -13,9 +15,12 @@
 #include "base/strong_id.h"
 #include "db/format/entry.h"
 #include "db/format/range_tombstone.h"
-#include "memtable/leaf_view.h"
+#include "memtable/arena.h"
+#include "memtable/node.h"
 
 namespace firn {
+
+// --- Memtable.
 
 class ChunkPool;
 class MemtableTree;
@@ -36,7 +41,7 @@ class Memtable {
   // at once and must not use sequences that were not published to it.
   void Insert(SequenceNumber sequence, Kind kind, std::string_view key, std::string_view value);
 
-  // The same in two steps, with time between them for the memory to come (insertion.h). By the
+  // The same in two steps, with time between them for the memory to come (memtable.h). By the
   // inserting thread.
   InsertionPoint Expect(std::string_view key) const;
   void Insert(const Entry& entry, const InsertionPoint& expected);
@@ -151,6 +156,63 @@ class Memtable::Scan {
   ArenaRef version_ = kNoRef;  // The one shown, or kNoRef: the key record's own.
   unsigned slot_ = 0;
   LeafView leaf_;
+};
+
+// --- Insertion.
+//
+// Insertion in two steps: at random most of it is waiting for the leaf, which is in no near cache.
+// The first step finds the leaf and asks for its memory, the second one comes when other work has
+// been done meanwhile. InsertionQueue is for whoever has many entries and no other work.
+
+// Where a memtable will insert a key: what Expect found. A split after it makes the second step
+// search again.
+struct InsertionPoint {
+  std::uint64_t hash = 0;    // Hash64 of the key.
+  ArenaRef leaf = kNoRef;    // Covers the key. kNoRef: not known; not looked for above all keys.
+  ArenaRef parent = kNoRef;  // Of the leaf, if it has one, and which child it is.
+  unsigned child = 0;
+  std::uint64_t splits = 0;  // Of the tree until then.
+};
+
+// Inserts into a memtable, some entries late. For one thread.
+class InsertionQueue {
+ public:
+  // The memtable must outlive it, and nobody else insert while entries wait.
+  explicit InsertionQueue(Memtable& memtable) : memtable_(memtable) {}
+  Memtable& memtable() { return memtable_; }
+
+  // As Memtable::Insert, now or in a later call. Key and value must hold until Drain.
+  void Add(const Entry& entry) {
+    if (added_ - inserted_ == kDepth) {
+      InsertOldest();
+    }
+    waiting_[added_ % kDepth] = {entry, memtable_.Expect(entry.key)};
+    ++added_;
+  }
+  // When it returns, all that was added is inserted.
+  void Drain() {
+    while (inserted_ < added_) {
+      InsertOldest();
+    }
+  }
+
+ private:
+  static constexpr std::size_t kDepth = 8;  // 104 lines: more than a processor awaits at once.
+  struct Waiting {
+    Entry entry;
+    InsertionPoint point;
+  };
+
+  void InsertOldest() {
+    const Waiting& oldest = waiting_[inserted_ % kDepth];
+    memtable_.Insert(oldest.entry, oldest.point);
+    ++inserted_;
+  }
+
+  Memtable& memtable_;
+  std::array<Waiting, kDepth> waiting_;
+  std::size_t added_ = 0;
+  std::size_t inserted_ = 0;
 };
 
 }  // namespace firn

@@ -16,8 +16,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "memtable/chunk_pool.h"
-#include "memtable/insertion.h"
+#include "memtable/arena.h"
 #include "memtable/key_shapes_testing.h"
 #include "memtable/tree.h"
 

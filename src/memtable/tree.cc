@@ -5,12 +5,16 @@
 #include "memtable/tree.h"
 
 #include <algorithm>
+#include <bit>
+#include <utility>
 
 #include "base/check.h"
 #include "base/key_head.h"
-#include "memtable/race_point.h"
+#include "memtable/node.h"
 
 namespace firn {
+
+// --- Tree.
 
 std::optional<MemtableTree::Slot> MemtableTree::Search(const Node& node, std::uint32_t version,
                                                        std::string_view key) const {
@@ -245,6 +249,375 @@ MemtableTree::Slot MemtableTree::Locate(std::string_view key, LeafView& view) co
     }
     return slot->index < view.count ? *slot : Slot{view.count, nullptr};
   }
+}
+
+// --- Tombstone runs.
+//
+// Runs of tombstones. A leaf has a bit for each key whose newest version is one, and an inner node
+// for each child that holds such keys alone: 64 leaves are passed by one look, 4096 by another.
+//
+// Who puts and deletes one key after the other pays little for this. A leaf is marked when the
+// writer turns to another one, by way of the parent that it has just come through; the last leaf,
+// where new keys come, is not. And it takes several marks in a row to climb on from the parent.
+
+namespace {
+
+constexpr unsigned kMarksBeforeClimbing = 8;
+
+}  // namespace
+
+// A reader who meets the bit meets a sequence that is not below that of the tombstone; one who may
+// see a later put meets no bit, since that was taken away before the put was published (I-M15).
+void MemtableTree::NoteKind(const Path& path, const Entry& entry) {
+  Node& leaf = MutableNode(path.nodes[path.depth]);
+  const unsigned slot = path.slots[path.depth];
+  if (to_mark_.leaf != nullptr && to_mark_.leaf != &leaf) {
+    MarkLeaf();
+  }
+  const std::uint64_t bits = leaf.tombstones.load(std::memory_order_relaxed);
+  const std::uint64_t bit = std::uint64_t{1} << slot;
+  if (entry.kind != Kind::kDelete) {
+    if (leaf.is_marked) [[unlikely]] {
+      UnmarkLeaf(path, entry.key);
+    }
+    if ((bits & bit) != 0) {
+      leaf.tombstones.store(bits & ~bit, std::memory_order_release);
+    }
+    return;
+  }
+  leaf.tombstone_sequence.store(entry.sequence.value, std::memory_order_release);
+  RacePoint();
+  leaf.tombstones.store(bits | bit, std::memory_order_release);
+  if (!leaf.is_marked && HoldsTombstonesOnly(leaf) &&
+      leaf.next.load(std::memory_order_relaxed) != kNoRef) {
+    to_mark_ = {.leaf = &leaf,
+                .key = leaf.keys[slot].load(std::memory_order_relaxed),
+                .parent = path.depth > 0 ? path.nodes[path.depth - 1] : kNoRef,
+                .child = path.depth > 0 ? path.slots[path.depth - 1] : 0,
+                .splits = splits_};
+  }
+}
+
+bool MemtableTree::HoldsTombstonesOnly(const Node& node) {
+  return std::popcount(node.tombstones.load(std::memory_order_relaxed)) ==
+         node.count.load(std::memory_order_relaxed);
+}
+
+// What comes into the child later is no harm to a reader from the sequence on: it either does not
+// see it or meets no mark.
+void MemtableTree::Mark(Node& parent, unsigned slot, Node& child) {
+  constexpr auto kRelaxed = std::memory_order_relaxed;
+  parent.tombstone_sequence.store(
+      std::max(parent.tombstone_sequence.load(kRelaxed), child.tombstone_sequence.load(kRelaxed)),
+      std::memory_order_release);
+  RacePoint();
+  parent.tombstones.store(parent.tombstones.load(kRelaxed) | std::uint64_t{1} << slot,
+                          std::memory_order_release);
+  child.is_marked = true;
+  parent.marks_in_a_row = std::min<std::uint16_t>(parent.marks_in_a_row, kSlots) + 1;
+}
+
+void MemtableTree::Unmark(Node& parent, unsigned slot, Node& child) {
+  const std::uint64_t bits = parent.tombstones.load(std::memory_order_relaxed);
+  parent.tombstones.store(bits & ~(std::uint64_t{1} << slot), std::memory_order_release);
+  child.is_marked = false;
+  parent.marks_in_a_row = 0;
+}
+
+// The inner nodes on the way to a key and its leaf, without a look into that.
+MemtableTree::Path MemtableTree::AncestorsOf(std::string_view key) const {
+  Path path;
+  path.depth = 0;
+  path.nodes[0] = root_.load(std::memory_order_relaxed);
+  for (unsigned level = NodeAt(path.nodes[0])->level; level > 0; --level) {
+    const auto& inner = *static_cast<const InnerNode*>(NodeAt(path.nodes[path.depth]));
+    const unsigned slot = ChildSlot(inner, key);
+    path.slots[path.depth] = slot;
+    path.nodes[++path.depth] = inner.children[slot].load(std::memory_order_relaxed);
+  }
+  return path;
+}
+
+void MemtableTree::MarkLeaf() {
+  const DeadLeaf dead = std::exchange(to_mark_, {});
+  if (dead.leaf->is_marked || !HoldsTombstonesOnly(*dead.leaf)) {
+    return;
+  }
+  if (dead.parent != kNoRef && dead.splits == splits_) {
+    Node& parent = MutableNode(dead.parent);
+    Mark(parent, dead.child, *dead.leaf);
+    if (parent.marks_in_a_row < kMarksBeforeClimbing || !HoldsTombstonesOnly(parent)) {
+      return;
+    }
+  }
+  const Path path = AncestorsOf(Record(dead.key).key());
+  for (unsigned depth = path.depth; depth > 0; --depth) {
+    Node& child = MutableNode(path.nodes[depth]);
+    if (!HoldsTombstonesOnly(child)) {
+      return;
+    }
+    if (!child.is_marked) {
+      Mark(MutableNode(path.nodes[depth - 1]), path.slots[depth - 1], child);
+    }
+  }
+}
+
+// A node without a mark stands in one that does not hold marks alone, and so has none either.
+void MemtableTree::UnmarkLeaf(const Path& path, std::string_view key) {
+  if (path.depth > 0) {
+    Node& parent = MutableNode(path.nodes[path.depth - 1]);
+    Unmark(parent, path.slots[path.depth - 1], MutableNode(path.nodes[path.depth]));
+    if (!parent.is_marked) {
+      return;
+    }
+  }
+  const Path whole = AncestorsOf(key);
+  for (unsigned depth = whole.depth - (path.depth > 0 ? 1 : 0); depth > 0; --depth) {
+    Node& child = MutableNode(whole.nodes[depth]);
+    if (!child.is_marked) {
+      return;
+    }
+    Unmark(MutableNode(whole.nodes[depth - 1]), whole.slots[depth - 1], child);
+  }
+}
+
+// After the split of a child, whose mark, if it had one, holds for both halves.
+void MemtableTree::MarkHalves(Node& parent, unsigned slot, Node& left, Node& right) {
+  if (HoldsTombstonesOnly(left)) {
+    Mark(parent, slot, left);
+  }
+  const bool is_last_leaf =
+      right.level == 0 && right.next.load(std::memory_order_relaxed) == kNoRef;
+  if (!is_last_leaf && HoldsTombstonesOnly(right)) {
+    Mark(parent, slot + 1, right);
+  }
+}
+
+std::optional<MemtableTree::Marks> MemtableTree::TryMarks(std::string_view key, unsigned level,
+                                                          SequenceNumber as_of) const {
+  const auto visit = TryDescend(key, level);
+  if (!visit) {
+    return std::nullopt;
+  }
+  const Node& node = *visit->node;
+  if (node.level < level) {
+    return Marks{};  // There is no such level: nothing lies beside the node.
+  }
+  const auto slot = Search(node, visit->version, key);
+  if (!slot) {
+    return std::nullopt;
+  }
+  std::uint64_t tombstones = node.tombstones.load(std::memory_order_acquire);
+  RacePoint();
+  if (node.tombstone_sequence.load(std::memory_order_acquire) > as_of.value) {
+    tombstones = 0;
+  }
+  return Marks{.node = &node,
+               .version = visit->version,
+               .child = slot->exact != nullptr ? slot->index : slot->index - 1,
+               .count = node.count.load(std::memory_order_acquire),
+               .tombstones = tombstones};
+}
+
+// Climbs while the run goes on to the edge of the node. The nodes may be split meanwhile, but what
+// was hidden from the reader stays so.
+ArenaRef MemtableTree::EndOfTombstones(std::string_view key, SequenceNumber as_of) const {
+  for (unsigned level = 1;;) {
+    const auto marks = TryMarks(key, level, as_of);
+    if (!marks) {
+      continue;
+    }
+    if (marks->node == nullptr) {
+      return kNoRef;
+    }
+    unsigned next = marks->child + 1;
+    next += next == kSlots ? 0 : static_cast<unsigned>(std::countr_one(marks->tombstones >> next));
+    const bool ends_here = next < marks->count;
+    const ArenaRef end =
+        ends_here ? marks->node->keys[next].load(std::memory_order_acquire) : kNoRef;
+    if (!IsUnchanged(*marks->node, marks->version)) {
+      continue;
+    }
+    if (ends_here) {
+      return end;
+    }
+    ++level;
+  }
+}
+
+ArenaRef MemtableTree::BeginOfTombstones(std::string_view key, SequenceNumber as_of) const {
+  for (unsigned level = 1;;) {
+    const auto marks = TryMarks(key, level, as_of);
+    if (!marks) {
+      continue;
+    }
+    if (marks->node == nullptr) {
+      return kNoRef;
+    }
+    unsigned first = marks->child;
+    first -= first == 0
+                 ? 0
+                 : static_cast<unsigned>(std::countl_one(marks->tombstones << (kSlots - first)));
+    const ArenaRef begin =
+        first > 0 ? marks->node->keys[first].load(std::memory_order_acquire) : kNoRef;
+    if (!IsUnchanged(*marks->node, marks->version)) {
+      continue;
+    }
+    if (first > 0) {
+      return begin;
+    }
+    ++level;
+  }
+}
+
+// --- Tree check.
+//
+// The invariants of the tree as a walk over all of it: order, fences, prefixes, heads, links,
+// chains.
+
+struct MemtableTree::SubtreeCheck {
+  ArenaRef last_leaf = kNoRef;
+  std::size_t entries = 0;
+  std::size_t tombstones = 0;    // Those of the entries that delete.
+  std::size_t bytes = 0;         // As data_bytes() counts: the key with every version.
+  std::size_t stored_bytes = 0;  // The key once.
+};
+
+void MemtableTree::CheckInvariants() const {
+  SubtreeCheck check;
+  const ArenaRef root = root_.load(std::memory_order_acquire);
+  CheckNode(root, {kNoRef, kNoRef}, NodeAt(root)->level, check);
+  FIRN_CHECK(check.last_leaf == last_leaf_.load(std::memory_order_acquire));
+  FIRN_CHECK(NodeAt(check.last_leaf)->next.load(std::memory_order_acquire) == kNoRef);
+  FIRN_CHECK(check.entries == entry_count(), check.entries, entry_count());
+  FIRN_CHECK(check.tombstones == tombstone_count(), check.tombstones, tombstone_count());
+  FIRN_CHECK(check.bytes == data_bytes(), check.bytes, data_bytes());
+  FIRN_CHECK(check.stored_bytes <= memory_bytes(), check.stored_bytes, memory_bytes());
+}
+
+void MemtableTree::CheckNode(ArenaRef ref, Range range, unsigned level, SubtreeCheck& check) const {
+  const Node& node = *NodeAt(ref);
+  FIRN_CHECK(node.level == level, node.level, level);
+  FIRN_CHECK((node.version.load(std::memory_order_acquire) & 1) == 0);
+  FIRN_CHECK(node.low == range.low && node.high == range.high);
+  CheckSlots(node);
+  const unsigned count = node.count.load(std::memory_order_acquire);
+  if (level > 0) {
+    const auto& inner = static_cast<const InnerNode&>(node);
+    for (unsigned i = 0; i < count; ++i) {
+      const ArenaRef low = i == 0 ? node.low : node.keys[i].load(std::memory_order_acquire);
+      const ArenaRef high =
+          i + 1 == count ? node.high : node.keys[i + 1].load(std::memory_order_acquire);
+      const ArenaRef child = inner.children[i].load(std::memory_order_acquire);
+      CheckNode(child, {low, high}, level - 1, check);
+      const bool is_marked = (node.tombstones.load(std::memory_order_acquire) >> i & 1) != 0;
+      FIRN_CHECK(NodeAt(child)->is_marked == is_marked, i);
+      if (is_marked) {
+        FIRN_CHECK(HoldsTombstonesOnly(*NodeAt(child)), i);
+        CheckHidden(*NodeAt(child), {node.tombstone_sequence.load(std::memory_order_acquire)});
+      }
+    }
+    return;
+  }
+  FIRN_CHECK(node.prev.load(std::memory_order_acquire) == check.last_leaf);
+  FIRN_CHECK((check.last_leaf == kNoRef) == (ref == first_leaf_));
+  if (check.last_leaf != kNoRef) {
+    FIRN_CHECK(NodeAt(check.last_leaf)->next.load(std::memory_order_acquire) == ref);
+  }
+  check.last_leaf = ref;
+  CheckTombstones(node);
+  for (unsigned i = 0; i < count; ++i) {
+    CheckVersions(Record(node.keys[i].load(std::memory_order_acquire)), check);
+  }
+}
+
+// Slots in use are within bounds, the first of an inner node stands for its low fence, and those
+// not in use end every search.
+void MemtableTree::CheckSlots(const Node& node) const {
+  const unsigned count = node.count.load(std::memory_order_acquire);
+  const std::uint32_t prefix = node.prefix_bytes.load(std::memory_order_acquire);
+  const ArenaRef guard = node.guard.load(std::memory_order_acquire);
+  FIRN_CHECK(count <= kSlots && (count > 0 || node.low == kNoRef), count);
+  FIRN_CHECK(guard != kNoRef || prefix <= FencePrefix({node.low, node.high}), prefix);
+  if (node.level > 0) {
+    FIRN_CHECK(node.heads[0].load(std::memory_order_acquire) == 0);
+    FIRN_CHECK(node.keys[0].load(std::memory_order_acquire) == node.low);
+  }
+  CheckKeys(node);
+  for (unsigned i = count; i < kSlots; ++i) {
+    FIRN_CHECK(node.heads[i].load(std::memory_order_acquire) == kUnusedHead, i);
+  }
+}
+
+// Keys ascend strictly between the fences, share the prefix, and have the heads they should have.
+void MemtableTree::CheckKeys(const Node& node) const {
+  const unsigned count = node.count.load(std::memory_order_acquire);
+  const std::uint32_t prefix = node.prefix_bytes.load(std::memory_order_acquire);
+  const ArenaRef guard = node.guard.load(std::memory_order_acquire);
+  const unsigned first = node.level == 0 ? 0 : 1;
+  std::string_view previous = node.low == kNoRef ? std::string_view() : Record(node.low).key();
+  for (unsigned i = first; i < count; ++i) {
+    const std::string_view key = Record(node.keys[i].load(std::memory_order_acquire)).key();
+    const bool may_equal_low = node.level == 0 && i == 0;
+    FIRN_CHECK(previous < key || (may_equal_low && previous == key), i);
+    FIRN_CHECK(node.high == kNoRef || key < Record(node.high).key(), i);
+    FIRN_CHECK(key.size() >= prefix, key.size(), prefix);
+    FIRN_CHECK(guard == kNoRef || CommonPrefix(key, Record(guard).key()) >= prefix, prefix);
+    FIRN_CHECK(node.heads[i].load(std::memory_order_acquire) == KeyHead(key, prefix), i);
+    FIRN_CHECK(filter_.MayContain(Hash64(key)), i);
+    previous = key;
+  }
+}
+
+// A bit for each tombstone, and none beyond the count.
+void MemtableTree::CheckTombstones(const Node& leaf) const {
+  std::uint64_t bits = 0;
+  for (unsigned i = 0; i < leaf.count.load(std::memory_order_acquire); ++i) {
+    const KeyState newest = *VisibleVersion(
+        records_, Record(leaf.keys[i].load(std::memory_order_acquire)), {last_sequence_});
+    if (newest.kind == Kind::kDelete) {
+      bits |= std::uint64_t{1} << i;
+      FIRN_CHECK(newest.sequence.value <= leaf.tombstone_sequence.load(std::memory_order_acquire));
+    }
+  }
+  FIRN_CHECK(bits == leaf.tombstones.load(std::memory_order_acquire), bits);
+}
+
+// A reader at `as_of` finds no key in the subtree.
+void MemtableTree::CheckHidden(const Node& node, SequenceNumber as_of) const {
+  for (unsigned i = 0; i < node.count.load(std::memory_order_acquire); ++i) {
+    if (node.level > 0) {
+      CheckHidden(*NodeAt(static_cast<const InnerNode&>(node).children[i].load()), as_of);
+      continue;
+    }
+    const Found found = VisibleVersion(records_, Record(node.keys[i].load()), as_of);
+    FIRN_CHECK(!found || found->kind == Kind::kDelete, i);
+  }
+}
+
+// Sequences fall from the newest version to the oldest; jumps lead to older ones.
+void MemtableTree::CheckVersions(const KeyRecord& record, SubtreeCheck& check) const {
+  std::uint64_t newer_tag = ~std::uint64_t{0};
+  ArenaRef ref = record.newest.load(std::memory_order_acquire);
+  std::uint32_t depth = ref == kNoRef ? 0 : records_.At<const VersionRecord>(ref)->depth;
+  check.entries += depth + std::size_t{1};
+  check.tombstones += TagKind(record.tag) == Kind::kDelete ? 1 : 0;
+  check.stored_bytes += record.key().size() + record.first().value.size();
+  check.bytes += (depth + std::size_t{1}) * record.key().size() + record.first().value.size();
+  for (; ref != kNoRef; --depth) {
+    const auto& version = *records_.At<const VersionRecord>(ref);
+    FIRN_CHECK(version.tag < newer_tag && version.tag <= MakeTag(last_sequence_, Kind{0xFF}));
+    FIRN_CHECK(version.depth == depth && depth > 0, version.depth, depth);
+    if (version.jump != kNoRef) {
+      FIRN_CHECK(records_.At<const VersionRecord>(version.jump)->depth < depth, depth);
+    }
+    check.tombstones += TagKind(version.tag) == Kind::kDelete ? 1 : 0;
+    check.bytes += version.value_bytes;
+    check.stored_bytes += version.value_bytes;
+    newer_tag = version.tag;
+    ref = version.older;
+  }
+  FIRN_CHECK(depth == 0 && record.tag < newer_tag, depth);
 }
 
 }  // namespace firn

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Depth 0 is the key record's own version, which counts as its own jump. A new version jumps over
-// its predecessor's jump when the two jumps before it span equally many versions, else to its
-// predecessor: the lengths of jumps then follow the skew-binary numbers.
-#include "memtable/record.h"
+#include "memtable/node.h"
 
 #include <cstring>
 #include <new>
