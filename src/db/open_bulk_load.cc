@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
-#include "sstable/table_scan.h"
+#include "sstable/table_cursor.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "sstable/block_format.h"
-#include "sstable/codec.h"
+#include "sstable/block.h"
+#include "sstable/table_format.h"
 
 namespace firn {
 

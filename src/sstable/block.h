@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads a block in place (block_format.h). Parse checks everything that later accesses rely on,
+// Reads a block in place (block.h). Parse checks everything that later accesses rely on,
 // once, so that they need no bounds checks: no bytes with a right checksum, hostile ones included,
 // make them leave the block, and the entries are in order. Every entry is addressable in O(1).
 //
@@ -8,9 +8,11 @@
 #pragma once
 
 #include <bit>
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,9 +22,60 @@
 #include "base/strong_id.h"
 #include "db/format/entry.h"
 #include "firn/result.h"
-#include "sstable/block_format.h"
+
+namespace firn::block_format {
+
+// --- Block format.
+//
+// The bytes of one block before compression (docs/format/table.md, "Block"): a header, then one
+// column after the other. Shared by the builder and the reader, by data blocks and by the index.
+//
+//   header | heads | head lengths | stamps | tail ends | value ends | prefix | tails | values |
+//   zeros
+//
+// A key is the prefix, the bytes of its head, and its tail. Heads are stored as little-endian
+// integers whose order is that of the key bytes: a search compares them as the machine loads them
+// and turns one around only to give the key back.
+
+inline constexpr std::size_t kHeadWidthAt = 0;      // u8: 0, 2, 4 or 8 bytes of key in a head.
+inline constexpr std::size_t kStampWidthAt = 1;     // u8: 0, 1, 2, 4 or 8.
+inline constexpr std::size_t kTailEndWidthAt = 2;   // u8: 0, 2 or 4; 0: all tails are equally long.
+inline constexpr std::size_t kValueEndWidthAt = 3;  // u8: the same for values.
+inline constexpr std::size_t kCountAt = 4;          // u32
+inline constexpr std::size_t kPrefixBytesAt = 8;    // u32
+inline constexpr std::size_t kTailStrideAt = 12;    // u32: bytes of each tail when it has width 0.
+inline constexpr std::size_t kValueStrideAt = 16;   // u32: the same for values.
+inline constexpr std::size_t kFlagsAt = 20;         // u8
+inline constexpr std::size_t kUniformKindAt = 21;   // u8: kind of all entries if kind bits are 0.
+inline constexpr std::size_t kKindBitsAt = 22;      // u8: 0 or 3 low bits of a stamp.
+inline constexpr std::size_t kReservedAt = 23;      // u8: 0
+inline constexpr std::size_t kSmallestSequenceAt = 24;  // u64: what stamps are relative to.
+inline constexpr std::size_t kLargestSequenceAt = 32;   // u64
+inline constexpr std::size_t kHeaderBytes = 40;
+
+// Some key of the block has another version, here or in the next block or the one before.
+inline constexpr std::uint8_t kMultiVersion = 1;
+inline constexpr std::uint8_t kHasTombstone = 2;
+// Some keys end within their heads: a column tells how many bytes of each head are key.
+inline constexpr std::uint8_t kShortHeads = 4;
+inline constexpr std::uint8_t kKnownFlags = 7;
+
+inline constexpr std::uint8_t kStampKindBits = 3;
+
+// Zeros behind the values: a block in a file may be filled up to the end of its page.
+inline constexpr std::size_t kPaddingBytesMax = 4095;
+
+// Readers load eight bytes at any place of a block: the memory it lies in is longer by this.
+inline constexpr std::size_t kSlackBytes = 8;
+
+// The largest block: a value of the largest size with its key, or many small entries.
+inline constexpr std::size_t kBlockBytesMax = (std::size_t{64} << 20) + (std::size_t{1} << 20);
+
+}  // namespace firn::block_format
 
 namespace firn {
+
+// --- Block.
 
 class Block {
  public:
@@ -179,6 +232,96 @@ class Block {
   std::uint32_t value_stride_ = 0;
   std::uint64_t smallest_sequence_ = 0;
   std::uint64_t largest_sequence_ = 0;
+};
+
+// --- Block builder.
+//
+// Builds one block after the other (block.h) out of entries in order. Keeps its buffers from
+// block to block, so that a table is written without an allocation for each. Not thread-safe.
+
+class BlockBuilder {
+ public:
+  // Adds the next entry, which the caller knows to be in order, unless Finish would append more
+  // than `room` bytes then; the first entry always. Returns whether it did. Copies the bytes.
+  bool TryAdd(const Entry& entry, std::size_t room);
+  void Add(const Entry& entry) { TryAdd(entry, SIZE_MAX); }
+  // Adds the only entry of a block, whose value Finish leaves out: it belongs behind what Finish
+  // appends. Of entry.value only the size is looked at.
+  void AddWithoutValue(const Entry& entry);
+
+  // Some key of the block has a version outside of it.
+  void MarkMultiVersion() { multi_version_ = true; }
+
+  bool empty() const { return sequences_.empty(); }
+  std::size_t count() const { return sequences_.size(); }
+  // About what Finish will append.
+  std::size_t estimated_bytes() const;
+
+  // Appends the block to `out` and starts the next one. An empty block is legal.
+  void Finish(std::string& out);
+
+ private:
+  // What the size of a block depends on.
+  struct Shape {
+    std::size_t count = 0;
+    std::size_t key_bytes = 0;  // Of all, as are the values'.
+    std::size_t value_bytes = 0;
+    std::size_t common_bytes = 0;  // Prefix of all keys so far.
+    std::size_t key_bytes_min = SIZE_MAX;
+    std::size_t key_bytes_max = 0;
+    std::size_t first_value_bytes = 0;
+    std::uint64_t smallest_sequence = UINT64_MAX;
+    std::uint64_t largest_sequence = 0;
+    std::size_t tombstones = 0;
+    Kind first_kind = Kind::kPut;
+    bool kinds_uniform = true;
+    bool values_uniform = true;
+
+    void Take(const Entry& entry, std::string_view first_key);
+  };
+
+  struct Layout {
+    std::size_t count = 0;
+    std::size_t prefix_bytes = 0;
+    unsigned head_width = 0;
+    bool short_heads = false;
+    std::size_t tail_bytes = 0;  // Of all; with short heads Plan gives a bound.
+    unsigned tail_end_width = 0;
+    std::size_t tail_stride = 0;
+    unsigned value_end_width = 0;
+    std::size_t value_stride = 0;
+    std::size_t value_bytes = 0;  // Of all.
+    bool kinds_uniform = true;
+    unsigned stamp_width = 0;
+
+    std::size_t TailBytes(std::size_t key_bytes) const {
+      const std::size_t above = prefix_bytes + head_width;
+      return key_bytes > above ? key_bytes - above : 0;
+    }
+    std::size_t bytes() const;
+  };
+
+  void AddColumns(const Entry& entry);
+  static Layout Plan(const Shape& shape);
+  void CountTails(Layout& layout) const;
+  std::string_view KeyAt(std::size_t i) const {
+    return std::string_view(keys_).substr(key_ends_[i], key_ends_[i + 1] - key_ends_[i]);
+  }
+  char* StoreHeader(const Layout& layout, char* out) const;
+  char* StoreKeyColumns(const Layout& layout, char* out) const;
+  char* StoreStamps(const Layout& layout, char* out) const;
+  char* StoreTailEnds(const Layout& layout, char* out) const;
+  char* StoreTails(const Layout& layout, char* out) const;
+  void Clear();
+
+  std::string keys_;
+  std::string values_;
+  std::vector<std::size_t> key_ends_{0};
+  std::vector<std::uint32_t> value_ends_{0};
+  std::vector<std::uint64_t> sequences_;
+  std::vector<Kind> kinds_;
+  Shape shape_;
+  bool multi_version_ = false;
 };
 
 }  // namespace firn

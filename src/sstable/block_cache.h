@@ -21,13 +21,34 @@
 #include <span>
 #include <vector>
 
+#include "base/counters.h"
 #include "base/epoch.h"
 #include "base/mutex.h"
 #include "base/read_context.h"
 #include "sstable/block.h"
-#include "sstable/table_counters.h"
 
 namespace firn {
+
+// --- Table counters.
+//
+// What reading tables costs, counted where the work happens. One set for each database, held by its
+// block cache.
+
+enum class TableCounter {
+  kFilterPassed,          // The filter let the key through.
+  kFilterUseful,          // It ruled the table out.
+  kFilterFalsePositives,  // It did not, and the key was not there, or not for the reader.
+  kBlocksSearched,        // By point reads.
+  kCacheHits,
+  kCacheMisses,
+  kFileReads,
+  kFileBytesRead,
+  kCount,
+};
+
+using TableCounters = StripedCounters<TableCounter>;
+
+// --- Block cache.
 
 // What the cache holds and evicts: a block of a table, or a piece of a filter or of an index.
 class CacheEntry : public RefCounted {

@@ -8,7 +8,6 @@
 #include <memory>
 #include <string>
 
-#include "sstable/block_builder.h"
 #include "sstable/table_testing.h"
 
 namespace firn::block_test {

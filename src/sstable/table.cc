@@ -4,12 +4,17 @@
 #include "sstable/table.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "base/hash.h"
+#include "sstable/table_cursor.h"
 
 namespace firn {
+
+// --- Table.
 
 Table::Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter)
     : source_(std::move(source)),
@@ -127,6 +132,255 @@ Result<BlockReference> Table::PinBlock(std::uint32_t number, bool fill_cache,
   FIRN_TRY_ASSIGN(auto loaded, reader_.Load(index_.extent(number)));
   return fill_cache ? cache_->Insert(slots_[number], std::move(loaded), BlockCache::kWarm)
                     : std::move(loaded);
+}
+
+// --- Table sections.
+//
+// One read of the file's tail brings footer and properties, a second one filter and index unless
+// that tail already held them.
+
+using table_format::Description;
+using table_format::Extent;
+using table_format::Footer;
+using table_format::kFooterBytes;
+using table_format::kTrailerBytes;
+
+namespace {
+
+constexpr std::uint64_t kTailBytes = 8 << 10;
+
+Error Corrupt(std::string what) { return {ErrorCode::kCorruption, std::move(what)}; }
+
+// The file from some offset to its end, and what is parsed out of it.
+class Tail {
+ public:
+  Tail(std::string name, const ReadableFile& file, std::uint64_t file_bytes)
+      : name_(std::move(name)), file_(file), file_bytes_(file_bytes), begin_(file_bytes) {}
+
+  // Makes sure that everything from `offset` on is here.
+  Result<void> ReachDownTo(std::uint64_t offset);
+  Result<Footer> TakeFooter();
+  Result<Description> TakeDescription(const Footer& footer);
+  Result<BloomFilter> TakeFilter(const Footer& footer, const Description& description);
+  Result<TableIndex> TakeIndex(const Footer& footer, const Description& description);
+  // All from `offset` on, which is here. The last call.
+  std::string TakeFrom(std::uint64_t offset) {
+    bytes_.erase(0, static_cast<std::size_t>(offset - begin_));
+    return std::move(bytes_);
+  }
+
+ private:
+  Error At(std::uint64_t offset, const Error& error) const {
+    return {error.code, "table " + name_ + " @" + std::to_string(offset) + ": " + error.context};
+  }
+  // The checked content of a section; sections are never compressed.
+  Result<std::string_view> Content(const Extent& extent, std::uint64_t table_id) const;
+
+  const std::string name_;
+  const ReadableFile& file_;
+  const std::uint64_t file_bytes_;
+  std::uint64_t begin_;
+  std::string bytes_;
+};
+
+Result<void> Tail::ReachDownTo(std::uint64_t offset) {
+  if (offset >= begin_) {
+    return {};
+  }
+  const auto missing = static_cast<std::size_t>(begin_ - offset);
+  std::string bytes(missing + bytes_.size(), '\0');
+  FIRN_TRY_ASSIGN(const std::size_t got, file_.Read(offset, std::span(bytes).first(missing)));
+  if (got != missing) {
+    return At(offset, Corrupt("file ends after " + std::to_string(got) + " bytes want " +
+                              std::to_string(missing)));
+  }
+  bytes_.copy(bytes.data() + missing, bytes_.size());
+  bytes_ = std::move(bytes);
+  begin_ = offset;
+  return {};
+}
+
+Result<Footer> Tail::TakeFooter() {
+  if (file_bytes_ < kFooterBytes) {
+    return At(0, Corrupt("file of " + std::to_string(file_bytes_) + " bytes, a footer alone has " +
+                         std::to_string(kFooterBytes)));
+  }
+  const std::uint64_t offset = file_bytes_ - kFooterBytes;
+  auto footer = table_format::ParseFooter(std::string_view(bytes_).substr(offset - begin_), offset);
+  if (!footer) {
+    return At(offset, footer.error());
+  }
+  return footer;
+}
+
+Result<std::string_view> Tail::Content(const Extent& extent, std::uint64_t table_id) const {
+  const std::string_view stored =
+      std::string_view(bytes_).substr(extent.offset - begin_, extent.stored_bytes);
+  auto codec = table_format::CheckTrailer(stored, table_id, extent.offset);
+  if (!codec) {
+    return At(extent.offset, codec.error());
+  }
+  if (*codec != Codec::kNone) {
+    return At(extent.offset, Corrupt("section with codec " +
+                                     std::to_string(static_cast<int>(*codec)) + " want 0"));
+  }
+  return stored.substr(0, stored.size() - kTrailerBytes);
+}
+
+Result<Description> Tail::TakeDescription(const Footer& footer) {
+  FIRN_TRY_ASSIGN(auto content, Content(footer.properties, footer.table_id));
+  auto description = table_format::ParseDescription(content);
+  if (!description) {
+    return At(footer.properties.offset, description.error());
+  }
+  // Filter and index fill the file between the blocks and the properties.
+  const Extent& filter = description->filter;
+  const Extent& index = description->index;
+  if (filter.offset > index.offset || index.offset > footer.properties.offset ||
+      filter.stored_bytes != index.offset - filter.offset ||
+      index.stored_bytes != footer.properties.offset - index.offset) {
+    return At(footer.properties.offset,
+              Corrupt("filter @" + std::to_string(filter.offset) + " and index @" +
+                      std::to_string(index.offset) + " do not fill the file"));
+  }
+  description->properties.file_bytes = file_bytes_;
+  return description;
+}
+
+Result<BloomFilter> Tail::TakeFilter(const Footer& footer, const Description& description) {
+  const Extent& extent = description.filter;
+  FIRN_TRY_ASSIGN(auto content, Content(extent, footer.table_id));
+  const unsigned probes = description.filter_probes;
+  if (content.empty()) {
+    return BloomFilter();
+  }
+  if (content.size() % kBloomLineBytes != 0 || probes == 0 || probes > kBloomProbesMax) {
+    return At(extent.offset, Corrupt("filter of " + std::to_string(content.size()) +
+                                     " bytes with " + std::to_string(probes) + " probes"));
+  }
+  std::vector<BloomLine> lines(content.size() / kBloomLineBytes);
+  content.copy(reinterpret_cast<char*>(lines.data()), content.size());
+  return BloomFilter(std::move(lines), probes);
+}
+
+Result<TableIndex> Tail::TakeIndex(const Footer& footer, const Description& description) {
+  const Extent& extent = description.index;
+  FIRN_TRY_ASSIGN(auto content, Content(extent, footer.table_id));
+  auto index = TableIndex::Parse(content, description.filter.offset);
+  if (!index) {
+    return At(extent.offset, index.error());
+  }
+  const TableProperties& properties = description.properties;
+  if (index->block_count() != properties.block_count ||
+      (properties.block_count == 0) != (properties.entry_count == 0)) {
+    return At(extent.offset, Corrupt("index of " + std::to_string(index->block_count()) +
+                                     " blocks want " + std::to_string(properties.block_count)));
+  }
+  return index;
+}
+
+}  // namespace
+
+Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
+                                        std::shared_ptr<BlockCache> cache) {
+  const std::string name = path.substr(path.rfind('/') + 1);
+  FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
+  Tail tail(name, *file, file_bytes);
+  FIRN_TRY(tail.ReachDownTo(file_bytes - std::min(file_bytes, kTailBytes)));
+  FIRN_TRY_ASSIGN(const Footer footer, tail.TakeFooter());
+  FIRN_TRY(tail.ReachDownTo(footer.properties.offset));
+  FIRN_TRY_ASSIGN(Description description, tail.TakeDescription(footer));
+  FIRN_TRY(tail.ReachDownTo(description.filter.offset));
+  TableSections sections;
+  FIRN_TRY_ASSIGN(sections.filter, tail.TakeFilter(footer, description));
+  description.properties.filter_bits = sections.filter.bits();
+  FIRN_TRY_ASSIGN(sections.index, tail.TakeIndex(footer, description));
+  sections.tail = tail.TakeFrom(description.filter.offset);
+  sections.source = std::make_shared<const TableSource>(name, std::move(file), footer.table_id,
+                                                        std::move(description), std::move(cache));
+  return sections;
+}
+
+// --- Table verify.
+//
+// Table::Verify: what checksums cannot know, that the parts of an intact file agree with each
+// other.
+
+namespace {
+
+// Adds up properties entry by entry and notes what contradicts the order or the block's flags.
+class Audit {
+ public:
+  // Returns what is wrong with the entry, or nothing.
+  std::string_view Check(const Entry& entry, const Block& block);
+  const TableProperties& seen() const { return seen_; }
+  void Finish() { seen_.largest_key = last_key_; }
+
+ private:
+  TableProperties seen_;
+  std::string last_key_;
+  SequenceNumber last_sequence_;
+};
+
+std::string_view Audit::Check(const Entry& entry, const Block& block) {
+  if (seen_.entry_count == 0) {
+    seen_.smallest_key = entry.key;
+    seen_.smallest_sequence = entry.sequence;
+  } else {
+    const int order = std::string_view(last_key_).compare(entry.key);
+    if (order > 0 || (order == 0 && last_sequence_ <= entry.sequence)) {
+      return "entries out of order";
+    }
+    if (order == 0 && !block.multi_version()) {
+      return "several versions of a key in a block that claims one";
+    }
+  }
+  if (entry.kind == Kind::kDelete && (!block.has_tombstone() || !entry.value.empty())) {
+    return "a tombstone that has a value or is not announced";
+  }
+  ++seen_.entry_count;
+  seen_.tombstone_count += entry.kind == Kind::kDelete ? 1 : 0;
+  seen_.key_bytes += entry.key.size();
+  seen_.value_bytes += entry.value.size();
+  seen_.smallest_sequence = std::min(seen_.smallest_sequence, entry.sequence);
+  seen_.largest_sequence = std::max(seen_.largest_sequence, entry.sequence);
+  last_key_.assign(entry.key);
+  last_sequence_ = entry.sequence;
+  return {};
+}
+
+}  // namespace
+
+Result<std::uint64_t> Table::Verify() const {
+  Audit audit;
+  Scan scan(*this, Scan::Cached::kIgnore);
+  for (; scan.valid(); scan.Next()) {
+    const Entry& entry = scan.entry();
+    std::string_view wrong = audit.Check(entry, scan.block());
+    if (wrong.empty() && index_.Find(entry.key, entry.sequence) != scan.block_number()) {
+      wrong = "an entry that the index leads elsewhere for";
+    }
+    if (wrong.empty() && !filter_.MayContain(Hash64(entry.key))) {
+      wrong = "a key that the filter denies";
+    }
+    if (!wrong.empty()) {
+      return reader_.At(index_.extent(scan.block_number()).offset,
+                        {ErrorCode::kCorruption, "block with " + std::string(wrong)});
+    }
+  }
+  FIRN_TRY(scan.status());
+  audit.Finish();
+  TableProperties expected = properties();
+  expected.block_count = expected.filter_bits = expected.file_bytes = 0;
+  if (audit.seen() != expected) {
+    return reader_.At(
+        properties().file_bytes,
+        {ErrorCode::kCorruption, "properties of " + std::to_string(expected.entry_count) +
+                                     " entries do not match the " +
+                                     std::to_string(audit.seen().entry_count) + " that are there"});
+  }
+  return scan.bytes_read();
 }
 
 }  // namespace firn

@@ -19,11 +19,14 @@
 #include "base/key_head.h"
 #include "db/format/entry.h"
 #include "firn/result.h"
+#include "sstable/block.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_reader.h"
 #include "sstable/table.h"
 
 namespace firn {
+
+// --- Table cursor.
 
 // A VisibleCursor. Moving may read from disk. Not under an EpochGuard, not thread-safe.
 class Table::Cursor {
@@ -164,6 +167,97 @@ class Table::Cursor {
   BlockWindow window_;
   std::uint32_t misses_in_a_row_ = 0;
   std::uint64_t readahead_bytes_ = 0;
+};
+
+// --- Table scan.
+//
+// Reads every version of a table in entry order, for compactions. Takes cached blocks where it
+// meets them but leaves the cache as it was: what it reads from the file, in large pieces, is
+// neither kept nor counted as use. Not under an EpochGuard, not thread-safe.
+
+class Table::Scan {
+ public:
+  // Whether blocks in the cache spare a read. Table::Verify wants the file.
+  enum class Cached { kUse, kIgnore };
+  // Whether large values are in memory when the scan comes to them.
+  enum class LargeValues { kLoaded, kLeftOut };
+
+  static constexpr std::uint64_t kReadBytes = std::uint64_t{512} << 10;
+
+  // Starts at the first entry. Reads about `read_bytes` at once, a block at least, and holds as
+  // much.
+  explicit Scan(std::shared_ptr<const Table> table, Cached cached = Cached::kUse,
+                std::uint64_t read_bytes = kReadBytes,
+                LargeValues large_values = LargeValues::kLoaded);
+  Scan(const Scan&) = delete;
+  Scan& operator=(const Scan&) = delete;
+
+  // To the newest version of the first key >= `key`.
+  void Seek(std::string_view key);
+  // Requires valid().
+  void Next() {
+    if (++position_ < block_.count()) [[likely]] {
+      Take();
+    } else {
+      EnterBlock(number_ + 1);
+    }
+  }
+
+  bool valid() const { return valid_; }
+  // Holds until the next move.
+  const Entry& entry() const { return entry_; }
+  // Whether the bytes of its value are anything. Then OpenValue gives what reads them, also after
+  // the next move.
+  bool value_is_left_out() const { return value_is_left_out_; }
+  std::unique_ptr<ValueSource> OpenValue() const;
+  // Ok at the end of the table, or why the last move ended nowhere: kCorruption, kIo.
+  const Result<void>& status() const { return status_; }
+
+  // The block that the entry is in, and whether it is the first one there.
+  const Block& block() const { return block_; }
+  std::uint32_t block_number() const { return number_; }
+  bool at_block_start() const { return position_ == 0; }
+  // From the file so far.
+  std::uint64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  Scan(const Table& table, Cached cached);
+  friend class Table;
+
+  void Take() {
+    const std::string_view prefix = block_.prefix();
+    const std::size_t bytes = block_.KeyBytes(position_);
+    if (key_.size() < bytes + kHeadBytes) [[unlikely]] {
+      key_.resize(bytes + kHeadBytes);
+    }
+    block_.StoreSuffix(position_, key_.data() + prefix.size());
+    entry_ = {.key = {key_.data(), bytes},
+              .sequence = block_.sequence(position_),
+              .kind = block_.kind(position_),
+              .value = block_.value(position_)};
+  }
+  void EnterBlock(std::uint32_t number);
+  Result<void> Load(std::uint32_t number);
+  Result<void> LoadWithoutValue(const table_format::BlockExtent& extent);
+  Result<std::string_view> Stored(std::uint32_t number);
+
+  std::shared_ptr<const Table> owner_;  // Null when a member of the table itself scans.
+  const Table* table_;
+  Cached cached_;
+  std::uint64_t read_bytes_;
+  LargeValues large_values_ = LargeValues::kLoaded;
+  bool valid_ = false;
+  bool value_is_left_out_ = false;
+  std::uint32_t number_ = 0;
+  std::uint32_t position_ = 0;
+  Block block_;            // In holder_, window_ or scratch_.
+  BlockReference holder_;  // Of a cached block, or one without its value.
+  BlockWindow window_;
+  std::string scratch_;
+  std::string key_;
+  Entry entry_;
+  Result<void> status_;
+  std::uint64_t bytes_read_ = 0;
 };
 
 }  // namespace firn

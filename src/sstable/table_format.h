@@ -9,16 +9,81 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/hash.h"
+#include "base/strong_id.h"
+#include "firn/options.h"
 #include "firn/result.h"
-#include "sstable/codec.h"
-#include "sstable/table_properties.h"
+
+namespace firn {
+
+// --- Codec.
+//
+// The codecs of blocks. A Compressor keeps one working memory for all the blocks of a table; not
+// thread-safe. Decompress is.
+
+// Stored in block trailers: numbers are for ever.
+enum class Codec : std::uint8_t {
+  kNone = 0,
+  kLz4 = 1,
+  kZstd = 2,
+  // What is left of a block that was damaged when its table was rewritten: why, a zero, and perhaps
+  // its bytes. Nobody can unpack it.
+  kLost = 3,
+};
+
+class Compressor {
+ public:
+  explicit Compressor(Compression compression);
+  ~Compressor();
+  Compressor(const Compressor&) = delete;
+  Compressor& operator=(const Compressor&) = delete;
+
+  Codec codec() const { return codec_; }
+  // Compresses into `out` and returns the bytes used; 0 when they do not fit. Requires a codec
+  // other than kNone.
+  std::size_t Compress(std::string_view raw, std::span<char> out);
+
+ private:
+  struct Contexts;
+
+  Codec codec_;
+  std::unique_ptr<Contexts> contexts_;
+};
+
+// Fills exactly `raw`. kCorruption when the bytes are anything else than a block of that size.
+Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw);
+
+// --- Table properties.
+//
+// What a table says of itself; also all that planning needs, so a copy stands in the manifest.
+
+struct TableProperties {
+  std::uint64_t entry_count = 0;
+  std::uint64_t tombstone_count = 0;
+  std::uint64_t key_bytes = 0;
+  std::uint64_t value_bytes = 0;
+  std::uint64_t block_count = 0;
+  std::uint64_t filter_bits = 0;
+  std::uint64_t file_bytes = 0;
+  SequenceNumber smallest_sequence;
+  SequenceNumber largest_sequence;
+  std::string smallest_key;  // Both empty when there are no entries.
+  std::string largest_key;
+
+  friend bool operator==(const TableProperties&, const TableProperties&) = default;
+};
+
+}  // namespace firn
 
 namespace firn::table_format {
+
+// --- Table format.
 
 inline constexpr std::uint64_t kMagic = 0x656C6261746E7266;  // "frntable" in the file.
 inline constexpr std::uint32_t kVersion = 1;

@@ -18,7 +18,6 @@
 #include "db/format/entry.h"
 #include "firn/result.h"
 #include "sstable/block.h"
-#include "sstable/block_builder.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"
 

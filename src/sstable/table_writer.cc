@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/page.h"
 #include "db/format/operand.h"
-#include "sstable/block_format.h"
+#include "sstable/block.h"
 #include "sstable/bloom_filter.h"
 #include "sstable/table_format.h"
 

@@ -21,11 +21,10 @@
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
-#include "sstable/block_builder.h"
+#include "sstable/block.h"
 #include "sstable/block_memory.h"
-#include "sstable/codec.h"
+#include "sstable/table_format.h"
 #include "sstable/table_index.h"
-#include "sstable/table_properties.h"
 
 namespace firn {
 

@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "db/format/operand.h"
 #include "env/testing/memory_file_system.h"
-#include "sstable/table_scan.h"
+#include "sstable/table_cursor.h"
 
 namespace firn::job_test {
 namespace {

@@ -16,7 +16,7 @@
 #include "db/compaction/picker.h"
 #include "db/format/entry.h"
 #include "firn/result.h"
-#include "sstable/table_scan.h"
+#include "sstable/table_cursor.h"
 
 namespace firn {
 

@@ -15,7 +15,6 @@
 #include "base/hash.h"
 #include "env/file_system.h"
 #include "sstable/block.h"
-#include "sstable/codec.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
 

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/loser_tree.h"
 #include "base/text.h"
-#include "sstable/table_scan.h"
+#include "sstable/table_cursor.h"
 
 namespace firn {
 namespace {
