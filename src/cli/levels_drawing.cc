@@ -15,7 +15,6 @@
 #include "cli/notation.h"
 #include "cli/text_table.h"
 #include "db/version/manifest.h"
-#include "db/version/superblock.h"
 #include "env/posix_file_system.h"
 
 namespace firn::cli {

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "db/directory_listing.h"
 #include "db/engine.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
 

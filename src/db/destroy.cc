@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "db/directory_listing.h"
 #include "db/directory_lock.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
 #include "wal/log.h"

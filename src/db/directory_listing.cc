@@ -2,7 +2,7 @@
 #include "db/directory_listing.h"
 
 #include "base/check.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 #include "wal/log.h"
 
 namespace firn {

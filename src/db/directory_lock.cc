@@ -11,7 +11,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "db/directory_listing.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 
 namespace firn {
 namespace {

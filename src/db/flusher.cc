@@ -11,7 +11,7 @@
 #include "db/compaction/version_filter.h"
 #include "db/flush_cut.h"
 #include "db/format/entry.h"
-#include "db/version/table_output.h"
+#include "db/version/version_set.h"
 
 namespace firn {
 

@@ -9,7 +9,7 @@
 #include <unordered_set>
 
 #include "db/directory_listing.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "firn/result.h"

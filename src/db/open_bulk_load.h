@@ -13,7 +13,7 @@
 
 #include "db/engine.h"
 #include "db/keyspaces.h"
-#include "db/version/table_output.h"
+#include "db/version/version_set.h"
 #include "firn/bulk_load.h"
 
 namespace firn::internal {

@@ -13,7 +13,7 @@
 #include "db/directory_listing.h"
 #include "db/directory_lock.h"
 #include "db/open.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 
 namespace firn {
 namespace {

@@ -14,7 +14,7 @@
 #include "db/format/entry.h"
 #include "db/format/range_tombstone.h"
 #include "db/repair_output.h"
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 #include "firn/result.h"
 #include "wal/log.h"
 

@@ -12,7 +12,7 @@
 
 #include "db/repair_output.h"
 #include "db/table_remains.h"
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 

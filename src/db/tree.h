@@ -13,7 +13,6 @@
 #include "db/backoff.h"
 #include "db/engine_setup.h"
 #include "db/health.h"
-#include "db/version/table_output.h"
 #include "db/version/version_set.h"
 #include "db/view.h"
 #include "firn/result.h"

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "db/directory_lock.h"
-#include "db/version/superblock.h"
+#include "db/version/manifest.h"
 #include "raft/raft.h"
 #include "replica/state_transfer.h"
 

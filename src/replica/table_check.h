@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "sstable/table.h"

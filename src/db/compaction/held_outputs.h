@@ -16,7 +16,7 @@
 
 #include "db/compaction/damage.h"
 #include "db/format/entry.h"
-#include "db/version/table_output.h"
+#include "db/version/version_set.h"
 #include "firn/result.h"
 
 namespace firn {

@@ -26,7 +26,7 @@
 #include "db/compaction/version_filter.h"
 #include "db/format/expiry.h"
 #include "db/format/operand.h"
-#include "db/version/table_output.h"
+#include "db/version/version_set.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 

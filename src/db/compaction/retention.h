@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 
 namespace firn {
 

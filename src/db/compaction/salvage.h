@@ -18,8 +18,8 @@
 #include <string>
 
 #include "db/version/table_file.h"
-#include "db/version/table_output.h"
 #include "db/version/version_edit.h"
+#include "db/version/version_set.h"
 #include "firn/result.h"
 
 namespace firn {

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(version
-  SOURCES version_set.cc manifest.cc superblock.cc table_file.cc table_meta.cc version.cc
-          table_output.cc version_edit.cc
+  SOURCES manifest.cc table_file.cc version.cc version_edit.cc version_set.cc
   USES format sstable wal env base)
 if(FIRN_TESTS)
   firn_test(version_test

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "sstable/partitioned_table.h"
 #include "sstable/table.h"

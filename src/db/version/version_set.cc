@@ -5,8 +5,12 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/hash.h"
 
 namespace firn {
+
+// --- Version set.
+
 namespace {
 
 // A manifest up to this size goes on in the next one, so that a database of modest age can be
@@ -219,6 +223,45 @@ std::string VersionSet::SnapshotOfEverything() const {
   rest.applied_index = state_.version->applied().index;
   rest.replica_state = state_.version->applied().state;
   return snapshot.append(Encode(rest));
+}
+
+// --- Table output.
+
+Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries) {
+  name_ = {.birth_level = level, .number = setup_.versions.NewTableNumber()};
+  FIRN_TRY_ASSIGN(writer_, TableWriter::Create({
+                               .files = setup_.files,
+                               .path = setup_.tables.PathOf(name_),
+                               .table_id = Mix64(setup_.seed, name_.number.value),
+                               .creation = name_.number.value,
+                               .block_bytes = setup_.options.block_bytes,
+                               .bloom_bits_per_key = setup_.options.bloom_bits_per_key,
+                               .compression = setup_.options.compression,
+                               .codecs = setup_.codecs,
+                               .expected_entries = expected_entries,
+                               .now = setup_.now,
+                               .needs_expired_entries = setup_.needs_expired_entries,
+                           }));
+  return {};
+}
+
+Result<TableMeta> TableOutput::Finish() {
+  FIRN_TRY_ASSIGN(UnsyncedTable table, Complete());
+  FIRN_TRY(table.file.Keep());
+  return std::move(table.meta);
+}
+
+Result<UnsyncedTable> TableOutput::Complete() {
+  // Whatever becomes of it, this writer has done its work: its memory goes before the disk is
+  // waited for.
+  const std::unique_ptr<TableWriter> writer = std::move(writer_);
+  FIRN_TRY_ASSIGN(TableProperties properties, writer->Complete());
+  return UnsyncedTable{.meta = {.name = name_,
+                                .properties = std::move(properties),
+                                .range_deletes_applied_to = setup_.range_deletes_applied_to,
+                                .half_expired_at = writer->half_expired_at(),
+                                .holds_operands = writer->holds_operands()},
+                       .file = writer->TakeFile()};
 }
 
 }  // namespace firn

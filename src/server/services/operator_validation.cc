@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 
 namespace firn::server {
 namespace {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "db/version/table_meta.h"
+#include "db/version/version_edit.h"
 #include "firn/v1/storage.pb.h"
 #include "server/services/backup_call.h"
 #include "server/services/operator_validation.h"
