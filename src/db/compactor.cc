@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
-#include "db/compaction/forgotten.h"
 #include "db/compaction/job.h"
+#include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
 #include "db/operands_above.h"
 

@@ -17,7 +17,7 @@
 
 #include "base/mutex.h"
 #include "db/backoff.h"
-#include "db/compaction/entry_filter.h"
+#include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/write_controller.h"
 #include "db/counters.h"

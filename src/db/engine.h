@@ -81,8 +81,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::unique_ptr<internal::DatabaseIterator> NewSequencedIterator(
       const ScanOptions& options) const;
   Snapshot TakeSnapshot() const;
-  // A state of the past, in which the keys that have one are as they were then (retention.h); of
-  // others versions may be missing. Nothing when it is no longer kept, or not there yet.
+  // A state of the past, in which the keys that have one are as they were then (version_filter.h);
+  // of others versions may be missing. Nothing when it is no longer kept, or not there yet.
   std::optional<Snapshot> SnapshotAt(SequenceNumber sequence) const;
   // Before the first write that has a past. From then on, what is kept follows the state of the
   // replica that is in tables (Environment::retention).

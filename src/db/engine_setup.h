@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "db/compaction/picker.h"
-#include "db/compaction/retention.h"
+#include "db/compaction/version_filter.h"
 #include "db/format/keyspace.h"
 #include "db/format/operand.h"
 #include "db/version/version_set.h"

@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
-#include "db/compaction/merge_helper.h"
 #include "db/compaction/version_filter.h"
 #include "db/flush_cut.h"
 #include "db/format/entry.h"

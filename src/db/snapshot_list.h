@@ -16,7 +16,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/strong_id.h"
-#include "db/compaction/retention.h"
+#include "db/compaction/version_filter.h"
 
 namespace firn {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The rows in which a store keeps what clients of etcd's API see. They lie under a prefix that
-// clients of firn.v1 can neither read nor write, and have a past (db/compaction/retention.h).
+// clients of firn.v1 can neither read nor write, and have a past (db/compaction/version_filter.h).
 //
 //   'k' key              -> create, mod, version, lease, and the value if it is small
 //   'v' key              -> a larger value

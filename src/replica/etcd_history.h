@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The rows of etcd's API in the engine: of now, and of every moment that is kept
-// (db/compaction/retention.h). A moment is a sequence of the engine.
+// (db/compaction/version_filter.h). A moment is a sequence of the engine.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // nobody knows which of them it holds, so what is newer than it must go on hiding it, and what is
 // older must go on being hidden. A merge of a level into the next therefore leaves out the damaged
 // tables of both, and what would pass one of them stays in the upper level, in tables that lie
-// within the range of the damage (held_outputs.h). Everything else goes down. So that the range is
+// within the range of the damage (job.cc). Everything else goes down. So that the range is
 // small, damaged tables are first rewritten without what can be read of them (salvage.h).
 //
 // Nothing here reads a file or keeps state: a damaged table is known by its object, or by what the

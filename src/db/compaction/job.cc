@@ -2,19 +2,371 @@
 #include "db/compaction/job.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
-#include "db/compaction/held_outputs.h"
-#include "db/compaction/merge.h"
-#include "db/compaction/merge_helper.h"
+#include "base/key_head.h"
+#include "base/loser_tree.h"
+#include "db/compaction/damage.h"
+#include "db/compaction/picker.h"
+#include "db/compaction/version_filter.h"
+#include "db/format/entry.h"
+#include "db/version/version_set.h"
+#include "firn/result.h"
+#include "sstable/table_cursor.h"
 
 namespace firn {
+
+// --- Merge.
+//
+// Merges the inputs of a compaction into one stream in entry order. A table of level 0 is a source
+// of its own; the tables of a sorted level follow each other in one, and each is let go of when it
+// has been read. Inputs share no entry, since a sequence number belongs to one write; except where
+// a merge of level 0 ended half-way, whose outputs stay (job.h). Large values are left out: a merge
+// would hold one for each source. Forward only, one thread.
+
+// Walks tables that follow each other in key order as if they were one.
+class RunScan {
+ public:
+  // Reads about `read_bytes` at once.
+  RunScan(TableList tables, std::uint64_t read_bytes)
+      : tables_(std::move(tables)), read_bytes_(read_bytes) {}
+
+  // Positions on the first entry.
+  Result<void> Start() { return OpenNext(); }
+  Result<void> Next();
+  bool valid() const { return scan_ != nullptr; }
+  const Entry& entry() const { return entry_; }
+  // As those of Table::Scan.
+  bool value_is_left_out() const { return scan_->value_is_left_out(); }
+  std::unique_ptr<ValueSource> OpenValue() const;
+  std::uint64_t head() const { return head_; }
+  void set_shared_prefix(std::size_t length) { shared_prefix_ = length; }
+  std::uint64_t bytes_read() const { return bytes_read_; }
+
+ private:
+  Result<void> OpenNext();
+  Result<void> Load();
+  Result<void> MarkDamaged(Result<void> result) const;
+
+  TableList tables_;
+  std::uint64_t read_bytes_;
+  std::size_t next_table_ = 0;
+  std::unique_ptr<Table::Scan> scan_;
+  Entry entry_;
+  std::uint64_t head_ = 0;
+  std::size_t shared_prefix_ = 0;
+  std::uint64_t bytes_read_ = 0;
+};
+
+class CompactionMerge {
+ public:
+  // The sources share about `memory_bytes` for what they read.
+  CompactionMerge(const CompactionPlan& plan, std::size_t memory_bytes);
+
+  // Before anything else.
+  Result<void> Start();
+  bool valid() const { return !sources_.empty() && sources_[tree_.winner()].valid(); }
+  const Entry& entry() const { return sources_[tree_.winner()].entry(); }
+  // As those of Table::Scan.
+  bool value_is_left_out() const { return sources_[tree_.winner()].value_is_left_out(); }
+  std::unique_ptr<ValueSource> OpenValue() const { return sources_[tree_.winner()].OpenValue(); }
+  Result<void> Next();
+  std::uint64_t bytes_read() const;
+
+ private:
+  struct Before {
+    const std::vector<RunScan>* sources;
+    bool operator()(std::size_t a, std::size_t b) const;
+  };
+
+  std::vector<RunScan> sources_;
+  LoserTree<Before> tree_;
+};
+
+namespace {
+
+// Smaller reads would cost more in system calls than they save.
+constexpr std::uint64_t kReadBytesMin = std::uint64_t{16} << 10;
+
+// Notes which table a failure came from. For a merge a disk that refuses to read is damage like any
+// other: kIo would be taken for a failure to write. Want of descriptors passes.
+Result<void> MarkIfDamaged(const TableFile& table, Result<void> result) {
+  if (result || result.error().code == ErrorCode::kNoSpace) {
+    return result;
+  }
+  table.MarkDamaged();
+  return Error{ErrorCode::kCorruption, result.error().context};
+}
+
+// A value of a table, which is marked as damaged if it cannot be read.
+class ValueOfTable final : public ValueSource {
+ public:
+  ValueOfTable(std::shared_ptr<const TableFile> table, std::unique_ptr<ValueSource> value)
+      : table_(std::move(table)), value_(std::move(value)) {}
+
+  Result<void> Read(std::span<char> out) override {
+    return MarkIfDamaged(*table_, value_->Read(out));
+  }
+
+ private:
+  const std::shared_ptr<const TableFile> table_;
+  const std::unique_ptr<ValueSource> value_;
+};
+
+std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes) {
+  std::vector<TableList> runs;
+  for (const CompactionInput& input : plan.inputs) {
+    if (input.level > 0) {
+      runs.push_back(input.tables);
+      continue;
+    }
+    for (const auto& table : input.tables) {
+      runs.push_back({table});
+    }
+  }
+  const std::uint64_t read_bytes = std::clamp<std::uint64_t>(
+      memory_bytes / std::max<std::size_t>(1, runs.size()), kReadBytesMin, Table::Scan::kReadBytes);
+  std::vector<RunScan> sources;
+  sources.reserve(runs.size());
+  for (TableList& run : runs) {
+    sources.emplace_back(std::move(run), read_bytes);
+  }
+  // All keys lie between these two, so what they share, all share.
+  const KeyRange range = plan.range();
+  const std::size_t shared = CommonPrefix(range.smallest, range.largest);
+  for (RunScan& source : sources) {
+    source.set_shared_prefix(shared);
+  }
+  return sources;
+}
+
+}  // namespace
+
+Result<void> RunScan::OpenNext() {
+  do {
+    if (scan_ != nullptr) {
+      bytes_read_ += scan_->bytes_read();
+      scan_.reset();
+      tables_[next_table_ - 1].reset();  // Its file may go as soon as an edit has removed it.
+    }
+    if (next_table_ == tables_.size()) {
+      return {};
+    }
+    Result<std::shared_ptr<const Table>> table = tables_[next_table_++]->Open();
+    if (!table) {
+      return MarkDamaged(std::move(table).error());
+    }
+    scan_ = std::make_unique<Table::Scan>(*std::move(table), Table::Scan::Cached::kUse, read_bytes_,
+                                          Table::Scan::LargeValues::kLeftOut);
+    FIRN_TRY(MarkDamaged(scan_->status()));
+  } while (!scan_->valid());
+  return Load();
+}
+
+Result<void> RunScan::Load() {
+  entry_ = scan_->entry();
+  head_ = KeyHead(entry_.key, shared_prefix_);
+  return {};
+}
+
+Result<void> RunScan::Next() {
+  scan_->Next();
+  if (scan_->valid()) [[likely]] {
+    return Load();
+  }
+  FIRN_TRY(MarkDamaged(scan_->status()));
+  return OpenNext();
+}
+
+Result<void> RunScan::MarkDamaged(Result<void> result) const {
+  return MarkIfDamaged(*tables_[next_table_ - 1], std::move(result));
+}
+
+std::unique_ptr<ValueSource> RunScan::OpenValue() const {
+  return std::make_unique<ValueOfTable>(tables_[next_table_ - 1], scan_->OpenValue());
+}
+
+CompactionMerge::CompactionMerge(const CompactionPlan& plan, std::size_t memory_bytes)
+    : sources_(SourcesOf(plan, memory_bytes)), tree_(sources_.size(), Before{&sources_}) {}
+
+bool CompactionMerge::Before::operator()(std::size_t a, std::size_t b) const {
+  const RunScan& left = (*sources)[a];
+  const RunScan& right = (*sources)[b];
+  if (!left.valid() || !right.valid()) {
+    return left.valid();
+  }
+  if (left.head() != right.head()) [[likely]] {
+    return left.head() < right.head();
+  }
+  const int order = left.entry().key.compare(right.entry().key);
+  return order != 0 ? order < 0 : left.entry().sequence > right.entry().sequence;
+}
+
+Result<void> CompactionMerge::Start() {
+  for (RunScan& source : sources_) {
+    FIRN_TRY(source.Start());
+  }
+  tree_.Rebuild();
+  return {};
+}
+
+Result<void> CompactionMerge::Next() {
+  FIRN_TRY(sources_[tree_.winner()].Next());
+  tree_.Replay();
+  return {};
+}
+
+std::uint64_t CompactionMerge::bytes_read() const {
+  std::uint64_t bytes = 0;
+  for (const RunScan& source : sources_) {
+    bytes += source.bytes_read();
+  }
+  return bytes;
+}
+
+// --- Held outputs.
+//
+// What a merge leaves in the level that it comes from, since it may not pass a damaged table
+// (damage.h): tables that lie within the range of the damage. In level 0 there is one for each
+// layer between damaged tables that overlap, so that none holds both newer and older keys than one
+// of them. One thread.
+
+class HeldOutputs {
+ public:
+  // `holds` in the order of their first keys; the outputs belong to `level`.
+  HeldOutputs(std::vector<Hold> holds, const TableOutput::Setup& setup, int level);
+
+  // Whether a merge meets no damage, and nothing else need be asked.
+  bool empty() const { return holds_.empty(); }
+
+  // The key of the next entry; keys ascend.
+  void Enter(std::string_view key);
+  // Whether a damaged table may hold the key. Then a tombstone of it has to stay.
+  bool MayBeInDamaged() const { return !active_.empty(); }
+  // Whether this version of the key has to stay above a damaged table.
+  bool Holds(SequenceNumber sequence) const;
+  // Whether the keys since the last one that returned true have passed a damaged table of the
+  // target level: no table of that level may lie around it.
+  bool TakePassedTarget() { return std::exchange(passed_target_, false); }
+
+  // Where the entry, the next in order, is to be added. Requires Holds. kNoSpace, kIo.
+  Result<TableOutput*> OutputFor(const Entry& entry);
+  Result<void> Finish();
+  // Those that are finished.
+  const std::vector<VersionEdit::Added>& added() const { return added_; }
+
+ private:
+  struct Layer {
+    explicit Layer(const TableOutput::Setup& setup) : output(setup) {}
+    TableOutput output;
+    std::size_t stretch = 0;  // That it was begun in.
+    std::size_t key = 0;      // That it holds last.
+  };
+  std::size_t LayerOf(SequenceNumber sequence) const;
+  Result<void> FinishLayer(Layer& layer);
+
+  const std::vector<Hold> holds_;
+  const TableOutput::Setup setup_;
+  const int level_;
+  std::vector<SequenceNumber> bounds_;  // Newest sequences of the damaged tables of level 0.
+  std::vector<std::unique_ptr<Layer>> layers_;
+  std::vector<const Hold*> active_;  // Those whose range the key is in.
+  std::size_t next_ = 0;
+  std::size_t stretch_ = 0;  // Counts stretches of keys that are in the same ranges.
+  bool passed_target_ = false;
+  std::size_t keys_ = 0;
+  std::string key_;
+  std::vector<VersionEdit::Added> added_;
+};
+
+HeldOutputs::HeldOutputs(std::vector<Hold> holds, const TableOutput::Setup& setup, int level)
+    : holds_(std::move(holds)), setup_(setup), level_(level) {
+  for (const Hold& hold : holds_) {
+    if (hold.newest != SequenceNumber{}) {
+      bounds_.push_back(hold.newest);
+    }
+  }
+  std::ranges::sort(bounds_);
+  bounds_.erase(std::unique(bounds_.begin(), bounds_.end()), bounds_.end());
+  layers_.resize(bounds_.size() + 1);
+}
+
+void HeldOutputs::Enter(std::string_view key) {
+  if (keys_ > 0 && key == key_) {
+    return;
+  }
+  ++keys_;
+  key_.assign(key);
+  const auto passed = [this](const Hold* hold) {
+    if (hold->range.largest >= key_) {
+      return false;
+    }
+    passed_target_ = passed_target_ || hold->newest == SequenceNumber{};
+    return true;
+  };
+  bool changed = std::erase_if(active_, passed) > 0;
+  for (; next_ < holds_.size() && holds_[next_].range.smallest <= key_; ++next_) {
+    if (!passed(&holds_[next_])) {
+      active_.push_back(&holds_[next_]);
+      changed = true;
+    }
+  }
+  stretch_ += changed ? 1 : 0;
+}
+
+bool HeldOutputs::Holds(SequenceNumber sequence) const {
+  return std::ranges::any_of(active_,
+                             [sequence](const Hold* hold) { return hold->newest < sequence; });
+}
+
+std::size_t HeldOutputs::LayerOf(SequenceNumber sequence) const {
+  return static_cast<std::size_t>(std::ranges::lower_bound(bounds_, sequence) - bounds_.begin());
+}
+
+Result<TableOutput*> HeldOutputs::OutputFor(const Entry& entry) {
+  std::unique_ptr<Layer>& layer = layers_[LayerOf(entry.sequence)];
+  if (layer == nullptr) {
+    layer = std::make_unique<Layer>(setup_);
+  }
+  // A stretch begins with a key, so no key's versions are parted but by a damaged table.
+  if (layer->output.begun() && layer->key != keys_ &&
+      (layer->stretch != stretch_ || layer->output.bytes() >= setup_.options.table_bytes)) {
+    FIRN_TRY(FinishLayer(*layer));
+  }
+  if (!layer->output.begun()) {
+    FIRN_TRY(layer->output.Begin(level_, 0));
+    layer->stretch = stretch_;
+  }
+  layer->key = keys_;
+  return &layer->output;
+}
+
+Result<void> HeldOutputs::FinishLayer(Layer& layer) {
+  FIRN_TRY_ASSIGN(TableMeta table, layer.output.Finish());
+  added_.push_back({.level = level_, .table = std::move(table)});
+  return {};
+}
+
+Result<void> HeldOutputs::Finish() {
+  for (const std::unique_ptr<Layer>& layer : layers_) {
+    if (layer != nullptr && layer->output.begun()) {
+      FIRN_TRY(FinishLayer(*layer));
+    }
+  }
+  return {};
+}
+
+// --- Job.
+
 namespace {
 
 constexpr std::uint64_t kEntriesBetweenPauses = 1024;

@@ -21,16 +21,23 @@
 #include <string_view>
 #include <vector>
 
-#include "db/compaction/entry_filter.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
 #include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "db/version/version_set.h"
+#include "firn/options.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 
 namespace firn {
+
+// --- Entry filter.
+
+// Callbacks::filter, for keys as they are stored.
+using StoredFilter = std::function<FilterVerdict(std::string_view key, std::string_view value)>;
+
+// --- Job.
 
 struct CompactionSetup {
   TableOutput::Setup output;

@@ -14,10 +14,12 @@
 
 #include "base/strong_id.h"
 #include "db/compaction/damage.h"
-#include "db/compaction/retention.h"
+#include "db/compaction/version_filter.h"
 #include "db/version/version.h"
 
 namespace firn {
+
+// --- Picker.
 
 struct LevelLimits {
   unsigned level0_tables_max = 12;
@@ -44,7 +46,7 @@ struct CompactionPlan {
   bool in_parts = false;
   // Its one table is damaged, and is to be rewritten in its place (salvage.h).
   bool salvages = false;
-  // All keys of its tables are forgotten (retention.h): they go unread.
+  // All keys of its tables are forgotten (version_filter.h): they go unread.
   bool forgets = false;
   TableList grandparents;   // Of the level below the target, in key order: where outputs are cut.
   TableList empty_tables;   // Listed tables without entries, which go away with the inputs.
@@ -139,5 +141,25 @@ bool IsBlocked(const CompactionPlan& plan, const BusyTables& busy);
 // "L0: 3 4 + L1: 1 -> L1, cut at 7 8", "move L0: 5 -> L1",
 // "L0: 3 4 -> L1, around damage in [d .. f]"
 std::string Describe(const CompactionPlan& plan);
+
+// --- Forgotten.
+
+// Tables of one level below level 0 that hold forgotten keys alone.
+std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
+                                                       const Retention& retention,
+                                                       const BusyTables& busy);
+
+// Tables of one level of which range tombstones hide all from everybody.
+std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
+                                         const BusyTables& busy);
+
+// A table below level 0 to be written again, since at least half of it has expired.
+std::optional<CompactionPlan> PickExpired(const Version& version, UnixTime now,
+                                          const BusyTables& busy);
+
+// One to be written again while nobody writes: range tombstones hide much of it, or are so many
+// that they take memory and time.
+std::optional<CompactionPlan> PickPartlyHidden(const Version& version, const LiveSnapshots& readers,
+                                               const BusyTables& busy);
 
 }  // namespace firn
