@@ -2,16 +2,85 @@
 #include "db/compactor.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "base/strong_id.h"
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
-#include "db/operands_above.h"
+#include "db/view.h"
 
 namespace firn {
+
+// --- Operands above.
+
+// Whether an operand of the key may lie above what a merge of `inputs` into `target_level` writes:
+// in a memtable, or in another table of an upper level. Reads no file. `inputs` ascend.
+bool HasOperandAbove(const View& view, std::string_view key, int target_level,
+                     const std::vector<TableNumber>& inputs);
+
+namespace {
+
+// Of a key with more versions than this there may be one.
+constexpr int kVersionsMax = 8;
+
+bool MayHoldOperand(const Memtable& memtable, const Lookup& newest) {
+  Lookup lookup = newest;
+  for (int i = 0; i < kVersionsMax; ++i) {
+    const Found found = memtable.Find(lookup);
+    if (!found || found->kind == Kind::kMerge) {
+      return found.has_value();
+    }
+    if (found->sequence.value <= 1) {
+      return false;
+    }
+    lookup = lookup.Before(found->sequence);
+  }
+  return true;
+}
+
+bool MayHoldOperand(const TableFile& table, const Lookup& lookup) {
+  const TableMeta& meta = table.meta();
+  return meta.holds_operands && meta.smallest_key() <= lookup.key &&
+         lookup.key <= meta.largest_key() &&
+         (table.opened() == nullptr || table.opened()->MayContain(lookup));
+}
+
+}  // namespace
+
+bool HasOperandAbove(const View& view, std::string_view key, int target_level,
+                     const std::vector<TableNumber>& inputs) {
+  const Lookup lookup(key, kSequenceMax);
+  if (MayHoldOperand(*view.active, lookup) ||
+      std::ranges::any_of(view.frozen_newest_first, [&lookup](const FrozenMemtable& frozen) {
+        return MayHoldOperand(*frozen.memtable, lookup);
+      })) {
+    return true;
+  }
+  const auto is_above = [&](const TableFile& table) {
+    return MayHoldOperand(table, lookup) &&
+           !std::ranges::binary_search(inputs, table.meta().name.number);
+  };
+  for (int level = 0; level < target_level; ++level) {
+    if (level == 0) {
+      const TableList& tables = view.version->tables(0);
+      if (std::ranges::any_of(tables, [&](const auto& table) { return is_above(*table); })) {
+        return true;
+      }
+    } else if (const TableFile* table = view.version->sorted_level(level).TableFor(key);
+               table != nullptr && is_above(*table)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// --- Compactor.
+
 namespace {
 
 // After so long a damaged table is looked at again that the disk refused to read, or that found no
@@ -549,5 +618,74 @@ void Compactor::Stop() {
   setup_.scheduler().Wait(mutex_, changed_,
                           [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });
 }
+
+// --- Compactor pace.
+//
+// How fast merges go: they let flushes through, rest where they are early, and keep to the limit
+// that the user has set.
+
+namespace {
+
+// A merge before its time works for so long at least, and then rests as many times as long.
+constexpr std::chrono::milliseconds kStretch{10};
+constexpr int kRestsPerStretch = 4;
+// Flushes, and whoever ends the rest, wait for so long at most.
+constexpr std::chrono::milliseconds kNap{2};
+
+}  // namespace
+
+Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
+  if (ends_soon_.load(std::memory_order_relaxed)) {
+    return Error{ErrorCode::kClosed, "the database was closed while it compacted"};
+  }
+  if (lane == Lane::kFlush) {
+    flusher_.WritePending();  // Writers wait for flushes, which would otherwise queue behind us.
+  }
+  if (throttle != nullptr) {
+    Throttle(*throttle);
+  }
+  return background_error_.CheckWritable();
+}
+
+// Flushes go on meanwhile, and whoever ends the merge waits for a nap at most.
+void Compactor::HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanoseconds since) {
+  const std::uint64_t rate = setup_.live->background_bytes_per_second;
+  if (rate == 0) {
+    return;
+  }
+  const auto due = std::chrono::nanoseconds(
+      static_cast<std::int64_t>(1e9 * static_cast<double>(written) / static_cast<double>(rate)));
+  while (setup_.Now() - since < due && !ends_soon_.load(std::memory_order_relaxed) &&
+         setup_.live->background_bytes_per_second == rate) {
+    setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kNap, due));
+    if (lane == Lane::kFlush) {
+      flusher_.WritePending();
+    }
+  }
+}
+
+// Who writes again has a better use for the processors than a merge that nobody needs yet.
+void Compactor::Throttle(IdleThrottle& throttle) {
+  const auto now = setup_.Now();
+  const auto worked = now - throttle.works_since;
+  if (worked < kStretch) {
+    return;
+  }
+  while (setup_.Now() - now < worked * kRestsPerStretch && !MustRunFast()) {
+    setup_.scheduler().Pause(kNap);
+    flusher_.WritePending();
+  }
+  throttle.works_since = setup_.Now();
+  throttle.rested += throttle.works_since - now;
+}
+
+// Whether somebody waits for the merge of level 0 that runs, or nobody for the processors.
+bool Compactor::MustRunFast() const {
+  MutexLock lock(mutex_);
+  return idle_ || stopped_ || manual_ > 0 || ends_soon_.load(std::memory_order_relaxed) ||
+         IsLevel0Full();
+}
+
+bool Compactor::IsLevel0Full() const { return Fullness(*tree_.version(), 0, setup_.limits) >= 1; }
 
 }  // namespace firn

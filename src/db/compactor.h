@@ -16,15 +16,13 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/backoff.h"
+#include "db/background_error.h"
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/write_controller.h"
-#include "db/counters.h"
+#include "db/engine_setup.h"
 #include "db/flusher.h"
-#include "db/health.h"
 #include "db/memory_budget.h"
-#include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/scheduler.h"

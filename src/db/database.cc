@@ -2,25 +2,32 @@
 //
 // The public face: every member function checks nothing and decides nothing, it hands over to
 // Engine, by way of DatabaseHandle where there are keys in it.
-#include "firn/database.h"
+#include "db/database.h"
 
-#include "firn/resources.h"
-
+#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
 #include "base/random.h"
+#include "db/bulk_load.h"
 #include "db/change_log.h"
-#include "db/database_handle.h"
+#include "db/engine.h"
+#include "db/format/expiry.h"
+#include "db/format/operand.h"
 #include "db/open.h"
-#include "db/open_bulk_load.h"
-#include "db/open_transaction.h"
 #include "db/shared_resources.h"
-#include "db/snapshot_handle.h"
+#include "db/transaction.h"
 #include "env/posix_file_system.h"
 #include "env/volatile_file_system.h"
+#include "firn/database.h"
+#include "firn/resources.h"
+#include "wal/operations.h"
 
 namespace firn {
+
+// --- Database.
+
 namespace {
 
 // Stands in for the handle of an empty Database.
@@ -277,3 +284,205 @@ WriteBatch& WriteBatch::For(const Database& keyspace) {
 }
 
 }  // namespace firn
+
+namespace firn::internal {
+
+// --- Database handle.
+
+Error ReservedKey() {
+  return {ErrorCode::kInvalidArgument,
+          "the key begins with the eight bytes that mark the keys of keyspaces"};
+}
+
+Error OtherDatabase() {
+  return {ErrorCode::kInvalidArgument, "the keyspace is of another database"};
+}
+
+namespace {
+
+// Puts the keys of operations where they are stored.
+class Placement {
+ public:
+  // With a lifetime, values that are written expire after it, whatever their keyspace says.
+  Placement(std::size_t bytes, UnixTime now, std::optional<std::chrono::milliseconds> lifetime)
+      : now_(now), lifetime_(lifetime) {
+    operations_.reserve(bytes + bytes / 4);
+  }
+
+  // Null: they are keys of the database itself.
+  Result<void> Add(std::string_view operations, const Keyspace* keyspace) {
+    return VisitOperations(operations, [&](const BatchOperation& operation) {
+      return keyspace != nullptr ? AddTo(*keyspace, operation) : AddPlain(operation);
+    });
+  }
+  std::string Take() && { return std::move(operations_); }
+
+ private:
+  Result<void> AddTo(const Keyspace& keyspace, const BatchOperation& operation) {
+    const std::string key = keyspace.prefix + std::string(operation.key);
+    switch (operation.kind) {
+      case Kind::kDelete: EncodeDelete(operations_, key); break;
+      case Kind::kRangeDelete:
+        EncodeRangeDelete(
+            operations_, key,
+            operation.reaches_end ? keyspace.end : keyspace.prefix + std::string(operation.value));
+        break;
+      default: AddValue(key, operation, LifetimeIn(keyspace));
+    }
+    return {};
+  }
+
+  Result<void> AddPlain(const BatchOperation& operation) {
+    if (operation.kind == Kind::kRangeDelete) {
+      AddAroundKeyspaces(operation.Tombstone({}));
+      return {};
+    }
+    if (IsOfKeyspaces(operation.key)) {
+      return ReservedKey();
+    }
+    if (operation.kind == Kind::kDelete) {
+      EncodeDelete(operations_, operation.key);
+    } else {
+      AddValue(operation.key, operation, lifetime_);
+    }
+    return {};
+  }
+
+  std::optional<std::chrono::milliseconds> LifetimeIn(const Keyspace& keyspace) const {
+    const std::chrono::milliseconds after(keyspace.expire_after_ms);
+    return lifetime_ || after.count() <= 0 ? lifetime_ : after;
+  }
+
+  // One that says itself when it expires keeps to that.
+  void AddValue(std::string_view key, const BatchOperation& operation,
+                std::optional<std::chrono::milliseconds> lifetime) {
+    if (lifetime && operation.kind == Kind::kPut) {
+      EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
+                Kind::kPutWithExpiry);
+    } else if (lifetime && operation.kind == Kind::kMerge) {
+      // A transaction reads it before the engine notes when it is written.
+      const std::string operand = WithLifetime(operation.value, *lifetime);
+      EncodePut(operations_, key, WithWritingTime(operand, now_), Kind::kMerge);
+    } else {
+      EncodePut(operations_, key, operation.value, operation.kind);
+    }
+  }
+
+  // The parts before and behind the keys of keyspaces.
+  void AddAroundKeyspaces(const RangeTombstone& range) {
+    if (range.lower < kKeyspaceMark) {
+      EncodeRangeDelete(operations_, range.lower,
+                        std::min(range.upper.value_or(kKeyspaceMark), kKeyspaceMark));
+    }
+    if (!range.upper || *range.upper > kKeyspacesEnd) {
+      EncodeRangeDelete(operations_, std::max(range.lower, kKeyspacesEnd), range.upper);
+    }
+  }
+
+  std::string operations_;
+  const UnixTime now_;
+  const std::optional<std::chrono::milliseconds> lifetime_;
+};
+
+}  // namespace
+
+Result<void> DatabaseHandle::CheckKeyspace() const {
+  if (keyspace_ != nullptr && keyspace_->is_dropped.load(std::memory_order_relaxed)) {
+    return DroppedKeyspace(*keyspace_);
+  }
+  return {};
+}
+
+Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& options) const {
+  if (keyspace_ != nullptr && keyspace_->expire_after_ms > 0 && request.kind == Kind::kPut) {
+    WriteBatch batch;
+    batch.Put(request.key, request.value);
+    return Write(batch, options);
+  }
+  return WithKey(request.key, [&](std::string_view stored) {
+    request.key = stored;
+    request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
+    return engine_->Write(request, options);
+  });
+}
+
+Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& options) const {
+  CommitRequest request;
+  request.operations = batch.encoded();
+  if (keyspace_ == nullptr && batch.sections_.empty() && !batch.meets_keyspaces_ &&
+      !options.expire_after) [[likely]] {
+    return engine_->Write(request, options);
+  }
+  FIRN_TRY_ASSIGN(const PlacedBatch placed, Place(batch, options.expire_after));
+  if (placed.operations.empty()) {  // A request without operations would put the empty key.
+    return engine_->CheckOpen();
+  }
+  request.operations = placed.operations;
+  request.keyspaces = placed.keyspaces;
+  return engine_->Write(request, options);
+}
+
+Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
+                                          std::optional<std::chrono::milliseconds> lifetime) const {
+  const std::string_view operations = batch.encoded();
+  Placement placement(operations.size(), engine_->UnixNow(), lifetime);
+  std::vector<Keyspaces::Reference> keyspaces;
+  const auto add = [&](std::size_t begin, std::size_t end, const Keyspaces::Reference& keyspace) {
+    if (keyspace != nullptr && begin < end) {
+      keyspaces.push_back(keyspace);
+    }
+    return placement.Add(operations.substr(begin, end - begin), keyspace.get());
+  };
+  const auto& sections = batch.sections_;
+  FIRN_TRY(add(0, sections.empty() ? operations.size() : sections.front().begin, keyspace_));
+  for (std::size_t i = 0; i < sections.size(); ++i) {
+    const std::size_t end = i + 1 < sections.size() ? sections[i + 1].begin : operations.size();
+    if (!sections[i].is_for_writer && sections[i].engine != engine_.get()) {
+      return OtherDatabase();
+    }
+    FIRN_TRY(
+        add(sections[i].begin, end, sections[i].is_for_writer ? keyspace_ : sections[i].keyspace));
+  }
+  return PlacedBatch{.operations = std::move(placement).Take(), .keyspaces = std::move(keyspaces)};
+}
+
+Result<std::vector<std::optional<std::string>>> DatabaseHandle::MultiGet(
+    std::span<const std::string_view> keys, const ReadOptions& options) const {
+  FIRN_TRY(CheckKeyspace());
+  if (keyspace_ == nullptr) {
+    return engine_->MultiGet(keys, options);
+  }
+  std::vector<std::string> stored;
+  stored.reserve(keys.size());
+  for (const std::string_view key : keys) {
+    stored.push_back(keyspace_->prefix + std::string(key));
+  }
+  const std::vector<std::string_view> views(stored.begin(), stored.end());
+  return engine_->MultiGet(views, options);
+}
+
+ScanOptions DatabaseHandle::Stored(const ScanOptions& options) const {
+  ScanOptions stored = options;
+  if (keyspace_ == nullptr) {
+    return stored;
+  }
+  if (!options.prefix.empty()) {
+    stored.prefix = keyspace_->prefix + options.prefix;
+    return stored;
+  }
+  stored.lower = keyspace_->prefix + options.lower;
+  stored.upper = options.upper ? keyspace_->prefix + *options.upper : keyspace_->end;
+  return stored;
+}
+
+Iterator DatabaseHandle::NewIterator(const ScanOptions& options) const {
+  return Iterator(engine_->NewScopedIterator(
+      Stored(options), keyspace_ == nullptr ? ScanScope::kAllButKeyspaces : ScanScope::kOneKeyspace,
+      CheckKeyspace()));
+}
+
+Result<void> DatabaseHandle::Close() const {
+  return keyspace_ == nullptr ? engine_->Close() : engine_->Sync();
+}
+
+}  // namespace firn::internal

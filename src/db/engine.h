@@ -27,16 +27,14 @@
 #include <vector>
 
 #include "base/fork.h"
+#include "db/background_error.h"
 #include "db/compactor.h"
-#include "db/counters.h"
 #include "db/engine_setup.h"
 #include "db/event_log.h"
 #include "db/flusher.h"
-#include "db/health.h"
 #include "db/keyspaces.h"
 #include "db/memory_budget.h"
 #include "db/read_path.h"
-#include "db/snapshot_list.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
 #include "db/write_path.h"
@@ -45,6 +43,8 @@
 #include "wal/log.h"
 
 namespace firn {
+
+// --- Engine.
 
 class Engine : public std::enable_shared_from_this<Engine> {
  public:
@@ -242,3 +242,40 @@ class Engine : public std::enable_shared_from_this<Engine> {
 };
 
 }  // namespace firn
+
+namespace firn::internal {
+
+// --- Snapshot handle.
+//
+// What a firn::Snapshot holds. As an iterator, it shares ownership of what it reads and of the
+// directory's lock, so that it may outlive the Database it came from, and nobody changes the files
+// under it.
+
+class SnapshotHandle {
+ public:
+  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list)
+      : engine_(std::move(engine)),
+        lock_(engine_->LockReference()),
+        list_(list),
+        sequence_(list.Take()) {}
+  // Of a sequence that the list has taken.
+  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken)
+      : engine_(std::move(engine)),
+        lock_(engine_->LockReference()),
+        list_(list),
+        sequence_(taken) {}
+  ~SnapshotHandle() { list_.Release(sequence_); }
+  SnapshotHandle(const SnapshotHandle&) = delete;
+  SnapshotHandle& operator=(const SnapshotHandle&) = delete;
+
+  SequenceNumber sequence() const { return sequence_; }
+  const Engine* engine() const { return engine_.get(); }
+
+ private:
+  const std::shared_ptr<const Engine> engine_;
+  const std::shared_ptr<const FileLock> lock_;
+  SnapshotList& list_;
+  const SequenceNumber sequence_;
+};
+
+}  // namespace firn::internal

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/counters.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
 #include "db/format/keyspace.h"
@@ -21,6 +22,8 @@
 #include "firn/options.h"
 
 namespace firn {
+
+// --- Engine setup.
 
 // The seams a database runs on.
 struct Environment {
@@ -74,6 +77,34 @@ struct EngineSetup {
   std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }
   // For a Backoff; 0 where the file system does not tell.
   std::uint64_t FreeBytes() const { return files().FreeBytes(directory).value_or(0); }
+};
+
+// --- Counters.
+//
+// What the engine counts while it works. Counters of the read path are striped, so that a read
+// writes no line that another thread writes; the rest are plain relaxed atomics.
+
+using Counter = std::atomic<std::uint64_t>;
+
+inline void Add(Counter& counter, std::uint64_t amount) {
+  counter.fetch_add(amount, std::memory_order_relaxed);
+}
+
+// For counters that one thread at a time adds to: no locked instruction.
+inline void AddAlone(Counter& counter, std::uint64_t amount) {
+  counter.store(counter.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
+}
+
+enum class ReadEvent { kGets, kGetsFound, kMemtableHits, kCount };
+using ReadCounters = StripedCounters<ReadEvent>;
+
+struct WriteCounters {
+  Counter writes{0};
+  Counter user_bytes{0};
+  Counter delays{0};
+  Counter delay_memtables_ns{0};
+  Counter delay_level0_ns{0};
+  Counter delay_debt_ns{0};
 };
 
 }  // namespace firn

@@ -7,7 +7,7 @@
 #include <ctime>
 
 #include "base/check.h"
-#include "db/directory_listing.h"
+#include "db/directory.h"
 
 namespace firn {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/flush_cut.h"
+#include "db/flusher.h"
 
 #include <gtest/gtest.h>
 

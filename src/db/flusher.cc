@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "db/compaction/version_filter.h"
-#include "db/flush_cut.h"
 #include "db/format/entry.h"
 #include "db/version/version_set.h"
 

@@ -4,31 +4,34 @@
 // two lanes: while the disk syncs the tables of one memtable, those of the next are written. They
 // are shown in order: where a flush fails, those begun after it start again.
 //
-// A flush that finds the disk full is tried again, ever less often (backoff.h); any other failure
-// ends writing.
+// A flush that finds the disk full is tried again, ever less often (background_error.h); any other
+// failure ends writing.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/backoff.h"
+#include "base/strong_id.h"
+#include "db/background_error.h"
 #include "db/compaction/write_controller.h"
-#include "db/counters.h"
+#include "db/engine_setup.h"
 #include "db/event_log.h"
-#include "db/health.h"
 #include "db/memory_budget.h"
-#include "db/snapshot_list.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
 
 namespace firn {
+
+// --- Flusher.
 
 class Flusher {
  public:
@@ -92,7 +95,7 @@ class Flusher {
   std::optional<FrozenMemtable> Next() const FIRN_REQUIRES(mutex_);
   std::optional<FrozenMemtable> TakeNext();
   Result<Written> Write(FrozenMemtable frozen) const;
-  // One, or a few with keys apart from each other (flush_cut.h).
+  // One, or a few with keys apart from each other (flusher.h).
   Result<std::vector<UnsyncedTable>> WriteTables(const FrozenMemtable& frozen,
                                                  const LiveSnapshots& readers,
                                                  const RangeSet& range_tombstones) const;
@@ -132,5 +135,44 @@ class Flusher {
 };
 
 TableInfo InfoOf(const TableMeta& table);
+
+// --- Flush cut.
+//
+// Where a flush ends one table and begins the next: between the parts of a memtable that writers
+// filled beside each other, each with keys in ascending order. Within a part sequence numbers
+// ascend with the keys, and where the next one begins they fall back. One table over all parts
+// would overlap whatever was loaded between them before, and merges would rewrite that again and
+// again; tables of single parts overlap nothing and change level unread.
+
+class FlushCut {
+ public:
+  // Of a memtable with so many entries.
+  explicit FlushCut(std::uint64_t entries) : run_min_(std::max(entries / kRunShare, kRunMin)) {}
+
+  // Whether the next entry in order, with this key, begins a table. The key must hold until the one
+  // after it.
+  bool Before(std::string_view key, SequenceNumber sequence) {
+    const bool falls = sequence < last_sequence_;
+    const bool cut = falls && run_ >= run_min_ && tables_ < kTablesMax && key != last_key_;
+    run_ = falls ? 1 : run_ + 1;
+    tables_ += cut ? 1 : 0;
+    last_sequence_ = sequence;
+    last_key_ = key;
+    return cut;
+  }
+
+ private:
+  // Keys that come at random ascend for a few entries, never for so many.
+  static constexpr std::uint64_t kRunShare = 64;
+  static constexpr std::uint64_t kRunMin = 8;
+  // Level 0 is merged when it has too many.
+  static constexpr unsigned kTablesMax = 4;
+
+  const std::uint64_t run_min_;
+  std::uint64_t run_ = 0;  // Entries whose sequence numbers ascend, up to the last.
+  unsigned tables_ = 1;
+  SequenceNumber last_sequence_;
+  std::string_view last_key_;
+};
 
 }  // namespace firn

@@ -1,14 +1,175 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "firn/iterator.h"
+#include "db/iterator.h"
 
+#include <bit>
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
 
 #include "base/check.h"
-#include "db/database_iterator.h"
+#include "firn/iterator.h"
+
+namespace firn::internal {
+
+// --- Database iterator.
+
+namespace {
+
+// What a walk of so many steps finds is worth remembering. Until then all who come walk so far.
+constexpr std::uint64_t kLongWalk = 64;
+// With fewer pairs of a tombstone and what it hides in a row it is not worth to look for them.
+constexpr std::uint64_t kManyPairs = 8;
+
+}  // namespace
+
+void DatabaseIterator::StartReadRange(std::optional<std::string_view> target, bool forward) {
+  const ScanBounds& bounds = setup_->bounds;
+  std::optional<std::string> position = bounds.upper;
+  if (target && (!bounds.upper || *target < *bounds.upper)) {
+    position = std::max(std::string(*target).append(forward ? 0 : 1, '\0'), bounds.lower);
+  }
+  read_range_ = reads_->StartRange(std::move(position), setup_->scope);
+}
+
+void DatabaseIterator::ExtendReadRange(bool forward) {
+  if (merge_->valid()) {
+    reads_->ExtendToKey(read_range_, merge_->key());
+  } else {
+    reads_->ExtendToBound(read_range_, setup_->bounds, forward);
+  }
+}
+
+// From an entry that is hidden towards the next that is not. May stop before it.
+void DatabaseIterator::Pass(bool forward) {
+  if (AtTombstone()) {
+    forward ? merge_->NextOverTombstones() : merge_->PrevOverTombstones();
+  } else if (ranges_->empty() || !LeaveDeletedRange()) {
+    forward ? merge_->Next() : merge_->Prev();
+  }
+}
+
+// Of an entry that may have expired, or that changes an older one. False: there is no value.
+bool DatabaseIterator::TakeOwnValue() {
+  const KeyState state = merge_->state();
+  std::optional<UnixTime> expires;
+  if (state.kind == Kind::kPutWithExpiry) {
+    if (IsExpired(merge_->value(), setup_->values.now)) {
+      return false;
+    }
+    expires = ExpiryOf(merge_->value());
+    own_value_.assign(WithoutExpiry(merge_->value()));
+  } else {
+    ReadContext scope;
+    scope.SetOwner(setup_->hold.view.get());
+    KeyState newest = state;
+    newest.value = merge_->value();
+    const Lookup lookup(merge_->key(), setup_->sequence);
+    Result<ChangingValue> value =
+        MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, scope);
+    if (!value) {
+      usable_ = std::move(value).error();  // Ends the walk here.
+      lacks_value_ = true;
+      return true;
+    }
+    if (!value->IsLive(setup_->values.now)) {
+      return false;
+    }
+    own_value_ = *std::move(value->bytes);
+    expires = value->expires;
+  }
+  if (reads_ != nullptr && expires) {
+    reads_->AddExpiry(state, *expires);
+  }
+  has_own_value_ = true;
+  return true;
+}
+
+// To seek takes as long as some steps, and brings nothing where what hides the range and what it
+// hides are in one memtable: tried after 4 steps, and then ever less often.
+bool DatabaseIterator::LeaveDeletedRange() {
+  constexpr std::uint64_t kStepsMin = 4;
+  if (++passed_in_range_ < kStepsMin || !std::has_single_bit(passed_in_range_)) {
+    return false;
+  }
+  const RangeCover& cover = ranges_->cover();
+  const EmptyRange range{
+      .lower = std::string(cover.lower),
+      .upper = cover.upper ? std::optional<std::string>(*cover.upper) : std::nullopt,
+      .seen = horizon_};
+  const bool helps = merge_->PassEmptyRange(range, cover.sequence);
+  passed_in_range_ = helps ? 0 : passed_in_range_;
+  return helps;
+}
+
+// From a tombstone to a key that lives, or to the end. Asks for a range that is known to be empty,
+// again after twice as many steps, and anew behind each that has helped.
+void DatabaseIterator::PassManyTombstones(bool forward) {
+  TombstoneSkipCache& ranges = *setup_->hold.view->skip_cache;
+  std::string from(merge_->key());
+  bool is_outdated = false;
+  std::uint64_t steps = 0;
+  std::uint64_t interval = kShortWalk;
+  std::uint64_t next_pairs = 0;
+  for (std::uint64_t next_question = 0; AtHidden();) {
+    if (steps == next_question) {
+      const std::optional<EmptyRange> range = ranges.Find(merge_->key(), horizon_);
+      const bool helps = range && merge_->PassEmptyRange(*range, range->HidesUpTo(horizon_));
+      is_outdated = is_outdated || (helps && IsOutdated(*range));
+      if (helps) {  // Another may begin where it ends.
+        interval = kShortWalk;
+        continue;
+      }
+      next_question += interval;
+      interval *= 2;
+    }
+    if (steps >= next_pairs && AtTombstone()) {
+      const std::uint64_t pairs = merge_->PassHiddenPairs(next_question - steps);
+      steps += pairs;
+      next_pairs = pairs < kManyPairs ? steps + 2 * kManyPairs : steps;
+      if (pairs > 0) {
+        continue;
+      }
+    }
+    ++steps;
+    Pass(forward);
+  }
+  long_walk_steps_ += steps;
+  if ((steps >= kLongWalk || is_outdated) && merge_->status()) {
+    Remember(std::move(from), forward);
+  }
+}
+
+// Whether a memtable that is about to become a table holds entries for which the range does not
+// speak. Now they are passed quickly, in a table they would not be.
+bool DatabaseIterator::IsOutdated(const EmptyRange& range) const {
+  const std::vector<FrozenMemtable>& frozen = setup_->hold.view->frozen_newest_first;
+  return !frozen.empty() &&
+         range.seen.complete < std::min(frozen.front().last_sequence, horizon_.complete);
+}
+
+// All keys between `from` and where the cursor stands now are absent, unless they are of keyspaces,
+// which this reader does not see.
+void DatabaseIterator::Remember(std::string from, bool forward) {
+  EmptyRange range{.lower = {}, .upper = {}, .seen = horizon_};
+  if (forward) {
+    range.lower = std::move(from);
+    range.upper = merge_->valid() ? std::string(merge_->key()) : setup_->bounds.upper;
+  } else {
+    const auto next_key = [](std::string_view key) { return std::string(key) + '\0'; };
+    range.lower = merge_->valid() ? next_key(merge_->key()) : setup_->bounds.lower;
+    range.upper = next_key(from);
+  }
+  if (setup_->scope != ScanScope::kAllButKeyspaces || range.lower >= kKeyspacesEnd ||
+      (range.upper && *range.upper <= kKeyspaceMark)) {
+    setup_->hold.view->skip_cache->Add(std::move(range));
+  }
+}
+
+}  // namespace firn::internal
 
 namespace firn {
+
+// --- Iterator.
 
 Iterator::Iterator(std::unique_ptr<internal::DatabaseIterator> implementation)
     : implementation_(std::move(implementation)) {}

@@ -3,23 +3,25 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
 #include "base/hash.h"
 #include "db/change_log.h"
-#include "db/directory_listing.h"
-#include "db/directory_lock.h"
-#include "db/insert_operation.h"
-#include "db/options_check.h"
-#include "db/original_files.h"
+#include "db/directory.h"
+#include "db/version/manifest.h"
+#include "db/write_path.h"
 #include "memtable/memtable.h"
 #include "wal/log_salvage.h"
 #include "wal/operations.h"
 
 namespace firn {
+
+// --- Open.
 
 // One opening, step by step.
 class Opener {
@@ -477,6 +479,248 @@ Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::stri
 
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
   return Opener(std::move(environment), "", {}).MakeClosed();
+}
+
+// --- Read only.
+//
+// A writer locks the directory before it changes anything, and its opening always writes SUPER. So
+// nothing was changed up to a moment at which nobody holds the lock and SUPER is as it was: what
+// has been read until then is one state of the database.
+
+namespace {
+
+// Whether a database is as it was when this was made. Thread-safe.
+class Unchanged {
+ public:
+  Unchanged(std::shared_ptr<FileSystem> files, std::string directory)
+      : files_(std::move(files)), directory_(std::move(directory)), super_(Super()) {}
+
+  FileSystem& files() const { return *files_; }
+
+  // kBusy when it is not, or is about to change.
+  Result<void> Check() const {
+    FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(*files_, directory_));
+    if (has_writer) {
+      return Error{ErrorCode::kBusy, directory_ + ": being written by " +
+                                         DescribeHolder(files_.get(), directory_) +
+                                         ": have it make a checkpoint and open that"};
+    }
+    if (Super() != super_) {
+      return Error{ErrorCode::kBusy,
+                   directory_ + ": was written to since it was opened read-only: open it again"};
+    }
+    return {};
+  }
+
+  // What to say of a failure: files that are missing are nobody's fault if there was a writer.
+  Error Explain(Error error) const {
+    if (error.code == ErrorCode::kNotFound) {
+      if (Result<void> unchanged = Check(); !unchanged) {
+        return std::move(unchanged).error();
+      }
+    }
+    return error;
+  }
+
+ private:
+  // Nothing when it cannot be read.
+  std::optional<std::string> Super() const {
+    Result<std::string> content = ReadWholeFile(*files_, JoinPath(directory_, kSuperFileName));
+    return content ? std::optional(*std::move(content)) : std::nullopt;
+  }
+
+  const std::shared_ptr<FileSystem> files_;
+  const std::string directory_;
+  const std::optional<std::string> super_;
+};
+
+class ExplainedFile final : public ReadableFile {
+ public:
+  ExplainedFile(std::shared_ptr<const Unchanged> state, std::shared_ptr<ReadableFile> base)
+      : state_(std::move(state)), base_(std::move(base)) {}
+
+  Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
+    Result<std::size_t> read = base_->Read(offset, out);
+    return read ? std::move(read) : state_->Explain(std::move(read).error());
+  }
+  Result<std::uint64_t> Size() const override { return base_->Size(); }
+  Result<std::uint64_t> NextData(std::uint64_t offset) const override {
+    return base_->NextData(offset);
+  }
+  void WillRead(std::uint64_t offset, std::uint64_t length) const override {
+    base_->WillRead(offset, length);
+  }
+
+ private:
+  const std::shared_ptr<const Unchanged> state_;
+  const std::shared_ptr<ReadableFile> base_;
+};
+
+// The files of a database that somebody else may begin to write.
+class FilesToRead final : public FileSystem {
+ public:
+  // Opens the tables at once, so that they stay readable after a writer has deleted them.
+  FilesToRead(std::shared_ptr<const Unchanged> state, const std::string& directory)
+      : state_(std::move(state)) {
+    constexpr std::size_t kPinnedTablesMax = 1024;
+    DirectoryListing listing = ListDirectory(base(), directory).value_or(DirectoryListing{});
+    listing.tables.resize(std::min(listing.tables.size(), kPinnedTablesMax));
+    for (const TableName& table : listing.tables) {
+      const std::string path = JoinPath(directory, Describe(table));
+      if (auto file = base().OpenReadable(path)) {
+        pinned_.emplace(path, *std::move(file));
+      }
+    }
+  }
+
+  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
+    if (const auto pinned = pinned_.find(path); pinned != pinned_.end()) {
+      return std::unique_ptr<ReadableFile>(std::make_unique<ExplainedFile>(state_, pinned->second));
+    }
+    Result<std::unique_ptr<ReadableFile>> file = base().OpenReadable(path);
+    if (!file) {
+      return state_->Explain(std::move(file).error());
+    }
+    return std::unique_ptr<ReadableFile>(std::make_unique<ExplainedFile>(state_, *std::move(file)));
+  }
+  Result<std::vector<std::string>> List(const std::string& directory) override {
+    return base().List(directory);
+  }
+  Result<bool> IsLocked(const std::string& path) override { return base().IsLocked(path); }
+  std::string WholeName(const std::string& directory) override {
+    return base().WholeName(directory);
+  }
+  Result<std::uint64_t> FreeBytes(const std::string& path) override {
+    return base().FreeBytes(path);
+  }
+
+  // A checkpoint of what is read may be written elsewhere.
+  Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
+    return base().CreateAppendable(path);
+  }
+  Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override {
+    return base().OpenSlotted(path);
+  }
+  Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
+                                             WalAppend way) override {
+    return base().CreateLog(path, capacity, way);
+  }
+  Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,
+                                              std::uint64_t capacity, WalAppend way) override {
+    return base().RecycleLog(from, path, capacity, way);
+  }
+  Result<void> Delete(const std::string& path) override { return base().Delete(path); }
+  Result<void> Link(const std::string& from, const std::string& to) override {
+    return base().Link(from, to);
+  }
+  Result<void> CreateDirectory(const std::string& path) override {
+    return base().CreateDirectory(path);
+  }
+  Result<void> DeleteDirectory(const std::string& path) override {
+    return base().DeleteDirectory(path);
+  }
+  Result<void> SyncDirectory(const std::string& path) override {
+    return base().SyncDirectory(path);
+  }
+  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
+    return base().Lock(path);
+  }
+
+ private:
+  FileSystem& base() const { return state_->files(); }
+
+  const std::shared_ptr<const Unchanged> state_;
+  std::map<std::string, std::shared_ptr<ReadableFile>> pinned_;
+};
+
+}  // namespace
+
+Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std::string& directory,
+                                             const Options& options) {
+  const auto state = std::make_shared<const Unchanged>(environment.files, directory);
+  FIRN_TRY(state->Check());
+  environment.files = std::make_shared<FilesToRead>(state, directory);
+  Result<std::shared_ptr<Engine>> engine = Recover(std::move(environment), directory, options);
+  FIRN_TRY(state->Check());  // Before any error: it may be the writer's doing.
+  return engine;
+}
+
+// --- Options check.
+
+namespace {
+
+constexpr std::uint64_t kMebi = std::uint64_t{1} << 20;
+
+constexpr std::uint64_t kLevel0Memtables = 8;
+// Level 1 is rewritten whole, deeper ones where the least is in the way, which costs about half as
+// much for the same ratio: so this one is smaller.
+constexpr std::uint64_t kLevel1Ratio = 2;
+
+Error Bad(std::string_view option, const std::string& why) {
+  return {ErrorCode::kInvalidArgument, "option " + std::string(option) + " " + why};
+}
+
+struct Range {
+  std::string_view option;
+  std::uint64_t value;
+  std::uint64_t min;
+  std::uint64_t max;
+};
+
+Result<void> CheckRange(const Range& range) {
+  if (range.value >= range.min && range.value <= range.max) {
+    return {};
+  }
+  return Bad(range.option, "is " + std::to_string(range.value) + ", allowed are " +
+                               std::to_string(range.min) + " to " + std::to_string(range.max));
+}
+
+Result<void> CheckCombinations(const Options& options) {
+  if (options.read_only && options.error_if_exists) {
+    return Bad("read_only", "contradicts error_if_exists");
+  }
+  if (options.create_if_missing == false && options.error_if_exists) {
+    return Bad("error_if_exists", "contradicts create_if_missing off: nothing could be opened");
+  }
+  if (!options.wal && options.durability == Durability::kDisk) {
+    return Bad("durability", "cannot be kDisk with wal off");
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> CheckOptions(const Options& options) {
+  const Range ranges[] = {
+      {"memory_budget_bytes", options.memory_budget_bytes, 64 << 10, std::uint64_t{1} << 44},
+      {"memtable_bytes", options.memtable_bytes, 1 << 10, std::uint64_t{4} << 30},
+      {"block_bytes", options.block_bytes, 1 << 10, kMebi},
+      {"bloom_bits_per_key", options.bloom_bits_per_key, 0, 32},
+      {"table_bytes", options.table_bytes, 4 << 10, 1024 * kMebi},
+      {"level0_tables_max", options.level0_tables_max, 1, 1000},
+      {"level_ratio", options.level_ratio, 2, 100},
+      {"durability", static_cast<std::uint64_t>(options.durability), 0, 1},
+      {"wal_append", static_cast<std::uint64_t>(options.wal_append), 0, 2},
+      {"compression", static_cast<std::uint64_t>(options.compression), 0, 2},
+      {"sync_interval", static_cast<std::uint64_t>(options.sync_interval.count()), 0, 3'600'000},
+  };
+  for (const Range& range : ranges) {
+    FIRN_TRY(CheckRange(range));
+  }
+  return CheckCombinations(options);
+}
+
+LevelLimits LimitsOf(const Options& options) {
+  const std::uint64_t level0_bytes =
+      options.level0_bytes_max != 0
+          ? options.level0_bytes_max
+          : std::max(80 * kMebi, kLevel0Memtables * options.memtable_bytes);
+  const std::uint64_t level1_bytes =
+      options.level1_bytes_max != 0 ? options.level1_bytes_max : kLevel1Ratio * level0_bytes;
+  return {.level0_tables_max = options.level0_tables_max,
+          .level0_bytes_max = level0_bytes,
+          .level1_bytes_max = level1_bytes,
+          .ratio = options.level_ratio};
 }
 
 }  // namespace firn

@@ -17,9 +17,14 @@
 #include <memory>
 #include <string>
 
+#include "db/compaction/picker.h"
 #include "db/engine.h"
+#include "firn/options.h"
+#include "firn/result.h"
 
 namespace firn {
+
+// --- Open.
 
 // The steps above, with options that have been checked.
 Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
@@ -27,5 +32,25 @@ Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::stri
 
 // An engine that never starts: it has no files or threads, and fails every call with kClosed.
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
+
+// --- Read only.
+//
+// Opening a database to read it only, which takes no lock and writes nothing. Whoever writes to the
+// database deletes files and changes others while they are read here, so the two exclude each
+// other: what has a writer is not opened, and what gets one later is served from the files that are
+// still there or still open, or not at all.
+
+// As Engine::Open, for options that say read_only. kBusy while a writer has the database, and when
+// one came meanwhile. A later read of a deleted table that was not kept open is kBusy too.
+Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std::string& directory,
+                                             const Options& options);
+
+// --- Options check.
+
+// kInvalidArgument that names the first option which is out of range or contradicts another.
+Result<void> CheckOptions(const Options& options);
+
+// The sizes of the levels that the options ask for.
+LevelLimits LimitsOf(const Options& options);
 
 }  // namespace firn

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/options_check.h"
+#include "db/open.h"
 
 #include <gtest/gtest.h>
 

@@ -6,16 +6,24 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 
 #include "base/read_context.h"
 #include "db/format/entry.h"
+#include "db/format/expiry.h"
+#include "db/format/operand.h"
 #include "db/view.h"
+#include "firn/options.h"
 #include "firn/result.h"
 #include "sstable/table.h"
 
 namespace firn {
+
+// --- Point read.
 
 // Where a read ended. What its tables cost is in their counters.
 struct ReadTrace {
@@ -77,5 +85,24 @@ class PointRead {
 // The same in a view that may be a transaction's, whose own writes come first.
 Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
                                 ReadTrace& trace);
+
+// --- Merged value.
+
+// What the program and the time say about values.
+struct ValueContext {
+  std::shared_ptr<const MergeRegistry> merges{};  // May be null.
+  UnixTime now{0};
+};
+
+// An operand that a lookup has found in a view as the newest version of its key.
+struct FoundOperand {
+  const Lookup& lookup;
+  const KeyState& newest;
+};
+
+// Reads down to the key's base value and applies all operands to it. The result may have expired.
+// `scope` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
+Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
+                                  const ValueContext& context, ReadContext& scope);
 
 }  // namespace firn

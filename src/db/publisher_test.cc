@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/publisher.h"
+#include "db/commit_queue.h"
 
 #include <gtest/gtest.h>
 

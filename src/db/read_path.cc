@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/fork.h"
-#include "db/merged_value.h"
+#include "db/point_read.h"
 
 namespace firn {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The way of a read: it chooses the state that it sees, a View and a sequence, and then looks for
-// one key (point_read.h) or scans (db/database_iterator.h). Thread-safe.
+// one key (point_read.h) or scans (db/iterator.h). Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -12,11 +12,10 @@
 #include <string_view>
 #include <vector>
 
-#include "db/counters.h"
-#include "db/database_iterator.h"
 #include "db/engine_setup.h"
+#include "db/iterator.h"
 #include "db/point_read.h"
-#include "db/snapshot_list.h"
+#include "db/tree.h"
 #include "db/view.h"
 #include "firn/database.h"
 

@@ -11,6 +11,9 @@
 #include "db/point_read.h"
 
 namespace firn {
+
+// --- Read set.
+
 namespace {
 
 // The first keys of a scan are also recorded one by one. If that covers all it has seen, validation
@@ -172,6 +175,34 @@ Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTi
     FIRN_TRY(checker.CheckRange(bounds, ignores_deletes));
   }
   return {};
+}
+
+// --- Scan bounds.
+
+namespace {
+
+// The first key after all those that start with `prefix`; nothing when there is none.
+std::optional<std::string> EndOfPrefix(std::string prefix) {
+  while (!prefix.empty() && prefix.back() == '\xFF') {
+    prefix.pop_back();
+  }
+  if (prefix.empty()) {
+    return std::nullopt;
+  }
+  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
+  return prefix;
+}
+
+}  // namespace
+
+Result<ScanBounds> BoundsOf(const ScanOptions& options) {
+  if (options.prefix.empty()) {
+    return ScanBounds{.lower = options.lower, .upper = options.upper};
+  }
+  if (!options.lower.empty() || options.upper) {
+    return Error{ErrorCode::kInvalidArgument, "scan option prefix contradicts lower and upper"};
+  }
+  return ScanBounds{.lower = options.prefix, .upper = EndOfPrefix(options.prefix)};
 }
 
 }  // namespace firn

@@ -2,23 +2,288 @@
 #include "db/repair.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/text.h"
-#include "db/directory_listing.h"
-#include "db/directory_lock.h"
-#include "db/known_tables.h"
-#include "db/options_check.h"
-#include "db/original_files.h"
-#include "db/repair_log.h"
-#include "db/repair_merge.h"
-#include "db/repair_output.h"
-#include "db/table_remains.h"
+#include "db/directory.h"
+#include "db/format/entry.h"
+#include "db/format/range_tombstone.h"
+#include "db/open.h"
+#include "db/repair_tables.h"
+#include "db/version/manifest.h"
+#include "db/version/version_edit.h"
+#include "env/file_system.h"
+#include "firn/result.h"
+#include "wal/log.h"
+#include "wal/log_format.h"
 #include "wal/log_salvage.h"
+#include "wal/operations.h"
 
 namespace firn {
+
+// --- Known tables.
+//
+// Which tables of a damaged database count, as far as SUPER, the manifests, the log and the names
+// of the files tell together.
+
+struct KnownTables {
+  // All that counts, where that is certain. Else as of some earlier moment, or nothing.
+  VersionEdit live;
+  bool is_certain = false;
+  std::string damage;  // Of SUPER or the manifest; empty when both are whole.
+  std::optional<CleanEnd> clean_end;
+  std::unordered_set<TableNumber> removed;  // By an edit that is known.
+};
+
+// kUnsupported, kIo. Damage is no error.
+Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& directory,
+                                    const DirectoryListing& listing);
+
+namespace {
+
+// The newest edit that a segment of the log knows to be durable.
+Result<ManifestPosition> NewestInLog(FileSystem& files, const std::string& directory,
+                                     const std::vector<WalNumber>& segments) {
+  ManifestPosition newest;
+  for (const WalNumber segment : segments) {
+    FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(JoinPath(directory, WalFileName(segment))));
+    std::string bytes(wal::kSegmentHeaderBytes, '\0');
+    FIRN_TRY_ASSIGN(const std::size_t got, file->Read(0, bytes));
+    bytes.resize(got);
+    if (const auto header = wal::DecodeSegmentHeader(bytes)) {
+      newest = std::max(newest, header->durable_manifest);
+    }
+  }
+  return newest;
+}
+
+struct FoundManifest {
+  ManifestPosition position;
+  std::vector<VersionEdit> edits;
+};
+
+// The newest one that begins whole.
+Result<std::optional<FoundManifest>> NewestManifest(FileSystem& files, const std::string& directory,
+                                                    std::vector<ManifestNumber> numbers) {
+  std::ranges::sort(numbers, std::greater());
+  for (const ManifestNumber number : numbers) {
+    FIRN_TRY_ASSIGN(const std::string bytes,
+                    ReadWholeFile(files, JoinPath(directory, ManifestFileName(number))));
+    Result<ManifestContent> content = ParseManifest(bytes, number);
+    if (!content && content.error().code == ErrorCode::kUnsupported) {
+      return std::move(content).error();
+    }
+    if (content && !content->edits.empty()) {
+      return std::optional(
+          FoundManifest{{number, content->edits.size()}, std::move(content->edits)});
+    }
+  }
+  return std::optional<FoundManifest>();
+}
+
+// Numbers of the tables that the edits name; those that they removed for good are put apart.
+std::unordered_set<TableNumber> Mentioned(const std::vector<VersionEdit>& edits,
+                                          std::unordered_set<TableNumber>& removed) {
+  std::unordered_set<TableNumber> mentioned;
+  for (const VersionEdit& edit : edits) {
+    for (const VersionEdit::Removed& gone : edit.removed) {
+      removed.insert(gone.table.number);
+    }
+    for (const VersionEdit::Added& added : edit.added) {
+      removed.erase(added.table.name.number);  // Moved.
+      mentioned.insert(added.table.name.number);
+    }
+  }
+  return mentioned;
+}
+
+// Whether the files in the directory are what the edits leave. Without SUPER nothing else tells
+// that the last edits are not missing.
+bool Agrees(const VersionEdit& live, const std::unordered_set<TableNumber>& mentioned,
+            const std::vector<TableName>& files) {
+  std::unordered_set<TableNumber> present;
+  for (const TableName& table : files) {
+    present.insert(table.number);
+  }
+  return std::ranges::all_of(present,
+                             [&](TableNumber table) { return mentioned.contains(table); }) &&
+         std::ranges::all_of(live.added, [&](const VersionEdit::Added& added) {
+           return present.contains(added.table.name.number);
+         });
+}
+
+}  // namespace
+
+Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& directory,
+                                    const DirectoryListing& listing) {
+  KnownTables known;
+  std::optional<FoundManifest> found;
+  const Result<SuperSlot> super = Superblock::Read(files, directory);
+  if (super) {
+    known.clean_end = super->clean_end;
+    Result<ManifestContent> content = ReadManifest(files, directory, super->durable);
+    if (content) {
+      found = {{super->durable.manifest, content->edits.size()}, std::move(content->edits)};
+    } else if (content.error().code != ErrorCode::kCorruption) {
+      return std::move(content).error();
+    } else {
+      known.damage = content.error().context;
+    }
+  } else if (super.error().code == ErrorCode::kNotFound) {
+    known.damage = JoinPath(directory, kSuperFileName) + ": missing";
+  } else if (super.error().code == ErrorCode::kCorruption) {
+    known.damage = super.error().context;
+  } else {
+    return super.error();
+  }
+  const bool from_super = found.has_value();
+  if (!found) {
+    FIRN_TRY_ASSIGN(found, NewestManifest(files, directory, listing.manifests));
+  }
+  if (!found) {
+    return known;
+  }
+  FIRN_TRY_ASSIGN(const ManifestPosition in_log, NewestInLog(files, directory, listing.segments));
+  const std::unordered_set<TableNumber> mentioned = Mentioned(found->edits, known.removed);
+  Result<VersionEdit> live = Combine(std::move(found->edits));
+  if (!live) {
+    known.damage = ManifestFileName(found->position.manifest) + ": " + live.error().context;
+    return known;
+  }
+  known.live = *std::move(live);
+  known.is_certain =
+      in_log <= found->position && (from_super || Agrees(known.live, mentioned, listing.tables));
+  if (known.damage.empty() && !known.is_certain) {
+    known.damage = ManifestFileName(found->position.manifest) + ": ends after " +
+                   std::to_string(found->position.edit) + " edits, but the log knows of more";
+  }
+  return known;
+}
+
+// --- Repair log.
+//
+// Makes tables of what the log of a damaged database holds. Writes gather in memory and are sorted
+// when they are many; of a key the newest value is kept, and all operands that change it. One
+// thread.
+
+class LogTables {
+ public:
+  // Numbers from `next` on are free. Writes up to `in_tables` are in tables already.
+  LogTables(RepairOutput& output, TableNumber next, SequenceNumber in_tables)
+      : output_(output), next_(next), last_sequence_(in_tables) {}
+
+  Result<void> Add(const LogRecord& record);
+  // The tables, oldest first, each newer than the one before it.
+  Result<std::vector<TableMeta>> Finish();
+
+  const RangeHistory& ranges() const { return ranges_; }
+
+  // Of all writes added, or in tables before.
+  SequenceNumber last_sequence() const { return last_sequence_; }
+
+ private:
+  struct Write {
+    std::size_t key_at = 0;  // In bytes_; the value follows the key.
+    std::uint32_t key_bytes = 0;
+    std::uint32_t value_bytes = 0;
+    SequenceNumber sequence;
+    Kind kind = Kind::kPut;
+  };
+
+  std::string_view KeyOf(const Write& write) const {
+    return std::string_view(bytes_).substr(write.key_at, write.key_bytes);
+  }
+  Result<void> WriteTable();
+
+  RepairOutput& output_;
+  TableNumber next_;
+  SequenceNumber last_sequence_;
+  std::string bytes_;
+  std::vector<Write> writes_;
+  RangeHistory ranges_;
+  std::vector<TableMeta> tables_;
+};
+
+namespace {
+
+constexpr std::size_t kLogTableBytes = std::size_t{32} << 20;
+
+}  // namespace
+
+Result<void> LogTables::Add(const LogRecord& record) {
+  SequenceNumber next = record.first;
+  FIRN_TRY(VisitOperations(record.payload, [&](const BatchOperation& operation) -> Result<void> {
+    const SequenceNumber sequence = std::exchange(next, next.Next());
+    if (sequence <= last_sequence_) {
+      return {};
+    }
+    last_sequence_ = sequence;
+    if (operation.kind == Kind::kRangeDelete) {
+      ranges_.Add(operation.Tombstone(sequence));
+      return {};
+    }
+    writes_.push_back({.key_at = bytes_.size(),
+                       .key_bytes = static_cast<std::uint32_t>(operation.key.size()),
+                       .value_bytes = static_cast<std::uint32_t>(operation.value.size()),
+                       .sequence = sequence,
+                       .kind = operation.kind});
+    bytes_.append(operation.key).append(operation.value);
+    return {};
+  }));
+  return bytes_.size() + writes_.size() * sizeof(Write) < kLogTableBytes ? Result<void>()
+                                                                         : WriteTable();
+}
+
+Result<void> LogTables::WriteTable() {
+  if (writes_.empty()) {
+    return {};
+  }
+  std::ranges::sort(writes_, [this](const Write& a, const Write& b) {
+    const int order = KeyOf(a).compare(KeyOf(b));
+    return order != 0 ? order < 0 : a.sequence > b.sequence;
+  });
+  const TableName name{.birth_level = 0, .number = std::exchange(next_, next_.Next())};
+  FIRN_TRY_ASSIGN(const auto writer, output_.BeginTable(name));
+  std::optional<std::string_view> complete_key;  // Its older versions do not count any more.
+  for (const Write& write : writes_) {
+    const std::string_view key = KeyOf(write);
+    if (key == complete_key) {
+      continue;
+    }
+    if (write.kind != Kind::kMerge) {
+      complete_key = key;
+    }
+    FIRN_TRY(writer->Add({.key = key,
+                          .sequence = write.sequence,
+                          .kind = write.kind,
+                          .value = std::string_view(bytes_).substr(write.key_at + write.key_bytes,
+                                                                   write.value_bytes)}));
+  }
+  FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
+  tables_.push_back({.name = name,
+                     .properties = std::move(properties),
+                     .half_expired_at = writer->half_expired_at(),
+                     .holds_operands = writer->holds_operands()});
+  writes_.clear();
+  bytes_.clear();
+  return {};
+}
+
+Result<std::vector<TableMeta>> LogTables::Finish() {
+  FIRN_TRY(WriteTable());
+  return std::move(tables_);
+}
+
+// --- Repair.
+
 namespace {
 
 constexpr std::size_t kLossesListedMax = 1000;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/tombstone_skip_cache.h"
+#include "db/view.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,106 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The public face of transactions: OpenTransaction does the work.
-#include "firn/transaction.h"
+#include "db/transaction.h"
 
 #include <utility>
 
-#include "db/open_transaction.h"
+#include "base/check.h"
+#include "db/write_path.h"
+#include "firn/transaction.h"
+#include "wal/operations.h"
+
+namespace firn::internal {
+
+// --- Open transaction.
+
+OpenTransaction::OpenTransaction(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace)
+    : engine_(std::move(engine)),
+      snapshot_(engine_->TakeSnapshot()),
+      keyspace_(std::move(keyspace)) {}
+
+// The View changes while others write; the snapshot decides what is seen of it.
+std::shared_ptr<const View> OpenTransaction::ViewWithOwnWrites() {
+  std::shared_ptr<const View> view = engine_->CurrentViewReference();
+  return own_writes_ == nullptr ? view : WithOwnWrites(*view, own_writes_, last_own_);
+}
+
+void OpenTransaction::SetKeyspace(const DatabaseHandle& keyspace) {
+  if (&keyspace.engine() != engine_.get()) {
+    failure_ = failure_ ? Result<void>(OtherDatabase()) : failure_;
+  }
+  keyspace_ = keyspace.keyspace();
+}
+
+Result<std::optional<std::string>> OpenTransaction::Get(std::string_view key) {
+  FIRN_TRY(failure_);
+  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
+  return handle.WithKey(key, [&](std::string_view stored) -> Result<std::optional<std::string>> {
+    return engine_->GetIn(ViewWithOwnWrites(), stored, snapshot_, *reads_);
+  });
+}
+
+Iterator OpenTransaction::NewIterator(const ScanOptions& options) {
+  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
+  ScanOptions stored = handle.Stored(options);
+  stored.snapshot = &snapshot_;
+  auto iterator = engine_->NewIteratorIn(ViewWithOwnWrites(), stored, handle.scope(),
+                                         failure_ ? handle.CheckKeyspace() : failure_);
+  iterator->TrackReads(reads_);
+  return Iterator(std::move(iterator));
+}
+
+void OpenTransaction::Write(const WriteBatch& batch) {
+  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
+  Result<PlacedBatch> placed = handle.Place(batch);
+  if (!placed) {
+    failure_ = failure_ ? Result<void>(std::move(placed).error()) : failure_;
+    return;
+  }
+  if (own_writes_ == nullptr) {
+    own_writes_ = std::make_shared<Memtable>();
+  }
+  InsertionQueue insertions(*own_writes_);
+  const Result<void> sound =
+      VisitOperations(placed->operations, [&](const BatchOperation& operation) -> Result<void> {
+        last_own_ = last_own_.Next();
+        InsertOperation(operation, last_own_, insertions, {.clock = engine_->clock()});
+        return {};
+      });
+  insertions.Drain();
+  failure_ = failure_ ? sound : failure_;
+  operations_.append(placed->operations);
+  keyspaces_.insert(keyspaces_.end(), placed->keyspaces.begin(), placed->keyspaces.end());
+}
+
+Result<void> OpenTransaction::Commit(const WriteOptions& options) {
+  if (std::exchange(has_ended_, true)) {
+    return Error{ErrorCode::kInvalidArgument, "the transaction has ended: begin another"};
+  }
+  FIRN_TRY(failure_);
+  if (operations_.empty()) {
+    return {};  // What it has read was so at one moment.
+  }
+  const std::function<Result<void>()> check = [this] {
+    return reads_->Validate(*engine_->CurrentViewReference(), {snapshot_.sequence()},
+                            engine_->UnixNow());
+  };
+  CommitRequest request;
+  if (options.expire_after) {
+    operations_ = WithLifetimes(operations_, engine_->UnixNow(), *options.expire_after);
+  }
+  request.operations = operations_;
+  request.keyspaces = keyspaces_;
+  request.precondition = &check;
+  return engine_->Write(request, options);
+}
+
+}  // namespace firn::internal
 
 namespace firn {
+
+// --- Transaction.
+//
+// The public face of transactions: OpenTransaction does the work.
+
 namespace {
 
 template <typename Fill>

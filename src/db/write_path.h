@@ -14,20 +14,23 @@
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
+#include "db/background_error.h"
 #include "db/commit_queue.h"
 #include "db/compaction/write_controller.h"
-#include "db/counters.h"
+#include "db/engine_setup.h"
 #include "db/flusher.h"
-#include "db/health.h"
 #include "db/memory_budget.h"
-#include "db/publisher.h"
-#include "db/snapshot_list.h"
 #include "db/tree.h"
+#include "db/view.h"
 #include "firn/result.h"
 #include "memtable/memtable.h"
 #include "wal/log.h"
+#include "wal/operations.h"
 
 namespace firn {
+
+// --- Write path.
 
 class WritePath {
  public:
@@ -136,5 +139,19 @@ class WritePath {
   std::atomic<std::uint64_t> appended_{0};  // Records, ever.
   std::atomic<std::uint64_t> synced_{0};    // appended_ as of the last sync begun and ended well.
 };
+
+// --- Insert operation.
+
+struct InsertContext {
+  const Clock& clock;
+  // Where the base value of a hot counter is read from. Null during replay and in transactions.
+  const CurrentView* view = nullptr;
+};
+
+// Puts an operation into the memtable of the queue, now or when that is drained: until then its
+// bytes must hold. What an operand changes is changed at once where the memtable has it and it is
+// small, so that a counter is one entry however often it was added to.
+void InsertOperation(const BatchOperation& operation, SequenceNumber sequence,
+                     InsertionQueue& queue, const InsertContext& context);
 
 }  // namespace firn

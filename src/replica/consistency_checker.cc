@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "db/database_iterator.h"
+#include "db/iterator.h"
 #include "replica/identity.h"
 
 namespace firn {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/directory_lock.h"
+#include "db/directory.h"
 #include "db/version/manifest.h"
 #include "raft/raft.h"
 #include "replica/state_transfer.h"

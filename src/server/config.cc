@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "db/options_check.h"
+#include "db/open.h"
 #include "firn/limits.h"
 #include "replica/command.h"
 #include "server/exposure.h"

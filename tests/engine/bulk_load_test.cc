@@ -10,8 +10,8 @@
 #include <string>
 #include <thread>
 
-#include "db/open_bulk_load.h"
-#include "db/open_transaction.h"
+#include "db/bulk_load.h"
+#include "db/transaction.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"

@@ -10,7 +10,7 @@
 #include <cstdio>
 #include <set>
 
-#include "db/directory_listing.h"
+#include "db/directory.h"
 #include "engine/scripts.h"
 #include "engine/test_run.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "db/database_iterator.h"
+#include "db/iterator.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"

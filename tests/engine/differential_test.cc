@@ -7,7 +7,7 @@
 #include <deque>
 #include <map>
 
-#include "db/directory_listing.h"
+#include "db/directory.h"
 #include "engine/rocksdb_reference.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"

@@ -12,7 +12,7 @@
 #include <optional>
 #include <string>
 
-#include "db/database_handle.h"
+#include "db/database.h"
 #include "db/format/operand.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"

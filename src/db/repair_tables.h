@@ -6,19 +6,26 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "db/directory.h"
 #include "db/format/entry.h"
+#include "db/version/table_file.h"
+#include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "sstable/block.h"
 #include "sstable/table_format.h"
+#include "sstable/table_writer.h"
 
 namespace firn {
+
+// --- Table remains.
 
 // Blocks in a row that cannot be read.
 struct TableGap {
@@ -84,5 +91,67 @@ class TableRemains {
   std::vector<TableGap> gaps_;
   bool in_gap_ = false;
 };
+
+// --- Repair output.
+//
+// The database that a repair makes. Until Finish it has no SUPER, and a file that tells why; what
+// is not finished goes away with this object. One thread.
+
+class RepairOutput {
+ public:
+  // Makes the directory, or takes an empty one. kAlreadyExists when it holds anything.
+  static Result<std::unique_ptr<RepairOutput>> Create(std::shared_ptr<FileSystem> files,
+                                                      std::string directory, std::uint64_t seed);
+  ~RepairOutput();
+  RepairOutput(const RepairOutput&) = delete;
+  RepairOutput& operator=(const RepairOutput&) = delete;
+
+  FileSystem& files() { return *files_; }
+  std::string PathOf(const TableName& name) const { return tables_->PathOf(name); }
+
+  Result<std::unique_ptr<TableWriter>> BeginTable(const TableName& name);
+  // Reads the whole table, which stands here, and checks it against what the manifest says of it.
+  Result<void> Verify(const TableMeta& meta) const;
+
+  // Makes a database of the tables that `edit` adds. Nothing can be done afterwards.
+  Result<void> Finish(const VersionEdit& edit);
+
+ private:
+  RepairOutput(std::shared_ptr<FileSystem> files, std::string directory, std::uint64_t seed);
+  std::string MarkPath() const { return JoinPath(directory_, kUnfinishedRepairFileName); }
+
+  const std::shared_ptr<FileSystem> files_;
+  const std::string directory_;
+  const std::uint64_t seed_;
+  const std::shared_ptr<TableDirectory> tables_;
+  bool made_directory_ = false;
+  bool finished_ = false;
+};
+
+// --- Repair merge.
+//
+// Merges tables of which nobody knows how they lay: of all that can be read of them, the newest
+// value of each key and the operands that change it become one sorted level. Tables that follow
+// each other in key order are read one after the other, so memory is that of a few.
+
+// A table that can be opened.
+struct MergeInput {
+  FileSystem* files = nullptr;
+  std::string path;
+  std::string smallest_key;
+  std::string largest_key;  // Nothing larger is in it; empty when that is not known.
+};
+
+struct MergeSetup {
+  RepairOutput& output;
+  TableNumber next;  // Free, and all above.
+  int level = 1;     // That the outputs are named for.
+  // Told of each table once it was read.
+  std::function<void(const std::string& path, const TableRemains& remains)> on_read;
+  std::function<Result<void>(std::uint64_t bytes)> on_progress;  // Written since the last call.
+};
+
+Result<std::vector<TableMeta>> MergeRemains(std::vector<MergeInput> inputs,
+                                            const MergeSetup& setup);
 
 }  // namespace firn

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "db/database_handle.h"
+#include "db/database.h"
 #include "db/engine.h"
 #include "db/keyspaces.h"
 #include "firn/database.h"

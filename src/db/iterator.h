@@ -5,7 +5,7 @@
 // moved no more, since a memtable may be as another thread left it in the midst of a change.
 //
 // A walk over many tombstones first asks whether somebody has found their keys absent before, and
-// leaves word of what it finds itself (tombstone_skip_cache.h). What a range tombstone hides is
+// leaves word of what it finds itself (view.h). What a range tombstone hides is
 // passed in one step.
 #pragma once
 
@@ -14,18 +14,100 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/fork.h"
-#include "db/merged_value.h"
+#include "db/format/keyspace.h"
+#include "db/format/range_tombstone.h"
 #include "db/merging_cursor.h"
-#include "db/range_deletions.h"
+#include "db/point_read.h"
 #include "db/read_set.h"
-#include "db/scan_bounds.h"
-#include "db/tombstone_skip_cache.h"
 #include "db/view.h"
 #include "firn/database.h"
 
+namespace firn {
+
+// --- Range deletions.
+//
+// What range tombstones hide from one reader of a View, for keys that come near each other: the
+// answer for one holds for those around it. One thread; the View must outlive it.
+
+class RangeDeletions {
+ public:
+  // Keys of keyspaces can be hidden like a range that was deleted.
+  RangeDeletions(const View& view, SequenceNumber as_of, bool hides_keyspaces)
+      : as_of_(as_of),
+        of_tables_(view.version->range_tombstones()),
+        hides_keyspaces_(hides_keyspaces) {
+    Add(*view.active);
+    for (const FrozenMemtable& frozen : view.frozen_newest_first) {
+      Add(*frozen.memtable);
+    }
+    if (view.own_writes != nullptr && !view.own_writes->ranges().empty()) {
+      own_ = &view.own_writes->ranges();
+      last_own_ = view.last_own;
+    }
+    is_empty_ = own_ == nullptr && of_tables_.empty() && of_memtables_.empty() && !hides_keyspaces;
+  }
+
+  bool empty() const { return is_empty_; }
+  // Whether an entry of the key is hidden that has this sequence.
+  bool Hide(std::string_view key, SequenceNumber entry) {
+    if (!cover_ || !cover_->Holds(key)) {
+      cover_ = At(key);
+    }
+    return entry < cover_->sequence;
+  }
+  // Of the key that was asked for last.
+  const RangeCover& cover() const { return *cover_; }
+
+ private:
+  void Add(const Memtable& memtable) {
+    if (!memtable.ranges().empty()) {
+      of_memtables_.push_back(&memtable.ranges());
+    }
+  }
+  RangeCover At(std::string_view key) const {
+    RangeCover cover = of_tables_.At(key, as_of_);
+    for (const RangeHistory* history : of_memtables_) {
+      cover.Join(history->At(key, as_of_));
+    }
+    if (own_ != nullptr) {
+      cover.Join(own_->At(key, last_own_));
+    }
+    if (hides_keyspaces_) {
+      cover.Join(CoverOfKeyspaces(key));
+    }
+    return cover;
+  }
+
+  static RangeCover CoverOfKeyspaces(std::string_view key) {
+    if (key < kKeyspaceMark) {
+      return {.sequence = {}, .lower = {}, .upper = kKeyspaceMark};
+    }
+    return key < kKeyspacesEnd
+               ? RangeCover{.sequence = kSequenceMax,
+                            .lower = kKeyspaceMark,
+                            .upper = kKeyspacesEnd}
+               : RangeCover{.sequence = {}, .lower = kKeyspacesEnd, .upper = std::nullopt};
+  }
+
+  const SequenceNumber as_of_;
+  const RangeSet& of_tables_;
+  const bool hides_keyspaces_;
+  std::vector<const RangeHistory*> of_memtables_;
+  const RangeHistory* own_ = nullptr;  // Of a transaction.
+  SequenceNumber last_own_;
+  bool is_empty_;
+  std::optional<RangeCover> cover_;
+};
+
+}  // namespace firn
+
 namespace firn::internal {
+
+// --- Database iterator.
 
 class DatabaseIterator {
  public:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/open_bulk_load.h"
+#include "db/bulk_load.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,8 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What a firn::Database holds: the engine, and which of its keys the handle is for. That of a
-// keyspace puts the keyspace's prefix before every key on its way in, and takes it off on its way
-// out (db/format/keyspace.h).
 #pragma once
 
 #include <memory>
