@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # firn/c.h
-firn_part(c SOURCES batch.cc database.cc options.cc transaction.cc USES db base)
+firn_part(c SOURCES c.cc USES db base)
 target_compile_definitions(firn_c PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)
   enable_language(C)

@@ -1,0 +1,660 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Errors, values and databases of firn/c.h.
+#include <chrono>
+#include <cstdlib>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "base/text.h"
+#include "firn/c.h"
+#include "firn/database.h"
+#include "firn/resources.h"
+
+// --- Handles.
+//
+// What the opaque types of firn/c.h are, and how results of C++ become those of C.
+
+struct firn_error {
+  int code;
+  std::string text;
+};
+struct firn_value {
+  std::variant<std::string, firn::PinnedValue> bytes;
+  std::string_view view() const {
+    const auto* pinned = std::get_if<firn::PinnedValue>(&bytes);
+    return pinned != nullptr ? pinned->view() : std::string_view(std::get<std::string>(bytes));
+  }
+};
+struct firn_options {
+  firn::Options options;
+  firn::KeyspaceOptions keyspace;
+  firn::MergeOperators merge_operators;
+};
+struct firn_write_options {
+  firn::WriteOptions options;
+};
+struct firn_resources {
+  std::shared_ptr<firn::Resources> resources;
+};
+struct firn_database {
+  firn::Database database;
+};
+struct firn_snapshot {
+  firn::Snapshot snapshot;
+};
+struct firn_iterator {
+  firn::Iterator iterator;
+};
+struct firn_batch {
+  firn::WriteBatch batch;
+};
+struct firn_transaction {
+  firn::Transaction transaction;
+};
+struct firn_bulk_load {
+  firn::BulkLoad load;
+};
+struct firn_change_stream {
+  firn::ChangeStream stream;
+};
+
+namespace firn::c {
+
+inline std::string_view View(const char* data, std::size_t size) {
+  return data == nullptr ? std::string_view() : std::string_view(data, size);
+}
+inline std::optional<std::string_view> End(const char* data, std::size_t size) {
+  return data == nullptr ? std::nullopt : std::optional(std::string_view(data, size));
+}
+inline ScanOptions Range(const char* lower, std::size_t lower_size, const char* upper,
+                         std::size_t upper_size, const firn_snapshot* snapshot = nullptr) {
+  ScanOptions range;
+  range.lower = View(lower, lower_size);
+  range.upper = End(upper, upper_size);
+  range.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot;
+  return range;
+}
+
+firn_error* ErrorOf(const Error& error);
+template <typename T>
+firn_error* ErrorOf(const Result<T>& result) {
+  return result ? nullptr : ErrorOf(result.error());
+}
+// Puts what `make` makes of the value into `out`, or NULL.
+template <typename T, typename Out, typename Make>
+firn_error* Give(Result<T> result, Out** out, Make&& make) {
+  *out = nullptr;
+  if (!result) {
+    return ErrorOf(result.error());
+  }
+  *out = make(*std::move(result));
+  return nullptr;
+}
+
+inline firn_value* ValueOf(std::string bytes) { return new firn_value{std::move(bytes)}; }
+inline WriteOptions Or(const firn_write_options* options) {
+  return options == nullptr ? WriteOptions() : options->options;
+}
+firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence);
+
+// --- Database.
+
+// The numbers of C begin at 1.
+firn_error* ErrorOf(const Error& error) {
+  return new firn_error{static_cast<int>(error.code) + 1, error.Describe()};
+}
+
+}  // namespace firn::c
+
+using namespace firn;
+using namespace firn::c;
+
+static_assert(FIRN_CONFLICT == static_cast<int>(ErrorCode::kConflict) + 1);
+static_assert(FIRN_REPLACE == static_cast<int>(FilterVerdict::Action::kReplace));
+
+int firn_error_code(const firn_error* error) { return error->code; }
+const char* firn_error_text(const firn_error* error) { return error->text.c_str(); }
+void firn_error_free(firn_error* error) { delete error; }
+
+const char* firn_version(void) { return FIRN_VERSION; }
+
+const char* firn_value_data(const firn_value* value) { return value->view().data(); }
+size_t firn_value_size(const firn_value* value) { return value->view().size(); }
+void firn_value_free(firn_value* value) { delete value; }
+
+firn_error* firn_open(const char* directory, const firn_options* options,
+                      firn_database** database) {
+  return Give(options == nullptr
+                  ? Database::Open(directory)
+                  : Database::Open(directory, options->options, options->merge_operators),
+              database, [](Database opened) { return new firn_database{std::move(opened)}; });
+}
+firn_error* firn_close(firn_database* database) { return ErrorOf(database->database.Close()); }
+void firn_database_free(firn_database* database) { delete database; }
+firn_error* firn_destroy(const char* directory) { return ErrorOf(Database::Destroy(directory)); }
+firn_error* firn_restore(const char* backup, const char* directory) {
+  return ErrorOf(Database::Restore(backup, directory));
+}
+
+firn_error* firn_keyspace(const firn_database* database, const char* name, size_t name_size,
+                          const firn_options* options, firn_database** keyspace) {
+  return Give(options == nullptr
+                  ? database->database.Keyspace(View(name, name_size))
+                  : database->database.Keyspace(View(name, name_size), options->keyspace),
+              keyspace, [](Database opened) { return new firn_database{std::move(opened)}; });
+}
+firn_error* firn_drop_keyspace(firn_database* database, const char* name, size_t name_size) {
+  return ErrorOf(database->database.DropKeyspace(View(name, name_size)));
+}
+firn_error* firn_keyspaces(const firn_database* database, firn_value** names) {
+  return Give(database->database.Keyspaces(), names, [](const std::vector<std::string>& all) {
+    std::string text;
+    for (const std::string& name : all) {
+      text.append(name).push_back('\0');
+    }
+    return ValueOf(std::move(text));
+  });
+}
+
+firn_error* firn_put(firn_database* database, const char* key, size_t key_size, const char* value,
+                     size_t value_size, const firn_write_options* options) {
+  return ErrorOf(database->database.Put(View(key, key_size), View(value, value_size), Or(options)));
+}
+firn_error* firn_delete(firn_database* database, const char* key, size_t key_size,
+                        const firn_write_options* options) {
+  return ErrorOf(database->database.Delete(View(key, key_size), Or(options)));
+}
+firn_error* firn_delete_range(firn_database* database, const char* lower, size_t lower_size,
+                              const char* upper, size_t upper_size,
+                              const firn_write_options* options) {
+  return ErrorOf(
+      database->database.DeleteRange(View(lower, lower_size), End(upper, upper_size), Or(options)));
+}
+firn_error* firn_merge(firn_database* database, const char* key, size_t key_size,
+                       const char* operand, size_t operand_size,
+                       const firn_write_options* options) {
+  return ErrorOf(
+      database->database.Merge(View(key, key_size), View(operand, operand_size), Or(options)));
+}
+firn_error* firn_add(firn_database* database, const char* key, size_t key_size, int64_t number,
+                     const firn_write_options* options) {
+  return ErrorOf(database->database.Add(View(key, key_size), number, Or(options)));
+}
+firn_error* firn_append(firn_database* database, const char* key, size_t key_size,
+                        const char* bytes, size_t size, const firn_write_options* options) {
+  return ErrorOf(database->database.Append(View(key, key_size), View(bytes, size), Or(options)));
+}
+firn_error* firn_write(firn_database* database, const firn_batch* batch,
+                       const firn_write_options* options) {
+  return ErrorOf(database->database.Write(batch->batch, Or(options)));
+}
+firn_error* firn_sync(firn_database* database) { return ErrorOf(database->database.Sync()); }
+
+firn_error* firn_get(const firn_database* database, const char* key, size_t key_size,
+                     const firn_snapshot* snapshot, firn_value** value) {
+  const ReadOptions options{.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot};
+  return Give(database->database.GetPinned(View(key, key_size), options), value,
+              [](std::optional<PinnedValue> found) {
+                return found ? new firn_value{*std::move(found)} : nullptr;
+              });
+}
+firn_error* firn_multi_get(const firn_database* database, size_t count, const char* const* keys,
+                           const size_t* key_sizes, const firn_snapshot* snapshot,
+                           firn_value** values) {
+  std::vector<std::string_view> wanted;
+  for (size_t i = 0; i < count; ++i) {
+    wanted.push_back(View(keys[i], key_sizes[i]));
+    values[i] = nullptr;
+  }
+  const ReadOptions options{.snapshot = snapshot == nullptr ? nullptr : &snapshot->snapshot};
+  auto found = database->database.MultiGet(wanted, options);
+  if (!found) {
+    return ErrorOf(found.error());
+  }
+  for (size_t i = 0; i < count; ++i) {
+    if ((*found)[i]) {
+      values[i] = ValueOf(*std::move((*found)[i]));
+    }
+  }
+  return nullptr;
+}
+
+firn_snapshot* firn_take_snapshot(const firn_database* database) {
+  return new firn_snapshot{database->database.TakeSnapshot()};
+}
+uint64_t firn_snapshot_sequence(const firn_snapshot* snapshot) {
+  return snapshot->snapshot.sequence();
+}
+void firn_snapshot_free(firn_snapshot* snapshot) { delete snapshot; }
+
+firn_error* firn_flush(firn_database* database) { return ErrorOf(database->database.Flush()); }
+firn_error* firn_compact_range(firn_database* database, const char* lower, size_t lower_size,
+                               const char* upper, size_t upper_size) {
+  return ErrorOf(database->database.CompactRange(View(lower, lower_size), End(upper, upper_size)));
+}
+firn_error* firn_compact_level(firn_database* database, int level) {
+  return ErrorOf(database->database.CompactLevel(level));
+}
+firn_error* firn_checkpoint(firn_database* database, const char* directory) {
+  return ErrorOf(database->database.Checkpoint(directory));
+}
+firn_error* firn_backup(firn_database* database, const char* folder, firn_value** directory) {
+  return Give(database->database.Backup(folder), directory,
+              [](BackupInfo info) { return ValueOf(std::move(info.directory)); });
+}
+firn_error* firn_verify(const firn_database* database, uint64_t* bytes_read) {
+  const Result<std::uint64_t> read = database->database.Verify();
+  *bytes_read = read ? *read : 0;
+  return ErrorOf(read);
+}
+firn_error* firn_estimate(const firn_database* database, const char* lower, size_t lower_size,
+                          const char* upper, size_t upper_size, uint64_t* bytes,
+                          uint64_t* entries) {
+  const Result<RangeEstimate> estimate =
+      database->database.Estimate(View(lower, lower_size), End(upper, upper_size));
+  *bytes = estimate ? estimate->bytes : 0;
+  *entries = estimate ? estimate->entries : 0;
+  return ErrorOf(estimate);
+}
+firn_value* firn_levels(const firn_database* database) {
+  std::string text;
+  for (const LevelInfo& level : database->database.Levels()) {
+    for (const TableInfo& table : level.tables) {
+      text += std::to_string(level.level) + "\t" + table.name + "\t" +
+              std::to_string(table.size_bytes) + "\t" + std::to_string(table.entries) + "\t" +
+              Printable(table.min_key) + "\t" + Printable(table.max_key) + "\n";
+    }
+  }
+  return ValueOf(std::move(text));
+}
+firn_value* firn_statistics(const firn_database* database) {
+  return ValueOf(Describe(database->database.GetStatistics()));
+}
+uint64_t firn_applied_index(const firn_database* database) {
+  return database->database.AppliedIndex();
+}
+
+namespace firn::c {
+
+// --- Options.
+//
+// Options and callbacks of firn/c.h.
+
+namespace {
+
+// Takes over what a callback has allocated.
+std::string Taken(char* bytes, std::size_t size) {
+  std::string taken(View(bytes, size));
+  std::free(bytes);
+  return taken;
+}
+
+MergeFunction MergeFunctionOf(firn_merge_function function, void* context) {
+  if (function == nullptr) {
+    return nullptr;
+  }
+  return
+      [=](std::string_view key, std::optional<std::string_view> value, std::string_view operand) {
+        char* result = nullptr;
+        std::size_t size = 0;
+        // An empty value is there, and not NULL.
+        const char* const bytes = value ? (value->data() == nullptr ? "" : value->data()) : nullptr;
+        function(context, key.data(), key.size(), bytes, value.value_or("").size(), operand.data(),
+                 operand.size(), &result, &size);
+        return Taken(result, size);
+      };
+}
+
+using SetOption = std::function<void(firn_options&, std::uint64_t)>;
+
+template <typename T>
+SetOption To(T Options::* member) {
+  return [member](firn_options& options, std::uint64_t value) {
+    options.options.*member = static_cast<T>(value);
+  };
+}
+template <typename Duration>
+SetOption ToTime(Duration Options::* member) {
+  return [member](firn_options& options, std::uint64_t value) {
+    options.options.*member =
+        std::chrono::duration_cast<Duration>(std::chrono::milliseconds(value));
+  };
+}
+
+const std::map<std::string_view, SetOption>& KnownOptions() {
+  static const auto* const known = new std::map<std::string_view, SetOption>{
+      {"create_if_missing", To(&Options::create_if_missing)},
+      {"error_if_exists", To(&Options::error_if_exists)},
+      {"in_memory", To(&Options::in_memory)},
+      {"read_only", To(&Options::read_only)},
+      {"memory_budget_bytes", To(&Options::memory_budget_bytes)},
+      {"memtable_bytes", To(&Options::memtable_bytes)},
+      {"durability", To(&Options::durability)},
+      {"sync_interval", ToTime(&Options::sync_interval)},
+      {"wal", To(&Options::wal)},
+      {"wal_append", To(&Options::wal_append)},
+      {"compression",
+       [](firn_options& options, std::uint64_t value) {
+         options.options.compression = static_cast<Compression>(value);
+         options.keyspace.compression = static_cast<Compression>(value);
+       }},
+      {"expire_after",
+       [](firn_options& options, std::uint64_t value) {
+         options.keyspace.expire_after = std::chrono::milliseconds(value);
+       }},
+      {"block_bytes", To(&Options::block_bytes)},
+      {"bloom_bits_per_key", To(&Options::bloom_bits_per_key)},
+      {"table_bytes", To(&Options::table_bytes)},
+      {"level0_tables_max", To(&Options::level0_tables_max)},
+      {"level0_bytes_max", To(&Options::level0_bytes_max)},
+      {"level1_bytes_max", To(&Options::level1_bytes_max)},
+      {"level_ratio", To(&Options::level_ratio)},
+      {"auto_compaction", To(&Options::auto_compaction)},
+      {"compact_when_idle", To(&Options::compact_when_idle)},
+      {"background_bytes_per_second", To(&Options::background_bytes_per_second)},
+      {"keep_changes_for", ToTime(&Options::keep_changes_for)},
+  };
+  return *known;
+}
+
+firn_error* UnknownOption(const char* name) {
+  return ErrorOf(Error{ErrorCode::kInvalidArgument,
+                       std::string("this version knows no option \"") + name + "\""});
+}
+
+}  // namespace
+}  // namespace firn::c
+
+using namespace firn;
+using namespace firn::c;
+
+firn_options* firn_options_new(void) { return new firn_options; }
+void firn_options_free(firn_options* options) { delete options; }
+firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
+  const auto found = KnownOptions().find(name);
+  if (found == KnownOptions().end()) {
+    return UnknownOption(name);
+  }
+  found->second(*options, value);
+  return nullptr;
+}
+
+firn_resources* firn_resources_new(size_t memory_budget_bytes) {
+  return new firn_resources{Resources::Make(memory_budget_bytes)};
+}
+void firn_resources_free(firn_resources* resources) { delete resources; }
+void firn_options_set_resources(firn_options* options, const firn_resources* resources) {
+  options->options.resources = resources == nullptr ? nullptr : resources->resources;
+}
+
+void firn_options_set_merge(firn_options* options, firn_merge_function function, void* context) {
+  options->options.callbacks.merge = MergeFunctionOf(function, context);
+}
+
+void firn_options_set_merge_operator(firn_options* options, const char* keyspace,
+                                     firn_merge_function function, void* context, int associative) {
+  options->merge_operators[keyspace] = {.merge = MergeFunctionOf(function, context),
+                                        .associative = associative != 0};
+}
+
+void firn_options_set_filter(firn_options* options, firn_filter_function function, void* context) {
+  options->options.callbacks.filter = [=](std::string_view keyspace, std::string_view key,
+                                          std::string_view value) {
+    char* result = nullptr;
+    std::size_t size = 0;
+    const int verdict = function(context, std::string(keyspace).c_str(), key.data(), key.size(),
+                                 value.data(), value.size(), &result, &size);
+    return FilterVerdict{.action = static_cast<FilterVerdict::Action>(verdict),
+                         .value = Taken(result, size)};
+  };
+}
+
+void firn_options_set_event(firn_options* options, firn_event_function function, void* context) {
+  options->options.callbacks.event = [=](const Event& event) {
+    function(context, std::string(Name(event.kind)).c_str(), event.text.c_str());
+  };
+}
+
+firn_write_options* firn_write_options_new(void) { return new firn_write_options; }
+void firn_write_options_free(firn_write_options* options) { delete options; }
+firn_error* firn_write_options_set(firn_write_options* options, const char* name, uint64_t value) {
+  const std::string_view option = name;
+  if (option == "durability") {
+    options->options.durability = static_cast<Durability>(value);
+  } else if (option == "expire_after") {
+    options->options.expire_after = std::chrono::milliseconds(value);
+  } else if (option == "applied_index") {
+    options->options.applied_index = value;
+  } else {
+    return UnknownOption(name);
+  }
+  return nullptr;
+}
+
+firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value) {
+  const std::string_view option = name;
+  ChangedOptions changed;
+  if (option == "memory_budget_bytes") {
+    changed.memory_budget_bytes = value;
+  } else if (option == "memtable_bytes") {
+    changed.memtable_bytes = value;
+  } else if (option == "durability") {
+    changed.durability = static_cast<Durability>(value);
+  } else if (option == "auto_compaction") {
+    changed.auto_compaction = value != 0;
+  } else if (option == "compact_when_idle") {
+    changed.compact_when_idle = value != 0;
+  } else if (option == "background_bytes_per_second") {
+    changed.background_bytes_per_second = value;
+  } else {
+    return UnknownOption(name);
+  }
+  return ErrorOf(database->database.SetOptions(changed));
+}
+
+namespace firn::c {
+
+// --- Batch.
+//
+// Batches and changes of firn/c.h.
+
+firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
+  const std::string_view value =
+      entry.kind == BatchEntry::Kind::kDeleteRange ? entry.upper.value_or("") : entry.value;
+  const bool has_end = entry.kind != BatchEntry::Kind::kDeleteRange || entry.upper;
+  const auto expires =
+      entry.expires
+          ? std::chrono::duration_cast<std::chrono::milliseconds>(entry.expires->time_since_epoch())
+          : std::chrono::milliseconds(0);
+  return {.kind = static_cast<int>(entry.kind),
+          .key = entry.key.data(),
+          .key_size = entry.key.size(),
+          .value = has_end ? (value.data() == nullptr ? "" : value.data()) : nullptr,
+          .value_size = value.size(),
+          .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
+          .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
+          .expires = static_cast<std::uint64_t>(expires.count()),
+          .sequence = sequence};
+}
+
+}  // namespace firn::c
+
+using namespace firn;
+using namespace firn::c;
+
+firn_batch* firn_batch_new(void) { return new firn_batch; }
+void firn_batch_free(firn_batch* batch) { delete batch; }
+void firn_batch_clear(firn_batch* batch) { batch->batch.Clear(); }
+size_t firn_batch_count(const firn_batch* batch) { return batch->batch.count(); }
+void firn_batch_for(firn_batch* batch, const firn_database* keyspace) {
+  batch->batch.For(keyspace->database);
+}
+void firn_batch_put(firn_batch* batch, const char* key, size_t key_size, const char* value,
+                    size_t value_size) {
+  batch->batch.Put(View(key, key_size), View(value, value_size));
+}
+void firn_batch_put_until(firn_batch* batch, const char* key, size_t key_size, const char* value,
+                          size_t value_size, uint64_t expires) {
+  batch->batch.Put(View(key, key_size), View(value, value_size),
+                   std::chrono::system_clock::time_point(std::chrono::milliseconds(expires)));
+}
+void firn_batch_delete(firn_batch* batch, const char* key, size_t key_size) {
+  batch->batch.Delete(View(key, key_size));
+}
+void firn_batch_delete_range(firn_batch* batch, const char* lower, size_t lower_size,
+                             const char* upper, size_t upper_size) {
+  batch->batch.DeleteRange(View(lower, lower_size), End(upper, upper_size));
+}
+void firn_batch_merge(firn_batch* batch, const char* key, size_t key_size, const char* operand,
+                      size_t operand_size) {
+  batch->batch.Merge(View(key, key_size), View(operand, operand_size));
+}
+void firn_batch_add(firn_batch* batch, const char* key, size_t key_size, int64_t number) {
+  batch->batch.Add(View(key, key_size), number);
+}
+void firn_batch_append(firn_batch* batch, const char* key, size_t key_size, const char* bytes,
+                       size_t size) {
+  batch->batch.Append(View(key, key_size), View(bytes, size));
+}
+void firn_batch_append_batch(firn_batch* batch, const firn_batch* other) {
+  batch->batch.Append(other->batch);
+}
+void firn_batch_for_each(const firn_batch* batch,
+                         void (*visit)(void* context, const firn_entry* entry), void* context) {
+  batch->batch.ForEach([=](const BatchEntry& entry) {
+    const firn_entry shown = EntryOf(entry, 0);
+    visit(context, &shown);
+  });
+}
+
+firn_error* firn_changes_since(const firn_database* database, uint64_t sequence,
+                               firn_change_stream** stream) {
+  return Give(database->database.ChangesSince(sequence), stream,
+              [](ChangeStream changes) { return new firn_change_stream{std::move(changes)}; });
+}
+firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entry, int* has_entry) {
+  const Result<std::optional<Change>> change = stream->stream.Next();
+  *has_entry = change && *change ? 1 : 0;
+  *entry = *has_entry != 0 ? EntryOf((*change)->entry, (*change)->sequence) : firn_entry{};
+  return ErrorOf(change);
+}
+void firn_change_stream_free(firn_change_stream* stream) { delete stream; }
+
+firn_error* firn_begin_bulk_load(firn_database* database, firn_bulk_load** load) {
+  return Give(database->database.BeginBulkLoad(), load,
+              [](BulkLoad begun) { return new firn_bulk_load{std::move(begun)}; });
+}
+firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, size_t key_size,
+                               const char* value, size_t value_size) {
+  return ErrorOf(load->load.Put(View(key, key_size), View(value, value_size)));
+}
+firn_error* firn_bulk_load_finish(firn_bulk_load* load) { return ErrorOf(load->load.Finish()); }
+void firn_bulk_load_free(firn_bulk_load* load) { delete load; }
+
+// --- Transaction.
+//
+// Iterators and transactions of firn/c.h.
+
+using namespace firn;
+using namespace firn::c;
+
+firn_iterator* firn_iterator_new(const firn_database* database, const char* lower,
+                                 size_t lower_size, const char* upper, size_t upper_size,
+                                 const firn_snapshot* snapshot) {
+  return new firn_iterator{
+      database->database.NewIterator(Range(lower, lower_size, upper, upper_size, snapshot))};
+}
+void firn_iterator_free(firn_iterator* iterator) { delete iterator; }
+void firn_iterator_seek_to_first(firn_iterator* iterator) { iterator->iterator.SeekToFirst(); }
+void firn_iterator_seek_to_last(firn_iterator* iterator) { iterator->iterator.SeekToLast(); }
+void firn_iterator_seek(firn_iterator* iterator, const char* key, size_t key_size) {
+  iterator->iterator.Seek(View(key, key_size));
+}
+void firn_iterator_seek_for_prev(firn_iterator* iterator, const char* key, size_t key_size) {
+  iterator->iterator.SeekForPrev(View(key, key_size));
+}
+void firn_iterator_next(firn_iterator* iterator) { iterator->iterator.Next(); }
+void firn_iterator_prev(firn_iterator* iterator) { iterator->iterator.Prev(); }
+int firn_iterator_valid(const firn_iterator* iterator) { return iterator->iterator.valid(); }
+const char* firn_iterator_key(const firn_iterator* iterator, size_t* size) {
+  const std::string_view key = iterator->iterator.key();
+  *size = key.size();
+  return key.data();
+}
+const char* firn_iterator_value(const firn_iterator* iterator, size_t* size) {
+  const std::string_view value = iterator->iterator.value();
+  *size = value.size();
+  return value.data();
+}
+firn_error* firn_iterator_status(const firn_iterator* iterator) {
+  return ErrorOf(iterator->iterator.status());
+}
+
+firn_transaction* firn_begin(const firn_database* database) {
+  return new firn_transaction{database->database.Begin()};
+}
+void firn_transaction_free(firn_transaction* transaction) { delete transaction; }
+void firn_transaction_for(firn_transaction* transaction, const firn_database* keyspace) {
+  transaction->transaction.For(keyspace->database);
+}
+firn_error* firn_transaction_get(firn_transaction* transaction, const char* key, size_t key_size,
+                                 firn_value** value) {
+  return Give(transaction->transaction.Get(View(key, key_size)), value,
+              [](std::optional<std::string> found) {
+                return found ? ValueOf(*std::move(found)) : nullptr;
+              });
+}
+firn_iterator* firn_transaction_iterator(firn_transaction* transaction, const char* lower,
+                                         size_t lower_size, const char* upper, size_t upper_size) {
+  return new firn_iterator{
+      transaction->transaction.NewIterator(Range(lower, lower_size, upper, upper_size))};
+}
+void firn_transaction_put(firn_transaction* transaction, const char* key, size_t key_size,
+                          const char* value, size_t value_size) {
+  transaction->transaction.Put(View(key, key_size), View(value, value_size));
+}
+void firn_transaction_delete(firn_transaction* transaction, const char* key, size_t key_size) {
+  transaction->transaction.Delete(View(key, key_size));
+}
+void firn_transaction_delete_range(firn_transaction* transaction, const char* lower,
+                                   size_t lower_size, const char* upper, size_t upper_size) {
+  transaction->transaction.DeleteRange(View(lower, lower_size), End(upper, upper_size));
+}
+void firn_transaction_merge(firn_transaction* transaction, const char* key, size_t key_size,
+                            const char* operand, size_t operand_size) {
+  transaction->transaction.Merge(View(key, key_size), View(operand, operand_size));
+}
+void firn_transaction_add(firn_transaction* transaction, const char* key, size_t key_size,
+                          int64_t number) {
+  transaction->transaction.Add(View(key, key_size), number);
+}
+void firn_transaction_append(firn_transaction* transaction, const char* key, size_t key_size,
+                             const char* bytes, size_t size) {
+  transaction->transaction.Append(View(key, key_size), View(bytes, size));
+}
+firn_error* firn_transaction_commit(firn_transaction* transaction,
+                                    const firn_write_options* options) {
+  return ErrorOf(transaction->transaction.Commit(Or(options)));
+}
+
+firn_error* firn_transact(const firn_database* database,
+                          firn_error* (*body)(void* context, firn_transaction*), void* context,
+                          const firn_write_options* options) {
+  for (;;) {
+    firn_transaction transaction{database->database.Begin()};
+    if (firn_error* failed = body(context, &transaction)) {
+      return failed;
+    }
+    firn_error* committed = firn_transaction_commit(&transaction, options);
+    if (committed == nullptr || committed->code != FIRN_CONFLICT) {
+      return committed;
+    }
+    firn_error_free(committed);
+  }
+}
