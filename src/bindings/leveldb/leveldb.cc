@@ -1,0 +1,435 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LevelDB's interface (leveldb/db.h, of Debian's libleveldb-dev) over a Firn database, for programs
+// that were built for LevelDB: see CMakeLists.txt for how they come to it.
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/mutex.h"
+#include "firn/database.h"
+#include "leveldb/cache.h"
+#include "leveldb/comparator.h"
+#include "leveldb/db.h"
+#include "leveldb/env.h"
+#include "leveldb/filter_policy.h"
+#include "leveldb/helpers/memenv.h"
+#include "leveldb/iterator.h"
+#include "leveldb/options.h"
+#include "leveldb/slice.h"
+#include "leveldb/status.h"
+#include "leveldb/write_batch.h"
+
+namespace leveldb {
+
+// --- Database.
+
+// What Firn said, in LevelDB's words; `place` goes before it.
+Status StatusOf(const firn::Error& error, const std::string& place = "");
+
+class HeldSnapshot final : public Snapshot {
+ public:
+  explicit HeldSnapshot(firn::Snapshot snapshot) : snapshot_(std::move(snapshot)) {}
+  ~HeldSnapshot() override = default;
+  const firn::Snapshot& get() const { return snapshot_; }
+
+ private:
+  const firn::Snapshot snapshot_;
+};
+
+class FirnDatabase final : public DB {
+ public:
+  explicit FirnDatabase(firn::Database database) : database_(std::move(database)) {}
+
+  Status Put(const WriteOptions& options, const Slice& key, const Slice& value) override;
+  Status Delete(const WriteOptions& options, const Slice& key) override;
+  Status Write(const WriteOptions& options, WriteBatch* updates) override;
+  Status Get(const ReadOptions& options, const Slice& key, std::string* value) override;
+  Iterator* NewIterator(const ReadOptions& options) override;
+  const Snapshot* GetSnapshot() override;
+  void ReleaseSnapshot(const Snapshot* snapshot) override;
+  bool GetProperty(const Slice& property, std::string* value) override;
+  void GetApproximateSizes(const Range* ranges, int count, std::uint64_t* sizes) override;
+  void CompactRange(const Slice* begin, const Slice* end) override;
+
+ private:
+  firn::Database database_;
+  // Those that programs have not released end with the database, which can be opened again then.
+  firn::Mutex snapshots_mutex_;
+  std::map<const HeldSnapshot*, std::unique_ptr<const HeldSnapshot>> snapshots_
+      FIRN_GUARDED_BY(snapshots_mutex_);
+};
+
+namespace {
+
+std::string_view View(const Slice& slice) { return {slice.data(), slice.size()}; }
+Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
+
+template <typename T>
+Status StatusFrom(const firn::Result<T>& result) {
+  return result ? Status::OK() : StatusOf(result.error());
+}
+
+const firn::Snapshot* SnapshotOf(const ReadOptions& options) {
+  return options.snapshot == nullptr ? nullptr
+                                     : &static_cast<const HeldSnapshot*>(options.snapshot)->get();
+}
+
+class FirnIterator final : public Iterator {
+ public:
+  explicit FirnIterator(firn::Iterator iterator) : iterator_(std::move(iterator)) {}
+
+  bool Valid() const override { return iterator_.valid(); }
+  void SeekToFirst() override { iterator_.SeekToFirst(); }
+  void SeekToLast() override { iterator_.SeekToLast(); }
+  void Seek(const Slice& target) override { iterator_.Seek(View(target)); }
+  void Next() override { iterator_.Next(); }
+  void Prev() override { iterator_.Prev(); }
+  Slice key() const override { return SliceOf(iterator_.key()); }
+  Slice value() const override { return SliceOf(iterator_.value()); }
+  Status status() const override { return StatusFrom(iterator_.status()); }
+
+ private:
+  firn::Iterator iterator_;
+};
+
+firn::WriteOptions OptionsOf(const WriteOptions& options) {
+  firn::WriteOptions result;
+  result.durability = options.sync ? firn::Durability::kDisk : firn::Durability::kProcess;
+  return result;
+}
+
+std::string DescribeTables(const firn::Database& database) {
+  std::string text;
+  for (const firn::LevelInfo& level : database.Levels()) {
+    text += "--- level " + std::to_string(level.level) + " ---\n";
+    for (const firn::TableInfo& table : level.tables) {
+      text += " " + table.name + ":" + std::to_string(table.size_bytes) + "['" + table.min_key +
+              "' .. '" + table.max_key + "']\n";
+    }
+  }
+  return text;
+}
+
+std::optional<std::size_t> TablesAt(const firn::Database& database, std::string_view level) {
+  int number = 0;
+  const auto [end, error] = std::from_chars(level.data(), level.data() + level.size(), number);
+  constexpr int kLevels = 7;
+  if (error != std::errc() || end != level.data() + level.size() || number >= kLevels) {
+    return std::nullopt;
+  }
+  for (const firn::LevelInfo& info : database.Levels()) {
+    if (info.level == number) {
+      return info.tables.size();
+    }
+  }
+  return 0;
+}
+
+}  // namespace
+
+Status StatusOf(const firn::Error& error, const std::string& place) {
+  const std::string text = error.Describe();
+  const Slice first = place.empty() ? Slice(text) : Slice(place);
+  const Slice second = place.empty() ? Slice() : Slice(text);
+  switch (error.code) {
+    case firn::ErrorCode::kInvalidArgument:
+    case firn::ErrorCode::kNotFound:
+    case firn::ErrorCode::kAlreadyExists: return Status::InvalidArgument(first, second);
+    case firn::ErrorCode::kCorruption: return Status::Corruption(first, second);
+    case firn::ErrorCode::kUnsupported: return Status::NotSupported(first, second);
+    default: return Status::IOError(first, second);
+  }
+}
+
+Status FirnDatabase::Put(const WriteOptions& options, const Slice& key, const Slice& value) {
+  return StatusFrom(database_.Put(View(key), View(value), OptionsOf(options)));
+}
+
+Status FirnDatabase::Delete(const WriteOptions& options, const Slice& key) {
+  return StatusFrom(database_.Delete(View(key), OptionsOf(options)));
+}
+
+Status FirnDatabase::Write(const WriteOptions& options, WriteBatch* updates) {
+  class Copy final : public WriteBatch::Handler {
+   public:
+    void Put(const Slice& key, const Slice& value) override { batch.Put(View(key), View(value)); }
+    void Delete(const Slice& key) override { batch.Delete(View(key)); }
+    firn::WriteBatch batch;
+  };
+  Copy copy;
+  const Status read = updates->Iterate(&copy);
+  return read.ok() ? StatusFrom(database_.Write(copy.batch, OptionsOf(options))) : read;
+}
+
+Status FirnDatabase::Get(const ReadOptions& options, const Slice& key, std::string* value) {
+  firn::Result<std::optional<std::string>> found =
+      database_.Get(View(key), {.snapshot = SnapshotOf(options), .fill_cache = options.fill_cache});
+  if (!found) {
+    return StatusOf(found.error());
+  }
+  if (!*found) {
+    return Status::NotFound(Slice());
+  }
+  *value = std::move(**found);
+  return Status::OK();
+}
+
+Iterator* FirnDatabase::NewIterator(const ReadOptions& options) {
+  firn::ScanOptions scan;
+  scan.snapshot = SnapshotOf(options);
+  scan.fill_cache = options.fill_cache;
+  return std::make_unique<FirnIterator>(database_.NewIterator(scan)).release();
+}
+
+const Snapshot* FirnDatabase::GetSnapshot() {
+  auto snapshot = std::make_unique<HeldSnapshot>(database_.TakeSnapshot());
+  const firn::MutexLock lock(snapshots_mutex_);
+  return snapshots_.emplace(snapshot.get(), std::move(snapshot)).first->first;
+}
+
+void FirnDatabase::ReleaseSnapshot(const Snapshot* snapshot) {
+  const firn::MutexLock lock(snapshots_mutex_);
+  snapshots_.erase(static_cast<const HeldSnapshot*>(snapshot));
+}
+
+bool FirnDatabase::GetProperty(const Slice& property, std::string* value) {
+  constexpr std::string_view kFilesAt = "leveldb.num-files-at-level";
+  const std::string_view name = View(property);
+  value->clear();
+  if (name.starts_with(kFilesAt)) {
+    const auto count = TablesAt(database_, name.substr(kFilesAt.size()));
+    *value = count ? std::to_string(*count) : "";
+    return count.has_value();
+  }
+  if (name == "leveldb.stats") {
+    *value = firn::Describe(database_.GetStatistics());
+  } else if (name == "leveldb.sstables") {
+    *value = DescribeTables(database_);
+  } else if (name == "leveldb.approximate-memory-usage") {
+    const firn::Statistics statistics = database_.GetStatistics();
+    *value = std::to_string(statistics.memtable_bytes + statistics.cache_bytes);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void FirnDatabase::GetApproximateSizes(const Range* ranges, int count, std::uint64_t* sizes) {
+  for (int i = 0; i < count; ++i) {
+    const auto estimate = database_.Estimate(View(ranges[i].start), View(ranges[i].limit));
+    sizes[i] = estimate ? estimate->bytes : 0;
+  }
+}
+
+// LevelDB's end is in the range, and it has no way to tell an error.
+void FirnDatabase::CompactRange(const Slice* begin, const Slice* end) {
+  const std::string lower = begin == nullptr ? "" : begin->ToString();
+  const std::optional<std::string> upper =
+      end == nullptr ? std::nullopt : std::optional(end->ToString() + '\0');
+  if (!upper || lower < *upper) {
+    static_cast<void>(database_.CompactRange(lower, upper).has_value());
+  }
+}
+
+// --- Open.
+//
+// The functions of LevelDB that make, open and delete a database. Everything else of it, such as
+// its batches and its interface for C, is LevelDB's own and comes to these.
+
+namespace {
+
+namespace fs = std::filesystem;
+
+// Names of comparators, with commas between them, that the user knows to order keys by their bytes.
+constexpr const char* kBytewiseComparators = "FIRN_LEVELDB_BYTEWISE_COMPARATORS";
+
+bool IsVouchedFor(std::string_view name) {
+  const char* const setting = std::getenv(kBytewiseComparators);
+  std::string_view names = setting == nullptr ? "" : setting;
+  while (!names.empty()) {
+    const std::size_t end = std::min(names.find(','), names.size());
+    if (names.substr(0, end) == name) {
+      return true;
+    }
+    names.remove_prefix(std::min(end + 1, names.size()));
+  }
+  return false;
+}
+
+// No sample of keys tells the order of a program's own comparator: it may depend on a part of keys
+// that have a certain length. LevelDB too knows comparators by their names.
+Status CheckComparator(const std::string& place, const Comparator* comparator) {
+  if (comparator == nullptr || comparator == BytewiseComparator() ||
+      std::strcmp(comparator->Name(), BytewiseComparator()->Name()) == 0 ||
+      IsVouchedFor(comparator->Name())) {
+    return Status::OK();
+  }
+  const std::string name = comparator->Name();
+  return Status::NotSupported(
+      place, "Firn orders keys by their bytes, not by the comparator " + name +
+                 ": make keys whose bytes sort, as firn/tuple_key.h does. If " + name +
+                 " does order all keys by their bytes, set " + kBytewiseComparators + "=" + name);
+}
+
+// The class of an object, as its pointer to virtual functions tells: LevelDB is mostly built
+// without type information, so that typeid would crash.
+const void* ClassOf(const Env& env) {
+  const void* table = nullptr;
+  std::memcpy(static_cast<void*>(&table), static_cast<const void*>(&env), sizeof table);
+  return table;
+}
+
+// LevelDB's own Env in memory (helpers/memenv.h), which programs use in their tests.
+bool IsInMemory(const Env* env) {
+  static const void* const in_memory =
+      ClassOf(*std::unique_ptr<const Env>(NewMemEnv(Env::Default())));
+  return env != nullptr && env != Env::Default() && ClassOf(*env) == in_memory;
+}
+
+// Firn's files go past a program's Env, which may encrypt them, count them or keep them elsewhere.
+Status CheckEnv(const std::string& place, const Env* env) {
+  if (env == nullptr || env == Env::Default() || IsInMemory(env)) {
+    return Status::OK();
+  }
+  return Status::NotSupported(place,
+                              "Firn writes its files itself and cannot use the program's own Env "
+                              "(Options::env): open the database with Env::Default()");
+}
+
+Status Check(const std::string& place, const Options& options) {
+  const Status env = CheckEnv(place, options.env);
+  return env.ok() ? CheckComparator(place, options.comparator) : env;
+}
+
+firn::Options OptionsOf(const Options& options) {
+  firn::Options result;
+  result.create_if_missing = options.create_if_missing;
+  result.error_if_exists = options.error_if_exists;
+  result.in_memory = IsInMemory(options.env);
+  result.memtable_bytes = std::clamp<std::size_t>(options.write_buffer_size, 64 << 10, 1 << 30);
+  // LevelDB has two memtables and a cache of 8 MiB unless a program says more.
+  result.memory_budget_bytes =
+      std::max<std::size_t>(std::size_t{32} << 20, 4 * result.memtable_bytes);
+  result.block_bytes = std::clamp<std::size_t>(options.block_size, 1 << 10, 1 << 20);
+  result.bloom_bits_per_key = 10;
+  result.compression =
+      options.compression == kNoCompression ? firn::Compression::kNone : firn::Compression::kLz4;
+  return result;
+}
+
+bool HoldsLevelDB(const std::string& name) {
+  std::error_code ignored;
+  return fs::exists(name + "/CURRENT", ignored) && !fs::exists(name + "/SUPER", ignored);
+}
+
+}  // namespace
+
+// What is here for classes that do not override them, as in LevelDB.
+Status DB::Put(const WriteOptions& options, const Slice& key, const Slice& value) {
+  WriteBatch batch;
+  batch.Put(key, value);
+  return Write(options, &batch);
+}
+Status DB::Delete(const WriteOptions& options, const Slice& key) {
+  WriteBatch batch;
+  batch.Delete(key);
+  return Write(options, &batch);
+}
+
+Status DB::Open(const Options& options, const std::string& name, DB** database) {
+  *database = nullptr;
+  if (const Status usable = Check(name, options); !usable.ok()) {
+    return usable;
+  }
+  if (!IsInMemory(options.env) && HoldsLevelDB(name)) {
+    return Status::InvalidArgument(
+        name, "holds a database of LevelDB: 'firn import leveldb " + name + "' makes it Firn's");
+  }
+  firn::Result<firn::Database> opened = firn::Database::Open(name, OptionsOf(options));
+  if (opened) {
+    *database = std::make_unique<FirnDatabase>(*std::move(opened)).release();
+    return Status::OK();
+  }
+  const std::string text = opened.error().Describe();
+  switch (opened.error().code) {  // Programs look for these words.
+    case firn::ErrorCode::kNotFound:
+      return Status::InvalidArgument(name, "does not exist (create_if_missing is false): " + text);
+    case firn::ErrorCode::kAlreadyExists:
+      return Status::InvalidArgument(name, "exists (error_if_exists is true): " + text);
+    case firn::ErrorCode::kBusy: return Status::IOError("lock " + name + "/LOCK", text);
+    default: return StatusOf(opened.error(), name);
+  }
+}
+
+// Nothing to delete is no error, as in LevelDB.
+Status DestroyDB(const std::string& name, const Options& options) {
+  // What is in memory has ended with its database, and files of the same name are not meant.
+  if (const Status usable = CheckEnv(name, options.env); !usable.ok() || IsInMemory(options.env)) {
+    return usable;
+  }
+  const firn::Result<void> destroyed = firn::Database::Destroy(name);
+  if (destroyed || destroyed.error().code == firn::ErrorCode::kNotFound) {
+    return Status::OK();
+  }
+  return destroyed.error().code == firn::ErrorCode::kBusy
+             ? Status::IOError("lock " + name + "/LOCK", destroyed.error().Describe())
+             : StatusOf(destroyed.error(), name);
+}
+
+// What LevelDB repairs Firn opens as it is, or says what to do.
+Status RepairDB(const std::string& name, const Options& options) {
+  if (const Status usable = Check(name, options); !usable.ok()) {
+    return usable;
+  }
+  firn::Options existing = OptionsOf(options);
+  existing.create_if_missing = true;  // As LevelDB does.
+  existing.error_if_exists = false;
+  const firn::Result<firn::Database> opened = firn::Database::Open(name, existing);
+  if (!opened && opened.error().code == firn::ErrorCode::kNotFound) {
+    return Status::NotFound(name, "No such file or directory");  // Programs look for these words.
+  }
+  return opened ? Status::OK() : StatusOf(opened.error(), name);
+}
+
+// --- Classes.
+//
+// The destructors of LevelDB's interfaces. With them the compiler makes the run-time type
+// information that programs ask the library for; Debian's archive was built without it.
+
+Cache::~Cache() = default;
+Comparator::~Comparator() = default;
+DB::~DB() = default;
+Env::~Env() = default;
+EnvWrapper::~EnvWrapper() = default;
+FileLock::~FileLock() = default;
+FilterPolicy::~FilterPolicy() = default;
+Logger::~Logger() = default;
+RandomAccessFile::~RandomAccessFile() = default;
+SequentialFile::~SequentialFile() = default;
+Snapshot::~Snapshot() = default;
+WritableFile::~WritableFile() = default;
+WriteBatch::Handler::~Handler() = default;
+
+// What was registered to be called at the end of an iterator; the first is in the object itself.
+Iterator::~Iterator() {
+  if (cleanup_head_.IsEmpty()) {
+    return;
+  }
+  cleanup_head_.Run();
+  for (std::unique_ptr<CleanupNode> node(cleanup_head_.next); node != nullptr;
+       node.reset(node->next)) {
+    node->Run();
+  }
+}
+
+}  // namespace leveldb
