@@ -11,8 +11,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "replica/backup/reader.h"
-#include "replica/backup/writer.h"
+#include "replica/backup/backup_format.h"
 
 namespace {
 

@@ -15,7 +15,7 @@
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
 #include "cli/text_table.h"
-#include "replica/backup/reader.h"
+#include "replica/backup/backup_format.h"
 
 namespace firn::cli {
 namespace {

@@ -19,7 +19,7 @@
 #include "cli/client_words.h"
 #include "client/testing_surroundings.h"
 #include "golden/golden.h"
-#include "replica/backup/writer.h"
+#include "replica/backup/backup_format.h"
 
 namespace firn::cli::client_verbs_golden_test {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "db/engine.h"
 #include "firn/result.h"
-#include "replica/backup/writer.h"
+#include "replica/backup/backup_format.h"
 
 namespace firn {
 

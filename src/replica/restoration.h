@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "firn/result.h"
-#include "replica/backup/reader.h"
+#include "replica/backup/backup_format.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/unfinished_node.h"

@@ -7,8 +7,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "golden/golden.h"
-#include "replica/backup/reader.h"
-#include "replica/backup/writer.h"
+#include "replica/backup/backup_format.h"
 
 namespace firn {
 namespace {

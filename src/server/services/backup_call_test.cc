@@ -3,7 +3,7 @@
 
 #include "base/random.h"
 #include "env/posix_file_system.h"
-#include "replica/backup/reader.h"
+#include "replica/backup/backup_format.h"
 #include "replica/restoration.h"
 #include "server/server_testing.h"
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Takes a backup apart while its bytes come, in portions of any size, and checks them: checksums,
-// order, sizes, and at the end that nothing is missing. Holds one part at most. Not thread-safe.
+// A backup is the store of one node as of one moment, as a single stream of bytes that can go
+// through a pipe (docs/format/backup.md). Nodes write it (backup_format.h), restoring reads it
+// (backup_format.h).
 #pragma once
 
 #include <cstddef>
@@ -12,9 +13,36 @@
 #include <utility>
 
 #include "firn/result.h"
-#include "replica/backup/format.h"
 
 namespace firn {
+
+// --- Format.
+
+inline constexpr std::string_view kBackupMagic = "FIRNBACK";
+inline constexpr std::uint32_t kBackupVersion = 1;
+inline constexpr std::size_t kBackupHeadBytes = 64;
+// Of a block before its payload, and of the payload at most.
+inline constexpr std::size_t kBlockFrameBytes = 9;
+inline constexpr std::size_t kBackupPartBytesMax = std::size_t{1} << 20;
+
+// What a backup says of itself before its files.
+struct BackupHead {
+  std::uint64_t cluster = 0;  // Whose data it holds.
+  std::uint64_t index = 0;    // The last entry of the cluster's log that is in it, and its term.
+  std::uint64_t term = 0;
+  std::uint64_t revision = 0;  // It holds all writes up to this one, and no later ones.
+  std::uint64_t files = 0;
+  std::uint64_t bytes = 0;  // Of all files.
+
+  friend bool operator==(const BackupHead&, const BackupHead&) = default;
+};
+
+enum class BackupBlock : std::uint8_t { kFile = 1, kPart = 2, kEnd = 3 };
+
+// --- Reader.
+//
+// Takes a backup apart while its bytes come, in portions of any size, and checks them: checksums,
+// order, sizes, and at the end that nothing is missing. Holds one part at most. Not thread-safe.
 
 class BackupReader {
  public:
@@ -70,6 +98,27 @@ class BackupReader {
   std::string name_;           // Of the last file,
   std::uint64_t awaited_ = 0;  // and how many of its bytes have not come.
   bool has_ended_ = false;
+};
+
+// --- Writer.
+//
+// Makes the bytes of a backup, piece by piece. Each piece is chained to those before it by its
+// checksum, so the order of the calls is the order of the bytes: the head, then for each file, in
+// the order of their names, its name and its parts, then the end. Not thread-safe.
+
+class BackupWriter {
+ public:
+  std::string Head(const BackupHead& head);
+  std::string File(std::string_view name, std::uint64_t size);
+  // 1 to kBackupPartBytesMax bytes of the file that was named last.
+  std::string Part(std::string_view bytes);
+  std::string End();
+
+ private:
+  std::string Block(BackupBlock kind, std::string_view payload);
+
+  std::uint32_t checksum_ = 0;  // Of the last piece.
+  std::uint64_t written_ = 0;
 };
 
 }  // namespace firn
