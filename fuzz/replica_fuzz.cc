@@ -11,14 +11,13 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "replica/checkpoint_source.h"
 #include "replica/command.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
 #include "replica/identity.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
-#include "replica/state_transfer.h"
-#include "replica/vote_file.h"
 
 namespace {
 

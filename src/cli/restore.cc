@@ -20,7 +20,7 @@
 #include "cli/private_files.h"
 #include "cli/progress_line.h"
 #include "env/posix_file_system.h"
-#include "replica/restoration.h"
+#include "replica/backup.h"
 #include "server/stop_signals.h"
 
 namespace firn::cli {

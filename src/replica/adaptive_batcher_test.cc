@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replica/adaptive_batcher.h"
+#include "replica/proposals.h"
 
 #include <gtest/gtest.h>
 

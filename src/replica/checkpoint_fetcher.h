@@ -19,10 +19,10 @@
 #include <vector>
 
 #include "raft/raft.h"
+#include "replica/checkpoint_source.h"
 #include "replica/lane_task.h"
 #include "replica/node_directory.h"
-#include "replica/peer_message.h"
-#include "replica/state_transfer.h"
+#include "replica/requests.h"
 
 namespace firn {
 

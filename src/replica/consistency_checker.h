@@ -17,7 +17,7 @@
 #include <string_view>
 
 #include "replica/lane_task.h"
-#include "replica/peer_message.h"
+#include "replica/requests.h"
 #include "replica/state_machine.h"
 
 namespace firn {

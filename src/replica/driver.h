@@ -15,6 +15,7 @@
 // numbered in docs/invariants.md.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -23,26 +24,127 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/planted_defect.h"
+#include "db/engine.h"
 #include "env/scheduler.h"
+#include "firn/result.h"
 #include "raft/raft.h"
 #include "replica/checkpoint_fetcher.h"
 #include "replica/checkpoint_source.h"
 #include "replica/consistency_checker.h"
-#include "replica/disk_stall_detector.h"
 #include "replica/forwarder.h"
 #include "replica/lane_task.h"
 #include "replica/node_directory.h"
-#include "replica/peer_message.h"
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
 #include "replica/requests.h"
-#include "replica/retired_stores.h"
 #include "replica/timings.h"
 
 namespace firn {
+
+// --- Disk stall detector.
+//
+// Notices a disk that has stopped or is full, and says what follows. A leader with such a disk
+// keeps its followers from electing one that could work: it is to hand over, and if that does not
+// help, to step down. A disk that does not come back ends the node; one that is full may have
+// space again. Knows no clock: time is ticks.
+
+class DiskStallDetector {
+ public:
+  // A write may take so many ticks.
+  DiskStallDetector(std::uint64_t election_ticks, std::uint64_t patience_ticks)
+      : election_ticks_(election_ticks), patience_ticks_(patience_ticks) {}
+
+  enum class Advice : std::uint8_t { kGoOn, kHandOver, kGiveUp };
+  // Each tick: whether a write is under way, and whether something waits for space.
+  Advice Tick(bool is_writing, bool is_full, bool is_leader) {
+    write_ticks_ = is_writing ? write_ticks_ + 1 : 0;
+    full_ticks_ = is_full ? full_ticks_ + 1 : 0;
+    if (write_ticks_ > patience_ticks_) {
+      return Advice::kGiveUp;
+    }
+    return is_leader && overdue_ticks() == election_ticks_ ? Advice::kHandOver : Advice::kGoOn;
+  }
+
+  // How a write has ended.
+  void NoteWritten() {
+    write_ticks_ = 0;
+    log_is_full_ = false;
+  }
+  void NoteNoSpace() {
+    write_ticks_ = 0;  // The disk has answered.
+    log_is_full_ = true;
+  }
+
+  // Whether the last write found no space.
+  bool log_is_full() const { return log_is_full_; }
+  bool is_stalled() const { return overdue_ticks() >= 2 * election_ticks_; }
+  // For how long the disk has not finished the write that it has.
+  std::uint64_t write_ticks() const { return write_ticks_; }
+
+ private:
+  std::uint64_t overdue_ticks() const { return std::max(write_ticks_, full_ticks_); }
+
+  const std::uint64_t election_ticks_;
+  const std::uint64_t patience_ticks_;
+  std::uint64_t write_ticks_ = 0;
+  std::uint64_t full_ticks_ = 0;
+  bool log_is_full_ = false;
+};
+
+// --- Retired stores.
+//
+// Stores that a state snapshot has replaced, or that were fetched and are not wanted. Readers may
+// still be in one: its files go when the last of them has let go of it. One thread.
+
+class RetiredStores {
+ public:
+  // `remove` deletes the files of the store with that number.
+  RetiredStores(Scheduler& scheduler, std::function<void()> wake,
+                std::function<void(std::uint64_t)> remove)
+      : remove_(std::move(remove)), closing_(scheduler, std::move(wake)) {}
+
+  void Add(std::uint64_t number, const std::shared_ptr<Engine>& engine) {
+    stores_.push_back({.number = number, .engine = engine});
+    to_close_.push_back(engine);
+  }
+
+  // Closes and removes what can be by now. Closing waits for compactions, so a lane does it.
+  void Turn() {
+    static_cast<void>(closing_.Take());
+    if (!to_close_.empty() && !closing_.is_under_way()) {
+      closing_.Start(Lane::kTransfer, [engine = std::move(to_close_.back())]() mutable {
+        const Result<void> closed = engine->Close();
+        engine.reset();
+        return closed;
+      });
+      to_close_.pop_back();
+    }
+    std::erase_if(stores_, [this](const Store& store) {
+      if (!store.engine.expired()) {
+        return false;
+      }
+      remove_(store.number);
+      return true;
+    });
+  }
+
+ private:
+  struct Store {
+    std::uint64_t number = 0;
+    std::weak_ptr<Engine> engine;
+  };
+
+  const std::function<void(std::uint64_t)> remove_;
+  std::vector<Store> stores_;
+  std::vector<std::shared_ptr<Engine>> to_close_;
+  LaneTask<Result<void>> closing_;
+};
+
+// --- Driver.
 
 struct DriverConfig {
   NodeId id;

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::driver_etcd_test {
 namespace {

@@ -7,10 +7,70 @@
 
 #include "base/check.h"
 #include "firn/limits.h"
-#include "replica/etcd_history.h"
 #include "wal/operations.h"
 
 namespace firn {
+
+// --- Etcd history.
+
+namespace {
+
+class EngineCursor final : public etcd::RowCursor {
+ public:
+  explicit EngineCursor(std::unique_ptr<internal::DatabaseIterator> iterator)
+      : iterator_(std::move(iterator)) {
+    iterator_->SeekToFirst();
+  }
+
+  bool valid() const override { return iterator_->valid(); }
+  std::string_view name() const override { return iterator_->key(); }
+  std::string_view value() const override { return iterator_->value(); }
+  std::uint64_t sequence() const override { return iterator_->sequence().value; }
+  void Next() override { iterator_->Next(); }
+  void Seek(std::string_view name) override { iterator_->Seek(name); }
+  Result<void> status() const override { return iterator_->status(); }
+
+ private:
+  const std::unique_ptr<internal::DatabaseIterator> iterator_;
+};
+
+std::optional<etcd::RowReader::Row> RowOf(TracedRead read) {
+  return read.value ? std::optional(etcd::RowReader::Row{.value = *std::move(read.value),
+                                                         .sequence = read.sequence.value})
+                    : std::nullopt;
+}
+
+}  // namespace
+
+std::unique_ptr<etcd::RowCursor> OpenRows(const Engine& engine, const etcd::RowRange& range,
+                                          const Snapshot* snapshot) {
+  ScanOptions options;
+  options.lower = range.from;
+  options.upper = range.to;
+  options.snapshot = snapshot;
+  return std::make_unique<EngineCursor>(engine.NewSequencedIterator(options));
+}
+
+Result<std::optional<etcd::RowReader::Row>> HistoricalReader::Get(std::string_view name) const {
+  if (!stays_in_memory_) {
+    FIRN_TRY_ASSIGN(TracedRead read, engine_->Get(name, {.snapshot = &snapshot_}));
+    return RowOf(std::move(read));
+  }
+  FIRN_TRY_ASSIGN(std::optional<TracedRead> read, engine_->GetInMemory(name, &snapshot_));
+  return read ? Result<std::optional<Row>>(RowOf(*std::move(read)))
+              : Error{ErrorCode::kBusy, "etcd row: the disk is needed"};
+}
+
+// Where nothing was written since, there is no snapshot of the moment yet, but one of the same.
+std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
+                                         std::uint64_t sequence) {
+  std::optional<Snapshot> snapshot =
+      engine->SnapshotAt({std::min(sequence, engine->LatestSequence().value)});
+  return snapshot ? std::make_unique<HistoricalReader>(engine, *std::move(snapshot)) : nullptr;
+}
+
+// --- Etcd rows.
+
 namespace {
 
 // Part of the log's format. The rest of a batch is left for the small commands of the group.

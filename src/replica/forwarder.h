@@ -20,7 +20,6 @@
 
 #include "raft/types.h"
 #include "replica/command.h"
-#include "replica/peer_message.h"
 #include "replica/requests.h"
 
 namespace firn {

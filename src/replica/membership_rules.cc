@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "replica/member.h"
+#include "replica/requests.h"
 
 namespace firn {
 namespace {

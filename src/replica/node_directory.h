@@ -19,19 +19,21 @@
 #include <vector>
 
 #include "db/engine.h"
+#include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "replica/identity.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
-#include "replica/vote_file.h"
 
 namespace firn {
+
+// --- Node directory.
 
 inline constexpr std::string_view kCheckpointPrefix = "checkpoint-";
 // May stand in the directory of a node to be; left alone here.
 inline constexpr std::string_view kJoinFileName = "JOIN";
-// Stands in a directory whose data come from another cluster, on purpose (unfinished_node.h).
+// Stands in a directory whose data come from another cluster, on purpose (recovery.h).
 inline constexpr std::string_view kRecoveredFileName = "RECOVERED";
 // The number of the store that a node is made with.
 inline constexpr std::uint64_t kFirstStore = 1;
@@ -90,5 +92,24 @@ bool IsPassedOver(std::string_view name);
 
 // Removes a directory that has only files in it.
 Result<void> RemoveFolder(FileSystem& files, const std::string& path);
+
+// --- Unsynced mark.
+//
+// An empty file UNSYNCED-<boot id> in the directory of a node that acknowledges at process
+// durability: it names the run of the machine whose memory may hold what the disk lacks. While the
+// machine runs on it says nothing, since a killed process loses nothing. When the machine has
+// started again, entries that the node acknowledged, and that others count on it for, may be gone:
+// as a voter it could undo what was committed (I-R20).
+//
+// It is removed when everything is synced: by a clean stop, or a start at disk durability.
+
+inline constexpr std::string_view kUnsyncedMarkPrefix = "UNSYNCED-";
+
+// The boot ids that are marked: none, one, or two when a start was cut short.
+Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files, const std::string& directory);
+// Marks this run alone. Durable once it returns.
+Result<void> MarkUnsynced(FileSystem& files, const std::string& directory,
+                          const std::string& boot_id);
+Result<void> RemoveUnsyncedMarks(FileSystem& files, const std::string& directory);
 
 }  // namespace firn

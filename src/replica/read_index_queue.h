@@ -22,7 +22,7 @@
 
 #include "base/clock.h"
 #include "raft/raft.h"
-#include "replica/adaptive_batcher.h"
+#include "replica/proposals.h"
 #include "replica/requests.h"
 
 namespace firn {
@@ -36,7 +36,7 @@ class ReadIndexQueue {
     std::uint64_t boot = 0;
     std::uint64_t patience_ticks = 10;  // With one round; another is tried then.
     bool reuses_contexts = false;       // A planted defect.
-    bool gathers = false;               // The first of many waits (adaptive_batcher.h).
+    bool gathers = false;               // The first of many waits (proposals.h).
   };
   // Who leads the cluster, as this node knows it.
   struct LeaderInfo {

@@ -3,14 +3,18 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "db/directory.h"
 #include "db/version/manifest.h"
 #include "raft/raft.h"
-#include "replica/state_transfer.h"
+#include "replica/checkpoint_source.h"
 
 namespace firn {
+
+// --- Recovery.
+
 namespace {
 
 constexpr std::uint64_t kCopiedAtOnce = std::uint64_t{1} << 20;
@@ -140,6 +144,93 @@ Result<void> Recovery::ApplyLog() {
   FIRN_TRY_ASSIGN(const FlushResult flushed, machine->engine().Flush());
   static_cast<void>(flushed);
   return machine->engine().Close();
+}
+
+// --- Unfinished node.
+
+namespace {
+
+// Whether it ever was a node's. A crash may have left the file without its content.
+bool HasIdentity(FileSystem& files, const std::string& directory) {
+  const Result<std::string> bytes = ReadWholeFile(files, JoinPath(directory, kIdentityFileName));
+  return bytes ? bytes->find_first_not_of('\0') != std::string::npos
+               : bytes.error().code != ErrorCode::kNotFound;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<UnfinishedNode>> UnfinishedNode::Begin(NodeSetup setup,
+                                                              std::uint64_t former) {
+  std::unique_ptr<UnfinishedNode> node(new UnfinishedNode(std::move(setup)));
+  FIRN_TRY(node->Take(former));
+  return node;
+}
+
+UnfinishedNode::~UnfinishedNode() {
+  if (is_taken_ && !is_done_) {
+    static_cast<void>(Remove());
+  }
+}
+
+Result<void> UnfinishedNode::Take(std::uint64_t former) {
+  FileSystem& files = *setup_.environment.files;
+  const std::string mark = JoinPath(setup_.directory, kRecoveredFileName);
+  Result<std::vector<std::string>> names = files.List(setup_.directory);
+  if (!names && names.error().code == ErrorCode::kNotFound) {
+    FIRN_TRY(files.CreateDirectory(setup_.directory));
+    is_made_ = true;
+    names = std::vector<std::string>();
+  }
+  FIRN_TRY_ASSIGN(const auto present, std::move(names));
+  const Error taken{ErrorCode::kAlreadyExists, setup_.directory + ": is not empty"};
+  if (std::ranges::find(present, kRecoveredFileName) == present.end() &&
+      !std::ranges::all_of(present, IsPassedOver)) {
+    return taken;
+  }
+  FIRN_TRY_ASSIGN(lock_, files.Lock(mark));
+  if (HasIdentity(files, setup_.directory)) {  // Also of an attempt that has ended just now.
+    return taken;
+  }
+  is_taken_ = true;
+  FIRN_TRY(RemoveAttempt());
+  FIRN_TRY_ASSIGN(const auto file, files.OpenSlotted(mark));
+  FIRN_TRY(file->Write(0, "of cluster " + FormatId(former) + "\n"));
+  FIRN_TRY(file->Sync());
+  return files.SyncDirectory(setup_.directory);
+}
+
+// All but the mark. IDENTITY, which a failure may have left, goes first.
+Result<void> UnfinishedNode::RemoveAttempt() const {
+  FileSystem& files = *setup_.environment.files;
+  FIRN_TRY_ASSIGN(const auto names, files.List(setup_.directory));
+  if (std::ranges::find(names, kIdentityFileName) != names.end()) {
+    FIRN_TRY(files.Delete(JoinPath(setup_.directory, kIdentityFileName)));
+  }
+  for (const std::string& path : {LogPath(setup_), store()}) {
+    const auto is_it = [&](const std::string& name) {
+      return JoinPath(setup_.directory, name) == path;
+    };
+    if (std::ranges::any_of(names, is_it)) {
+      FIRN_TRY(RemoveFolder(files, path));
+    }
+  }
+  return files.SyncDirectory(setup_.directory);
+}
+
+// The mark goes last, so that the next attempt knows what it finds if this fails.
+Result<void> UnfinishedNode::Remove() {
+  FileSystem& files = *setup_.environment.files;
+  FIRN_TRY(RemoveAttempt());
+  lock_.reset();
+  FIRN_TRY(files.Delete(JoinPath(setup_.directory, kRecoveredFileName)));
+  return is_made_ ? files.DeleteDirectory(setup_.directory) : Result<void>();
+}
+
+Result<Identity> UnfinishedNode::Found(NodeId node) {
+  const Identity identity{.cluster = NewId(), .node = node, .directory = NewId()};
+  FIRN_TRY(FoundOnStore(setup_, identity));
+  is_done_ = true;
+  return identity;
 }
 
 }  // namespace firn

@@ -4,19 +4,57 @@
 // of its voters for good. The node's directory is only read. What counts is all that it received,
 // known to be committed or not: an entry that a majority had, and that was acknowledged, may be
 // among the last, and one that was never acknowledged does no harm. The new directory is an
-// unfinished_node.h until the end.
+// recovery.h until the end.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "firn/result.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
-#include "replica/unfinished_node.h"
 
 namespace firn {
+
+// --- Unfinished node.
+//
+// The data directory of a node that is being made of another cluster's data, by a recovery
+// (recovery.h) or from a backup (backup.h). It has the file RECOVERED from the first moment
+// on. Until IDENTITY is there too no node starts in it, and the next attempt removes what is left.
+
+class UnfinishedNode {
+ public:
+  // Takes the directory of the setup, which must not exist or be empty. `former` is the cluster
+  // that the data come from. kAlreadyExists: it holds something; kBusy: somebody else is making a
+  // node there; kIo, kNoSpace.
+  static Result<std::unique_ptr<UnfinishedNode>> Begin(NodeSetup setup, std::uint64_t former);
+  // Leaves nothing of it, unless Found has succeeded. No file in it may be open.
+  ~UnfinishedNode();
+  UnfinishedNode(const UnfinishedNode&) = delete;
+  UnfinishedNode& operator=(const UnfinishedNode&) = delete;
+
+  // Where its store goes.
+  std::string store() const { return StorePath(setup_, kFirstStore); }
+  // The store is there, and closed: makes the directory the first node of a new cluster. Once.
+  Result<Identity> Found(NodeId node);
+
+ private:
+  explicit UnfinishedNode(NodeSetup setup) : setup_(std::move(setup)) {}
+
+  Result<void> Take(std::uint64_t former);
+  Result<void> RemoveAttempt() const;
+  Result<void> Remove();
+
+  const NodeSetup setup_;
+  std::unique_ptr<FileLock> lock_;  // On RECOVERED: one attempt at a time.
+  bool is_taken_ = false;           // The directory is ours,
+  bool is_made_ = false;            // and did not exist before.
+  bool is_done_ = false;
+};
+
+// --- Recovery.
 
 class Recovery {
  public:

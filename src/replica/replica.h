@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "replica/backup_source.h"
+#include "replica/backup.h"
 #include "replica/driver.h"
 #include "replica/node_directory.h"
 

@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
-#include "replica/unsynced_mark.h"
+#include "replica/node_directory.h"
 #include "wal/operations.h"
 
 namespace firn::replica_test {

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Backups of a node of a simulated cluster, and what is made of them.
-#include "replica/restoration.h"
+#include "replica/backup.h"
 
 #include <gtest/gtest.h>
 
-#include "replica/backup_source.h"
 #include "replica/client_testing.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::restoration_test {
 namespace {

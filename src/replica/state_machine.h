@@ -26,7 +26,7 @@
 #include "firn/result.h"
 #include "raft/membership.h"
 #include "replica/command.h"
-#include "replica/member.h"
+#include "replica/requests.h"
 #include "replica/session_table.h"
 
 namespace firn {

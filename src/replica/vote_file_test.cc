@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replica/vote_file.h"
+#include "replica/raft_log.h"
 
 #include <gtest/gtest.h>
 

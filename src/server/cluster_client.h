@@ -19,8 +19,8 @@
 #include "env/scheduler.h"
 #include "firn/result.h"
 #include "raft/types.h"
-#include "replica/member.h"
 #include "replica/replica.h"
+#include "replica/requests.h"
 #include "server/config.h"
 
 namespace grpc {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::simulation {
 namespace {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::simulation {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "etcd/service/key_value.h"
 #include "etcd/service/snapshot_methods.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 #include "rpc/support/log.h"
 
 namespace firn::server {

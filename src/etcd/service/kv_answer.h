@@ -11,7 +11,7 @@
 #include "etcd/service/page_counts.h"
 #include "etcd/store.h"
 #include "firn/result.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 #include "replica/replica.h"
 
 namespace firn::server {

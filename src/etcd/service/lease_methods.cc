@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "etcd/service/wire_message.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "etcd/range.h"
 #include "etcd/service/key_value.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::server {
 namespace {

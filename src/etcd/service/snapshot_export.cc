@@ -14,7 +14,7 @@
 #include "etcd/range.h"
 #include "etcd/rows.h"
 #include "etcd/service/key_value.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::server {
 namespace {

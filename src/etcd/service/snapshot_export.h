@@ -10,7 +10,7 @@
 #include "etcd/bolt_writer.h"
 #include "etcd/row_reader.h"
 #include "firn/result.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 #include "replica/replica.h"
 
 namespace firn::server {

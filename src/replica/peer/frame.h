@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "firn/result.h"
-#include "replica/peer_message.h"
+#include "replica/requests.h"
 
 namespace firn {
 

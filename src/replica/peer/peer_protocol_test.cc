@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "golden/golden.h"
+#include "replica/checkpoint_source.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
 #include "replica/peer/frame.h"
 #include "replica/peer/handshake.h"
-#include "replica/state_transfer.h"
 #include "wal/operations.h"
 
 namespace firn::peer_protocol_test {

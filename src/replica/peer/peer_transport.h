@@ -23,7 +23,7 @@
 #include "replica/identity.h"
 #include "replica/peer/peer_statistics.h"
 #include "replica/peer/reach.h"
-#include "replica/peer_message.h"
+#include "replica/requests.h"
 
 namespace firn {
 

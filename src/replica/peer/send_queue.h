@@ -11,7 +11,7 @@
 #include <deque>
 #include <string>
 
-#include "replica/peer_message.h"
+#include "replica/requests.h"
 
 namespace firn {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 #include "server/services/node_proof.h"
 #include "server/services/user_token.h"
 

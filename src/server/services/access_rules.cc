@@ -11,7 +11,7 @@
 #include "etcd/rpc.pb.h"
 #include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
-#include "replica/etcd_history.h"
+#include "replica/etcd_rows.h"
 
 namespace firn::server {
 namespace {

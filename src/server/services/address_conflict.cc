@@ -3,8 +3,8 @@
 
 #include <map>
 
-#include "replica/member.h"
 #include "replica/membership_rules.h"
+#include "replica/requests.h"
 
 namespace firn::server {
 namespace {

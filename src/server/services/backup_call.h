@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A backup under way (replica/backup_source.h): one part of it is in memory, and the next is read
+// A backup under way (replica/backup.h): one part of it is in memory, and the next is read
 // when the caller has taken it. However slow the caller is, the node goes on: what the backup still
 // needs stands on the disk.
 #pragma once
@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "firn/v1/storage.pb.h"
-#include "replica/backup_source.h"
+#include "replica/backup.h"
 #include "server/services/stream_call.h"
 
 namespace firn::server {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "replica/member.h"
+#include "replica/requests.h"
 
 namespace firn::server {
 namespace {
