@@ -13,8 +13,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "replica/peer/frame.h"
-#include "replica/peer/handshake.h"
+#include "replica/peer/wire.h"
 
 namespace {
 

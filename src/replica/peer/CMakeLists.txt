@@ -2,9 +2,7 @@
 # The wire between nodes. Asio is Debian's libasio-dev, without Boost; nobody outside sees it.
 find_package(OpenSSL REQUIRED)
 firn_part(peer
-  SOURCES asio.cc frame.cc handshake.cc incoming_connection.cc network_address.cc
-    outgoing_connection.cc peer_link.cc peer_queues.cc peer_statistics.cc peer_transport.cc
-    peer_acceptor.cc send_queue.cc stream.cc tls_context.cc
+  SOURCES asio.cc incoming.cc outgoing.cc peer_queues.cc peer_transport.cc stream.cc wire.cc
   USES support tls replica env base LINKS OpenSSL::SSL)
 # Asio takes aligned_alloc where a standard header happens to be included before its own, so that one
 # file would free what another allocated in a different way: nowhere, then. Its fences are for
@@ -15,8 +13,8 @@ target_compile_definitions(firn_peer PUBLIC
 if(FIRN_TESTS)
   firn_test(peer_test
     SOURCES frame_test.cc handshake_test.cc network_address_test.cc peer_hostile_test.cc
-      peer_move_test.cc peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc
-      peer_tls_test.cc peer_transport_test.cc
+    peer_move_test.cc peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc
+    peer_tls_test.cc peer_transport_test.cc
     LINKS firn_peer
     CONCURRENT *)
 endif()

@@ -17,8 +17,7 @@
 #include "replica/checkpoint_source.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
-#include "replica/peer/frame.h"
-#include "replica/peer/handshake.h"
+#include "replica/peer/wire.h"
 #include "wal/operations.h"
 
 namespace firn::peer_protocol_test {

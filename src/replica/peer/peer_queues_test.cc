@@ -3,8 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "replica/peer/send_queue.h"
-
 namespace firn::peer_queues_test {
 namespace {
 

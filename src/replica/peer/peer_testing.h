@@ -18,9 +18,8 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "replica/peer/frame.h"
-#include "replica/peer/network_address.h"
 #include "replica/peer/peer_transport.h"
+#include "replica/peer/wire.h"
 
 namespace firn {
 

@@ -7,6 +7,7 @@
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
+
 #include <atomic>
 #include <exception>
 #include <set>
@@ -14,14 +15,17 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "replica/peer/frame.h"
-#include "replica/peer/peer_acceptor.h"
-#include "replica/peer/peer_link.h"
-#include "replica/peer/tls_context.h"
+#include "replica/peer/incoming.h"
+#include "replica/peer/outgoing.h"
+#include "replica/peer/stream.h"
 #include "replica/peer/transport_core.h"
+#include "replica/peer/wire.h"
 #include "rpc/support/worker_pool.h"
 
 namespace firn {
+
+// --- Peer transport.
+
 namespace {
 
 Result<void> Check(const PeerTransportConfig& config) {
@@ -289,5 +293,31 @@ void PeerTransport::Suggest(NodeId member, const std::string& address) {
 }
 PeerTransportStatistics PeerTransport::Statistics() const { return implementation_->Statistics(); }
 PeerReach PeerTransport::ReachOf(NodeId peer) const { return implementation_->ReachOf(peer); }
+
+// --- Peer statistics.
+
+std::string_view Name(DropCause cause) {
+  switch (cause) {
+    case DropCause::kUnknownPeer: return "unknown_peer";
+    case DropCause::kTooLarge: return "too_large";
+    case DropCause::kUrgentFull: return "urgent_full";
+    case DropCause::kBulkFull: return "bulk_full";
+    case DropCause::kUnreachable: return "unreachable";
+  }
+  return "unknown";
+}
+
+std::string_view Name(LossCause cause) {
+  switch (cause) {
+    case LossCause::kClosed: return "closed";
+    case LossCause::kSilent: return "silent";
+    case LossCause::kStalled: return "stalled";
+    case LossCause::kMalformed: return "malformed";
+    case LossCause::kReplaced: return "replaced";
+    case LossCause::kCrowdedOut: return "crowded_out";
+    case LossCause::kNotNeeded: return "not_needed";
+  }
+  return "unknown";
+}
 
 }  // namespace firn

@@ -10,6 +10,7 @@
 // and a short lock.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -18,14 +19,112 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
+#include "base/mutex.h"
 #include "firn/result.h"
+#include "raft/types.h"
 #include "replica/identity.h"
-#include "replica/peer/peer_statistics.h"
-#include "replica/peer/reach.h"
+#include "replica/peer/wire.h"
 #include "replica/requests.h"
 
 namespace firn {
+
+// --- Peer statistics.
+//
+// What a peer transport has counted since it began, for metrics.
+
+// Why a message was not sent. Raft and the rest ask again for what they need.
+enum class DropCause : std::uint8_t {
+  kUnknownPeer,  // No member has this id, or none has an address.
+  kTooLarge,     // Above the limit of a frame.
+  kUrgentFull,   // The peer takes less than there is to say.
+  kBulkFull,
+  kUnreachable,  // It waited for a connection that failed or was lost.
+};
+inline constexpr std::size_t kDropCauseCount = 5;
+std::string_view Name(DropCause cause);
+
+// Why a connection that was open is not any more.
+enum class LossCause : std::uint8_t {
+  kClosed,      // By the other side, or by the network.
+  kSilent,      // Nothing came for too long.
+  kStalled,     // The other side did not read for too long.
+  kMalformed,   // What came is no frame.
+  kReplaced,    // The peer dialled anew.
+  kCrowdedOut,  // A stranger's, closed to make room for a member.
+  kNotNeeded,   // The peer is no member any more, or is found elsewhere; or this node stops.
+};
+inline constexpr std::size_t kLossCauseCount = 7;
+std::string_view Name(LossCause cause);
+
+struct PeerTransportStatistics {
+  // As of now.
+  std::uint64_t outgoing_open = 0;
+  std::uint64_t incoming_open = 0;
+  std::uint64_t incoming_handshakes = 0;  // Accepted, but not yet shaken hands with.
+
+  std::uint64_t dials = 0;
+  std::uint64_t accepted = 0;
+  std::uint64_t accept_failures = 0;  // For want of descriptors, for example.
+  std::uint64_t frames_sent = 0;      // Without heartbeats.
+  std::uint64_t bytes_sent = 0;       // Frames as on the wire, before TLS.
+  std::uint64_t frames_received = 0;
+  std::uint64_t bytes_received = 0;
+
+  std::array<std::uint64_t, kDropCauseCount> drops{};
+  std::array<std::uint64_t, kLossCauseCount> losses{};
+  // Handshakes that failed, by HandshakeError less one.
+  std::array<std::uint64_t, kRefusalCount> refused_incoming{};
+  std::array<std::uint64_t, kRefusalCount> refused_outgoing{};
+
+  std::uint64_t& Of(DropCause cause) { return drops.at(static_cast<std::size_t>(cause)); }
+  std::uint64_t& Of(LossCause cause) { return losses.at(static_cast<std::size_t>(cause)); }
+  std::uint64_t& Incoming(HandshakeError why) {
+    return refused_incoming.at(static_cast<std::size_t>(why) - 1);
+  }
+  std::uint64_t& Outgoing(HandshakeError why) {
+    return refused_outgoing.at(static_cast<std::size_t>(why) - 1);
+  }
+};
+
+// --- Reach.
+//
+// Whether and where peers are found, as the transport sees it, for whoever asks. Thread-safe.
+
+struct PeerReach {
+  // It has dialled this node and proved who it is, and that connection is open.
+  bool is_heard = false;
+  std::string advertised;  // Where it is by what it said then.
+  std::string address;     // Where this node has dialled it, while that is open; empty: nowhere.
+
+  bool is_there() const { return is_heard || !address.empty(); }
+
+  friend bool operator==(const PeerReach&, const PeerReach&) = default;
+};
+
+class ReachTable {
+ public:
+  PeerReach Of(NodeId peer) const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    const auto found = peers_.find(peer);
+    return found == peers_.end() ? PeerReach{} : found->second;
+  }
+  template <typename Change>
+  void Update(NodeId peer, const Change& change) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    change(peers_[peer]);
+    if (!peers_[peer].is_there()) {
+      peers_.erase(peer);
+    }
+  }
+
+ private:
+  mutable Mutex mutex_;
+  std::map<NodeId, PeerReach> peers_ FIRN_GUARDED_BY(mutex_);
+};
+
+// --- Peer transport.
 
 // PEM files, read by Listen and by ReadCertificates. The certificate names
 // the host of the node's address, and chains to the authority, as those of all other nodes do

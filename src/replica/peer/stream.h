@@ -10,14 +10,19 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/ssl/context.hpp>
 #include <asio/ssl/stream.hpp>
+
 #include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "firn/result.h"
 #include "raft/types.h"
+#include "replica/peer/peer_transport.h"
 
 namespace firn {
+
+// --- Stream.
 
 class PeerStream {
  public:
@@ -52,5 +57,14 @@ class PeerStream {
   asio::ip::tcp::socket socket_;
   std::optional<asio::ssl::stream<asio::ip::tcp::socket&>> tls_;
 };
+
+// --- Tls context.
+//
+// TLS as peers speak it: version 1.3, certificates on both sides, both of the cluster's authority.
+
+// kIo names the file that cannot be used and why; kInvalidArgument when the certificate does not
+// name this node at the address that others are told, which every peer would refuse.
+Result<void> ConfigureTls(asio::ssl::context& context, const PeerTls& files, NodeId self,
+                          const std::string& address);
 
 }  // namespace firn

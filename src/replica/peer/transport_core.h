@@ -14,7 +14,6 @@
 #include "base/random.h"
 #include "replica/peer/peer_queues.h"
 #include "replica/peer/peer_transport.h"
-#include "replica/peer/reach.h"
 
 namespace firn {
 

@@ -16,7 +16,7 @@
 
 #include "firn/statistics.h"
 #include "replica/identity.h"
-#include "replica/peer/peer_statistics.h"
+#include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "server/http/slowness.h"
 

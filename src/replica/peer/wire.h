@@ -5,8 +5,10 @@
 // clusters apart and a wiped directory from passing as the node it was (I-R8). Pure; thread-safe.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,8 +16,11 @@
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/identity.h"
+#include "replica/requests.h"
 
 namespace firn {
+
+// --- Handshake.
 
 // Why two nodes do not talk. Numbers are those of the wire.
 enum class HandshakeError : std::uint8_t {
@@ -102,5 +107,63 @@ Answer CheckHello(const Hello& hello, const Identity& self, const std::string& k
 std::optional<Refused> Check(const Answer& answer, const Hello& hello);
 // Says no in the name of this node.
 Answer AnswerNo(const Identity& self, Refused refused);
+
+// --- Frame.
+//
+// Frames, in which everything travels between two nodes once they have shaken hands
+// (docs/protocol/peer.md). FrameDecoder is fed bytes as they come, in whatever pieces, and gives
+// back messages; it believes nothing: a length is held against the limit before a byte is kept, and
+// memory grows with the bytes that have come, not with those announced. Pure; not thread-safe.
+
+inline constexpr std::size_t kFrameHeaderBytes = 9;
+// Says only that the sender lives. Carries nothing.
+inline constexpr std::uint8_t kHeartbeatFrame = 0;
+
+std::string EncodeFrame(PeerMessageKind kind, std::string_view payload);
+std::string EncodeHeartbeat();
+// Of a frame that was encoded here.
+inline bool IsHeartbeat(std::string_view frame) { return frame[4] == kHeartbeatFrame; }
+
+class FrameDecoder {
+ public:
+  using Take = std::function<void(PeerMessageKind, std::string)>;
+
+  explicit FrameDecoder(std::size_t payload_bytes_max) : payload_bytes_max_(payload_bytes_max) {}
+
+  // Calls `take` for each message that is whole now. After an error the stream is lost:
+  // kInvalidArgument for a length that is too large, kUnsupported for a kind that is not known
+  // here, kCorruption for a checksum that does not match.
+  Result<void> Feed(std::string_view bytes, const Take& take);
+
+  // False in the midst of a frame: a stream that ends here was cut.
+  bool is_between_frames() const { return header_have_ == 0; }
+
+ private:
+  Result<void> CheckHeader() const;
+  Result<void> CheckPayload() const;
+  std::uint32_t length() const;
+  std::uint8_t kind() const { return static_cast<std::uint8_t>(header_[4]); }
+
+  const std::size_t payload_bytes_max_;
+  std::array<char, kFrameHeaderBytes> header_{};
+  std::size_t header_have_ = 0;
+  std::string payload_;
+};
+
+// --- Network address.
+//
+// "host:port", as addresses are written in configuration and in the membership: a name, an IPv4
+// address, or an IPv6 address in brackets.
+
+struct NetworkAddress {
+  std::string host;  // Without brackets.
+  std::uint16_t port = 0;
+
+  friend bool operator==(const NetworkAddress&, const NetworkAddress&) = default;
+};
+
+// kInvalidArgument says what is wrong with it.
+Result<NetworkAddress> ParseNetworkAddress(std::string_view text);
+std::string Format(const NetworkAddress& address);
 
 }  // namespace firn

@@ -7,18 +7,24 @@
 
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
+
 #include <functional>
+#include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "replica/peer/frame.h"
-#include "replica/peer/handshake.h"
+#include "firn/result.h"
+#include "replica/peer/outgoing.h"
 #include "replica/peer/stream.h"
 #include "replica/peer/transport_core.h"
+#include "replica/peer/wire.h"
 
 namespace firn {
+
+// --- Incoming connection.
 
 class IncomingConnection : public std::enable_shared_from_this<IncomingConnection> {
  public:
@@ -78,6 +84,54 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
   Hello hello_;
   FrameDecoder decoder_;
   std::vector<char> buffer_;
+};
+
+// --- Peer acceptor.
+//
+// Takes the port, accepts, and keeps what was accepted within bounds: a flood of connections that
+// say nothing turns out the oldest of its kind, so that a peer, which needs a round trip, gets
+// through; a peer that dials anew replaces itself; strangers make room for members. Belongs to the
+// thread of the transport, but for Listen and address.
+
+class PeerAcceptor {
+ public:
+  // `on_change` is called, soon, when a peer has been let in or has gone.
+  PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change);
+
+  Result<void> Listen();
+  std::string address() const { return address_; }
+
+  void Accept();
+  // Ends what the members of now make wrong.
+  void OnMembersChanged();
+  // Who has dialled this node as a member, is none as far as is known here, and has said where it
+  // can be dialled.
+  std::map<NodeId, PeerToDial> UnknownPeers() const;
+  bool IsOpen(NodeId peer) const { return open_.contains(peer); }
+  void Close();
+
+ private:
+  using Connection = std::shared_ptr<IncomingConnection>;
+
+  Result<std::vector<asio::ip::tcp::endpoint>> FindEndpoints() const;
+  asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
+  void Welcome(asio::ip::tcp::socket socket);
+  void PauseAccepting();
+  std::optional<Refused> Admit(IncomingConnection& connection);
+  std::optional<Refused> CheckTwin(const Hello& hello, const Hello& older) const;
+  bool MakeRoomFor(NodeId peer);
+  void Remove(IncomingConnection& connection);
+  void AnnounceChange(NodeId peer);
+  void Report(HandshakeError why, const std::string& text);
+
+  TransportCore& core_;
+  const std::function<void(NodeId)> on_change_;
+  asio::ip::tcp::acceptor acceptor_;
+  asio::steady_timer timer_;
+  std::string address_;
+  bool is_closed_ = false;
+  std::list<Connection> handshakes_;  // In the order in which they came.
+  std::map<NodeId, Connection> open_;
 };
 
 }  // namespace firn

@@ -2,15 +2,21 @@
 //
 // Layouts are in docs/protocol/peer.md; the preamble must never change, or nodes of two versions
 // could not tell each other why they do not talk.
-#include "replica/peer/handshake.h"
+#include "replica/peer/wire.h"
 
+#include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/text.h"
 
 namespace firn {
+
+// --- Handshake.
+
 namespace {
 
 constexpr std::string_view kMagic = "FIRNPEER";
@@ -225,6 +231,122 @@ std::optional<Refused> Check(const Answer& answer, const Hello& hello) {
                    "its directory is " + Shown(answer.directory) + ", not " + hello.to_directory};
   }
   return std::nullopt;
+}
+
+// --- Frame.
+
+namespace {
+
+constexpr std::size_t kChecksumAt = 5;  // Behind the length and the kind, which it covers.
+constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kAudit);
+
+std::string Encode(std::uint8_t kind, std::string_view payload) {
+  std::string frame;
+  frame.reserve(kFrameHeaderBytes + payload.size());
+  PutLittle(frame, static_cast<std::uint32_t>(payload.size()));
+  PutLittle(frame, kind);
+  PutLittle(frame, Crc32c(payload, Crc32c(frame)));
+  frame += payload;
+  return frame;
+}
+
+}  // namespace
+
+std::string EncodeFrame(PeerMessageKind kind, std::string_view payload) {
+  return Encode(static_cast<std::uint8_t>(kind), payload);
+}
+
+std::string EncodeHeartbeat() { return Encode(kHeartbeatFrame, {}); }
+
+std::uint32_t FrameDecoder::length() const { return LoadLittle<std::uint32_t>(header_.data()); }
+
+Result<void> FrameDecoder::CheckHeader() const {
+  if (kind() > kKindMax) {
+    return Error{ErrorCode::kUnsupported,
+                 "frame of kind " + std::to_string(kind()) + ", this program knows kinds up to " +
+                     std::to_string(kKindMax) + ": upgrade this node first"};
+  }
+  const std::size_t length_max = kind() == kHeartbeatFrame ? 0 : payload_bytes_max_;
+  if (length() > length_max) {
+    return Error{ErrorCode::kInvalidArgument, "frame of kind " + std::to_string(kind()) + " with " +
+                                                  std::to_string(length()) + " bytes, at most " +
+                                                  std::to_string(length_max) + " are allowed"};
+  }
+  return {};
+}
+
+Result<void> FrameDecoder::CheckPayload() const {
+  const std::uint32_t want = LoadLittle<std::uint32_t>(header_.data() + kChecksumAt);
+  const std::uint32_t have = Crc32c(payload_, Crc32c({header_.data(), kChecksumAt}));
+  if (have != want) {
+    return Error{ErrorCode::kCorruption, "frame of kind " + std::to_string(kind()) + " with " +
+                                             std::to_string(payload_.size()) +
+                                             " bytes: its checksum does not match"};
+  }
+  return {};
+}
+
+Result<void> FrameDecoder::Feed(std::string_view bytes, const Take& take) {
+  while (!bytes.empty()) {
+    if (header_have_ < kFrameHeaderBytes) {
+      const std::size_t part = std::min(kFrameHeaderBytes - header_have_, bytes.size());
+      std::copy_n(bytes.data(), part, header_.data() + header_have_);
+      header_have_ += part;
+      bytes.remove_prefix(part);
+      if (header_have_ < kFrameHeaderBytes) {
+        return {};
+      }
+      FIRN_TRY(CheckHeader());
+    }
+    const std::size_t part = std::min(length() - payload_.size(), bytes.size());
+    payload_.append(bytes.substr(0, part));
+    bytes.remove_prefix(part);
+    if (payload_.size() < length()) {
+      return {};
+    }
+    FIRN_TRY(CheckPayload());
+    header_have_ = 0;
+    if (kind() != kHeartbeatFrame) {
+      take(static_cast<PeerMessageKind>(kind()), std::exchange(payload_, {}));
+    }
+  }
+  return {};
+}
+
+// --- Network address.
+
+Result<NetworkAddress> ParseNetworkAddress(std::string_view text) {
+  const auto refuse = [&](std::string_view why) {
+    return Error{ErrorCode::kInvalidArgument, "address '" + Printable(text) + "' " +
+                                                  std::string(why) +
+                                                  ": write it as host:port or [ipv6]:port"};
+  };
+  const std::size_t colon = text.rfind(':');
+  if (colon == std::string_view::npos) {
+    return refuse("has no port");
+  }
+  std::string_view host = text.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) {
+    host = host.substr(1, host.size() - 2);
+  } else if (host.find(':') != std::string_view::npos) {
+    return refuse("has colons in its host");
+  }
+  if (host.empty()) {
+    return refuse("has no host");
+  }
+  const std::string_view digits = text.substr(colon + 1);
+  NetworkAddress address{.host = std::string(host), .port = 0};
+  const auto [end, error] =
+      std::from_chars(digits.data(), digits.data() + digits.size(), address.port);
+  if (error != std::errc() || end != digits.data() + digits.size()) {
+    return refuse("has no port between 0 and 65535");
+  }
+  return address;
+}
+
+std::string Format(const NetworkAddress& address) {
+  const bool is_ipv6 = address.host.find(':') != std::string::npos;
+  return (is_ipv6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
 }
 
 }  // namespace firn
