@@ -4,14 +4,13 @@ find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 firn_part(rpc
-  SOURCES client_listener.cc connection_table.cc event_loop.cc header_validator.cc health_service.cc
-    http2_session.cc port_reservation.cc connection_mux.cc reflection_service.cc rpc_server.cc server_call.cc
-    server_tls.cc socket_address.cc stream_socket.cc wire_format.cc
+  SOURCES event_loop.cc http2_session.cc listener.cc rpc_server.cc server_call.cc socket.cc
+    standard_services.cc wire_format.cc
   USES support tls env base LINKS firn_messages OpenSSL::SSL PkgConfig::nghttp2 ZLIB::ZLIB)
 target_compile_definitions(firn_rpc PRIVATE ZLIB_CONST)
 if(FIRN_TESTS)
   firn_test(rpc_test
-    SOURCES connection_table_test.cc http2_session_test.cc connection_mux_test.cc
+    SOURCES connection_mux_test.cc connection_table_test.cc http2_session_test.cc
     LINKS firn_rpc
     CONCURRENT *)
 endif()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/connection_mux.h"
+#include "rpc/listener.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/connection_table.h"
+#include "rpc/socket.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
 #include <cerrno>
-
-#include "rpc/socket_address.h"
 
 namespace firn::server::connection_table_test {
 namespace {

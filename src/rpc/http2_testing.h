@@ -11,9 +11,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "rpc/health_service.h"
 #include "rpc/http2_session.h"
-#include "rpc/reflection_service.h"
+#include "rpc/standard_services.h"
 
 namespace firn::server {
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/stream_socket.h"
+#include "rpc/socket.h"
 #include "rpc/support/log.h"
 
 namespace firn::server {

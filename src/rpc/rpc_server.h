@@ -15,10 +15,9 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "firn/result.h"
-#include "rpc/connection_table.h"
 #include "rpc/event_loop.h"
 #include "rpc/http2_session.h"
-#include "rpc/server_tls.h"
+#include "rpc/socket.h"
 #include "rpc/tls/tls_files.h"
 
 namespace firn::server {

@@ -14,7 +14,7 @@
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/peer/peer_transport.h"
-#include "rpc/client_listener.h"
+#include "rpc/listener.h"
 #include "server/cluster_client.h"
 #include "server/config.h"
 

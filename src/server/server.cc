@@ -19,7 +19,7 @@
 #include "env/posix_file_system.h"
 #include "etcd/service/etcd_api.h"
 #include "replica/peer/peer_transport.h"
-#include "rpc/port_reservation.h"
+#include "rpc/socket.h"
 #include "rpc/support/log.h"
 #include "server/claims.h"
 #include "server/founding_rules.h"

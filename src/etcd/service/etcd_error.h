@@ -9,7 +9,7 @@
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "replica/requests.h"
-#include "rpc/status.h"
+#include "rpc/wire_format.h"
 #include "server/services/access_control.h"
 
 namespace firn::server {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "rpc/status.h"
+#include "rpc/wire_format.h"
 #include "server/http/http_message.h"
 
 namespace firn::server {

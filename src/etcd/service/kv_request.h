@@ -6,7 +6,7 @@
 #include "etcd/range.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/txn.h"
-#include "rpc/status.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
 

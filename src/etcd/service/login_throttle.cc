@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "base/random.h"
-#include "rpc/socket_address.h"
+#include "rpc/socket.h"
 
 namespace firn::server {
 namespace {

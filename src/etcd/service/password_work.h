@@ -13,8 +13,8 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "rpc/status.h"
 #include "rpc/support/worker_pool.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
 

@@ -3,7 +3,7 @@
 
 #include <google/protobuf/message_lite.h>
 
-#include "rpc/rope.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
 

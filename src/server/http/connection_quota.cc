@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "rpc/socket_address.h"
+#include "rpc/socket.h"
 
 namespace firn::server {
 

@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "rpc/event_loop.h"
-#include "rpc/stream_socket.h"
+#include "rpc/socket.h"
 #include "server/http/connection_quota.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_message.h"

@@ -11,8 +11,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "rpc/server_tls.h"
-#include "rpc/stream_socket.h"
+#include "rpc/socket.h"
 #include "server/http/connection_quota.h"
 #include "server/http/http_connection.h"
 

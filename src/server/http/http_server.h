@@ -9,8 +9,8 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
-#include "rpc/connection_table.h"
 #include "rpc/event_loop.h"
+#include "rpc/socket.h"
 #include "rpc/tls/tls_files.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_message.h"

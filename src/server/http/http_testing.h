@@ -15,8 +15,8 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "replica/peer/peer_testing.h"
-#include "rpc/client_listener.h"
-#include "rpc/connection_table.h"
+#include "rpc/listener.h"
+#include "rpc/socket.h"
 #include "server/http/http_server.h"
 
 namespace firn::server {

@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "firn/result.h"
-#include "rpc/client_listener.h"
+#include "rpc/listener.h"
 #include "server/http/http_limits.h"
 #include "server/http/node_report.h"
 

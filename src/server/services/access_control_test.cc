@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "etcd/rpc.pb.h"
-#include "rpc/client_listener.h"
+#include "rpc/listener.h"
 #include "server/server_testing.h"
 #include "server/services/user_token.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "replica/replica.h"
-#include "rpc/status.h"
 #include "rpc/support/worker_pool.h"
+#include "rpc/wire_format.h"
 #include "server/services/access_control.h"
 #include "server/services/access_log.h"
 #include "server/services/access_rules.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/reflection_service.h"
+#include "rpc/standard_services.h"
 #include "server/services/refusal.h"
 
 namespace firn::server {

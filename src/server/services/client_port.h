@@ -9,9 +9,9 @@
 #include <string>
 
 #include "firn/result.h"
-#include "rpc/client_listener.h"
-#include "rpc/health_service.h"
+#include "rpc/listener.h"
 #include "rpc/rpc_server.h"
+#include "rpc/standard_services.h"
 #include "server/services/limits.h"
 
 namespace firn::server {

@@ -9,8 +9,8 @@
 #include <memory>
 #include <string>
 
-#include "rpc/status.h"
 #include "rpc/support/worker_pool.h"
+#include "rpc/wire_format.h"
 #include "server/services/access_control.h"
 #include "server/services/credentials.h"
 #include "server/services/outbox.h"

@@ -10,8 +10,7 @@
 #include <optional>
 
 #include "base/mutex.h"
-#include "rpc/rope.h"
-#include "rpc/status.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
 

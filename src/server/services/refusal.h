@@ -15,7 +15,7 @@
 #include "firn/result.h"
 #include "firn/v1/kv.pb.h"
 #include "replica/requests.h"
-#include "rpc/status.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
 

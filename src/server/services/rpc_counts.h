@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "rpc/status.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
 

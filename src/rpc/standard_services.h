@@ -12,6 +12,8 @@
 
 namespace firn::server {
 
+// --- Health service.
+
 class HealthService {
  public:
   // The empty name, the server as a whole, is always known.
@@ -29,5 +31,10 @@ class HealthService {
   Mutex mutex_;
   std::set<Call*> watchers_ FIRN_GUARDED_BY(mutex_);
 };
+
+// --- Reflection service.
+
+// Adds grpc.reflection, v1 and v1alpha, which describes the services that are in `methods`.
+void AddReflectionMethods(MethodMap& methods);
 
 }  // namespace firn::server
