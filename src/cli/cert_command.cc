@@ -14,7 +14,6 @@
 #include "cli/commands.h"
 #include "env/posix_file_system.h"
 #include "rpc/tls/certificates.h"
-#include "rpc/tls/node_name.h"
 
 namespace firn::cli {
 namespace {

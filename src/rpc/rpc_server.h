@@ -18,7 +18,7 @@
 #include "rpc/event_loop.h"
 #include "rpc/http2_session.h"
 #include "rpc/socket.h"
-#include "rpc/tls/tls_files.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 

@@ -26,7 +26,7 @@
 #include "base/mutex.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "rpc/tls/tls_files.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 

@@ -21,7 +21,7 @@
 #include "firn/options.h"
 #include "firn/result.h"
 #include "rpc/support/log.h"
-#include "rpc/tls/tls_files.h"
+#include "rpc/tls/certificates.h"
 #include "server/services/limits.h"
 
 namespace firn::server {

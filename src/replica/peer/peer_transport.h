@@ -128,7 +128,7 @@ class ReachTable {
 
 // PEM files, read by Listen and by ReadCertificates. The certificate names
 // the host of the node's address, and chains to the authority, as those of all other nodes do
-// (rpc/tls/node_name.h).
+// (rpc/tls/certificates.h).
 struct PeerTls {
   std::string ca_file;
   std::string certificate_file;

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/tls/node_name.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn {
 

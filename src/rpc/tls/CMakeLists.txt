@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 find_package(OpenSSL REQUIRED)
 firn_part(tls
-  SOURCES certificates.cc certified_signature.cc node_name.cc pem_files.cc
+  SOURCES certificates.cc
   USES raft base LINKS OpenSSL::Crypto)
 if(FIRN_TESTS)
   firn_test(tls_test SOURCES certificates_test.cc certified_signature_test.cc LINKS firn_tls)

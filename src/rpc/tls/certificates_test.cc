@@ -13,7 +13,6 @@
 #include <memory>
 
 #include "env/testing/temporary_directory.h"
-#include "rpc/tls/node_name.h"
 
 namespace firn::certificates_test {
 namespace {

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rpc/tls/certified_signature.h"
+#include "rpc/tls/certificates.h"
 
 #include <gtest/gtest.h>
-
-#include "rpc/tls/node_name.h"
 
 namespace firn::certified_signature_test {
 namespace {

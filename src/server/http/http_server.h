@@ -11,7 +11,7 @@
 #include "firn/result.h"
 #include "rpc/event_loop.h"
 #include "rpc/socket.h"
-#include "rpc/tls/tls_files.h"
+#include "rpc/tls/certificates.h"
 #include "server/http/http_limits.h"
 #include "server/http/http_message.h"
 #include "server/http/response_writer.h"

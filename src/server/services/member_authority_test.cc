@@ -5,7 +5,6 @@
 #include <openssl/x509.h>
 
 #include "rpc/tls/certificates.h"
-#include "rpc/tls/certified_signature.h"
 
 namespace firn::server::member_authority_test {
 namespace {

@@ -9,8 +9,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "env/posix_file_system.h"
-#include "rpc/tls/certified_signature.h"
-#include "rpc/tls/node_name.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 namespace {

@@ -20,7 +20,7 @@
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/identity.h"
-#include "rpc/tls/tls_files.h"
+#include "rpc/tls/certificates.h"
 #include "server/services/node_key.h"
 
 struct x509_st;
