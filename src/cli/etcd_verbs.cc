@@ -15,7 +15,7 @@
 #include "cli/private_files.h"
 #include "env/posix_file_system.h"
 #include "etcd/auth.pb.h"
-#include "etcd/bolt_reader.h"
+#include "etcd/bolt.h"
 #include "etcd/command.h"
 #include "etcd/import.pb.h"
 #include "etcd/kv.pb.h"

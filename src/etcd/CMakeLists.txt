@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # What etcd's API does to a store, without its wire.
 firn_part(etcd
-  SOURCES auth.cc bolt_reader.cc bolt_writer.cc command.cc event_reader.cc import.cc lessor.cc range.cc row_reader.cc rows.cc store.cc txn.cc
-    watch_hub.cc watcher_index.cc
+  SOURCES auth.cc bolt.cc command.cc lessor.cc rows.cc store.cc txn.cc watch_hub.cc watcher.cc
   USES env base)
 if(FIRN_TESTS)
   target_compile_definitions(firn_etcd PUBLIC FIRN_PLANTED_DEFECTS)
   firn_test(etcd_test
     SOURCES auth_test.cc bolt_test.cc lessor_test.cc range_test.cc store_test.cc txn_test.cc
-      watch_hub_test.cc
+    watch_hub_test.cc
     LINKS firn_etcd)
 endif()

@@ -7,8 +7,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "etcd/bolt_reader.h"
-#include "etcd/bolt_writer.h"
+#include "etcd/bolt.h"
 
 namespace firn::etcd::bolt_test {
 namespace {

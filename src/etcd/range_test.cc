@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/range.h"
+#include "etcd/txn.h"
 
 #include <gtest/gtest.h>
 

@@ -16,7 +16,6 @@
 #include <string_view>
 #include <vector>
 
-#include "etcd/row_reader.h"
 #include "etcd/rows.h"
 #include "etcd/txn.h"
 #include "firn/result.h"

@@ -19,9 +19,7 @@
 #include "base/mutex.h"
 #include "base/planted_defect.h"
 #include "env/scheduler.h"
-#include "etcd/event_reader.h"
 #include "etcd/watcher.h"
-#include "etcd/watcher_index.h"
 
 namespace firn::etcd {
 

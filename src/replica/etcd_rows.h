@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "db/engine.h"
-#include "etcd/row_reader.h"
+#include "etcd/rows.h"
 #include "etcd/store.h"
 
 namespace firn {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "etcd/event_reader.h"
+#include "etcd/watcher.h"
 
 namespace firn::simulation {
 

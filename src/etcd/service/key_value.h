@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
-#include "etcd/event_reader.h"
 #include "etcd/kv.pb.h"
+#include "etcd/watcher.h"
 
 namespace firn::server {
 

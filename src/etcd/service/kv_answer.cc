@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "etcd/range.h"
 #include "etcd/service/key_value.h"
 #include "etcd/service/kv_request.h"
+#include "etcd/txn.h"
 
 namespace firn::server {
 namespace {

@@ -3,7 +3,6 @@
 // Requests of etcd's KV service: whether they make sense, and what they mean for the store.
 #pragma once
 
-#include "etcd/range.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/txn.h"
 #include "rpc/wire_format.h"

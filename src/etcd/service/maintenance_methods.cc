@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "etcd/range.h"
 #include "etcd/service/key_value.h"
+#include "etcd/txn.h"
 #include "replica/etcd_rows.h"
 
 namespace firn::server {

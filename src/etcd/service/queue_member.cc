@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "etcd/range.h"
 #include "etcd/service/key_value.h"
+#include "etcd/txn.h"
 #include "replica/etcd_rows.h"
 
 namespace firn::server {

@@ -11,9 +11,9 @@
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
 #include "etcd/lease.pb.h"
-#include "etcd/range.h"
 #include "etcd/rows.h"
 #include "etcd/service/key_value.h"
+#include "etcd/txn.h"
 #include "replica/etcd_rows.h"
 
 namespace firn::server {

@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "etcd/bolt_writer.h"
-#include "etcd/row_reader.h"
+#include "etcd/bolt.h"
+#include "etcd/rows.h"
 #include "firn/result.h"
 #include "replica/etcd_rows.h"
 #include "replica/replica.h"
@@ -25,7 +25,7 @@ struct HeldStore {
 Result<HeldStore> HoldStore(const Replica& replica);
 
 // Takes memory for the name and revision of each key that is there at the last compaction. Returns
-// the head (bolt_writer.h).
+// the head (bolt.h).
 Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append);
 
 }  // namespace firn::server
