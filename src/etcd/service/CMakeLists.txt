@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # etcd's API, version 3: proto/etcd over src/etcd.
 firn_part(etcd_api
-  SOURCES auth_methods.cc auto_compaction.cc catch_up_gate.cc cluster_methods.cc etcd_api.cc etcd_error.cc etcd_node.cc json_calls.cc json_gateway.cc json_text.cc kv_answer.cc kv_methods.cc
-    kv_request.cc lease_methods.cc lock_methods.cc login_throttle.cc maintenance_methods.cc method_table.cc open_streams.cc password.cc password_work.cc queue_member.cc snapshot_export.cc snapshot_methods.cc watch_stream.cc
+  SOURCES auth_methods.cc auto_compaction.cc catch_up_gate.cc cluster_methods.cc etcd_api.cc
+    etcd_error.cc etcd_node.cc json_gateway.cc kv_methods.cc lease_methods.cc lock_methods.cc
+    maintenance_methods.cc method_table.cc passwords.cc watch_stream.cc
   USES services http rpc etcd replica db env base LINKS firn_etcd_messages crypt)
 if(FIRN_TESTS)
   firn_test(etcd_api_test

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "etcd/service/password.h"
+#include "etcd/service/passwords.h"
 
 namespace firn::server {
 namespace {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "etcd/service/key_value.h"
-#include "etcd/service/snapshot_methods.h"
+#include "etcd/service/etcd_node.h"
+#include "etcd/service/maintenance_methods.h"
 #include "replica/etcd_rows.h"
 #include "rpc/support/log.h"
 

@@ -4,6 +4,8 @@
 // interface.
 #pragma once
 
+#include <google/protobuf/message_lite.h>
+
 #include <cstdint>
 
 #include "etcd/store.h"
@@ -13,6 +15,8 @@
 #include "server/services/access_control.h"
 
 namespace firn::server {
+
+// --- Etcd error.
 
 enum class EtcdError : std::uint8_t {
   kEmptyKey,
@@ -65,5 +69,11 @@ RpcStatus EtcdStatusOf(CommandStatus status);
 RpcStatus EtcdStatusOf(const Error& error);
 // What etcd has and Firn has not; the text says what to do.
 RpcStatus NotImplemented(const char* what);
+
+// --- Wire message.
+
+inline Rope Encode(const google::protobuf::MessageLite& message) {
+  return Rope(message.SerializeAsString());
+}
 
 }  // namespace firn::server

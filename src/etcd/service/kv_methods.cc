@@ -1,15 +1,541 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "etcd/service/kv_methods.h"
 
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
+#include <string_view>
 #include <utility>
 
-#include "etcd/service/kv_answer.h"
-#include "etcd/service/kv_request.h"
-#include "etcd/service/read_only_rows.h"
+#include "base/check.h"
+#include "etcd/rpc.pb.h"
+#include "etcd/service/etcd_error.h"
+#include "etcd/service/etcd_node.h"
+#include "etcd/store.h"
+#include "etcd/txn.h"
+#include "firn/result.h"
+#include "replica/etcd_rows.h"
+#include "replica/replica.h"
+#include "rpc/wire_format.h"
 
 namespace firn::server {
+
+// --- Kv request.
+//
+// Requests of etcd's KV service: whether they make sense, and what they mean for the store.
+
+// OK, or what is wrong with it.
+RpcStatus Check(const etcdserverpb::RangeRequest& request);
+RpcStatus Check(const etcdserverpb::PutRequest& request);
+RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request);
+RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max);
+
+// These point into the request, which was checked.
+etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request);
+etcd::Operation OperationOf(const etcdserverpb::PutRequest& request);
+etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request);
+etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request);
+
+etcd::RangeView ViewOf(const etcdserverpb::RangeRequest& request);
+
+// Whether its answer shows keys, so that the states it speaks of must be kept until then.
+bool ShowsKeys(const etcdserverpb::TxnRequest& request);
+
+namespace {
+
+using etcdserverpb::RequestOp;
+using etcdserverpb::TxnRequest;
+
+// --- Whether each part of a request makes sense.
+
+RpcStatus CheckTxn(const TxnRequest& request, int operations_max);
+
+RpcStatus CheckOperation(const RequestOp& operation, int operations_max) {
+  switch (operation.request_case()) {
+    case RequestOp::kRequestRange: return Check(operation.request_range());
+    case RequestOp::kRequestPut: return Check(operation.request_put());
+    case RequestOp::kRequestDeleteRange: return Check(operation.request_delete_range());
+    case RequestOp::kRequestTxn: return CheckTxn(operation.request_txn(), operations_max);
+    case RequestOp::REQUEST_NOT_SET: break;
+  }
+  return StatusOf(EtcdError::kKeyNotFound);
+}
+
+RpcStatus CheckTxn(const TxnRequest& request, int operations_max) {
+  const int count =
+      std::max({request.compare_size(), request.success_size(), request.failure_size()});
+  if (count > operations_max) {
+    return StatusOf(EtcdError::kTooManyOperations);
+  }
+  for (const etcdserverpb::Compare& compare : request.compare()) {
+    if (compare.key().empty()) {
+      return StatusOf(EtcdError::kEmptyKey);
+    }
+    if (!etcdserverpb::Compare::CompareResult_IsValid(compare.result()) ||
+        !etcdserverpb::Compare::CompareTarget_IsValid(compare.target())) {
+      return StatusOf(EtcdError::kInvalidCompare);
+    }
+  }
+  for (const auto* operations : {&request.success(), &request.failure()}) {
+    for (const RequestOp& operation : *operations) {
+      if (RpcStatus status = CheckOperation(operation, operations_max - count); !status.ok()) {
+        return status;
+      }
+    }
+  }
+  return RpcStatus{};
+}
+
+// --- Whether a transaction writes a key twice.
+
+// Keys that are deleted, as ranges that do not touch. A range without an end counts for nothing, as
+// in etcd: to replace all keys from one on is permitted.
+class KeyRanges {
+ public:
+  void Add(std::string_view from, std::string_view end) {
+    Insert(std::string(from), end.empty() ? std::string(from).append(1, '\0') : std::string(end));
+  }
+  void Add(const KeyRanges& others) {
+    for (const auto& [from, end] : others.ranges_) {
+      Insert(from, end);
+    }
+  }
+  bool Holds(const std::string& key) const {
+    const auto after = ranges_.upper_bound(key);
+    return after != ranges_.begin() && key < std::prev(after)->second;
+  }
+
+ private:
+  void Insert(std::string from, std::string end) {
+    if (end <= from) {
+      return;
+    }
+    auto next = ranges_.lower_bound(from);
+    if (next != ranges_.begin() && from < std::prev(next)->second) {
+      --next;
+      from = next->first;
+    }
+    while (next != ranges_.end() && next->first < end) {
+      end = std::max(end, next->second);
+      next = ranges_.erase(next);
+    }
+    ranges_.emplace(std::move(from), std::move(end));
+  }
+
+  std::map<std::string, std::string> ranges_;
+};
+
+// What some operations write, whichever way transactions among them go.
+struct WrittenKeys {
+  std::set<std::string> puts;
+  KeyRanges deletes;
+
+  bool MayPut(const std::string& key) const { return !deletes.Holds(key) && !puts.contains(key); }
+};
+
+using Operations = google::protobuf::RepeatedPtrField<RequestOp>;
+
+// False: a key would be put twice, or put and deleted. An inner transaction may delete what one
+// before it has put.
+bool Collect(const Operations& operations, WrittenKeys& written) {
+  for (const RequestOp& operation : operations) {
+    if (operation.has_request_delete_range()) {
+      const auto& deletion = operation.request_delete_range();
+      written.deletes.Add(deletion.key(), deletion.range_end());
+    }
+  }
+  for (const RequestOp& operation : operations) {
+    if (!operation.has_request_txn()) {
+      continue;
+    }
+    WrittenKeys success;
+    WrittenKeys failure;
+    const auto may_put = [&written](const std::string& key) { return written.MayPut(key); };
+    if (!Collect(operation.request_txn().success(), success) ||
+        !Collect(operation.request_txn().failure(), failure) ||
+        !std::ranges::all_of(success.puts, may_put) ||
+        !std::ranges::all_of(failure.puts, may_put)) {
+      return false;
+    }
+    written.puts.merge(success.puts);
+    written.puts.merge(failure.puts);
+    written.deletes.Add(success.deletes);
+    written.deletes.Add(failure.deletes);
+  }
+  return std::ranges::all_of(operations, [&written](const RequestOp& operation) {
+    const std::string& key = operation.request_put().key();
+    return !operation.has_request_put() || (written.MayPut(key) && written.puts.insert(key).second);
+  });
+}
+
+etcd::KeyInterval KeysOf(std::string_view key, std::string_view end) {
+  return {.key = key, .end = end};
+}
+
+std::int64_t NumberOf(const etcdserverpb::Compare& compare) {
+  switch (compare.target_union_case()) {
+    case etcdserverpb::Compare::kVersion: return compare.version();
+    case etcdserverpb::Compare::kCreateRevision: return compare.create_revision();
+    case etcdserverpb::Compare::kModRevision: return compare.mod_revision();
+    case etcdserverpb::Compare::kLease: return compare.lease();
+    default: return 0;
+  }
+}
+
+etcd::Compare CompareOf(const etcdserverpb::Compare& compare) {
+  return {.keys = KeysOf(compare.key(), compare.range_end()),
+          .target = static_cast<etcd::Compare::Target>(compare.target()),
+          .relation = static_cast<etcd::Compare::Relation>(compare.result()),
+          .number = NumberOf(compare),
+          .value = compare.value()};
+}
+
+etcd::Operation OperationOf(const RequestOp& operation) {
+  switch (operation.request_case()) {
+    case RequestOp::kRequestRange: return server::OperationOf(operation.request_range());
+    case RequestOp::kRequestPut: return server::OperationOf(operation.request_put());
+    case RequestOp::kRequestDeleteRange:
+      return server::OperationOf(operation.request_delete_range());
+    case RequestOp::kRequestTxn: return {TxnOf(operation.request_txn())};
+    case RequestOp::REQUEST_NOT_SET: break;
+  }
+  return {};
+}
+
+bool ShowsKeys(const Operations& operations) {
+  return std::ranges::any_of(operations, [](const RequestOp& operation) {
+    return operation.has_request_range() || operation.request_put().prev_kv() ||
+           operation.request_delete_range().prev_kv() ||
+           (operation.has_request_txn() && server::ShowsKeys(operation.request_txn()));
+  });
+}
+
+}  // namespace
+
+RpcStatus Check(const etcdserverpb::RangeRequest& request) {
+  if (request.key().empty()) {
+    return StatusOf(EtcdError::kEmptyKey);
+  }
+  if (!etcdserverpb::RangeRequest::SortOrder_IsValid(request.sort_order()) ||
+      !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
+    return StatusOf(EtcdError::kInvalidSort);
+  }
+  return RpcStatus{};
+}
+
+RpcStatus Check(const etcdserverpb::PutRequest& request) {
+  if (request.key().empty()) {
+    return StatusOf(EtcdError::kEmptyKey);
+  }
+  if (request.ignore_value() && !request.value().empty()) {
+    return StatusOf(EtcdError::kValueProvided);
+  }
+  if (request.ignore_lease() && request.lease() != 0) {
+    return StatusOf(EtcdError::kLeaseProvided);
+  }
+  return RpcStatus{};
+}
+
+RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request) {
+  return request.key().empty() ? StatusOf(EtcdError::kEmptyKey) : RpcStatus{};
+}
+
+RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max) {
+  if (RpcStatus status = CheckTxn(request, operations_max); !status.ok()) {
+    return status;
+  }
+  WrittenKeys success;
+  WrittenKeys failure;
+  return Collect(request.success(), success) && Collect(request.failure(), failure)
+             ? RpcStatus{}
+             : StatusOf(EtcdError::kDuplicateKey);
+}
+
+etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request) {
+  return {etcd::Range{
+      .keys = KeysOf(request.key(), request.range_end()),
+      .revision = static_cast<std::uint64_t>(std::max<std::int64_t>(request.revision(), 0))}};
+}
+
+etcd::Operation OperationOf(const etcdserverpb::PutRequest& request) {
+  return {etcd::Put{.key = request.key(),
+                    .value = request.value(),
+                    .lease = static_cast<std::uint64_t>(request.lease()),
+                    .keeps_value = request.ignore_value(),
+                    .keeps_lease = request.ignore_lease()}};
+}
+
+etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request) {
+  return {etcd::Delete{.keys = KeysOf(request.key(), request.range_end())}};
+}
+
+etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request) {
+  etcd::Txn txn;
+  for (const etcdserverpb::Compare& compare : request.compare()) {
+    txn.compares.push_back(CompareOf(compare));
+  }
+  for (const RequestOp& operation : request.success()) {
+    txn.success.push_back(OperationOf(operation));
+  }
+  for (const RequestOp& operation : request.failure()) {
+    txn.failure.push_back(OperationOf(operation));
+  }
+  return txn;
+}
+
+etcd::RangeView ViewOf(const etcdserverpb::RangeRequest& request) {
+  return {.limit = std::max<std::int64_t>(request.limit(), 0),
+          .keys_only = request.keys_only(),
+          .count_only = request.count_only(),
+          .order = static_cast<etcd::RangeView::Order>(request.sort_order()),
+          .target = static_cast<etcd::RangeView::Target>(request.sort_target()),
+          .created = {.min = request.min_create_revision(), .max = request.max_create_revision()},
+          .modified = {.min = request.min_mod_revision(), .max = request.max_mod_revision()}};
+}
+
+bool ShowsKeys(const etcdserverpb::TxnRequest& request) {
+  return ShowsKeys(request.success()) || ShowsKeys(request.failure());
+}
+
+// --- Kv answer.
+//
+// Fills the answers of etcd's KV service: what is shown is read at the moments that the result of a
+// command names, or at a revision that the client names.
+
+class KvAnswer {
+ public:
+  enum class Reach : std::uint8_t { kMemory, kDisk };
+
+  // With kMemory, what needs the disk, or would take long, is kBusy.
+  // The counts outlive it.
+  KvAnswer(EtcdNow now, Reach reach, PageCounts& counts)
+      : now_(std::move(now)), reach_(reach), counts_(counts) {}
+
+  // What a client asks to see of the store of now, or of a revision, which was found to exist.
+  // kNotFound: it was compacted meanwhile. Fills all but the header.
+  Result<void> Show(const etcdserverpb::RangeRequest& request,
+                    etcdserverpb::RangeResponse& response);
+  // What came of a request that was carried out.
+  Result<void> Show(const etcdserverpb::PutRequest& request, const etcd::OperationResult& result,
+                    etcdserverpb::PutResponse& response);
+  Result<void> Show(const etcdserverpb::DeleteRangeRequest& request,
+                    const etcd::OperationResult& result,
+                    etcdserverpb::DeleteRangeResponse& response);
+  Result<void> Show(const etcdserverpb::TxnRequest& request, const etcd::TxnResult& result,
+                    etcdserverpb::TxnResponse& response);
+
+ private:
+  // Walks over the results of a transaction.
+  struct Progress {
+    const etcd::TxnResult& result;
+    std::size_t transaction = 0;
+    std::size_t operation = 0;
+  };
+  Result<void> Show(const etcdserverpb::TxnRequest& request, Progress& progress,
+                    etcdserverpb::TxnResponse& response);
+  Result<void> Show(const etcdserverpb::RequestOp& request, Progress& progress,
+                    etcdserverpb::ResponseOp& response);
+  Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
+                      etcdserverpb::RangeResponse& response);
+  Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
+  Result<std::uint64_t> MomentOf(std::int64_t revision) const;
+
+  const EtcdNow now_;
+  const Reach reach_;
+  PageCounts& counts_;
+};
+
+namespace {
+
+Error Compacted() { return {ErrorCode::kNotFound, "etcd row: a moment that is not kept"}; }
+
+}  // namespace
+
+Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t sequence) const {
+  std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, sequence);
+  if (rows == nullptr) {
+    return Compacted();
+  }
+  if (reach_ == Reach::kMemory) {
+    rows->StayInMemory();
+  }
+  return rows;
+}
+
+// The row of a revision is the last that it has written.
+Result<std::uint64_t> KvAnswer::MomentOf(std::int64_t revision) const {
+  const auto number = static_cast<std::uint64_t>(revision);
+  if (revision <= 0 || number == now_.state.revision) {
+    return now_.state.sequence;
+  }
+  if (number == 1) {
+    return std::uint64_t{0};
+  }
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(now_.state.sequence));
+  FIRN_TRY_ASSIGN(const auto row, rows->Get(etcd::HistoryRowName(number)));
+  return row ? Result<std::uint64_t>(row->sequence) : Compacted();
+}
+
+Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
+                              etcdserverpb::RangeResponse& response) {
+  if (sequence == 0 || now_.state.revision == 1) {  // Of an empty store.
+    return {};
+  }
+  if (reach_ == Reach::kMemory && !request.range_end().empty()) {
+    return Error{ErrorCode::kBusy, "etcd range: more than one key"};
+  }
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(sequence));
+  etcd::RangeView view = ViewOf(request);
+  const bool is_page = view.is_plain() && view.limit > 0 && !request.range_end().empty();
+  if (is_page) {
+    view.count =
+        counts_.Find({.sequence = sequence, .from = request.key(), .end = request.range_end()});
+  }
+  FIRN_TRY_ASSIGN(
+      const etcd::RangeSummary summary,
+      etcd::ReadRange(
+          *rows, {.key = request.key(), .end = request.range_end()}, view,
+          [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
+            FillKey({.key = key, .row = row, .value = value}, *response.add_kvs());
+          }));
+  response.set_count(summary.count);
+  response.set_more(summary.has_more);
+  if (is_page && summary.has_more && response.kvs_size() > 0) {
+    const std::string& last = response.kvs(response.kvs_size() - 1).key();
+    counts_.Remember({.sequence = sequence, .from = last + '\0', .end = request.range_end()},
+                     summary.count - response.kvs_size());
+  }
+  return {};
+}
+
+Result<void> KvAnswer::Show(const etcdserverpb::RangeRequest& request,
+                            etcdserverpb::RangeResponse& response) {
+  FIRN_TRY_ASSIGN(const std::uint64_t sequence, MomentOf(request.revision()));
+  return ShowAt(request, sequence, response);
+}
+
+Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
+                            const etcd::OperationResult& result,
+                            etcdserverpb::PutResponse& response) {
+  if (!request.prev_kv()) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
+  FIRN_TRY(etcd::ReadKey(
+      *rows, request.key(),
+      [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
+        FillKey({.key = key, .row = row, .value = value}, *response.mutable_prev_kv());
+      }));
+  return {};
+}
+
+Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
+                            const etcd::OperationResult& result,
+                            etcdserverpb::DeleteRangeResponse& response) {
+  response.set_deleted(static_cast<std::int64_t>(result.deleted));
+  if (!request.prev_kv() || result.deleted == 0) {
+    return {};
+  }
+  if (reach_ == Reach::kMemory && !request.range_end().empty()) {
+    return Error{ErrorCode::kBusy, "etcd range: more than one key"};
+  }
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
+  FIRN_TRY(etcd::ReadRange(
+      *rows, {.key = request.key(), .end = request.range_end()}, {},
+      [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
+        FillKey({.key = key, .row = row, .value = value}, *response.add_prev_kvs());
+      }));
+  return {};
+}
+
+Result<void> KvAnswer::Show(const etcdserverpb::TxnRequest& request, const etcd::TxnResult& result,
+                            etcdserverpb::TxnResponse& response) {
+  Progress progress{.result = result};
+  return Show(request, progress, response);
+}
+
+Result<void> KvAnswer::Show(const etcdserverpb::TxnRequest& request, Progress& progress,
+                            etcdserverpb::TxnResponse& response) {
+  const bool success = progress.result.successes.at(progress.transaction++);
+  response.set_succeeded(success);
+  for (const etcdserverpb::RequestOp& operation : success ? request.success() : request.failure()) {
+    FIRN_TRY(Show(operation, progress, *response.add_responses()));
+  }
+  return {};
+}
+
+Result<void> KvAnswer::Show(const etcdserverpb::RequestOp& request, Progress& progress,
+                            etcdserverpb::ResponseOp& response) {
+  if (request.has_request_txn()) {
+    etcdserverpb::TxnResponse& inner = *response.mutable_response_txn();
+    inner.mutable_header();
+    return Show(request.request_txn(), progress, inner);
+  }
+  const etcd::OperationResult& result = progress.result.operations.at(progress.operation++);
+  const auto revision = static_cast<std::int64_t>(result.revision);
+  if (request.has_request_put()) {
+    etcdserverpb::PutResponse& put = *response.mutable_response_put();
+    put.mutable_header()->set_revision(revision);
+    return Show(request.request_put(), result, put);
+  }
+  if (request.has_request_delete_range()) {
+    etcdserverpb::DeleteRangeResponse& deletion = *response.mutable_response_delete_range();
+    deletion.mutable_header()->set_revision(revision);
+    return Show(request.request_delete_range(), result, deletion);
+  }
+  const etcdserverpb::RangeRequest& range = request.request_range();
+  etcdserverpb::RangeResponse& shown = *response.mutable_response_range();
+  shown.mutable_header()->set_revision(revision);
+  if (range.revision() > 0) {
+    return Show(range, shown);
+  }
+  return ShowAt(range, result.sequence, shown);
+}
+
+// --- Read only rows.
+//
+// The rows of a past moment as a store that nothing is written to: for transactions that only read.
+
+class ReadOnlyRows final : public etcd::RowStore {
+ public:
+  // `rows` outlives it; null: there are none.
+  ReadOnlyRows(const etcd::RowReader* rows, std::uint64_t sequence)
+      : rows_(rows), sequence_(sequence) {}
+
+  Result<std::optional<Row>> Get(std::string_view name) const override {
+    return rows_ == nullptr ? Result<std::optional<Row>>(std::nullopt) : rows_->Get(name);
+  }
+  std::unique_ptr<etcd::RowCursor> Open(const etcd::RowRange& range) const override {
+    return rows_ == nullptr ? std::make_unique<NoRows>() : rows_->Open(range);
+  }
+  void Put(std::string_view, std::string_view) override { FIRN_CHECK(false); }
+  void Delete(std::string_view) override { FIRN_CHECK(false); }
+  std::uint64_t sequence() const override { return sequence_; }
+  std::uint64_t room() const override { return 0; }
+
+ private:
+  class NoRows final : public etcd::RowCursor {
+   public:
+    bool valid() const override { return false; }
+    std::string_view name() const override { return {}; }
+    std::string_view value() const override { return {}; }
+    std::uint64_t sequence() const override { return 0; }
+    void Next() override {}
+    void Seek(std::string_view) override {}
+    Result<void> status() const override { return {}; }
+  };
+
+  const etcd::RowReader* const rows_;
+  const std::uint64_t sequence_;
+};
+
+// --- Kv methods.
+
 namespace {
 
 using Reach = KvAnswer::Reach;

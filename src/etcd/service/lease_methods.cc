@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "etcd/service/wire_message.h"
+#include "etcd/service/etcd_error.h"
 #include "replica/etcd_rows.h"
 
 namespace firn::server {

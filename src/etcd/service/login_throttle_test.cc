@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/login_throttle.h"
+#include "etcd/service/passwords.h"
 
 #include <gtest/gtest.h>
 

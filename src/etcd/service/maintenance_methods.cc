@@ -1,16 +1,228 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "etcd/service/maintenance_methods.h"
 
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "etcd/service/key_value.h"
+#include "etcd/auth.h"
+#include "etcd/auth.pb.h"
+#include "etcd/bolt.h"
+#include "etcd/lease.pb.h"
+#include "etcd/rows.h"
+#include "etcd/service/etcd_error.h"
+#include "etcd/service/etcd_node.h"
 #include "etcd/txn.h"
+#include "firn/result.h"
 #include "replica/etcd_rows.h"
+#include "replica/replica.h"
 
 namespace firn::server {
+
+// --- Snapshot export.
+//
+// The store as a file that etcd can restore from: every revision since the last compaction, leases,
+// users and roles.
+
+// A store whose past stays readable while this is there, though it may be compacted meanwhile.
+struct HeldStore {
+  EtcdNow now;
+  std::unique_ptr<HistoricalReader> first{};   // At the last compaction. Null: nothing was written.
+  std::unique_ptr<etcd::RowCursor> changes{};  // The row of each revision since.
+};
+// kBusy: it is compacted again and again.
+Result<HeldStore> HoldStore(const Replica& replica);
+
+// Takes memory for the name and revision of each key that is there at the last compaction. Returns
+// the head (bolt.h).
+Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append);
+
+namespace {
+
+std::string BigEndian(std::uint64_t value) {
+  std::string bytes;
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    bytes.push_back(static_cast<char>(value >> shift));
+  }
+  return bytes;
+}
+
+// As the keys of the bucket "key".
+std::string RevisionKey(std::uint64_t revision, std::uint64_t change) {
+  return BigEndian(revision) + "_" + BigEndian(change);
+}
+
+Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& state,
+                        etcd::BoltWriter& writer) {
+  FIRN_TRY(writer.BeginBucket("auth"));
+  FIRN_TRY(writer.Add("authEnabled", std::string(1, state.auth_enabled ? '\1' : '\0')));
+  FIRN_TRY(writer.Add("authRevision", BigEndian(state.auth_revision)));
+  FIRN_TRY(writer.BeginBucket("authRoles"));
+  for (const auto& [name, role] : auth.roles) {
+    authpb::Role shown;
+    shown.set_name(name);
+    for (const etcd::Permission& permission : role.permissions) {
+      authpb::Permission& held = *shown.add_keypermission();
+      held.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
+      held.set_key(permission.key);
+      held.set_range_end(permission.end);
+    }
+    FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
+  }
+  FIRN_TRY(writer.BeginBucket("authUsers"));
+  for (const auto& [name, user] : auth.users) {
+    authpb::User shown;
+    shown.set_name(name);
+    shown.set_password(user.password_hash);
+    shown.mutable_roles()->Assign(user.roles.begin(), user.roles.end());
+    shown.mutable_options()->set_no_password(user.password_hash.empty());
+    FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
+  }
+  return {};
+}
+
+Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
+  mvccpb::KeyValue shown;
+  FIRN_TRY(etcd::ReadKey(
+      rows, key, [&shown](std::string_view name, const etcd::KeyRow& row, std::string_view value) {
+        FillKey({.key = name, .row = row, .value = value}, shown);
+      }));
+  return shown.SerializeAsString();
+}
+
+// The keys of one moment, in the order of their revisions, as etcd has them.
+Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) {
+  std::vector<std::pair<std::uint64_t, std::string>> keys;
+  const std::string_view all("\0", 1);
+  FIRN_TRY(
+      etcd::ReadRange(rows, {.key = all, .end = all}, {.keys_only = true},
+                      [&keys](std::string_view key, const etcd::KeyRow& row, std::string_view) {
+                        keys.emplace_back(row.mod_revision, key);
+                      }));
+  std::ranges::sort(keys);
+  std::uint64_t revision = 0;
+  std::uint64_t change = 0;
+  for (const auto& [modified, key] : keys) {
+    change = modified == revision ? change + 1 : 0;
+    revision = modified;
+    FIRN_TRY_ASSIGN(const std::string shown, KeyAt(rows, key));
+    FIRN_TRY(writer.Add(RevisionKey(revision, change), shown));
+  }
+  return {};
+}
+
+// What one revision has changed, as its row tells.
+Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const etcd::RowCursor& row,
+                            etcd::BoltWriter& writer) {
+  FIRN_TRY_ASSIGN(const std::vector<etcd::Change> changes, etcd::DecodeChanges(row.value()));
+  std::uint64_t number = 0;
+  for (const etcd::Change& change : changes) {
+    const std::string name = RevisionKey(revision, number++);
+    if (change.is_delete) {
+      mvccpb::KeyValue shown;
+      shown.set_key(change.key.data(), change.key.size());
+      FIRN_TRY(writer.Add(name + "t", shown.SerializeAsString()));
+      continue;
+    }
+    const auto rows = RowsAt(now.engine, change.sequence != 0 ? change.sequence : row.sequence());
+    if (rows == nullptr) {
+      return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
+    }
+    FIRN_TRY_ASSIGN(const std::string shown, KeyAt(*rows, change.key));
+    FIRN_TRY(writer.Add(name, shown));
+  }
+  return {};
+}
+
+// The revision whose state comes whole, before the changes since.
+std::uint64_t FirstRevision(const etcd::StoreState& state) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(1, state.compacted));
+}
+
+Result<void> ExportPast(const HeldStore& store, etcd::BoltWriter& writer) {
+  if (store.first == nullptr) {
+    return {};
+  }
+  FIRN_TRY(ExportKeys(*store.first, writer));
+  etcd::RowCursor& row = *store.changes;
+  for (std::uint64_t revision = FirstRevision(store.now.state) + 1;
+       revision <= store.now.state.revision; ++revision, row.Next()) {
+    if (!row.valid() || row.name() != etcd::HistoryRowName(revision)) {
+      FIRN_TRY(row.status());
+      return Error{ErrorCode::kCorruption,
+                   "etcd row: revision " + std::to_string(revision) + " is missing"};
+    }
+    FIRN_TRY(ExportRevision(store.now, revision, row, writer));
+  }
+  return {};
+}
+
+Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer) {
+  FIRN_TRY(writer.BeginBucket("lease"));
+  return rows.Scan(
+      etcd::LeaseRows(), [&writer](std::string_view name, std::string_view value) -> Result<bool> {
+        FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(value));
+        leasepb::Lease shown;
+        shown.set_id(static_cast<std::int64_t>(etcd::LeaseOfRow(name)));
+        shown.set_ttl(static_cast<std::int64_t>(seconds));
+        FIRN_TRY(writer.Add(BigEndian(etcd::LeaseOfRow(name)), shown.SerializeAsString()));
+        return true;
+      });
+}
+
+}  // namespace
+
+Result<HeldStore> HoldStore(const Replica& replica) {
+  constexpr int kTriesMax = 100;
+  for (int tries = 0; tries < kTriesMax; ++tries) {
+    HeldStore store{.now = replica.etcd()};
+    const etcd::StoreState& state = store.now.state;
+    if (state.revision == 1) {
+      return store;
+    }
+    store.first = RowsAt(store.now.engine, state.compacted_sequence);
+    const std::unique_ptr<HistoricalReader> last = RowsAt(store.now.engine, state.sequence);
+    if (store.first == nullptr || last == nullptr) {
+      continue;
+    }
+    // The cursor keeps the rows that it is over, which a compaction before it may have taken.
+    store.changes = last->Open({.from = etcd::HistoryRowName(FirstRevision(state) + 1),
+                                .to = etcd::HistoryRowName(state.revision + 1)});
+    if (replica.etcd().state.compacted == state.compacted) {
+      return store;
+    }
+  }
+  return Error{ErrorCode::kBusy, "the past is compacted again and again: try again"};
+}
+
+Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append) {
+  const EtcdNow& now = store.now;
+  const HistoricalReader rows(now.engine, now.engine->TakeSnapshot());
+  etcd::BoltWriter writer(std::move(append));
+  FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(rows));
+  FIRN_TRY(ExportAuth(auth, now.state, writer));
+  FIRN_TRY(writer.BeginBucket("key"));
+  FIRN_TRY(ExportPast(store, writer));
+  FIRN_TRY(ExportLeases(rows, writer));
+  FIRN_TRY(writer.BeginBucket("meta"));
+  if (now.state.compacted > 0) {
+    const std::string compacted = RevisionKey(static_cast<std::uint64_t>(now.state.compacted), 0);
+    FIRN_TRY(writer.Add("finishedCompactRev", compacted));
+    FIRN_TRY(writer.Add("scheduledCompactRev", compacted));
+  }
+  return writer.Finish();
+}
+
+// --- Maintenance methods.
+
 namespace {
 
 constexpr std::chrono::seconds kTransferMax{5};
@@ -165,6 +377,156 @@ void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
 void AnswerDowngrade(const EtcdNode&, CallContext& exchange, const etcdserverpb::DowngradeRequest&,
                      etcdserverpb::DowngradeResponse&) {
   exchange.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
+}
+
+// --- Snapshot methods.
+
+namespace {
+
+constexpr std::size_t kPartBytes = std::size_t{32} << 10;  // As etcd sends it.
+
+class Sha256 {
+ public:
+  Sha256() { EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr); }
+  void Add(std::string_view bytes) { EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()); }
+  std::string Take() {
+    std::string sum(static_cast<std::size_t>(EVP_MD_size(EVP_sha256())), '\0');
+    EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(sum.data()), nullptr);
+    return sum;
+  }
+
+ private:
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context_{EVP_MD_CTX_new(),
+                                                                    EVP_MD_CTX_free};
+};
+
+// Writes the file beside the data, since its head is known last, and sends it as fast as it is
+// taken.
+class SnapshotSender final : public StreamHandler,
+                             public std::enable_shared_from_this<SnapshotSender> {
+ public:
+  SnapshotSender(const EtcdNode& node, std::shared_ptr<Outbox> outbox)
+      : node_(node), outbox_(std::move(outbox)) {}
+  ~SnapshotSender() override {
+    if (!path_.empty()) {
+      static_cast<void>(files_->Delete(path_));
+    }
+  }
+
+  void Receive(const google::protobuf::Message&, const Access&) override {
+    if (std::exchange(has_begun_, true)) {
+      return outbox_->End({RpcCode::kInvalidArgument, "one request for each snapshot"});
+    }
+    node_.node.copying.Post([own = shared_from_this()] {
+      if (const Result<void> written = own->WriteFile(); !written) {
+        return own->outbox_->End(EtcdStatusOf(written.error()));
+      }
+      own->SendSome();
+    });
+  }
+  void HasRoomAgain() override {
+    node_.node.copying.Post([own = shared_from_this()] { own->SendSome(); });
+  }
+  void Leave() override { has_left_ = true; }
+
+ private:
+  Result<void> WriteFile() {
+    FIRN_TRY_ASSIGN(const HeldStore store, HoldStore(node_.node.replica));
+    now_ = store.now;
+    files_ = now_.engine->files();
+    const std::string path = JoinPath(
+        node_.snapshot_directory, std::string(kSnapshotPrefix) +
+                                      std::to_string(static_cast<std::uint64_t>(node_.ids.Next())));
+    FIRN_TRY_ASSIGN(const std::unique_ptr<AppendableFile> file, files_->CreateAppendable(path));
+    path_ = path;
+    FIRN_TRY_ASSIGN(head_, ExportSnapshot(store, [this, &file](std::string_view bytes) {
+                      return has_left_ ? Result<void>(Error{ErrorCode::kClosed, "nobody listens"})
+                                       : file->Append(bytes);
+                    }));
+    FIRN_TRY(file->Close());
+    FIRN_TRY_ASSIGN(file_, files_->OpenReadable(path_));
+    FIRN_TRY_ASSIGN(file_bytes_, file_->Size());
+    return {};
+  }
+
+  Result<std::string> Read(std::uint64_t offset) const {
+    if (offset < head_.size()) {
+      return head_.substr(offset, kPartBytes);
+    }
+    std::string part(kPartBytes, '\0');
+    FIRN_TRY_ASSIGN(const std::size_t size, file_->Read(offset - head_.size(), part));
+    part.resize(size);
+    return part;
+  }
+
+  void Send(const std::string& part, std::uint64_t remaining) {
+    etcdserverpb::SnapshotResponse response;
+    node_.Fill(*response.mutable_header(), now_.state.revision);
+    response.set_remaining_bytes(remaining);
+    response.set_blob(part);
+    outbox_->Put(Encode(response));
+  }
+
+  void SendSome() {
+    const std::uint64_t bytes = head_.size() + file_bytes_;
+    while (file_ != nullptr && !has_left_ && outbox_->HasRoom()) {
+      const Result<std::string> part = Read(offset_);
+      if (!part) {
+        return outbox_->End(EtcdStatusOf(part.error()));
+      }
+      if (part->empty()) {
+        Send(sum_.Take(), 0);
+        file_.reset();
+        return outbox_->End(RpcStatus{});
+      }
+      sum_.Add(*part);
+      offset_ += part->size();
+      Send(*part, bytes - offset_);
+    }
+  }
+
+  const EtcdNode& node_;
+  const std::shared_ptr<Outbox> outbox_;
+  bool has_begun_ = false;
+  std::atomic<bool> has_left_{false};
+  // Of the task that copies.
+  EtcdNow now_;
+  std::shared_ptr<FileSystem> files_;
+  std::string path_;
+  std::string head_;
+  std::unique_ptr<ReadableFile> file_;
+  std::uint64_t file_bytes_ = 0;
+  std::uint64_t offset_ = 0;
+  Sha256 sum_;
+};
+
+// What `firn etcd import` sends.
+bool IsOfImport(const etcd::Command& command) {
+  return std::holds_alternative<etcd::Import>(command) ||
+         std::holds_alternative<etcd::Grant>(command) ||
+         std::holds_alternative<etcd::ChangeAuth>(command);
+}
+
+}  // namespace
+
+std::shared_ptr<StreamHandler> SendSnapshot(const EtcdNode& node, const Credentials&,
+                                            std::shared_ptr<Outbox> outbox) {
+  return std::make_shared<SnapshotSender>(node, std::move(outbox));
+}
+
+void AnswerImport(const EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
+                  v1::ImportResponse& response) {
+  const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
+  if (!decoded || !IsOfImport(decoded->command)) {
+    return exchange.End(
+        {RpcCode::kInvalidArgument, "this is no part of an import: use `firn etcd import`"});
+  }
+  Submit(node, exchange, decoded->command, [&exchange, &response](const EtcdOutcome& outcome) {
+    if (outcome.status.ok() && outcome.result.refusal != etcd::TxnError::kNone) {
+      response.set_refusal(StatusOf(outcome.result.refusal).message);
+    }
+    exchange.End(outcome.status);
+  });
 }
 
 }  // namespace firn::server

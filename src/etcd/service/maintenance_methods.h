@@ -4,9 +4,13 @@
 // there is nothing to defragment, and no quota whose alarm would have to be disarmed.
 #pragma once
 
+#include "etcd/import.pb.h"
 #include "etcd/service/etcd_node.h"
+#include "server/services/guarded_stream.h"
 
 namespace firn::server {
+
+// --- Maintenance methods.
 
 // What clients are told of: with which etcd they may think they speak.
 inline constexpr const char* kEtcdVersion = "3.6.14";
@@ -34,5 +38,18 @@ void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
 void AnswerDowngrade(const EtcdNode& node, CallContext& exchange,
                      const etcdserverpb::DowngradeRequest& request,
                      etcdserverpb::DowngradeResponse& response);
+
+// --- Snapshot methods.
+//
+// The way out and the way in: Maintenance.Snapshot sends a file that etcd can restore from, and
+// firn.v1.EtcdService/Import takes what `firn etcd import` has read of one.
+
+// Of files in which a snapshot stands until it is sent.
+inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
+
+std::shared_ptr<StreamHandler> SendSnapshot(const EtcdNode& node, const Credentials& credentials,
+                                            std::shared_ptr<Outbox> outbox);
+void AnswerImport(const EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
+                  v1::ImportResponse& response);
 
 }  // namespace firn::server

@@ -9,7 +9,6 @@
 #include "etcd/service/lease_methods.h"
 #include "etcd/service/lock_methods.h"
 #include "etcd/service/maintenance_methods.h"
-#include "etcd/service/snapshot_methods.h"
 #include "etcd/service/watch_stream.h"
 #include "server/services/duplex_call.h"
 #include "server/services/unary_call.h"

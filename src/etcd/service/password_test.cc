@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/password.h"
+#include "etcd/service/passwords.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,6 @@
 #include <string>
 #include <thread>
 #include <vector>
-
-#include "etcd/service/password_work.h"
 
 namespace firn::server::password_test {
 namespace {

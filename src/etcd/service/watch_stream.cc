@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "etcd/service/wire_message.h"
+#include "etcd/service/etcd_error.h"
 
 namespace firn::server {
 namespace {

@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "etcd/service/passwords.h"
+
+#include <crypt.h>
+#include <openssl/crypto.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/hash.h"
+#include "base/random.h"
+#include "etcd/service/etcd_error.h"
+#include "rpc/socket.h"
+
+namespace firn::server {
+
+// --- Password.
+
+namespace {
+
+constexpr const char* kBcrypt = "$2a$";
+constexpr unsigned long kCost = 10;  // As etcd's.
+constexpr int kSaltBytes = 16;
+// What passwords of users who have none are compared with. It is the hash of nothing.
+constexpr const char* kNoHash = "$2a$10$......................";
+
+std::string Crypt(const std::string& password, const char* setting) {
+  const auto space = std::make_unique<crypt_data>();
+  const char* hash = ::crypt_r(password.c_str(), setting, space.get());
+  return hash == nullptr ? "" : hash;
+}
+
+}  // namespace
+
+std::string RandomBytes(std::size_t count) {
+  std::string bytes;
+  while (bytes.size() < count) {
+    PutLittle(bytes, EntropySeed());
+  }
+  bytes.resize(count);
+  return bytes;
+}
+
+std::string HashPassword(const std::string& password) {
+  const std::string salt = RandomBytes(kSaltBytes);
+  std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting{};
+  const char* made = ::crypt_gensalt_rn(kBcrypt, kCost, salt.data(), kSaltBytes, setting.data(),
+                                        static_cast<int>(setting.size()));
+  FIRN_CHECK(made != nullptr);
+  return Crypt(password, made);
+}
+
+std::string HashUnknownPassword() {
+  return HashPassword(std::to_string(EntropySeed()) + std::to_string(EntropySeed()));
+}
+
+std::string_view WhyUnusable(std::string_view password) {
+  if (password.size() > kPasswordBytesMax) {
+    return "password length exceeds 72 bytes";
+  }
+  return password.find('\0') != std::string_view::npos ? "password contains a zero byte" : "";
+}
+
+bool IsPassword(const std::string& password, const std::string& hash) {
+  const std::string made = Crypt(password, hash.empty() ? kNoHash : hash.c_str());
+  return !hash.empty() && made.size() == hash.size() &&
+         CRYPTO_memcmp(made.data(), hash.data(), hash.size()) == 0;
+}
+
+// --- Password work.
+
+namespace {
+
+RpcStatus TooManyPasswords() {
+  return {RpcCode::kResourceExhausted,
+          "etcdserver: too many requests: other passwords are being checked; try again later"};
+}
+
+}  // namespace
+
+PasswordWork::PasswordWork(const Clock& clock, std::size_t threads_max)
+    : clock_(clock), threads_("firn-password", WorkerPool::OnDemand{.threads_max = threads_max}) {}
+
+void PasswordWork::Run(Task task) {
+  const auto shared = std::make_shared<const Task>(std::move(task));
+  const auto run = [this, shared] {
+    (*shared)(is_stopping_ ? StatusOf(EtcdError::kStopped) : RpcStatus{});
+  };
+  if (!threads_.PostUnlessBusy(kQueuedMax, run)) {
+    (*shared)(TooManyPasswords());
+  }
+}
+
+void PasswordWork::RunAfter(std::chrono::nanoseconds delay, Task task) {
+  RpcStatus refusal = TooManyPasswords();
+  {
+    MutexLock lock(mutex_);
+    if (is_stopping_) {
+      refusal = StatusOf(EtcdError::kStopped);
+    } else if (delayed_.size() < kDelayedMax) {
+      delayed_.emplace(clock_.Now() + delay, std::move(task));
+      return;
+    }
+  }
+  task(refusal);
+}
+
+void PasswordWork::Poll() {
+  std::vector<Task> due;
+  {
+    MutexLock lock(mutex_);
+    const auto end = delayed_.upper_bound(clock_.Now());
+    for (auto each = delayed_.begin(); each != end; ++each) {
+      due.push_back(std::move(each->second));
+    }
+    delayed_.erase(delayed_.begin(), end);
+  }
+  for (Task& task : due) {
+    Run(std::move(task));
+  }
+}
+
+void PasswordWork::Stop() {
+  std::multimap<std::chrono::nanoseconds, Task> delayed;
+  {
+    MutexLock lock(mutex_);
+    is_stopping_ = true;
+    delayed.swap(delayed_);
+  }
+  for (const auto& [due, task] : delayed) {
+    task(StatusOf(EtcdError::kStopped));
+  }
+}
+
+// --- Login throttle.
+
+namespace {
+
+constexpr int kCountMax = 10;  // Forgotten within five minutes.
+
+std::chrono::nanoseconds DelayAfter(int failures) {
+  if (failures < LoginThrottle::kFreeFailures) {
+    return std::chrono::nanoseconds(0);
+  }
+  const auto grown = LoginThrottle::kDelayMin * (1 << (failures - LoginThrottle::kFreeFailures));
+  return std::min(grown, LoginThrottle::kDelayMax);
+}
+
+}  // namespace
+
+LoginThrottle::LoginThrottle(const Clock& clock) : clock_(clock), seed_(EntropySeed()) {}
+
+std::uint64_t LoginThrottle::KeyOf(std::string_view text) const {
+  return Mix64(seed_, Hash64(text));
+}
+std::uint64_t LoginThrottle::KeyOfAddress(const std::string& address) const {
+  return KeyOf(NetworkOf(address));
+}
+
+int LoginThrottle::CountOf(const Failures& failures) const {
+  const auto forgotten = (clock_.Now() - failures.counted_at) / kForgetting;
+  return static_cast<int>(std::max<std::int64_t>(0, failures.count - forgotten));
+}
+
+int LoginThrottle::CountIn(const Table& table, std::uint64_t key) const {
+  const auto found = table.find(key);
+  return found == table.end() ? 0 : CountOf(found->second);
+}
+
+// One more failure.
+LoginThrottle::Failures& LoginThrottle::Add(Table& table, std::uint64_t key) const {
+  if (table.size() >= kEntriesMax && !table.contains(key)) {
+    std::erase_if(table, [this](const auto& entry) { return CountOf(entry.second) == 0; });
+    if (table.size() >= kEntriesMax) {
+      table.erase(table.begin());
+    }
+  }
+  Failures& failures = table[key];
+  failures.count = std::min(CountOf(failures) + 1, kCountMax);
+  failures.counted_at = clock_.Now();
+  return failures;
+}
+
+std::optional<std::chrono::nanoseconds> LoginThrottle::Reserve(const std::string& user,
+                                                               const std::string& address) {
+  MutexLock lock(mutex_);
+  const auto own = addresses_.find(KeyOfAddress(address));
+  const int own_count = own == addresses_.end() ? 0 : CountOf(own->second);
+  if (own_count == 0) {
+    return std::chrono::nanoseconds(0);
+  }
+  const std::chrono::nanoseconds now = clock_.Now();
+  const std::chrono::nanoseconds at = std::max(now, own->second.next_attempt);
+  if (at - now > kWaitMax) {
+    return std::nullopt;
+  }
+  own->second.next_attempt = at + DelayAfter(std::max(own_count, CountIn(users_, KeyOf(user))));
+  return at - now;
+}
+
+void LoginThrottle::NoteFailure(const std::string& user, const std::string& address) {
+  MutexLock lock(mutex_);
+  const Failures& of_user = Add(users_, KeyOf(user));
+  Failures& own = Add(addresses_, KeyOfAddress(address));
+  own.next_attempt =
+      std::max(own.next_attempt, clock_.Now() + DelayAfter(std::max(own.count, of_user.count)));
+}
+
+std::size_t LoginThrottle::size() const {
+  MutexLock lock(mutex_);
+  return users_.size() + addresses_.size();
+}
+
+}  // namespace firn::server
