@@ -15,7 +15,6 @@
 #include "etcd/service/maintenance_methods.h"
 #include "rpc/wire_format.h"
 #include "server/http/http_message.h"
-#include "server/http/origin.h"
 
 namespace firn::server {
 

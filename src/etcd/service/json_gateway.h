@@ -16,7 +16,6 @@
 #include "etcd/service/method_table.h"
 #include "rpc/support/worker_pool.h"
 #include "server/http/http_message.h"
-#include "server/http/response_writer.h"
 
 namespace firn::server {
 

@@ -5,15 +5,14 @@ pkg_check_modules(prometheus REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 add_subdirectory(llhttp)
 
 firn_part(http
-  SOURCES connection_quota.cc http_connection.cc http_server.cc metrics_page.cc node_page.cc
-    node_pages.cc origin.cc request_parser.cc response_writer.cc slowness.cc status_page.cc
+  SOURCES http_message.cc http_server.cc node_pages.cc node_report.cc
   USES rpc peer support tls replica env base LINKS llhttp PkgConfig::prometheus)
-firn_literal(node_page.html node_page.cc)
+firn_literal(node_page.html node_pages.cc)
 if(FIRN_TESTS)
   find_package(nlohmann_json REQUIRED)
   firn_test(http_test
     SOURCES http_server_test.cc http_tls_test.cc node_pages_test.cc request_parser_test.cc
-      slowness_test.cc
+    slowness_test.cc
     LINKS firn_http nlohmann_json::nlohmann_json
     CONCURRENT *)
 endif()

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "firn/result.h"
 #include "rpc/listener.h"
-#include "server/http/http_limits.h"
+#include "server/http/http_message.h"
 #include "server/http/node_report.h"
 
 namespace firn::server {

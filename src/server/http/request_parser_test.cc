@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/http/request_parser.h"
+#include "server/http/http_message.h"
 
 #include <gtest/gtest.h>
 
@@ -7,8 +7,7 @@
 #include <initializer_list>
 #include <string>
 
-#include "server/http/connection_quota.h"
-#include "server/http/origin.h"
+#include "server/http/http_server.h"
 
 namespace firn::server::request_parser_test {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/http/slowness.h"
+#include "server/http/node_report.h"
 
 #include <gtest/gtest.h>
 

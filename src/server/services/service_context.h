@@ -7,7 +7,7 @@
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "rpc/support/worker_pool.h"
-#include "server/http/slowness.h"
+#include "server/http/node_report.h"
 #include "server/services/access_control.h"
 #include "server/services/access_log.h"
 #include "server/services/availability.h"

@@ -1,14 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "server/http/http_message.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+namespace firn::server {
+
+// --- Origin.
+
+namespace {
+
+std::string_view WithoutPort(std::string_view host, std::string_view port) {
+  return host.ends_with(port) ? host.substr(0, host.size() - port.size()) : host;
+}
+
+// An origin without a port has that of its scheme, and the request may have come by either.
+bool IsSameHost(std::string_view origin, std::string_view host) {
+  const std::size_t scheme = origin.find("://");
+  if (scheme == std::string_view::npos || host.empty()) {
+    return false;
+  }
+  const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
+  return EqualsIgnoringCase(WithoutPort(origin.substr(scheme + 3), port), WithoutPort(host, port));
+}
+
+}  // namespace
+
+bool IsFromAnotherOrigin(const HttpRequest& request) {
+  const std::string_view origin = request.Header("origin");
+  return request.Header("sec-fetch-site") == "cross-site" ||
+         (!origin.empty() && !IsSameHost(origin, request.Header("host")));
+}
+
+// --- Request parser.
 //
 // llhttp finds the parts, in strict mode. It lets some things pass that the RFC leaves to choose,
 // or that proxies are known to read in their own way: folded lines, codings other than chunked,
 // fields without a name. Those are refused here.
-#include "server/http/request_parser.h"
 
-#include <algorithm>
-#include <utility>
-
-namespace firn::server {
 namespace {
 
 // A chunk's length and line ends. Leading zeros, extensions and trailers count as headers do.
@@ -245,6 +275,136 @@ HttpRequest RequestParser::TakeRequest() {
   is_whole_ = false;
   awaits_continue_ = false;
   return request;
+}
+
+// --- Response writer.
+
+std::shared_ptr<ResponseWriter> ResponseWriter::HandleOf(
+    const std::shared_ptr<ResponseWriter>& writer) {
+  return {writer.get(), [writer](ResponseWriter* dropped) { dropped->Finish(true); }};
+}
+
+void ResponseWriter::Listen(Events events) {
+  std::function<void()> cancelled;
+  {
+    MutexLock lock(mutex_);
+    if (is_cancelled_) {
+      cancelled = std::move(events.cancelled);
+    } else if (!has_ended_) {
+      events_ = std::move(events);
+    }
+  }
+  if (cancelled) {
+    cancelled();
+  }
+}
+
+void ResponseWriter::Send(HttpResponse response) {
+  {
+    MutexLock lock(mutex_);
+    if (!has_ended_ && !is_closed_) {
+      news_.response = std::move(response);
+    }
+  }
+  End();
+}
+
+void ResponseWriter::Begin(HttpResponse response) {
+  bool wakes = false;
+  {
+    MutexLock lock(mutex_);
+    if (has_ended_ || is_closed_) {
+      return;
+    }
+    news_.is_stream = true;
+    news_.parts = std::exchange(response.body, {});
+    news_.response = std::move(response);
+    wakes = Wakes();
+  }
+  if (wakes) {
+    wake_();
+  }
+}
+
+void ResponseWriter::Write(std::string part) {
+  bool wakes = false;
+  {
+    MutexLock lock(mutex_);
+    if (has_ended_ || is_closed_) {
+      return;
+    }
+    news_.parts.empty() ? std::swap(news_.parts, part) : void(news_.parts += part);
+    wakes = Wakes();
+  }
+  if (wakes) {
+    wake_();
+  }
+}
+
+void ResponseWriter::End() { Finish(false); }
+
+void ResponseWriter::Finish(bool was_dropped) {
+  Events dropped;  // They may hold what holds this.
+  bool wakes = false;
+  {
+    MutexLock lock(mutex_);
+    if (std::exchange(has_ended_, true)) {
+      return;
+    }
+    std::swap(dropped, events_);
+    news_.has_ended = true;
+    news_.was_dropped = was_dropped;
+    wakes = Wakes();
+  }
+  if (wakes) {
+    wake_();
+  }
+}
+
+bool ResponseWriter::HasRoom() {
+  MutexLock lock(mutex_);
+  const bool has_room = news_.parts.size() < room_;
+  was_full_ = was_full_ || !has_room;
+  return has_room;
+}
+
+ResponseWriter::News ResponseWriter::Take() {
+  std::function<void()> has_room_again;
+  News news;
+  {
+    MutexLock lock(mutex_);
+    is_woken_ = false;
+    std::swap(news, news_);
+    if (std::exchange(was_full_, false)) {
+      has_room_again = events_.has_room_again;
+    }
+  }
+  if (has_room_again) {
+    has_room_again();
+  }
+  return news;
+}
+
+void ResponseWriter::Cancel() {
+  std::function<void()> cancelled;
+  {
+    MutexLock lock(mutex_);
+    is_cancelled_ = true;
+    cancelled = std::exchange(events_.cancelled, nullptr);
+  }
+  if (cancelled) {
+    cancelled();
+  }
+}
+
+void ResponseWriter::Close() {
+  Cancel();
+  Events dropped;
+  News unsent;
+  MutexLock lock(mutex_);
+  is_closed_ = true;
+  std::swap(dropped, events_);
+  std::swap(unsent, news_);
 }
 
 }  // namespace firn::server

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The limits are several times what common solid-state disks and local networks need.
-#include "server/http/slowness.h"
+#include "server/http/node_report.h"
 
 namespace firn::server {
 namespace {
