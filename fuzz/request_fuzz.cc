@@ -22,9 +22,8 @@
 #include "firn/v1/kv.pb.h"
 #include "firn/v1/storage.pb.h"
 #include "replica/state_machine.h"
-#include "server/services/operator_validation.h"
 #include "server/services/page.h"
-#include "server/services/write_validation.h"
+#include "server/services/validation.h"
 #include "wal/operations.h"
 
 namespace firn::server {

@@ -6,7 +6,7 @@
 //   'a' 'u' name -> a user        'a' 'r' name -> a role        'a' 's' -> a nonce
 //
 // The nonce is made when users are enabled, and tokens of an earlier time end with it. It is no
-// secret, unless members of releases before node keys take part (server/services/user_token.h).
+// secret, unless members of releases before node keys take part (server/services/access_control.h).
 //
 // Each change has a revision. What was permitted at one is checked anew at the next.
 #pragma once

@@ -12,7 +12,7 @@
 #include "env/scheduler.h"
 #include "firn/result.h"
 #include "replica/peer/peer_transport.h"
-#include "server/services/availability.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 

@@ -2,7 +2,7 @@
 //
 // Clients by which a node asks the cluster for changes of members, and how it proves there that it
 // may: by its certificate or a token of root while it is a newcomer, by its own key once it is a
-// member (server/services/node_proof.h).
+// member (server/services/node_key.h).
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@
 #include "replica/replica.h"
 #include "server/cluster_client.h"
 #include "server/config.h"
-#include "server/services/node_proof.h"
+#include "server/services/node_key.h"
 
 namespace firn::server {
 

@@ -6,8 +6,8 @@
 #include "base/check.h"
 #include "firn/v1/cluster.pb.h"
 #include "server/node_setup.h"
-#include "server/services/refusal.h"
 #include "server/services/rpc_counts.h"
+#include "server/services/rpc_error.h"
 
 namespace firn::server {
 namespace {

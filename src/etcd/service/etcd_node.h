@@ -25,8 +25,7 @@
 #include "etcd/watch_hub.h"
 #include "etcd/watcher.h"
 #include "server/services/access_control.h"
-#include "server/services/exchange.h"
-#include "server/services/outbox.h"
+#include "server/services/call_context.h"
 #include "server/services/service_context.h"
 
 namespace firn::server {

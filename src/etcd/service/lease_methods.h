@@ -5,7 +5,7 @@
 #pragma once
 
 #include "etcd/service/etcd_node.h"
-#include "server/services/guarded_stream.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
 

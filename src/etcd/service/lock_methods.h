@@ -7,7 +7,7 @@
 #include "etcd/election.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/service/etcd_node.h"
-#include "server/services/guarded_stream.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
 

@@ -6,7 +6,7 @@
 
 #include "etcd/import.pb.h"
 #include "etcd/service/etcd_node.h"
-#include "server/services/guarded_stream.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
 

@@ -10,8 +10,7 @@
 #include "etcd/service/lock_methods.h"
 #include "etcd/service/maintenance_methods.h"
 #include "etcd/service/watch_stream.h"
-#include "server/services/duplex_call.h"
-#include "server/services/unary_call.h"
+#include "server/services/calls.h"
 
 namespace firn::server {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "etcd/service/etcd_node.h"
 #include "rpc/server_call.h"
-#include "server/services/guarded_stream.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
 

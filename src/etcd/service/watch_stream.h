@@ -13,7 +13,7 @@
 
 #include "base/mutex.h"
 #include "etcd/service/etcd_node.h"
-#include "server/services/guarded_stream.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
 

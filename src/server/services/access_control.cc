@@ -2,16 +2,23 @@
 #include "server/services/access_control.h"
 
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <utility>
 
 #include "base/check.h"
+#include "base/coding.h"
 #include "replica/etcd_rows.h"
-#include "server/services/node_proof.h"
-#include "server/services/user_token.h"
+#include "server/services/node_key.h"
 
 namespace firn::server {
+
+// --- Access control.
+
 namespace {
 
 constexpr std::string_view kTokenContext = "user token";
@@ -175,6 +182,127 @@ Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
   FIRN_TRY_ASSIGN(std::string signature, keys_.Sign(kTokenContext, SignedBytes(state, user)));
   return Encode(
       UserToken{.user = user, .node = replica_.identity().node, .signature = std::move(signature)});
+}
+
+// --- User token.
+
+namespace {
+
+constexpr std::string_view kHexDigits = "0123456789abcdef";
+
+void PutHex(std::string& out, char byte) {
+  out += kHexDigits[static_cast<unsigned char>(byte) >> 4];
+  out += kHexDigits[static_cast<unsigned char>(byte) & 15];
+}
+
+std::string ToHex(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes) {
+    PutHex(text, byte);
+  }
+  return text;
+}
+
+// Nothing when they are no two digits.
+std::optional<char> ByteOf(std::string_view digits) {
+  const std::size_t high = digits.size() == 2 ? kHexDigits.find(digits[0]) : std::string_view::npos;
+  const std::size_t low = digits.size() == 2 ? kHexDigits.find(digits[1]) : std::string_view::npos;
+  return high == std::string_view::npos || low == std::string_view::npos
+             ? std::nullopt
+             : std::optional(static_cast<char>(high << 4 | low));
+}
+
+std::optional<std::string> FromHex(std::string_view text) {
+  std::string bytes;
+  for (std::size_t i = 0; i < text.size(); i += 2) {
+    const std::optional<char> byte = ByteOf(text.substr(i, 2));
+    if (!byte) {
+      return std::nullopt;
+    }
+    bytes += *byte;
+  }
+  return bytes;
+}
+
+std::string Escape(std::string_view name) {
+  std::string text;
+  for (const char c : name) {
+    if (c > ' ' && c < 0x7F && c != '%') {
+      text += c;
+    } else {
+      text += '%';
+      PutHex(text, c);
+    }
+  }
+  return text;
+}
+
+std::optional<std::string> Unescape(std::string_view text) {
+  std::string name;
+  while (!text.empty()) {
+    const bool is_escaped = text.front() == '%';
+    const std::optional<char> byte = is_escaped ? ByteOf(text.substr(1, 2)) : text.front();
+    if (!byte) {
+      return std::nullopt;
+    }
+    name += *byte;
+    text.remove_prefix(is_escaped ? 3 : 1);
+  }
+  return name;
+}
+
+// Takes what is behind the last point off the text.
+std::optional<std::string_view> TakeLastPart(std::string_view& text) {
+  const std::size_t point = text.rfind('.');
+  if (point == std::string_view::npos) {
+    return std::nullopt;
+  }
+  const std::string_view part = text.substr(point + 1);
+  text = text.substr(0, point);
+  return part;
+}
+
+}  // namespace
+
+std::string Encode(const UserToken& token) {
+  return Escape(token.user) + "." + std::to_string(token.node.value) + "." + ToHex(token.signature);
+}
+
+std::optional<UserToken> DecodeUserToken(std::string_view text) {
+  const std::optional<std::string_view> hex = TakeLastPart(text);
+  const std::optional<std::string_view> number = hex ? TakeLastPart(text) : std::nullopt;
+  if (!number) {
+    return std::nullopt;
+  }
+  UserToken token;
+  const auto [end, error] =
+      std::from_chars(number->data(), number->data() + number->size(), token.node.value);
+  std::optional<std::string> user = Unescape(text);
+  std::optional<std::string> signature = FromHex(*hex);
+  if (error != std::errc() || end != number->data() + number->size() || !user || !signature) {
+    return std::nullopt;
+  }
+  token.user = *std::move(user);
+  token.signature = *std::move(signature);
+  return token;
+}
+
+std::string SignedBytes(const etcd::AuthState& state, const std::string& user) {
+  std::string bytes;
+  PutString(bytes, user);
+  PutString(bytes, state.users.find(user)->second.password_hash);
+  PutString(bytes, state.nonce);
+  return bytes;
+}
+
+std::string MakeFormerToken(const etcd::AuthState& state, const std::string& user) {
+  const std::string sealed = state.users.find(user)->second.password_hash + '\0' + user;
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned int length = 0;
+  HMAC(EVP_sha256(), state.nonce.data(), static_cast<int>(state.nonce.size()),
+       reinterpret_cast<const unsigned char*>(sealed.data()), sealed.size(), digest.data(),
+       &length);
+  return user + "." + ToHex({reinterpret_cast<const char*>(digest.data()), length});
 }
 
 }  // namespace firn::server

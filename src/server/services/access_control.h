@@ -16,12 +16,33 @@
 
 #include "base/mutex.h"
 #include "etcd/auth.h"
+#include "raft/types.h"
 #include "replica/replica.h"
 #include "server/services/cluster_level.h"
-#include "server/services/credentials.h"
 #include "server/services/node_key.h"
 
 namespace firn::server {
+
+// --- Credentials.
+
+// Metadata of a call that carries a node's proof, and of an answer that gives one.
+inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
+
+// What the transport knows about a caller. Only the transport fills it in: a certificate name comes
+// from the TLS session, never from text that the client sent. A token proves itself by its
+// signature.
+struct Credentials {
+  std::string token;             // Metadata or header `token`, or `authorization: Bearer TOKEN`.
+  std::string certificate_name;  // Common name of the verified client certificate; empty: none.
+  std::string address;           // Of the client, without its port.
+  std::string node_proof{};      // Of a node; proves itself by its signature (node_key.h).
+};
+
+// `authorization` may name its scheme, as RFC 6750 has it, or be the token alone, as etcd's clients
+// send it.
+std::string TokenFrom(const std::string& token, const std::string& authorization);
+
+// --- Access control.
 
 class NodeProof;
 
@@ -115,5 +136,30 @@ class AccessControl {
   mutable Mutex verified_mutex_;
   mutable Verified verified_ FIRN_GUARDED_BY(verified_mutex_);
 };
+
+// --- User token.
+//
+// The text of a token, which a user gets for a password: USER.NODE.SIGNATURE. The node that issued
+// it has signed the user's name and password hash and the nonce of the time when users were
+// enabled, so a token holds until one of them changes. Bytes of a name that metadata cannot carry
+// are %XX, the signature is hexadecimal. Pure functions.
+
+struct UserToken {
+  std::string user;
+  NodeId node;  // That issued it.
+  std::string signature;
+
+  friend bool operator==(const UserToken&, const UserToken&) = default;
+};
+std::string Encode(const UserToken& token);
+// Nothing when the text is none.
+std::optional<UserToken> DecodeUserToken(std::string_view text);
+
+// What the signature is of. The user exists.
+std::string SignedBytes(const etcd::AuthState& state, const std::string& user);
+
+// A token as releases without node keys issue and accept it: USER.MAC, by a secret that is in the
+// store. For clusters that still have members of such a release. The user exists.
+std::string MakeFormerToken(const etcd::AuthState& state, const std::string& user);
 
 }  // namespace firn::server

@@ -12,7 +12,6 @@
 #include "etcd/rpc.pb.h"
 #include "rpc/listener.h"
 #include "server/server_testing.h"
-#include "server/services/user_token.h"
 
 namespace firn::server::access_control_test {
 namespace {

@@ -3,10 +3,13 @@
 
 #include <utility>
 
-#include "server/services/refusal.h"
+#include "server/services/rpc_error.h"
 #include "server/services/service_context.h"
 
 namespace firn::server {
+
+// --- Access guard.
+
 namespace {
 
 using Freshness = AccessRule::Freshness;
@@ -201,6 +204,198 @@ AccessGuard::Verdict AccessGuard::Refuse(const Question& question, CommandStatus
   return IsEtcdApi(question.method)
              ? Verdict{.status = setup_.etcd_status_of_command(status)}
              : VerdictOf(server::RpcErrorOf(status, RequestKind::kRead, LeaderOf(setup_.replica)));
+}
+
+// --- Access log.
+
+namespace {
+
+constexpr std::chrono::seconds kWindow{1};
+constexpr std::size_t kTextMax = 64;
+
+// Log escapes it.
+std::string Cut(const std::string& text) {
+  return text.size() <= kTextMax ? text : text.substr(0, kTextMax) + "...";
+}
+
+}  // namespace
+
+AccessLog::AccessLog(const Clock& clock, Sink sink) : clock_(clock), sink_(std::move(sink)) {
+  for (const std::string_view reason :
+       {refusal_reason::kNoIdentity, refusal_reason::kInvalidToken,
+        refusal_reason::kPermissionDenied, refusal_reason::kOverloaded,
+        refusal_reason::kTooManyFailedLogins}) {
+    counters_.refusals.emplace(reason, 0);
+  }
+}
+
+std::string_view AccessLog::EventOf(Kind kind) {
+  switch (kind) {
+    case Kind::kRefusal: return "access refused";
+    case Kind::kFailedLogin: return "login failed";
+    case Kind::kLogin: return "login";
+    case Kind::kChange: return "users changed";
+  }
+  return {};
+}
+
+LogLevel AccessLog::LevelOf(Kind kind) {
+  return kind == Kind::kRefusal || kind == Kind::kFailedLogin ? LogLevel::kWarning
+                                                              : LogLevel::kInfo;
+}
+
+void AccessLog::NoteRefusal(Method method, const std::string& user, const std::string& address,
+                            std::string_view reason) {
+  {
+    MutexLock lock(mutex_);
+    auto& refusals = counters_.refusals;
+    const auto count = refusals.find(reason);
+    ++(count == refusals.end() ? refusals.emplace(reason, 0).first : count)->second;
+  }
+  Write(Kind::kRefusal, {{"user", Cut(user)},
+                         {"address", address},
+                         {"method", std::string(Name(method))},
+                         {"reason", std::string(reason)}});
+}
+
+void AccessLog::NoteLogin(const std::string& user, const std::string& address, bool succeeded) {
+  {
+    MutexLock lock(mutex_);
+    ++(succeeded ? counters_.logins_succeeded : counters_.logins_failed);
+  }
+  Write(succeeded ? Kind::kLogin : Kind::kFailedLogin, {{"user", Cut(user)}, {"address", address}});
+}
+
+void AccessLog::NoteChange(Method method, const std::string& user, const std::string& address,
+                           const std::string& what) {
+  Write(Kind::kChange, {{"user", Cut(user)},
+                        {"address", address},
+                        {"method", std::string(Name(method))},
+                        {"what", Cut(what)}});
+}
+
+void AccessLog::ReportOmitted() {
+  std::vector<Line> lines;
+  {
+    MutexLock lock(mutex_);
+    for (std::size_t kind = 0; kind < kKindCount; ++kind) {
+      EndWindow(static_cast<Kind>(kind), lines);
+    }
+  }
+  for (const Line& line : lines) {
+    sink_(line.level, line.text);
+  }
+}
+
+// Once its second is over.
+void AccessLog::EndWindow(Kind kind, std::vector<Line>& lines) {
+  Window& window = windows_[static_cast<std::size_t>(kind)];
+  const std::chrono::nanoseconds now = clock_.Now();
+  if (window.written == 0 || now - window.began < kWindow) {
+    return;
+  }
+  if (window.omitted != 0) {
+    lines.push_back({.level = LevelOf(kind),
+                     .text = FormatEvent(std::string(EventOf(kind)) + ", lines left out",
+                                         {{"count", std::to_string(window.omitted)}})});
+  }
+  window = {};
+}
+
+// The sink may block, so it is called without the mutex.
+void AccessLog::Write(Kind kind, std::initializer_list<LogField> fields) {
+  std::vector<Line> lines;
+  {
+    MutexLock lock(mutex_);
+    EndWindow(kind, lines);
+    Window& window = windows_[static_cast<std::size_t>(kind)];
+    if (window.written == kLinesPerSecond) {
+      ++window.omitted;
+      return;
+    }
+    if (window.written == 0) {
+      window.began = clock_.Now();
+    }
+    ++window.written;
+  }
+  lines.push_back({.level = LevelOf(kind), .text = FormatEvent(EventOf(kind), fields)});
+  for (const Line& line : lines) {
+    sink_(line.level, line.text);
+  }
+}
+
+AccessCounters AccessLog::counters() const {
+  MutexLock lock(mutex_);
+  return counters_;
+}
+
+// --- Guarded stream.
+
+void GuardedStream::Receive(const google::protobuf::Message& request) {
+  {
+    MutexLock lock(mutex_);
+    if (has_left_) {
+      return;
+    }
+    if (waiting_.empty() && !setup_.guard.is_on()) {
+      return setup_.handler->Receive(request, Access());
+    }
+    if (waiting_.size() == kWaitingMax) {
+      return setup_.outbox->End({RpcCode::kResourceExhausted,
+                                 "too many requests of this stream wait: send fewer at once"});
+    }
+    waiting_.emplace_back(request.New())->CopyFrom(request);
+    if (waiting_.size() > 1) {
+      return;
+    }
+  }
+  CheckFirst();
+}
+
+void GuardedStream::CheckFirst() {
+  const google::protobuf::Message* request = nullptr;
+  {
+    MutexLock lock(mutex_);
+    request = waiting_.front().get();
+  }
+  setup_.guard.Admit(
+      {.method = setup_.method, .credentials = setup_.credentials, .request = *request}, *this,
+      [own = shared_from_this()](const AccessGuard::Verdict& verdict) {
+        if (own->PassFirst(verdict)) {
+          own->CheckFirst();
+        }
+      });
+}
+
+// Whether there is another.
+bool GuardedStream::PassFirst(const AccessGuard::Verdict& verdict) {
+  MutexLock lock(mutex_);
+  if (!has_left_) {
+    if (verdict.status.ok()) {
+      setup_.handler->Receive(*waiting_.front(), verdict.access);
+    } else if (!setup_.handler->ReceiveRefused(verdict.status)) {
+      setup_.outbox->End(verdict.status);
+    }
+  }
+  waiting_.pop_front();
+  if (waiting_.empty() && has_ended_ && !has_left_) {
+    setup_.handler->ReceiveEnd();
+  }
+  return !waiting_.empty();
+}
+
+void GuardedStream::ReceiveEnd() {
+  MutexLock lock(mutex_);
+  has_ended_ = true;
+  if (waiting_.empty() && !has_left_) {
+    setup_.handler->ReceiveEnd();
+  }
+}
+
+void GuardedStream::Leave() {
+  MutexLock lock(mutex_);
+  has_left_ = true;
+  setup_.handler->Leave();
 }
 
 }  // namespace firn::server

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/access_log.h"
+#include "server/services/access_guard.h"
 
 #include <gtest/gtest.h>
 

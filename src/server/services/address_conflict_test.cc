@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/address_conflict.h"
+#include "server/services/cluster_service.h"
 
 #include <gtest/gtest.h>
 

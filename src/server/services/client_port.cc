@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "rpc/standard_services.h"
-#include "server/services/refusal.h"
+#include "server/services/rpc_error.h"
 
 namespace firn::server {
 

@@ -2,17 +2,22 @@
 #include "server/services/cluster_service.h"
 
 #include <algorithm>
+#include <map>
+#include <string>
 #include <type_traits>
 #include <utility>
 
 #include "firn/v1/cluster.pb.h"
+#include "replica/membership_rules.h"
+#include "replica/requests.h"
 #include "rpc/support/log.h"
-#include "server/services/address_conflict.h"
-#include "server/services/member_authority.h"
-#include "server/services/operator_validation.h"
-#include "server/services/unary_call.h"
+#include "server/services/calls.h"
+#include "server/services/validation.h"
 
 namespace firn::server {
+
+// --- Cluster service.
+
 namespace {
 
 // A transfer that has not happened after a few election timeouts will not: Raft gives it up.
@@ -340,6 +345,111 @@ void Describe(const ReplicaStatus& status, const Identity& identity,
   if (status.failure) {
     response.set_failure(status.failure->Describe());
   }
+}
+
+// --- Member authority.
+
+namespace {
+
+RpcError Denied(const std::string& why) {
+  return {.code = RpcCode::kPermissionDenied, .text = "permission denied: " + why};
+}
+
+std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& proof,
+                                      const std::vector<MemberStatus>& members) {
+  const auto known = std::ranges::find(
+      members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
+  if (known != members.end()) {
+    const bool is_unchanged = known->member == newcomer;
+    return is_unchanged || proof.IsOf(known->id, known->member.peer_address)
+               ? std::nullopt
+               : std::optional(Denied(proof.name() + " cannot change the addresses of " +
+                                      NodeLabel(known->id) + ": that node itself or root can"));
+  }
+  const auto occupant =
+      std::ranges::find(members, newcomer.peer_address,
+                        [](const MemberStatus& each) { return each.member.peer_address; });
+  if (occupant != members.end() && !proof.IsOf(occupant->id, newcomer.peer_address)) {
+    return Denied(proof.name() + " cannot replace " + NodeLabel(occupant->id) + " at " +
+                  newcomer.peer_address + ": it takes a certificate for that address, or root");
+  }
+  return proof.IsOfNewcomer(newcomer.peer_address)
+             ? std::nullopt
+             : std::optional(Denied(proof.name() + " cannot add a node at " +
+                                    newcomer.peer_address +
+                                    ": it takes a certificate for that address, or root"));
+}
+
+}  // namespace
+
+std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
+                                       const std::vector<MemberStatus>& members) {
+  switch (request.kind) {
+    case MembershipRequest::Kind::kAdd: return CheckAddition(request.member, proof, members);
+    case MembershipRequest::Kind::kPromote: {
+      if (request.replaces != NodeId{}) {
+        break;
+      }
+      const auto member = std::ranges::find(members, request.node, &MemberStatus::id);
+      const std::string address = member == members.end() ? "" : member->member.peer_address;
+      return proof.IsOf(request.node, address)
+                 ? std::nullopt
+                 : std::optional(Denied("only " + NodeLabel(request.node) +
+                                        " itself or root can ask for "
+                                        "its vote"));
+    }
+    case MembershipRequest::Kind::kRemove: break;
+  }
+  return Denied("only root can remove members");
+}
+
+// --- Address conflict.
+
+namespace {
+
+constexpr std::uint64_t kRetryMs = 1'000;
+
+}  // namespace
+
+AddressConflict FindAddressConflict(const Member& newcomer,
+                                    const std::vector<MemberStatus>& members,
+                                    const std::function<PeerReach(NodeId)>& reach_of) {
+  std::map<NodeId, Member> known;
+  for (const MemberStatus& member : members) {
+    known[member.id] = member.member;
+    const PeerReach reach = reach_of(member.id);
+    if (member.member.directory == newcomer.directory && reach.is_heard &&
+        reach.advertised != newcomer.peer_address) {
+      return {.refusal = Overloaded(NodeLabel(member.id) + " is at " + reach.advertised +
+                                        ", not at " + newcomer.peer_address +
+                                        ": two nodes have a copy of the same directory, stop one",
+                                    kRetryMs),
+              .lost = {}};
+    }
+  }
+  const NodeId occupant = MemberAt(known, newcomer);
+  if (occupant == NodeId{}) {
+    return {};
+  }
+  if (reach_of(occupant).is_there()) {
+    return {.refusal = Overloaded(NodeLabel(occupant) + " is at " + newcomer.peer_address +
+                                      " and answers: give the newcomer an address of its own",
+                                  kRetryMs),
+            .lost = {}};
+  }
+  return {.refusal = {}, .lost = occupant};
+}
+
+AddressConflict FindAddressConflict(const MembershipRequest& request, const ServiceContext& node) {
+  const ReplicaStatus status = node.replica.Status();
+  if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
+    return {};
+  }
+  return FindAddressConflict(request.member, status.members, [&node](NodeId id) {
+    return id == node.id()
+               ? PeerReach{.is_heard = true, .advertised = node.peer_address, .address = {}}
+               : node.peers.ReachOf(id);
+  });
 }
 
 }  // namespace firn::server

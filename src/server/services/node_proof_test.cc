@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/node_proof.h"
+#include "server/services/node_key.h"
 
 #include <gtest/gtest.h>
 

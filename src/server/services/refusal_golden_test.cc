@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "golden/golden.h"
-#include "server/services/refusal.h"
 #include "server/services/rpc_counts.h"
+#include "server/services/rpc_error.h"
 
 namespace firn::server::refusal_golden_test {
 namespace {

@@ -8,9 +8,8 @@
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
 #include "rpc/support/worker_pool.h"
-#include "server/services/page_token.h"
-#include "server/services/scan_pins.h"
-#include "server/services/stream_watch.h"
+#include "server/services/page.h"
+#include "server/services/service_context.h"
 
 namespace firn::server::scan_bounds_test {
 namespace {

@@ -3,15 +3,102 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <utility>
 
 #include "db/version/version_edit.h"
 #include "firn/v1/storage.pb.h"
-#include "server/services/backup_call.h"
-#include "server/services/operator_validation.h"
-#include "server/services/unary_call.h"
+#include "replica/backup.h"
+#include "server/services/calls.h"
+#include "server/services/validation.h"
 
 namespace firn::server {
+
+// --- Backup call.
+//
+// A backup under way (replica/backup.h): one part of it is in memory, and the next is read
+// when the caller has taken it. However slow the caller is, the node goes on: what the backup still
+// needs stands on the disk.
+
+class BackupCall final : public StreamCall {
+ public:
+  using StreamCall::StreamCall;
+
+ private:
+  google::protobuf::Message& request() override { return request_; }
+  void Begin() override;
+  void GoOn() override;
+  void Accept();
+  void ReadPart();
+
+  CommandStatus status_ = CommandStatus::kStopped;
+  std::unique_ptr<BackupSource> source_;
+  v1::BackupRequest request_;
+  v1::BackupResponse response_;
+};
+
+namespace {
+
+constexpr std::uint64_t kBackupRetryMs = 10'000;
+
+}  // namespace
+
+void BackupCall::Begin() {
+  if (!node_.availability.is_open()) {
+    return Refuse(node_.availability.WhyClosed());
+  }
+  if (!BeWatchedBy(node_.backups)) {
+    return Refuse(Overloaded("too many backups are taken from this node", kBackupRetryMs));
+  }
+  node_.replica.Read([this](CommandStatus status) {
+    status_ = status;
+    node_.copying.Post([this] { Accept(); });
+  });
+}
+
+// A response without a part: memtables may have to be written before there is one, and the caller
+// is to know that it has found its node.
+void BackupCall::Accept() {
+  if (HasAccessChanged()) {
+    return AdmitAgain([this] { node_.copying.Post([this] { Accept(); }); });
+  }
+  if (status_ == CommandStatus::kDone) {
+    Send(response_);
+  } else {
+    Refuse(RpcErrorOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
+  }
+}
+
+// A node that is told to stop does not wait for hours until a backup is complete.
+void BackupCall::GoOn() {
+  if (node_.availability.is_open()) {
+    node_.copying.Post([this] { ReadPart(); });
+  } else {
+    Refuse(node_.availability.WhyClosed());
+  }
+}
+
+void BackupCall::ReadPart() {
+  if (source_ == nullptr) {
+    Result<std::unique_ptr<BackupSource>> source = node_.replica.BeginBackup();
+    if (!source) {
+      return Refuse(RpcErrorOf(source.error()));
+    }
+    source_ = *std::move(source);
+  }
+  Result<std::string> part = source_->Next();
+  if (!part) {
+    return Refuse(RpcErrorOf(part.error()));
+  }
+  if (part->empty()) {
+    return Succeed();
+  }
+  response_.set_part(*std::move(part));
+  Send(response_);
+}
+
+// --- Storage service.
+
 namespace {
 
 using Ended = std::optional<RpcError>;

@@ -2,7 +2,7 @@
 //
 // StorageService (proto/firn/v1/storage.proto): the store of this node, as it is and on request
 // flushed, compacted and copied. Flushes and compactions run one after another on a thread of their
-// own, and so do the parts of backups (backup_call.h).
+// own, and so do the parts of backups (storage_service.cc).
 #pragma once
 
 #include "firn/statistics.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/user_token.h"
+#include "server/services/access_control.h"
 
 #include <gtest/gtest.h>
 

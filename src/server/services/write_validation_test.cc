@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/write_validation.h"
+#include "server/services/validation.h"
 
 #include <gtest/gtest.h>
 

@@ -6,17 +6,22 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "rpc/server_call.h"
-#include "server/services/exchange.h"
-#include "server/services/refusal.h"
+#include "server/services/access_guard.h"
+#include "server/services/call_context.h"
+#include "server/services/rpc_error.h"
 #include "server/services/service_context.h"
 
 namespace firn::server {
+
+// --- Unary call.
 
 // Serves `method` with calls that are constructed from the node, the method and `arguments`.
 template <typename Call, typename... Arguments>
@@ -125,6 +130,95 @@ class TaskCall final : public TypedCall<Request, Response> {
 
   const Length length_;
   const Task task_;
+};
+
+// --- Stream call.
+//
+// A gRPC call with one request and many responses. The next response is produced only when the
+// client has taken the last. The call keeps itself alive until it has ended; a thread must not
+// touch it after sending a response or ending it.
+
+class StreamCall : public ServerCall, public TaskRunner {
+ public:
+  StreamCall(const ServiceContext& node, Method method)
+      : ServerCall(Shape::kServerStreaming), node_(node), method_(method) {}
+
+  void Post(std::function<void()> task) final { PostToLoop(std::move(task)); }
+
+ protected:
+  virtual google::protobuf::Message& request() = 0;
+  // Begin runs once the caller is permitted, GoOn when the next response is due. Both run on the
+  // loop, so they must not block.
+  virtual void Begin() = 0;
+  virtual void GoOn() = 0;
+
+  // Lets `watch` cancel the call if it stalls. Returns false if the watch is full.
+  bool BeWatchedBy(StreamWatch& watch);
+
+  void Send(const google::protobuf::Message& response);
+  // Each ends the call.
+  void SendLast(const google::protobuf::Message& response) { End({}, Frame(response)); }
+  void Succeed() { End({}); }
+  void Refuse(const RpcError& refusal) { End(StatusOf(refusal)); }
+
+  // Whether the store is known to hold all that was acknowledged before the call.
+  bool is_fresh() const { return is_fresh_; }
+  // Whether users or roles have changed since the last permission check. Ask before each read.
+  bool HasAccessChanged() const { return node_.guard.revision() != permitted_at_; }
+  // Checks the caller again, then continues on the loop or ends the call. Any thread.
+  void AdmitAgain(std::function<void()> then);
+
+  const ServiceContext& node_;
+
+ private:
+  void OnMessage(std::string_view bytes) final;
+  void OnWritable() final;
+  void OnClose() final;
+  void Admit(std::function<void()> then);
+  void End(RpcStatus status, Rope last = {});
+  void Write(Rope framed);
+  void ReleaseIfDone();
+
+  const Method method_;
+  std::shared_ptr<ServerCall> self_;
+  std::uint64_t permitted_at_ = 0;  // The auth revision.
+  bool is_fresh_ = false;
+  bool awaits_room_ = false;
+  bool has_ended_ = false;
+  bool is_closed_ = false;
+  StreamWatch* watch_ = nullptr;
+  std::uint64_t watched_ = 0;
+};
+
+// --- Duplex call.
+//
+// A bidirectional gRPC stream: requests go to a RequestListener, responses come from an Outbox.
+
+class DuplexCall final : public ServerCall, private Caller {
+ public:
+  // `prototype` is the default instance of the request type.
+  DuplexCall(const ServiceContext& node, Method method, const google::protobuf::Message* prototype,
+             MakeListener make);
+
+ private:
+  std::string Metadata(const std::string& name) const override {
+    return std::string(FindMetadata(name));
+  }
+  Credentials GetCredentials() const override;
+
+  void OnStart() override;
+  void OnMessage(std::string_view bytes) override;
+  void OnHalfClose() override;
+  void OnWritable() override;
+  void OnClose() override;
+
+  const ServiceContext& node_;
+  const Method method_;
+  const google::protobuf::Message& prototype_;
+  const MakeListener make_;
+  const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
+  std::shared_ptr<RequestListener> listener_;  // Null if the stream was refused.
+  RpcCode outcome_ = RpcCode::kCancelled;
 };
 
 }  // namespace firn::server

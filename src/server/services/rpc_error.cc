@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/refusal.h"
+#include "server/services/rpc_error.h"
 
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/io/coded_stream.h>

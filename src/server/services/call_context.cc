@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/outbox.h"
+#include "server/services/call_context.h"
 
 #include <utility>
 

@@ -10,12 +10,17 @@
 #include <string_view>
 #include <variant>
 
+#include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
+#include "firn/v1/storage.pb.h"
 #include "replica/command.h"
+#include "replica/requests.h"
 #include "server/services/limits.h"
-#include "server/services/refusal.h"
+#include "server/services/rpc_error.h"
 
 namespace firn::server {
+
+// --- Write validation.
 
 // The condition points into the request, which outlives this; the operations are its own.
 struct ValidatedWrite {
@@ -53,5 +58,25 @@ std::optional<RpcError> Answer(const Outcome& outcome, v1::BatchWriteResponse& r
 std::optional<RpcError> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response);
 std::optional<RpcError> Answer(const Outcome& outcome, v1::OpenSessionResponse& response);
 std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse& response);
+
+// --- Operator validation.
+//
+// From the requests of operators, about members and about the store of one node, to what the
+// replica and the engine are asked. What can be known to be wrong is refused here, before anybody
+// is asked. Pure functions over untrusted requests; thread-safe.
+
+using MembershipOrError = std::variant<MembershipRequest, RpcError>;
+
+MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits);
+MembershipOrError Validate(const v1::PromoteMemberRequest& request);
+MembershipOrError Validate(const v1::RemoveMemberRequest& request);
+
+// Which levels are merged into the ones below them.
+struct LevelsToCompact {
+  bool all = false;
+  int level = 0;  // Unless all are.
+};
+
+std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request);
 
 }  // namespace firn::server
