@@ -13,7 +13,7 @@
 #include "cli/node/stdio_loop.h"
 #include "cli/places.h"
 #include "env/posix_file_system.h"
-#include "server/stop_signals.h"
+#include "server/process.h"
 
 namespace firn::cli {
 namespace {

@@ -16,7 +16,7 @@
 #include "cli/private_files.h"
 #include "cli/text_table.h"
 #include "env/posix_file_system.h"
-#include "server/stop_signals.h"
+#include "server/process.h"
 
 namespace firn::cli {
 namespace {

@@ -21,7 +21,7 @@
 #include "cli/progress_line.h"
 #include "env/posix_file_system.h"
 #include "replica/backup.h"
-#include "server/stop_signals.h"
+#include "server/process.h"
 
 namespace firn::cli {
 namespace {

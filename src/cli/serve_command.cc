@@ -20,10 +20,8 @@
 #include "env/scheduler.h"
 #include "rpc/support/log.h"
 #include "rpc/support/whole_file.h"
-#include "server/process_limits.h"
+#include "server/process.h"
 #include "server/server.h"
-#include "server/service_notice.h"
-#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

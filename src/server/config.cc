@@ -5,19 +5,163 @@
 
 #include <algorithm>
 #include <array>
+#include <initializer_list>
 #include <iterator>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "db/open.h"
 #include "firn/limits.h"
+#include "firn/result.h"
 #include "replica/command.h"
-#include "server/exposure.h"
-#include "server/service_link.h"
-#include "server/setting_text.h"
+#include "server/settings.h"
 
 namespace firn::server {
+
+// --- Exposure.
+//
+// Which ports of a node other machines can reach without a certificate. That has to be asked for
+// (--insecure), and the log says at each start what is open.
+
+// Whether only this machine can reach it.
+bool IsLoopback(std::string_view address);
+
+// kInvalidArgument names a port that would be open though nobody asked for that.
+Result<void> CheckExposure(const Config& config);
+
+// One line for each port that is open, with what that permits.
+std::vector<std::string> DescribeExposure(const Config& config);
+
+namespace {
+
+struct Listener {
+  std::string_view setting;
+  std::string address;
+  bool has_tls;
+  // The pages never had TLS nor a login, and nodes that show them to others start as ever.
+  bool has_to_be_asked_for;
+  std::string_view permits;
+};
+
+std::vector<Listener> OpenListeners(const Config& config) {
+  constexpr std::string_view kClients =
+      "without TLS: passwords, tokens and data can be read on their way, and unless users are "
+      "enabled, anybody there reads and writes everything";
+  const Listener listeners[] = {
+      {"listen", config.listen, config.tls.is_on(), true, kClients},
+      {"etcd-listen", config.etcd_listen, config.tls.is_on(), true, kClients},
+      {"peer-listen", config.peer_listen, config.peer_tls.is_on(), true,
+       "without peer certificates: anybody there can pose as a node, which reads and changes "
+       "everything, also while users are enabled"},
+      {"http-listen", config.http_listen, false, false,
+       "and its pages have no login: they show metrics, and the addresses of all nodes"}};
+  std::vector<Listener> open;
+  for (const Listener& listener : listeners) {
+    if (!listener.address.empty() && !listener.has_tls && !IsLoopback(listener.address)) {
+      open.push_back(listener);
+    }
+  }
+  return open;
+}
+
+}  // namespace
+
+bool IsLoopback(std::string_view address) {
+  const std::string_view host = address.substr(0, address.rfind(':'));
+  return host == "localhost" || host == "[::1]" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
+}
+
+Result<void> CheckExposure(const Config& config) {
+  for (const Listener& listener : OpenListeners(config)) {
+    if (listener.has_to_be_asked_for && !config.insecure) {
+      return Error{ErrorCode::kInvalidArgument,
+                   std::string(listener.setting) + " " + listener.address +
+                       " can be reached from other machines without TLS: set up certificates, or "
+                       "say insecure if the network is yours"};
+    }
+  }
+  return {};
+}
+
+std::vector<std::string> DescribeExposure(const Config& config) {
+  std::vector<std::string> lines;
+  for (const Listener& listener : OpenListeners(config)) {
+    lines.push_back(std::string(listener.setting) + " " + listener.address +
+                    " can be reached from other machines " + std::string(listener.permits));
+  }
+  return lines;
+}
+
+// --- Service link.
+//
+// The variables that Kubernetes sets in every container for each Service: for one called firn-a,
+// with port 7101, FIRN_A_SERVICE_HOST, FIRN_A_SERVICE_PORT and the same with the name of a port
+// behind it, FIRN_A_PORT=tcp://10.0.0.1:7101, and FIRN_A_PORT_7101_TCP with _PROTO, _PORT and
+// _ADDR. Pure.
+
+namespace service_link {
+
+using Words = std::vector<std::string_view>;
+
+inline Words WordsOf(std::string_view variable) {
+  Words words;
+  for (std::size_t end = 0; end != std::string_view::npos; variable.remove_prefix(end + 1)) {
+    end = variable.find('_');
+    words.push_back(variable.substr(0, end));
+    if (end == std::string_view::npos) {
+      break;
+    }
+  }
+  return words;
+}
+
+inline bool IsNumber(std::string_view word) {
+  return !word.empty() && std::ranges::all_of(word, [](char c) { return c >= '0' && c <= '9'; });
+}
+
+inline bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> known) {
+  return std::ranges::find(known, word) != known.end();
+}
+
+// PORT_7101_TCP and what may follow it.
+inline bool IsPortOf(const Words& words, std::size_t at) {
+  const std::size_t rest = words.size() - at;
+  return rest >= 3 && rest <= 4 && words[at] == "PORT" && IsNumber(words[at + 1]) &&
+         IsOneOf(words[at + 2], {"TCP", "UDP", "SCTP"}) &&
+         (rest == 3 || IsOneOf(words[at + 3], {"PROTO", "PORT", "ADDR"}));
+}
+
+}  // namespace service_link
+
+// Whether the variable has such a name.
+inline bool IsServiceLink(std::string_view variable) {
+  const service_link::Words words = service_link::WordsOf(variable);
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    const std::string_view next = i + 1 < words.size() ? words[i + 1] : "";
+    const bool is_of_service =
+        words[i] == "SERVICE" && (next == "PORT" || (next == "HOST" && i + 2 == words.size()));
+    if (is_of_service || service_link::IsPortOf(words, i)) {
+      return true;
+    }
+  }
+  return words.back() == "PORT";
+}
+
+// Whether the text is what Kubernetes would set it to; else a person may have meant something by
+// it.
+inline bool IsValueOfServiceLink(std::string_view variable, std::string_view text) {
+  const bool is_place = variable.ends_with("_PORT") && !variable.ends_with("_SERVICE_PORT") &&
+                        variable.find("_PORT_") == std::string_view::npos;
+  return !is_place || text.find("://") != std::string_view::npos;
+}
+
+// --- Config.
+
 namespace {
 
 constexpr std::string_view kPrefix = "FIRN_";

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "rpc/support/log.h"
 #include "server/founding_rules.h"
-#include "server/join_file.h"
 #include "server/services/service_context.h"
 
 namespace firn::server {

@@ -15,8 +15,8 @@
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "rpc/support/worker_pool.h"
+#include "server/bootstrap.h"
 #include "server/cluster_client.h"
-#include "server/node_admission.h"
 
 namespace firn::server {
 

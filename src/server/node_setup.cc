@@ -3,7 +3,7 @@
 
 #include "base/random.h"
 #include "env/posix_file_system.h"
-#include "server/process_limits.h"
+#include "server/process.h"
 #include "server/services/client_port.h"
 
 #include <algorithm>

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -21,24 +22,51 @@
 #include "replica/peer/peer_transport.h"
 #include "rpc/socket.h"
 #include "rpc/support/log.h"
-#include "server/claims.h"
+#include "server/cluster_client.h"
+#include "server/foreign_cluster_guard.h"
 #include "server/founding_rules.h"
 #include "server/http/node_pages.h"
-#include "server/join_file.h"
 #include "server/membership_reconciler.h"
-#include "server/node_clients.h"
 #include "server/node_setup.h"
-#include "server/process_limits.h"
+#include "server/process.h"
 #include "server/services/access_guard.h"
 #include "server/services/client_port.h"
 #include "server/services/cluster_service.h"
 #include "server/services/kv_service.h"
 #include "server/services/service_context.h"
 #include "server/services/storage_service.h"
-#include "server/setting_text.h"
-#include "server/startup_progress.h"
+#include "server/settings.h"
 
 namespace firn::server {
+
+// --- Startup progress.
+//
+// What a node that starts is waiting for, as its pages tell. Thread-safe.
+
+class StartupProgress {
+ public:
+  void Set(const std::string& why) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    why_ = why;
+  }
+  // It serves.
+  void End() FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    why_.reset();
+  }
+  // Nothing: it serves.
+  std::optional<std::string> Get() const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    return why_;
+  }
+
+ private:
+  mutable Mutex mutex_;
+  std::optional<std::string> why_ FIRN_GUARDED_BY(mutex_) = "the node starts";
+};
+
+// --- Server.
+
 namespace {
 
 using std::chrono::milliseconds;

@@ -10,8 +10,8 @@
 
 #include "firn/result.h"
 #include "replica/identity.h"
+#include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/node_admission.h"
 
 namespace firn::server {
 

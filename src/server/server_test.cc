@@ -7,7 +7,7 @@
 #include <fstream>
 #include <future>
 
-#include "server/join_file.h"
+#include "server/founding_rules.h"
 #include "server/server_testing.h"
 
 namespace firn::server::server_test {

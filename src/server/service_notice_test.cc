@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/service_notice.h"
+#include "server/process.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Small files that others read while they are replaced: ready files, and those of join_file.h. A
-// reader finds the old content or the new, never a part.
+// Small files that others read while they are replaced: ready files, and those of founding_rules.h.
+// A reader finds the old content or the new, never a part.
 #pragma once
 
 #include <sys/types.h>

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/claims.h"
+#include "server/foreign_cluster_guard.h"
 
 #include <utility>
 
 #include "base/check.h"
+#include "base/mutex.h"
 #include "env/posix_file_system.h"
 #include "replica/node_directory.h"
 #include "rpc/support/log.h"
 #include "rpc/support/whole_file.h"
-#include "server/call_watch.h"
 
 namespace firn::server {
+
+// --- Claims.
 
 std::string ForeignClusterGuard::MarkPath() const { return JoinPath(data_, "CLAIMED"); }
 
@@ -43,6 +45,50 @@ Result<void> ForeignClusterGuard::Recall(PeerTransportConfig wire, Scheduler& sc
   }
   Take(by);
   return {};
+}
+
+// --- Call watch.
+
+namespace {
+
+using std::chrono::milliseconds;
+
+// Beyond the longest pause between two calls, for one that is on its way.
+constexpr milliseconds kMargin{500};
+constexpr milliseconds kCallerLookInterval{20};
+
+class Callers {
+ public:
+  void Note(const std::string& who) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    first_ = first_.empty() ? who : first_;
+  }
+  std::string first() const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    return first_;
+  }
+
+ private:
+  mutable Mutex mutex_;
+  std::string first_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+Result<std::string> ListenForCallers(PeerTransportConfig wire, Scheduler& scheduler,
+                                     const std::function<bool()>& is_stopping) {
+  const std::chrono::nanoseconds limit = scheduler.clock().Now() + wire.redial_max + kMargin;
+  Callers callers;
+  FIRN_TRY_ASSIGN(const auto transport, PeerTransport::Listen(std::move(wire)));
+  transport->Start({.receive = [](NodeId, PeerMessageKind, const std::string&) {},
+                    .unreachable = [](NodeId) {},
+                    .claimed = [&](const std::string& by) { callers.Note(by); }});
+  while (callers.first().empty() && scheduler.clock().Now() < limit &&
+         !(is_stopping && is_stopping())) {
+    scheduler.Pause(kCallerLookInterval);
+  }
+  transport->Stop();
+  return callers.first();
 }
 
 }  // namespace firn::server

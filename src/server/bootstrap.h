@@ -3,7 +3,7 @@
 // How a data directory becomes a node's: it is one already, or the first of a new cluster, or one
 // that a cluster has agreed to add. Ends with IDENTITY in place, after which the directory is the
 // same node for ever. What tells a new beginning from a lost disk stands in founding_rules.h, and
-// for a node that is told of no others, in call_watch.h.
+// for a node that is told of no others, in foreign_cluster_guard.h.
 #pragma once
 
 #include <functional>

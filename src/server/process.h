@@ -8,12 +8,16 @@
 // One object in a process.
 #pragma once
 
+#include <cstddef>
+#include <string_view>
 #include <utility>
 
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
 
 namespace firn::server {
+
+// --- Stop signals.
 
 class StopSignals {
  public:
@@ -43,5 +47,22 @@ class StopSignals {
   posix::Descriptor read_;
   posix::Descriptor write_;
 };
+
+// --- Process limits.
+
+// That this process may run on; at least 1.
+std::size_t ProcessorCount();
+
+// Lets this process open as many files as it is allowed to; returns how many that are.
+std::size_t RaiseDescriptorLimit();
+
+// --- Service notice.
+//
+// Tells the service manager how the process is, by systemd's protocol: a datagram to the socket
+// that NOTIFY_SOCKET names. Without that variable nobody wants to know.
+
+// `state` as in sd_notify(3): "READY=1", "STOPPING=1". Waits while the
+// manager's queue is full. kIo when it could not be told.
+Result<void> NotifyServiceManager(std::string_view state);
 
 }  // namespace firn::server

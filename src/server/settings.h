@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Values of settings as people write them, and back. Errors say what would be a value.
 #pragma once
 
 #include <chrono>

@@ -1,18 +1,99 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/node_admission.h"
+#include "server/bootstrap.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
+#include "base/clock.h"
+#include "firn/result.h"
+#include "firn/v1/cluster.pb.h"
 #include "rpc/support/log.h"
-#include "server/call_watch.h"
+#include "server/config.h"
+#include "server/foreign_cluster_guard.h"
 #include "server/founding_rules.h"
-#include "server/join_file.h"
-#include "server/pre_join_service.h"
+#include "server/node_setup.h"
+#include "server/services/client_port.h"
+#include "server/services/rpc_counts.h"
+#include "server/services/rpc_error.h"
 
 namespace firn::server {
+
+// --- Pre join service.
+//
+// The client port of a node that is in no cluster yet. Nodes that wait for each other ask who is
+// there, and are told (GetStatus, with cluster 0); everybody else hears why to ask elsewhere.
+
+class PreJoinService {
+ public:
+  struct Setup {
+    std::unique_ptr<ClientListener> listener;  // Bound, not started. Closed at the end.
+    const Config& config;
+    const Clock& clock;
+    std::string directory;  // As FormatId shows it.
+    std::string peer_address;
+    std::vector<std::string> awaited_addresses;
+    std::string why;  // Lower case, without a final period.
+  };
+  // Fails like RpcServer::Start.
+  static Result<std::unique_ptr<PreJoinService>> Open(Setup setup);
+
+ private:
+  explicit PreJoinService(const Limits& limits) : budget_{limits.RequestBudgetBytes()} {}
+
+  RequestBudget budget_;
+  std::unique_ptr<ClientPort> port_;
+};
+
+namespace {
+
+// Ignores its request. The answer belongs to the method map, which outlives all calls.
+class FixedReply final : public ServerCall {
+ public:
+  FixedReply(const RpcStatus& outcome, const v1::GetStatusResponse& response)
+      : ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
+
+ private:
+  void OnMessage(std::string_view) override { Respond(outcome_, response_); }
+
+  const RpcStatus& outcome_;
+  const v1::GetStatusResponse& response_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<PreJoinService>> PreJoinService::Open(Setup setup) {
+  v1::GetStatusResponse status;
+  status.set_directory_id(setup.directory);
+  status.set_peer_address(setup.peer_address);
+  for (const std::string& address : setup.awaited_addresses) {
+    status.add_awaited_addresses(address);
+  }
+  status.set_version(FIRN_VERSION);
+  status.set_failure("in no cluster yet: " + setup.why);
+  const auto reply = [&status](const RpcStatus& outcome) {
+    return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
+  };
+  const MethodMap methods = {{PathOf(Method::kGetStatus), reply({})},
+                             {"", reply(StatusOf(NotLetInYet(setup.why)))}};
+
+  const Config& config = setup.config;
+  std::unique_ptr<PreJoinService> room(new PreJoinService(config.limits));
+  FIRN_TRY_ASSIGN(
+      room->port_,
+      ClientPort::Create({.listener = std::move(setup.listener),
+                          .server = RpcOptionsOf(config, setup.clock, room->budget_, methods),
+                          .reflection = config.reflection}));
+  room->port_->Listen(config.limits);
+  return room;
+}
+
+// --- Node admission.
+
 namespace {
 
 constexpr NodeId kFirstNode{1};
