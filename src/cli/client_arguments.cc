@@ -13,7 +13,7 @@
 #include "cli/client_verbs.h"
 #include "cli/input.h"
 #include "cli/levels_drawing.h"
-#include "client/endpoint_text.h"
+#include "client/client.h"
 #include "rpc/tls/certificates.h"
 
 namespace firn::cli {

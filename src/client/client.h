@@ -20,15 +20,16 @@
 #include <string_view>
 #include <vector>
 
-#include "client/backup_stream.h"
 #include "client/caller.h"
 #include "client/failure.h"
 #include "client/methods.h"
 #include "client/options.h"
-#include "client/scan_stream.h"
+#include "client/streams.h"
 #include "firn/result.h"
 
 namespace firn::client {
+
+// --- Client.
 
 class Client {
  public:
@@ -129,5 +130,14 @@ void Client::Start(Request request, const CallOptions& options,
                    done(Parse<ResponseTo<Request>>(answer));
                  });
 }
+
+// --- Endpoint text.
+//
+// Addresses of nodes as people write them and copy them from elsewhere: "http://db1:7101/" with a
+// scheme and a slash, with blanks or quotes around it. What cannot be meant is refused by name.
+
+// As "host:port", an IPv6 host in brackets. kInvalidArgument says what is wrong with it, also when
+// it names a scheme with TLS and the client has none.
+Result<std::string> ReadEndpoint(std::string_view text, bool has_tls);
 
 }  // namespace firn::client

@@ -14,7 +14,6 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "client/grpc_call.h"
 #include "client/grpc_transport.h"
 #include "firn/v1/kv.grpc.pb.h"
 

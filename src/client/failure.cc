@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/failure.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 
 namespace firn::client {
+
+// --- Failure.
 
 std::string_view Name(FailureKind kind) {
   switch (kind) {
@@ -24,6 +27,76 @@ std::string Failure::Describe() const { return std::string(Name(kind)) + ": " + 
 void internal::AbortOnBadReplyAccess(const Failure& failure) {
   std::fprintf(stderr, "firn: value of a failed reply was read: %s\n", failure.Describe().c_str());
   std::abort();
+}
+
+// --- Retry policy.
+
+namespace {
+
+// The node did not say why. What comes from gRPC itself, such as a broken connection or want of
+// memory for one, says nothing of what the node did before. Only of what was wrong with the request
+// or with the client is it certain that nothing was done.
+Diagnosis DiagnoseBareStatus(StatusCode code) {
+  switch (code) {
+    case StatusCode::kUnavailable:
+    case StatusCode::kDeadlineExceeded:
+    case StatusCode::kCancelled:
+    case StatusCode::kInternal:  // Also a stream that was reset.
+    case StatusCode::kUnknown:
+      return {.remedy = Remedy::kAskOther, .perhaps_done = true, .kind = FailureKind::kUnavailable};
+    case StatusCode::kInvalidArgument:
+    case StatusCode::kOutOfRange:
+    case StatusCode::kUnimplemented: return {.kind = FailureKind::kInvalid};
+    case StatusCode::kResourceExhausted:
+      return {.remedy = Remedy::kAskSame, .perhaps_done = true, .kind = FailureKind::kUnavailable};
+    case StatusCode::kPermissionDenied:
+    case StatusCode::kUnauthenticated: return {.kind = FailureKind::kRefused};
+    case StatusCode::kFailedPrecondition:
+    case StatusCode::kNotFound:
+    case StatusCode::kAlreadyExists: return {.perhaps_done = true, .kind = FailureKind::kRefused};
+    case StatusCode::kAborted: return {.kind = FailureKind::kScanExpired};
+    case StatusCode::kOk:
+    case StatusCode::kDataLoss: break;
+  }
+  return {.perhaps_done = true, .kind = FailureKind::kServer};
+}
+
+}  // namespace
+
+Diagnosis Diagnose(const Attempt& attempt) {
+  if (!attempt.was_sent) {
+    return {.remedy = Remedy::kAskOther, .kind = FailureKind::kUnavailable};
+  }
+  switch (attempt.detail.reason()) {
+    case v1::ErrorDetail::NOT_LEADER:
+      return {.remedy =
+                  attempt.detail.leader_address().empty() ? Remedy::kAskOther : Remedy::kAskLeader,
+              .kind = FailureKind::kUnavailable};
+    case v1::ErrorDetail::NO_LEADER:
+    case v1::ErrorDetail::DRAINING:
+    case v1::ErrorDetail::TOO_STALE:
+      return {.remedy = Remedy::kAskOther, .kind = FailureKind::kUnavailable};
+    case v1::ErrorDetail::OVERLOADED:
+      return {.remedy = Remedy::kAskSame, .kind = FailureKind::kUnavailable};
+    case v1::ErrorDetail::OUTCOME_UNKNOWN:
+    case v1::ErrorDetail::NODE_STOPPED:
+      return {.remedy = Remedy::kAskOther, .perhaps_done = true, .kind = FailureKind::kUnavailable};
+    case v1::ErrorDetail::SESSION_EXPIRED:
+      return {.remedy = Remedy::kRenewSession, .kind = FailureKind::kUnavailable};
+    case v1::ErrorDetail::RESULT_FORGOTTEN:
+      return {.perhaps_done = true, .kind = FailureKind::kUnknownOutcome};
+    case v1::ErrorDetail::SCAN_EXPIRED: return {.kind = FailureKind::kScanExpired};
+    case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
+    default: return DiagnoseBareStatus(attempt.code);  // Also reasons of a later version.
+  }
+}
+
+std::chrono::milliseconds BackOff(const BackOffLimits& limits, int attempts_before,
+                                  Random& random) {
+  const int doublings = std::clamp(attempts_before, 0, 20);
+  const std::int64_t bound = std::min(limits.first.count() << doublings, limits.last.count());
+  return std::chrono::milliseconds(
+      random.Below(static_cast<std::uint64_t>(std::max<std::int64_t>(bound, 0)) + 1));
 }
 
 }  // namespace firn::client

@@ -12,18 +12,201 @@
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/client_callback.h>
 
+#include <charconv>
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/mutex.h"
-#include "client/grpc_call.h"
-#include "client/grpc_stream.h"
+#include "client/transport.h"
 
 namespace firn::client {
+
+// --- Grpc stream.
+//
+// A call over gRPC with one request and many responses, each of which is read when it is asked for.
+
+std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsUnderWay> calls,
+                                               std::shared_ptr<grpc::GenericStub> stub,
+                                               const Sending& sending);
+
+// The call lives until gRPC has said its last word, whoever reads from it until its end or until
+// the reader gives up. Reading starts outside gRPC's reactions, so a hold keeps gRPC from ending
+// the call; it is given back when a reading finds nothing more, or when nobody will read any more.
+
+namespace {
+
+using std::chrono::milliseconds;
+using Reactor = grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
+
+class StreamCall final : public Reactor, public std::enable_shared_from_this<StreamCall> {
+ public:
+  StreamCall(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub,
+             const Sending& sending)
+      : hold_(std::make_unique<CallHold>(std::move(calls), std::move(stub))) {
+    const grpc::Slice slice(sending.request);
+    request_ = grpc::ByteBuffer(&slice, 1);
+  }
+
+  void Begin(const Sending& sending) FIRN_EXCLUDES(mutex_) {
+    self_ = shared_from_this();
+    {
+      const MutexLock lock(mutex_);
+      hold_->AddMetadata(sending);
+      hold_->stub().PrepareBidiStreamingCall(&hold_->context(), sending.path, grpc::StubOptions(),
+                                             this);
+    }
+    AddHold();
+    StartWriteLast(&request_, grpc::WriteOptions());
+    StartCall();
+  }
+
+  void Read(milliseconds timeout, const std::function<void(Attempt)>& done) FIRN_EXCLUDES(mutex_) {
+    std::optional<Attempt> end;
+    {
+      const MutexLock lock(mutex_);
+      FIRN_CHECK(!done_);
+      end = end_;
+      if (!end) {
+        done_ = done;
+        SetAlarm(timeout);
+      }
+    }
+    if (end) {
+      return done(*end);
+    }
+    StartRead(&response_);
+  }
+
+  // Nobody will read any more.
+  void Abandon() FIRN_EXCLUDES(mutex_) {
+    {
+      const MutexLock lock(mutex_);
+      if (hold_) {
+        hold_->context().TryCancel();
+      }
+    }
+    ReleaseHold();
+  }
+
+  void OnReadDone(bool is_there) override FIRN_EXCLUDES(mutex_) {
+    if (!is_there) {
+      return ReleaseHold();  // How it ended comes next.
+    }
+    std::optional<std::string> bytes = BytesOf(response_);
+    response_.Clear();
+    TakeReader()(
+        bytes ? Attempt{.response = *std::move(bytes)}
+              : Attempt{.code = StatusCode::kInternal, .text = "the response cannot be read"});
+  }
+
+  // The last of all.
+  void OnDone(const grpc::Status& status) override FIRN_EXCLUDES(mutex_) {
+    const std::shared_ptr<StreamCall> self = std::move(self_);
+    std::unique_ptr<CallHold> hold;
+    bool is_late = false;
+    {
+      const MutexLock lock(mutex_);
+      hold = std::move(hold_);
+      is_late = is_late_;
+    }
+    Attempt end = AttemptOf(status, hold->context());
+    hold.reset();  // Whoever is told may end the transport.
+    end.is_end = status.ok();
+    if (is_late && !status.ok()) {
+      end = {.code = StatusCode::kDeadlineExceeded, .text = "nothing came in time"};
+    }
+    bool is_awaited = false;
+    {
+      const MutexLock lock(mutex_);
+      end_ = end;
+      is_awaited = done_ != nullptr;
+    }
+    if (is_awaited) {
+      TakeReader()(std::move(end));
+    }
+  }
+
+ private:
+  std::function<void(Attempt)> TakeReader() FIRN_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    ++reading_;
+    alarm_->Cancel();
+    return std::exchange(done_, nullptr);
+  }
+
+  void SetAlarm(milliseconds timeout) FIRN_REQUIRES(mutex_) {
+    alarm_ = std::make_shared<grpc::Alarm>();
+    alarm_->Set(In(timeout), [self = weak_from_this(), reading = reading_](bool is_due) {
+      if (const auto call = self.lock(); call && is_due) {
+        call->GiveUp(reading);
+      }
+    });
+  }
+
+  void GiveUp(std::uint64_t reading) FIRN_EXCLUDES(mutex_) {
+    const MutexLock lock(mutex_);
+    if (reading == reading_ && hold_) {
+      is_late_ = true;
+      hold_->context().TryCancel();
+    }
+  }
+
+  void ReleaseHold() FIRN_EXCLUDES(mutex_) {
+    bool is_first = false;
+    {
+      const MutexLock lock(mutex_);
+      is_first = !std::exchange(is_released_, true);
+    }
+    if (is_first) {
+      RemoveHold();
+    }
+  }
+
+  grpc::ByteBuffer request_;
+  grpc::ByteBuffer response_;
+  std::shared_ptr<StreamCall> self_;  // Until the end.
+  Mutex mutex_;
+  std::unique_ptr<CallHold> hold_ FIRN_GUARDED_BY(mutex_);  // Null at the end.
+  std::function<void(Attempt)> done_ FIRN_GUARDED_BY(mutex_);
+  std::shared_ptr<grpc::Alarm> alarm_ FIRN_GUARDED_BY(mutex_);  // Of the reading.
+  std::uint64_t reading_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool is_late_ FIRN_GUARDED_BY(mutex_) = false;
+  bool is_released_ FIRN_GUARDED_BY(mutex_) = false;
+  std::optional<Attempt> end_ FIRN_GUARDED_BY(mutex_);
+};
+
+class GrpcStream final : public ResponseStream {
+ public:
+  explicit GrpcStream(std::shared_ptr<StreamCall> call) : call_(std::move(call)) {}
+  ~GrpcStream() override { call_->Abandon(); }
+  void Read(milliseconds timeout, std::function<void(Attempt)> done) override {
+    call_->Read(timeout, done);
+  }
+
+ private:
+  const std::shared_ptr<StreamCall> call_;
+};
+
+}  // namespace
+
+std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsUnderWay> calls,
+                                               std::shared_ptr<grpc::GenericStub> stub,
+                                               const Sending& sending) {
+  auto call = std::make_shared<StreamCall>(std::move(calls), std::move(stub), sending);
+  call->Begin(sending);
+  return std::make_unique<GrpcStream>(std::move(call));
+}
+
+// --- Grpc transport.
+
 namespace {
 
 // A call with one response. It lives until gRPC has said its last word.
@@ -191,5 +374,150 @@ std::shared_ptr<Transport> MakeGrpcTransport(const ClientOptions& options) {
 }
 
 std::shared_ptr<Alarms> MakeGrpcAlarms() { return std::make_shared<GrpcAlarms>(); }
+
+// --- Grpc call.
+
+namespace {
+
+std::string_view TrailerOf(const grpc::ClientContext& context, const char* name) {
+  const auto& trailers = context.GetServerTrailingMetadata();
+  const auto found = trailers.find(name);
+  return found == trailers.end() ? std::string_view()
+                                 : std::string_view(found->second.data(), found->second.size());
+}
+
+std::uint64_t NumberOf(std::string_view text) {
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+v1::ErrorDetail DetailOf(const grpc::ClientContext& context) {
+  v1::ErrorDetail detail;
+  v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
+  if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(context, "firn-reason")), &reason)) {
+    detail.set_reason(reason);
+  }
+  detail.set_leader_id(NumberOf(TrailerOf(context, "firn-leader-id")));
+  detail.set_leader_address(std::string(TrailerOf(context, "firn-leader")));
+  detail.set_retry_after_ms(NumberOf(TrailerOf(context, "firn-retry-after-ms")));
+  return detail;
+}
+
+// A call has the peer of its connection once it has one; until then the name of who was to be
+// asked.
+bool WasSent(const grpc::ClientContext& context) {
+  const std::string peer = context.peer();
+  return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") || peer.starts_with("unix:");
+}
+
+// Says what gRPC's own words mean here.
+void Explain(const grpc::Status& status, Attempt& attempt) {
+  const auto says = [&status](const char* words) {
+    return status.error_message().find(words) != std::string::npos;
+  };
+  if (attempt.code == StatusCode::kResourceExhausted && says("message larger than max")) {
+    attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // It was not even received.
+    attempt.text = "the request is larger than this node takes: " + attempt.text;
+  } else if (attempt.code == StatusCode::kDeadlineExceeded && says("Deadline Exceeded")) {
+    attempt.text = "no answer in time";
+  } else if (!attempt.was_sent && (says("Socket closed") || says("Connection reset"))) {
+    attempt.text += "; the node may want TLS, or a certificate";
+  } else if (!attempt.was_sent && says("wrong version number")) {
+    attempt.text += "; the node speaks without TLS";
+  }
+}
+
+}  // namespace
+
+// With the lock held, so that none goes meanwhile; TryCancel only asks for an end.
+void CallsUnderWay::CancelAll() {
+  const MutexLock lock(mutex_);
+  is_cancelled_ = true;
+  for (grpc::ClientContext* context : contexts_) {
+    context->TryCancel();
+  }
+}
+
+void CallsUnderWay::AwaitNone() {
+  const MutexLock lock(mutex_);
+  while (count_ > 0) {
+    left_.Wait(mutex_);
+  }
+}
+
+void CallsUnderWay::Enter(grpc::ClientContext& context) {
+  const MutexLock lock(mutex_);
+  ++count_;
+  contexts_.insert(&context);
+  if (is_cancelled_) {
+    context.TryCancel();
+  }
+}
+
+void CallsUnderWay::Forget(grpc::ClientContext& context) {
+  const MutexLock lock(mutex_);
+  contexts_.erase(&context);
+}
+
+void CallsUnderWay::Leave() {
+  const MutexLock lock(mutex_);
+  --count_;
+  left_.NotifyAll();
+}
+
+CallHold::CallHold(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub)
+    : calls_(std::move(calls)), stub_(std::move(stub)) {
+  context_.emplace();
+  calls_->Enter(*context_);
+}
+
+void CallHold::AddMetadata(const Sending& sending) {
+  if (!sending.may_forward) {
+    context_->AddMetadata("firn-forward", "no");
+  }
+  if (!sending.token.empty()) {
+    context_->AddMetadata("token", sending.token);
+  }
+  for (const auto& [name, value] : sending.metadata) {
+    context_->AddMetadata(name, value);
+  }
+}
+
+CallHold::~CallHold() {
+  calls_->Forget(*context_);
+  context_.reset();
+  stub_.reset();
+  calls_->Leave();
+}
+
+gpr_timespec In(std::chrono::milliseconds delay) {
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
+}
+
+Attempt AttemptOf(const grpc::Status& status, const grpc::ClientContext& context) {
+  Attempt attempt{.code = static_cast<StatusCode>(status.error_code())};
+  if (!status.ok()) {
+    attempt.text = status.error_message();
+    attempt.detail = DetailOf(context);
+    attempt.was_sent = WasSent(context);
+    Explain(status, attempt);
+  }
+  return attempt;
+}
+
+std::optional<std::string> BytesOf(const grpc::ByteBuffer& buffer) {
+  std::vector<grpc::Slice> slices;
+  if (!buffer.Dump(&slices).ok()) {
+    return std::nullopt;
+  }
+  std::string bytes;
+  bytes.reserve(buffer.Length());
+  for (const grpc::Slice& slice : slices) {
+    bytes.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
+  }
+  return bytes;
+}
 
 }  // namespace firn::client

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/retry_policy.h"
+#include "client/failure.h"
 
 namespace firn::client {
 
@@ -22,7 +22,7 @@ struct TlsOptions {
 
 struct ClientOptions {
   // "host:port" of any nodes; others are learned from them. Also as people write them: see
-  // endpoint_text.h.
+  // client.h.
   std::vector<std::string> endpoints{"127.0.0.1:7101"};
   // For a whole call with all its attempts.
   std::chrono::milliseconds timeout{10'000};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
-#include "client/endpoints.h"
-#include "client/retry_policy.h"
+#include "client/caller.h"
+#include "client/failure.h"
 #include "client/testing_surroundings.h"
 
 namespace firn::client::policy_test {

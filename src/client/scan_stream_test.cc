@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How streams of entries begin, go on and break, against scripted nodes and virtual time.
-#include "client/scan_stream.h"
+#include "client/streams.h"
 
 #include <gtest/gtest.h>
 

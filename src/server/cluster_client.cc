@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/grpc_call.h"
-#include "client/retry_policy.h"
+#include "client/failure.h"
+#include "client/grpc_transport.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "rpc/support/log.h"

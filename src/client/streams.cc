@@ -3,15 +3,19 @@
 // Each page is a call of the Caller's, whose attempts read from the stream that is open or open
 // one. So streams have the deadlines, the back-off and the choice of nodes that all calls have;
 // only that a stream broke in the middle is judged here.
-#include "client/scan_stream.h"
+#include "client/streams.h"
 
+#include <chrono>
 #include <string>
 #include <utility>
 
 #include "base/check.h"
-#include "client/retry_policy.h"
+#include "client/failure.h"
+#include "firn/v1/storage.pb.h"
 
 namespace firn::client {
+
+// --- Scan stream.
 
 // Used by the thread that waits for a page and by the one that it waits for, in turn.
 class ScanStream::Source {
@@ -123,5 +127,83 @@ Reply<std::optional<v1::KeyValue>> ScanStream::Next() {
 }
 
 std::uint64_t ScanStream::state_changes() const { return source_->state_changes(); }
+
+// --- Backup stream.
+//
+// As in a streams.cc, each part is a call of the Caller's.
+
+namespace {
+
+// A node may first have to write its memtables, and checks each table before it sends it.
+constexpr std::chrono::milliseconds kPartTimeout{120'000};
+
+}  // namespace
+
+Reply<std::optional<std::string>> BackupStream::Next() {
+  while (!is_complete_) {
+    if (failure_) {
+      return *failure_;
+    }
+    FIRN_TRY_ASSIGN(std::string part, Take());
+    if (!part.empty()) {
+      return std::optional(std::move(part));
+    }
+  }
+  return std::optional<std::string>();
+}
+
+Reply<std::string> BackupStream::Take() {
+  CallOptions options = options_;
+  if (has_begun_ && options.timeout.count() == 0) {
+    options.timeout = kPartTimeout;
+  }
+  const Reply<Caller::Answer> answer = caller_->Await(
+      {.method = {.path = "/firn.v1.StorageService/Backup", .is_slow = has_begun_},
+       .encode = [](const RequestTag&) { return v1::BackupRequest().SerializeAsString(); },
+       .options = options,
+       .send = [this](const Sending& sending,
+                      std::function<void(Attempt)> done) { Read(sending, std::move(done)); }});
+  if (!answer) {
+    return failure_ ? *failure_ : answer.error();
+  }
+  has_begun_ = true;
+  v1::BackupResponse response;
+  if (!response.ParseFromString(answer->response)) {
+    failure_ = Failure{FailureKind::kServer, endpoint_ + ": the response makes no sense"};
+    return *failure_;
+  }
+  return std::move(*response.mutable_part());
+}
+
+void BackupStream::Read(const Sending& sending, std::function<void(Attempt)> done) {
+  if (stream_ == nullptr) {
+    endpoint_ = sending.endpoint;
+    stream_ = caller_->transport().Open(sending);
+  }
+  stream_->Read(sending.timeout, [this, done = std::move(done)](Attempt attempt) {
+    if (attempt.code == StatusCode::kUnimplemented) {
+      attempt.text = "this node runs an older version, which makes no backups: update it";
+    }
+    if (attempt.code != StatusCode::kOk) {
+      stream_.reset();
+      attempt = has_begun_ ? Judged(std::move(attempt)) : std::move(attempt);
+    } else {
+      is_complete_ = attempt.is_end;
+    }
+    attempt.endpoint = endpoint_;
+    done(std::move(attempt));
+  });
+}
+
+// Whatever the remedy would be for another call, this one is over.
+Attempt BackupStream::Judged(Attempt attempt) {
+  if (!caller_->is_closing()) {
+    failure_ =
+        Failure{Diagnose(attempt).kind, endpoint_ + ": the backup broke off: " + attempt.text};
+    attempt.code = StatusCode::kDataLoss;  // Which no attempt follows.
+    attempt.detail.Clear();
+  }
+  return attempt;
+}
 
 }  // namespace firn::client
