@@ -17,6 +17,8 @@
 
 namespace firn::node {
 
+// --- Json message.
+
 // A JSON value. Of numbers only integers that fit 64 bits are kept: no message has others.
 struct JsonValue {
   enum class Kind : std::uint8_t {
@@ -61,5 +63,61 @@ struct JsonMessage {
 // kInvalidArgument, saying at which byte, for a line that cannot be answered: it is not JSON, or
 // has no "src" or "msg_id" to answer to.
 Result<JsonMessage> ParseMessage(std::string_view line);
+
+// --- Reply code.
+//
+// The error codes of the protocol, which are Maelstrom's, and the one table from the engine's
+// errors to them. Codes below 20 other than 13 promise that the request was not carried out.
+
+enum class ReplyCode {
+  kNotSupported = 10,            // The type of message, or what a file would need.
+  kTemporarilyUnavailable = 11,  // Not initialised, no space, read-only: later perhaps.
+  kMalformed = 12,               // The message can never succeed as it stands.
+  kCrash = 13,                   // Damage or a failed device: carried out or not, nobody knows.
+  kAbort = 14,                   // Refused as it stands, and not carried out.
+  kDoesNotExist = 20,            // A table, or an entry of the log.
+  kAlreadyExists = 21,
+};
+
+ReplyCode ReplyCodeOf(ErrorCode code);
+
+// --- Request.
+//
+// The fields of a message as its handler wants them: of the right type and within bounds, or an
+// error that names the field. A field that is null counts as missing. Every error is
+// kInvalidArgument. Views hold as long as the message does. Thread-safe.
+
+class Request {
+ public:
+  struct Range {
+    std::int64_t min = 0;
+    std::int64_t max = INT64_MAX;
+  };
+
+  // Of the body of a message, or of an object inside it; `fields` must outlive the request.
+  explicit Request(const JsonValue& fields) : fields_(fields) {}
+
+  Result<std::string_view> Text(std::string_view name) const;
+  Result<std::optional<std::string_view>> OptionalText(std::string_view name) const;
+  // The field "key", of 1 byte to kKeyBytesMax.
+  Result<std::string_view> Key() const;
+
+  Result<std::uint64_t> Integer(std::string_view name, Range range) const;
+  Result<std::optional<std::uint64_t>> OptionalInteger(std::string_view name, Range range) const;
+  // False when it is missing.
+  Result<bool> OptionalBoolean(std::string_view name) const;
+
+  // Elements that are all objects.
+  Result<const std::vector<JsonValue>*> Objects(std::string_view name) const;
+  Result<void> CheckTexts(std::string_view name) const;  // An array of strings.
+
+ private:
+  // Null when the field is missing; an error when it is of another kind.
+  Result<const JsonValue*> Optional(std::string_view name, JsonValue::Kind kind) const;
+  Result<const JsonValue*> Required(std::string_view name, JsonValue::Kind kind) const;
+  Result<const JsonValue*> ArrayOf(std::string_view name, JsonValue::Kind kind) const;
+
+  const JsonValue& fields_;
+};
 
 }  // namespace firn::node

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/node/line_splitter.h"
+#include "cli/node/stdio_loop.h"
 
 #include <gtest/gtest.h>
 

@@ -18,16 +18,18 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "base/json_writer.h"
 #include "cli/node/json_message.h"
-#include "cli/node/reply_code.h"
-#include "cli/node/request.h"
+#include "env/file_system.h"
 #include "firn/result.h"
 
 namespace firn::node {
+
+// --- Node.
 
 class Node {
  public:
@@ -60,6 +62,34 @@ class Node {
   std::map<std::string, Handler, std::less<>> handlers_;
   std::string id_;
   std::uint64_t next_message_id_ = 0;
+};
+
+// --- Data directory.
+//
+// Where a node keeps its data: a directory that was named, which stays, or a fresh one of its own
+// under $TMPDIR, which is removed with all its files at the end. Not thread-safe.
+
+class DataDirectory {
+ public:
+  static DataDirectory Named(std::string path) { return DataDirectory(std::move(path), nullptr); }
+  // kIo when none can be made.
+  static Result<DataDirectory> Temporary(std::shared_ptr<FileSystem> files);
+
+  DataDirectory(DataDirectory&&) noexcept = default;
+  ~DataDirectory();
+
+  const std::string& path() const { return path_; }
+
+  // Removes it now if it is temporary. When nothing uses it any more. Errors of the first file that
+  // cannot be removed.
+  Result<void> Remove();
+
+ private:
+  DataDirectory(std::string path, std::shared_ptr<FileSystem> files)
+      : path_(std::move(path)), files_(std::move(files)) {}
+
+  std::string path_;
+  std::shared_ptr<FileSystem> files_;  // Null for a directory that stays.
 };
 
 }  // namespace firn::node
