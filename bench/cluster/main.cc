@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "bench_directory.h"
 #include "cli/child_process.h"
-#include "cli/demo_terminal.h"
+#include "cli/demo_play.h"
 #include "measured_cluster.h"
 #include "measurement.h"
 #include "options.h"

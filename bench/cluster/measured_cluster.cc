@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "base/check.h"
-#include "cli/demo_terminal.h"
+#include "cli/demo_play.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::bench {

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "cli/text_table.h"
+#include "cli/output.h"
 #include "process_figures.h"
 
 namespace firn::bench {

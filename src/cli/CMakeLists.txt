@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 find_package(CLI11 REQUIRED)
 firn_part(client_verbs
-  SOURCES backup_verb.cc batch_lines.cc child_process.cc client_arguments.cc cluster_verbs.cc client_words.cc
-    demo_board.cc demo_cluster.cc demo_load.cc demo_play.cc demo_script.cc demo_terminal.cc dialogue.cc
-    atomic_file.cc
-    input.cc json_text.cc key_verbs.cc levels_drawing.cc levels_page.cc notation.cc private_files.cc
-    range_verbs.cc storage_verbs.cc text_table.cc
+  SOURCES atomic_file.cc backup_verb.cc child_process.cc client_arguments.cc client_verbs.cc
+    client_words.cc cluster_verbs.cc demo_load.cc demo_play.cc demo_script.cc input.cc
+    levels_drawing.cc notation.cc output.cc storage_verbs.cc
   USES client backup node tls env base
   LINKS CLI11::CLI11 PRECOMPILED rpc)
-firn_literal(levels_page.html levels_page.cc)
+firn_literal(levels_page.html levels_drawing.cc)
 if(FIRN_TESTS)
   firn_test(cli_test
-    SOURCES batch_lines_test.cc client_against_server_test.cc client_verbs_golden_test.cc
-      demo_script_test.cc atomic_file_test.cc notation_test.cc private_files_test.cc
+    SOURCES atomic_file_test.cc batch_lines_test.cc client_against_server_test.cc
+    client_verbs_golden_test.cc demo_script_test.cc notation_test.cc private_files_test.cc
     LINKS firn_client_verbs firn_server
     CONCURRENT *)
 endif()
@@ -21,12 +19,8 @@ find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 add_executable(firn_cli
-  main.cc server_arguments.cc  # Compiled together: each would take 15 s for CLI11.
-  etcd_verbs.cc etcd_connection.cc
-  bench_command.cc cert_command.cc config_command.cc demo_command.cc failure.cc import_leveldb.cc
-  inspect_manifest.cc
-  inspect_table.cc inspect_wal.cc node_command.cc open_command.cc ownership.cc places.cc recover.cc repair.cc restore.cc
-  serve_command.cc shell.cc verify_command.cc)
+  cert_command.cc commands.cc demo_command.cc etcd_verbs.cc import_leveldb.cc inspect.cc main.cc
+    open_command.cc places.cc repair.cc restore.cc server_verbs.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")

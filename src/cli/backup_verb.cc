@@ -11,10 +11,7 @@
 #include "base/check.h"
 #include "cli/atomic_file.h"
 #include "cli/client_verbs.h"
-#include "cli/json_text.h"
-#include "cli/private_files.h"
-#include "cli/progress_line.h"
-#include "cli/text_table.h"
+#include "cli/output.h"
 #include "replica/backup/backup_format.h"
 
 namespace firn::cli {

@@ -7,8 +7,7 @@
 #include <vector>
 
 #include "cli/client_verbs.h"
-#include "cli/json_text.h"
-#include "cli/text_table.h"
+#include "cli/output.h"
 
 namespace firn::cli {
 namespace {

@@ -28,8 +28,8 @@ struct OpenArguments {
   bool creates = false;  // Where there is no database.
   bool is_read_only = false;
 };
-// Does what the lines of standard input say with a database (shell.h). Returns kFailed if one
-// failed.
+// Does what the lines of standard input say with a database (open_command.cc). Returns kFailed if
+// one failed.
 int OpenShell(const OpenArguments& arguments);
 
 // Makes a new database of all that can be read of a damaged one, which it leaves as it is. Returns

@@ -1,13 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/demo_play.h"
 
+#include <poll.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <nlohmann/json.hpp>
+
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
-#include "cli/text_table.h"
+#include "cli/input.h"
+#include "cli/output.h"
 
 namespace firn::cli {
+
+// --- Demo play.
+
 namespace {
 
 using std::chrono::milliseconds;
@@ -296,6 +309,250 @@ Result<bool> DemoPlay::CheckAnswer() {
   }
   terminal_.Say(Describe(tally) + ", " + std::to_string(tally.checked) + " read back on the way");
   return tally.lost == 0;
+}
+
+// --- Demo board.
+
+namespace {
+
+constexpr std::chrono::milliseconds kTimeout{400};
+
+}  // namespace
+
+DemoBoard::DemoBoard(std::vector<std::string> endpoints) {
+  for (std::string& endpoint : endpoints) {
+    nodes_.push_back({.endpoint = std::move(endpoint), .status = std::nullopt});
+  }
+}
+
+Result<std::unique_ptr<DemoBoard>> DemoBoard::Make(std::vector<std::string> endpoints) {
+  client::ClientOptions options;
+  options.endpoints = endpoints;
+  FIRN_TRY_ASSIGN(std::unique_ptr<client::Client> client, client::Client::Make(options));
+  std::unique_ptr<DemoBoard> board(new DemoBoard(std::move(endpoints)));
+  board->client_ = std::move(client);
+  return board;
+}
+
+void DemoBoard::Ask() {
+  std::vector<std::pair<std::size_t, std::string>> asked;
+  {
+    const MutexLock lock(mutex_);
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      if (!std::exchange(nodes_[i].is_asked, true)) {
+        asked.emplace_back(i, nodes_[i].endpoint);
+      }
+    }
+  }
+  for (const auto& [i, endpoint] : asked) {
+    client_->Start(v1::GetStatusRequest(), {.timeout = kTimeout, .endpoint = endpoint},
+                   [this, i](const client::Reply<v1::GetStatusResponse>& reply) {
+                     const MutexLock lock(mutex_);
+                     nodes_[i].is_asked = false;
+                     nodes_[i].status = reply ? std::optional(*reply) : std::nullopt;
+                   });
+  }
+}
+
+std::vector<std::optional<v1::GetStatusResponse>> DemoBoard::Statuses() const {
+  const MutexLock lock(mutex_);
+  std::vector<std::optional<v1::GetStatusResponse>> statuses;
+  statuses.reserve(nodes_.size());
+  for (const Node& node : nodes_) {
+    statuses.push_back(node.status);
+  }
+  return statuses;
+}
+
+int DemoBoard::Leader() const {
+  const MutexLock lock(mutex_);
+  int leader = -1;
+  std::uint64_t term = 0;
+  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+    const std::optional<v1::GetStatusResponse>& status = nodes_[i].status;
+    if (status && status->role() == v1::ROLE_LEADER && status->term() >= term) {
+      leader = static_cast<int>(i);
+      term = status->term();
+    }
+  }
+  return leader;
+}
+
+// --- Demo cluster.
+
+namespace {
+
+constexpr const char* kAnyPort = "127.0.0.1:0";
+
+}  // namespace
+
+Result<void> DemoCluster::Start(Node& node, const std::string& join) {
+  const std::string ready = node.directory + "/ready";
+  ::unlink(ready.c_str());
+  std::vector<std::string> words = {program_,        "serve",
+                                    "--data",        node.directory + "/data",
+                                    "--listen",      node.address.empty() ? kAnyPort : node.address,
+                                    "--peer-listen", kAnyPort,
+                                    "--http-listen", kAnyPort,
+                                    "--ready-file",  ready};
+  if (!join.empty()) {
+    words.insert(words.end(), {"--join", join});
+  }
+  FIRN_TRY_ASSIGN(node.process, ChildProcess::Start(std::move(words), node.directory + "/log"));
+  node.state = State::kRuns;
+  return {};
+}
+
+Result<void> DemoCluster::AddNode() {
+  const std::string join = nodes_.empty() ? "" : nodes_.front().address;
+  Node node{.directory = directory_ + "/node" + std::to_string(nodes_.size() + 1)};
+  if (::mkdir(node.directory.c_str(), 0755) != 0 && errno != EEXIST) {
+    return Error{ErrorCode::kIo,
+                 "make " + node.directory + ": " + std::generic_category().message(errno)};
+  }
+  nodes_.push_back(std::move(node));
+  return Start(nodes_.back(), join);
+}
+
+Result<bool> DemoCluster::LastIsReady() {
+  Node& node = nodes_.back();
+  if (HasEnded(node)) {
+    return Error{ErrorCode::kIo, "node " + std::to_string(nodes_.size()) +
+                                     " ended before it served; see " + node.directory + "/log"};
+  }
+  if (::access((node.directory + "/ready").c_str(), R_OK) != 0) {
+    return false;
+  }
+  FIRN_TRY(ReadAddress(node));
+  return true;
+}
+
+Result<void> DemoCluster::ReadAddress(Node& node) {
+  FIRN_TRY_ASSIGN(const std::string text, ReadInput(node.directory + "/ready", nullptr));
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (!json.is_object() || !json.contains("client") || !json["client"].is_string()) {
+    return Error{ErrorCode::kCorruption, node.directory + "/ready: names no client address"};
+  }
+  node.address = json["client"].get<std::string>();
+  return {};
+}
+
+bool DemoCluster::HasEnded(Node& node) {
+  if (node.process.HasEnded()) {
+    node.state = State::kDead;
+  }
+  return node.process.id() < 0;
+}
+
+void DemoCluster::Reap() {
+  for (Node& node : nodes_) {
+    HasEnded(node);
+  }
+}
+
+void DemoCluster::Kill(int node) {
+  At(node).process.Kill();
+  At(node).state = State::kDead;
+}
+
+void DemoCluster::Pause(int node) {
+  if (At(node).state == State::kRuns) {
+    At(node).process.Signal(SIGSTOP);
+    At(node).state = State::kPaused;
+  }
+}
+
+Result<void> DemoCluster::Restart(int node) {
+  Node& restarted = At(node);
+  if (restarted.state == State::kPaused) {
+    restarted.process.Signal(SIGCONT);
+    restarted.state = State::kRuns;
+  } else if (restarted.state == State::kDead) {
+    return Start(restarted, "");
+  }
+  return {};
+}
+
+void DemoCluster::Stop(std::chrono::milliseconds patience) {
+  std::vector<ChildProcess*> processes;
+  processes.reserve(nodes_.size());
+  for (Node& node : nodes_) {
+    processes.push_back(&node.process);
+  }
+  EndAll(processes, patience);
+  Reap();
+}
+
+// --- Demo terminal.
+
+namespace {
+
+volatile sig_atomic_t told_to_stop = 0;
+
+void NoteStop(int) { told_to_stop = 1; }
+
+}  // namespace
+
+bool IsToldToStop() {
+  static const bool is_installed = [] {
+    struct sigaction action{};
+    action.sa_handler = NoteStop;
+    sigemptyset(&action.sa_mask);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
+      ::sigaction(signal, &action, nullptr);
+    }
+    return true;
+  }();
+  return is_installed && told_to_stop != 0;
+}
+
+DemoTerminal::DemoTerminal() : draws_(::isatty(STDOUT_FILENO) != 0) {
+  if (::isatty(STDIN_FILENO) == 0 || ::tcgetattr(STDIN_FILENO, &former_) != 0) {
+    return;
+  }
+  termios changed = former_;
+  changed.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
+  has_keys_ = ::tcsetattr(STDIN_FILENO, TCSANOW, &changed) == 0;
+}
+
+DemoTerminal::~DemoTerminal() {
+  if (has_keys_) {
+    ::tcsetattr(STDIN_FILENO, TCSANOW, &former_);
+  }
+}
+
+char DemoTerminal::Key(std::chrono::milliseconds limit) {
+  pollfd input{.fd = has_keys_ ? STDIN_FILENO : -1, .events = POLLIN, .revents = 0};
+  char key = 0;
+  if (::poll(&input, 1, static_cast<int>(limit.count())) > 0 &&
+      ::read(STDIN_FILENO, &key, 1) != 1) {
+    has_keys_ = false;  // The terminal is gone.
+    return 0;
+  }
+  return key;
+}
+
+void DemoTerminal::Erase() {
+  if (drawn_lines_ > 0) {
+    std::printf("\x1b[%dA\x1b[J", drawn_lines_);
+    drawn_lines_ = 0;
+  }
+}
+
+void DemoTerminal::Say(const std::string& line) {
+  Erase();
+  std::printf("%s\n", line.c_str());
+  std::fflush(stdout);
+}
+
+void DemoTerminal::Draw(const std::string& panel) {
+  if (!draws_) {
+    return;
+  }
+  Erase();
+  std::fwrite(panel.data(), 1, panel.size(), stdout);
+  std::fflush(stdout);
+  drawn_lines_ = static_cast<int>(std::count(panel.begin(), panel.end(), '\n'));
 }
 
 }  // namespace firn::cli

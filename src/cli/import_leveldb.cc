@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "cli/commands.h"
-#include "cli/ownership.h"
 #include "cli/places.h"
 #include "firn/database.h"
 

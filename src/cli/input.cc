@@ -1,10 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/input.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <system_error>
+#include <utility>
+
+#include "base/check.h"
+#include "cli/output.h"
 
 namespace firn::cli {
+
+// --- Input.
+
 namespace {
 
 Error CannotRead(const std::string& name) {
@@ -68,6 +76,192 @@ Result<std::optional<std::string>> InputLines::Next() {
     return CannotRead(name_);
   }
   return byte == EOF && line.empty() ? std::nullopt : std::optional(std::move(line));
+}
+
+// --- Batch lines.
+
+namespace {
+
+constexpr std::string_view kBetweenWords = " \t\r";
+
+Error NotALine(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
+
+// Takes the next word of a line.
+std::string_view NextWord(std::string_view& line) {
+  const std::size_t start = std::min(line.find_first_not_of(kBetweenWords), line.size());
+  const std::size_t end = std::min(line.find_first_of(kBetweenWords, start), line.size());
+  const std::string_view word = line.substr(start, end - start);
+  line.remove_prefix(end);
+  return word;
+}
+
+std::string_view FirstWord(std::string_view line) { return NextWord(line); }
+
+bool IsVerb(std::string_view word) { return word == "put" || word == "del"; }
+
+bool IsEntry(std::string_view line) { return std::count(line.begin(), line.end(), '\t') == 1; }
+
+// A key that would read as an operation, or as nothing, has its first character escaped.
+std::string KeyText(Notation notation, std::string_view key) {
+  std::string text = Write(notation, key);
+  const std::string_view word = FirstWord(text);
+  if (word.empty() || IsVerb(word)) {
+    text.replace(0, 1, "\\x" + Write(Notation::kHex, text.substr(0, 1)));
+  }
+  return text;
+}
+
+// What editors and shells put before the text.
+Result<void> TakeByteOrderMark(std::string& line) {
+  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
+    return NotALine("the text is UTF-16; save it as UTF-8");
+  }
+  if (line.starts_with("\xef\xbb\xbf")) {
+    line.erase(0, 3);
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
+  if (format.is_json) {
+    Json json;
+    AddBytes(json, "key", entry.key(), format.notation);
+    AddBytes(json, "value", entry.value(), format.notation);
+    return JsonLine(json);
+  }
+  return KeyText(format.notation, entry.key()) + "\t" + Write(format.notation, entry.value()) +
+         "\n";
+}
+
+// Literal text has no form for a line's end, so lines are escaped text.
+Result<std::string> BatchLines::BytesOf(std::string_view text) const {
+  return Read(format_.notation == Notation::kLiteral ? Notation::kEscaped : format_.notation, text);
+}
+
+Result<void> BatchLines::Settle(Kind kind) {
+  if (kind_ != Kind::kUnknown && kind_ != kind) {
+    return NotALine(kind == Kind::kEntries
+                        ? "neither 'put KEY VALUE' nor 'del KEY'"
+                        : "an operation among lines of 'firn scan', which are KEY, tab, VALUE");
+  }
+  kind_ = kind;
+  const std::vector<std::string> unsettled = std::exchange(unsettled_, {});
+  if (kind == Kind::kEntries) {
+    for (const std::string& line : unsettled) {
+      FIRN_TRY(ReadEntry(line));
+    }
+  }
+  return {};
+}
+
+Result<void> BatchLines::ReadEntry(std::string_view line) {
+  const std::size_t tab = line.find('\t');
+  v1::Operation::PutOperation& put = *Add().mutable_put();
+  FIRN_TRY_ASSIGN(*put.mutable_key(), BytesOf(line.substr(0, tab)));
+  FIRN_TRY_ASSIGN(*put.mutable_value(), BytesOf(line.substr(tab + 1)));
+  return {};
+}
+
+Result<void> BatchLines::ReadJson(std::string_view line) {
+  const Json json = Json::parse(line, nullptr, false);
+  if (json.is_discarded()) {
+    return NotALine("this is not JSON");
+  }
+  v1::Operation::PutOperation& put = *Add().mutable_put();
+  FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(json, "key", format_.notation));
+  FIRN_TRY_ASSIGN(*put.mutable_value(), TakeBytes(json, "value", format_.notation));
+  return {};
+}
+
+// "put KEY VALUE" or "del KEY".
+Result<void> BatchLines::ReadWords(std::string_view line) {
+  const std::string_view verb = NextWord(line);
+  const std::string_view key = NextWord(line);
+  if (!IsVerb(verb) || key.empty()) {
+    return NotALine("neither 'put KEY VALUE' nor 'del KEY'");
+  }
+  v1::Operation& operation = Add();
+  if (verb == "put") {
+    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_key(), BytesOf(key));
+    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_value(), BytesOf(NextWord(line)));
+  } else {
+    FIRN_TRY_ASSIGN(*operation.mutable_delete_()->mutable_key(), BytesOf(key));
+  }
+  if (!NextWord(line).empty()) {
+    return NotALine("more words than needed; a blank within a key or value is written \\x20");
+  }
+  return {};
+}
+
+Result<void> BatchLines::ReadLine(std::string_view line) {
+  if (line.ends_with('\r')) {
+    line.remove_suffix(1);
+  }
+  const std::string_view word = FirstWord(line);
+  if (word.empty()) {
+    return {};
+  }
+  if (word.front() == '#') {
+    if (IsEntry(line) && kind_ == Kind::kEntries) {
+      return ReadEntry(line);
+    }
+    if (IsEntry(line) && kind_ == Kind::kUnknown) {
+      unsettled_.emplace_back(line);
+    }
+    return {};
+  }
+  if (format_.is_json && word.front() == '{') {
+    FIRN_TRY(Settle(Kind::kEntries));
+    return ReadJson(line);
+  }
+  if (!IsVerb(word) && IsEntry(line)) {
+    FIRN_TRY(Settle(Kind::kEntries));
+    return ReadEntry(line);
+  }
+  FIRN_TRY(Settle(Kind::kOperations));
+  return ReadWords(line);
+}
+
+Result<bool> BatchLines::ReadOn() {
+  FIRN_TRY_ASSIGN(std::optional<std::string> line, lines_.Next());
+  if (!line) {
+    if (!unsettled_.empty()) {
+      return NotALine("all begin with #, as comments do; for such keys give both verbs --hex");
+    }
+    return false;
+  }
+  const bool is_first = ++number_ == 1;
+  Result<void> read = is_first ? TakeByteOrderMark(*line) : Result<void>();
+  if (read) {
+    read = ReadLine(*line);
+  }
+  if (!read) {
+    return Error{read.error().code,
+                 "line " + std::to_string(number_) + ": " + read.error().context};
+  }
+  return true;
+}
+
+Result<v1::BatchWriteRequest> BatchLines::Next() {
+  constexpr std::size_t kFrameBytes = 8;  // Of an operation in its batch.
+  v1::BatchWriteRequest batch;
+  std::size_t bytes = 0;
+  while (true) {
+    for (; !pending_.empty(); pending_.pop_front()) {
+      bytes += pending_.front().ByteSizeLong() + kFrameBytes;
+      const bool is_full = batch.operations_size() == limits_.operations || bytes > limits_.bytes;
+      if (is_full && batch.operations_size() > 0) {
+        return batch;
+      }
+      *batch.add_operations() = std::move(pending_.front());
+    }
+    FIRN_TRY_ASSIGN(const bool has_more, ReadOn());
+    if (!has_more) {
+      return batch;
+    }
+  }
 }
 
 }  // namespace firn::cli

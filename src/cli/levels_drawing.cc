@@ -11,13 +11,15 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cli/json_text.h"
 #include "cli/notation.h"
-#include "cli/text_table.h"
+#include "cli/output.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 
 namespace firn::cli {
+
+// --- Levels drawing.
+
 namespace {
 
 constexpr std::size_t kCells = 48;
@@ -176,6 +178,29 @@ int DrawLevels(const Dialogue& dialogue, const LevelsArguments& arguments) {
     dialogue.Say(dialogue.is_json ? JsonLine({{"steps", JsonOf(*drawing)}}) : TextOf(*drawing));
   }
   return kDone;
+}
+
+// --- Levels page.
+//
+// What `firn levels --html` writes: levels_page.html, one file that needs no other.
+
+namespace {
+
+constexpr std::string_view kPage =
+#include "levels_page.html.inc"
+    ;
+constexpr std::string_view kMark = "/* steps */";
+
+}  // namespace
+
+// No text of a key ends the script: its < is written as JSON may write it.
+std::string LevelsPage(const std::string& steps) {
+  const std::size_t place = kPage.find(kMark);
+  std::string page(kPage.substr(0, place));
+  for (const char byte : steps) {
+    byte == '<' ? page.append("\\u003c") : page.append(1, byte);
+  }
+  return page.append(kPage.substr(place + kMark.size()));
 }
 
 }  // namespace firn::cli

@@ -10,11 +10,10 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "cli/atomic_file.h"
 #include "cli/commands.h"
-#include "cli/ownership.h"
+#include "cli/output.h"
 #include "cli/places.h"
-#include "cli/private_files.h"
-#include "cli/text_table.h"
 #include "env/posix_file_system.h"
 #include "server/process.h"
 

@@ -7,11 +7,17 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "cli/commands.h"
+#include "db/version/manifest.h"
 #include "env/posix_file_system.h"
+#include "firn/database.h"
+#include "sstable/table.h"
 #include "wal/log_format.h"
 #include "wal/operations.h"
 
 namespace firn::cli {
+
+// --- Inspect wal.
+
 namespace {
 
 using Sighting = wal::SegmentReader::Sighting;
@@ -143,6 +149,138 @@ Result<void> Inspect(const std::string& path) {
 int InspectWal(const std::string& path) {
   const Result<void> inspected = Inspect(path);
   return inspected ? kOk : Fail("inspect wal", inspected.error());
+}
+
+// --- Inspect table.
+
+int InspectTable(const std::string& path) {
+  constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
+  auto table = Table::Open(*PosixFileSystem(), path, std::make_shared<BlockCache>(kCacheBytes));
+  if (!table) {
+    return Fail("inspect table", table.error());
+  }
+  const TableProperties& about = (*table)->properties();
+  auto number = [](const char* name, std::uint64_t value) {
+    std::printf("%-18s %llu\n", name, static_cast<unsigned long long>(value));
+  };
+  std::printf("%-18s %016llx\n", "table id", static_cast<unsigned long long>((*table)->id()));
+  number("file bytes", about.file_bytes);
+  number("entries", about.entry_count);
+  number("tombstones", about.tombstone_count);
+  number("key bytes", about.key_bytes);
+  number("value bytes", about.value_bytes);
+  number("blocks", about.block_count);
+  number("filter bits", about.filter_bits);
+  number("smallest sequence", about.smallest_sequence.value);
+  number("largest sequence", about.largest_sequence.value);
+  std::printf("%-18s %s\n", "smallest key", Printable(about.smallest_key).c_str());
+  std::printf("%-18s %s\n", "largest key", Printable(about.largest_key).c_str());
+  const Result<std::uint64_t> verified = (*table)->Verify();
+  if (!verified) {
+    return Fail("inspect table", verified.error());
+  }
+  std::printf("%-18s %llu bytes of blocks, all sound\n", "verified",
+              static_cast<unsigned long long>(*verified));
+  return kOk;
+}
+
+// --- Inspect manifest.
+
+namespace {
+
+void PrintNumber(const char* name, std::uint64_t value) {
+  std::printf("  %s %llu\n", name, static_cast<unsigned long long>(value));
+}
+
+void PrintEdit(std::size_t number, const VersionEdit& edit) {
+  std::printf("edit %zu\n", number);
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    std::printf("  - L%d %s\n", removed.level, Describe(removed.table).c_str());
+  }
+  for (const VersionEdit::Added& added : edit.added) {
+    std::printf("  + L%d %s %llu entries %llu bytes [%s .. %s]\n", added.level,
+                Describe(added.table.name).c_str(),
+                static_cast<unsigned long long>(added.table.properties.entry_count),
+                static_cast<unsigned long long>(added.table.bytes()),
+                Printable(added.table.smallest_key()).c_str(),
+                Printable(added.table.largest_key()).c_str());
+  }
+  edit.range_tombstones.ForEach([](const RangeTombstone& range) {
+    std::printf("  deleted up to write %llu: [%s .. %s)\n",
+                static_cast<unsigned long long>(range.sequence.value),
+                Printable(range.lower).c_str(),
+                range.upper ? Printable(*range.upper).c_str() : "the end");
+  });
+  if (edit.next_table) {
+    PrintNumber("next table", edit.next_table->value);
+  }
+  if (edit.min_wal) {
+    PrintNumber("oldest log segment", edit.min_wal->value);
+  }
+  if (edit.last_sequence) {
+    PrintNumber("last sequence", edit.last_sequence->value);
+  }
+  if (edit.applied_index) {
+    PrintNumber("applied index", *edit.applied_index);
+  }
+  if (edit.replica_state) {
+    PrintNumber("bytes of replica state", edit.replica_state->size());
+  }
+}
+
+}  // namespace
+
+int InspectManifest(const std::string& path) {
+  const auto number = ParseManifestName(SplitPath(path).name);
+  if (!number) {
+    return Fail("inspect manifest", {ErrorCode::kInvalidArgument,
+                                     path + ": not a manifest's name, such as MANIFEST-000001"});
+  }
+  const Result<std::string> bytes = ReadWholeFile(*PosixFileSystem(), path);
+  if (!bytes) {
+    return Fail("inspect manifest", bytes.error());
+  }
+  const Result<ManifestContent> content = ParseManifest(*bytes, *number);
+  if (!content) {
+    return Fail("inspect manifest", content.error());
+  }
+  for (std::size_t i = 0; i < content->edits.size(); ++i) {
+    PrintEdit(i + 1, content->edits[i]);
+  }
+  std::printf("%zu edits in %llu bytes\n", content->edits.size(),
+              static_cast<unsigned long long>(content->valid_bytes));
+  if (content->valid_bytes < bytes->size()) {
+    return Fail("inspect manifest",
+                {ErrorCode::kCorruption, path + " @" + std::to_string(content->valid_bytes) +
+                                             ": no whole edit in the last " +
+                                             std::to_string(bytes->size() - content->valid_bytes) +
+                                             " bytes, torn or being written"});
+  }
+  return kOk;
+}
+
+// --- Verify command.
+
+// Opening replays the log, which checks it; Verify reads the tables.
+int Verify(const std::string& directory) {
+  Options options;
+  options.read_only = true;
+  options.create_if_missing = false;
+  const Result<Database> database = Database::Open(directory, options);
+  if (!database) {
+    return Fail("verify", database.error());
+  }
+  const Result<std::uint64_t> verified = database->Verify();
+  if (!verified) {
+    return Fail("verify", verified.error());
+  }
+  std::uint64_t tables = 0;
+  for (const LevelInfo& level : database->Levels()) {
+    tables += level.tables.size();
+  }
+  std::printf("%s: sound, %llu tables, %llu bytes of blocks read\n", directory.c_str(),
+              static_cast<unsigned long long>(tables), static_cast<unsigned long long>(*verified));
+  return kOk;
 }
 
 }  // namespace firn::cli

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/text_table.h"
+#include "cli/output.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdio>
 #include <iterator>
 
+#include "base/text.h"
+
 namespace firn::cli {
+
+// --- Text table.
+
 namespace {
 
 // In characters, as far as UTF-8 tells: one for each byte that does not continue another.
@@ -61,6 +66,43 @@ std::string Bytes(unsigned long long bytes) {
   char text[32];
   std::snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", amount, kUnits[unit]);
   return text;
+}
+
+// --- Json text.
+
+namespace {
+
+constexpr const char* kBase64Suffix = "_base64";
+
+bool IsUtf8(std::string_view bytes) {
+  for (std::size_t at = 0; at < bytes.size();) {
+    if (!TakeCodePoint(bytes, at)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+void AddBytes(Json& json, const std::string& name, std::string_view bytes, Notation notation) {
+  if (notation != Notation::kLiteral) {
+    json[name] = Write(notation, bytes);
+  } else if (IsUtf8(bytes)) {
+    json[name] = bytes;
+  } else {
+    json[name + kBase64Suffix] = Write(Notation::kBase64, bytes);
+  }
+}
+
+Result<std::string> TakeBytes(const Json& json, const std::string& name, Notation notation) {
+  if (const auto text = json.find(name); text != json.end() && text->is_string()) {
+    return Read(notation, text->get_ref<const std::string&>());
+  }
+  if (const auto text = json.find(name + kBase64Suffix); text != json.end() && text->is_string()) {
+    return Read(Notation::kBase64, text->get_ref<const std::string&>());
+  }
+  return Error{ErrorCode::kInvalidArgument, "there is no string \"" + name + "\""};
 }
 
 }  // namespace firn::cli

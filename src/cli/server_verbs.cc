@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// One thread waits for what ends the node; a stop that takes much longer than it may, because a
-// disk hangs, is cut short.
+#include "cli/server_verbs.h"
+
 #include <fcntl.h>
 #include <unistd.h>
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
-#include <nlohmann/json.hpp>
+#include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "cli/atomic_file.h"
 #include "cli/commands.h"
-#include "cli/private_files.h"
-#include "cli/server_verbs.h"
 #include "env/scheduler.h"
 #include "rpc/support/log.h"
 #include "rpc/support/whole_file.h"
@@ -24,6 +26,93 @@
 #include "server/server.h"
 
 namespace firn::cli {
+
+// --- Server arguments.
+//
+// The command lines of the verbs about running a server, made from the table of settings. Like
+// main.cc it includes CLI11, which is why what the verbs do stands elsewhere.
+
+namespace {
+
+constexpr const char* kServeFooter = R"(Examples:
+  firn serve                                  one node on this machine, data in ./firn-data
+  firn serve --data /var/lib/firn --config /etc/firn.toml
+  firn serve --data n2 --listen 127.0.0.1:7102 --peer-listen 127.0.0.1:7202 \
+    --http-listen 127.0.0.1:7302 --join 127.0.0.1:7101
+  FIRN_MEMORY=1GiB firn serve
+
+Flags are stronger than the environment (FIRN_ and the name in capitals, with _ for -), that is
+stronger than the file, and that than the defaults: `firn config show` tells what holds. Ends with
+SIGTERM or Ctrl-C, after it has handed over, answered what was under way and written its memtables.
+Exit codes: 0 stopped when told to, 1 failed (standard error says why), 2 the settings make no
+sense.)";
+
+constexpr const char* kShowFooter = R"(Examples:
+  firn config show
+  firn config show --config /etc/firn.toml --memory 1GiB
+
+Prints each setting as the file would have it, and where its value comes from.)";
+
+// Given texts, by the place of the setting in the table; CLI11 writes through pointers.
+struct Given {
+  std::string file;
+  std::vector<std::string> texts;
+  std::vector<CLI::Option*> options;  // Null for a secret.
+
+  ServerArguments Arguments() const {
+    ServerArguments arguments{.config_file = file, .flags = {}};
+    const auto settings = server::Settings();
+    for (std::size_t i = 0; i < settings.size(); ++i) {
+      if (options[i] != nullptr && options[i]->count() > 0) {
+        arguments.flags.emplace_back(settings[i].name, texts[i]);
+      }
+    }
+    return arguments;
+  }
+};
+
+// A switch alone says true.
+CLI::Option* AddSetting(CLI::App& verb, const server::Setting& setting, std::string& text) {
+  const std::string flag = "--" + std::string(setting.name);
+  const std::string value = setting.get(server::Config{});
+  const std::string about = std::string(setting.about) + (value.empty() ? "" : " [" + value + "]");
+  CLI::Option* option = verb.add_option(flag, text, about);
+  if (setting.placeholder.empty()) {
+    return option->expected(0, 1)->default_str("true")->option_text("[true|false]");
+  }
+  return option->option_text(std::string(setting.placeholder));
+}
+
+void AddSettings(CLI::App& verb, int (*run)(const ServerArguments&), int& exit_code) {
+  const auto settings = server::Settings();
+  const auto given = std::make_shared<Given>();
+  given->texts.resize(settings.size());
+  verb.add_option("--config", given->file, "TOML file of settings")->option_text("FILE");
+  for (std::size_t i = 0; i < settings.size(); ++i) {
+    given->options.push_back(
+        settings[i].is_secret ? nullptr : AddSetting(verb, settings[i], given->texts[i]));
+  }
+  verb.callback([given, run, &exit_code] { exit_code = run(given->Arguments()); });
+}
+
+}  // namespace
+
+void AddServerVerbs(CLI::App& app, int& exit_code) {
+  CLI::App& serve = *app.add_subcommand("serve", "Run a node: alone, or as part of a cluster");
+  serve.footer(kServeFooter);
+  AddSettings(serve, RunServe, exit_code);
+  CLI::App& config = *app.add_subcommand("config", "Look at the settings of a server");
+  config.require_subcommand(1);
+  CLI::App& show = *config.add_subcommand("show", "Print each setting and where it comes from");
+  show.footer(kShowFooter);
+  AddSettings(show, ShowConfig, exit_code);
+}
+
+// --- Serve command.
+//
+// One thread waits for what ends the node; a stop that takes much longer than it may, because a
+// disk hangs, is cut short.
+
 namespace {
 
 using server::Log;
@@ -266,6 +355,50 @@ int RunServe(const ServerArguments& arguments) {
   }
   const Result<void> served = Serve(loaded->config, arguments);
   return served ? kOk : Fail("serve", served.error());
+}
+
+// --- Config command.
+
+namespace {
+
+// A line that the file takes back, unless it is about a secret.
+std::string LineOf(const server::Setting& setting, const server::Config& config) {
+  const std::string value = setting.get(config);
+  return std::string(setting.name) + " = \"" +
+         (setting.is_secret && !value.empty() ? "(hidden)" : value) + "\"";
+}
+
+}  // namespace
+
+Result<server::LoadedConfig> LoadServerConfig(const ServerArguments& arguments) {
+  return server::LoadConfig({.flags = arguments.flags,
+                             .environment = server::FirnEnvironment(),
+                             .file = arguments.config_file});
+}
+
+int FailUsage(const std::string& what, const Error& error) {
+  std::fprintf(stderr, "firn %s: %s\nfirn %s: see `firn %s --help` for all settings\n",
+               what.c_str(), error.context.c_str(), what.c_str(), what.c_str());
+  return kUsage;
+}
+
+int ShowConfig(const ServerArguments& arguments) {
+  const Result<server::LoadedConfig> loaded = LoadServerConfig(arguments);
+  if (!loaded) {
+    return FailUsage("config show", loaded.error());
+  }
+  for (const std::string& warning : loaded->warnings) {
+    std::fprintf(stderr, "firn config show: %s\n", warning.c_str());
+  }
+  std::size_t width = 0;
+  for (const server::Setting& setting : server::Settings()) {
+    width = std::max(width, LineOf(setting, loaded->config).size());
+  }
+  for (const server::Setting& setting : server::Settings()) {
+    std::printf("%-*s  # %s\n", static_cast<int>(width), LineOf(setting, loaded->config).c_str(),
+                loaded->origins.find(setting.name)->second.c_str());
+  }
+  return kOk;
 }
 
 }  // namespace firn::cli
