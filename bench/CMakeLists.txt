@@ -11,16 +11,15 @@ find_path(LMDB_HEADERS lmdb.h)
 find_library(LMDB_LIBRARY lmdb)
 
 add_library(firn_bench_parts STATIC
-  bench_directory.cc classic_workloads.cc conductor.cc daily_rows.cc daily_workloads.cc engines.cc entries.cc
-  families.cc firn_engine.cc html_report.cc json_report.cc key_sequence.cc large_workloads.cc
-  load.cc memory_group.cc meter.cc options.cc report.cc rocksdb_workloads.cc runner.cc svg_plot.cc
-  text_report.cc ycsb_workloads.cc zipfian.cc cluster/histogram.cc cluster/process_figures.cc)
+  bench_directory.cc cluster/histogram.cc cluster/process_figures.cc conductor.cc engine.cc
+    entries.cc html_report.cc load.cc meter.cc options.cc report.cc runner.cc workload.cc
+    zipfian.cc)
 target_include_directories(firn_bench_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(firn_bench_parts PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_bench_parts
   PRIVATE firn_build_flags CLI11::CLI11 nlohmann_json::nlohmann_json
   PUBLIC firn_db firn_env firn_base)
-foreach(source rocksdb_engine.cc leveldb_engine.cc lmdb_engine.cc)
+foreach(source leveldb_engine.cc lmdb_engine.cc rocksdb_engine.cc)
   string(REPLACE "_engine.cc" "" peer ${source})
   string(TOUPPER ${peer} name)
   if(${name}_HEADERS AND ${name}_LIBRARY)

@@ -4,7 +4,6 @@
 #include <leveldb/filter_policy.h>
 
 #include "engine.h"
-#include "native_iterator.h"
 
 namespace firn::bench {
 namespace {

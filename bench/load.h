@@ -13,7 +13,7 @@
 #include "cluster/histogram.h"
 #include "engine.h"
 #include "entries.h"
-#include "stopwatch.h"
+#include "meter.h"
 #include "workload.h"
 
 namespace firn::bench {

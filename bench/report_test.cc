@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "svg_plot.h"
+#include "html_report.h"
 
 namespace firn::bench::report_test {
 namespace {

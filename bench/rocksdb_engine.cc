@@ -6,7 +6,6 @@
 #include <rocksdb/version.h>
 
 #include "engine.h"
-#include "native_iterator.h"
 
 namespace firn::bench {
 namespace {

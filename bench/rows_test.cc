@@ -6,7 +6,6 @@
 #include <set>
 
 #include "entries.h"
-#include "key_sequence.h"
 #include "workload.h"
 #include "zipfian.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "key_sequence.h"
+#include "entries.h"
 
 namespace firn::bench {
 

@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Plots as SVG text, to stand inside an HTML page: bars by group, and lines over a number. Each has
-// its legend and axis; a mark says its figure when the mouse rests on it.
 #pragma once
 
 #include <string>
