@@ -5,14 +5,13 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
 # What needs neither gRPC nor processes, for tests under the sanitizers too.
-add_library(firn_bench_plan STATIC histogram.cc key_chooser.cc options.cc ../bench_directory.cc
-  ../zipfian.cc)
+add_library(firn_bench_plan STATIC ../bench_directory.cc ../zipfian.cc histogram.cc key_chooser.cc
+    options.cc)
 target_include_directories(firn_bench_plan PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ..)
 target_link_libraries(firn_bench_plan PRIVATE firn_build_flags CLI11::CLI11 PUBLIC firn_base)
 
 add_library(firn_bench_cluster STATIC
-  etcd_cluster.cc firn_cluster.cc load.cc measured_cluster.cc measurement.cc process_figures.cc
-  report.cc watch_load.cc wire.cc)
+  load.cc measured_cluster.cc measurement.cc process_figures.cc report.cc wire.cc)
 target_link_libraries(firn_bench_cluster
   PRIVATE firn_build_flags nlohmann_json::nlohmann_json
   PUBLIC firn_bench_plan firn_etcd_messages firn_client_verbs firn_env firn_base)

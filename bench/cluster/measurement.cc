@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "load.h"
 #include "process_figures.h"
-#include "watch_load.h"
 
 namespace firn::bench {
 namespace {

@@ -13,7 +13,7 @@
 #include "load.h"
 #include "measured_cluster.h"
 #include "options.h"
-#include "row.h"
+#include "report.h"
 
 namespace firn::bench {
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "report.h"
 
+#include <nlohmann/json.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cstdio>
 #include <fstream>
-#include <nlohmann/json.hpp>
 
 #include "cli/output.h"
 #include "process_figures.h"

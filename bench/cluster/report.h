@@ -3,15 +3,30 @@
 // Rows become a line while the bench runs, a table of medians at its end, and JSON. For one thread.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "firn/result.h"
 #include "options.h"
-#include "row.h"
 
 namespace firn::bench {
+
+// --- Row.
+//
+// What was measured: one row for each system, repeat, workload and number of requests in flight.
+
+struct Row {
+  std::string system{};  // "firn" or "etcd".
+  int repeat = 0;        // From 1; of failover and restart also the round.
+  std::string name{};    // "put 64", "failover", …
+  // By name, which ends in the unit.
+  std::map<std::string, double> figures{};
+  std::map<std::string, std::uint64_t> errors{};  // By name of the status.
+};
+
+// --- Report.
 
 class Report {
  public:
