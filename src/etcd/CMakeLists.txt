@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What etcd's API does to a store, without its wire.
+# The storage semantics of the etcd API, without its wire protocol.
 firn_part(etcd
   SOURCES auth.cc bolt.cc command.cc lessor.cc rows.cc store.cc txn.cc watch_hub.cc watcher.cc
   USES env base)

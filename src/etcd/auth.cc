@@ -65,7 +65,7 @@ Result<Role> DecodeRole(std::string_view bytes) {
   return in.ok() ? Result<Role>(std::move(role)) : BadAuthRow();
 }
 
-// Carries out one change.
+// Applies one ChangeAuth command.
 class Changer {
  public:
   Changer(const ChangeAuth& change, RowStore& rows, StoreState& state)
@@ -203,7 +203,7 @@ class Changer {
     rows_.Put(RoleRow(change_.name), Encode(Role()));
     return Done();
   }
-  // From all who have it, too.
+  // Also revokes the role from all users.
   Result<TxnError> DeleteRole() {
     if (state_.auth_enabled && change_.name == kRootName) {
       return TxnError::kInvalidAuthChange;
@@ -257,7 +257,7 @@ class Changer {
   StoreState& state_;
 };
 
-// Where a range ends: a key, or nowhere.
+// The end of a range, possibly unbounded.
 struct RangeEnd {
   bool is_open = false;
   std::string key;
@@ -327,7 +327,7 @@ Result<AuthState> ReadAuth(const RowReader& rows) {
   return state;
 }
 
-// Permissions in the order of their keys are led together over the range, without a gap.
+// Sorts the permissions by key and checks that they cover the range without a gap.
 bool AuthState::Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const {
   if (user.HasRole(kRootName)) {
     return true;
@@ -346,7 +346,7 @@ bool AuthState::Permits(const User& user, Permission::Kind kind, const KeyInterv
   std::ranges::sort(held, {}, [](const Permission* permission) { return permission->key; });
   RangeEnd reached{.is_open = false, .key = std::string(keys.key)};
   const RangeEnd wanted = EndOf(keys.key, keys.end);
-  bool has_begun = false;  // Also an empty range needs a permission for where it begins.
+  bool has_begun = false;  // Even an empty range needs permission for its start key.
   for (const Permission* permission : held) {
     if (reached.is_open || permission->key > reached.key) {
       break;

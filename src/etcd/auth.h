@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Users, their roles, and what these permit. They are rows of the store, changed by commands of the
-// log: a pure function of the rows before, as in store.h.
+// Users, roles and permissions. They are stored as rows and changed by log commands, each a pure
+// function of the existing rows, as in store.h.
 //
 //   'a' 'u' name -> a user        'a' 'r' name -> a role        'a' 's' -> a nonce
 //
-// The nonce is made when users are enabled, and tokens of an earlier time end with it. It is no
-// secret, unless members of releases before node keys take part (server/services/access_control.h).
+// Enabling auth generates the nonce, which invalidates earlier tokens. It is secret only if some
+// members run a release that predates node keys (server/services/access_control.h).
 //
-// Each change has a revision. What was permitted at one is checked anew at the next.
+// Each change increments the auth revision, after which permissions are checked again.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,7 @@
 
 namespace firn::etcd {
 
-inline constexpr std::string_view kRootName =
-    "root";  // Of the user, and of the role that may do all.
+inline constexpr std::string_view kRootName = "root";  // Both the superuser and its role.
 
 struct Permission {
   enum class Kind : std::uint8_t { kRead = 0, kWrite = 1, kBoth = 2 };
@@ -36,7 +35,7 @@ struct Permission {
 };
 
 struct User {
-  std::string password_hash;  // Empty: the user comes with a certificate.
+  std::string password_hash;  // Empty if the user authenticates by certificate.
   std::vector<std::string> roles;
 
   bool HasRole(std::string_view role) const;
@@ -55,16 +54,16 @@ struct ChangeAuth {
     kDisable = 1,
     kAddUser = 2,  // `text`: the password's hash.
     kDeleteUser = 3,
-    kChangePassword = 4,  // As kAddUser.
+    kChangePassword = 4,  // Same as kAddUser.
     kGrantRole = 5,       // `text`: the role.
     kRevokeRole = 6,
     kAddRole = 7,
     kDeleteRole = 8,
     kGrantPermission = 9,
-    kRevokePermission = 10,  // Its kind does not matter.
+    kRevokePermission = 10,  // Ignores `permission`.
   };
   Kind kind = Kind::kEnable;
-  std::string_view name{};  // Of the user or role.
+  std::string_view name{};  // User or role name.
   std::string_view text{};
   KeyInterval keys{};
   Permission::Kind permission = Permission::Kind::kRead;
@@ -74,16 +73,16 @@ struct ChangeAuth {
 void Encode(std::string& out, const ChangeAuth& change);
 Result<ChangeAuth> DecodeChangeAuth(Decoder& in);
 
-// Errors are the disk's.
+// Returns an Error only for storage failures.
 Result<TxnError> Run(const ChangeAuth& change, RowStore& rows, StoreState& state);
 
-// All that is permitted, as of one revision.
+// All users and roles at one auth revision.
 struct AuthState {
   std::map<std::string, User, std::less<>> users;
   std::map<std::string, Role, std::less<>> roles;
   std::string nonce;
 
-  // Whether one of the user's roles, or several together, permit this for all the keys.
+  // Whether the user's roles together grant `kind` for all of `keys`.
   bool Permits(const User& user, Permission::Kind kind, const KeyInterval& keys) const;
 };
 Result<AuthState> ReadAuth(const RowReader& rows);

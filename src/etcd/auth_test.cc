@@ -35,7 +35,7 @@ class AuthTest : public testing::Test {
   StoreState state_;
 };
 
-TEST_F(AuthTest, RolesPermitRangesTogether) {
+TEST_F(AuthTest, CombinesRangesOfSeveralRoles) {
   using enum Permission::Kind;
   EXPECT_EQ(Change(Kind::kAddUser, "ann", "hash"), TxnError::kNone);
   EXPECT_EQ(Change(Kind::kAddRole, "one"), TxnError::kNone);
@@ -48,7 +48,7 @@ TEST_F(AuthTest, RolesPermitRangesTogether) {
   EXPECT_FALSE(May("ann", kWrite, "a"));
   EXPECT_TRUE(May("ann", kRead, "a", "c"));
   EXPECT_FALSE(May("ann", kRead, "a", "d"));
-  EXPECT_FALSE(May("ann", kRead, "d", "a"));  // Empty, but it begins at a foreign key.
+  EXPECT_FALSE(May("ann", kRead, "d", "a"));  // Empty, but starts at a forbidden key.
   EXPECT_EQ(Change(Kind::kGrantRole, "ann", "two"), TxnError::kNone);
   EXPECT_TRUE(May("ann", kRead, "b", kOpen));
   EXPECT_TRUE(May("ann", kWrite, "x"));
@@ -56,7 +56,7 @@ TEST_F(AuthTest, RolesPermitRangesTogether) {
   EXPECT_FALSE(May("ann", kWrite, "x"));
 }
 
-TEST_F(AuthTest, NeedsARootToBeEnabledAndKeepsIt) {
+TEST_F(AuthTest, RequiresRootWhileEnabled) {
   EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), TxnError::kNoRootUser);
   EXPECT_EQ(Change(Kind::kAddUser, "root", "hash"), TxnError::kNone);
   EXPECT_EQ(Change(Kind::kEnable, {}, "nonce"), TxnError::kNoRootRole);
@@ -69,7 +69,7 @@ TEST_F(AuthTest, NeedsARootToBeEnabledAndKeepsIt) {
   EXPECT_EQ(Change(Kind::kDeleteUser, "root"), TxnError::kNone);
 }
 
-TEST_F(AuthTest, ACommandThatWasPermittedByOlderRolesIsVoid) {
+TEST_F(AuthTest, RejectsCommandWithStaleAuthRevision) {
   Change(Kind::kAddUser, "root", "hash");
   Change(Kind::kGrantRole, "root", "root");
   Change(Kind::kEnable, {}, "nonce");

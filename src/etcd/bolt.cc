@@ -9,7 +9,7 @@
 
 namespace firn::etcd {
 
-// --- Bolt reader.
+// --- Reader.
 
 using namespace bolt;
 
@@ -50,7 +50,7 @@ Result<BoltReader::Meta> BoltReader::ReadMeta(const ReadableFile& file, std::uin
   return meta;
 }
 
-// The second meta stands a page after the first, whose size the first knows, if it is whole.
+// The second meta is one page in. The page size comes from the first meta, if that is intact.
 Result<BoltReader> BoltReader::Open(std::shared_ptr<const ReadableFile> file) {
   const Result<Meta> first = ReadMeta(*file, 0);
   const Result<Meta> second = ReadMeta(*file, first ? first->page_bytes : kPageBytes);
@@ -115,7 +115,7 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth,
   return {};
 }
 
-// A small bucket stands in the value that names it.
+// A small bucket is stored inline in its parent's value.
 Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) const {
   const VisitElement visit_key = [&visit](std::uint32_t, std::string_view key,
                                           std::string_view value) { return visit(key, value); };
@@ -138,7 +138,7 @@ Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) 
       });
 }
 
-// --- Bolt writer.
+// --- Writer.
 
 using namespace bolt;
 
@@ -193,7 +193,7 @@ Result<std::uint64_t> BoltWriter::WriteBranches() {
         bytes += kElementBytes + level[end++].first_key.size();
       }
       if (end + 1 == level.size()) {
-        ++end;  // Nobody is left alone.
+        ++end;  // Avoids a final page with only one child.
       }
       std::string heads;
       std::string keys;
@@ -255,7 +255,7 @@ Result<std::string> BoltWriter::Finish() {
     PutLittle(meta, std::uint32_t{0});
     PutLittle(meta, root);
     PutLittle(meta, std::uint64_t{0});
-    PutLittle(meta, std::uint64_t{2});  // The list of free pages.
+    PutLittle(meta, std::uint64_t{2});  // The freelist page.
     PutLittle(meta, next_page_);
     PutLittle(meta, id);
     PutLittle(meta, MetaSum(meta));

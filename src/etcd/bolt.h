@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The file in which etcd keeps its store, as its snapshots have it: bbolt's, a B+-tree of pages.
+// Reads and writes bbolt files, the format of etcd's snapshots. A file is a B+-tree of pages.
 //
 //   page     := id:u64 flags:u16 count:u16 overflow:u32 elements…   (overflow: further pages)
 //   leaf     := flags:u32 pos:u32 key_size:u32 value_size:u32       (pos from the element's start)
@@ -9,8 +9,8 @@
 //   meta     := magic version page_size flags:u32 root:bucket freelist:u64 pages:u64 txid:u64
 //   sum:u64
 //
-// Pages 0 and 1 are metas, of which the valid one with the higher txid counts. Integers are those
-// of the machine, little-endian here.
+// Pages 0 and 1 are meta pages; the valid one with the higher txid wins. Integers use native byte
+// order, assumed to be little-endian.
 #pragma once
 
 #include <cstddef>
@@ -27,9 +27,9 @@
 
 namespace firn::etcd::bolt {
 
-// --- Bolt format.
+// --- File format.
 
-inline constexpr std::size_t kPageBytes = 4096;  // That are written; others are read too.
+inline constexpr std::size_t kPageBytes = 4096;  // The reader also accepts other sizes.
 inline constexpr std::size_t kPageHeadBytes = 16;
 inline constexpr std::size_t kElementBytes = 16;
 inline constexpr std::size_t kBucketBytes = 16;
@@ -44,7 +44,7 @@ inline constexpr std::uint32_t kBucketElement = 0x01;
 inline constexpr std::uint32_t kMagic = 0xED0CDAED;
 inline constexpr std::uint32_t kVersion = 2;
 
-// FNV-1a, of what stands before it in a meta.
+// FNV-1a over the meta fields that precede the checksum.
 inline std::uint64_t MetaSum(std::string_view bytes) {
   std::uint64_t sum = 0xcbf29ce484222325;
   for (const char byte : bytes) {
@@ -53,31 +53,30 @@ inline std::uint64_t MetaSum(std::string_view bytes) {
   return sum;
 }
 
-// A key of the bucket "key": which change of which revision.
+// A key in the "key" bucket. Identifies one change within a revision.
 struct RevisionKey {
   std::uint64_t revision = 0;
   std::uint64_t change = 0;
   bool is_delete = false;
 };
-inline constexpr std::size_t kRevisionKeyBytes = 17;  // And a 't' after those of deletes.
+inline constexpr std::size_t kRevisionKeyBytes = 17;  // Tombstones append a 't'.
 
 }  // namespace firn::etcd::bolt
 
 namespace firn::etcd {
 
-// --- Bolt reader.
+// --- Reader.
 //
-// Reads a file of bbolt (bolt.h), bucket by bucket. Nothing in it is trusted: what points
-// outside, or in a circle, is kCorruption. One thread.
+// Reads one bucket at a time. The file is untrusted: out-of-bounds references and cycles return
+// kCorruption. Not thread-safe.
 
 class BoltReader {
  public:
-  // kCorruption: it is no such file, or damaged.
+  // Returns kCorruption if the file is corrupt or not a bbolt file.
   static Result<BoltReader> Open(std::shared_ptr<const ReadableFile> file);
 
   using Visit = std::function<Result<void>(std::string_view key, std::string_view value)>;
-  // All keys of a bucket in their order; none if there is no such bucket. Views hold while they are
-  // visited.
+  // Visits a bucket's keys in order; a missing bucket is empty. Views are valid during the visit.
   Result<void> VisitBucket(std::string_view name, const Visit& visit) const;
 
  private:
@@ -102,20 +101,20 @@ class BoltReader {
   Meta meta_;
 };
 
-// --- Bolt writer.
+// --- Writer.
 //
-// Writes a file of bbolt (bolt.h) from its start to its end, but for its first pages, which
-// are known last. Buckets come in the order of their names, keys in theirs. One thread.
+// Writes sequentially, except for the header pages, which are known last. Buckets and keys must be
+// added in sorted order. Not thread-safe.
 
 class BoltWriter {
  public:
-  // Takes what stands after the head.
+  // Receives the bytes that follow the header.
   using Append = std::function<Result<void>(std::string_view bytes)>;
   explicit BoltWriter(Append append) : append_(std::move(append)) {}
 
   Result<void> BeginBucket(std::string_view name);
   Result<void> Add(std::string_view key, std::string_view value);
-  // Returns the head, which stands before all that was appended.
+  // Returns the header, which goes before the appended bytes.
   Result<std::string> Finish();
 
  private:
@@ -124,7 +123,7 @@ class BoltWriter {
     std::string key;
     std::string value;
   };
-  // A page as the level above it knows it.
+  // A page's entry in its parent.
   struct Child {
     std::string first_key;
     std::uint64_t page = 0;
@@ -138,7 +137,7 @@ class BoltWriter {
                                   std::string_view elements);
 
   const Append append_;
-  std::uint64_t next_page_ = 3;  // After two metas and the list of free pages.
+  std::uint64_t next_page_ = 3;  // After two meta pages and the freelist.
   std::string bucket_;
   bool has_bucket_ = false;
   std::vector<Element> leaf_;

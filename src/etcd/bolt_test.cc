@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What bbolt itself makes of such files is seen by tests/etcd.
+// tests/etcd checks that bbolt itself can read these files.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -69,7 +69,7 @@ Buckets SomeBuckets() {
   return buckets;
 }
 
-TEST(BoltFile, HoldsWhatWasWritten) {
+TEST(BoltFile, RoundTripsBuckets) {
   const Buckets buckets = SomeBuckets();
   const std::string file = Write(buckets);
   for (const auto& [name, pairs] : buckets) {
@@ -78,7 +78,7 @@ TEST(BoltFile, HoldsWhatWasWritten) {
   EXPECT_EQ(ReadBucket(file, "none").value(), Pairs());
 }
 
-TEST(BoltFile, ThatIsDamagedIsAnErrorAndNothingWorse) {
+TEST(BoltFile, HandlesCorruptionWithoutCrashing) {
   Random random(5);
   const std::string file = Write({{"some", {{"a", "1"}, {"b", std::string(9'000, 'x')}}}});
   EXPECT_FALSE(ReadBucket("", "some"));
@@ -86,7 +86,7 @@ TEST(BoltFile, ThatIsDamagedIsAnErrorAndNothingWorse) {
   for (int i = 0; i < 20'000; ++i) {
     std::string damaged = file;
     for (int bytes = 0; bytes < 4; ++bytes) {
-      // Heads of pages and elements, where harm could be done.
+      // Corrupt page and element headers, which are the most likely to cause a crash.
       const std::size_t at = random.Below(file.size() / 4096) * 4096 + random.Below(64);
       damaged[at] = static_cast<char>(random.Next());
     }

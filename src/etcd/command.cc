@@ -9,7 +9,7 @@
 
 namespace firn::etcd {
 
-// --- Command.
+// --- Commands.
 
 namespace {
 
@@ -24,7 +24,7 @@ enum class CommandTag : std::uint8_t {
   kImport = 7,
 };
 
-// In place of the flag `has_expired`: it is set, and `expired_at` follows.
+// Value of the `has_expired` byte that means: set, and followed by `expired_at`.
 constexpr std::uint8_t kExpiredAtMoment = 2;
 
 Error BadCommand(std::string_view what) {
@@ -289,7 +289,7 @@ Result<LeaseAnswer> DecodeLeaseAnswer(std::string_view bytes) {
   return in.ok() && in.done() ? Result<LeaseAnswer>(answer) : BadCommand("no word on a lease");
 }
 
-// What nodes ask for of their own accord is permitted.
+// Lease expiry and Introduce come from nodes, not clients, and skip the auth check.
 Result<TxnResult> Run(const Request& request, const Place& place) {
   Runner runner{.store = Store(place.rows, place.state), .place = place};
   const auto* revoke = std::get_if<Revoke>(&request.command);

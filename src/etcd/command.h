@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A command of etcd's API as it stands in the replicated log, and what the node that has the client
-// is told of it. Encoded, both are opaque to what carries them.
+// Encodes and applies the etcd commands in the replicated log, including imports, and encodes their
+// results for the node serving the client. The replication layer treats both as opaque bytes.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +21,8 @@ namespace firn::etcd {
 
 // --- Import.
 //
-// Brings the keys of another store into an empty one, with their revisions: one command has some
-// revisions, in order.
+// Copies another store's keys into an empty store, preserving revisions. Each command carries a
+// batch of revisions in order.
 
 struct ImportedKey {
   bool is_delete = false;
@@ -37,14 +37,14 @@ struct ImportedKey {
 
 struct Import {
   struct Revision {
-    std::uint64_t number = 0;  // Above all of the store.
+    std::uint64_t number = 0;  // Must exceed the store's revision.
     std::vector<ImportedKey> keys;
 
     friend bool operator==(const Revision&, const Revision&) = default;
   };
-  bool begins = false;  // The first of its import: the store has to be empty.
+  bool begins = false;  // First command of an import: the store must be empty.
   std::vector<Revision> revisions;
-  // After them: states before this one were compacted. 0: nothing is said of that.
+  // Compaction revision to set after applying `revisions`, or 0 for none.
   std::uint64_t compacted = 0;
 
   friend bool operator==(const Import&, const Import&) = default;
@@ -52,11 +52,11 @@ struct Import {
 void Encode(std::string& out, const Import& import);
 Result<Import> DecodeImport(Decoder& in);
 
-// kRevisionExists: the store has it already, and nothing was done. kTooManyKeys. Errors are the
-// disk's.
+// Refuses with kRevisionExists or kTooManyKeys, changing nothing. Returns an Error only for storage
+// failures.
 Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state);
 
-// --- Command.
+// --- Commands.
 
 struct Grant {
   std::uint64_t lease = 0;
@@ -66,11 +66,11 @@ struct Grant {
 };
 struct Revoke {
   std::uint64_t lease = 0;
-  // The leader found its time over, and no client asks. Whoever leads next has applied this before
-  // it renews anything.
+  // Proposed by the leader on expiry, not by a client. The next leader applies this before it
+  // renews any lease.
   bool has_expired = false;
-  // The moment of the store at which the leader found it expired. A lease granted later under the
-  // same ID is left alone. 0: not recorded, as in groups that are not wide.
+  // The sequence at which the leader found the lease expired. A lease granted later under the same
+  // ID is left alone. 0 if not recorded, as in groups that are not wide.
   std::uint64_t expired_at = 0;
 
   friend bool operator==(const Revoke&, const Revoke&) = default;
@@ -80,15 +80,14 @@ struct Compact {
 
   friend bool operator==(const Compact&, const Compact&) = default;
 };
-// Asked of the leader, which alone knows when leases end. It answers by itself: in the log it
-// changes nothing.
+// A query for the leader, which alone tracks lease expiry and answers directly. A no-op in the log.
 struct AskLease {
   std::uint64_t lease = 0;
-  bool renews = false;  // It has its whole time again.
+  bool renews = false;  // Resets the lease to its full TTL.
 
   friend bool operator==(const AskLease&, const AskLease&) = default;
 };
-// How clients of this API reach a node, which it says of itself.
+// Publishes a node's own name and client URL.
 struct Introduce {
   std::uint64_t node = 0;
   MemberRow member{};
@@ -97,7 +96,7 @@ struct Introduce {
 };
 using Command = std::variant<Txn, Grant, Revoke, Compact, AskLease, Introduce, ChangeAuth, Import>;
 
-// With the revision of users and roles at which it was found to be permitted; 0 where nobody asks.
+// A command and the auth revision at which it was authorized, or 0 if it was not checked.
 struct Request {
   Command command;
   std::uint64_t auth_revision = 0;
@@ -105,21 +104,21 @@ struct Request {
   friend bool operator==(const Request&, const Request&) = default;
 };
 std::string Encode(const Command& command, std::uint64_t auth_revision = 0);
-// kCorruption, kUnsupported.
+// Fails with kCorruption or kUnsupported.
 Result<Request> DecodeRequest(std::string_view bytes);
 
 // The length of the longest key, user name or role name that the command may store.
 std::size_t LongestStoredKey(const Command& command);
-// Whether it deletes a range of keys, or those of a lease. Cheap.
+// Whether the command is a range delete, a lease revocation or an import. Cheap.
 bool MayDeleteMany(std::string_view command);
 bool IsRevoke(std::string_view command);
-// If it is one for the leader alone. Cheap.
+// Decodes the command only if it is an AskLease. Cheap.
 std::optional<AskLease> AskLeaseOf(std::string_view command);
 
 std::string Encode(const TxnResult& result);
 Result<TxnResult> DecodeResult(std::string_view bytes);
 
-// What a leader says of a lease.
+// The leader's response to AskLease.
 struct LeaseAnswer {
   bool exists = false;
   std::uint64_t granted_seconds = 0;
@@ -130,8 +129,8 @@ struct LeaseAnswer {
 std::string Encode(const LeaseAnswer& answer);
 Result<LeaseAnswer> DecodeLeaseAnswer(std::string_view bytes);
 
-// Carries it out. Of commands but transactions the result has refusal and revision alone. Errors
-// are the disk's.
+// Run applies a command to these rows and this state. Except for transactions, its result has only
+// `refusal` and `revision`. It returns an Error only for storage failures.
 struct Place {
   RowStore& rows;
   StoreState& state;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When leases end. Every node knows all of them, as the log grants and revokes them; what is left
-// of their time is the leader's to know. Who comes to lead gives each its whole time again, so that
-// none ends early because its renewals went to another node. Knows no clock: time is added up.
-// One thread.
+// Tracks lease expiry. Every node learns of grants and revocations from the log, but only the
+// leader knows the remaining TTLs. A new leader resets every TTL, so that no lease expires early
+// because its renewals went to another node. The caller supplies elapsed time. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -22,16 +21,16 @@ class Lessor {
   void Grant(std::uint64_t lease, std::uint64_t seconds);
   void Revoke(std::uint64_t lease);
 
-  // This node leads from now on.
+  // Call when this node becomes leader.
   void BeginToLead();
-  // The owner calls this before every grant and renewal: a TTL counts from the time known here.
+  // Call before every grant and renewal, because a TTL starts at the time accumulated here.
   void Pass(std::chrono::nanoseconds elapsed) { now_ += elapsed; }
-  // Leases whose time is over, so many at most. Each is named again after a while, in case that its
+  // Returns up to `count_max` expired leases. Each is returned again after a delay, in case its
   // revocation was lost.
   std::vector<std::uint64_t> TakeExpired(std::size_t count_max);
-  // Of a lease whose keys were too many to go at once: it is named again without delay.
+  // The lease had too many keys for one command. TakeExpired returns it again immediately.
   void NoteRevokedInPart(std::uint64_t lease);
-  // One whose time is over is not renewed any more.
+  // Does not renew an expired lease.
   LeaseAnswer Answer(const AskLease& question);
 
   std::size_t size() const { return leases_.size(); }
@@ -51,7 +50,7 @@ class Lessor {
 
   std::chrono::nanoseconds now_{0};
   Leases leases_;
-  std::set<std::pair<std::uint64_t, std::uint64_t>> by_due_;  // Due, lease.
+  std::set<std::pair<std::uint64_t, std::uint64_t>> by_due_;  // (deadline, lease ID)
 };
 
 }  // namespace firn::etcd

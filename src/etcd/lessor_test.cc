@@ -9,7 +9,7 @@ namespace {
 using std::chrono::milliseconds;
 using Leases = std::vector<std::uint64_t>;
 
-TEST(Lessor, NamesALeaseWhenItsTimeIsOverAndAgainIfItStays) {
+TEST(Lessor, ReportsExpiredLeaseUntilRevoked) {
   Lessor lessor;
   lessor.Grant(1, 10);
   lessor.Grant(2, 5);
@@ -31,7 +31,7 @@ TEST(Lessor, NamesALeaseWhenItsTimeIsOverAndAgainIfItStays) {
   EXPECT_EQ(lessor.size(), 0u);
 }
 
-TEST(Lessor, RenewsWhatHasTimeLeft) {
+TEST(Lessor, RenewsOnlyUnexpiredLeases) {
   Lessor lessor;
   lessor.Grant(1, 10);
   lessor.Pass(milliseconds(9'000));
@@ -45,7 +45,7 @@ TEST(Lessor, RenewsWhatHasTimeLeft) {
   EXPECT_FALSE(lessor.Answer({.lease = 2}).exists);
 }
 
-TEST(Lessor, GivesAllTheirWholeTimeWhenItComesToLead) {
+TEST(Lessor, ResetsTtlsOnBecomingLeader) {
   Lessor lessor;
   lessor.Grant(1, 10);
   lessor.Pass(milliseconds(20'000));

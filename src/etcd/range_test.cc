@@ -40,7 +40,7 @@ class RangeTest : public testing::Test {
   StoreState state_;
 };
 
-TEST_F(RangeTest, ShowsAndCountsKeysInTheirOrder) {
+TEST_F(RangeTest, ReturnsAndCountsKeysInOrder) {
   EXPECT_EQ(Read({}), "a7 bl c5 dl 4");
   EXPECT_EQ(Read({}, {.key = "b", .end = "d"}), "bl c5 2");
   EXPECT_EQ(Read({}, {.key = "b"}), "bl 1");
@@ -50,14 +50,14 @@ TEST_F(RangeTest, ShowsAndCountsKeysInTheirOrder) {
   EXPECT_EQ(Read({.count_only = true}), "4");
 }
 
-TEST_F(RangeTest, CountsWhatTheLimitCutsOff) {
+TEST_F(RangeTest, CountsKeysBeyondTheLimit) {
   EXPECT_EQ(Read({.limit = 2}), "a7 bl +4");
   EXPECT_EQ(Read({.limit = 4}), "a7 bl c5 dl 4");
   EXPECT_EQ(Read({.limit = 2, .count = 9}), "a7 bl +9") << "it is believed";
   EXPECT_EQ(Read({.limit = 1, .order = RangeView::Order::kDescending}), "dl +4");
 }
 
-TEST_F(RangeTest, SortsByWhatIsAsked) {
+TEST_F(RangeTest, SortsByRequestedTarget) {
   using enum RangeView::Target;
   EXPECT_EQ(Read({.target = kValue}), "c5 a7 bl dl 4");
   EXPECT_EQ(Read({.order = RangeView::Order::kDescending, .target = kMod}), "a7 dl bl c5 4");
@@ -65,7 +65,7 @@ TEST_F(RangeTest, SortsByWhatIsAsked) {
   EXPECT_EQ(Read({.target = kVersion}), "bl c5 dl a7 4") << "equal ones stay in order";
 }
 
-TEST_F(RangeTest, FiltersByRevisionBeforeItCuts) {
+TEST_F(RangeTest, FiltersByRevisionBeforeApplyingLimit) {
   EXPECT_EQ(Read({.modified = {.min = 4}}), "a7 bl dl 4");
   EXPECT_EQ(Read({.limit = 2, .modified = {.min = 4}}), "a7 bl +4");
   EXPECT_EQ(Read({.created = {.min = 3, .max = 4}}), "a7 bl 4");

@@ -8,7 +8,7 @@
 
 namespace firn::etcd {
 
-// --- Rows.
+// --- Row encoding.
 
 namespace {
 
@@ -153,7 +153,7 @@ RowRange LeaseKeyRowsOf(std::uint64_t lease) {
 
 RowRange LeaseRows() { return {.from = NameOf('l'), .to = NameOf('l' + 1)}; }
 
-// --- Row reader.
+// --- RowReader.
 
 Result<void> RowReader::Scan(const RowRange& range, const Visit& visit) const {
   const std::unique_ptr<RowCursor> cursor = Open(range);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rows in which a store keeps what clients of etcd's API see. They lie under a prefix that
-// clients of firn.v1 can neither read nor write, and have a past (db/compaction/version_filter.h).
+// The rows that hold etcd data, and interfaces for reading them. Their prefix is inaccessible to
+// firn.v1 clients, and their old versions are retained (db/compaction/version_filter.h).
 //
 //   'k' key              -> create, mod, version, lease, and the value if it is small
 //   'v' key              -> a larger value
@@ -10,9 +10,9 @@
 //   'L' lease:u64be key  -> nothing
 //   'm' node:u64be       -> how clients reach the node
 //
-// A value has a row of its own so that counting, comparing and deleting keys reads no values: in a
-// table it lies in the block of its key. The last row that a revision writes is its 'h': the
-// sequence of that row is the moment at which the store was of that revision.
+// A large value has its own row so that counting, comparing and deleting keys does not read it:
+// tables store a value in the same block as its key. A revision writes its 'h' row last, so a read
+// at that row's sequence sees the store at that revision.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@
 
 namespace firn::etcd {
 
-// --- Rows.
+// --- Row encoding.
 
 inline constexpr std::string_view kRowPrefix =
     "\xff\xff\xff\xff"
@@ -38,25 +38,25 @@ inline constexpr std::size_t kInlineValueBytesMax = 256;
 inline constexpr std::size_t kEtcdKeyBytesMax =
     kKeyBytesMax - kRowPrefix.size() - 1 - sizeof(std::uint64_t);
 
-// A key as etcd's clients see it, without its value where that has a row of its own.
+// A key's metadata, and its value if that is stored inline.
 struct KeyRow {
   std::uint64_t create_revision = 0;
   std::uint64_t mod_revision = 0;
-  std::uint64_t version = 0;  // Puts since it was created; 0: there is no such key.
+  std::uint64_t version = 0;  // Puts since creation; 0 if the key does not exist.
   std::uint64_t lease = 0;
   bool has_value_row = false;
-  std::string_view value{};  // Where it has none.
+  std::string_view value{};  // Set only if !has_value_row.
 
   friend bool operator==(const KeyRow&, const KeyRow&) = default;
 };
 std::string Encode(const KeyRow& row);
-// The value points into `bytes`. kCorruption.
+// The value points into `bytes`. Fails with kCorruption.
 Result<KeyRow> DecodeKeyRow(std::string_view bytes);
 
 struct Change {
   bool is_delete = false;
   std::string_view key;
-  // Of a put whose key the same revision has deleted again: when it was there. Else 0.
+  // The sequence of a put whose key was deleted later in the same revision; otherwise 0.
   std::uint64_t sequence = 0;
 
   friend bool operator==(const Change&, const Change&) = default;
@@ -64,7 +64,7 @@ struct Change {
 std::string Encode(const std::vector<Change>& changes);
 Result<std::vector<Change>> DecodeChanges(std::string_view bytes);
 
-// A node of the cluster as clients of etcd's API are told of it.
+// A cluster member as reported to etcd clients.
 struct MemberRow {
   std::string_view name;
   std::string_view client_url;
@@ -83,14 +83,14 @@ std::string HistoryRowName(std::uint64_t revision);
 std::string LeaseRowName(std::uint64_t lease);
 std::string MemberRowName(std::uint64_t node);
 std::string LeaseKeyRowName(std::uint64_t lease, std::string_view key);
-// The key in the name of a 'k' row, or of a lease's key.
+// Extract the key from the name of a 'k' or 'L' row, respectively.
 std::string_view KeyOfRow(std::string_view name);
 std::string_view KeyOfLeaseRow(std::string_view name);
 // The lease in the name of an 'l' row.
 std::uint64_t LeaseOfRow(std::string_view name);
 
-// Keys as etcd's requests name them: without an end one key, with an end of one zero byte all from
-// the key on, else up to the end.
+// A key range in etcd's convention. An empty `end` means one key, and "\0" means all keys from
+// `key` on. Any other `end` is an exclusive bound.
 struct KeyInterval {
   std::string_view key;
   std::string_view end{};
@@ -98,7 +98,7 @@ struct KeyInterval {
   bool is_one_key() const { return end.empty(); }
   friend bool operator==(const KeyInterval&, const KeyInterval&) = default;
 };
-// The names of 'k' rows from the first up to the second.
+// The row names in [from, to).
 struct RowRange {
   std::string from;
   std::string to;
@@ -108,23 +108,21 @@ RowRange ValueRowsOf(const KeyInterval& keys);
 RowRange LeaseKeyRowsOf(std::uint64_t lease);
 RowRange LeaseRows();
 
-// --- Row reader.
-//
-// The rows of a store (rows.h) as of one moment, and where such states come from.
+// --- Reading rows at a sequence.
 
-// Walks over some rows in their order. Name and value hold until the next step.
+// Iterates over rows in order. The name and value are valid until the cursor moves.
 class RowCursor {
  public:
   virtual ~RowCursor() = default;
-  // Whether it stands on a row; the rest but Seek and status requires that.
+  // Must be true before calling anything other than Seek and status.
   virtual bool valid() const = 0;
   virtual std::string_view name() const = 0;
   virtual std::string_view value() const = 0;
-  virtual std::uint64_t sequence() const = 0;  // At which the row was written.
+  virtual std::uint64_t sequence() const = 0;  // The row's write sequence.
   virtual void Next() = 0;
-  // To the first row that is not before the name.
+  // Moves to the first row at or after `name`.
   virtual void Seek(std::string_view name) = 0;
-  // What ended the walk, if it was not the last row.
+  // The error that stopped the iteration, if any.
   virtual Result<void> status() const = 0;
 };
 
@@ -132,26 +130,26 @@ class RowReader {
  public:
   struct Row {
     std::string value;
-    std::uint64_t sequence = 0;  // At which it was written.
+    std::uint64_t sequence = 0;  // The row's write sequence.
   };
 
   virtual ~RowReader() = default;
   virtual Result<std::optional<Row>> Get(std::string_view name) const = 0;
-  // Stands on the first row of the range. The reader outlives it.
+  // Returns a cursor at the first row of the range. The reader must outlive it.
   virtual std::unique_ptr<RowCursor> Open(const RowRange& range) const = 0;
 
   using Visit = std::function<Result<bool>(std::string_view name, std::string_view value)>;
-  // The rows of the range in order, until `visit` returns false.
+  // Visits the rows of the range in order, until `visit` returns false.
   Result<void> Scan(const RowRange& range, const Visit& visit) const;
-  // The same for the states of keys; one key costs no walk.
+  // Like Scan, for 'k' rows. Uses a point lookup for a single key.
   Result<void> ScanKeys(const KeyInterval& keys, const Visit& visit) const;
 };
 
-// The moments that are kept. Thread-safe.
+// Provides readers at retained sequences. Thread-safe.
 class History {
  public:
   virtual ~History() = default;
-  // Null when that moment is no longer kept. Later than all: now.
+  // Returns null if `sequence` is no longer retained. A future sequence reads the current state.
   virtual std::unique_ptr<RowReader> At(std::uint64_t sequence) const = 0;
 };
 

@@ -10,9 +10,9 @@
 namespace firn::etcd {
 namespace {
 
-// Rows that a put or the delete of a key writes at most: its state, its value, two leases'.
+// Maximum rows written by one put or delete: the key, the value and two lease attachments.
 constexpr std::uint64_t kRowsPerKey = 4;
-constexpr std::uint64_t kRowsPerLeasedKey = 3;  // That the delete of one writes.
+constexpr std::uint64_t kRowsPerLeasedKey = 3;  // Maximum written when deleting one.
 
 bool Is(std::strong_ordering order, Compare::Relation relation) {
   switch (relation) {
@@ -41,7 +41,7 @@ const std::vector<Operation>& ChosenOf(const Txn& txn, bool success) {
 
 }  // namespace
 
-// --- Which operations are carried out. Every comparison sees the state before the whole command.
+// --- Choosing branches. Every comparison sees the state before the whole command.
 
 Result<bool> Store::HoldsFor(const Compare& compare, std::string_view key,
                              const KeyRow& row) const {
@@ -59,7 +59,7 @@ Result<bool> Store::HoldsFor(const Compare& compare, std::string_view key,
   return Is(std::string_view(value->value) <=> compare.value, compare.relation);
 }
 
-// An absent key compares as zeros, and a value that is not there as nothing at all.
+// A missing key compares as zeros, but fails every value comparison.
 Result<bool> Store::Holds(const Compare& compare) const {
   bool is_any = false;
   bool holds = true;
@@ -94,7 +94,7 @@ Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes) const {
   return {};
 }
 
-// --- Whether they can be. One that cannot keeps all of the command from being carried out.
+// --- Validation. One invalid operation rejects the whole command.
 
 bool Store::Room::Deduct(const Room& cost) {
   if (cost.rows > rows || cost.bytes > bytes) {
@@ -160,7 +160,7 @@ Result<TxnError> Store::Check(const Txn& txn, const std::vector<bool>& successes
   return TxnError::kNone;
 }
 
-// Writes first: of two reasons clients are told the one that etcd would name.
+// Checks writes first, so that a request with two errors gets the same one as in etcd.
 Result<TxnError> Store::CheckAll(const Txn& txn, const std::vector<bool>& successes) const {
   Room room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
   std::size_t next = 0;
@@ -183,7 +183,7 @@ Result<TxnError> Store::CheckAll(const Txn& txn, const std::vector<bool>& succes
   });
 }
 
-// --- Carrying them out.
+// --- Execution.
 
 void Store::Note(bool is_delete, std::string_view key) {
   changes_.push_back({.is_delete = is_delete,
@@ -200,7 +200,7 @@ void Store::DeleteKey(std::string_view key, const KeyRow& row) {
   if (row.lease != 0) {
     rows_.Delete(LeaseKeyRowName(row.lease, key));
   }
-  if (row.mod_revision > state_.revision) {  // The same command has put it.
+  if (row.mod_revision > state_.revision) {  // Put earlier in this command.
     std::ranges::find(changes_, key, &Changed::key)->is_undone = true;
   }
   Note(true, key);
@@ -277,7 +277,7 @@ Result<void> Store::RunChosen(const Txn& txn, std::size_t& next, TxnResult& resu
   return {};
 }
 
-// The row of the revision comes last: its sequence is the moment of the revision.
+// Writes the history row last, because its sequence identifies the revision's state.
 void Store::Finish() {
   if (changes_.empty()) {
     return;

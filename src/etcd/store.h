@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Carries out what changes a store through etcd's API: a pure function of the rows before and of
-// the command, so that all nodes come to the same rows and revisions. A command that changes any
-// key makes one new revision, which all keys that it changes have; others make none.
+// Applies etcd writes. Each is a pure function of the command and the existing rows, so all nodes
+// reach the same rows and revisions. A command that changes keys creates one revision, shared by
+// all those keys; other commands create none.
 //
-// Nothing is read here but what decides the change. What the answer shows is read later, by the
-// node that has the client, at the moments that the result names.
+// Store reads only what determines the change. The node serving the client reads the response data
+// later, at the sequences given in the result.
 #pragma once
 
 #include <algorithm>
@@ -37,12 +37,12 @@ constexpr std::uint64_t BytesOfPut(std::string_view key, std::string_view value)
   return BytesOfDelete(key, 5) + std::max(value.size(), kInlineValueBytesMax) + 64;
 }
 
-// The rows as the command finds them, and what it makes of them. Reads see what was written before.
+// The rows that a command reads and writes. Reads see earlier writes.
 class RowStore : public RowReader {
  public:
   virtual void Put(std::string_view name, std::string_view value) = 0;
   virtual void Delete(std::string_view name) = 0;
-  // Of the last write: a read at it sees all up to now and nothing after it.
+  // The sequence of the last write. A read at it sees exactly the writes so far.
   virtual std::uint64_t sequence() const = 0;
   // How many more rows may be written.
   virtual std::uint64_t room() const = 0;
@@ -50,17 +50,17 @@ class RowStore : public RowReader {
 };
 
 struct StoreState {
-  std::uint64_t revision = 1;            // Of an empty store.
-  std::uint64_t sequence = 0;            // Of that revision.
-  std::int64_t compacted = -1;           // States before this revision are gone; -1: none is.
-  std::uint64_t compacted_sequence = 0;  // Of that revision.
-  bool auth_enabled = false;             // Users and roles (auth.h) count.
-  std::uint64_t auth_revision = 1;       // Of them.
+  std::uint64_t revision = 1;            // An empty store is at revision 1.
+  std::uint64_t sequence = 0;            // The sequence of `revision`.
+  std::int64_t compacted = -1;           // Earlier revisions are gone; -1 if never compacted.
+  std::uint64_t compacted_sequence = 0;  // The sequence of `compacted`.
+  bool auth_enabled = false;             // See auth.h.
+  std::uint64_t auth_revision = 1;
 
   friend bool operator==(const StoreState&, const StoreState&) = default;
 };
 
-// Why nothing was done.
+// Why a command was refused.
 enum class TxnError : std::uint8_t {
   kNone = 0,
   kKeyNotFound = 1,
@@ -68,9 +68,9 @@ enum class TxnError : std::uint8_t {
   kLeaseExists = 3,
   kCompacted = 4,
   kFutureRevision = 5,
-  kTooManyKeys = 6,  // To be deleted at once.
-  kAuthChanged = 7,  // What is permitted has changed since it was looked up.
-  // Of changes of users and roles.
+  kTooManyKeys = 6,  // Exceeds the row or byte budget.
+  kAuthChanged = 7,  // Permissions changed after the command was authorized.
+  // ChangeAuth errors.
   kUserExists = 8,
   kUserNotFound = 9,
   kRoleExists = 10,
@@ -80,14 +80,13 @@ enum class TxnError : std::uint8_t {
   kNoRootUser = 14,
   kNoRootRole = 15,
   kInvalidAuthChange = 16,
-  kRevisionExists = 17,  // Of an import.
+  kRevisionExists = 17,  // Import only.
 };
 
 struct OperationResult {
-  // The state in which the operation found the keys. For a range it is the answer's, for the others
-  // it has the keys before.
+  // The sequence just before the operation. Range results and previous values are read at it.
   std::uint64_t sequence = 0;
-  std::uint64_t revision = 0;  // Of the store, after the operation.
+  std::uint64_t revision = 0;  // Store revision after the operation.
   std::uint64_t deleted = 0;
 
   friend bool operator==(const OperationResult&, const OperationResult&) = default;
@@ -95,9 +94,9 @@ struct OperationResult {
 
 struct TxnResult {
   TxnError refusal = TxnError::kNone;
-  std::uint64_t revision = 0;  // Of the store, after all.
-  // As one meets them from the first operation to the last: whether each transaction succeeded, and
-  // what came of each other operation that was carried out.
+  std::uint64_t revision = 0;  // Store revision after the command.
+  // In execution order: whether each (nested) transaction succeeded, and the result of every other
+  // operation that ran.
   std::vector<bool> successes;
   std::vector<OperationResult> operations;
 
@@ -108,22 +107,22 @@ class Store {
  public:
   Store(RowStore& rows, StoreState& state) : rows_(rows), state_(state) {}
 
-  // Errors are the disk's.
+  // Returns an Error only for storage failures.
   Result<TxnResult> Run(const Txn& txn);
-  // kLeaseExists.
+  // Refuses with kLeaseExists.
   Result<TxnError> Grant(std::uint64_t lease, std::uint64_t seconds);
-  // Deletes the lease and all its keys in one revision. kLeaseNotFound. kTooManyKeys: the lease
-  // remains, and the caller retries in a later entry. Some keys are gone then only if the lease is
-  // too large for any entry. A lease granted after the moment `as_of` is not found; 0 means now.
+  // Deletes the lease and its keys in one revision. On kTooManyKeys the lease remains and the
+  // caller retries in a later entry; some keys are deleted only if no entry could hold them all.
+  // Returns kLeaseNotFound if the lease is missing or was granted after sequence `as_of` (0: now).
   Result<TxnError> Revoke(std::uint64_t lease, std::uint64_t as_of = 0);
-  // States before `revision` may go. kCompacted, kFutureRevision.
+  // Releases the history before `revision`. Refuses with kCompacted or kFutureRevision.
   Result<TxnError> Compact(std::int64_t revision);
 
  private:
   Result<bool> Holds(const Compare& compare) const;
   Result<bool> HoldsFor(const Compare& compare, std::string_view key, const KeyRow& row) const;
   Result<void> Choose(const Txn& txn, std::vector<bool>& successes) const;
-  // Visits the chosen operations that are no transactions, in order, until one is refused.
+  // Checks the chosen operations in order, including nested ones, until one is refused.
   using CheckOperation = std::function<Result<TxnError>(const Operation&)>;
   static Result<TxnError> Check(const Txn& txn, const std::vector<bool>& successes,
                                 std::size_t& next, const CheckOperation& check);
@@ -133,7 +132,7 @@ class Store {
     std::uint64_t rows = 0;
     std::uint64_t bytes = 0;
 
-    // False if that much is not left.
+    // Returns false if `cost` exceeds what remains.
     bool Deduct(const Room& cost);
   };
   Result<TxnError> CheckPut(const Put& put, Room& room) const;
@@ -143,11 +142,11 @@ class Store {
   Result<void> RunPut(const Put& put);
   Result<std::uint64_t> RunDelete(const KeyInterval& keys);
   void DeleteKey(std::string_view key, const KeyRow& row);
-  // Rows that the command may write beside its own: that of the revision, or of a lease.
+  // Rows available for keys, after reserving the history row and the lease row.
   std::uint64_t RoomForKeys() const {
     return rows_.room() - std::min(rows_.room(), std::uint64_t{2});
   }
-  // Of the store if the command ended now.
+  // The store's revision if the command ended now.
   std::uint64_t RevisionNow() const { return state_.revision + (changes_.empty() ? 0 : 1); }
   void Note(bool is_delete, std::string_view key);
   void Finish();
@@ -155,13 +154,13 @@ class Store {
   struct Changed {
     bool is_delete;
     std::string key;
-    std::uint64_t sequence;  // After it.
-    bool is_undone;          // By a later one.
+    std::uint64_t sequence;  // Sequence after the change.
+    bool is_undone;          // A later change deleted the key.
   };
 
   RowStore& rows_;
   StoreState& state_;
-  std::vector<Changed> changes_;  // Of the command that runs.
+  std::vector<Changed> changes_;  // Made by the current command.
 };
 
 }  // namespace firn::etcd

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Revisions, transactions and leases as etcd has them; what etcd itself answers to the same is
-// compared by tests/etcd.
+// Tests etcd's semantics for revisions, transactions and leases. tests/etcd compares them with a
+// real etcd.
 #include "etcd/store.h"
 
 #include <gtest/gtest.h>
@@ -69,7 +69,7 @@ TEST_F(StoreTest, EachCommandThatChangesAKeyMakesOneRevision) {
   EXPECT_EQ(Now("a"), "5 5 1 0 4") << "it was created anew";
 }
 
-TEST_F(StoreTest, EveryRevisionCanBeReadAtItsMoment) {
+TEST_F(StoreTest, ReadsEveryRevisionAtItsSequence) {
   const std::string large(kInlineValueBytesMax + 1, 'v');
   Run({Put{.key = "a", .value = large}});
   Run({Put{.key = "a", .value = "small"}});
@@ -84,7 +84,7 @@ TEST_F(StoreTest, EveryRevisionCanBeReadAtItsMoment) {
   EXPECT_EQ(deleted, (std::vector<Change>{{.is_delete = true, .key = "a"}}));
 }
 
-TEST_F(StoreTest, AnOperationOfATransactionSeesThoseBeforeIt) {
+TEST_F(StoreTest, OperationSeesEarlierOperationsInTransaction) {
   Run({Put{.key = "a", .value = "0"}});
   Txn txn;
   txn.success = {{Range{.keys = kAll}},
@@ -138,7 +138,7 @@ TEST_F(StoreTest, AnAbsentKeyComparesAsZerosButHasNoValue) {
   EXPECT_TRUE(holds(value));
 }
 
-TEST_F(StoreTest, WhatCannotBeDoneKeepsAllFromBeingDone) {
+TEST_F(StoreTest, InvalidOperationRejectsWholeTransaction) {
   Run({Put{.key = "a", .value = "1"}});
   auto refusal = [this](const Operation& bad) {
     Txn txn;
@@ -156,14 +156,14 @@ TEST_F(StoreTest, WhatCannotBeDoneKeepsAllFromBeingDone) {
   EXPECT_EQ(store_.Compact(3).value(), TxnError::kFutureRevision);
 }
 
-TEST_F(StoreTest, ALeaseTakesItsKeysAlongAtOneRevision) {
+TEST_F(StoreTest, RevokeDeletesAttachedKeysInOneRevision) {
   const std::string large(1'000, 'v');
   EXPECT_EQ(store_.Grant(7, 30).value(), TxnError::kNone);
   EXPECT_EQ(store_.Grant(7, 30).value(), TxnError::kLeaseExists);
   Run({Put{.key = "a", .value = "1", .lease = 7}});
   Run({Put{.key = "b", .value = large, .lease = 7}});
   Run({Put{.key = "c", .value = "3", .lease = 7}});
-  Run({Put{.key = "c", .value = "4"}});  // Lets go of it.
+  Run({Put{.key = "c", .value = "4"}});  // Detaches the key from the lease.
   Run({Put{.key = "a", .value = "5", .keeps_lease = true}});
   EXPECT_EQ(state_.revision, 6u);
   EXPECT_EQ(store_.Revoke(7).value(), TxnError::kNone);
@@ -177,7 +177,7 @@ TEST_F(StoreTest, ALeaseTakesItsKeysAlongAtOneRevision) {
   EXPECT_EQ(state_.revision, 7u) << "it had no keys";
 }
 
-TEST_F(StoreTest, MoreKeysThanOneCommandMayDeleteStay) {
+TEST_F(StoreTest, LimitsKeysDeletedPerCommand) {
   store_.Grant(7, 30).value();
   for (int i = 0; i < 20; ++i) {
     Run({Put{.key = "key" + std::string(1, static_cast<char>('a' + i)), .value = "v", .lease = 7}});

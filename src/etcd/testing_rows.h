@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rows in memory, with all their past.
+// An in-memory RowStore that keeps all versions.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 
 namespace firn::etcd {
 
-// As the end of a range: of all keys from its begin on.
+// The end of an unbounded range.
 inline constexpr std::string_view kOpen("\0", 1);
 
 class MemoryRows final : public RowStore {

@@ -12,11 +12,11 @@
 
 namespace firn::etcd {
 
-// --- Txn.
+// --- Transactions.
 
 namespace {
 
-// Transactions in transactions: each takes an operation of the one around it.
+// Nesting limit. Each nested transaction counts as an operation of its parent.
 constexpr int kDepthMax = 128;
 
 enum class OperationTag : std::uint8_t { kRange = 0, kPut = 1, kDelete = 2, kTxn = 3 };
@@ -160,17 +160,16 @@ Result<Txn> DecodeTxn(Decoder& in) {
   return in.ok() ? Result<Txn>(std::move(txn)) : BadTxn("ends too early");
 }
 
-// --- Range.
+// --- Range reads.
 
 namespace {
 
-// The values that have rows of their own, asked for in the order of their keys: those beside each
-// other are read one after another, without a search.
+// Reads 'v' rows, which must be requested in key order. Adjacent rows need no seek.
 class ValueRows {
  public:
   ValueRows(const RowReader& rows, const KeyInterval& keys) : rows_(rows), keys_(keys) {}
 
-  // Holds until the next is asked for.
+  // The view is valid until the next call.
   Result<std::string_view> Of(std::string_view key) {
     const std::string name = ValueRowName(key);
     if (keys_.is_one_key()) {
@@ -203,7 +202,7 @@ class ValueRows {
   std::unique_ptr<RowCursor> cursor_;
 };
 
-// A key that waits to be sorted; its value is fetched when it counts.
+// A key to be sorted. Its value row is fetched only when needed.
 struct Candidate {
   std::string key;
   KeyRow row;  // Without the value.
@@ -227,7 +226,7 @@ bool IsBefore(const Candidate& a, const Candidate& b, RangeView::Target target) 
   }
 }
 
-// Those that are equal stay in the order of their keys.
+// Breaks ties by key.
 void Sort(std::vector<Candidate>& candidates, const RangeView& view) {
   const bool descends = view.order == RangeView::Order::kDescending;
   std::ranges::sort(candidates, [&](const Candidate& a, const Candidate& b) {
@@ -249,7 +248,7 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
     if (view.limit > 0 && summary.count > view.limit) {
       summary.has_more = true;
       summary.count = view.count.value_or(summary.count);
-      return !view.count.has_value();  // They are all counted.
+      return !view.count.has_value();  // Keep counting unless the total is known.
     }
     FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(bytes));
     std::string_view value = row.value;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What changes a store through etcd's API, as it stands in the replicated log. A put, a delete and
-// a range by themselves are a transaction of one operation. Only what decides the change is in it:
-// how a range is sorted, cut and shown is the business of the node that answers.
+// etcd transactions and range reads.
+//
+// In the replicated log, a standalone operation is a transaction of one. The log holds only what
+// determines the change; the responding node sorts, limits and formats ranges.
 #pragma once
 
 #include <cstdint>
@@ -19,11 +20,11 @@
 
 namespace firn::etcd {
 
-// --- Txn.
+// --- Transactions.
 
 struct Range {
   KeyInterval keys;
-  std::uint64_t revision = 0;  // 0: the state at this place in the transaction.
+  std::uint64_t revision = 0;  // 0 reads the state at this point in the transaction.
 
   friend bool operator==(const Range&, const Range&) = default;
 };
@@ -32,7 +33,7 @@ struct Put {
   std::string_view key;
   std::string_view value{};
   std::uint64_t lease = 0;
-  bool keeps_value = false;  // The key's value of now, and its lease of now, stay.
+  bool keeps_value = false;  // etcd's ignore_value and ignore_lease.
   bool keeps_lease = false;
 
   friend bool operator==(const Put&, const Put&) = default;
@@ -48,11 +49,11 @@ struct Compare {
   enum class Target : std::uint8_t { kVersion = 0, kCreate = 1, kMod = 2, kValue = 3, kLease = 4 };
   enum class Relation : std::uint8_t { kEqual = 0, kGreater = 1, kLess = 2, kNotEqual = 3 };
 
-  KeyInterval keys;  // It must hold for all of them.
+  KeyInterval keys;  // The comparison must hold for every key.
   Target target = Target::kVersion;
   Relation relation = Relation::kEqual;
   std::int64_t number = 0;
-  std::string_view value{};  // Of kValue.
+  std::string_view value{};  // For kValue.
 
   friend bool operator==(const Compare&, const Compare&) = default;
 };
@@ -74,17 +75,17 @@ struct Operation {
 };
 
 void Encode(std::string& out, const Txn& txn);
-// Its views point into what is decoded. kCorruption, kUnsupported.
+// The result's views point into the input. Fails with kCorruption or kUnsupported.
 Result<Txn> DecodeTxn(Decoder& in);
 
-// --- Range.
+// --- Range reads.
 //
-// What a range shows of the rows of one moment: filtered, sorted, cut and counted as etcd does.
+// Filters, sorts, limits and counts the keys at one sequence, as etcd does.
 
 struct RangeView {
   enum class Order : std::uint8_t { kNone = 0, kAscending = 1, kDescending = 2 };
   enum class Target : std::uint8_t { kKey = 0, kVersion = 1, kCreate = 2, kMod = 3, kValue = 4 };
-  // Of revisions; 0: no bound.
+  // Inclusive revision bounds; 0 means unbounded.
   struct Bounds {
     std::int64_t min = 0;
     std::int64_t max = 0;
@@ -101,12 +102,12 @@ struct RangeView {
   bool count_only = false;
   Order order = Order::kNone;
   Target target = Target::kKey;
-  // Of all keys in the range, where it is known: then those that the limit cuts off are not read.
+  // The number of keys in the range, if known. Avoids reading keys beyond the limit.
   std::optional<std::int64_t> count{};
   Bounds created{};
   Bounds modified{};
 
-  // Whether keys are shown as they come.
+  // Whether keys can be returned in scan order, unfiltered.
   bool is_plain() const {
     return target == Target::kKey && order != Order::kDescending && created.is_open() &&
            modified.is_open();
@@ -114,18 +115,18 @@ struct RangeView {
 };
 
 struct RangeSummary {
-  std::int64_t count = 0;  // Of all keys in the range, shown or not.
-  bool has_more = false;   // The limit has cut something off.
+  std::int64_t count = 0;  // All keys in the range, returned or not.
+  bool has_more = false;   // The limit truncated the result.
 };
 
-// Is given each key that is shown, with its value unless only keys are asked for.
+// Receives each returned key. The value is empty if `keys_only` is set.
 using ShowKey =
     std::function<void(std::string_view key, const KeyRow& row, std::string_view value)>;
 
 Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
                                const RangeView& view, const ShowKey& show);
 
-// One key with its value. False: it is absent.
+// Reads one key and its value. Returns false if it does not exist.
 Result<bool> ReadKey(const RowReader& rows, std::string_view key, const ShowKey& show);
 
 }  // namespace firn::etcd

@@ -24,7 +24,7 @@ Txn Sample() {
   return txn;
 }
 
-TEST(EtcdTxn, IsReadAsItWasWritten) {
+TEST(EtcdTxn, EncodingRoundTrips) {
   std::string bytes;
   Encode(bytes, Sample());
   Decoder in(bytes);
@@ -32,7 +32,7 @@ TEST(EtcdTxn, IsReadAsItWasWritten) {
   EXPECT_TRUE(in.done());
 }
 
-TEST(EtcdTxn, ThatIsCutAnywhereIsAnError) {
+TEST(EtcdTxn, RejectsTruncatedInput) {
   std::string bytes;
   Encode(bytes, Sample());
   for (std::size_t length = 0; length < bytes.size(); ++length) {
@@ -41,8 +41,8 @@ TEST(EtcdTxn, ThatIsCutAnywhereIsAnError) {
   }
 }
 
-TEST(EtcdTxn, ThatIsNestedWithoutEndIsAnError) {
-  // No comparison, one success: a transaction.
+TEST(EtcdTxn, RejectsExcessiveNesting) {
+  // Each level has no comparisons and one success operation, another transaction.
   std::string bytes;
   for (int i = 0; i < 100'000; ++i) {
     bytes += std::string_view("\0\1\3", 3);
@@ -51,7 +51,7 @@ TEST(EtcdTxn, ThatIsNestedWithoutEndIsAnError) {
   EXPECT_EQ(DecodeTxn(in).error().code, ErrorCode::kCorruption);
 }
 
-TEST(EtcdCommand, AndItsResultAreReadAsTheyWereWritten) {
+TEST(EtcdCommand, CommandAndResultRoundTrip) {
   for (const Command& command : {Command(Sample()), Command(Grant{.lease = 1, .seconds = 300}),
                                  Command(Revoke{.lease = 1}), Command(Compact{.revision = -1})}) {
     EXPECT_EQ(DecodeRequest(Encode(command, 9)).value(),

@@ -9,12 +9,12 @@
 namespace firn::etcd {
 namespace {
 
-// One that has missed less is caught up by the feed itself.
+// The feed task itself catches up watchers that lag by fewer revisions.
 constexpr std::uint64_t kMissedMax = 1'000;
-// Revisions that one who is behind is told at once, and watchers that are led on together.
+// Limits for one catch-up batch.
 constexpr std::uint64_t kRevisionsAtOnce = 1'000;
 constexpr std::size_t kWatchersAtOnce = 512;
-// Looks at who has heard nothing for long, in an interval of progress.
+// Checks for idle watchers per progress interval.
 constexpr int kLooksPerInterval = 10;
 
 }  // namespace
@@ -97,7 +97,7 @@ void WatchHub::Fail(const Error& error) const {
   }
 }
 
-// What it has gathered.
+// Delivers the watcher's gathered events.
 void WatchHub::Tell(Watcher& watcher, std::uint64_t revision) const {
   watcher.told_at = setup_.scheduler->clock().Now();
   watcher.receiver->Take({.watch = watcher.request.id,
@@ -105,7 +105,7 @@ void WatchHub::Tell(Watcher& watcher, std::uint64_t revision) const {
                           .events = std::exchange(watcher.gathered, {})});
 }
 
-// --- Those that are synced.
+// --- Synced watchers.
 
 void WatchHub::Feed() {
   std::vector<WatcherPointer> arrived;
@@ -130,7 +130,7 @@ void WatchHub::Feed() {
   TellProgressWhenDue();
 }
 
-// Who has no room, and all of them if something was not kept for them, go on in the other task.
+// Moves watchers to the catch-up task if their receiver is full or the history is unavailable.
 void WatchHub::TellSynced(const WatchedStore& store) {
   while (position_ < store.state.revision && !synced_.empty()) {
     std::vector<Watcher*> touched;
@@ -176,8 +176,8 @@ void WatchHub::LoseSync(std::vector<WatcherPointer> watchers) {
   }
 }
 
-// Revisions go on while somebody is led on to them, so the last few are told here, where they
-// cannot.
+// The store advances during catch-up, so the last few revisions are delivered here, where
+// `position_` cannot move.
 void WatchHub::Join(const WatchedStore& store, std::vector<WatcherPointer> arrived) {
   std::vector<WatcherPointer> late;
   while (!arrived.empty()) {
@@ -229,7 +229,7 @@ void WatchHub::TellProgressWhenDue() {
   });
 }
 
-// --- Those that are behind.
+// --- Unsynced watchers.
 
 void WatchHub::CatchUp() {
   {
@@ -311,7 +311,7 @@ void WatchHub::Lead(const WatchedStore& store, std::vector<WatcherPointer>& watc
     }
   }
   std::erase_if(watchers, [&](const WatcherPointer& watcher) {
-    if (is_lost && watcher->next <= first) {  // It went while it was looked for.
+    if (is_lost && watcher->next <= first) {  // Compacted meanwhile, or unreadable.
       End(*watcher, std::max(compacted, first + 1), store);
       return true;
     }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells watchers what happens to their keys: every event once, in the order of revisions, all of a
-// revision together. Two tasks share the work. One tells those that are synced, who have heard
-// everything up to the same revision; the other reads the past for those that are behind, since
-// they start there or their clients take events too slowly. So a slow client holds up nobody. Who
-// has caught up is handed back at an exact revision.
+// Delivers events to watchers: exactly once, in revision order, and a whole revision at a time. The
+// feed task serves synced watchers, which are all at the same revision. The catch-up task reads
+// history for watchers that start in the past or whose clients are slow, so a slow client delays no
+// others. A watcher that catches up returns to the feed at an exact revision.
 //
 // Thread-safe.
 #pragma once
@@ -27,11 +26,11 @@ class WatchHub {
  public:
   struct Setup {
     std::shared_ptr<Scheduler> scheduler;
-    std::function<WatchedStore()> store;  // Of now. Any thread.
+    std::function<WatchedStore()> store;  // Returns the current store. Called on any thread.
     EncodeEvent encode;
     std::chrono::nanoseconds progress_interval = std::chrono::minutes(10);
-    std::function<void(const Error&)> on_error{};  // A watch ends with it. May be null.
-    PlantedDefect defect = PlantedDefect::kNone;   // Tests alone.
+    std::function<void(const Error&)> on_error{};  // Reports errors that end a watch. May be null.
+    PlantedDefect defect = PlantedDefect::kNone;   // For tests only.
   };
 
   explicit WatchHub(Setup setup);
@@ -39,23 +38,22 @@ class WatchHub {
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
 
-  // Whoever has sent the receiver word of the new watch before this, has sent it before all events.
+  // Anything sent to the receiver before this call precedes all of the watch's events.
   WatcherPointer Add(std::shared_ptr<WatchReceiver> receiver, WatchRequest request)
       FIRN_EXCLUDES(mutex_);
-  // It may be told a last time while this is called, not after.
+  // Stops further deliveries. One that is already in flight may still reach the receiver.
   void Remove(Watcher& watcher) FIRN_EXCLUDES(mutex_);
-  // Tells the receiver, by kAllWatches and with the number of the question, up to which revision
-  // all these watchers have heard everything; nothing if one of them is behind. The answer says
-  // nothing of watchers that the receiver has added since.
+  // Sends the receiver the revision that all `watchers` have reached, tagged with kAllWatches and
+  // `question`. Sends nothing if any is behind. Does not cover watchers added later.
   void AskProgress(std::shared_ptr<WatchReceiver> receiver, std::vector<WatcherPointer> watchers,
                    std::uint64_t question) FIRN_EXCLUDES(mutex_);
 
-  // The store has a new revision. Short.
+  // Call when the store has a new revision. Cheap.
   void NoteRevision();
-  // A receiver that had none has room again.
+  // Call when a full receiver has room again.
   void NoteRoom() { catch_up_.Schedule(); }
 
-  // Nobody is told anything any more. Waits for those who are being told.
+  // Stops all deliveries and waits for those in flight.
   void Stop();
 
  private:
@@ -73,10 +71,10 @@ class WatchHub {
   void TellProgressWhenDue();
 
   void CatchUp() FIRN_EXCLUDES(mutex_);
-  // Tells these, who have room, some of what they have missed. Watches that cannot be led on end
-  // and are taken out.
+  // Delivers one batch of missed events to `watchers`, which must have room. Cancels and removes
+  // those that cannot continue.
   void Lead(const WatchedStore& store, std::vector<WatcherPointer>& watchers);
-  // What the watcher needs next was compacted, up to that revision.
+  // Cancels a watcher whose next revision precedes `compacted`.
   void End(Watcher& watcher, std::uint64_t compacted, const WatchedStore& store);
 
   void Tell(Watcher& watcher, std::uint64_t revision) const;
@@ -88,13 +86,13 @@ class WatchHub {
   const Setup setup_;
   std::atomic<std::int64_t> watcher_count_{0};
 
-  // The feed's.
+  // Owned by the feed task.
   WatcherIndex synced_;
-  std::uint64_t position_ = 0;       // All synced watchers have heard everything up to it.
-  std::unique_ptr<RowReader> held_;  // Keeps what comes after it from being forgotten.
+  std::uint64_t position_ = 0;       // All synced watchers have reached this revision.
+  std::unique_ptr<RowReader> held_;  // Pins the history from `position_` on.
   std::chrono::nanoseconds progress_told_{0};
 
-  std::vector<WatcherPointer> behind_;  // The catching up's.
+  std::vector<WatcherPointer> behind_;  // Owned by the catch-up task.
 
   Mutex mutex_;
   std::vector<WatcherPointer> to_feed_ FIRN_GUARDED_BY(mutex_);

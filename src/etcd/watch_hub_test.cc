@@ -12,7 +12,7 @@
 namespace firn::etcd::watch_hub_test {
 namespace {
 
-// As "a=1", "a=1<0" with what was before, "-a" when it was deleted.
+// Formats "a=1", "a=1<0" with a previous value, or "-a" for a delete.
 std::string Describe(const Event& event) {
   std::string text = event.is_delete ? "-" + std::string(event.key.key)
                                      : std::string(event.key.key) + "=" +
@@ -100,7 +100,7 @@ class WatchHubTest : public testing::Test {
                  .encode = Describe}};
 };
 
-TEST_F(WatchHubTest, TellsWhatHappensToKeysAndRangesOnce) {
+TEST_F(WatchHubTest, DeliversKeyAndRangeEventsOnce) {
   Put("a", "0");
   Watch(1, "a");
   Watch(2, "a", "c");
@@ -117,7 +117,7 @@ TEST_F(WatchHubTest, TellsWhatHappensToKeysAndRangesOnce) {
   EXPECT_EQ(listener_->Heard(), "3: c=2@4 -a@5\n4: c=2@4\n1: -a@5\n2: -a@5\n");
 }
 
-TEST_F(WatchHubTest, TellsThePastInOrderAndGoesOn) {
+TEST_F(WatchHubTest, ReplaysHistoryInOrderThenContinues) {
   for (int i = 0; i < 5; ++i) {
     Put("a", std::to_string(i));
     Put("b", std::to_string(i));
@@ -130,7 +130,7 @@ TEST_F(WatchHubTest, TellsThePastInOrderAndGoesOn) {
   EXPECT_EQ(listener_->Heard(), "1: a=5@12\n");
 }
 
-TEST_F(WatchHubTest, WhoStartsInTheFutureHearsNothingBefore) {
+TEST_F(WatchHubTest, FutureStartSkipsEarlierEvents) {
   Watch(1, "a", {}, 4);
   Settle();
   Put("a", "2");
@@ -141,7 +141,7 @@ TEST_F(WatchHubTest, WhoStartsInTheFutureHearsNothingBefore) {
   EXPECT_EQ(listener_->Heard(), "1: a=4@4\n");
 }
 
-TEST_F(WatchHubTest, ShowsWhatWasBefore) {
+TEST_F(WatchHubTest, IncludesPreviousValues) {
   Put("a", "0");
   Watch({.id = 1, .key = "a", .start = 2, .wants_previous = true});
   Put("a", "1");
@@ -151,7 +151,7 @@ TEST_F(WatchHubTest, ShowsWhatWasBefore) {
   EXPECT_EQ(listener_->Heard(), "1: a=0@2 a=1<0@3 -a<1@4 a=2@5\n");
 }
 
-TEST_F(WatchHubTest, WhoHasNoRoomMissesNothingAndHoldsUpNobody) {
+TEST_F(WatchHubTest, SlowWatcherMissesNothingAndBlocksNoOthers) {
   const auto slow = std::make_shared<Listener>();
   hub_.Add(slow, {.id = 9, .key = "a", .start = 2});
   Watch(1, "a");
@@ -171,7 +171,7 @@ TEST_F(WatchHubTest, WhoHasNoRoomMissesNothingAndHoldsUpNobody) {
   EXPECT_EQ(slow->Heard(), "9: a=1@2 a=2@3\n9: a=3@4\n");
 }
 
-TEST_F(WatchHubTest, AWatchOfWhatIsNotKeptEnds) {
+TEST_F(WatchHubTest, CancelsWatchOnCompactedRevision) {
   for (int i = 0; i < 5; ++i) {
     Put("a", std::to_string(i));
   }
@@ -182,7 +182,7 @@ TEST_F(WatchHubTest, AWatchOfWhatIsNotKeptEnds) {
   EXPECT_EQ(listener_->Heard(), "1: compacted 5\n2: a=3@5 a=4@6\n");
 }
 
-TEST_F(WatchHubTest, AnswersOnProgressOnlyIfAllHaveHeardEverything) {
+TEST_F(WatchHubTest, ReportsProgressOnlyIfAllWatchersAreSynced) {
   Put("a", "0");
   const WatcherPointer now = Watch(1, "a");
   const WatcherPointer later = Watch(2, "a", {}, 5);
@@ -199,7 +199,7 @@ TEST_F(WatchHubTest, AnswersOnProgressOnlyIfAllHaveHeardEverything) {
   EXPECT_EQ(listener_->Heard(), "1: a=1@3\n-1: progress 3\n");
 }
 
-TEST_F(WatchHubTest, SaysNowAndThenThatNothingHasHappened) {
+TEST_F(WatchHubTest, SendsPeriodicProgressNotifications) {
   Watch({.id = 1, .key = "a", .start = 2, .wants_progress = true});
   Watch({.id = 2, .key = "a", .start = 2});
   Settle();
@@ -208,7 +208,7 @@ TEST_F(WatchHubTest, SaysNowAndThenThatNothingHasHappened) {
   EXPECT_EQ(listener_->Heard(), "1: progress 1\n");
 }
 
-TEST_F(WatchHubTest, TellsNothingAfterAWatchWasRemoved) {
+TEST_F(WatchHubTest, DeliversNothingAfterRemoval) {
   const WatcherPointer watcher = Watch(1, "a");
   Watch(2, "a");
   Settle();

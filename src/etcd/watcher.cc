@@ -16,12 +16,12 @@ namespace {
 
 constexpr std::string_view kUnboundedEnd("\0", 1);
 
-// Whether the range holds exactly the keys that begin with the returned text.
+// Returns the prefix if the request watches exactly the keys with one prefix.
 std::optional<std::string_view> PrefixOf(const WatchRequest& request) {
   const std::string_view key = request.key;
   const std::string_view end = request.end;
   if (end == kUnboundedEnd && key == kUnboundedEnd) {
-    return "";  // All keys: none is empty, nor does any lie before a zero byte.
+    return "";  // All keys: keys are never empty, so none sorts before "\0".
   }
   const bool is_prefix =
       !key.empty() && key.size() == end.size() &&
@@ -143,10 +143,10 @@ void WatcherIndex::VisitAll(const std::function<void(const WatcherPointer&)>& vi
 
 namespace {
 
-// Of encoded events, after which what was gathered is handed on first.
+// A batch ends once its encoded events reach this size.
 constexpr std::size_t kGatheredBytesMax = std::size_t{1} << 20;
 
-// A key with room for its bytes.
+// An EventKey that owns its bytes.
 struct OwnedKey {
   std::string key;
   std::string value;
@@ -170,7 +170,7 @@ Result<OwnedKey> Read(const RowReader& rows, std::string_view key) {
 
 }  // namespace
 
-// Most keys have not changed again since: then they are as they were.
+// Tries the current state first, because most keys have not changed again.
 Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revision,
                                         const Moments& sequences, bool with_previous) {
   OwnedKey now{.key = std::string(change.key), .value = {}, .row = {.mod_revision = revision}};
@@ -245,7 +245,7 @@ Result<std::uint64_t> EventReader::Gather(const WatchedStore& store, const Revis
     row->Next();
   }
   std::uint64_t revision = revisions.first;
-  // Holds all states from the first on.
+  // Pins the history from the first revision on.
   const std::unique_ptr<RowReader> held = row->valid() && row->name() == HistoryRowName(revision)
                                               ? store.history->At(row->sequence())
                                               : nullptr;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A watcher: some keys of which somebody wants to hear what happens to them, and who that is.
+// The building blocks of WatchHub: watchers, an index of them by key, and a reader for events.
 #pragma once
 
 #include <atomic>
@@ -26,16 +26,16 @@ namespace firn::etcd {
 
 // --- Watcher.
 
-// Encoded once for all who get it.
+// Encoded once and shared by all recipients.
 using SharedEvent = std::shared_ptr<const std::string>;
 
-// What a watcher is told.
+// One notification for a watcher.
 struct WatchNews {
-  std::int64_t watch = 0;             // Its id, or kAllWatches.
-  std::uint64_t revision = 0;         // Of the store when it was told.
-  std::vector<SharedEvent> events{};  // Empty: it has been told all up to the revision.
-  std::uint64_t compacted = 0;  // Not 0: the watch ends, since what it missed is not kept any more.
-  std::uint64_t question = 0;   // Of AskProgress, which this answers.
+  std::int64_t watch = 0;             // Watch ID, or kAllWatches.
+  std::uint64_t revision = 0;         // Store revision at delivery.
+  std::vector<SharedEvent> events{};  // Empty in a progress notification.
+  std::uint64_t compacted = 0;        // If nonzero, the watch ends: its events were compacted.
+  std::uint64_t question = 0;         // The AskProgress call that this answers.
 };
 inline constexpr std::int64_t kAllWatches = -1;
 
@@ -43,9 +43,9 @@ inline constexpr std::int64_t kAllWatches = -1;
 class WatchReceiver {
  public:
   virtual ~WatchReceiver() = default;
-  // Does not block, and takes everything.
+  // Must not block or drop the notification.
   virtual void Take(WatchNews news) = 0;
-  // While it has no room, its watchers are behind. WatchHub::NoteRoom says that it has some again.
+  // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
   virtual bool HasRoom() const = 0;
 };
 
@@ -57,7 +57,7 @@ struct WatchRequest {
   bool wants_puts = true;
   bool wants_deletes = true;
   bool wants_previous = false;
-  bool wants_progress = false;  // To hear now and then that nothing has happened.
+  bool wants_progress = false;  // Requests periodic notifications while idle.
 
   KeyInterval keys() const { return {.key = key, .end = end}; }
 };
@@ -70,26 +70,25 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   const WatchRequest request;
   std::atomic<bool> is_removed{false};
 
-  // The rest belongs to the task that has the watcher in its hands.
-  std::uint64_t next;      // The first revision that it was not told of.
-  bool is_synced = false;  // It is told at once.
+  // Only the task that currently owns the watcher may access the fields below.
+  std::uint64_t next;      // The first undelivered revision.
+  bool is_synced = false;  // Served by the feed task.
   std::vector<SharedEvent> gathered{};
-  std::uint64_t gathered_from = 0;  // The revision of the first of them.
+  std::uint64_t gathered_from = 0;  // The revision of the first gathered event.
   std::chrono::nanoseconds told_at{0};
 };
 using WatcherPointer = std::shared_ptr<Watcher>;
 
 // --- Watcher index.
 //
-// Watchers by what they watch. Those of one key and those of all keys with a prefix, which is what
-// nearly all programs ask for, are found by a hash: one look for each length of a prefix that is
-// watched. Other ranges are looked through, one after another.
+// Finds watchers by key. Single keys and prefixes, by far the most common, use hash tables, with
+// one lookup per watched prefix length. Other ranges are scanned linearly.
 
 class WatcherIndex {
  public:
   void Add(WatcherPointer watcher);
   void Remove(const Watcher& watcher);
-  // Takes out those that were removed by their clients.
+  // Drops watchers marked `is_removed`.
   void DropRemoved();
 
   void VisitWatchersOf(std::string_view key, const std::function<void(Watcher&)>& visit) const;
@@ -113,31 +112,30 @@ class WatcherIndex {
 
   std::size_t size_ = 0;
   ByText of_keys_;
-  std::map<std::size_t, ByText> of_prefixes_;  // By their length.
+  std::map<std::size_t, ByText> of_prefixes_;  // By prefix length.
   std::map<std::pair<std::string, std::string>, Watchers> of_ranges_;
 };
 
 // --- Event reader.
 //
-// Gives watchers the events of some revisions, as the rows of the store tell them: the row of a
-// revision names the keys that it changed, and the keys are read as they were then. So what has
-// just happened and what happened long ago are told in the same way, and applying a write costs
-// nothing for it. One thread.
+// Reconstructs events from rows: a history row lists the keys that a revision changed, and each key
+// is read as of that revision. Live and historical events share this path, so watches add no cost
+// to applying a write. Not thread-safe.
 
-// A key as it was after a revision; its views hold while it is encoded.
+// A key as of a revision. The views are valid while the event is being encoded.
 struct EventKey {
   std::string_view key;
   KeyRow row{};
   std::string_view value{};
 };
 struct Event {
-  bool is_delete = false;  // Then only the key and the revision that deleted it count.
+  bool is_delete = false;  // If set, only the key and its mod revision are valid.
   EventKey key;
   std::optional<EventKey> previous{};  // Before the revision.
 };
 using EncodeEvent = std::function<std::string(const Event&)>;
 
-// A store as it is now, with its past.
+// A store's current state and its history.
 struct WatchedStore {
   std::shared_ptr<const History> history;
   StoreState state;
@@ -145,7 +143,7 @@ struct WatchedStore {
 
 class EventReader {
  public:
-  // Both outlive it.
+  // Both arguments must outlive the reader.
   EventReader(const EncodeEvent& encode, const WatcherIndex& watchers)
       : encode_(encode), watchers_(watchers) {}
 
@@ -153,18 +151,18 @@ class EventReader {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
   };
-  // Gathers in each watcher what is new to it of these revisions, which the store has reached.
-  // `touched` are the watchers that have gathered something. Returns the revision that it came to:
-  // less than the last if the next is no longer kept, or if enough was gathered.
+  // Appends undelivered events from `revisions`, which the store must have reached, to each
+  // watcher. Lists watchers that got events in `touched`. Returns the last revision read, stopping
+  // early at a compacted revision or when the batch is full.
   Result<std::uint64_t> Gather(const WatchedStore& store, const Revisions& revisions,
                                std::vector<Watcher*>& touched);
 
  private:
   struct Moments {
-    std::uint64_t before = 0;  // Of the revision before; 0: it is not known.
+    std::uint64_t before = 0;  // The previous revision's sequence, or 0 if unknown.
     std::uint64_t of = 0;
   };
-  // An event, encoded for whoever has asked for it first.
+  // An event's encodings, each built on first use.
   struct Encoded {
     SharedEvent plain;
     SharedEvent with_previous;
@@ -177,7 +175,7 @@ class EventReader {
   const EncodeEvent& encode_;
   const WatcherIndex& watchers_;
   const WatchedStore* store_ = nullptr;
-  std::unique_ptr<RowReader> rows_;  // Of the store as it is now.
+  std::unique_ptr<RowReader> rows_;  // Reads the current state.
   std::vector<Watcher*>* touched_ = nullptr;
   std::size_t bytes_ = 0;
 };

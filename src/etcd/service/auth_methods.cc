@@ -35,14 +35,14 @@ Method MethodOf(Kind kind) {
   return Method::kEtcdAuthStatus;
 }
 
-// The user or role that a change is about, for the log.
+// The affected user or role, for the access log.
 std::string SubjectOf(const etcd::ChangeAuth& change) {
   const bool names_role = change.kind == Kind::kGrantRole || change.kind == Kind::kRevokeRole;
   return std::string(change.name) + (names_role ? ": " + std::string(change.text) : "");
 }
 
-// What the change points to lives on in the request, or in `held`. `revision` of users is that at
-// which it is permitted; nothing: as it was when the call was let in.
+// `change` must point into the request or `held`. `revision` is the auth revision at which it was
+// authorized, by default the one at which the call was admitted.
 template <typename Response>
 // NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
 void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
@@ -64,7 +64,7 @@ void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth&
          });
 }
 
-// Once the users and roles here are no older than the call, in a thread for passwords.
+// Runs `task` on a password thread after a linearizable read, so users and roles are current.
 void RunWhenFresh(const EtcdNode& node, CallContext& exchange, PasswordWork::Task task) {
   node.node.replica.Read([&node, &exchange, task = std::move(task)](CommandStatus read) {
     exchange.Post([&node, &exchange, task, read] {
@@ -73,8 +73,8 @@ void RunWhenFresh(const EtcdNode& node, CallContext& exchange, PasswordWork::Tas
   });
 }
 
-// As etcd does it: a user who was added without a password never gets one, and after a change to an
-// empty password nobody can log in until the next change.
+// As in etcd, a user added without a password never gets one, and changing to an empty password
+// disables login until the next change.
 std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state) {
   if (change.kind == Kind::kChangePassword) {
     const auto user = state.users.find(change.name);
@@ -88,8 +88,8 @@ std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state
   return HashPassword(std::string(change.text));
 }
 
-// The text of the change is the password. Others may have changed users while it was hashed, so the
-// caller is identified anew.
+// `change.text` is the password. Users may change during hashing, so the caller is authorized again
+// afterwards.
 template <typename Response>
 void ChangePassword(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
                     Response& response) {
@@ -104,7 +104,7 @@ void ChangePassword(const EtcdNode& node, CallContext& exchange, const etcd::Cha
     const auto hash = std::make_shared<const std::string>(HashFor(change, **state));
     const Result<Access> access = node.access.Identify(exchange.GetCredentials());
     if (!access || access->MayAdminister() != Access::Denial::kNone) {
-      return exchange.Post([&exchange] { exchange.Restart(); });  // Says why not.
+      return exchange.Post([&exchange] { exchange.Restart(); });  // Reports the denial.
     }
     Change(node, exchange, {.kind = change.kind, .name = change.name, .text = *hash}, response,
            hash, access->revision());
@@ -113,7 +113,7 @@ void ChangePassword(const EtcdNode& node, CallContext& exchange, const etcd::Cha
 
 // --- Logging in.
 
-// In a thread for passwords.
+// Runs on a password thread.
 void LogIn(const EtcdNode& node, CallContext& exchange,
            const etcdserverpb::AuthenticateRequest& request,
            etcdserverpb::AuthenticateResponse& response) {
@@ -141,7 +141,7 @@ void LogIn(const EtcdNode& node, CallContext& exchange,
   exchange.End(RpcStatus{});
 }
 
-// In a thread for passwords, too: attempts that came together wait for what the first ones show.
+// Also runs on a password thread, so that the first failures of a burst throttle the rest.
 void LogInWhenDue(const EtcdNode& node, CallContext& exchange,
                   const etcdserverpb::AuthenticateRequest& request,
                   etcdserverpb::AuthenticateResponse& response) {
@@ -163,7 +163,7 @@ void LogInWhenDue(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-// Answers from users and roles as they are now.
+// Responds from a linearizable read of users and roles.
 template <typename Response>
 void Show(const EtcdNode& node, CallContext& exchange, Response& response,
           const std::function<RpcStatus(const etcd::AuthState&)>& show) {
@@ -190,7 +190,7 @@ void Show(const EtcdNode& node, CallContext& exchange, Response& response,
   });
 }
 
-// Whether permissions may be about it: one key, or a range that has keys.
+// A permission must cover one key or a non-empty range.
 bool IsRange(std::string_view key, std::string_view end) {
   return !key.empty() && (end.empty() || end == kOpenEnd || key < end);
 }
@@ -201,8 +201,7 @@ void AnswerAuthEnable(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
   node.node.workers.Post([&node, &exchange, &response] {
-    node.node.level
-        .Raise();  // So that the first tokens are signed already, if all members know them.
+    node.node.level.Raise();  // Signs even the first tokens, if all members support it.
     const auto nonce = std::make_shared<const std::string>(RandomBytes(kNonceBytes));
     Change(node, exchange, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
   });
@@ -327,7 +326,7 @@ void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
     if (role == state.roles.end()) {
       return StatusOf(etcd::TxnError::kRoleNotFound);
     }
-    if (request.role() == etcd::kRootName) {  // Its permissions are no rows.
+    if (request.role() == etcd::kRootName) {  // Root's permissions are implicit.
       authpb::Permission& all = *response.add_perm();
       all.set_permtype(authpb::Permission::READWRITE);
       all.set_range_end(std::string(kOpenEnd));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Auth service: users with passwords, roles with ranges of keys, and tokens for those who
-// know their password. What they permit is checked by AccessControl.
+// etcd's Auth service: manages users and roles, and exchanges passwords for tokens. AccessControl
+// enforces the permissions.
 #pragma once
 
 #include "etcd/service/etcd_node.h"

@@ -6,7 +6,7 @@
 namespace firn::server {
 namespace {
 
-// A compaction takes at least this part of what is kept, so that they are few.
+// Each compaction covers at least 1/kParts of the retention, which keeps compactions rare.
 constexpr std::uint64_t kParts = 10;
 
 }  // namespace

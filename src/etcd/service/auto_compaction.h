@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Compacts the store of etcd's API without being asked: keeps the last so many revisions, or those
-// of the last so much time. The leader does it for all. One thread.
+// Decides when to compact the etcd history, retaining a number of revisions or a period of time.
+// The leader proposes the compaction for the cluster. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@
 
 namespace firn::server {
 
-// How much of the past is kept; neither: all of it.
+// How much history to retain. If both are zero, all of it.
 struct EtcdRetention {
   std::uint64_t revisions = 0;
   std::chrono::milliseconds time{0};
@@ -21,8 +21,8 @@ class AutoCompaction {
  public:
   explicit AutoCompaction(const EtcdRetention& retention) : retention_(retention) {}
 
-  // To be called now and then with the store's revision, and with that up to which it is compacted.
-  // Returns up to which revision it may be compacted now.
+  // Call periodically with the current and compacted revisions. Returns the revision to compact to,
+  // if a compaction is due.
   std::optional<std::uint64_t> Next(std::chrono::nanoseconds now, std::uint64_t revision,
                                     std::int64_t compacted);
 
@@ -33,7 +33,7 @@ class AutoCompaction {
   };
 
   const EtcdRetention retention_;
-  std::deque<Moment> sequences_;  // So many in the time that is kept.
+  std::deque<Moment> sequences_;  // Samples within the retention period.
 };
 
 }  // namespace firn::server

@@ -8,7 +8,7 @@ namespace {
 
 using std::chrono::minutes;
 
-TEST(AutoCompaction, KeepsSoManyRevisions) {
+TEST(AutoCompaction, KeepsConfiguredNumberOfRevisions) {
   AutoCompaction compaction({.revisions = 100});
   EXPECT_EQ(compaction.Next(minutes(0), 100, -1), std::nullopt);
   EXPECT_EQ(compaction.Next(minutes(0), 109, -1), std::nullopt) << "a tenth at least";
@@ -28,7 +28,7 @@ TEST(AutoCompaction, KeepsWhatWasWrittenInTheLastHour) {
   EXPECT_EQ(compaction.Next(minutes(66), 500, 2), 8u) << "of six minutes after the first";
 }
 
-TEST(AutoCompaction, KeepsAllIfNothingIsSaid) {
+TEST(AutoCompaction, KeepsEverythingByDefault) {
   AutoCompaction compaction({});
   EXPECT_EQ(compaction.Next(minutes(100'000), 1'000'000, -1), std::nullopt);
 }

@@ -27,9 +27,9 @@ class CatchUpGate {
   explicit CatchUpGate(const Clock& clock) : clock_(clock) {}
 
   void Enter(Then then) FIRN_EXCLUDES(mutex_);
-  // To be called periodically. Opens the gate for good, or rejects clients that have timed out.
+  // Call periodically. Opens the gate permanently, or rejects clients that have timed out.
   void Poll(bool has_caught_up) FIRN_EXCLUDES(mutex_);
-  // The member stops. Unless the gate is open, it rejects everybody from now on.
+  // Call on shutdown. Unless the gate is open, it rejects all clients from now on.
   void Abandon() FIRN_EXCLUDES(mutex_);
 
  private:

@@ -15,8 +15,7 @@ constexpr std::chrono::seconds kMembersMax{2};
 
 using Members = google::protobuf::RepeatedPtrField<etcdserverpb::Member>;
 
-// A member that has not said where clients of etcd reach it has no name, as one of etcd's that was
-// never started.
+// A member that has not published its client URL has no name, like an unstarted etcd member.
 Result<void> List(const EtcdNode& node, Members& members) {
   const ReplicaStatus status = node.node.replica.Status();
   const std::shared_ptr<Engine> engine = node.node.replica.engine();
@@ -84,8 +83,8 @@ void Change(const EtcdNode& node, CallContext& exchange, const MembershipRequest
 
 }  // namespace
 
-// As the cluster has them, and without a leader as this node does. One that has just joined learns
-// of them within a moment.
+// Linearizable, but falls back to the local view without a leader. A node that has just joined
+// waits briefly to learn the membership.
 void AnswerMemberList(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::MemberListRequest&,
                       etcdserverpb::MemberListResponse& response) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Cluster service. A node of Firn joins by itself (`--join`) and moves by itself: adding and
-// updating members by hand is refused with a text that says so.
+// etcd's Cluster service. Firn nodes join (`--join`) and announce new addresses themselves, so
+// MemberAdd and MemberUpdate fail with a message that explains this.
 #pragma once
 
 #include "etcd/service/etcd_node.h"

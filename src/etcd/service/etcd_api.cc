@@ -15,16 +15,16 @@ namespace {
 
 // Watches are long-lived, and one connection carries thousands of them.
 constexpr int kStreamsMax = 1'000'000;
-// For clients to hear that a connection ends.
+// Time for clients to receive GOAWAY.
 constexpr std::chrono::milliseconds kGoodbye{50};
 constexpr int kConnectionsMax = 10'000;
 // gRPC clients leave this many connections to health probes and metrics.
 constexpr int kHttpReserve = 64;
-// Of a request, beside what its limit is for.
+// Overhead allowed on top of the request size limit.
 constexpr std::size_t kFramingBytes = std::size_t{512} << 10;
 
-// Base64 writes three bytes as four. What is somewhat too large is read, so that it is refused in
-// etcd's words.
+// Base64 expands three bytes to four. Slightly oversized requests are still read, so that they fail
+// with etcd's error message.
 constexpr std::size_t JsonBytesMax(std::size_t request) {
   return std::max(std::size_t{8} << 20, request / 3 * 4 + kFramingBytes);
 }
@@ -76,7 +76,7 @@ Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   return api;
 }
 
-// What a snapshot was written to when the node was killed.
+// Deletes snapshot files left behind by a crash.
 void EtcdApi::DeleteLeftFiles() const {
   const std::shared_ptr<FileSystem> files = setup_.node.replica.engine()->files();
   const Result<std::vector<std::string>> names = files->List(setup_.directory);
@@ -137,7 +137,7 @@ void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
   });
 }
 
-// Nothing is accepted, then sorted, then answered; and nobody is told anything by then.
+// Stops notifications first, then the listener, the mux and the servers, in that order.
 EtcdApi::~EtcdApi() {
   gate_.Abandon();
   hub_.Stop();
@@ -156,8 +156,8 @@ void EtcdApi::StopAccepting() {
   passwords_.Stop();
 }
 
-// Clients hear first that they are to leave their connections, or they would begin their streams
-// anew on them, and be cancelled for good.
+// Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
+// connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
   const TimerId ending =
       setup_.scheduler->Every(kGoodbye, [this] { streams_.EndAll(StatusOf(EtcdError::kStopped)); });
@@ -189,7 +189,7 @@ void EtcdApi::CompactWhenDue() {
                              [command](const CommandReply&) {});
 }
 
-// Said again at each start, in case that something has changed.
+// Runs on every start, because the name or URL may have changed.
 void EtcdApi::Introduce() {
   const auto command = std::make_shared<const std::string>(etcd::Encode(
       etcd::Introduce{.node = setup_.node.id().value,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's API on a port of its own: docs/protocol/etcd.md tells clients what it does.
+// Serves the etcd API on its own port. docs/protocol/etcd.md describes it for clients.
 #pragma once
 
 #include <atomic>
@@ -28,15 +28,15 @@ class EtcdApi {
  public:
   struct Setup {
     const ServiceContext& node;
-    std::string directory;  // For files that are there for a while.
+    std::string directory;  // For temporary files.
     std::shared_ptr<Scheduler> scheduler;
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
-    std::string name;                          // Of this node, as clients are told.
+    std::string name;                          // The node name reported to clients.
     std::string client_url;
     RpcServer::Options server;  // Its session options are ignored.
     std::uint64_t seed = 0;
     EtcdRetention retention{};
-    std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};   // Of idle watches.
+    std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};   // For idle watches.
     std::function<Result<void>(const MembershipRequest&)> change_at_leader;  // As in EtcdNode.
     std::function<std::string()> render_metrics;                             // For Prometheus.
   };
@@ -46,12 +46,12 @@ class EtcdApi {
   EtcdApi(const EtcdApi&) = delete;
   EtcdApi& operator=(const EtcdApi&) = delete;
 
-  // The store has changed. Short; any thread.
+  // Call when the store changes. Cheap and thread-safe.
   void NoteChange() { hub_.NoteRevision(); }
-  // To be called now and then, with whether the node serves.
+  // Call periodically. `serves` is whether the node is ready for requests.
   void Poll(bool serves);
 
-  // Takes no connections any more, and ends the streams that there are.
+  // Stops accepting connections and rejects waiting clients. Shutdown ends the open streams.
   void StopAccepting();
   void Shutdown(std::chrono::milliseconds drain);
   const std::string& address() const { return port_->listener().address(); }
@@ -72,7 +72,7 @@ class EtcdApi {
   OpenStreams streams_;
   PasswordWork passwords_;
   LoginThrottle throttle_;
-  AutoCompaction compaction_;  // Of whoever polls.
+  AutoCompaction compaction_;  // Used only by Poll.
   const EtcdNode node_;
   MethodTable methods_;
   CatchUpGate gate_{setup_.node.clock};
@@ -80,7 +80,7 @@ class EtcdApi {
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<ConnectionMux> sorter_;
-  // Whether the others know how clients reach this node.
+  // Whether this node has published its client URL.
   std::atomic<bool> is_introduced_{false};
   std::atomic<bool> is_introducing_{false};
 };

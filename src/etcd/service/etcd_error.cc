@@ -11,7 +11,7 @@ namespace firn::server {
 
 namespace {
 
-// As etcd has them: clients compare these texts.
+// The texts must match etcd's, because clients compare them.
 struct Named {
   EtcdError error;
   RpcCode code;
@@ -125,7 +125,7 @@ RpcStatus StatusOf(Access::Denial denial) {
   return StatusOf(EtcdError::kUnhealthy);
 }
 
-// Whoever hears "request timed out" does not know whether a write was done.
+// "request timed out" means that a write's outcome is unknown.
 RpcStatus EtcdStatusOf(CommandStatus status) {
   switch (status) {
     case CommandStatus::kDone: return RpcStatus{};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How calls of etcd's API fail. Clients of etcd know errors by their text, so that is part of the
-// interface.
+// Error statuses and response encoding for the etcd API. Clients identify errors by their text, so
+// the text is part of the interface.
 #pragma once
 
 #include <google/protobuf/message_lite.h>
@@ -15,8 +15,6 @@
 #include "server/services/access_control.h"
 
 namespace firn::server {
-
-// --- Etcd error.
 
 enum class EtcdError : std::uint8_t {
   kEmptyKey,
@@ -59,18 +57,16 @@ enum class EtcdError : std::uint8_t {
 };
 
 RpcStatus StatusOf(EtcdError error);
-// Of kNone it is OK.
+// Maps kNone to OK.
 RpcStatus StatusOf(etcd::TxnError refusal);
-// Of kNone it is OK.
+// Maps kNone to OK.
 RpcStatus StatusOf(Access::Denial denial);
-// Of kDone it is OK.
+// Maps kDone to OK.
 RpcStatus EtcdStatusOf(CommandStatus status);
-// Of what the disk or the engine says.
+// For disk and engine errors.
 RpcStatus EtcdStatusOf(const Error& error);
-// What etcd has and Firn has not; the text says what to do.
+// For etcd features that Firn lacks. `what` should suggest an alternative.
 RpcStatus NotImplemented(const char* what);
-
-// --- Wire message.
 
 inline Rope Encode(const google::protobuf::MessageLite& message) {
   return Rope(message.SerializeAsString());

@@ -8,13 +8,13 @@
 
 namespace firn::server {
 
-// --- Etcd node.
+// --- Command submission.
 
 namespace {
 
-// As long as etcd waits by default, beside two elections.
+// etcd's default request timeout, which allows for two elections.
 constexpr std::chrono::seconds kPatience{7};
-// Leadership is handed over in less, and meanwhile nothing is taken.
+// Outlasts a leadership transfer, during which proposals are rejected.
 constexpr std::chrono::seconds kHandOverPatience{2};
 
 class Submission : public std::enable_shared_from_this<Submission> {
@@ -35,7 +35,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   }
 
  private:
-  // In the node's task.
+  // Runs in the node's task.
   void Take(const CommandReply& reply) {
     if (node_.availability.is_open() && node_.clock.Now() < began_ + PatienceWith(reply.status)) {
       return AwaitLeader();
@@ -43,7 +43,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
     runner_.Post([own = shared_from_this(), reply] { own->End(reply); });
   }
 
-  // With what was certainly not done.
+  // How long to retry. Only commands that were definitely not applied are retried.
   static std::chrono::nanoseconds PatienceWith(CommandStatus status) {
     switch (status) {
       case CommandStatus::kNotLeader: return kPatience;
@@ -52,7 +52,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
     }
   }
 
-  // Tells of it with the next look at the status, a few hundredths of a second later.
+  // Retries no earlier than the next status poll, tens of milliseconds later.
   void AwaitLeader() {
     node_.status_watch.Await(
         {.holds = [](const ReplicaStatus& status) { return status.raft.leader.value != 0; },
@@ -139,13 +139,13 @@ void AskLease(const EtcdNode& node, const etcd::AskLease& question,
 
 namespace {
 
-// Three election timeouts of an ordinary cluster: to begin anew costs a client more than to wait.
+// Three typical election timeouts. Reopening a stream costs a client more than waiting.
 constexpr std::chrono::milliseconds kLeaderlessTimeout{1'500};
 constexpr std::size_t kSweptMin = 64;
 
 }  // namespace
 
-// Those that have ended are forgotten whenever their number may have doubled.
+// Sweeps out finished streams whenever the list has doubled.
 void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) {
   MutexLock lock(mutex_);
   if (streams_.size() >= std::max(kSweptMin, 2 * swept_)) {

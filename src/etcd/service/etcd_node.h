@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the services of etcd's API share. Thread-safe; outlives all calls.
+// State and helpers shared by the etcd services. The state is thread-safe and outlives all calls.
 #pragma once
 
 #include <chrono>
@@ -32,9 +32,8 @@ namespace firn::server {
 
 // --- Open streams.
 //
-// The streams of etcd's API that are open, so that they can be ended from the server's side: all of
-// them when the node stops, and those whose clients want a leader (metadata `hasleader: true`) when
-// there has been none for long. Thread-safe.
+// Tracks streams so that the server can end them: all on shutdown, and those that require a leader
+// (metadata `hasleader: true`) after a period without one. Thread-safe.
 
 class OpenStreams {
  public:
@@ -42,12 +41,12 @@ class OpenStreams {
 
   void Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) FIRN_EXCLUDES(mutex_);
   void EndAll(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
-  // Whether there was a leader since the start: before, a stream may wait for the first.
+  // False until the first leader is known. Until then, new streams may wait for one.
   bool has_had_leader() const FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     return has_had_leader_;
   }
-  // To be called now and then, with whether there is a leader.
+  // Call periodically. Streams that time out waiting for a leader end with `without`.
   void NoteLeader(bool has_leader, const RpcStatus& without) FIRN_EXCLUDES(mutex_);
 
  private:
@@ -60,22 +59,21 @@ class OpenStreams {
   mutable Mutex mutex_;
   bool has_had_leader_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<Stream> streams_ FIRN_GUARDED_BY(mutex_);
-  std::size_t swept_ FIRN_GUARDED_BY(mutex_) = 0;  // How many were left when they were swept last.
+  std::size_t swept_ FIRN_GUARDED_BY(mutex_) = 0;  // Streams left after the last sweep.
   std::optional<std::chrono::nanoseconds> leaderless_since_ FIRN_GUARDED_BY(mutex_);
 };
 
 // --- Page counts.
 //
-// How many keys were left behind a page of a range. An answer tells the number of all keys in the
-// range, so that whoever reads page after page, as Kubernetes does, would have what is left counted
-// again each time. Thread-safe.
+// Caches how many keys remain after a page. Every response reports the total for its range, so a
+// paginating client such as Kubernetes would otherwise force a recount per page. Thread-safe.
 
 class PageCounts {
  public:
   struct Rest {
-    std::uint64_t sequence = 0;  // Of the state that is read.
-    std::string from;            // What comes after the page,
-    std::string end;             // up to the end of the range.
+    std::uint64_t sequence = 0;  // The sequence being read.
+    std::string from;            // Start of the next page.
+    std::string end;             // End of the range.
 
     friend auto operator<=>(const Rest&, const Rest&) = default;
   };
@@ -106,9 +104,9 @@ class PageCounts {
   std::deque<Counts::iterator> order_ FIRN_GUARDED_BY(mutex_);
 };
 
-// --- Etcd node.
+// --- Shared state and command submission.
 
-// Of leases that clients leave to the server to name. Thread-safe.
+// Generates lease IDs for clients that do not choose their own. Thread-safe.
 class LeaseIds {
  public:
   explicit LeaseIds(std::uint64_t seed) : random_(seed) {}
@@ -132,38 +130,34 @@ struct EtcdNode {
   PageCounts& counts;
   PasswordWork& passwords;
   LoginThrottle& throttle;
-  // Has the leader change who takes part, where this node does not lead. Blocks.
+  // Forwards a membership change to the leader. Blocks.
   std::function<Result<void>(const MembershipRequest&)> change_at_leader{};
   std::string snapshot_directory{};  // Where snapshots are written before they are sent.
 
-  // Cluster, member and term; the revision is the answer's own business.
+  // Sets the cluster ID, member ID, term and the given revision.
   void Fill(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const;
-  // With the revision of now.
+  // Uses the current revision.
   void Fill(etcdserverpb::ResponseHeader& header) const;
 };
 
-// What came of a command.
 struct EtcdOutcome {
-  RpcStatus status;  // OK: the result counts, and is applied here.
+  RpcStatus status;  // If OK, `result` is valid and this node has applied the command.
   etcd::TxnResult result{};
 };
 
-// Has a command carried out, and tells `then` by the runner, which lives until then. While
-// nobody leads it is asked again, as etcd's clients expect, who do not repeat writes themselves.
-// `auth_revision` is that at which it was permitted.
+// Proposes a command authorized at `auth_revision` and calls `then` on `runner`, which must live
+// until then. Retries while there is no leader, because etcd clients do not retry writes.
 void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then);
-// The same for the caller of an exchange, which begins anew if what he may do has changed.
+// As above, but restarts the call if permissions have changed.
 void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then);
 
-// What the leader knows of a lease. Any thread.
+// Queries the leader about a lease. Thread-safe.
 void AskLease(const EtcdNode& node, const etcd::AskLease& question,
               std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then);
 
-// --- Key value.
-//
-// Keys as they are shown on etcd's wire.
+// --- Conversion of keys and events to protobuf.
 
 inline void FillKey(const etcd::EventKey& key, mvccpb::KeyValue& shown) {
   shown.set_key(key.key.data(), key.key.size());

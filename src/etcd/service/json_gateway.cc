@@ -18,28 +18,26 @@
 
 namespace firn::server {
 
-// --- Json text.
-//
-// Messages and errors of etcd's API as JSON, in the words of etcd's own gateway.
+// --- JSON encoding of messages and errors, matching etcd's gateway.
 
 std::string ToJson(const google::protobuf::Message& message);
-// No text is an empty object.
+// Treats empty input as an empty object.
 RpcStatus FromJson(std::string_view json, google::protobuf::Message& message);
-// A text as JSON has it, with its quotes.
+// Returns `text` as a quoted JSON string.
 std::string Quoted(const std::string& text);
 
 HttpResponse Failure(const RpcStatus& status);
-// As the last line of a stream.
+// Formats an error as the last line of a stream.
 std::string StreamFailure(const RpcStatus& status);
 
-// The next object of a body that has several, one after another; empty: there is none.
+// Consumes the next of several concatenated objects, or the rest of `text` if there is none.
 std::string_view TakeObject(std::string_view& text);
 
 namespace {
 
 using google::protobuf::Message;
 
-// As etcd's gateway maps them.
+// Matches etcd's gateway.
 int HttpStatusOf(RpcCode code) {
   switch (code) {
     case RpcCode::kOk: return 200;
@@ -70,7 +68,6 @@ std::string ToJson(const Message& message) {
   return json;
 }
 
-// No body is an empty object.
 RpcStatus FromJson(std::string_view json, Message& message) {
   if (json.find_first_not_of(" \t\r\n") == std::string_view::npos) {
     return RpcStatus{};
@@ -83,7 +80,6 @@ RpcStatus FromJson(std::string_view json, Message& message) {
                      : RpcStatus{RpcCode::kInvalidArgument, std::string(parsed.message())};
 }
 
-// A text as JSON has it, with its quotes.
 std::string Quoted(const std::string& text) {
   etcdserverpb::LeaseGrantResponse holder;
   holder.set_error(text);
@@ -106,7 +102,6 @@ std::string StreamFailure(const RpcStatus& status) {
          "}}\n";
 }
 
-// The next object of a body that has several, one after another; empty: there is none.
 std::string_view TakeObject(std::string_view& text) {
   int depth = 0;
   bool is_text = false;
@@ -128,7 +123,7 @@ std::string_view TakeObject(std::string_view& text) {
   return std::exchange(text, {});
 }
 
-// --- Json gateway.
+// --- Routing and monitoring endpoints.
 
 void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
   if (request.method == "GET" || request.method == "HEAD") {
@@ -191,7 +186,7 @@ HttpResponse JsonGateway::Health(Probe probe) const {
                   "\",\"reason\":" + Quoted(reason) + "}"};
 }
 
-// Firn's own, and those of etcd that alarms are commonly set on.
+// Firn's metrics, plus the etcd metrics that alerts commonly use.
 std::string JsonGateway::Metrics() const {
   const ReplicaStatus status = node_.node.replica.Status();
   const auto gauge = [](const std::string& name, const std::string& help, std::int64_t value) {
@@ -207,7 +202,7 @@ std::string JsonGateway::Metrics() const {
                StoredBytes(*node_.node.replica.engine()));
 }
 
-// --- Json calls.
+// --- JSON calls.
 
 namespace {
 
@@ -215,7 +210,7 @@ using google::protobuf::Message;
 
 }  // namespace
 
-// What both kinds know: who calls, and where the answer goes.
+// State common to unary and streaming calls.
 class JsonCalls::Call {
  public:
   Call(JsonCalls& calls, const MethodHandler& method, HttpRequest request,
@@ -227,7 +222,7 @@ class JsonCalls::Call {
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
 
-  // Metadata are headers, with or without the prefix of gRPC's gateway.
+  // Reads metadata from a header, with or without the grpc-gateway prefix.
   std::string MetadataOf(const std::string& name) const {
     const std::string_view plain = request_.Header(name);
     return std::string(plain.empty() ? request_.Header("grpc-metadata-" + name) : plain);
@@ -282,8 +277,8 @@ class JsonCalls::Once final : public CallContext, public std::enable_shared_from
   std::shared_ptr<Once> until_end_;
 };
 
-// Both sides go on speaking, though the client has said all that it will. What is done for a stream
-// is done by one thread at a time.
+// A streaming call. All requests arrive in one body, and responses may continue afterwards. One
+// thread at a time works on a stream.
 class JsonCalls::Stream final : public Caller, public std::enable_shared_from_this<Stream> {
  public:
   template <typename... Arguments>
@@ -294,7 +289,7 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
     for (std::string_view rest = call_.body(); !rest.empty();) {
       const std::string_view object = TakeObject(rest);
       if (object.find('{') == std::string_view::npos) {
-        continue;  // What stands after the last.
+        continue;  // Trailing text after the last object.
       }
       requests.emplace_back(call_.method().request->New());
       if (const RpcStatus parsed = FromJson(object, *requests.back()); !parsed.ok()) {
@@ -320,7 +315,7 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
   Credentials GetCredentials() const override { return call_.CredentialsOf(); }
 
  private:
-  // Outbox and writer hold the stream until it has ended.
+  // The outbox and the writer keep the stream alive until it ends.
   void Listen() {
     const std::shared_ptr<Stream> self = shared_from_this();
     listener_ = call_.method().listen(*this, outbox_);
@@ -339,14 +334,14 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
                                }});
   }
 
-  // Any thread.
+  // Thread-safe.
   void Wake() {
     if (wakes_.fetch_add(1) == 0) {
       call_.threads().Post([self = shared_from_this()] { self->Run(); });
     }
   }
 
-  // Goes on for as long as it is woken meanwhile.
+  // Repeats if woken while running.
   void Run() {
     unsigned seen = wakes_;
     do {
@@ -411,7 +406,7 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
   std::shared_ptr<RequestListener> listener_;
   bool has_ended_ = false;
   std::atomic<bool> is_cancelled_{false};
-  std::atomic<unsigned> wakes_{1};  // Since it was last seen to; 0: no thread is at it.
+  std::atomic<unsigned> wakes_{1};  // Pending wake-ups; 0 if no thread is running the stream.
 };
 
 JsonCalls::~JsonCalls() {

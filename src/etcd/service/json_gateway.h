@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's API as JSON over HTTP/1.1, as its own gateway has it: the same methods under paths such as
-// /v3/kv/put, and the pages that monitors ask for. Thread-safe.
+// Serves the etcd API as JSON over HTTP/1.1, like etcd's gateway: methods under paths such as
+// /v3/kv/put, plus the monitoring endpoints. Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -19,15 +19,15 @@
 
 namespace firn::server {
 
-// --- Json calls.
+// --- JSON calls.
 //
-// Calls of etcd's API that came as JSON over HTTP. They wait for nothing: a call or an open stream
-// is memory, and gets one of a few threads whenever there is something to do for it. Thread-safe.
+// Runs calls and streams asynchronously. Each uses a thread from a small pool only while it has
+// work to do. Thread-safe.
 
 class JsonCalls {
  public:
   JsonCalls() = default;
-  // Blocks until the last call has ended. The HTTP server has ended before, which cancels streams.
+  // Waits for all calls to end. Destroy the HTTP server first, which cancels the streams.
   ~JsonCalls();
   JsonCalls(const JsonCalls&) = delete;
   JsonCalls& operator=(const JsonCalls&) = delete;
@@ -47,19 +47,19 @@ class JsonCalls {
   Mutex mutex_;
   ConditionVariable changed_;
   std::size_t under_way_ FIRN_GUARDED_BY(mutex_) = 0;
-  WorkerPool threads_{"firn-json", WorkerPool::OnDemand{.threads_max = 4}};  // Ends first.
+  WorkerPool threads_{"firn-json", WorkerPool::OnDemand{.threads_max = 4}};  // Destroyed first.
 };
 
-// --- Json gateway.
+// --- Routing and monitoring endpoints.
 
 class JsonGateway {
  public:
-  // All outlive the gateway. It outlives the HTTP server that it answers for.
+  // The arguments must outlive the gateway, which must outlive its HTTP server.
   JsonGateway(const EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
               std::function<std::string()> render_metrics)
       : node_(node), methods_(methods), gate_(gate), render_metrics_(std::move(render_metrics)) {}
 
-  // Does not wait: what there is to do is done by other threads.
+  // Does not block: other threads do the work.
   void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
 
  private:
@@ -72,7 +72,7 @@ class JsonGateway {
   const MethodTable& methods_;
   CatchUpGate& gate_;
   const std::function<std::string()> render_metrics_;
-  WorkerPool pages_{"firn-health", 1};  // Monitors are answered whatever calls do.
+  WorkerPool pages_{"firn-health", 1};  // Separate, so that calls cannot starve monitoring.
   JsonCalls calls_;
 };
 

@@ -25,17 +25,14 @@
 
 namespace firn::server {
 
-// --- Kv request.
-//
-// Requests of etcd's KV service: whether they make sense, and what they mean for the store.
+// --- Request validation and conversion.
 
-// OK, or what is wrong with it.
 RpcStatus Check(const etcdserverpb::RangeRequest& request);
 RpcStatus Check(const etcdserverpb::PutRequest& request);
 RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request);
 RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max);
 
-// These point into the request, which was checked.
+// The request must have passed Check. The results point into it.
 etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request);
 etcd::Operation OperationOf(const etcdserverpb::PutRequest& request);
 etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request);
@@ -43,7 +40,7 @@ etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request);
 
 etcd::RangeView ViewOf(const etcdserverpb::RangeRequest& request);
 
-// Whether its answer shows keys, so that the states it speaks of must be kept until then.
+// Whether the response includes keys, so that history must be pinned until it is built.
 bool ShowsKeys(const etcdserverpb::TxnRequest& request);
 
 namespace {
@@ -51,7 +48,7 @@ namespace {
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 
-// --- Whether each part of a request makes sense.
+// --- Per-operation checks.
 
 RpcStatus CheckTxn(const TxnRequest& request, int operations_max);
 
@@ -91,10 +88,10 @@ RpcStatus CheckTxn(const TxnRequest& request, int operations_max) {
   return RpcStatus{};
 }
 
-// --- Whether a transaction writes a key twice.
+// --- Duplicate key detection.
 
-// Keys that are deleted, as ranges that do not touch. A range without an end counts for nothing, as
-// in etcd: to replace all keys from one on is permitted.
+// Deleted keys, as disjoint ranges. As in etcd, unbounded ranges are ignored, so a transaction may
+// replace all keys from a given key on.
 class KeyRanges {
  public:
   void Add(std::string_view from, std::string_view end) {
@@ -130,7 +127,7 @@ class KeyRanges {
   std::map<std::string, std::string> ranges_;
 };
 
-// What some operations write, whichever way transactions among them go.
+// The keys that operations may write, across all branches of nested transactions.
 struct WrittenKeys {
   std::set<std::string> puts;
   KeyRanges deletes;
@@ -140,8 +137,8 @@ struct WrittenKeys {
 
 using Operations = google::protobuf::RepeatedPtrField<RequestOp>;
 
-// False: a key would be put twice, or put and deleted. An inner transaction may delete what one
-// before it has put.
+// Returns false if a key would be put twice, or both put and deleted. A nested transaction may
+// delete a key that an earlier one put.
 bool Collect(const Operations& operations, WrittenKeys& written) {
   for (const RequestOp& operation : operations) {
     if (operation.has_request_delete_range()) {
@@ -302,25 +299,23 @@ bool ShowsKeys(const etcdserverpb::TxnRequest& request) {
   return ShowsKeys(request.success()) || ShowsKeys(request.failure());
 }
 
-// --- Kv answer.
+// --- Building responses.
 //
-// Fills the answers of etcd's KV service: what is shown is read at the moments that the result of a
-// command names, or at a revision that the client names.
+// Reads response data at the sequences in a command's result, or at the requested revision.
 
 class KvAnswer {
  public:
   enum class Reach : std::uint8_t { kMemory, kDisk };
 
-  // With kMemory, what needs the disk, or would take long, is kBusy.
-  // The counts outlive it.
+  // With kMemory, slow reads and disk reads fail with kBusy. `counts` must outlive this object.
   KvAnswer(EtcdNow now, Reach reach, PageCounts& counts)
       : now_(std::move(now)), reach_(reach), counts_(counts) {}
 
-  // What a client asks to see of the store of now, or of a revision, which was found to exist.
-  // kNotFound: it was compacted meanwhile. Fills all but the header.
+  // Reads at the current revision or an already validated one, and fills all but the header.
+  // Returns kNotFound if the revision has since been compacted.
   Result<void> Show(const etcdserverpb::RangeRequest& request,
                     etcdserverpb::RangeResponse& response);
-  // What came of a request that was carried out.
+  // Fill the response to an applied request.
   Result<void> Show(const etcdserverpb::PutRequest& request, const etcd::OperationResult& result,
                     etcdserverpb::PutResponse& response);
   Result<void> Show(const etcdserverpb::DeleteRangeRequest& request,
@@ -330,7 +325,7 @@ class KvAnswer {
                     etcdserverpb::TxnResponse& response);
 
  private:
-  // Walks over the results of a transaction.
+  // A position in a transaction's results.
   struct Progress {
     const etcd::TxnResult& result;
     std::size_t transaction = 0;
@@ -367,7 +362,7 @@ Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t sequenc
   return rows;
 }
 
-// The row of a revision is the last that it has written.
+// Returns the sequence of the revision's last write, its history row.
 Result<std::uint64_t> KvAnswer::MomentOf(std::int64_t revision) const {
   const auto number = static_cast<std::uint64_t>(revision);
   if (revision <= 0 || number == now_.state.revision) {
@@ -383,7 +378,7 @@ Result<std::uint64_t> KvAnswer::MomentOf(std::int64_t revision) const {
 
 Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                               etcdserverpb::RangeResponse& response) {
-  if (sequence == 0 || now_.state.revision == 1) {  // Of an empty store.
+  if (sequence == 0 || now_.state.revision == 1) {  // The store is empty.
     return {};
   }
   if (reach_ == Reach::kMemory && !request.range_end().empty()) {
@@ -497,13 +492,13 @@ Result<void> KvAnswer::Show(const etcdserverpb::RequestOp& request, Progress& pr
   return ShowAt(range, result.sequence, shown);
 }
 
-// --- Read only rows.
+// --- Read-only transactions.
 //
-// The rows of a past moment as a store that nothing is written to: for transactions that only read.
+// Adapts a RowReader to the RowStore interface. Writes abort.
 
 class ReadOnlyRows final : public etcd::RowStore {
  public:
-  // `rows` outlives it; null: there are none.
+  // `rows` must outlive this object. Null means an empty store.
   ReadOnlyRows(const etcd::RowReader* rows, std::uint64_t sequence)
       : rows_(rows), sequence_(sequence) {}
 
@@ -534,21 +529,21 @@ class ReadOnlyRows final : public etcd::RowStore {
   const std::uint64_t sequence_;
 };
 
-// --- Kv methods.
+// --- Handlers.
 
 namespace {
 
 using Reach = KvAnswer::Reach;
 
-// Whether the disk, or much work, is needed after all.
+// Whether a memory-only read must be retried on a worker.
 bool IsForWorker(const Result<void>& shown) {
   return !shown && shown.error().code == ErrorCode::kBusy;
 }
 
 enum class Shown : std::uint8_t { kRead, kWrite };
 
-// Fills the response by `show`, first from memory alone, and ends the exchange. A read begins anew
-// if users or roles have changed: it may have seen what is written since.
+// Fills the response with `show`, trying memory first, and ends the call. A read restarts if users
+// or roles have changed, because it may have seen data written after that change.
 template <typename Response>
 void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Response& response,
                 std::function<Result<void>(Reach)> show) {
@@ -576,7 +571,7 @@ void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Respons
   });
 }
 
-// Goes on once the store here holds all that was acknowledged anywhere before.
+// Calls `then` once this node has applied all previously acknowledged writes.
 void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializable,
                 std::function<void()> then) {
   if (!node.node.availability.is_open()) {
@@ -606,19 +601,19 @@ std::optional<EtcdError> CheckRevision(std::int64_t revision, const etcd::StoreS
                                                     : std::nullopt;
 }
 
-// Keeps the states that an answer will speak of from being compacted before it has read them.
+// Pins history against compaction until the response is built.
 std::shared_ptr<const Snapshot> HoldStates(const EtcdNode& node, bool is_needed) {
   return is_needed ? std::make_shared<const Snapshot>(node.node.replica.engine()->TakeSnapshot())
                    : nullptr;
 }
 
-// A transaction that only reads needs no place in the log.
+// Read-only transactions bypass the log.
 void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
              etcdserverpb::TxnResponse& response) {
   exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
     EtcdNow now = node.node.replica.etcd();
     std::unique_ptr<HistoricalReader> past = RowsAt(now.engine, now.state.sequence);
-    while (past == nullptr && now.state.revision != 1) {  // It was compacted just then.
+    while (past == nullptr && now.state.revision != 1) {  // Raced with a compaction.
       now = node.node.replica.etcd();
       past = RowsAt(now.engine, now.state.sequence);
     }
@@ -644,7 +639,7 @@ void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::Tx
   });
 }
 
-// Of the store of now there is always an answer, also when that is compacted while it is read.
+// Retries a read of the current revision if it races with a compaction.
 Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::RangeRequest& request,
                        etcdserverpb::RangeResponse& response) {
   for (;;) {
@@ -658,7 +653,7 @@ Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::Ra
   }
 }
 
-// Of a request that is a transaction of one operation.
+// Runs a put or delete as a single-operation transaction.
 template <typename Request, typename Response>
 void RunAlone(const EtcdNode& node, CallContext& exchange, const Request& request,
               Response& response) {
@@ -738,7 +733,7 @@ void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::
          });
 }
 
-// Space comes back by itself, as tables are merged: there is nothing to wait for.
+// Does not wait for space to be reclaimed; background table compactions do that.
 void AnswerCompact(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response) {

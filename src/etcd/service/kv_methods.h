@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's KV service. A write is carried out by the log, and answered where it was asked once it is
-// applied there. A read waits for the leader's word that the store is fresh, unless it says that it
-// need not. What an answer shows is read in the call's own thread if memory holds it, else on a
-// worker.
+// etcd's KV service. Writes go through the log, and the receiving node responds once it has applied
+// them. Reads wait for a read index from the leader unless they are serializable. Response data is
+// read on the call's thread if it is in memory, and on a worker otherwise.
 #pragma once
 
 #include "etcd/service/etcd_node.h"

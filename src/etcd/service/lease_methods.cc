@@ -14,11 +14,11 @@
 namespace firn::server {
 namespace {
 
-// As etcd has them, in seconds.
+// etcd's limits, in seconds.
 constexpr std::int64_t kTtlMin = 2;
 constexpr std::int64_t kTtlMax = 9'000'000'000;
 
-// As of now, or nothing where nothing was ever written.
+// Opens a cursor on the current state.
 std::unique_ptr<etcd::RowCursor> OpenNow(const EtcdNode& node, const etcd::RowRange& range) {
   return OpenRows(*node.node.replica.engine(), range);
 }
@@ -28,8 +28,8 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
   Renewals(const EtcdNode& node, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
 
-  // The header is older than the renewal, so that nobody sees a lease renewed at a revision at
-  // which it was revoked.
+  // Fills the header before renewing, so that a renewal never reports a revision at which the lease
+  // was already revoked.
   void Receive(const google::protobuf::Message& message, const Access&) override {
     const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(message);
     auto response = std::make_shared<etcdserverpb::LeaseKeepAliveResponse>();
@@ -50,7 +50,7 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
   void ReceiveEnd() override { Count(-1); }
 
  private:
-  // What is still to be said: answers, and the end.
+  // Counts pending responses, plus one until the client half-closes. Ends the stream at zero.
   void Count(int more) {
     if (open_.fetch_add(more) + more == 0) {
       outbox_->End(RpcStatus{});
@@ -83,7 +83,7 @@ void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
          });
 }
 
-// One with very many keys goes in parts.
+// A lease with too many keys takes several commands to revoke.
 void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response) {
@@ -118,7 +118,7 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
     }
     exchange.End(RpcStatus{});
   };
-  // The keys are read here, and so have to be fresh here.
+  // The keys are read locally, so this node must be up to date.
   node.node.replica.Read([&node, &exchange, lease, end](CommandStatus status) {
     if (status != CommandStatus::kDone) {
       return exchange.Post([&exchange, status] { exchange.End(EtcdStatusOf(status)); });
@@ -139,7 +139,7 @@ void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
         return exchange.End(EtcdStatusOf(status));
       }
       node.Fill(*response.mutable_header());
-      std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // As they were granted.
+      std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
       for (const auto rows = OpenNow(node, etcd::LeaseRows()); rows->valid(); rows->Next()) {
         leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
       }

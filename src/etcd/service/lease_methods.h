@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Lease service. Leases are granted and revoked by the log; how much time one has left is
-// asked of the leader, whose word counts once a majority has confirmed that it leads.
+// etcd's Lease service. Grants and revocations go through the log. The leader reports remaining
+// TTLs, after a quorum has confirmed its leadership.
 #pragma once
 
 #include "etcd/service/etcd_node.h"

@@ -20,11 +20,10 @@
 
 namespace firn::server {
 
-// --- Queue member.
+// --- Wait queue.
 //
-// Waits in a queue of keys until it is at its head, as etcd's clients lock and elect: each member
-// has a key under the queue's name, bound to its lease, and waits until those that were created
-// earlier are gone. Who leaves before his turn takes his key along.
+// Implements etcd's lock and election recipe. Each waiter puts a leased key under the queue's
+// prefix and waits until all older keys are gone. A waiter that leaves early deletes its key.
 
 class QueueMember final : public etcd::WatchReceiver,
                           public TaskRunner,
@@ -32,14 +31,14 @@ class QueueMember final : public etcd::WatchReceiver,
  public:
   struct Place {
     std::string key;
-    std::uint64_t revision = 0;  // That created it.
+    std::uint64_t revision = 0;  // The key's create revision.
     std::int64_t lease = 0;
   };
-  // Its turn has come, or why it never will. Called once, unless it leaves; from a worker.
+  // Called once, on a worker, when the waiter reaches the front or fails. Not called after Leave.
   using Then = std::function<void(const RpcStatus&, const Place&)>;
 
-  // Without a lease (0) it gets one of a minute, which is renewed while it waits.
-  // `auth_revision`: at which the caller was permitted to wait.
+  // If `lease` is 0, grants a one-minute lease and renews it while waiting. The caller was
+  // authorized at `auth_revision`.
   QueueMember(const EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
               std::int64_t lease, std::string value, Then then);
   void Enter();
@@ -64,16 +63,15 @@ class QueueMember final : public etcd::WatchReceiver,
   const std::string prefix_;
   const std::string value_;
   const bool owns_lease_;
-  Place place_;  // Of the task that goes on.
+  Place place_;  // Owned by the current step's task.
   mutable Mutex mutex_;
   Then then_ FIRN_GUARDED_BY(mutex_);  // Null once it was called.
   etcd::WatcherPointer watcher_ FIRN_GUARDED_BY(mutex_);
 };
 
-// The keys of a queue.
+// Returns the range end that covers all keys with `prefix`.
 std::string PrefixEnd(std::string prefix);
-// Of those that were created before a revision (0: of all), the key that was created first, or
-// last.
+// Returns the oldest (`first`) or newest key created before revision `before` (0: no bound).
 Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now, const std::string& prefix,
                                                     std::uint64_t before, bool first);
 
@@ -154,7 +152,7 @@ void QueueMember::Enter() {
       });
 }
 
-// One who comes again keeps his place.
+// A waiter that retries keeps its position.
 void QueueMember::PutKey() {
   etcd::Txn txn;
   txn.compares.push_back({.keys = {.key = place_.key}, .target = etcd::Compare::Target::kCreate});
@@ -179,7 +177,7 @@ void QueueMember::FindPlace() {
   Look();
 }
 
-// Whether it is its turn, with its key still there.
+// Checks whether the waiter's key still exists and has reached the front.
 void QueueMember::Look() {
   if (!IsWaiting()) {
     return;
@@ -209,7 +207,7 @@ void QueueMember::AwaitEndOf(const std::string& key, std::uint64_t revision) {
   watcher_ = std::move(watcher);
 }
 
-// The key before it is gone.
+// Called when the preceding key is deleted.
 void QueueMember::Take(etcd::WatchNews) {
   Post([own = shared_from_this()] {
     etcd::WatcherPointer watcher;
@@ -273,11 +271,11 @@ void QueueMember::KeepLease() {
            }});
 }
 
-// --- Lock methods.
+// --- Handlers.
 
 namespace {
 
-// A call that waits in a queue: one request, and one response when its turn has come.
+// Handles one request and responds when the caller reaches the front of the queue.
 template <typename Request, typename Response>
 class TurnListener final : public StreamHandler {
  public:
@@ -387,7 +385,7 @@ class LeaderObserver final : public StreamHandler,
   std::int64_t told_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
-// Changes the key of a leader, if he still is the one who was elected.
+// Changes the leader's key, provided that its create revision still matches.
 template <typename Response>
 void ChangeAsLeader(const EtcdNode& node, CallContext& exchange,
                     const v3electionpb::LeaderKey& leader, const etcd::Operation& change,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Lock and Election services: what its clients do with keys and leases, done by the server
-// for those who cannot.
+// etcd's Lock and Election services: server-side versions of the key and lease recipes, for clients
+// that lack them.
 #pragma once
 
 #include "etcd/election.pb.h"
@@ -11,12 +11,12 @@
 
 namespace firn::server {
 
-// These answer when it is the caller's turn.
+// These respond once the caller holds the lock or wins the election.
 std::shared_ptr<StreamHandler> Lock(const EtcdNode& node, const Credentials& credentials,
                                     std::shared_ptr<Outbox> outbox);
 std::shared_ptr<StreamHandler> Campaign(const EtcdNode& node, const Credentials& credentials,
                                         std::shared_ptr<Outbox> outbox);
-// Answers whenever somebody else leads, or says something else.
+// Responds whenever the leader or its value changes.
 std::shared_ptr<StreamHandler> Observe(const EtcdNode& node, const Credentials& credentials,
                                        std::shared_ptr<Outbox> outbox);
 

@@ -11,7 +11,7 @@ using std::chrono::nanoseconds;
 
 class LoginThrottleTest : public testing::Test {
  protected:
-  // Tries a wrong password when it is due, and returns for how long that was put off.
+  // Waits out the throttle, fails a login, and returns the delay.
   milliseconds Guess(const std::string& user, const std::string& address) {
     const nanoseconds delay = throttle_.Reserve(user, address).value();
     clock_.Advance(delay);
@@ -36,7 +36,7 @@ TEST_F(LoginThrottleTest, AnAddressWithoutFailuresNeverWaits) {
     Guess("root", "10.0.0.9");
   }
   EXPECT_EQ(throttle_.Reserve("root", "10.0.0.1"), nanoseconds(0));
-  // Once it fails itself, what others did to the user counts.
+  // After its first failure, the user's failures from other addresses count too.
   throttle_.NoteFailure("root", "10.0.0.1");
   EXPECT_EQ(throttle_.Reserve("root", "10.0.0.1"), LoginThrottle::kDelayMax);
 }
@@ -48,7 +48,7 @@ TEST_F(LoginThrottleTest, AnAddressThatTriesManyUsersIsSlowedDownToo) {
   EXPECT_EQ(throttle_.Reserve("another", "10.0.0.9"), LoginThrottle::kDelayMax);
 }
 
-TEST_F(LoginThrottleTest, AttemptsThatComeTogetherWaitForEachOtherAndTheLastAreRefused) {
+TEST_F(LoginThrottleTest, QueuesConcurrentAttemptsAndRejectsExcess) {
   for (int i = 0; i < 10; ++i) {
     Guess("root", "10.0.0.9");
   }
@@ -68,7 +68,7 @@ TEST_F(LoginThrottleTest, FailuresAreForgotten) {
   EXPECT_EQ(Guess("root", "10.0.0.9").count(), 0);
 }
 
-TEST_F(LoginThrottleTest, ANetworkOfIpv6CountsAsOneAddress) {
+TEST_F(LoginThrottleTest, CountsIpv6NetworkAsOneAddress) {
   for (int i = 0; i < 10; ++i) {
     Guess("root", "2001:db8:0:1::" + std::to_string(i));
   }

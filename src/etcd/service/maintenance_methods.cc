@@ -29,20 +29,20 @@ namespace firn::server {
 
 // --- Snapshot export.
 //
-// The store as a file that etcd can restore from: every revision since the last compaction, leases,
-// users and roles.
+// Writes a file that etcd can restore: every revision since the last compaction, plus leases, users
+// and roles.
 
-// A store whose past stays readable while this is there, though it may be compacted meanwhile.
+// Pins a store's history against concurrent compactions.
 struct HeldStore {
   EtcdNow now;
-  std::unique_ptr<HistoricalReader> first{};   // At the last compaction. Null: nothing was written.
-  std::unique_ptr<etcd::RowCursor> changes{};  // The row of each revision since.
+  std::unique_ptr<HistoricalReader> first{};   // At the last compaction; null if empty.
+  std::unique_ptr<etcd::RowCursor> changes{};  // The history rows since then.
 };
-// kBusy: it is compacted again and again.
+// Returns kBusy if every attempt races with a compaction.
 Result<HeldStore> HoldStore(const Replica& replica);
 
-// Takes memory for the name and revision of each key that is there at the last compaction. Returns
-// the head (bolt.h).
+// Holds the name and revision of every key live at the last compaction in memory. Returns the file
+// header (bolt.h).
 Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append);
 
 namespace {
@@ -55,7 +55,7 @@ std::string BigEndian(std::uint64_t value) {
   return bytes;
 }
 
-// As the keys of the bucket "key".
+// Encodes a key for the "key" bucket.
 std::string RevisionKey(std::uint64_t revision, std::uint64_t change) {
   return BigEndian(revision) + "_" + BigEndian(change);
 }
@@ -98,7 +98,7 @@ Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
   return shown.SerializeAsString();
 }
 
-// The keys of one moment, in the order of their revisions, as etcd has them.
+// Exports the keys at one sequence in revision order, as etcd stores them.
 Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) {
   std::vector<std::pair<std::uint64_t, std::string>> keys;
   const std::string_view all("\0", 1);
@@ -119,7 +119,7 @@ Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) 
   return {};
 }
 
-// What one revision has changed, as its row tells.
+// Exports the changes listed in one history row.
 Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const etcd::RowCursor& row,
                             etcd::BoltWriter& writer) {
   FIRN_TRY_ASSIGN(const std::vector<etcd::Change> changes, etcd::DecodeChanges(row.value()));
@@ -142,7 +142,7 @@ Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const et
   return {};
 }
 
-// The revision whose state comes whole, before the changes since.
+// The revision that is exported in full. Later ones are exported as changes.
 std::uint64_t FirstRevision(const etcd::StoreState& state) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(1, state.compacted));
 }
@@ -193,7 +193,7 @@ Result<HeldStore> HoldStore(const Replica& replica) {
     if (store.first == nullptr || last == nullptr) {
       continue;
     }
-    // The cursor keeps the rows that it is over, which a compaction before it may have taken.
+    // The cursor pins its rows, but a compaction may have dropped them before it was opened.
     store.changes = last->Open({.from = etcd::HistoryRowName(FirstRevision(state) + 1),
                                 .to = etcd::HistoryRowName(state.revision + 1)});
     if (replica.etcd().state.compacted == state.compacted) {
@@ -221,14 +221,14 @@ Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::App
   return writer.Finish();
 }
 
-// --- Maintenance methods.
+// --- Status and administration.
 
 namespace {
 
 constexpr std::chrono::seconds kTransferMax{5};
 
-// Of all keys as of a revision: the same on all nodes. An empty store has one too, since clients
-// take 0 for none.
+// Hashes all keys at a revision, identically on every node. An empty store's hash is nonzero,
+// because clients treat 0 as missing.
 Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
   std::uint32_t hash = Crc32c(etcd::kRowPrefix);
   if (now.state.revision == 1) {
@@ -313,7 +313,7 @@ void AnswerStatus(const EtcdNode& node, CallContext& exchange, const etcdserverp
   });
 }
 
-// A full disk is the only alarm. It goes off by itself when there is space.
+// A full disk is the only alarm. It clears automatically once there is space.
 void AnswerAlarm(const EtcdNode& node, CallContext& exchange, const etcdserverpb::AlarmRequest&,
                  etcdserverpb::AlarmResponse& response) {
   node.Fill(*response.mutable_header());
@@ -379,11 +379,11 @@ void AnswerDowngrade(const EtcdNode&, CallContext& exchange, const etcdserverpb:
   exchange.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }
 
-// --- Snapshot methods.
+// --- Snapshot and import handlers.
 
 namespace {
 
-constexpr std::size_t kPartBytes = std::size_t{32} << 10;  // As etcd sends it.
+constexpr std::size_t kPartBytes = std::size_t{32} << 10;  // etcd's chunk size.
 
 class Sha256 {
  public:
@@ -400,8 +400,7 @@ class Sha256 {
                                                                     EVP_MD_CTX_free};
 };
 
-// Writes the file beside the data, since its head is known last, and sends it as fast as it is
-// taken.
+// Spools the snapshot to disk, because its header is known last, then streams it with backpressure.
 class SnapshotSender final : public StreamHandler,
                              public std::enable_shared_from_this<SnapshotSender> {
  public:
@@ -489,7 +488,7 @@ class SnapshotSender final : public StreamHandler,
   const std::shared_ptr<Outbox> outbox_;
   bool has_begun_ = false;
   std::atomic<bool> has_left_{false};
-  // Of the task that copies.
+  // Owned by the copying task.
   EtcdNow now_;
   std::shared_ptr<FileSystem> files_;
   std::string path_;

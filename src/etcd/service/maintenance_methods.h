@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Maintenance service, as far as it makes sense here: space comes back by itself, so that
-// there is nothing to defragment, and no quota whose alarm would have to be disarmed.
+// etcd's Maintenance service, with snapshot export and import. Firn reclaims space automatically,
+// so there is nothing to defragment and no quota alarm to disarm.
 #pragma once
 
 #include "etcd/import.pb.h"
@@ -10,13 +10,13 @@
 
 namespace firn::server {
 
-// --- Maintenance methods.
+// --- Status and administration.
 
-// What clients are told of: with which etcd they may think they speak.
+// The etcd version reported to clients.
 inline constexpr const char* kEtcdVersion = "3.6.14";
 inline constexpr const char* kEtcdClusterVersion = "3.6.0";
 
-// In tables and memtables.
+// The total size of tables and memtables.
 std::int64_t StoredBytes(const Engine& engine);
 
 void AnswerStatus(const EtcdNode& node, CallContext& exchange,
@@ -39,12 +39,12 @@ void AnswerDowngrade(const EtcdNode& node, CallContext& exchange,
                      const etcdserverpb::DowngradeRequest& request,
                      etcdserverpb::DowngradeResponse& response);
 
-// --- Snapshot methods.
+// --- Snapshot and import.
 //
-// The way out and the way in: Maintenance.Snapshot sends a file that etcd can restore from, and
-// firn.v1.EtcdService/Import takes what `firn etcd import` has read of one.
+// Maintenance.Snapshot sends a file that etcd can restore. firn.v1.EtcdService/Import receives the
+// data that `firn etcd import` reads from such a file.
 
-// Of files in which a snapshot stands until it is sent.
+// Name prefix of temporary snapshot files.
 inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
 
 std::shared_ptr<StreamHandler> SendSnapshot(const EtcdNode& node, const Credentials& credentials,

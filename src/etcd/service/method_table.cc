@@ -15,7 +15,7 @@
 namespace firn::server {
 namespace {
 
-using namespace etcdserverpb;  // Of its messages alone.
+using namespace etcdserverpb;  // Contains only messages.
 using google::protobuf::Message;
 
 // A unary call that is answered like its JSON counterpart.
@@ -207,7 +207,7 @@ void MethodTable::AddLocks() {
   Add<ResignRequest, ResignResponse>(Method::kEtcdResign, {"/election/resign"}, AnswerResign);
 }
 
-// Clients from before 3.4 call the same by an older name.
+// Clients older than 3.4 use the /v3beta prefix.
 const MethodHandler* MethodTable::Find(std::string_view path) const {
   for (const std::string_view version : {"/v3", "/v3beta"}) {
     if (path.starts_with(version) && path.substr(version.size()).starts_with('/')) {

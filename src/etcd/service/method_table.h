@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// All methods of etcd's API: by the name that gRPC has for them, and by the paths under which they
-// take JSON.
+// Maps gRPC method names and JSON paths to the etcd API's handlers.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -21,14 +20,14 @@ namespace firn::server {
 
 // A method with the types of its messages erased.
 struct MethodHandler {
-  // Types of the messages: their defaults, which live for ever.
+  // Message prototypes with static lifetime.
   const google::protobuf::Message* request = nullptr;
   const google::protobuf::Message* response = nullptr;
-  // One of them.
+  // Exactly one of `answer` and `listen` is set.
   std::function<void(CallContext&, const google::protobuf::Message&, google::protobuf::Message&)>
       answer{};
   MakeListener listen{};
-  bool answers_once = false;  // Of `listen`: the first response is the last.
+  bool answers_once = false;  // With `listen`: the stream has only one response.
 };
 
 class MethodTable {
@@ -37,7 +36,7 @@ class MethodTable {
   explicit MethodTable(const EtcdNode& node);
 
   const MethodMap& grpc_methods() const { return grpc_; }
-  // Null: there is none.
+  // Returns null for an unknown path.
   const MethodHandler* Find(std::string_view path) const;
 
  private:

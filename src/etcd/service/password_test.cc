@@ -12,7 +12,7 @@
 namespace firn::server::password_test {
 namespace {
 
-TEST(Password, IsKnownByItsHash) {
+TEST(Password, MatchesOnlyItsOwnHash) {
   const std::string hash = HashPassword("secret");
   EXPECT_TRUE(IsPassword("secret", hash));
   EXPECT_FALSE(IsPassword("Secret", hash));
@@ -21,7 +21,7 @@ TEST(Password, IsKnownByItsHash) {
   EXPECT_FALSE(IsPassword("", HashUnknownPassword()));
 }
 
-TEST(Password, OneOfWhichAPartWouldNotCountIsUnusable) {
+TEST(Password, IsUnusableIfBcryptWouldTruncateIt) {
   EXPECT_EQ(WhyUnusable(std::string(72, 'x')), "");
   EXPECT_EQ(WhyUnusable(""), "");
   EXPECT_EQ(WhyUnusable(std::string(73, 'x')), "password length exceeds 72 bytes");
@@ -45,7 +45,7 @@ class PasswordWorkTest : public testing::Test {
   PasswordWork work_{clock_, 1};
 };
 
-TEST_F(PasswordWorkTest, WhatDoesNotFitIntoTheQueueIsRefusedAtOnce) {
+TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
   Occupy();
   std::atomic<std::size_t> done = 0;
   for (std::size_t i = 0; i < PasswordWork::kQueuedMax; ++i) {
@@ -80,7 +80,7 @@ TEST_F(PasswordWorkTest, ADelayedTaskRunsWhenItIsDue) {
   EXPECT_EQ(code.get(), RpcCode::kOk);
 }
 
-TEST_F(PasswordWorkTest, AStopEndsWhatWaits) {
+TEST_F(PasswordWorkTest, StopRejectsWaitingTasks) {
   std::vector<RpcCode> codes;
   const auto note = [&codes](const RpcStatus& status) { codes.push_back(status.code); };
   work_.RunAfter(std::chrono::seconds(2), note);

@@ -20,14 +20,14 @@
 
 namespace firn::server {
 
-// --- Password.
+// --- Hashing.
 
 namespace {
 
 constexpr const char* kBcrypt = "$2a$";
-constexpr unsigned long kCost = 10;  // As etcd's.
+constexpr unsigned long kCost = 10;  // etcd's default.
 constexpr int kSaltBytes = 16;
-// What passwords of users who have none are compared with. It is the hash of nothing.
+// A dummy for users without a password. It matches no input.
 constexpr const char* kNoHash = "$2a$10$......................";
 
 std::string Crypt(const std::string& password, const char* setting) {
@@ -73,7 +73,7 @@ bool IsPassword(const std::string& password, const std::string& hash) {
          CRYPTO_memcmp(made.data(), hash.data(), hash.size()) == 0;
 }
 
-// --- Password work.
+// --- Password threads.
 
 namespace {
 
@@ -173,7 +173,7 @@ int LoginThrottle::CountIn(const Table& table, std::uint64_t key) const {
   return found == table.end() ? 0 : CountOf(found->second);
 }
 
-// One more failure.
+// Records a failure.
 LoginThrottle::Failures& LoginThrottle::Add(Table& table, std::uint64_t key) const {
   if (table.size() >= kEntriesMax && !table.contains(key)) {
     std::erase_if(table, [this](const auto& entry) { return CountOf(entry.second) == 0; });

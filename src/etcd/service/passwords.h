@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Passwords as etcd keeps them, by bcrypt.
+// Password hashing (bcrypt, as in etcd), the threads that run it, and login throttling.
 #pragma once
 
 #include <atomic>
@@ -21,34 +21,33 @@
 
 namespace firn::server {
 
-// --- Password.
+// --- Hashing.
 
-// Bcrypt looks at no more, and ends at the first zero byte.
+// bcrypt ignores anything beyond this length or after a zero byte.
 inline constexpr std::size_t kPasswordBytesMax = 72;
 
-// Why a new password is refused, because a part of it would not count; empty: it is not.
+// Returns an error message if bcrypt would truncate the password, and an empty string otherwise.
 std::string_view WhyUnusable(std::string_view password);
 
-// Takes about a tenth of a second.
+// Takes about 100 ms.
 std::string HashPassword(const std::string& password);
-// The hash of a password that nobody knows.
+// Hashes a random password and discards the password.
 std::string HashUnknownPassword();
-// False for every password if the hash is empty. As slow.
+// An empty hash matches no password, but takes just as long to check.
 bool IsPassword(const std::string& password, const std::string& hash);
 
-// That nobody can guess.
+// Returns unpredictable bytes.
 std::string RandomBytes(std::size_t count);
 
-// --- Password work.
+// --- Password threads.
 //
-// Hashes and compares passwords, which takes a tenth of a second each, on threads that nothing else
-// waits for. Few tasks wait in the queue; those that a throttle delays wait in a list, without a
-// thread. Thread-safe.
+// Hashes and verifies passwords on dedicated threads, because each takes about 100 ms. The queue is
+// bounded. Throttled tasks wait in a separate list and occupy no thread. Thread-safe.
 
 class PasswordWork {
  public:
-  // Gets OK on one of the threads. Else it is not to hash anything, and gets the reason: there is
-  // no room for it, or the server ends.
+  // Called with OK on a password thread, or with an error if the queue is full or the server is
+  // stopping. After an error the task must not hash anything.
   using Task = std::function<void(const RpcStatus& status)>;
   static constexpr std::size_t kQueuedMax = 500;
   static constexpr std::size_t kDelayedMax = 1'000;
@@ -59,9 +58,9 @@ class PasswordWork {
   void Run(Task task);
   void RunAfter(std::chrono::nanoseconds delay, Task task) FIRN_EXCLUDES(mutex_);
 
-  // Starts the tasks whose delay is over. To be called every few hundredths of a second.
+  // Starts delayed tasks that are due. Call every few tens of milliseconds.
   void Poll() FIRN_EXCLUDES(mutex_);
-  // Refuses the tasks that wait, and all that come.
+  // Rejects waiting and future tasks.
   void Stop() FIRN_EXCLUDES(mutex_);
 
  private:
@@ -74,12 +73,11 @@ class PasswordWork {
 
 // --- Login throttle.
 //
-// Slows down guessing of passwords. Failed logins are counted for each user and each client
-// address; the more there are, the further apart are the next attempts from that address. Counts
-// fall with time. An address without failures never waits, however often others have guessed the
-// same user's password, so nobody can lock a user out.
+// Slows down password guessing. Failed logins are counted per user and per client address, and
+// higher counts space out that address's attempts further. Counts decay over time. An address
+// without failures never waits, so an attacker elsewhere cannot lock a user out.
 //
-// Names that no user has count like others. Memory is bounded. Thread-safe.
+// Unknown user names are counted too. Memory is bounded. Thread-safe.
 
 class LoginThrottle {
  public:
@@ -94,8 +92,8 @@ class LoginThrottle {
 
   explicit LoginThrottle(const Clock& clock);
 
-  // How long an attempt from this address has to wait. Attempts that come together get times one
-  // after another. Nothing: too many wait already.
+  // Returns how long this attempt must wait. Concurrent attempts get consecutive slots. Returns
+  // nullopt if too many are already waiting.
   std::optional<std::chrono::nanoseconds> Reserve(const std::string& user,
                                                   const std::string& address) FIRN_EXCLUDES(mutex_);
   void NoteFailure(const std::string& user, const std::string& address) FIRN_EXCLUDES(mutex_);
@@ -106,7 +104,7 @@ class LoginThrottle {
   struct Failures {
     int count = 0;
     std::chrono::nanoseconds counted_at{0};
-    std::chrono::nanoseconds next_attempt{0};  // Of an address.
+    std::chrono::nanoseconds next_attempt{0};  // For addresses only.
   };
   using Table = std::unordered_map<std::uint64_t, Failures>;
 

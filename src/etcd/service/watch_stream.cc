@@ -14,18 +14,18 @@ namespace {
 using etcdserverpb::WatchCreateRequest;
 using etcdserverpb::WatchResponse;
 
-// Larger responses are cut for clients that ask for it, as etcd does.
+// Larger responses are fragmented if the client asks for it, as in etcd.
 constexpr std::size_t kFragmentBytesMax = std::size_t{2} << 20;
 // Smaller events are copied; larger ones are shared by all streams that send them.
 constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
-// Of `events` in WatchResponse: field 11, with a length.
+// The tag of WatchResponse.events: field 11, length-delimited.
 constexpr char kEventsTag = 11 << 3 | 2;
 
 bool Wants(const WatchCreateRequest& request, WatchCreateRequest::FilterType unwanted) {
   return std::ranges::find(request.filters(), unwanted) == request.filters().end();
 }
 
-// As requests name ranges: no key is the first of all.
+// An empty key means the smallest key.
 etcd::WatchRequest RequestOf(const WatchCreateRequest& request, std::int64_t id,
                              std::uint64_t revision) {
   return {.id = id,
@@ -45,7 +45,7 @@ bool IsEmpty(const etcd::WatchRequest& request) {
   return !end.empty() && end != std::string_view("\0", 1) && request.key >= end;
 }
 
-// A response with events, from its head and what all who hear of them share.
+// Builds a response from a header and shared, pre-encoded events.
 class EventsMessage {
  public:
   explicit EventsMessage(const WatchResponse& head) : bytes_(head.SerializeAsString()) {}
@@ -85,7 +85,7 @@ void WatchStream::Receive(const google::protobuf::Message& message, const Access
   }
 }
 
-// As the Go client compares it, to see whether another token would help.
+// Formats a status as Go does. The Go client matches this text to decide whether to log in again.
 std::string InGo(const RpcStatus& status) {
   const auto code = [&status] {
     switch (status.code) {
@@ -99,7 +99,7 @@ std::string InGo(const RpcStatus& status) {
   return std::string("rpc error: code = ") + code() + " desc = " + status.message;
 }
 
-// The others go on.
+// Rejects one watch and keeps the stream open.
 bool WatchStream::ReceiveRefused(const RpcStatus& status) {
   Refuse(InGo(status));
   return true;
@@ -117,7 +117,7 @@ void WatchStream::Refuse(const std::string& why) {
   Say(response);
 }
 
-// 0 leaves the choice to the server. Nothing: the client has a watch of this name.
+// The server picks the ID if the request's is 0. Returns nullopt for a duplicate ID.
 std::optional<std::int64_t> WatchStream::TakeId(const etcdserverpb::WatchRequest& request,
                                                 std::uint64_t auth_revision) {
   MutexLock lock(mutex_);
@@ -233,8 +233,8 @@ void WatchStream::Leave() {
   }
 }
 
-// The mutex keeps a watch from speaking after its end was announced. A client takes progress to be
-// that of all its watches: it does not hear of it when one has come since it asked.
+// The mutex prevents events after a watch's cancel response. Clients apply a progress response to
+// all their watches, so it is dropped if a watch was created after the request.
 void WatchStream::Take(etcd::WatchNews news) {
   WatchResponse head;
   node_.Fill(*head.mutable_header(), news.revision);
@@ -250,7 +250,7 @@ void WatchStream::Take(etcd::WatchNews news) {
     });
   }
   if (news.compacted != 0) {
-    head.mutable_header()->clear_revision();  // As etcd has it.
+    head.mutable_header()->clear_revision();  // Matches etcd.
     head.set_canceled(true);
     head.set_compact_revision(static_cast<std::int64_t>(news.compacted));
     watches_.erase(watch);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Watch service: a stream of requests that make and end watches, and of what happens to
-// their keys. All that is said goes through one outbox, so that a watch is announced before its
-// first event, and word of progress never overtakes an event. Thread-safe.
+// etcd's Watch service: the client creates and cancels watches, and the server streams events. All
+// responses share one outbox, so a watch is confirmed before its first event and a progress
+// notification never overtakes an event. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -34,9 +34,9 @@ class WatchStream final : public StreamHandler,
 
  private:
   struct Watch {
-    etcd::WatcherPointer watcher{};  // Null until the hub has it.
+    etcd::WatcherPointer watcher{};  // Null until added to the hub.
     std::shared_ptr<const etcdserverpb::WatchRequest> request{};
-    std::uint64_t permitted_at = 0;  // The revision of users and roles.
+    std::uint64_t permitted_at = 0;  // Auth revision of the last check.
   };
 
   void Create(const etcdserverpb::WatchRequest& request, std::uint64_t auth_revision)
