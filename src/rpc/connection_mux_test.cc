@@ -24,7 +24,7 @@ std::string BigEndian16(std::size_t value) {
 std::string Hello(const std::string& protocols) {
   const std::string list = BigEndian16(protocols.size()) + protocols;
   const std::string extensions =
-      BigEndian16(0) + BigEndian16(2) + "xx" +  // One that does not matter here.
+      BigEndian16(0) + BigEndian16(2) + "xx" +  // An unrelated extension.
       (protocols.empty() ? "" : BigEndian16(16) + BigEndian16(list.size()) + list);
   const std::string body = "\x03\x03" + std::string(32, 'r') + std::string(1, '\0') +
                            BigEndian16(2) + "\x13\x01" + "\x01" + std::string(1, '\0') +
@@ -33,7 +33,7 @@ std::string Hello(const std::string& protocols) {
   return "\x16\x03\x01" + BigEndian16(handshake.size()) + handshake;
 }
 
-TEST(ConnectionMux, KnowsGrpcByTheFirstWordsOfHttp2) {
+TEST(ConnectionMux, DetectsGrpcByHttp2Preface) {
   EXPECT_EQ(ProtocolOf(kHttp2, false), kGrpc);
   EXPECT_EQ(ProtocolOf("POST /v3/kv/put HTTP/1.1\r\n", false), kHttp);
   EXPECT_EQ(ProtocolOf("PUT /v3 HTTP/1.1\r\n", false), kHttp);
@@ -41,7 +41,7 @@ TEST(ConnectionMux, KnowsGrpcByTheFirstWordsOfHttp2) {
   EXPECT_EQ(ProtocolOf("", false), std::nullopt);
 }
 
-TEST(ConnectionMux, KnowsItUnderTlsByWhatTheClientOffers) {
+TEST(ConnectionMux, DetectsProtocolByAlpnUnderTls) {
   const std::string grpc = Hello("\x02h2");
   EXPECT_EQ(ProtocolOf(grpc, true), kGrpc);
   EXPECT_EQ(ProtocolOf(Hello("\x08http/1.1"), true), kHttp);
@@ -77,7 +77,7 @@ class SortingTest : public testing::Test {
                          .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};
 };
 
-TEST_F(SortingTest, GivesConnectionsToWhoSpeaksTheirProtocol) {
+TEST_F(SortingTest, RoutesConnectionsByProtocol) {
   const posix::Descriptor first = Connect();
   const posix::Descriptor second = Connect();
   Say(first, "P");
@@ -88,12 +88,12 @@ TEST_F(SortingTest, GivesConnectionsToWhoSpeaksTheirProtocol) {
   EXPECT_EQ(http_.get_future().get(), "HTTP");
 }
 
-TEST_F(SortingTest, ClosesConnectionsThatSayTooLittle) {
+TEST_F(SortingTest, ClosesUnidentifiedConnectionsAfterTimeout) {
   const posix::Descriptor client = Connect();
   Say(client, "PR");
   clock_.Advance(std::chrono::seconds(5));
   loop_->PostAndWait([] {});
-  loop_->PostAndWait([] {});  // The round before has ended.
+  loop_->PostAndWait([] {});  // Waits for the previous round to finish.
   char byte = 0;
   EXPECT_LE(::recv(client.get(), &byte, 1, 0), 0);
   EXPECT_NE(errno, EAGAIN);

@@ -49,7 +49,7 @@ TEST(ConnectionTable, CountsAnIpv6NetworkAsOneClient) {
   EXPECT_NE(NetworkOf("2001:db8::1"), NetworkOf("2001:db8:0:1::1"));
 }
 
-TEST(ConnectionTable, ConnectionsWithoutARequestMakeRoomAfterTheirTime) {
+TEST(ConnectionTable, EvictsSilentConnectionsAfterTimeout) {
   ManualClock clock;
   const auto table = std::make_shared<ConnectionTable>(clock, ConnectionLimits{.total = 2});
   const Loopback silent;

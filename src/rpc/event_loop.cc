@@ -11,7 +11,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::size_t kEventsMax = 256;  // Of one round.
+constexpr std::size_t kEventsMax = 256;  // Per round.
 constexpr std::chrono::milliseconds kSleepMax{60'000};
 
 thread_local const LoopMailbox* mailbox_of_thread = nullptr;
@@ -64,7 +64,7 @@ bool LoopMailbox::RunTasks() {
 bool LoopMailbox::IsLoopThread() const { return mailbox_of_thread == this; }
 
 void LoopMailbox::Close() {
-  std::vector<std::function<void()>> dropped;  // They may hold what posts as it ends.
+  std::vector<std::function<void()>> dropped;  // Destroyed unlocked: destructors may post.
   MutexLock lock(mutex_);
   is_closed_ = true;
   std::swap(dropped, tasks_);
@@ -199,7 +199,7 @@ void EventLoop::PassDeadlines() {
   }
 }
 
-// Here alone connections end, so that whatever a round holds of them stays valid.
+// Connections are destroyed only here, so pointers to them stay valid throughout a round.
 void EventLoop::FlushTouched() {
   for (std::size_t i = 0; i < touched_.size(); ++i) {  // A flush may touch others.
     Connection& connection = *touched_[i];

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A thread that owns connections and does all their work. Each round it reads from the sockets that
-// are ready, runs the tasks that other threads have posted, and then lets every connection that
-// something happened to write once. Nothing may block in it. It knows no protocol.
+// A protocol-independent event loop on its own thread. Each round it reads from ready sockets, runs
+// posted tasks, and flushes each touched connection once. Nothing may block in it.
 //
-// Post, PostAndWait and the mailbox are thread-safe; all else belongs to the loop's thread.
+// Post, PostAndWait and the mailbox are thread-safe. Use everything else on the loop's thread.
 #pragma once
 
 #include <array>
@@ -28,7 +27,7 @@
 
 namespace firn::server {
 
-// Takes tasks for a loop, and outlives it: what is posted after the loop has ended is dropped.
+// A loop's task queue. It may outlive the loop; tasks posted after that are dropped.
 class LoopMailbox {
  public:
   explicit LoopMailbox(posix::Descriptor wake) : wake_(std::move(wake)) {}
@@ -65,11 +64,11 @@ class EventLoop {
     Connection& operator=(const Connection&) = delete;
 
     virtual int descriptor() const = 0;
-    // `events` as epoll(7) has them.
+    // `events` is an epoll(7) mask.
     virtual void OnReady(std::uint32_t events) = 0;
     virtual void OnDeadline() = 0;
-    // Ends each round in which the connection was touched: the place to write. False: it is over,
-    // and is destroyed.
+    // Writes output at the end of each round that touched the connection. Returning false destroys
+    // the connection.
     virtual bool Flush() = 0;
 
    private:
@@ -79,31 +78,31 @@ class EventLoop {
     bool is_touched_ = false;
   };
 
-  // `clock` outlives the loop. kIo when the system has no descriptor for it.
+  // `clock` must outlive the loop. Fails with kIo if descriptors run out.
   static Result<std::unique_ptr<EventLoop>> Start(const std::string& name, const Clock& clock);
   ~EventLoop();  // Destroys the connections that are left.
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
   void Post(std::function<void()> task) { mailbox_->Post(std::move(task)); }
-  // Returns when the task has run. Not from the loop's own thread.
+  // Blocks until the task has run. Do not call on the loop's thread.
   void PostAndWait(const std::function<void()>& task);
   const std::shared_ptr<LoopMailbox>& mailbox() const { return mailbox_; }
 
-  // Watches for `events`, and touches the connection. False: the system has no memory for it, and
-  // it is gone.
+  // Watches for `events` and touches the connection. If the kernel is out of memory, destroys the
+  // connection and returns false.
   bool Add(std::unique_ptr<Connection> connection, std::uint32_t events);
-  // What to be told of from now on. Errors and hang-ups are always told.
+  // Replaces the event mask. Errors and hang-ups are always reported.
   void Watch(Connection& connection, std::uint32_t events);
-  // Before the socket goes to somebody else.
+  // Call before passing the socket to another owner.
   void StopWatching(Connection& connection);
-  // kNever: none. One that passes is forgotten.
+  // A deadline fires once. kNever clears it.
   void SetDeadline(Connection& connection, std::chrono::nanoseconds at);
   void Touch(Connection& connection);
 
   // When this round began.
   std::chrono::nanoseconds now() const { return now_; }
-  // To read into; nobody's once the caller has returned.
+  // A shared read buffer, valid only until the caller returns.
   std::span<char> buffer() { return buffer_; }
 
  private:

@@ -13,7 +13,7 @@
 
 namespace firn::server {
 
-// --- Http2 session.
+// --- Session.
 
 namespace {
 
@@ -510,9 +510,8 @@ void Http2Session::ResumeProducers() {
 
 void Http2Session::Submit(ServerCall& call) {
   if (call.is_reset_) {
-    // Clients report REFUSED_STREAM as kUnavailable and resume a watch elsewhere. They also repeat
-    // a call that has no response headers, so it must never reach a unary one, which may be a
-    // write.
+    // Clients report REFUSED_STREAM as kUnavailable and resume a watch elsewhere. They also retry
+    // calls that have no response headers, so never send it for a unary call, which may be a write.
     const bool is_resumable = is_draining_ && call.shape_ != ServerCall::Shape::kUnary;
     ResetStream(call.stream_id_, is_resumable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_CANCEL);
   } else if (call.output_.empty() && call.status_) {
@@ -606,7 +605,7 @@ void Http2Session::BeginDrain() {
   next_timer_ = now();
 }
 
-// Calls that are already on their way still count. The answer to the ping shows that all are here.
+// Calls already in flight are still served. The ping ack shows that they have all arrived.
 void Http2Session::GoAway() {
   if (!has_failed_ && !std::exchange(is_going_away_, true)) {
     final_goaway_at_ = now() + kKeepaliveTimeout;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // gRPC over one HTTP/2 connection, without the socket: bytes and time go in, bytes come out.
-// nghttp2 does the framing, HPACK and flow control. This class maps streams to calls and enforces
-// the limits in docs/protocol/grpc.md. It belongs to one event loop.
+// nghttp2 does the framing, HPACK and flow control. Http2Session validates headers, maps streams to
+// calls and enforces the limits in docs/protocol/grpc.md. It belongs to one event loop.
 #pragma once
 
 #include <chrono>
@@ -47,7 +47,7 @@ class FrameCounter {
   static constexpr std::size_t kLengthBytes = 3;
   static constexpr std::size_t kRestOfHeaderBytes = 6;
 
-  std::size_t offset_ = kPrefaceBytes;  // Of the next byte of a frame's length.
+  std::size_t offset_ = kPrefaceBytes;  // Position of the next frame-length byte.
   std::size_t length_ = 0;
   std::size_t length_bytes_ = 0;
 };
@@ -77,7 +77,7 @@ class HeaderValidator {
 
 }  // namespace firn::server
 
-// --- Http2 session.
+// --- Session.
 
 struct nghttp2_session;
 
@@ -91,7 +91,7 @@ struct SessionOptions {
   std::chrono::milliseconds handshake_timeout{5'000};
   // Ask clients to reconnect after an hour, or after 15 idle minutes, so that they rebalance.
   bool renews_connections = true;
-  // Off for etcd's API: its Go client repeats a call that times out before its own clock says so.
+  // Off for the etcd API, whose Go client retries a call that times out on the server first.
   bool enforces_deadlines = true;
   // The answer to a request that does not fit into the RequestBudget.
   RpcStatus overloaded{RpcCode::kResourceExhausted, "too many requests are in progress: retry"};
@@ -195,7 +195,7 @@ class Http2Session {
 
   // How many more frames that do no useful work the client may send.
   std::int64_t credit_;
-  std::int64_t frame_cost_ = 0;  // Of the frame being received.
+  std::int64_t frame_cost_ = 0;  // Charged for the current frame.
   std::int64_t ignored_frames_ = 0;
   std::chrono::nanoseconds credited_at_;
   FrameCounter frames_;

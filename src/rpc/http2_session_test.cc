@@ -254,7 +254,7 @@ TEST_F(Http2, FlowControlStopsTheProducerOfAStream) {
   EXPECT_LT(budget_.used, 70'000U);
 }
 
-TEST_F(Http2, AStreamThatIsNotReadIsNotReadFromEither) {
+TEST_F(Http2, StopsReadingAStreamWithUnreadResponses) {
   const std::size_t stream = client_.Open("/t/Chat");
   for (int i = 0; i < 100; ++i) {
     client_.Write(stream, Message(std::string(10'000, 'x')));
@@ -278,7 +278,7 @@ TEST_F(Http2, UnreadResponsesDelayTheNextOnes) {
   }
 }
 
-TEST_F(Http2, AboveTheBudgetNewCallsAreRefusedAndAcceptedOnesComplete) {
+TEST_F(Http2, RejectsNewCallsOverBudgetButCompletesAcceptedOnes) {
   RequestBudget budget{1'000'000};
   Client first(budget);
   Client second(budget);
@@ -315,7 +315,7 @@ TEST_F(Http2, SlowReadersAndWritersLoseTheirCallsAfterAMinute) {
   EXPECT_LT(budget_.used, 3'000U);
 }
 
-TEST_F(Http2, AClientThatReadsNothingDoesNotHoldUpAStop) {
+TEST_F(Http2, StalledReaderDoesNotBlockShutdown) {
   client_.Call("/t/Endless");
   client_.Call("/t/Large");
   client_.server.session().BeginDrain();
@@ -361,7 +361,7 @@ TEST_F(Http2, AcceptsTheAuthoritiesThatEtcdClientsSend) {
   }
 }
 
-TEST_F(Http2, HonestCancellationsDoNot) {
+TEST_F(Http2, HonestCancellationsKeepTheConnectionOpen) {
   const auto cancel = [this] {
     client_.Cancel(client_.Open("/t/Hold"));
     client_.Wait(1ms);

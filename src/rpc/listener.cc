@@ -26,26 +26,26 @@ namespace firn::server {
 namespace {
 
 constexpr int kBacklog = 1'024;
-// How long to leave a socket alone that cannot be served for want of memory or descriptors.
+// Backoff after running out of memory or descriptors.
 constexpr int kRestMs = 20;
-// An answer that nobody acknowledges for so long ends its connection.
+// Drops a connection whose sent data stays unacknowledged for this long.
 constexpr int kUserTimeoutMs = 30'000;
 
-// Without descriptors or memory, there is nothing wrong with the socket itself.
+// Resource exhaustion, as opposed to a problem with the socket.
 bool IsShortage(int error) {
   return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
 
 }  // namespace
 
-// A name may stand for an address that the machine does not have, such as ::1 where IPv6 is off:
-// one that can be had is enough. A port that somebody else has on any of them is taken.
+// Skips addresses that this machine lacks, such as ::1 with IPv6 disabled, as long as one binds.
+// Fails if the port is in use on any address.
 Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& address) {
   std::unique_ptr<ClientListener> listener(new ClientListener);
   FIRN_TRY_ASSIGN(std::vector<SocketAddress> resolved, Resolve(address));
   std::uint16_t port = 0;
   for (SocketAddress& at : resolved) {
-    if (port != 0) {  // The port that was taken at the first.
+    if (port != 0) {  // Reuse the first socket's port.
       at.SetPort(port);
     }
     Result<posix::Descriptor> bound = BindTo(at, address);
@@ -105,7 +105,7 @@ void ClientListener::Run() {
   }
   bool rests = false;
   for (;;) {
-    // While it rests it listens to nothing but the end.
+    // While backing off, poll only for Stop.
     const int ready = ::poll(polled.data(), rests ? 1 : polled.size(), rests ? kRestMs : -1);
     if (ready < 0 && errno != EINTR) {
       rests = true;
@@ -127,7 +127,7 @@ void ClientListener::Run() {
 
 bool ClientListener::AcceptAll(std::size_t socket) {
   const int listener = sockets_[socket].get();
-  // Others have their turn after so many.
+  // Bounded, so that other sockets are not starved.
   for (int i = 0; i < kBacklog; ++i) {
     posix::Descriptor connection(
         ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
@@ -141,7 +141,7 @@ bool ClientListener::AcceptAll(std::size_t socket) {
     if (errno == EINVAL) {
       return ListenAgain(socket);
     }
-    // Anything else is about that one connection, which is gone.
+    // Errors other than shortages affect only that one connection.
     if (IsShortage(errno) && !RefuseWithReserve(listener)) {
       return false;
     }
@@ -149,7 +149,7 @@ bool ClientListener::AcceptAll(std::size_t socket) {
   return true;
 }
 
-// A socket that was shut down from outside never listens again: another takes its place.
+// Replaces a socket that was shut down externally, because it cannot listen again.
 bool ClientListener::ListenAgain(std::size_t socket) {
   Result<posix::Descriptor> bound = BindTo(bound_[socket], address_);
   if (!bound || ::listen(bound->get(), kBacklog) != 0) {
@@ -180,7 +180,7 @@ void ClientListener::Refuse(int connection) {
 }
 
 bool ClientListener::RefuseWithReserve(int listener) {
-  if (!reserve_.valid()) {  // Something else was quicker the last time.
+  if (!reserve_.valid()) {  // Another thread took the descriptor last time.
     reserve_ = posix::Descriptor(::open("/dev/null", O_RDONLY | O_CLOEXEC));
     return false;
   }
@@ -200,15 +200,15 @@ bool ClientListener::RefuseWithReserve(int listener) {
 namespace {
 
 constexpr std::string_view kHttp2Begin = "PRI";
-// A ClientHello; one that is longer is taken for gRPC's.
+// Peek limit. A longer ClientHello is assumed to be gRPC.
 constexpr std::size_t kLookedAtMax = std::size_t{16} << 10;
 
 struct Hello {
   bool has_come = false;
-  bool speaks_http1 = true;  // If it does not say what it speaks.
+  bool speaks_http1 = true;  // The default without ALPN.
 };
 
-// OpenSSL takes the ClientHello apart, and is stopped as soon as it has.
+// Lets OpenSSL parse the ClientHello, then aborts the handshake.
 int TakeHello(SSL* connection, int*, void*) {
   Hello& hello = *static_cast<Hello*>(SSL_get_app_data(connection));
   hello.has_come = true;
@@ -258,11 +258,11 @@ std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls) {
 
 struct ConnectionMux::State {
   const Setup setup;
-  bool is_ending = false;  // Of the loop's thread.
+  bool is_ending = false;  // Loop thread only.
 };
 
-// A connection until it is known what it speaks. It is told of new bytes alone (EPOLLET): those
-// that are there stay there.
+// A connection whose protocol is still unknown. Edge-triggered (EPOLLET), because peeked bytes stay
+// in the socket.
 class ConnectionMux::Newcomer final : public EventLoop::Connection {
  public:
   Newcomer(std::shared_ptr<State> state, std::shared_ptr<AcceptedSocket> socket)
@@ -301,7 +301,7 @@ class ConnectionMux::Newcomer final : public EventLoop::Connection {
 ConnectionMux::ConnectionMux(Setup setup)
     : state_(std::make_shared<State>(State{.setup = std::move(setup)})) {}
 
-// Those that wait are closed when their time is up.
+// Pending connections close when they time out.
 ConnectionMux::~ConnectionMux() {
   state_->setup.loop.PostAndWait([this] { state_->is_ending = true; });
 }

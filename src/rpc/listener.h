@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Accepts client connections, up to a limit. A connection above the limit is reset at once. When
-// the process is out of descriptors, a reserved one accepts the connection and resets it, so no
-// client is left waiting and accepting resumes as soon as connections close.
-//
-// One thread of its own, from Start to Stop.
+// Accepts client connections and routes them by protocol.
 #pragma once
 
 #include <atomic>
@@ -26,27 +22,31 @@
 namespace firn::server {
 
 // --- Client listener.
+//
+// Accepts on its own thread from Start to Stop, and resets connections above the limit. If the
+// process runs out of descriptors, it uses a reserved one to accept and reset, so no client is left
+// waiting and accepting resumes as soon as connections close.
 
 class ClientListener {
  public:
   struct Statistics {
     std::uint64_t accepted = 0;
-    std::uint64_t refused = 0;  // For want of room or descriptors.
+    std::uint64_t refused = 0;  // Over the limit, or out of descriptors.
   };
 
-  // Listens on "host:port", on every address that the host has; port 0 takes a free one. kIo names
-  // the address and the reason.
+  // Listens on every address that "host:port" resolves to; port 0 picks a free port. Fails like
+  // Resolve and BindTo, with an error that names the address and the reason.
   static Result<std::unique_ptr<ClientListener>> Bind(const std::string& address);
-  ~ClientListener();  // Stops.
+  ~ClientListener();  // Calls Stop.
   ClientListener(const ClientListener&) = delete;
   ClientListener& operator=(const ClientListener&) = delete;
 
-  // What it is bound to, with the port that was taken.
+  // The bound address, with the actual port.
   const std::string& address() const { return address_; }
 
   // Call once. `take` runs on the listener's thread.
   void Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take);
-  // No connection is handed over after it returns, and none can be made.
+  // Closes the listening sockets. `take` is not called after this returns.
   void Stop();
 
   // Thread-safe.
@@ -56,7 +56,7 @@ class ClientListener {
   ClientListener() = default;
 
   void Run();
-  // Takes what waits at one socket; false when there is nothing to be done but to wait a moment.
+  // Accepts one socket's pending connections. Returns false if the caller should back off.
   bool AcceptAll(std::size_t socket);
   bool ListenAgain(std::size_t socket);
   void Take(posix::Descriptor connection);
@@ -66,13 +66,13 @@ class ClientListener {
   // Constant after Start.
   std::string address_;
   std::vector<posix::Descriptor> sockets_;
-  std::vector<SocketAddress> bound_;  // Of each socket.
+  std::vector<SocketAddress> bound_;  // Parallel to sockets_.
   posix::Descriptor wake_read_;
   posix::Descriptor wake_write_;
   SocketHandler take_;
   std::shared_ptr<ConnectionTable> connections_;
 
-  // The thread's.
+  // Owned by the listener's thread.
   posix::Descriptor reserve_;
 
   std::atomic<std::uint64_t> accepted_{0};
@@ -82,30 +82,29 @@ class ClientListener {
 
 // --- Connection mux.
 //
-// Finds out what clients speak, where gRPC and HTTP/1.1 share a port: looks at the first bytes of
-// each connection and leaves them there for whoever gets it. Without TLS HTTP/2 begins with "PRI";
-// under TLS the client says what it would speak (ALPN).
+// Lets gRPC and HTTP/1.1 share a port by peeking at each connection's first bytes. Plaintext HTTP/2
+// starts with "PRI"; a TLS client lists its protocols through ALPN.
 
 enum class ClientProtocol : std::uint8_t { kGrpc, kHttp };
 
-// What a connection that begins with these bytes speaks. Nothing: more of them are needed.
+// Detects the protocol from a connection's first bytes. Returns nullopt if it needs more.
 std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls);
 
 class ConnectionMux {
  public:
   struct Setup {
-    EventLoop& loop;  // Outlives the sorter.
+    EventLoop& loop;  // Must outlive the mux.
     bool has_tls = false;
     SocketHandler take_grpc;  // Both run on the loop.
     SocketHandler take_http;
-    std::chrono::milliseconds patience{5'000};  // With a client that says nothing.
+    std::chrono::milliseconds patience{5'000};  // Timeout for detecting the protocol.
   };
   explicit ConnectionMux(Setup setup);
-  ~ConnectionMux();  // Closes connections that have not said anything.
+  ~ConnectionMux();  // Stops routing; pending connections close by their timeout.
   ConnectionMux(const ConnectionMux&) = delete;
   ConnectionMux& operator=(const ConnectionMux&) = delete;
 
-  // Any thread.
+  // Thread-safe.
   void Add(std::shared_ptr<AcceptedSocket> socket);
 
  private:

@@ -79,7 +79,7 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
   }
 
  private:
-  static constexpr std::size_t kWriteBytes = std::size_t{256} << 10;  // In one round.
+  static constexpr std::size_t kWriteBytes = std::size_t{256} << 10;  // Per round.
   static constexpr std::chrono::seconds kLingerTimeout{1};
 
   std::chrono::nanoseconds Now() const override { return loop_.events->now(); }
@@ -102,7 +102,7 @@ class RpcServer::Connection final : public EventLoop::Connection, private Http2S
     }
   }
 
-  // At most one line a second, because anybody can cause one.
+  // Logs at most once a second, because any client can trigger this.
   void LogFailedHandshake() {
     if (Now() >= loop_.next_log_at) {
       loop_.next_log_at = Now() + std::chrono::seconds(1);

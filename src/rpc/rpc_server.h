@@ -35,7 +35,7 @@ class RpcServer {
 
   // Fails with kInvalidArgument if a certificate cannot be used.
   static Result<std::unique_ptr<RpcServer>> Start(Options options);
-  ~RpcServer();  // As Shutdown without a grace period.
+  ~RpcServer();  // Calls Shutdown without a grace period.
   RpcServer(const RpcServer&) = delete;
   RpcServer& operator=(const RpcServer&) = delete;
 
@@ -45,9 +45,9 @@ class RpcServer {
   // For other protocols on the same port.
   EventLoop& first_loop() const { return *loops_.front()->events; }
 
-  // As Http2Session::BeginDrain, for all connections.
+  // Calls Http2Session::BeginDrain on all connections.
   void BeginDrain();
-  // Sends GOAWAY on all connections, and takes no new ones.
+  // Sends GOAWAY on all connections and rejects new ones.
   void GoAway();
   // Does both, and closes the connections that are left after `grace`. Returns once every handler
   // has ended its call, which may have to wait for a disk.

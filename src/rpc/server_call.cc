@@ -36,7 +36,7 @@ void ServerCall::RunWhenWritable(std::function<void()> task) {
 
 // --- Requests.
 
-// Whole messages are parsed where they lie; only the rest is copied.
+// Parses complete messages in place and copies only the remainder.
 void ServerCall::ReceiveData(std::string_view bytes) {
   if (input_.empty()) {
     input_ = bytes.substr(DeliverMessages(bytes));

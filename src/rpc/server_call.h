@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One gRPC call. Services derive from ServerCall, which splits the request into messages and
-// buffers the response; Http2Session moves the bytes.
+// One gRPC call and its memory budget. Services derive from ServerCall, which splits the request
+// into messages and buffers the response; Http2Session moves the bytes.
 //
 // A call belongs to the event loop of its connection, and nothing in it may block. The session
 // holds a reference until the stream closes. A handler that works asynchronously holds one too.
@@ -89,10 +89,10 @@ class Http2Session;
 class ServerCall;
 
 using CallFactory = std::function<std::shared_ptr<ServerCall>()>;
-// By path: "/package.Service/Method". The empty path takes the methods that are not listed.
+// Keyed by "/package.Service/Method". The empty path handles unlisted methods.
 using MethodMap = std::map<std::string, CallFactory, std::less<>>;
 
-// What the calls of a connection share. It outlives the connection while they do.
+// Shared by a connection's calls, which may keep it alive after the connection closes.
 struct ConnectionState {
   ConnectionBudget budget;
   const std::shared_ptr<LoopMailbox> mailbox;

@@ -88,7 +88,7 @@ void StreamSocket::EndWriting() {
   ::shutdown(descriptor(), SHUT_WR);
 }
 
-// A name with a NUL in it could be taken for another one, and is none.
+// Rejects names with an embedded NUL, which could impersonate another name.
 std::string StreamSocket::CertificateName() const {
   if (!tls_ || SSL_get_verify_result(tls_.get()) != X509_V_OK) {
     return {};
@@ -322,11 +322,11 @@ Result<PortReservation> PortReservation::Take(const std::string& address) {
   return PortReservation(std::move(socket), std::move(bound));
 }
 
-// --- Server tls.
+// --- Server TLS.
 
 namespace {
 
-// `protocol` is a string. A client that offers others alone is refused, as RFC 7301 wants it.
+// `protocol` points to a std::string. Rejects clients that offer only others, per RFC 7301.
 // NOLINTNEXTLINE(readability-function-size): as OpenSSL calls it.
 int ChooseProtocol(SSL*, const unsigned char** chosen, unsigned char* size,
                    const unsigned char* offered, unsigned int offered_size, void* protocol) {
@@ -379,7 +379,7 @@ Result<std::unique_ptr<ServerTls>> ServerTls::Load(Setup setup) {
   return tls;
 }
 
-// They are small and read from memory, which costs a hundredth of the handshake that follows.
+// The files are small and cached, so this costs about 1% of a handshake.
 std::string ServerTls::ReadFiles() const {
   std::string all;
   for (const std::string* path :
@@ -391,7 +391,7 @@ std::string ServerTls::ReadFiles() const {
   return all;
 }
 
-// What changes between the two readings is read again for the next connection.
+// If a file changes between ReadFiles and MakeContext, the next connection reloads it.
 TlsContext ServerTls::Get() {
   if (!setup_.files.is_on()) {
     return nullptr;
@@ -412,7 +412,7 @@ Result<TlsContext> ServerTls::MakeContext() const {
   const TlsFiles& files = setup_.files;
   TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
-  // Each connection proves its certificate anew: no session is resumed.
+  // Disables session resumption, so that every connection's certificate is verified.
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context.get(), 0);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A connected socket that never blocks, with TLS or without, and who is behind it. It belongs to
-// one thread, and knows no protocol.
+// Protocol-independent server sockets: connection limits, TLS, non-blocking streams, address
+// resolution and port reservation.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -95,10 +95,9 @@ class ConnectionTable : public std::enable_shared_from_this<ConnectionTable> {
   std::chrono::nanoseconds next_eviction_ FIRN_GUARDED_BY(mutex_){0};
 };
 
-// --- Server tls.
+// --- Server TLS.
 //
-// How a server speaks TLS: with the certificate that its files hold now, so that one can be renewed
-// while connections go on.
+// Reloads the certificate when its files change, so renewing it does not drop connections.
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 
@@ -108,15 +107,15 @@ Result<void> CheckTlsFiles(const TlsFiles& tls);
 class ServerTls {
  public:
   struct Setup {
-    TlsFiles files{};  // Off: all contexts are null.
+    TlsFiles files{};  // If TLS is off, Get returns null.
     ClientCertificates client_certificates = ClientCertificates::kIgnored;
-    std::string protocol{};  // The only one that clients may choose by ALPN, such as "http/1.1".
+    std::string protocol{};  // The only ALPN protocol accepted, such as "http/1.1".
   };
-  // kInvalidArgument names a file that cannot be used.
+  // Fails with kInvalidArgument, naming the unusable file.
   static Result<std::unique_ptr<ServerTls>> Load(Setup setup);
 
-  // For the next connection. While the files cannot be used, as when only one of them was replaced
-  // yet, it is made of what they held before. Reads them; of one thread.
+  // Rereads the files and returns the context for the next connection. Keeps the previous context
+  // while they are unusable, for example halfway through a renewal. Not thread-safe.
   TlsContext Get();
 
  private:
@@ -125,16 +124,17 @@ class ServerTls {
   Result<TlsContext> MakeContext() const;
 
   const Setup setup_;
-  std::string read_;  // What the files held when they were last looked at.
+  std::string read_;  // The files' contents at the last check.
   TlsContext context_;
 };
 
 // --- Stream socket.
+//
+// A connected, non-blocking socket with optional TLS. Not thread-safe.
 
 class StreamSocket {
  public:
-  // Without a context it speaks plain text. The handshake goes on as it is read from and written
-  // to.
+  // A null context means plaintext. Read and Write drive the handshake.
   StreamSocket(std::shared_ptr<AcceptedSocket> socket, const TlsContext& tls);
 
   int descriptor() const { return socket_->descriptor(); }
@@ -142,22 +142,21 @@ class StreamSocket {
   bool is_handshaking() const { return tls_ && SSL_is_init_finished(tls_.get()) != 1; }
   void NoteRequest() { socket_->NoteRequest(); }
 
-  // As recv(2) and send(2): -1 with EAGAIN means not now, and 0 read that no more comes.
+  // Like recv(2) and send(2): -1 with EAGAIN means retry later, and Read returns 0 at EOF.
   ssize_t Read(std::span<char> buffer);
   ssize_t Write(std::string_view bytes);
-  // Whether there are bytes to read that epoll does not know of.
+  // Whether OpenSSL has buffered input, which epoll cannot see.
   bool HasBufferedInput() const { return tls_ && SSL_has_pending(tls_.get()) == 1; }
-  // Whether Read goes on only once the socket can be written to, as TLS has it at times.
+  // Whether TLS needs the socket to become writable before Read can continue.
   bool needs_writing_to_read() const { return needs_writing_to_read_; }
   // Why the TLS handshake failed, or null. A client that only hangs up has not failed.
   const char* handshake_failure() const { return handshake_failure_; }
-  // Tells the other side that no more comes. It may still be read from.
+  // Half-closes the socket. Reading remains possible.
   void EndWriting();
 
-  // Common name of the certificate that the other side has proved to have; empty: none. Known once
-  // something was read.
+  // The common name in the client's verified certificate, or empty. Valid once Read returns data.
   std::string CertificateName() const;
-  // Of the other side, without its port: "127.0.0.1", "::1".
+  // The client's address without its port: "127.0.0.1", "::1".
   const std::string& address() const { return socket_->address(); }
 
  private:
@@ -171,7 +170,7 @@ class StreamSocket {
 
 // --- Socket address.
 //
-// From "host:port" to sockets that are bound there. Blocks for the system's lookup of a host name.
+// Resolves and binds "host:port". Name resolution blocks.
 
 struct SocketAddress {
   sockaddr_storage storage{};
@@ -183,14 +182,14 @@ struct SocketAddress {
   friend bool operator==(const SocketAddress& a, const SocketAddress& b);
 };
 
-// Every address that the host has, once. kInvalidArgument when it is not "host:port", kIo when the
-// host is not known.
+// Returns the host's distinct addresses. Fails with kInvalidArgument if `address` is not
+// "host:port", or kIo if the host is unknown.
 Result<std::vector<SocketAddress>> Resolve(const std::string& address);
 
-// A stream socket that does not block, bound with SO_REUSEADDR. `address` is for the error: kBusy
-// when somebody has the port, kNotFound when this machine has no such address, else kIo.
+// Binds a non-blocking stream socket with SO_REUSEADDR. `address` appears in errors: kBusy if the
+// port is in use, kNotFound if this machine lacks the address, otherwise kIo.
 Result<posix::Descriptor> BindTo(const SocketAddress& at, const std::string& address);
-// 0 when it is not bound.
+// Returns 0 if the socket is unbound.
 std::uint16_t PortOf(const posix::Descriptor& socket);
 std::string WithPort(const std::string& address, std::uint16_t port);
 
@@ -202,17 +201,16 @@ std::string NetworkOf(const std::string& address);
 
 // --- Port reservation.
 //
-// Keeps a port until its user takes it. A node that joins must tell its peer address before it is
-// given the identity with which it listens there. The socket is bound and never listens, and what
-// binds with SO_REUSEADDR may take the port beside it.
+// Holds a port for later use: a joining node must announce its peer address before it has the
+// identity it needs to listen. The socket is bound but never listens, so the real listener can bind
+// the same port with SO_REUSEADDR.
 
 class PortReservation {
  public:
-  // "host:port"; port 0 takes a free one. As BindTo, of the
-  // first address of the host that this machine has.
+  // Binds the first local address of "host:port"; port 0 picks a free port. Fails like BindTo.
   static Result<PortReservation> Take(const std::string& address);
 
-  // With the port that was taken.
+  // Includes the actual port.
   const std::string& address() const { return address_; }
 
  private:

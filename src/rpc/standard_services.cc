@@ -12,7 +12,7 @@ namespace firn::server {
 
 // --- Health service.
 
-// Check, or Watch, which lasts until its client leaves.
+// Handles Check and Watch. A Watch runs until the client cancels it.
 class HealthService::Call final : public ServerCall {
  public:
   Call(HealthService& service, bool watches)

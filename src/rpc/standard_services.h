@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// grpc.health.v1. All services of a port share one state. Thread-safe.
+// The standard gRPC health and reflection services.
 #pragma once
 
 #include <set>
@@ -13,6 +13,8 @@
 namespace firn::server {
 
 // --- Health service.
+//
+// Implements grpc.health.v1. All services on a port share one status. Thread-safe.
 
 class HealthService {
  public:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How gRPC encodes messages, timeouts and metadata in HTTP/2.
+// gRPC statuses, the HTTP/2 encoding of messages, timeouts and metadata, and an output buffer.
 #pragma once
 
 #include <algorithm>

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The server's log: one line for each event on standard error, with the time in UTC, a level, what
-// happened, and fields as name=value, so that people and programs can read it. For events of the
-// node's life; lines about single requests go through AccessLog, which bounds their rate.
-// Thread-safe.
+// The server log: one line per event on stderr, with the UTC time, level, event and name=value
+// fields, readable by people and programs. Use it for node lifecycle events; per-request lines go
+// through the rate-limited AccessLog. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +17,10 @@ enum class LogLevel : std::uint8_t { kInfo, kWarning, kError };
 
 using LogField = std::pair<std::string_view, std::string>;
 
-// What is below the level is left out from now on. At first everything is logged.
+// Suppresses events below `level`. By default everything is logged.
 void SetLogLevel(LogLevel level);
 
-// Values with blanks or quotes are quoted; what cannot be shown is escaped.
+// Quotes values that contain spaces or quotes, and escapes unprintable bytes.
 void Log(LogLevel level, std::string_view event, std::initializer_list<LogField> fields = {});
 
 // "event name=value other=\"two words\""

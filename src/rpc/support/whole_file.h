@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Small files that others read while they are replaced: ready files, and those of founding_rules.h.
-// A reader finds the old content or the new, never a part.
+// Atomically replaces small files, such as ready files and cluster bootstrap state. Concurrent
+// readers see either the old content or the new.
 #pragma once
 
 #include <sys/types.h>
@@ -14,7 +14,7 @@
 
 namespace firn::server {
 
-// Durable once it returns. Without a mode, the file has that of any new file. kIo, kNoSpace.
+// Durable on return. Without `mode`, uses default permissions. Fails with kIo or kNoSpace.
 Result<void> ReplaceFile(const std::string& path, std::string_view content,
                          std::optional<mode_t> mode = std::nullopt);
 

@@ -12,8 +12,7 @@ namespace {
 
 constexpr std::size_t kThreadNameMax = 15;
 
-// Signals of the process are for the thread that waits for them; those that report a fault of a
-// thread itself stay open.
+// Leaves process signals to the thread that waits for them. Fault signals stay unblocked.
 void BlockSignals() {
   sigset_t blocked;
   sigfillset(&blocked);
@@ -54,7 +53,7 @@ WorkerPool::~WorkerPool() {
   }
 }
 
-// True: the caller is to notify one thread, once it has let the mutex go.
+// Returns true if the caller must notify one thread after releasing the mutex.
 bool WorkerPool::WakesOne() {
   if (idle_ == 0 || is_waking_) {
     return false;
@@ -86,7 +85,7 @@ bool WorkerPool::PostUnlessBusy(std::size_t waiting_max, std::function<void()> t
   return true;
 }
 
-// A running task may still post, so the end has come only when none runs.
+// A running task may post more, so threads exit only once no task is running.
 void WorkerPool::Run() {
   mutex_.Lock();
   for (;;) {

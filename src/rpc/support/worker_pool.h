@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The server's own threads. The replica's task answers hundreds of callers at a time and must not
-// spend its time in gRPC or wait for a disk on their behalf; gRPC's few threads must not block
-// either. So an answer is handed over here: posting costs a short lock, and a wake-up only when a
-// thread is idle.
+// A thread pool for work that must not block the replica's task, which answers hundreds of callers
+// at a time, or the few gRPC threads. Posting costs a short lock, plus a wake-up if a thread is
+// idle.
 //
-// Tasks run in the order in which they came, as many at a time as there are threads. Thread-safe.
+// Tasks start in FIFO order. Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -21,21 +20,21 @@ namespace firn::server {
 
 class WorkerPool {
  public:
-  // Names of threads are cut at 15 characters.
+  // Thread names are truncated to 15 characters.
   WorkerPool(const std::string& name, std::size_t thread_count);
-  // Threads are started when there is work for them, and stay.
+  // Starts threads as needed and keeps them until destruction.
   struct OnDemand {
     std::size_t threads_max = 0;
   };
   WorkerPool(const std::string& name, OnDemand threads)
       : name_(name), threads_max_(threads.threads_max) {}
-  // Runs what was posted, also by tasks, then ends the threads.
+  // Runs all pending tasks, including any they post, then joins the threads.
   ~WorkerPool();
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
 
   void Post(std::function<void()> task) FIRN_EXCLUDES(mutex_);
-  // False when so many tasks wait already.
+  // Returns false if `waiting_max` tasks are already queued.
   bool PostUnlessBusy(std::size_t waiting_max, std::function<void()> task) FIRN_EXCLUDES(mutex_);
 
  private:
@@ -49,7 +48,7 @@ class WorkerPool {
   ConditionVariable changed_;
   std::deque<std::function<void()>> tasks_ FIRN_GUARDED_BY(mutex_);
   std::size_t idle_ FIRN_GUARDED_BY(mutex_) = 0;
-  bool is_waking_ FIRN_GUARDED_BY(mutex_) = false;  // One was notified and has not come yet.
+  bool is_waking_ FIRN_GUARDED_BY(mutex_) = false;  // A notified thread has yet to wake.
   std::size_t running_ FIRN_GUARDED_BY(mutex_) = 0;
   bool ending_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<std::thread> threads_ FIRN_GUARDED_BY(mutex_);

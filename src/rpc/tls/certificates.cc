@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names are put together as structures, not as OpenSSL's configuration text, in which a host could
-// smuggle in other names.
+// Names are built as structures, because a host name could inject other names into OpenSSL's
+// configuration syntax.
 #include "rpc/tls/certificates.h"
 
 #include <fcntl.h>
@@ -28,9 +28,7 @@
 
 namespace firn::openssl {
 
-// --- Openssl types.
-//
-// Owners of what OpenSSL allocates.
+// --- Smart pointers for OpenSSL objects.
 
 template <auto Free>
 struct FreeWith {
@@ -49,7 +47,7 @@ using Key = std::unique_ptr<EVP_PKEY, FreeWith<EVP_PKEY_free>>;
 
 namespace firn {
 
-// --- Certificates.
+// --- Issuing certificates.
 
 namespace {
 
@@ -115,7 +113,7 @@ Result<Signer> FromPem(const PemPair& pair) {
   return signer;
 }
 
-// What differs from one kind of certificate to the other.
+// The fields that differ between CA, node and client certificates.
 struct Request {
   std::string common_name;
   std::chrono::hours hours{};
@@ -201,7 +199,7 @@ bool SetSubject(X509& certificate, const std::string& common_name) {
                                     static_cast<int>(common_name.size()), -1, 0) == 1;
 }
 
-// Without a signer it signs itself.
+// Self-signs if `signer` is null.
 Result<PemPair> Issue(const Request& request, const Signer* signer) {
   const Key key(EVP_EC_gen("P-256"));
   const Certificate certificate(X509_new());
@@ -309,7 +307,7 @@ std::vector<Certificate> ReadCertificates(const std::string& pem) {
     }
     found.push_back(std::move(next));
   }
-  ERR_clear_error();  // It always ends with one.
+  ERR_clear_error();  // Reaching EOF always sets an error.
   return found;
 }
 
@@ -340,7 +338,7 @@ Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) 
   return certificates;
 }
 
-// Ed25519 and Ed448 have a digest of their own.
+// Ed25519 and Ed448 have a built-in digest.
 const EVP_MD* DigestFor(const EVP_PKEY& key) {
   const int kind = EVP_PKEY_get_base_id(&key);
   return kind == EVP_PKEY_ED25519 || kind == EVP_PKEY_ED448 ? nullptr : EVP_sha256();
@@ -416,13 +414,13 @@ Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authori
   return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
 }
 
-// --- Node name.
+// --- Node identity.
 
 namespace {
 
 constexpr std::string_view kNodeScheme = "firn:node:";
 
-// Every URI of the certificate that names a node by its number.
+// Returns the certificate's `firn:node:` URIs.
 std::vector<std::string> NodeUris(const x509_st& certificate) {
   const auto free_names = [](GENERAL_NAMES* names) { GENERAL_NAMES_free(names); };
   const std::unique_ptr<GENERAL_NAMES, decltype(free_names)> names(
@@ -474,10 +472,9 @@ bool NamesNode(const x509_st& certificate, NodeId node, const std::string& addre
                         });
 }
 
-// --- Pem files.
+// --- PEM files.
 //
-// Files of keys are made with their permissions, not given them afterwards: nobody can open one in
-// between.
+// Key files are created with their final permissions, so they are never readable by others.
 
 namespace {
 

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A small certificate authority for development and tests: one key that signs a certificate for
-// each node and one for clients. All keys are EC P-256. In production certificates come from an
-// authority of its own; what Firn asks of them is that a node's names the host of its address
-// (certificates.h) and may be used for both sides of TLS.
+// Issues certificates, signs messages with them, and matches them to nodes.
 //
-// Pure but for WritePem. Thread-safe. An Error means that OpenSSL failed (kIo) or was given what it
-// cannot read (kInvalidArgument).
+// Thread-safe, and only WritePem has side effects. Errors are kIo if OpenSSL fails and
+// kInvalidArgument for unparsable input.
 #pragma once
 
 #include <chrono>
@@ -21,42 +18,44 @@
 
 namespace firn {
 
-// --- Certificates.
+// --- Issuing certificates.
+//
+// A small CA for development and tests, using EC P-256 keys. Production clusters bring their own
+// CA: a node's certificate must name its host and allow both server and client authentication.
 
-// A certificate and the key it is for, as PEM.
+// A certificate and its private key, in PEM.
 struct PemPair {
   std::string certificate;
   std::string key;
 };
 
-// For how long a certificate is good; it begins an hour ago, since clocks differ.
+// A certificate's lifetime. Its start is backdated an hour to allow for clock skew.
 struct Validity {
   std::chrono::hours hours{24 * 825};
 };
 
-// Good for ten years. `name` is shown in messages.
+// Valid for ten years. `name` appears in messages.
 Result<PemPair> MakeCertificateAuthority(const std::string& name);
 
-// For localhost, 127.0.0.1, ::1 and the hosts given, which are names or addresses. With a number it
-// is good for that node alone.
+// Covers localhost, 127.0.0.1, ::1 and `hosts` (names or IP addresses). A nonzero `node` restricts
+// the certificate to that node.
 Result<PemPair> IssueNodeCertificate(const PemPair& authority, NodeId node,
                                      const std::vector<std::string>& hosts, Validity validity = {});
 Result<PemPair> IssueClientCertificate(const PemPair& authority, const std::string& name,
                                        Validity validity = {});
 
-// Whether they are a certificate, or a chain that begins with one, and its key.
+// Whether the key matches the certificate, or the first one in a chain.
 bool BelongTogether(const PemPair& pair);
 
-// Writes STEM.pem and STEM.key, the key so that only its owner can read it. kAlreadyExists when
-// either is there; then nothing is changed.
+// Writes STEM.pem and the owner-only STEM.key. If either exists, returns kAlreadyExists and changes
+// nothing.
 Result<void> WritePem(const std::string& stem, const PemPair& pair);
 
 }  // namespace firn
 
 // --- Certified signature.
 //
-// A signature by the key of a certificate, sent with its chain: who knows the authority alone can
-// tell who signed. Pure. Thread-safe.
+// A signature with its certificate chain, so a verifier needs only the CA to identify the signer.
 
 struct x509_st;  // OpenSSL's X509.
 
@@ -67,61 +66,57 @@ struct CertifiedSignature {
   std::string signature;
 };
 
-// `signer` holds the certificate, behind it those between it and the authority. kInvalidArgument
-// when the two do not belong together.
+// `signer.certificate` is the leaf followed by any intermediates. Fails with kInvalidArgument if
+// the key does not match.
 Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message);
 
-// The signer's certificate. kInvalidArgument says why it does not count: an authority other than
-// those of the PEM text, a wrong signature, a certificate that is too old or not for clients.
+// Verifies against the PEM `authorities` and returns the signer's certificate. Fails with
+// kInvalidArgument for an untrusted CA, a bad signature, or an expired or non-client certificate.
 Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
                                                       const CertifiedSignature& signed_message,
                                                       std::string_view message);
 
 }  // namespace firn
 
-// --- Node name.
+// --- Node identity.
 //
-// How a certificate names a node: by the host where its peers reach it, among its alternative
-// names, so that it can be made before the cluster has given the node a number. One that has the
-// URI `firn:node:ID` as well is good for that node alone, wherever it is; with `firn:node:*` for
-// any node anywhere, which is for development.
+// A certificate identifies a node by its peer host in the subject alternative names, so it can be
+// issued before the node has an ID. With the URI `firn:node:ID`, it is valid only for that node, on
+// any host. `firn:node:*` matches every node and is meant for development.
 
 struct x509_st;  // OpenSSL's X509.
 
 namespace firn {
 
-// Whoever holds a certificate for it can be any node.
+// A certificate for this ID can act as any node.
 inline constexpr NodeId kAnyNode{UINT64_MAX};
 
 // "firn:node:3"
 std::string NodeUri(NodeId node);
 
-// Whether it is the certificate of any node, by a number or as one at "host:port".
+// Whether the certificate has any node URI or names the host in "host:port".
 bool IsOfNode(const x509_st& certificate, const std::string& address);
 
-// Whether the certificate, which may come from anybody, is that of this node at "host:port". Says
-// nothing about who signed it.
+// Whether the untrusted certificate names this node at "host:port". Does not check its issuer.
 bool NamesNode(const x509_st& certificate, NodeId node, const std::string& address);
 
 }  // namespace firn
 
 namespace firn::server {
 
-// --- Tls files.
-//
-// Where the certificates of one side of a connection are, and what is asked of the other side.
+// --- TLS configuration.
 
 enum class ClientCertificates : std::uint8_t {
   kIgnored,
-  kOptional,  // Checked if there is one.
+  kOptional,  // Verified if presented.
   kRequired,
 };
 
-// Files in PEM.
+// Paths to PEM files.
 struct TlsFiles {
   std::string certificate{};  // Empty: no TLS.
   std::string key{};
-  std::string authority{};  // Who signs the other side's certificate.
+  std::string authority{};  // The CA that verifies the remote side.
 
   bool is_on() const { return !certificate.empty(); }
 };

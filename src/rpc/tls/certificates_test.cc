@@ -46,19 +46,19 @@ const PemPair& Authority() {
   return authority;
 }
 
-TEST(Certificates, OfANodeServeBothSidesOfTls) {
+TEST(Certificates, NodeCertificateAuthenticatesServerAndClient) {
   const PemPair node = IssueNodeCertificate(Authority(), {3}, {}).value();
   EXPECT_EQ(Verify(Authority(), node, X509_PURPOSE_SSL_SERVER), "ok");
   EXPECT_EQ(Verify(Authority(), node, X509_PURPOSE_SSL_CLIENT), "ok");
 }
 
-TEST(Certificates, OfAClientServeNoOtherSide) {
+TEST(Certificates, ClientCertificateCannotAuthenticateServer) {
   const PemPair client = IssueClientCertificate(Authority(), "shell").value();
   EXPECT_EQ(Verify(Authority(), client, X509_PURPOSE_SSL_CLIENT), "ok");
   EXPECT_NE(Verify(Authority(), client, X509_PURPOSE_SSL_SERVER), "ok");
 }
 
-TEST(Certificates, OfAnotherAuthorityAreNotTrusted) {
+TEST(Certificates, AreUntrustedIfSignedByAnotherAuthority) {
   const PemPair other = MakeCertificateAuthority("firn test authority").value();
   const PemPair node = IssueNodeCertificate(other, {3}, {}).value();
   EXPECT_NE(Verify(Authority(), node, X509_PURPOSE_SSL_SERVER), "ok");
@@ -92,7 +92,7 @@ TEST(Certificates, NameTheirNodeAndItsHosts) {
   EXPECT_NE(X509_check_host(certificate.get(), "example.org", 0, 0, nullptr), 1);
 }
 
-TEST(Certificates, WithoutANumberAreGoodForWhoeverIsAtTheirHosts) {
+TEST(Certificates, MatchByHostWithoutNodeId) {
   const PemPair pem = IssueNodeCertificate(Authority(), {}, {"db1", "fd00::7"}).value();
   const Certificate certificate = Read(pem.certificate);
   for (const char* address : {"db1:7201", "[fd00::7]:7201", "127.0.0.1:1"}) {
@@ -104,13 +104,13 @@ TEST(Certificates, WithoutANumberAreGoodForWhoeverIsAtTheirHosts) {
   }
 }
 
-TEST(Certificates, ForAnyNodeAreGoodWhereverItIs) {
+TEST(Certificates, WildcardMatchesAnyNodeOnAnyHost) {
   const PemPair pem = IssueNodeCertificate(Authority(), kAnyNode, {"db1"}).value();
   EXPECT_TRUE(NamesNode(*Read(pem.certificate), {1}, "db1:7201"));
   EXPECT_TRUE(NamesNode(*Read(pem.certificate), {9}, "10.0.0.1:7201"));
 }
 
-TEST(Certificates, WithoutAlternativeNamesNameNobody) {
+TEST(Certificates, MatchNoNodeWithoutAlternativeNames) {
   EXPECT_FALSE(NamesNode(*Read(Authority().certificate), {1}, "localhost:1"));
 }
 

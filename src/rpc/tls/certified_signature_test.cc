@@ -11,7 +11,7 @@ const PemPair& Signers() {
   return authority;
 }
 
-TEST(CertifiedSignature, TellsWhoSigned) {
+TEST(CertifiedSignature, IdentifiesTheSigner) {
   const PemPair node = IssueNodeCertificate(Signers(), {3}, {}).value();
   const CertifiedSignature made = SignWithCertificate(node, "let me in").value();
   const auto signer = CheckSignature(Signers().certificate, made, "let me in").value();
@@ -19,7 +19,7 @@ TEST(CertifiedSignature, TellsWhoSigned) {
   EXPECT_FALSE(NamesNode(*signer, {4}, "elsewhere:1"));
 }
 
-TEST(CertifiedSignature, IsGoodForOneMessageAndOneAuthority) {
+TEST(CertifiedSignature, IsValidOnlyForItsMessageAndAuthority) {
   const PemPair node = IssueNodeCertificate(Signers(), {3}, {}).value();
   CertifiedSignature made = SignWithCertificate(node, "let me in").value();
   EXPECT_FALSE(CheckSignature(Signers().certificate, made, "let me out"));
