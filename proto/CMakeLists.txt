@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# The clients' wire in C++ (firn_proto, without gRPC firn_messages) and in Python
-# (firn_proto_python, modules under build/…/proto/python). Generated code is compiled without our
-# warnings, and its headers and those of gRPC are the system's to whoever includes them: server,
-# client, cli and fuzz alone.
+# The client protocol in C++ (firn_proto, or firn_messages without gRPC) and Python
+# (firn_proto_python, under build/…/proto/python). Generated code is compiled without our warnings.
+# Its headers and gRPC's are system headers for their only users: server, client, cli and fuzz.
 find_package(Protobuf REQUIRED)
-find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 40 s for what it depends on.
-# Its -pthread, without meaning here, would keep some targets from the precompiled headers.
+find_package(gRPC CONFIG REQUIRED)  # pkg-config takes 40 s to resolve its dependencies.
+# re2's redundant -pthread would prevent some targets from using the precompiled headers.
 set_property(TARGET re2::re2 PROPERTY INTERFACE_COMPILE_OPTIONS)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 find_program(GRPC_PYTHON_PLUGIN grpc_python_plugin REQUIRED)
@@ -36,7 +35,7 @@ foreach(name kv storage cluster)
   list(APPEND PROTO_MODULES ${python}_pb2.py ${python}_pb2_grpc.py)
 endforeach()
 
-# Messages alone: the services of etcd's API are named in src/etcd/service/method_table.cc.
+# Messages only: src/etcd/service/method_table.cc registers the etcd services.
 foreach(name auth election import kv lease lock rpc)
   set(cpp ${PROTO_CPP}/etcd/${name})
   set(python ${PROTO_PYTHON}/etcd/${name})
@@ -64,7 +63,7 @@ target_include_directories(firn_messages SYSTEM PUBLIC ${PROTO_CPP})
 target_link_libraries(firn_messages PUBLIC protobuf::libprotobuf)
 add_library(firn_proto STATIC ${PROTO_SERVICES})
 target_link_libraries(firn_proto PUBLIC firn_messages gRPC::grpc++)
-# Whole-program sanitizers need all code; warnings are the generators' business.
+# Whole-program sanitizers must instrument generated code too. UBSan need not.
 if(FIRN_SANITIZE)
   foreach(target firn_messages firn_etcd_messages firn_proto)
     target_compile_options(${target} PRIVATE -fsanitize=${FIRN_SANITIZE} -fno-sanitize=undefined)
@@ -73,8 +72,8 @@ endif()
 target_precompile_headers(firn_messages PRIVATE <google/protobuf/extension_set.h>
   <google/protobuf/generated_message_reflection.h> <google/protobuf/wire_format.h>)
 target_precompile_headers(firn_etcd_messages REUSE_FROM firn_messages)
-# Each source of messages has the same names in its file.
+# The generated sources define conflicting file-local names.
 set_target_properties(firn_messages firn_etcd_messages PROPERTIES UNITY_BUILD OFF)
-# For tools that only read: clang-tidy compiles nothing, but includes the headers.
+# For tools such as clang-tidy, which need the headers but build nothing.
 add_custom_target(firn_proto_headers DEPENDS ${PROTO_MESSAGES} ${PROTO_SERVICES} ${PROTO_ETCD})
 add_custom_target(firn_proto_python ALL DEPENDS ${PROTO_MODULES})
