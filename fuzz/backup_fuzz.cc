@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Backups: they are refused, or hold what their head says. The first byte of an input says in what
-// portions the rest comes. Hardly any input has right checksums, so it is also tried as the files
-// of a backup that is made of it: "name, length, content" again and again.
+// A backup must be rejected or match its header. The first input byte is the chunk size. Random
+// input rarely has valid checksums, so it is also read as (name, length, content) records and
+// wrapped in a checksummed backup.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A block whose checksum held: it is refused, or everything in it can be read, searched and is in
-// order.
+// A block that passed its checksum must be rejected, or be readable, searchable and sorted.
 #include <cstddef>
 #include <cstdint>
 #include <cstring>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Snapshots of etcd, as people bring them: they are refused, or can be walked through to the end.
+// A user-supplied etcd snapshot must be rejected or be fully traversable.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whole connections to an HTTP port. However the bytes are cut into pieces, they are taken for the
-// same requests, and the same requests written out plainly are read as themselves. A server gives
-// each an answer, in order, and ends the connection after what it cannot frame. The first byte of
-// an input is how large the pieces are.
+// Whole HTTP connections. Parsing must not depend on how the bytes are split, and requests must
+// round-trip in canonical form. The server must answer each in order and close the connection on a
+// framing error. The first input byte sets the chunk size.
 #include <fcntl.h>
 #include <sys/socket.h>
 
@@ -29,8 +28,8 @@ constexpr firn::server::HttpLimits kLimits{
     .header_bytes_max = 1'000, .headers_max = 8, .body_bytes_max = 500};
 
 struct Parsed {
-  std::vector<std::string> requests;  // Written out plainly.
-  std::vector<std::string> answers;   // Status lines; of a HEAD with a mark.
+  std::vector<std::string> requests;  // In canonical form.
+  std::vector<std::string> answers;   // Status codes, with a suffix for HEAD.
 
   friend bool operator==(const Parsed&, const Parsed&) = default;
 };
@@ -111,7 +110,7 @@ class Server {
           .value();
 };
 
-// Takes the answers apart by their lengths, as a client does.
+// Splits the responses by Content-Length, as a client does.
 void Check(std::string_view answers, const Parsed& parsed) {
   constexpr std::string_view kVersion = "HTTP/1.1 ";
   constexpr std::string_view kLength = "Content-Length: ";

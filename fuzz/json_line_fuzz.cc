@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lines of the protocol to a node on simulated files: whatever comes, the node answers each line
-// with one line of JSON or reports it, and an answer is itself a message that can be parsed.
+// Sends protocol lines to a node on simulated files. For each line, the node must report an error
+// or answer with one parsable line of JSON.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>

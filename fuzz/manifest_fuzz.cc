@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Manifests, edits and slots of SUPER: they are refused, or what was understood encodes to
-// something that means the same. An input is tried as an edit of its own, behind right checksums,
-// and as a whole file.
+// Manifests, version edits and SUPER slots. An edit must be rejected or round-trip. Each input is
+// tried as a bare edit, in a frame with valid checksums, and as a whole file.
 #include <cstddef>
 #include <cstdint>
 #include <string>

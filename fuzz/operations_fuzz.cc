@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The operations of a batch: whatever decodes encodes to the same bytes again.
+// Batch operations that decode must re-encode to at most their original size.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -25,7 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         return firn::Result<void>();
       });
   if (visited) {
-    // A varint may be longer than it has to be; then the bytes differ and decode alike.
+    // The bytes may differ, because the input can contain overlong varints.
     FIRN_CHECK(again.size() <= bytes.size(), again.size(), bytes.size());
   }
   return 0;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What anybody can send to the port of peers: preambles, hellos, answers and frames. They are
-// refused, or what was understood encodes to the same bytes again. How a stream of frames is cut
-// into pieces makes no difference. The first byte of an input is the largest payload allowed, in
-// units of 16, and how large the pieces are.
+// Untrusted input on the peer port: preambles, hellos, answers and frames. Handshake messages must
+// be rejected or round-trip, and frames must decode the same however the stream is split. The first
+// input byte sets the payload limit (in units of 16 bytes) and the chunk size.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -17,7 +16,7 @@
 
 namespace {
 
-// What a decoder makes of the stream, as frames again, and how it ended.
+// The decoded frames, re-encoded, and the final error.
 struct Outcome {
   std::string frames;
   std::string error;
@@ -43,7 +42,7 @@ Outcome DecodeInPieces(std::string_view stream, std::size_t payload_max, std::si
   return outcome;
 }
 
-// Frames cut from the input, with right checksums: the input alone hardly ever has one.
+// Splits the input into frames with valid checksums, which random input rarely has.
 std::string Sealed(std::string_view input) {
   std::string stream;
   while (input.size() > 2) {

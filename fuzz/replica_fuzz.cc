@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a replica reads from its log, its files and its peers. Bytes are refused, or what was
-// understood is understood the same from its own encoding. The first byte of an input chooses the
-// parser; those that check a checksum also get the input with a right one behind it.
+// The parsers for a replica's log, files and peer messages. Input must be rejected or round-trip.
+// The first byte selects the parser; identities and listings are also tried with a valid checksum.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -31,7 +30,7 @@ void RoundTrip(std::string_view bytes, Decode decode) {
   }
 }
 
-// Commands of a group, put into another one, are the same commands.
+// Copying commands into another group must preserve their count.
 void VisitGroupTwice(std::string_view bytes) {
   firn::GroupBuilder copy({});
   std::size_t count = 0;

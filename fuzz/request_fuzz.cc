@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What anybody can ask of the three services, as far as it goes without gRPC: a request is read
-// from the wire, checked, carried out by a real state machine over a small store, and answered. The
-// first byte of an input chooses the request; the store is the same for each input.
+// The three client services, without gRPC. Each request is parsed, validated, applied by a real
+// state machine and answered. The first input byte selects the request type, and every input starts
+// from the same small store.
 //
-// A request is refused with a status and a text that fit into an answer, or what comes of it holds
-// what its kind promises: a command survives its group, its operations are those of the request, a
-// page lies within its bounds, pages in a row are one scan.
+// A rejection must have a status and message that fit in a response. Otherwise commands must
+// round-trip through their group and match the request, pages must stay within bounds, and
+// consecutive pages must equal a single scan.
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -71,7 +71,7 @@ class Store {
   Engine& engine() { return engine_.engine(); }
   PinnedState Pin() { return {engine().shared_from_this(), engine().TakeSnapshot()}; }
 
-  // As entry of a log of its own.
+  // Applies the command as its own log entry.
   Outcome Carry(const Command& command) {
     GroupBuilder builder({.proposal = 1, .elapsed_ms = 1});
     builder.Add(command);
@@ -92,7 +92,7 @@ class Store {
   std::unique_ptr<StateMachine> machine_;
 };
 
-// What an operator reads, and what a program gets in metadata, which gRPC bounds.
+// Checks that the message is printable and the metadata fits gRPC's limits.
 void CheckRefusal(const RpcError& refusal) {
   constexpr std::size_t kTextBytesMax = 512;
   FIRN_CHECK(refusal.code != RpcCode::kOk);
@@ -108,7 +108,7 @@ void CheckRefusal(const RpcError& refusal) {
   }
 }
 
-// The operations as the encoding has them.
+// Decodes the command's operations.
 std::vector<BatchOperation> OperationsOf(const Command& command) {
   std::vector<BatchOperation> operations;
   VisitOperations(command.operations, [&](const BatchOperation& operation) -> Result<void> {
@@ -139,7 +139,7 @@ void CheckOperations(const Request&, const Command& command) {
   FIRN_CHECK(OperationsOf(command).size() <= 1);
 }
 
-// The same request again, which its session remembers.
+// A retry within the session must get the same response.
 template <typename Response>
 void CheckRepeat(Store& store, const Command& command, const Response& first) {
   if (command.tag.sequence == 0) {
@@ -179,13 +179,13 @@ void Get(const std::string& wire) {
   if (const auto refusal = CheckKey(request.key(), kLimits)) {
     return CheckRefusal(*refusal);
   }
-  static Store store;  // Only read.
+  static Store store;  // Read-only.
   const auto read = store.engine().Get(request.key(), {});
   FIRN_CHECK(read.has_value());
   FIRN_CHECK(!read->value || *read->value == request.key() + " has a value");
 }
 
-// All entries of the scan, page after page, as tokens lead.
+// Collects a scan's keys by following page tokens.
 std::vector<std::string> KeysOf(const PinnedState& state, ScanPlan plan,
                                 const v1::ScanRequest& request, const PageTokenSeal& seal) {
   std::vector<std::string> keys;
@@ -223,11 +223,11 @@ void Scan(const std::string& wire) {
   if (const auto* refusal = std::get_if<RpcError>(&plan)) {
     return CheckRefusal(*refusal);
   }
-  static Store store;  // Only read.
+  static Store store;  // Read-only.
   static const PageTokenSeal seal;
   if (!request.page_token().empty()) {
     const auto token = TokenOf(request, seal, kSelf);
-    FIRN_CHECK(std::holds_alternative<RpcError>(token));  // Nobody guesses a seal.
+    FIRN_CHECK(std::holds_alternative<RpcError>(token));  // Tokens cannot be forged.
     CheckRefusal(std::get<RpcError>(token));
   }
   ScanPlan in_one = std::get<ScanPlan>(plan);
@@ -293,7 +293,7 @@ void Compact(const std::string& wire) {
   FIRN_CHECK(store.engine().CheckInvariants().has_value());
 }
 
-// Whatever holds no more than its node decides: nothing but reading it can go wrong.
+// For requests that need no validation, so only parsing can fail.
 template <typename Request>
 void Read(const std::string& wire) {
   Request request;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A whole table file, damaged where the input says: opening, finding, walking both ways, scanning
-// and verifying give the values that were written or an error, never another value.
+// Corrupts a table file as the input directs. Opening, lookups, iteration in both directions and
+// verification must yield the written values or an error, never wrong data.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -52,7 +52,7 @@ const Written& TheTable() {
   return written;
 }
 
-// Triples of (offset high, offset low, mask), then perhaps a length to cut to.
+// The input is (offset high, offset low, mask) triples and an optional truncation length.
 std::string Damage(std::string bytes, std::string_view input) {
   for (; input.size() >= 3; input.remove_prefix(3)) {
     const std::size_t at = (static_cast<std::uint8_t>(input[0]) * std::size_t{256} +

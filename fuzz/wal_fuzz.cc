@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Replay of a log directory of up to three segments cut from the input. Half of the inputs are laid
-// over a log that was really written, so that checksums hold up to the damage. Whatever comes is an
-// error or records in ascending order.
+// Replays a log directory of up to three segments. Half the inputs are overlaid on a real log, so
+// checksums are valid up to the corruption; the rest replace its last segment. Replay may fail but
+// must not crash.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
