@@ -7,7 +7,7 @@
 
 namespace firn::server {
 
-// --- Origin.
+// --- Cross-origin check.
 
 namespace {
 
@@ -15,7 +15,7 @@ std::string_view WithoutPort(std::string_view host, std::string_view port) {
   return host.ends_with(port) ? host.substr(0, host.size() - port.size()) : host;
 }
 
-// An origin without a port has that of its scheme, and the request may have come by either.
+// Either side may omit the default port of the origin's scheme.
 bool IsSameHost(std::string_view origin, std::string_view host) {
   const std::size_t scheme = origin.find("://");
   if (scheme == std::string_view::npos || host.empty()) {
@@ -35,13 +35,14 @@ bool IsFromAnotherOrigin(const HttpRequest& request) {
 
 // --- Request parser.
 //
-// llhttp finds the parts, in strict mode. It lets some things pass that the RFC leaves to choose,
-// or that proxies are known to read in their own way: folded lines, codings other than chunked,
-// fields without a name. Those are refused here.
+// llhttp tokenizes in strict mode, but accepts some input that the RFC leaves open or that proxies
+// interpret differently: folded lines, codings other than chunked, and empty field names. We reject
+// those here.
 
 namespace {
 
-// A chunk's length and line ends. Leading zeros, extensions and trailers count as headers do.
+// Allowance for a chunk's size and CRLFs. Leading zeros, extensions and trailers beyond it count
+// against the header limit.
 constexpr std::size_t kChunkFramingBytes = 16;
 
 }  // namespace
@@ -80,7 +81,7 @@ struct RequestParser::Callbacks {
     return 0;
   }
 
-  // A request to speak another protocol, such as curl's for HTTP/2, is passed over.
+  // Ignores upgrade requests, such as curl's for HTTP/2.
   static int OnHeaders(llhttp_t* parser) {
     Of(parser).has_headers_ = true;
     parser->upgrade = 0;
@@ -167,7 +168,7 @@ std::size_t RequestParser::FeedHeaders(std::string_view bytes) {
     state_ = State::kBody;
     CheckHeaders();
     if (state_ == State::kBody) {
-      FeedBody({});  // There may be none.
+      FeedBody({});  // The body may be empty.
     }
   } else if (header_bytes_ == limits_.header_bytes_max) {
     Refuse(431, "request line and headers above " + std::to_string(header_bytes_) + " bytes");
@@ -223,7 +224,7 @@ void RequestParser::CheckHeaders() {
   SplitTarget();
 }
 
-// Of the body, or of its next chunk.
+// Checks the declared length of the body or its next chunk.
 void RequestParser::CheckLength() {
   if (parser_.content_length > limits_.body_bytes_max - request_.body.size()) {
     Refuse(413, "a body above " + std::to_string(limits_.body_bytes_max) + " bytes");
@@ -241,7 +242,7 @@ void RequestParser::CheckExpectation() {
   awaits_continue_ = true;
 }
 
-// Proxies are asked with scheme and host, and some pass them on.
+// Accepts absolute-form targets, which some proxies forward unchanged.
 void RequestParser::SplitTarget() {
   std::string_view rest = target_;
   if (const std::size_t scheme = rest.find("://");
@@ -344,7 +345,7 @@ void ResponseWriter::Write(std::string part) {
 void ResponseWriter::End() { Finish(false); }
 
 void ResponseWriter::Finish(bool was_dropped) {
-  Events dropped;  // They may hold what holds this.
+  Events dropped;  // The callbacks may own this object.
   bool wakes = false;
   {
     MutexLock lock(mutex_);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a client asks over HTTP, and what it is answered.
+// HTTP requests and responses, their limits, the request parser and the response writer.
 #pragma once
 
 #include <llhttp.h>
@@ -21,9 +21,9 @@
 
 namespace firn::server {
 
-// --- Http message.
+// --- Messages.
 
-// Names of headers, hosts and the like: of ASCII alone, whatever the locale.
+// ASCII only and locale-independent, for header and host names.
 constexpr char LowerCaseOf(char c) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
@@ -33,16 +33,16 @@ constexpr bool EqualsIgnoringCase(std::string_view a, std::string_view b) {
 
 struct HttpRequest {
   std::string method{};
-  std::string path{};   // Without scheme, host and query, as the client wrote it.
+  std::string path{};   // As sent, without scheme, host and query.
   std::string query{};  // What follows the question mark.
   std::vector<std::pair<std::string, std::string>> headers{};  // Names in lower case.
   std::string body{};
 
-  // Who asks. The transport alone fills these in.
+  // The client's identity. Only the transport sets these.
   std::string certificate_name{};  // Common name of the verified client certificate; empty: none.
-  std::string address{};           // Of the client, without its port.
+  std::string address{};           // Client address, without the port.
 
-  // The first value under a name in lower case; empty: there is none.
+  // Returns the first value for the lower-case `name`, or "" if absent.
   std::string_view Header(std::string_view name) const {
     for (const auto& [each, value] : headers) {
       if (each == name) {
@@ -59,51 +59,49 @@ struct HttpResponse {
   std::string body{};
 };
 
-// --- Http limits.
+// --- Limits.
 //
-// What a client of an HTTP port may cost before anybody knows who it is; docs/protocol/http.md
-// tells clients. Each limit is checked before the memory or the time is spent.
+// Bounds the resources that an unauthenticated client can use (docs/protocol/http.md). Each limit
+// is checked before the memory or time is spent.
 
 struct HttpLimits {
   std::size_t header_bytes_max = std::size_t{32} << 10;  // Request line and headers. Above: 431.
   std::size_t headers_max = 100;                         // 431.
   std::size_t body_bytes_max = std::size_t{1} << 20;     // 413.
-  // Of the bodies that are being received on all connections. Above: 503.
+  // Total for the bodies being received on all connections. Above: 503.
   std::size_t bodies_bytes_max = std::size_t{128} << 20;
 
-  // From the connection, or the first byte of a later request, to the end of the headers; TLS
-  // counts.
+  // Timeout from connecting (or a later request's first byte) to the end of the headers. Includes
+  // the TLS handshake.
   std::chrono::milliseconds header_time{10'000};
   std::chrono::milliseconds body_time{60'000};   // For the whole body.
   std::chrono::milliseconds idle_time{300'000};  // Between two requests.
 
-  // A client has to take `send_bytes_min`, or all that waits for it, in each `send_time`.
+  // A client must read `send_bytes_min`, or all pending output, in each `send_time`.
   std::chrono::milliseconds send_time{30'000};
   std::size_t send_bytes_min = std::size_t{64} << 10;
-  std::size_t stream_bytes_max = std::size_t{256} << 10;  // Of a stream, that wait for its client.
+  std::size_t stream_bytes_max = std::size_t{256} << 10;  // Buffered output per stream.
 
-  // At these numbers, the connection that has waited longest for its client makes room.
+  // At these limits, the connection that has waited longest for its client is evicted.
   std::size_t connections_max = 8'000;
   std::size_t connections_per_address_max = 4'000;
-  // Where all are being answered, so many more are taken to ask for pages of monitors; other
-  // requests get 503.
+  // Extra connections for monitoring when none can be evicted. Other requests on them get 503.
   std::size_t spare_connections = 64;
 
-  std::chrono::milliseconds stop_time{2'000};  // To finish answers when the server stops.
+  std::chrono::milliseconds stop_time{2'000};  // Grace period for responses at shutdown.
 };
 
-// --- Origin.
+// --- Cross-origin check.
 //
-// Browsers let a page send requests to any address that its reader can reach, this one included.
+// A web page can send requests to any address the browser can reach, including this server.
 
-// Whether a browser says that a page of another origin sends the request. Programs say neither.
+// Checks the Origin and Sec-Fetch-Site headers. Non-browser clients send neither.
 bool IsFromAnotherOrigin(const HttpRequest& request);
 
 // --- Request parser.
 //
-// Takes the bytes of a connection apart into requests of HTTP/1.1 and 1.0 (RFC 9112), one at a
-// time. What two parsers could read differently is refused: a request that cannot be framed beyond
-// doubt ends its connection.
+// Parses HTTP/1.1 and 1.0 requests (RFC 9112), one at a time. Rejects input that two parsers could
+// interpret differently: ambiguous framing closes the connection.
 
 class RequestParser {
  public:
@@ -111,7 +109,7 @@ class RequestParser {
     kHeaders,   // Needs more bytes for the request line and headers.
     kBody,      // Has the headers, and needs more bytes for the body.
     kComplete,  // TakeRequest has a request.
-    kRefused,   // For ever; `refusal` says why.
+    kRefused,   // Terminal; see refusal().
   };
   struct ParseError {
     int status = 400;
@@ -123,21 +121,21 @@ class RequestParser {
   RequestParser(const RequestParser&) = delete;
   RequestParser& operator=(const RequestParser&) = delete;
 
-  // Takes bytes until the state changes or they are used up. Returns how many it took.
+  // Consumes bytes until the state changes or the input ends. Returns the number consumed.
   std::size_t Feed(std::string_view bytes);
 
   State state() const { return state_; }
   const ParseError& refusal() const { return refusal_; }
-  // Whether a byte of the request has come.
+  // Whether any byte of the request has arrived.
   bool has_begun() const { return header_bytes_ > 0; }
-  // In kBody: the client waits to be told that it may send the body.
+  // In kBody, whether the client expects 100 Continue.
   bool awaits_continue() const { return awaits_continue_; }
   std::size_t body_bytes() const { return request_.body.size(); }
 
-  // Of a complete request.
+  // Valid in kComplete.
   bool keeps_alive() const { return keeps_alive_; }
   bool is_http_1_0() const { return is_http_1_0_; }
-  // Once; the parser is ready for the next.
+  // Returns the request and resets the parser for the next one.
   HttpRequest TakeRequest();
 
  private:
@@ -157,15 +155,15 @@ class RequestParser {
   State state_ = State::kHeaders;
   ParseError refusal_;
 
-  // Of the request that is being taken apart.
+  // State of the current request.
   HttpRequest request_;
   std::string target_;
   std::size_t header_bytes_ = 0;
-  std::size_t framing_bytes_ = 0;  // Of a chunked body, that are not its content,
-  std::size_t chunks_ = 0;         // and how many chunks they frame.
-  char last_ = 0;                  // Byte of the headers.
+  std::size_t framing_bytes_ = 0;  // Overhead of a chunked body.
+  std::size_t chunks_ = 0;
+  char last_ = 0;  // The previous header byte.
   bool is_in_value_ = false;
-  bool has_headers_ = false;  // Fields that follow are trailers, which nobody reads.
+  bool has_headers_ = false;  // Later fields are trailers, which are ignored.
   bool is_whole_ = false;
   bool is_http_1_0_ = false;
   bool keeps_alive_ = false;
@@ -174,17 +172,17 @@ class RequestParser {
 
 // --- Response writer.
 //
-// Answers one request, at once or later: a whole response by Send, or a stream by Begin, Write and
-// End. Nothing waits here: who writes a stream asks for room first. Thread-safe.
+// Responds to one request, now or later, with Send or as a stream with Begin, Write and End. Never
+// blocks, so streaming callers should check HasRoom first. Thread-safe.
 //
-// Whoever drops a writer before its end cuts the answer short, and the connection with it.
+// Dropping an unfinished writer aborts the response and closes the connection.
 
 class ResponseWriter {
  public:
-  // Called in the loop's thread: short, and without waiting.
+  // These run on the loop thread and must not block.
   struct Events {
-    std::function<void()> has_room_again;  // HasRoom has said no, and now says yes.
-    // The client has gone or the server stops: end the answer. Once; perhaps within Listen.
+    std::function<void()> has_room_again;  // HasRoom returned false and is now true.
+    // The client left or the server is stopping: end the response. Called once, maybe in Listen.
     std::function<void()> cancelled;
   };
   void Listen(Events events) FIRN_EXCLUDES(mutex_);
@@ -194,13 +192,13 @@ class ResponseWriter {
   void Begin(HttpResponse response) FIRN_EXCLUDES(mutex_);  // Its body is the first part.
   void Write(std::string part) FIRN_EXCLUDES(mutex_);
   void End() FIRN_EXCLUDES(mutex_);
-  // Whether more should be written now. A part may be larger than the room.
+  // Whether the caller should write more now. A part may exceed the remaining space.
   bool HasRoom() FIRN_EXCLUDES(mutex_);
 
  private:
   friend class HttpConnection;
 
-  // What came since the last time.
+  // Output since the last Take.
   struct News {
     std::optional<HttpResponse> response{};
     bool is_stream = false;
@@ -209,14 +207,14 @@ class ResponseWriter {
     bool was_dropped = false;
   };
 
-  // `wake` tells the connection to Take, and is called once until it does.
+  // `wake` asks the connection to call Take, at most once between Takes.
   ResponseWriter(std::size_t room, std::function<void()> wake)
       : room_(room), wake_(std::move(wake)) {}
-  // For the one who answers.
+  // Returns the handler's reference. Dropping it finishes the writer.
   static std::shared_ptr<ResponseWriter> HandleOf(const std::shared_ptr<ResponseWriter>& writer);
   News Take() FIRN_EXCLUDES(mutex_);
   void Cancel() FIRN_EXCLUDES(mutex_);
-  // Nothing is taken any more.
+  // Discards pending and future output.
   void Close() FIRN_EXCLUDES(mutex_);
 
   void Finish(bool was_dropped) FIRN_EXCLUDES(mutex_);

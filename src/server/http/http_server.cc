@@ -29,19 +29,19 @@
 
 namespace firn::server {
 
-// --- Http connection.
+// --- Connection.
 //
-// A client's connection that speaks HTTP/1.1: one request after another, each answered before the
-// next is read, so that answers leave in order and clients who do not read cannot pile them up.
+// Responds to each request before reading the next, so responses stay in order and cannot pile up
+// for a client that does not read.
 
-// What the connections of a server share. Of the loop's thread.
+// State shared by a server's connections. Loop thread only.
 struct HttpService {
   EventLoop& loop;
   const Clock& clock;
   const HttpLimits& limits;
   const std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)>& handle;
   ConnectionQuota& quota;
-  std::size_t body_bytes = 0;  // Of requests that are being received.
+  std::size_t body_bytes = 0;  // Total for the requests being received.
   bool is_stopping = false;
 };
 
@@ -52,7 +52,7 @@ class HttpConnection final : public EventLoop::Connection {
     StreamSocket socket;
     ConnectionQuota::Id id = 0;
     bool is_spare = false;
-    std::function<void()> on_end;  // As it is destroyed.
+    std::function<void()> on_end;  // Called by the destructor.
   };
   explicit HttpConnection(Setup setup);
   ~HttpConnection() override;
@@ -62,7 +62,7 @@ class HttpConnection final : public EventLoop::Connection {
   void OnDeadline() override;
   bool Flush() override;
 
-  // Finishes the answer that is under way.
+  // Closes after the response in flight.
   void Stop();
   void Cut();
 
@@ -70,8 +70,8 @@ class HttpConnection final : public EventLoop::Connection {
   enum class Phase : std::uint8_t {
     kReading,
     kAnswering,
-    kClosing,    // Sends what is left.
-    kLingering,  // Has said its last: closed at once, it could take the answer with it.
+    kClosing,    // Flushing the remaining output.
+    kLingering,  // Done writing. Closing immediately could lose the response.
   };
   class Link;
 
@@ -92,7 +92,7 @@ class HttpConnection final : public EventLoop::Connection {
 
   void Send(std::string bytes);
   void WriteOutput();
-  void SetNext();  // What the loop is to wait for.
+  void SetNext();  // Updates the loop's event mask and deadline.
 
   HttpService& service_;
   StreamSocket socket_;
@@ -102,14 +102,14 @@ class HttpConnection final : public EventLoop::Connection {
   const std::shared_ptr<Link> link_;
   Phase phase_ = Phase::kReading;
   bool is_over_ = false;
-  bool has_hung_up_ = false;  // The client says no more.
+  bool has_hung_up_ = false;  // The client has half-closed.
 
   RequestParser parser_;
-  std::string input_;             // Of the next request.
-  std::size_t counted_body_ = 0;  // Of service_.body_bytes.
+  std::string input_;             // Bytes of the next request.
+  std::size_t counted_body_ = 0;  // This connection's share of service_.body_bytes.
   std::chrono::nanoseconds read_deadline_;
 
-  // The request that is being answered.
+  // State of the current response.
   std::shared_ptr<ResponseWriter> writer_;
   bool is_for_head_ = false;
   bool is_http_1_0_ = false;
@@ -123,14 +123,14 @@ class HttpConnection final : public EventLoop::Connection {
   std::chrono::nanoseconds send_deadline_ = EventLoop::kNever;
 };
 
-// Pages that monitors ask for, and that are answered whatever else goes on.
+// Monitoring endpoints are served even at the connection limit.
 bool IsForMonitors(const HttpRequest& request);
 
 namespace {
 
-constexpr std::size_t kOutputBytes = std::size_t{64} << 10;  // In front of the socket.
+constexpr std::size_t kOutputBytes = std::size_t{64} << 10;  // Limit for coalescing writes.
 constexpr std::chrono::milliseconds kLingerTime{2'000};
-constexpr int kTurnsMax = 16;  // Answers, or parts of one, until others have their turn.
+constexpr int kTurnsMax = 16;  // Responses or parts to send before yielding.
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
 constexpr std::array<std::pair<int, std::string_view>, 18> kReasons{{
@@ -159,7 +159,7 @@ std::string_view ReasonOf(int status) {
   return found == kReasons.end() ? "" : found->second;
 }
 
-// As RFC 9110 wants it: "Sun, 06 Nov 1994 08:49:37 GMT".
+// RFC 9110 format: "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string DateOf(std::chrono::milliseconds unix_time) {
   const std::time_t seconds = std::chrono::duration_cast<std::chrono::seconds>(unix_time).count();
   std::tm utc{};
@@ -187,7 +187,7 @@ bool IsForMonitors(const HttpRequest& request) {
          std::ranges::find(kPages, request.path) != kPages.end();
 }
 
-// How a writer in another thread reaches the connection, while there is one.
+// A weak reference through which writers on other threads wake the connection.
 class HttpConnection::Link {
  public:
   Link(EventLoop& loop, HttpConnection& connection) : loop_(loop), connection_(&connection) {}
@@ -246,7 +246,7 @@ void HttpConnection::OnDeadline() {
   is_over_ = true;
 }
 
-// A client who has not taken the last answer is not read from.
+// Reading pauses until the previous response is sent.
 bool HttpConnection::MayRead() const {
   return !is_over_ &&
          (phase_ == Phase::kLingering || (phase_ == Phase::kReading && output_.empty()));
@@ -273,7 +273,7 @@ void HttpConnection::Read() {
 void HttpConnection::Parse(std::string_view bytes) {
   while (!bytes.empty() && phase_ == Phase::kReading) {
     const RequestParser::State before = parser_.state();
-    if (!parser_.has_begun()) {  // Idle until now, or new: then the time runs already.
+    if (!parser_.has_begun()) {  // Start the header timeout; a new connection's is already running.
       read_deadline_ = std::min(read_deadline_, service_.loop.now() + service_.limits.header_time);
     }
     bytes.remove_prefix(parser_.Feed(bytes));
@@ -337,7 +337,7 @@ void HttpConnection::Handle() {
   }
 }
 
-// A client who says no more still gets an answer that is whole, but no stream.
+// A half-closed client still gets a complete response, but not a stream.
 void HttpConnection::CancelAnswer() {
   is_over_ = is_over_ || has_begun_answer_;
   writer_->Cancel();
@@ -413,7 +413,7 @@ void HttpConnection::EndAnswer() {
   service_.quota.EndAnswer(id_);
 }
 
-// Where a request ends that is refused is not known: nothing can follow it.
+// Closes the connection, because the end of a rejected request is unknown.
 void HttpConnection::Refuse(int status, const std::string& reason) {
   if (phase_ == Phase::kClosing) {
     return;
@@ -452,7 +452,7 @@ void HttpConnection::Cut() {
   service_.loop.Touch(*this);
 }
 
-// Short pieces leave together.
+// Coalesces small writes.
 void HttpConnection::Send(std::string bytes) {
   if (bytes.empty()) {
     return;
@@ -533,11 +533,11 @@ void HttpConnection::SetNext() {
   service_.loop.SetDeadline(*this, std::min(read_deadline_, send_deadline_));
 }
 
-// --- Http server.
+// --- Server.
 
 namespace {
 
-// A client that vanished while its watch was silent is noticed after a minute and a half.
+// Detects a dead client on an idle watch after 90 seconds.
 constexpr int kKeepAliveSeconds = 60;
 constexpr int kProbeSeconds = 10;
 constexpr int kProbes = 3;
@@ -632,7 +632,7 @@ class HttpServer::Implementation {
   const Setup setup_;
   const std::unique_ptr<ServerTls> tls_;
 
-  // The loop's thread's.
+  // Loop thread only.
   ConnectionQuota quota_;
   HttpService service_{.loop = setup_.loop,
                        .clock = setup_.clock,
@@ -666,7 +666,7 @@ void HttpServer::Serve(std::shared_ptr<AcceptedSocket> socket) {
 
 // --- Connection quota.
 
-// Without a network, of all.
+// Considers all connections if `network` is null.
 std::optional<ConnectionQuota::Id> ConnectionQuota::LongestWaiting(const Network* network) const {
   if (waiting_.empty() || (network != nullptr && network->waiting.empty())) {
     return std::nullopt;
@@ -683,7 +683,7 @@ ConnectionQuota::Admission ConnectionQuota::Admit(Id id, const std::string& addr
     admission.evicted = LongestWaiting(is_network_full ? &network : nullptr);
     member.is_spare = !admission.evicted || members_.at(*admission.evicted).is_spare;
   }
-  ++network.connections;  // Before another of its connections ends, and it with them.
+  ++network.connections;  // Count it first, so that the eviction cannot erase `network`.
   if (admission.evicted) {
     Remove(*admission.evicted);
   }

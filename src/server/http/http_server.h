@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HTTP/1.1 and 1.0 on connections that somebody else has accepted, with or without TLS. All of them
-// share the thread of one event loop: an open connection costs memory, never a thread.
+// An HTTP/1.1 and 1.0 server with optional TLS, and its connection quota. The caller accepts the
+// connections. They share one event loop, so each costs memory but no thread.
 #pragma once
 
 #include <cstddef>
@@ -23,30 +23,28 @@
 
 namespace firn::server {
 
-// --- Http server.
-
 class HttpServer {
  public:
   struct Setup {
     // Both outlive the server.
     EventLoop& loop;
     const Clock& clock;
-    // Answers now or later by the writer. Called in the loop's thread: it must not wait. Requests
-    // of one connection come one after another.
+    // Responds through `writer`, now or later. Runs on the loop thread and must not block. Each
+    // connection's requests arrive one at a time.
     std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)> handle;
     HttpLimits limits{};
     TlsFiles tls{};
     ClientCertificates client_certificates = ClientCertificates::kIgnored;
   };
-  // kInvalidArgument names a certificate that cannot be used.
+  // Returns kInvalidArgument if a certificate is unusable.
   static Result<std::unique_ptr<HttpServer>> Start(Setup setup);
-  // Cancels what is being answered and sends what is there, for as long as `stop_time` at most.
-  // Writers may outlive it.
+  // Cancels responses in flight and flushes output for up to `stop_time`. Writers may outlive the
+  // server.
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  // A socket that does not block. Any thread.
+  // `socket` must be non-blocking. Thread-safe.
   void Serve(std::shared_ptr<AcceptedSocket> socket);
 
  private:
@@ -57,9 +55,8 @@ class HttpServer {
 
 // --- Connection quota.
 //
-// Which connections a server keeps when there are too many: at a limit, the one that has waited
-// longest for its client makes room. Where all are being answered, a few spare ones remain for
-// monitors. It knows no sockets, and belongs to one thread.
+// At a connection limit, evicts the connection that has waited longest for its client. If all are
+// busy, a few spares remain for monitoring. Does no I/O. Not thread-safe.
 
 class ConnectionQuota {
  public:
@@ -70,18 +67,18 @@ class ConnectionQuota {
 
   struct Admission {
     bool is_admitted = false;
-    bool is_spare = false;  // For monitors alone.
+    bool is_spare = false;  // For monitoring only.
     std::optional<Id> evicted{};
   };
-  // A new connection, which waits for its client. One that is evicted is not counted any more.
+  // Adds a connection in the waiting state. An evicted connection no longer counts.
   Admission Admit(Id id, const std::string& address);
-  // For as long as the client waits for the server, the connection is not evicted.
+  // A connection cannot be evicted between these two calls.
   void BeginAnswer(Id id);
   void EndAnswer(Id id);
   void Remove(Id id);
 
  private:
-  using Turn = std::uint64_t;  // Grows with each connection that begins to wait.
+  using Turn = std::uint64_t;  // Increases whenever a connection starts waiting.
   struct Network {
     std::size_t connections = 0;
     std::set<Turn> waiting;

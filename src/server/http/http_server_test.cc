@@ -21,7 +21,7 @@ std::string Post(const std::string& path, const std::string& body,
 const std::string kLater = Post("/later", "");
 const std::string kHealth = "GET /health HTTP/1.1\r\nHost: x\r\n\r\n";
 
-TEST(HttpServer, AnswersRequestsOfOneConnectionInOrder) {
+TEST(HttpServer, AnswersPipelinedRequestsInOrder) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater + Post("/a", "1") + Post("/b", "2")));
@@ -33,7 +33,7 @@ TEST(HttpServer, AnswersRequestsOfOneConnectionInOrder) {
   EXPECT_EQ(ReadHttp(client).body, "POST /b [2] by '' at 127.0.0.1");
 }
 
-TEST(HttpServer, TellsClientsWhenToSendABody) {
+TEST(HttpServer, SendsContinueBeforeReadingBody) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(
@@ -43,7 +43,7 @@ TEST(HttpServer, TellsClientsWhenToSendABody) {
   EXPECT_EQ(ReadHttp(client).body, "POST / [{}] by '' at 127.0.0.1");
 }
 
-TEST(HttpServer, AnswersAHeadWithoutABody) {
+TEST(HttpServer, OmitsBodyForHeadRequest) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write("HEAD / HTTP/1.1\r\nHost: x\r\n\r\n" + kHealth));
@@ -53,7 +53,7 @@ TEST(HttpServer, AnswersAHeadWithoutABody) {
   EXPECT_EQ(ReadHttp(client).status, 200);
 }
 
-TEST(HttpServer, KeepsConnectionsAsTheirClientsWantIt) {
+TEST(HttpServer, HonorsConnectionHeader) {
   TestHttpServer server;
   for (const char* request : {"GET / HTTP/1.0\r\n\r\n",
                               "GET / HTTP/1.1\r\nHost: x\r\nConnection: "
@@ -70,7 +70,7 @@ TEST(HttpServer, KeepsConnectionsAsTheirClientsWantIt) {
   }
 }
 
-TEST(HttpServer, EndsAConnectionAfterWhatItCannotFrame) {
+TEST(HttpServer, ClosesConnectionAfterAmbiguousFraming) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(
@@ -96,7 +96,7 @@ TEST(HttpServer, StreamsWhileTheClientReads) {
   EXPECT_EQ(ReadHttp(client).status, 200) << "the next request";
 }
 
-TEST(HttpServer, StreamsMoreThanFitsAnywhere) {
+TEST(HttpServer, StreamsResponseLargerThanBuffers) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
@@ -123,7 +123,7 @@ TEST(HttpServer, StreamsMoreThanFitsAnywhere) {
   EXPECT_EQ(read, 1'000 * part.size());
 }
 
-TEST(HttpServer, StreamsToOldClientsUntilTheConnectionEnds) {
+TEST(HttpServer, StreamsToHttp10ClientsWithoutChunking) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write("POST /later HTTP/1.0\r\n\r\n"));
@@ -135,7 +135,7 @@ TEST(HttpServer, StreamsToOldClientsUntilTheConnectionEnds) {
   EXPECT_EQ(client.Read(100), "onetwo");
 }
 
-TEST(HttpServer, TellsWhoStreamsWhenTheClientIsGone) {
+TEST(HttpServer, CancelsStreamWhenClientDisconnects) {
   TestHttpServer server;
   Signal cancelled;
   auto client = std::make_unique<RawSocket>(server.Connect());
@@ -147,7 +147,7 @@ TEST(HttpServer, TellsWhoStreamsWhenTheClientIsGone) {
   cancelled.Await();
 }
 
-TEST(HttpServer, SaysSoWhenNobodyAnswers) {
+TEST(HttpServer, Returns500WhenWriterIsDropped) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
@@ -156,7 +156,7 @@ TEST(HttpServer, SaysSoWhenNobodyAnswers) {
   client.AwaitEnd();
 }
 
-TEST(HttpServer, BoundsWhatASlowReaderCosts) {
+TEST(HttpServer, CancelsStreamOfStalledReader) {
   TestHttpServer server;
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));
@@ -174,10 +174,10 @@ TEST(HttpServer, BoundsWhatASlowReaderCosts) {
     }
   };
   fill();
-  has_room.Await();  // The socket has taken some.
+  has_room.Await();  // The socket has accepted some data.
   server.Advance(HttpLimits().send_time - milliseconds(1));
   EXPECT_EQ(ReadHttp(client).status, 200);
-  // It reads nothing from here on.
+  // The client stops reading here.
   while (true) {
     fill();
     server.Advance(milliseconds(0));
@@ -190,7 +190,7 @@ TEST(HttpServer, BoundsWhatASlowReaderCosts) {
   cancelled.Await();
 }
 
-TEST(HttpServer, EndsSlowWritersWhateverTheySendMeanwhile) {
+TEST(HttpServer, TimesOutSlowRequestsDespiteProgress) {
   const HttpLimits limits;
   TestHttpServer server(limits);
   const RawSocket header = server.Connect();
@@ -209,7 +209,7 @@ TEST(HttpServer, EndsSlowWritersWhateverTheySendMeanwhile) {
   EXPECT_EQ(ReadHttp(body).status, 408);
 }
 
-TEST(HttpServer, EndsIdleConnections) {
+TEST(HttpServer, ClosesIdleConnections) {
   const HttpLimits limits;
   TestHttpServer server(limits);
   const RawSocket client = server.Connect();
@@ -222,7 +222,7 @@ TEST(HttpServer, EndsIdleConnections) {
   client.AwaitEnd();
 }
 
-TEST(HttpServer, RefusesWhatIsTooLarge) {
+TEST(HttpServer, RejectsOversizedRequests) {
   TestHttpServer server({.header_bytes_max = 100, .body_bytes_max = 10, .bodies_bytes_max = 15});
   const auto status = [&](const std::string& request) {
     const RawSocket client = server.Connect();
@@ -241,7 +241,7 @@ TEST(HttpServer, RefusesWhatIsTooLarge) {
   EXPECT_EQ(ReadHttp(other).status, 200);
 }
 
-TEST(HttpServer, AnswersMonitorsWhenAllConnectionsAreTaken) {
+TEST(HttpServer, ServesMonitoringAtConnectionLimit) {
   TestHttpServer server({.connections_max = 3, .spare_connections = 2});
   std::vector<RawSocket> watches;
   std::vector<TestHttpServer::Asked> asked;
@@ -265,7 +265,7 @@ TEST(HttpServer, AnswersMonitorsWhenAllConnectionsAreTaken) {
   EXPECT_EQ(ReadHttp(watches[1]).body, "still there");
 }
 
-TEST(HttpServer, FinishesAnswersWhenItStops) {
+TEST(HttpServer, FinishesResponsesOnShutdown) {
   TestHttpServer server;
   const RawSocket idle = server.Connect();
   const RawSocket watch = server.Connect();
@@ -286,7 +286,7 @@ TEST(HttpServer, FinishesAnswersWhenItStops) {
   EXPECT_EQ(ReadHttp(late).body.size(), 100'000u);
 }
 
-TEST(HttpServer, WaitsForNobodyWhenItStops) {
+TEST(HttpServer, ShutdownAbandonsUnfinishedResponses) {
   TestHttpServer server({.stop_time = milliseconds(1)});
   const RawSocket client = server.Connect();
   ASSERT_TRUE(client.Write(kLater));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An HTTP server on loopback whose clock the test steps, and clients that see every byte. Tests
-// wait for what is to happen, without a limit of their own.
+// A loopback HTTP server with a manual clock, and raw client helpers. Waits have no timeout.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -22,12 +21,12 @@
 namespace firn::server {
 
 struct TestAnswer {
-  int status = 0;  // 0: the connection ended instead.
+  int status = 0;  // 0 if the connection closed instead.
   std::string head{};
   std::string body{};
 };
 
-// The next answer on a connection, by its length or its chunks. To a HEAD there is no body.
+// Reads the next response's headers and any Content-Length body. Pass false for HEAD requests.
 inline TestAnswer ReadHttp(const RawSocket& socket, bool has_body = true) {
   TestAnswer answer;
   while (!answer.head.ends_with("\r\n\r\n")) {
@@ -45,7 +44,7 @@ inline TestAnswer ReadHttp(const RawSocket& socket, bool has_body = true) {
   return answer;
 }
 
-// The next chunk of a stream; empty: the last, or the connection has ended.
+// Reads the next chunk. Returns "" for the last chunk or a closed connection.
 inline std::string ReadChunk(const RawSocket& socket) {
   std::string size;
   while (!size.ends_with("\r\n")) {
@@ -60,7 +59,7 @@ inline std::string ReadChunk(const RawSocket& socket) {
   return chunk;
 }
 
-// Requests for /later wait until the test takes them. Others are answered at once with what came.
+// Queues requests for /later until the test calls Take. Echoes all others immediately.
 class TestHttpServer {
  public:
   struct Asked {
@@ -90,7 +89,7 @@ class TestHttpServer {
   }
   ~TestHttpServer() { Stop(); }
 
-  // Returns when the server has the connection.
+  // Returns once the server has accepted the connection.
   RawSocket Connect() {
     MutexLock lock(mutex_);
     const std::size_t before = taken_;
@@ -102,12 +101,12 @@ class TestHttpServer {
   }
 
   void Advance(std::chrono::nanoseconds step) {
-    loop_->PostAndWait([] {});  // What has come until now came before the step.
+    loop_->PostAndWait([] {});  // Process pending input before advancing the clock.
     clock_.Advance(step);
     loop_->PostAndWait([] {});
   }
 
-  // The oldest request for /later that no test has taken yet.
+  // Waits for and removes the oldest queued request.
   Asked Take() {
     MutexLock lock(mutex_);
     while (asked_.empty()) {
@@ -140,13 +139,13 @@ class TestHttpServer {
   Mutex mutex_;
   ConditionVariable changed_;
   std::deque<Asked> asked_ FIRN_GUARDED_BY(mutex_);
-  std::size_t taken_ FIRN_GUARDED_BY(mutex_) = 0;  // Connections.
+  std::size_t taken_ FIRN_GUARDED_BY(mutex_) = 0;  // Accepted connections.
   std::unique_ptr<ClientListener> listener_ = ClientListener::Bind("127.0.0.1:0").value();
   std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", clock_).value();
   std::unique_ptr<HttpServer> server_;
 };
 
-// Waits for something to happen in another thread.
+// A one-shot notification between threads.
 class Signal {
  public:
   void Set() {

@@ -37,7 +37,7 @@ class HttpTlsTest : public testing::Test {
             .authority = directory_ / "ca.pem"};
   }
 
-  // The body of an answer, or nothing where TLS has failed. `name` is of a certificate.
+  // Returns the response body, or "" if TLS fails. `name` selects a client certificate.
   std::string Ask(TestHttpServer& server, const std::string& name = "",
                   const std::string& protocols = "") {
     const RawSocket socket = server.Connect();
@@ -69,17 +69,17 @@ class HttpTlsTest : public testing::Test {
   }
 
   const TemporaryDirectory directory_;
-  std::string serial_;  // Of the certificate that the server has shown last.
+  std::string serial_;  // From the server's most recent certificate.
 };
 
-TEST_F(HttpTlsTest, KnowsClientsByTheirCertificates) {
+TEST_F(HttpTlsTest, IdentifiesClientsByCertificate) {
   TestHttpServer server({}, Files(), ClientCertificates::kOptional);
   EXPECT_EQ(Ask(server, "ann"), "GET / [] by 'ann' at 127.0.0.1");
   EXPECT_EQ(Ask(server), "GET / [] by '' at 127.0.0.1");
   EXPECT_EQ(Ask(server, "stranger"), "");
 }
 
-TEST_F(HttpTlsTest, WantsCertificatesWhereItIsTold) {
+TEST_F(HttpTlsTest, RequiresClientCertificateWhenConfigured) {
   TestHttpServer strict({}, Files(), ClientCertificates::kRequired);
   EXPECT_EQ(Ask(strict, "root"), "GET / [] by 'root' at 127.0.0.1");
   EXPECT_EQ(Ask(strict), "");
@@ -87,13 +87,13 @@ TEST_F(HttpTlsTest, WantsCertificatesWhereItIsTold) {
   EXPECT_EQ(Ask(lenient, "stranger"), "GET / [] by '' at 127.0.0.1");
 }
 
-TEST_F(HttpTlsTest, SpeaksItsOneProtocol) {
+TEST_F(HttpTlsTest, NegotiatesOnlyHttp11) {
   TestHttpServer server({}, Files());
   EXPECT_NE(Ask(server, "", "\x02h2\x08http/1.1"), "");
   EXPECT_EQ(Ask(server, "", "\x02h2"), "");
 }
 
-TEST_F(HttpTlsTest, ShowsTheCertificateThatItsFilesHoldNow) {
+TEST_F(HttpTlsTest, ReloadsReplacedCertificate) {
   TestHttpServer server({}, Files());
   EXPECT_NE(Ask(server), "");
   const std::string first = serial_;

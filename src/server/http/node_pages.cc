@@ -18,7 +18,7 @@
 
 namespace firn::server {
 
-// --- Node pages.
+// --- Routing and serving.
 
 namespace {
 
@@ -70,7 +70,7 @@ HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>&
 
 }  // namespace
 
-// Ends backwards: nothing is accepted, then rendered, then answered.
+// Shuts down in reverse order: listener, renderer, server.
 class NodePages::Implementation {
  public:
   explicit Implementation(Setup setup) : setup_(std::move(setup)) {}
@@ -86,7 +86,7 @@ class NodePages::Implementation {
                                                       Handle(request, std::move(writer));
                                                     },
                                                 .limits = setup_.limits}));
-    // Above the server's own limit, which makes room where this one refuses.
+    // Exceeds the server's limit, because the server evicts where the listener would reject.
     const std::size_t limit = 2 * setup_.limits.connections_max;
     setup_.listener->Start(setup_.clock, {.total = limit, .per_client = limit},
                            std::bind_front(&HttpServer::Serve, server_.get()));
@@ -96,7 +96,7 @@ class NodePages::Implementation {
   const std::string& address() const { return setup_.listener->address(); }
 
  private:
-  // A report waits for locks of the engine: not in the loop.
+  // Renders off the loop, because a report takes engine locks.
   void Handle(const HttpRequest& request, std::shared_ptr<ResponseWriter> writer) {
     renderer_.Post([this, request, writer = std::move(writer)] {
       writer->Send(Page(request, setup_.report));
@@ -123,9 +123,9 @@ const std::string& NodePages::address() const { return implementation_->address(
 
 // --- Metrics page.
 //
-// Names follow Prometheus' rules, which promtool checks in a test: base units, counters that end in
-// _total, a help text for each. A metric with labels lists every value of them from the start, so
-// that a first failure shows as an increase.
+// Names follow the Prometheus conventions, which a test checks with promtool: base units, a _total
+// suffix for counters, and help text. Labeled metrics list all label values from the start, so the
+// first failure shows up as an increase.
 
 namespace {
 
@@ -146,7 +146,7 @@ class Families {
   void Gauge(std::string name, std::string help) {
     families_.push_back({std::move(name), std::move(help), MetricType::Gauge, {}});
   }
-  // Of values in microseconds, or of another unit of which there are so many in the base unit.
+  // Divides values by `per_unit` to get the base unit; by default, microseconds to seconds.
   void Histogram(std::string name, std::string help, const firn::Histogram::Values& values,
                  double per_unit = 1e6) {
     families_.push_back({std::move(name), std::move(help), MetricType::Histogram, {}});
@@ -164,7 +164,7 @@ class Families {
     metric.histogram.sample_sum = static_cast<double>(values.sum) / per_unit;
     families_.back().metric.push_back(std::move(metric));
   }
-  // Of the family named last.
+  // Adds a sample to the most recent family.
   template <typename Number>
   void Sample(Number number, Labels labels = {}) {
     MetricFamily& family = families_.back();
@@ -510,7 +510,7 @@ std::string RenderStatus(const NodeReport& report) {
   return text;
 }
 
-// --- Node page.
+// --- HTML page.
 
 std::string_view NodePage() {
   return

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pages for monitors and for people, over plain HTTP: /metrics for Prometheus, /livez and /readyz
-// for whoever starts and stops nodes, /api/v1/status in JSON. They only tell and change nothing,
-// but there is no authentication: listen where only those who may know can ask. Thread-safe.
+// Serves status pages over plain HTTP: /metrics for Prometheus, /livez and /readyz for
+// orchestrators, /api/v1/status as JSON, and / for browsers. They are read-only but
+// unauthenticated, so listen only on a trusted network. Thread-safe.
 #pragma once
 
 #include <functional>
@@ -17,7 +17,7 @@
 
 namespace firn::server {
 
-// A page needs no body.
+// Page requests need no body.
 inline constexpr HttpLimits kPageLimits{
     .header_bytes_max = std::size_t{8} << 10,
     .body_bytes_max = std::size_t{4} << 10,
@@ -30,18 +30,18 @@ class NodePages {
  public:
   struct Setup {
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
-    // Called for each page, in a thread of their own.
+    // Called for each page, on a dedicated thread.
     std::function<NodeReport()> report;
     const Clock& clock;
     HttpLimits limits = kPageLimits;
   };
-  // Serves when it returns. kIo when the system has no descriptors left.
+  // Returns once serving, or kIo if out of file descriptors.
   static Result<std::unique_ptr<NodePages>> Start(Setup setup);
   ~NodePages();
   NodePages(const NodePages&) = delete;
   NodePages& operator=(const NodePages&) = delete;
 
-  // What it is bound to, "host:port".
+  // The bound "host:port".
   const std::string& address() const;
 
  private:

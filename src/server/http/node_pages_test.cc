@@ -45,7 +45,7 @@ NodeReport ReportOfALeader() {
   return report;
 }
 
-// As some errors of accept end a listener.
+// Simulates an accept error that kills the listener.
 void BreakListenerAt(const std::string& address) {
   for (int descriptor = 3; descriptor < 1024; ++descriptor) {
     sockaddr_in bound{};
@@ -75,7 +75,7 @@ bool Has(const std::string& text, const std::string& line) {
   return ("\n" + text).find("\n" + line + "\n") != std::string::npos;
 }
 
-TEST(MetricsPage, TellsWhatIsCounted) {
+TEST(MetricsPage, ReportsCountersAndGauges) {
   const std::string page = RenderMetrics(ReportOfALeader());
   for (const char* line :
        {"firn_ready 1", "firn_raft_leader 1", "firn_raft_term 3", "firn_raft_commit_index 70",
@@ -93,7 +93,7 @@ TEST(MetricsPage, TellsWhatIsCounted) {
   }
 }
 
-TEST(MetricsPage, IsAsPrometheusWantsIt) {
+TEST(MetricsPage, PassesPromtoolCheck) {
   if (std::system("promtool --version >/dev/null 2>&1") != 0) {
     GTEST_SKIP() << "promtool is in Debian's package prometheus";
   }
@@ -105,7 +105,7 @@ TEST(MetricsPage, IsAsPrometheusWantsIt) {
   }
 }
 
-TEST(StatusPage, IsJsonThatSaysWhereTheNodeStands) {
+TEST(StatusPage, RendersNodeStateAsJson) {
   const auto status = nlohmann::json::parse(RenderStatus(ReportOfALeader()));
   EXPECT_EQ(status["cluster"], "0000000000c0ffee");
   EXPECT_EQ(status["role"], "leader");
@@ -122,7 +122,7 @@ TEST(StatusPage, IsJsonThatSaysWhereTheNodeStands) {
             "corruption: a \"quoted\"\nreason");
 }
 
-// The whole answer to a request, head and body.
+// Returns the full response, including headers.
 std::string Ask(const NodePages& pages, const std::string& request) {
   const RawSocket socket = RawSocket::Connect(pages.address());
   EXPECT_TRUE(socket.Write(request));
@@ -169,7 +169,7 @@ TEST_F(NodePagesTest, ServesItsPages) {
   EXPECT_TRUE(Get(*pages_, "/etc/passwd").starts_with("HTTP/1.1 404"));
 }
 
-TEST_F(NodePagesTest, SaysWhenANodeIsNotReady) {
+TEST_F(NodePagesTest, ReportsWhyNodeIsNotReady) {
   NodeReport report = ReportOfALeader();
   report.is_draining = true;
   Set(report);
@@ -192,7 +192,7 @@ TEST_F(NodePagesTest, SaysWhenANodeIsNotReady) {
   EXPECT_TRUE(Get(*pages_, "/readyz").starts_with("HTTP/1.1 503"));
 }
 
-TEST_F(NodePagesTest, AnswersGarbageAndGoesOn) {
+TEST_F(NodePagesTest, KeepsServingAfterMalformedRequests) {
   EXPECT_FALSE(Ask(*pages_, "garbage\r\n\r\n").starts_with("HTTP/1.1 200"));
   EXPECT_FALSE(Ask(*pages_,
                    "POST /metrics HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999\r\n"
@@ -203,8 +203,8 @@ TEST_F(NodePagesTest, AnswersGarbageAndGoesOn) {
   EXPECT_TRUE(Get(*pages_, "/livez").starts_with("HTTP/1.1 200"));
 }
 
-// One that begins and never ends, and one that says nothing.
-TEST_F(NodePagesTest, AnswersMonitorsWhateverOthersDo) {
+// Half the connections send a partial request; the rest send nothing.
+TEST_F(NodePagesTest, ServesMonitoringDespiteStalledConnections) {
   std::vector<RawSocket> crowd;
   for (std::size_t i = 0; i < kPageLimits.connections_max; ++i) {
     crowd.push_back(RawSocket::Connect(pages_->address()));
@@ -213,7 +213,7 @@ TEST_F(NodePagesTest, AnswersMonitorsWhateverOthersDo) {
   EXPECT_TRUE(Get(*pages_, "/livez").starts_with("HTTP/1.1 200"));
 }
 
-TEST_F(NodePagesTest, ListensAgainWhenItsListenerHasFailed) {
+TEST_F(NodePagesTest, RecoversFromListenerFailure) {
   BreakListenerAt(pages_->address());
   while (!IsListening(pages_->address())) {
     std::this_thread::yield();

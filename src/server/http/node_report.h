@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// All that the pages of a node tell, as of one moment: plain values, so that pages can be tested
-// without a node.
+// Latency diagnosis, and the snapshot of a node that the status pages show. The snapshot holds
+// plain values, so pages can be tested without a node.
 #pragma once
 
 #include <array>
@@ -25,40 +25,40 @@
 
 namespace firn::server {
 
-// --- Slowness.
+// --- Latency diagnosis.
 //
-// Why is it slow? Compares how long the steps of calls took lately, and names the one that holds up
-// the others, in plain words (`firn stats`, /api/v1/status). Thread-safe.
+// Compares recent latencies of each request stage and names the bottleneck in plain words (`firn
+// stats`, /api/v1/status). Thread-safe.
 
 struct NodeTimings {
   ReplicaTimings replica;
-  // Calls of clients, from the request to the answer.
+  // Client call latency, from request to response.
   Histogram reads{kMicroseconds};
   Histogram writes{kMicroseconds};
 };
 
-// What was measured up to a moment, or between two.
+// Cumulative measurements, or the difference between two.
 struct Measured {
   Histogram::Values log_writes{};
   Histogram::Values applies{};
   Histogram::Values groups{};
   Histogram::Values reads{};
   Histogram::Values writes{};
-  std::chrono::nanoseconds held_back{0};  // Writes, since flushes and merges were behind.
+  std::chrono::nanoseconds held_back{0};  // Write stalls due to flush or compaction backlog.
 
   Measured Since(const Measured& earlier) const;
 };
 Measured Measure(const NodeTimings& timings, const Statistics& engine);
 
-// One sentence for each cause; none: nothing is slow. `time` is that in which it was measured;
-// `needs_space` is the replica's.
+// Returns one sentence per cause, or none if nothing is slow. `time` is the measurement window;
+// `needs_space` comes from the replica's status.
 std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::nanoseconds time,
                                          bool needs_space = false);
 
-// Remembers what was measured half a minute ago.
+// Keeps a 30-second sliding window of measurements.
 class RecentPast {
  public:
-  // To be called every kStep.
+  // Call every kStep.
   void Note(const Measured& measured) FIRN_EXCLUDES(mutex_);
   Measured Since(const Measured& now) const FIRN_EXCLUDES(mutex_);
 
@@ -72,31 +72,31 @@ class RecentPast {
 
 // --- Node report.
 
-// Of access control, since the start.
+// Totals since startup.
 struct AccessCounters {
-  std::map<std::string, std::uint64_t, std::less<>> refusals;  // Of calls, by reason.
+  std::map<std::string, std::uint64_t, std::less<>> refusals;  // Rejected calls by reason.
   std::uint64_t logins_failed = 0;
   std::uint64_t logins_succeeded = 0;
 };
 
-// Of the services for clients, since the start.
+// Totals since startup.
 struct RpcCounters {
-  // How often a method ended with a status: ("firn.v1.KVService/Put", "OK").
+  // Completed calls by method and status: ("firn.v1.KVService/Put", "OK").
   std::map<std::pair<std::string, std::string>, std::uint64_t> calls;
   std::uint64_t connections_accepted = 0;
-  std::uint64_t connections_refused = 0;  // For want of room or descriptors.
+  std::uint64_t connections_refused = 0;  // Over a limit or out of file descriptors.
   AccessCounters access{};
 };
 
 struct NodeReport {
   std::string version;
-  std::string durability;  // "disk": what a client is told is synced on a majority.
+  std::string durability;  // "disk": acknowledged writes are synced on a quorum.
   Identity identity{};
   std::chrono::seconds uptime{0};
-  std::string awaits{};  // Why the node has not begun to serve yet; empty: it has.
+  std::string awaits{};  // What startup is waiting for; empty once serving.
   bool is_draining = false;
-  std::string claimed_by{};  // Members of another cluster that take the node for theirs.
-  bool was_removed = false;  // The others go on without it, as it was found out.
+  std::string claimed_by{};  // The foreign member that claims this node, if any.
+  bool was_removed = false;  // The node has detected its removal from the cluster.
   ReplicaStatus replica{};
   Statistics engine{};
   std::vector<LevelInfo> levels{};
@@ -106,12 +106,12 @@ struct NodeReport {
   std::vector<std::string> slow_because{};  // See DiagnoseLatency.
 };
 
-// Why the node should not be sent requests; empty: it should.
+// Returns "" if the node is ready for requests.
 std::string WhyNotReady(const NodeReport& report);
 
 // Prometheus' text format.
 std::string RenderMetrics(const NodeReport& report);
-// For a browser: shows what RenderStatus says, once a second.
+// An HTML page that polls the JSON status once a second.
 std::string_view NodePage();
 // One JSON object.
 std::string RenderStatus(const NodeReport& report);

@@ -16,7 +16,7 @@ using State = RequestParser::State;
 
 constexpr HttpLimits kSmall{.header_bytes_max = 200, .headers_max = 4, .body_bytes_max = 10};
 
-// What a connection's bytes are taken for, fed in pieces: "GET /a [body] / 400".
+// Feeds the bytes in pieces and summarizes the result: "GET /a [body] / 400".
 std::string ParseInPieces(std::string_view bytes, std::size_t piece) {
   RequestParser parser(kSmall);
   std::string result;
@@ -56,7 +56,7 @@ TEST(RequestParser, FramesBodiesOfAnyMethod) {
   EXPECT_EQ(Parse("GET /a HTTP/1.1\r\nHost"), "more headers");
 }
 
-TEST(RequestParser, TakesNoBodyForARequest) {
+TEST(RequestParser, NeverParsesBodyAsRequest) {
   const std::string inner = "POST /b H";
   EXPECT_EQ(Parse(Get("Transfer-Encoding: chunked\r\n", "9\r\n" + inner + "\r\n0\r\n\r\n")),
             "GET /a [POST /b H] / end");
@@ -73,7 +73,7 @@ TEST(RequestParser, KeepsTrailersOutOfTheHeaders) {
   EXPECT_EQ(parser.TakeRequest().Header("token"), "");
 }
 
-TEST(RequestParser, RefusesWhatTwoParsersCouldReadDifferently) {
+TEST(RequestParser, RejectsAmbiguousRequests) {
   for (const char* headers :
        {"Content-Length: 2\r\nTransfer-Encoding: chunked\r\n",
         "Transfer-Encoding: chunked\r\nContent-Length: 2\r\n",
@@ -97,7 +97,7 @@ TEST(RequestParser, RefusesWhatTwoParsersCouldReadDifferently) {
   }
 }
 
-TEST(RequestParser, KnowsItsVersions) {
+TEST(RequestParser, AcceptsOnlySupportedVersions) {
   EXPECT_EQ(Parse("GET /a HTTP/1.0\r\n\r\n"), "GET /a [] / end");
   EXPECT_EQ(Parse("GET /a HTTP/1.1\r\n\r\n"), "GET /a [] / end") << "as health checks ask";
   EXPECT_EQ(Parse("GET /a HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"), "400");
@@ -107,7 +107,7 @@ TEST(RequestParser, KnowsItsVersions) {
   EXPECT_EQ(Parse("garbage\r\n\r\n"), "400");
 }
 
-TEST(RequestParser, EndsARequestAtItsLimits) {
+TEST(RequestParser, EnforcesSizeLimits) {
   const std::string most(kSmall.header_bytes_max - Get("A: \r\n").size(), 'x');
   EXPECT_EQ(Parse(Get("A: " + most + "\r\n")), "GET /a [] / end");
   EXPECT_EQ(Parse(Get("A: " + most + "x\r\n")), "431");
@@ -120,7 +120,7 @@ TEST(RequestParser, EndsARequestAtItsLimits) {
   EXPECT_EQ(Parse(Get("Transfer-Encoding: chunked\r\n", "0\r\nA: " + most + most + most)), "400");
 }
 
-TEST(RequestParser, SplitsWhatIsAskedFor) {
+TEST(RequestParser, SplitsTargetIntoPathAndQuery) {
   const auto asked = [](const std::string& target) {
     RequestParser parser(kSmall);
     parser.Feed("GET " + target + " HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -133,7 +133,7 @@ TEST(RequestParser, SplitsWhatIsAskedFor) {
   EXPECT_EQ(asked("/a?u=http://y/z"), "/a u=http://y/z");
 }
 
-TEST(Origin, OfAnotherPageIsSeen) {
+TEST(Origin, DetectsCrossOriginRequests) {
   const auto is_other = [](const std::string& origin, const std::string& host) {
     return IsFromAnotherOrigin({.headers = {{"host", host}, {"origin", origin}}});
   };
@@ -151,7 +151,7 @@ TEST(Origin, OfAnotherPageIsSeen) {
 constexpr HttpLimits kFew{
     .connections_max = 3, .connections_per_address_max = 2, .spare_connections = 1};
 
-TEST(ConnectionQuota, LetsTheOneThatWaitedLongestMakeRoom) {
+TEST(ConnectionQuota, EvictsLongestWaitingConnection) {
   ConnectionQuota quota(kFew);
   EXPECT_TRUE(quota.Admit(1, "a").is_admitted);
   EXPECT_TRUE(quota.Admit(2, "b").is_admitted);
@@ -163,7 +163,7 @@ TEST(ConnectionQuota, LetsTheOneThatWaitedLongestMakeRoom) {
   EXPECT_EQ(admission.evicted, 2);
 }
 
-TEST(ConnectionQuota, CountsEachAddressByItself) {
+TEST(ConnectionQuota, LimitsEachNetworkSeparately) {
   ConnectionQuota quota(kFew);
   for (const ConnectionQuota::Id id : std::initializer_list<ConnectionQuota::Id>{1, 2}) {
     quota.Admit(id, "2001:db8::" + std::to_string(id));
@@ -172,7 +172,7 @@ TEST(ConnectionQuota, CountsEachAddressByItself) {
   EXPECT_EQ(quota.Admit(4, "2001:db8:0:1::1").evicted, std::nullopt);
 }
 
-TEST(ConnectionQuota, KeepsSomeForMonitorsWhileAllAreAnswered) {
+TEST(ConnectionQuota, KeepsSparesForMonitoringWhenAllAreBusy) {
   ConnectionQuota quota(kFew);
   for (const ConnectionQuota::Id id : std::initializer_list<ConnectionQuota::Id>{1, 2, 3}) {
     quota.Admit(id, std::to_string(id));

@@ -13,18 +13,18 @@ std::string FirstCause(const NodeTimings& timings, const Statistics& engine = {}
   return causes.empty() ? "" : causes.front();
 }
 
-TEST(Slowness, NothingIsSaidOfWhatIsFast) {
+TEST(Slowness, ReportsNothingWhenLatencyIsLow) {
   NodeTimings timings;
   EXPECT_EQ(FirstCause(timings), "");
   for (int i = 0; i < 100; ++i) {
     timings.replica.log_writes.Add(1'500);
     timings.writes.Add(3'000);
   }
-  timings.replica.log_writes.Add(900'000);  // One of many says nothing.
+  timings.replica.log_writes.Add(900'000);  // A single outlier is ignored.
   EXPECT_EQ(FirstCause(timings), "");
 }
 
-TEST(Slowness, ADiskThatSyncsLateIsNamedWithItsTime) {
+TEST(Slowness, ReportsSlowDiskWithSyncLatency) {
   NodeTimings timings;
   for (int i = 0; i < 10; ++i) {
     timings.replica.log_writes.Add(121'000);
@@ -34,20 +34,20 @@ TEST(Slowness, ADiskThatSyncsLateIsNamedWithItsTime) {
       << FirstCause(timings);
 }
 
-TEST(Slowness, SlowWritesOnAFastDiskAreTheOthersFault) {
+TEST(Slowness, BlamesPeersForSlowWritesOnFastDisk) {
   NodeTimings timings;
   timings.replica.log_writes.Add(2'000);
   timings.writes.Add(130'000);
   EXPECT_NE(FirstCause(timings).find("the other nodes answer late"), std::string::npos);
 }
 
-TEST(Slowness, WritesThatAreHeldBackAreNoticed) {
+TEST(Slowness, ReportsWriteStalls) {
   Statistics engine;
   engine.delay_level0 = std::chrono::seconds(10);
   EXPECT_NE(FirstCause({}, engine).find("held back"), std::string::npos);
 }
 
-TEST(Slowness, AFullDiskIsNamedFirst) {
+TEST(Slowness, ReportsFullDiskFirst) {
   EXPECT_TRUE(
       DiagnoseLatency({}, kTime, true).front().starts_with("the disk of this node is full"));
 }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# The parser of requests. It is a library on some systems; Debian 12 has its sources alone, in the
-# package node-llhttp. In a folder of its own, since what C's compiler brings along would otherwise
-# hold for the headers that C++ precompiles.
+# The HTTP request parser. Some systems ship a library; Debian 12 only ships the sources, in the
+# package node-llhttp. It has its own folder because enabling the C compiler would otherwise affect
+# the precompiled C++ headers.
 find_path(LLHTTP_INCLUDE_DIR llhttp.h PATHS /usr/share/include/llhttp REQUIRED)
 find_library(LLHTTP_LIBRARY llhttp)
 if(LLHTTP_LIBRARY)
