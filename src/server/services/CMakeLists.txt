@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What clients and operators may call, as proto/ describes it.
+# The client and operator services defined in proto/.
 find_package(OpenSSL REQUIRED)
 firn_part(services
   SOURCES access_control.cc access_guard.cc access_rules.cc call_context.cc calls.cc client_port.cc

@@ -64,7 +64,7 @@ bool Access::HasRole(std::string_view role) const {
   return user != nullptr && user->HasRole(role);
 }
 
-// The state is read after its revision is known, so that it is not older.
+// Reads the revision first, so the state is at least that recent.
 Result<AccessControl::Known> AccessControl::Get() const {
   const EtcdNow now = replica_.etcd();
   {
@@ -203,7 +203,7 @@ std::string ToHex(std::string_view bytes) {
   return text;
 }
 
-// Nothing when they are no two digits.
+// Returns nullopt unless given two hex digits.
 std::optional<char> ByteOf(std::string_view digits) {
   const std::size_t high = digits.size() == 2 ? kHexDigits.find(digits[0]) : std::string_view::npos;
   const std::size_t low = digits.size() == 2 ? kHexDigits.find(digits[1]) : std::string_view::npos;
@@ -251,7 +251,7 @@ std::optional<std::string> Unescape(std::string_view text) {
   return name;
 }
 
-// Takes what is behind the last point off the text.
+// Removes and returns the part after the last dot.
 std::optional<std::string_view> TakeLastPart(std::string_view& text) {
   const std::size_t point = text.rfind('.');
   if (point == std::string_view::npos) {

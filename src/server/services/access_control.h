@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who may do what, once users and roles are enabled (etcd/auth.h). A caller shows a token, which it
-// gets for a password, or a certificate with the name of a user. The node that issues a token signs
-// it with its own key (node_key.h), and every member accepts it until the user's password changes,
-// users are enabled anew, or that node leaves the cluster. Nothing in a store, a backup or an
-// export is enough to make one. Thread-safe.
+// Credentials, tokens and permissions, used once auth is enabled (etcd/auth.h). A caller presents a
+// token obtained with a password, or a certificate that names a user. The issuing node signs tokens
+// with its own key (node_key.h). Every member accepts a token until the password changes, auth is
+// re-enabled or the issuer leaves the cluster. A store, backup or export is not enough to forge
+// one. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -25,51 +25,49 @@ namespace firn::server {
 
 // --- Credentials.
 
-// Metadata of a call that carries a node's proof, and of an answer that gives one.
+// Metadata key for a node proof, in requests and responses.
 inline constexpr const char* kNodeProofMetadata = "firn-node-proof-bin";
 
-// What the transport knows about a caller. Only the transport fills it in: a certificate name comes
-// from the TLS session, never from text that the client sent. A token proves itself by its
-// signature.
+// Only the transport fills this in. The certificate name comes from the TLS session, never from
+// client-supplied text. Tokens are verified by their signature.
 struct Credentials {
   std::string token;             // Metadata or header `token`, or `authorization: Bearer TOKEN`.
   std::string certificate_name;  // Common name of the verified client certificate; empty: none.
-  std::string address;           // Of the client, without its port.
-  std::string node_proof{};      // Of a node; proves itself by its signature (node_key.h).
+  std::string address;           // Client address, without the port.
+  std::string node_proof{};      // Verified by its signature (node_key.h).
 };
 
-// `authorization` may name its scheme, as RFC 6750 has it, or be the token alone, as etcd's clients
-// send it.
+// `authorization` may include the scheme (RFC 6750) or be a bare token, as etcd clients send it.
 std::string TokenFrom(const std::string& token, const std::string& authorization);
 
 // --- Access control.
 
 class NodeProof;
 
-// What is known of a caller, as of one revision of users and roles.
+// A caller's identity and permissions at one auth revision.
 class Access {
  public:
   enum class Denial : std::uint8_t {
     kNone,
-    kNobody,    // Nobody has said who he is.
-    kBadToken,  // It is of no user, or of an older password.
+    kNobody,    // The caller is unauthenticated.
+    kBadToken,  // The token is invalid or predates a password change.
     kDenied,
   };
 
-  Access() = default;  // Of a cluster where all may do all.
+  Access() = default;  // Auth is disabled: permits everything.
   explicit Access(Denial denial) : denial_(denial) {}
   Access(std::shared_ptr<const etcd::AuthState> state, std::uint64_t revision, std::string user)
       : state_(std::move(state)), revision_(revision), user_(std::move(user)) {}
-  // A node may change members alone; what of them, its proof says.
+  // A node may only make the membership changes that its proof allows.
   explicit Access(std::shared_ptr<const NodeProof> node);
 
   std::uint64_t revision() const { return revision_; }
   const std::string& user() const { return user_; }
-  // Null for everybody but nodes.
+  // Null unless the caller is a node.
   const NodeProof* node() const { return node_.get(); }
   Denial May(etcd::Permission::Kind kind, const etcd::KeyInterval& keys) const;
   Denial MayAdminister() const;
-  // Whether he has said who he is.
+  // Returns kNone if the caller is authenticated.
   Denial IsKnown() const { return denial_; }
   bool HasRole(std::string_view role) const;
 
@@ -77,7 +75,7 @@ class Access {
   const etcd::User* FindUser() const;
 
   Denial denial_ = Denial::kNone;
-  std::shared_ptr<const etcd::AuthState> state_;  // Null: all is permitted, or nothing.
+  std::shared_ptr<const etcd::AuthState> state_;  // If null, denial_ decides every check.
   std::uint64_t revision_ = 0;
   std::string user_;
   std::shared_ptr<const NodeProof> node_;
@@ -85,7 +83,7 @@ class Access {
 
 class AccessControl {
  public:
-  // All outlive it.
+  // The arguments must outlive this object.
   AccessControl(const Replica& replica, NodeKeys& keys, ClusterLevel& level)
       : replica_(replica), keys_(keys), level_(level) {}
 
@@ -93,13 +91,13 @@ class AccessControl {
   bool is_on() const { return replica_.is_auth_enabled(); }
   // Whether Identify neither reads the store nor verifies a signature.
   bool IdentifiesAtOnce(const Credentials& caller) const FIRN_EXCLUDES(mutex_, verified_mutex_);
-  // kCorruption, kIo.
+  // May fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller) const FIRN_EXCLUDES(mutex_);
-  // Of now.
+  // Returns the current users and roles.
   Result<std::shared_ptr<const etcd::AuthState>> State() const FIRN_EXCLUDES(mutex_);
 
-  // A token for a user of this state. Blocks for the cluster when it is the first of this node, and
-  // while members of an earlier release take part: worker threads only. kBusy, kCorruption, kIo.
+  // `user` must exist in `state`. Blocks on the cluster for this node's first token, and while any
+  // member runs an older release: worker threads only. May fail with kBusy, kCorruption or kIo.
   Result<std::string> IssueToken(const etcd::AuthState& state, const std::string& user) const;
 
  private:
@@ -107,15 +105,15 @@ class AccessControl {
     std::uint64_t revision = 0;
     std::shared_ptr<const etcd::AuthState> state;
   };
-  // What the validity of tokens depends on.
+  // The state that token validity depends on.
   struct Basis {
-    std::uint64_t revision = 0;    // Of users and roles.
-    std::uint64_t generation = 0;  // Of members and their keys.
-    bool is_raised = false;        // The level: tokens of the former kind have ended.
+    std::uint64_t revision = 0;    // Auth revision.
+    std::uint64_t generation = 0;  // See NodeKeys::Generation.
+    bool is_raised = false;        // Raising the cluster level invalidates legacy tokens.
 
     friend bool operator==(const Basis&, const Basis&) = default;
   };
-  // Tokens that were verified, with their users: a verification takes ten times as long as a call.
+  // Caches the users of verified tokens, because verification takes ten times as long as a call.
   struct Verified {
     Basis basis;
     std::unordered_map<std::string, std::string> tokens;
@@ -123,7 +121,7 @@ class AccessControl {
   static constexpr std::size_t kVerifiedMax = 10'000;
 
   Result<Known> Get() const FIRN_EXCLUDES(mutex_);
-  // The user whose token it is; nothing: it holds no more, or never did.
+  // Returns nullopt if the token is invalid.
   Result<std::optional<std::string>> UserOf(const std::string& token, const Known& known) const
       FIRN_EXCLUDES(verified_mutex_);
   Result<std::optional<std::string>> Verify(const std::string& token, const Known& known) const;
@@ -139,27 +137,26 @@ class AccessControl {
 
 // --- User token.
 //
-// The text of a token, which a user gets for a password: USER.NODE.SIGNATURE. The node that issued
-// it has signed the user's name and password hash and the nonce of the time when users were
-// enabled, so a token holds until one of them changes. Bytes of a name that metadata cannot carry
-// are %XX, the signature is hexadecimal. Pure functions.
+// A token has the form USER.NODE.SIGNATURE. The issuer signs the user name, the password hash and
+// the nonce chosen when auth was enabled, so changing any of them invalidates it. Name bytes that
+// metadata cannot carry are escaped as %XX, and the signature is hex. Pure functions.
 
 struct UserToken {
   std::string user;
-  NodeId node;  // That issued it.
+  NodeId node;  // The issuer.
   std::string signature;
 
   friend bool operator==(const UserToken&, const UserToken&) = default;
 };
 std::string Encode(const UserToken& token);
-// Nothing when the text is none.
+// Returns nullopt if the text is malformed.
 std::optional<UserToken> DecodeUserToken(std::string_view text);
 
-// What the signature is of. The user exists.
+// Returns the bytes that a token's signature covers. The user must exist.
 std::string SignedBytes(const etcd::AuthState& state, const std::string& user);
 
-// A token as releases without node keys issue and accept it: USER.MAC, by a secret that is in the
-// store. For clusters that still have members of such a release. The user exists.
+// Builds a legacy token, USER.MAC, keyed by a secret in the store. Used while any member runs a
+// release without node keys. The user must exist.
 std::string MakeFormerToken(const etcd::AuthState& state, const std::string& user);
 
 }  // namespace firn::server

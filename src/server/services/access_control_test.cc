@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Users, passwords and tokens as clients of whole servers meet them.
+// End-to-end tests of users, passwords and tokens.
 #include "server/services/access_control.h"
 
 #include <firn/database.h>
@@ -17,13 +17,13 @@ namespace firn::server::access_control_test {
 namespace {
 
 using grpc::StatusCode;
-using namespace etcdserverpb;  // Of its messages alone.
+using namespace etcdserverpb;  // Contains only message types.
 
 class UsersTest : public ServerTest {
  protected:
   UsersTest() { config_.etcd_listen = "127.0.0.1:0"; }
 
-  // One call of etcd's API, "Auth/UserAdd".
+  // Calls an etcd API method such as "Auth/UserAdd".
   template <typename Response, typename Request>
   Response Call(const Server& server, const std::string& method, const Request& request,
                 const std::string& token = {}) {
@@ -66,7 +66,7 @@ class UsersTest : public ServerTest {
     Call<AuthEnableResponse>(*server_, "Auth/AuthEnable", AuthEnableRequest(), token);
     ASSERT_TRUE(status_.ok()) << status_.error_message();
   }
-  // The server then knows root and ann, each by the name as password.
+  // Creates the users root and ann, whose passwords equal their names.
   void StartWithUsers() {
     Start();
     Put("warm", "up");
@@ -97,7 +97,7 @@ class UsersTest : public ServerTest {
     Call<AuthUserChangePasswordResponse>(*server_, "Auth/UserChangePassword", request, token);
     return status_.error_code();
   }
-  // Whether this node takes it for root's.
+  // Whether `server` accepts the token as root's.
   bool IsRoots(const Server& server, const std::string& token) {
     Call<AuthUserListResponse>(server, "Auth/UserList", AuthUserListRequest(), token);
     return status_.ok();
@@ -113,7 +113,7 @@ class UsersTest : public ServerTest {
   grpc::Status status_;
 };
 
-TEST_F(UsersTest, ATokenHoldsOnEveryMemberUntilThePasswordChanges) {
+TEST_F(UsersTest, TokenIsValidOnEveryMemberUntilPasswordChanges) {
   Start();
   Put("warm", "up");
   const std::unique_ptr<Server> other = Join("other");
@@ -133,7 +133,7 @@ TEST_F(UsersTest, ATokenHoldsOnEveryMemberUntilThePasswordChanges) {
   EXPECT_TRUE(IsRoots(*server_, LogIn("root", "new")));
 }
 
-TEST_F(UsersTest, TokensEndWhenUsersAreEnabledAnewAndOutliveARestart) {
+TEST_F(UsersTest, TokensSurviveRestartButNotReenablingAuth) {
   StartWithUsers();
   const std::string token = LogIn("root", "root");
   server_.reset();
@@ -146,7 +146,7 @@ TEST_F(UsersTest, TokensEndWhenUsersAreEnabledAnewAndOutliveARestart) {
   EXPECT_TRUE(IsRoots(*server_, LogIn("root", "root")));
 }
 
-TEST_F(UsersTest, TokensOfANodeEndWhenItLeaves) {
+TEST_F(UsersTest, RemovingNodeInvalidatesItsTokens) {
   Start();
   Put("warm", "up");
   const std::unique_ptr<Server> other = Join("other");
@@ -164,7 +164,7 @@ TEST_F(UsersTest, TokensOfANodeEndWhenItLeaves) {
   EXPECT_TRUE(IsRoots(*server_, own));
 }
 
-TEST_F(UsersTest, WhoReadsTheStoreCannotMakeAToken) {
+TEST_F(UsersTest, TokenCannotBeForgedFromStoreContents) {
   StartWithUsers();
   ASSERT_FALSE(LogIn("root", "root").empty());
   ASSERT_TRUE(server_->Drain());
@@ -186,12 +186,12 @@ TEST_F(UsersTest, WhoReadsTheStoreCannotMakeAToken) {
   EXPECT_FALSE(IsRoots(*server_, MakeFormerToken(state, "root")));
 }
 
-TEST_F(UsersTest, BesideAMemberOfAnEarlierReleaseTokensAreOfItsKind) {
+TEST_F(UsersTest, IssuesLegacyTokensInMixedVersionCluster) {
   // With etcd's API, the node would raise the cluster level before the member is added.
   const std::string etcd_listen = std::exchange(config_.etcd_listen, "");
   Start();
   Put("warm", "up");
-  const auto silent = ClientListener::Bind("127.0.0.1:0").value();  // Never says what it supports.
+  const auto silent = ClientListener::Bind("127.0.0.1:0").value();  // Never reports its level.
   v1::AddMemberRequest request;
   request.set_directory_id("0123456789abcdef");
   request.set_peer_address(silent->address());
@@ -210,7 +210,7 @@ TEST_F(UsersTest, BesideAMemberOfAnEarlierReleaseTokensAreOfItsKind) {
   EXPECT_FALSE(std::filesystem::exists(config_.data + "/" + std::string(kNodeKeyFileName)));
 }
 
-TEST_F(UsersTest, AllOfANewPasswordCounts) {
+TEST_F(UsersTest, RejectsPasswordsThatWouldBeTruncated) {
   Start();
   Put("warm", "up");
   for (const std::string& password : {std::string("ab\0cd", 5), std::string(73, 'x')}) {
@@ -230,28 +230,28 @@ TEST_F(UsersTest, AUserWithoutAPasswordNeverGetsOne) {
   request.mutable_options()->set_no_password(true);
   Call<AuthUserAddResponse>(*server_, "Auth/UserAdd", request, root);
   ASSERT_TRUE(status_.ok()) << status_.error_message();
-  EXPECT_EQ(ChangePassword("certified", "given", root), StatusCode::OK);  // So says etcd.
+  EXPECT_EQ(ChangePassword("certified", "given", root), StatusCode::OK);  // Matches etcd.
   for (const char* password : {"", "given"}) {
     EXPECT_EQ(LogIn("certified", password), "");
     EXPECT_EQ(status_.error_message(),
               "auth: authentication failed, password was given for no password user");
   }
-  // An empty one locks out whoever had one, until the next.
+  // An empty password locks the user out until a new one is set.
   EXPECT_EQ(ChangePassword("ann", "", root), StatusCode::OK);
   EXPECT_EQ(LogIn("ann", ""), "");
   EXPECT_EQ(ChangePassword("ann", "next", root), StatusCode::OK);
   EXPECT_NE(LogIn("ann", "next"), "");
 }
 
-TEST_F(UsersTest, OnlyAdministratorsHaveAPasswordHashed) {
+TEST_F(UsersTest, AuthorizesCallerBeforeHashingPassword) {
   StartWithUsers();
-  AddUser("eve", std::string(100, 'x'));  // Refused before anybody looks at the password.
+  AddUser("eve", std::string(100, 'x'));  // Rejected before the password is validated.
   EXPECT_EQ(status_.error_message(), "etcdserver: user name is empty");
   AddUser("eve", std::string(100, 'x'), LogIn("ann", "ann"));
   EXPECT_EQ(status_.error_code(), StatusCode::PERMISSION_DENIED);
 }
 
-TEST_F(UsersTest, PermissionsAreAboutKeysThatThereCanBe) {
+TEST_F(UsersTest, RejectsPermissionsWithInvalidKeyRanges) {
   Start();
   Put("warm", "up");
   AddRole("readers");
@@ -272,7 +272,7 @@ TEST_F(UsersTest, PermissionsAreAboutKeysThatThereCanBe) {
   EXPECT_EQ(grant("b", open_end), "");
 }
 
-TEST_F(UsersTest, TheRoleOfRootShowsAllKeys) {
+TEST_F(UsersTest, RootRoleCoversAllKeys) {
   Start();
   Put("warm", "up");
   AddRole("root");

@@ -15,7 +15,7 @@ namespace {
 using Freshness = AccessRule::Freshness;
 using Who = AccessRule::Who;
 
-// Clients of etcd's API expect its errors.
+// etcd clients expect etcd's errors.
 bool IsEtcdApi(Method method) { return method >= Method::kEtcdRange; }
 
 Access::Denial Check(const AccessRule& rule, const AccessQuery& query,
@@ -118,7 +118,7 @@ void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const 
 void AccessGuard::Begin(const std::shared_ptr<const Pending>& pending) const {
   const Question& question = pending->question;
   const AccessRule& rule = RuleOf(question.method);
-  // Members of an earlier release would not check a command of firn.v1 in the log.
+  // Members on older releases do not check auth when they apply a firn.v1 command.
   const bool is_checked_in_log =
       rule.freshness == Freshness::kLog && (IsEtcdApi(question.method) || setup_.level.is_raised());
   const bool is_local =
@@ -213,7 +213,7 @@ namespace {
 constexpr std::chrono::seconds kWindow{1};
 constexpr std::size_t kTextMax = 64;
 
-// Log escapes it.
+// Only truncates; the logger does the escaping.
 std::string Cut(const std::string& text) {
   return text.size() <= kTextMax ? text : text.substr(0, kTextMax) + "...";
 }
@@ -287,7 +287,7 @@ void AccessLog::ReportOmitted() {
   }
 }
 
-// Once its second is over.
+// Does nothing until the window has expired.
 void AccessLog::EndWindow(Kind kind, std::vector<Line>& lines) {
   Window& window = windows_[static_cast<std::size_t>(kind)];
   const std::chrono::nanoseconds now = clock_.Now();
@@ -367,7 +367,7 @@ void GuardedStream::CheckFirst() {
       });
 }
 
-// Whether there is another.
+// Returns whether more requests are queued.
 bool GuardedStream::PassFirst(const AccessGuard::Verdict& verdict) {
   MutexLock lock(mutex_);
   if (!has_left_) {

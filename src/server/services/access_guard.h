@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides whether a call may go on, before its handler runs: awaits users and roles that are as
-// recent as the rule demands (access_rules.h), identifies the caller, checks the request, and logs
-// and counts what is refused. Costs one load while users are disabled. Thread-safe.
+// Authorizes calls and stream requests before their handlers run. Waits until the auth state is as
+// fresh as the rule requires (access_rules.h), identifies the caller, checks the request, and
+// records denials in the access log. Costs one load while auth is disabled. Thread-safe.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -38,16 +38,16 @@ namespace firn::server {
 
 // --- Access log.
 //
-// The log of who was refused, who logged in and who changed users and roles: one line for each,
-// with user, client address, method and reason, and counters for the metrics page. Lines never
-// contain a password, a token, a key or a value. Thread-safe.
+// Logs denials, logins and changes to users and roles, with the user, client address, method and
+// reason, and keeps counters for the metrics page. Never logs a password, token, key or value.
+// Thread-safe.
 
-// Reasons that the metrics page lists from the start. Callers may name others: a reason is a
-// constant of the program, never text from a client.
+// The metrics page lists these from startup, except kInvalidProof. Callers may pass other reasons,
+// but only constants, never client input.
 namespace refusal_reason {
 inline constexpr std::string_view kNoIdentity = "no_identity";
 inline constexpr std::string_view kInvalidToken = "invalid_token";
-inline constexpr std::string_view kInvalidProof = "invalid_proof";  // Of a node.
+inline constexpr std::string_view kInvalidProof = "invalid_proof";
 inline constexpr std::string_view kPermissionDenied = "permission_denied";
 inline constexpr std::string_view kOverloaded = "overloaded";
 inline constexpr std::string_view kTooManyFailedLogins = "too_many_failed_logins";
@@ -55,25 +55,25 @@ inline constexpr std::string_view kTooManyFailedLogins = "too_many_failed_logins
 
 class AccessLog {
  public:
-  // Takes a line as FormatEvent makes it.
+  // Receives lines formatted by FormatEvent.
   using Sink = std::function<void(LogLevel level, const std::string& line)>;
-  // Per second and kind of line. The others are counted, and one line tells their number.
+  // Rate limit per kind of line. Excess lines are counted and summarized in one line.
   static constexpr std::uint64_t kLinesPerSecond = 20;
 
   explicit AccessLog(const Clock& clock)
       : AccessLog(clock, [](LogLevel level, const std::string& line) { Log(level, line); }) {}
   AccessLog(const Clock& clock, Sink sink);
 
-  // An empty user has not said who it is.
+  // `user` is empty for an unauthenticated caller.
   void NoteRefusal(Method method, const std::string& user, const std::string& address,
                    std::string_view reason) FIRN_EXCLUDES(mutex_);
   void NoteLogin(const std::string& user, const std::string& address, bool succeeded)
       FIRN_EXCLUDES(mutex_);
-  // A change of users or roles that is committed. `what` names the user or role that it is about.
+  // Logs a committed auth change. `what` names the affected user or role.
   void NoteChange(Method method, const std::string& user, const std::string& address,
                   const std::string& what) FIRN_EXCLUDES(mutex_);
 
-  // Reports what was left out more than a second ago. To be called every second or so.
+  // Reports the lines suppressed in expired windows. Call about once a second.
   void ReportOmitted() FIRN_EXCLUDES(mutex_);
 
   AccessCounters counters() const FIRN_EXCLUDES(mutex_);
@@ -85,7 +85,7 @@ class AccessLog {
     LogLevel level = LogLevel::kInfo;
     std::string text;
   };
-  // One second of lines of one kind.
+  // A one-second rate limit window for one kind of line.
   struct Window {
     std::chrono::nanoseconds began{0};
     std::uint64_t written = 0;
@@ -108,7 +108,7 @@ class AccessLog {
 
 class AccessGuard {
  public:
-  // All outlive the guard.
+  // The referenced objects must outlive the guard.
   struct Setup {
     Replica& replica;
     const AccessControl& control;
@@ -116,39 +116,39 @@ class AccessGuard {
     WorkerPool& workers;
     const ClusterLevel& level;
     AccessLog& log;
-    // Errors as clients of etcd compare them.
+    // These return the exact errors that etcd clients match on.
     RpcStatus (*etcd_status_of_denial)(Access::Denial);
     RpcStatus (*etcd_status_of_command)(CommandStatus);
   };
   explicit AccessGuard(const Setup& setup) : setup_(setup) {}
 
   bool is_on() const { return setup_.control.is_on(); }
-  // Of users and roles, as this member knows them; 0: they are disabled. What was permitted at one
-  // revision has to be checked again at the next.
+  // Returns the local auth revision, or 0 if auth is disabled. Permissions must be rechecked when
+  // it changes.
   std::uint64_t revision() const { return is_on() ? setup_.replica.etcd().state.auth_revision : 0; }
 
-  // Runs `handler` once the call is permitted, or ends the exchange. To be called in the exchange's
-  // thread, where the handler runs too.
+  // Runs `handler` if the call is authorized, and otherwise ends the call. Call it on the
+  // CallContext's thread, where the handler also runs.
   void Run(Method method, CallContext& exchange, const google::protobuf::Message& request,
            std::function<void()> handler) const;
 
   struct Verdict {
-    RpcStatus status;       // Not OK: why the call is refused.
-    Access access{};        // At which it is permitted.
-    bool is_fresh = false;  // The store holds all that was acknowledged before the call.
+    RpcStatus status;       // Not OK if the call is rejected.
+    Access access{};        // The permissions that authorized it.
+    bool is_fresh = false;  // The store has every write acknowledged before the call.
   };
   using Then = std::function<void(const Verdict&)>;
   struct Question {
     Method method;
     Credentials credentials;
-    const google::protobuf::Message& request;  // Lives until the answer.
-    // Something has changed since this was found to be permitted.
+    const google::protobuf::Message& request;  // Must live until the verdict.
+    // Whether the auth state has changed since an earlier check passed.
     bool has_changed = false;
   };
-  // The same for what is no exchange: tells `then` in the runner's thread, from which it is called.
+  // Like Run, without a CallContext. Call it on the runner's thread, where `then` also runs.
   void Admit(Question question, TaskRunner& runner, Then then) const;
 
-  // By the users and roles as this member knows them. May wait for the disk.
+  // Checks against the local auth state. May block on disk I/O.
   RpcStatus CheckNow(const Question& question) const;
 
  private:
@@ -158,9 +158,9 @@ class AccessGuard {
   void Ask(CallContext& exchange, bool has_changed) const;
   void Begin(const std::shared_ptr<const Pending>& pending) const;
   void Decide(const std::shared_ptr<const Pending>& pending, bool is_fresh) const;
-  // Nothing: it takes a thread that may wait.
+  // Returns nullopt if deciding could block and `may_wait` is false.
   std::optional<Verdict> TryToDecide(const Question& question, bool may_wait) const;
-  // Of a node that asks for a change of members.
+  // Authenticates a node that requests a membership change.
   Verdict DecideByProof(const Question& question) const;
   Verdict Refuse(const Question& question, const std::string& user, Access::Denial denial) const;
   Verdict Refuse(const Question& question, CommandStatus status) const;
@@ -170,21 +170,20 @@ class AccessGuard {
 
 // --- Guarded stream.
 //
-// Passes the requests of a stream to its handler, in their order, each once the caller was found to
-// be permitted to make it. Thread-safe.
+// Authorizes each request of a stream and passes it to the handler, in order. Thread-safe.
 
-// Answers the requests of a stream by an outbox. One call at a time, from several threads.
+// Responds to a stream's requests through an Outbox. Calls are serialized but may change threads.
 class StreamHandler {
  public:
   virtual ~StreamHandler() = default;
   virtual void Receive(const google::protobuf::Message& request, const Access& access) = 0;
-  // False: the stream ends with this status.
+  // Return false to end the stream with this status.
   virtual bool ReceiveRefused(const RpcStatus&) { return false; }
-  // The client says no more, but listens.
+  // The client has half-closed.
   virtual void ReceiveEnd() {}
-  // The client is gone. Nothing is called after it.
+  // The client has disconnected. This is the last call.
   virtual void Leave() {}
-  // Any time, any thread.
+  // May be called at any time, from any thread.
   virtual void HasRoomAgain() {}
 };
 
@@ -209,7 +208,7 @@ class GuardedStream final : public RequestListener,
   void Post(std::function<void()> task) override { setup_.workers.Post(std::move(task)); }
 
  private:
-  // Requests that wait for the one before; a client that sends more is ended.
+  // The stream ends if the client queues more requests than this.
   static constexpr std::size_t kWaitingMax = 1'000;
 
   void CheckFirst() FIRN_EXCLUDES(mutex_);
@@ -217,7 +216,7 @@ class GuardedStream final : public RequestListener,
 
   const Setup setup_;
   Mutex mutex_;
-  // The first is being checked.
+  // The front request is being checked.
   std::deque<std::unique_ptr<google::protobuf::Message>> waiting_ FIRN_GUARDED_BY(mutex_);
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;
   bool has_left_ FIRN_GUARDED_BY(mutex_) = false;

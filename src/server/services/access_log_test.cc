@@ -16,7 +16,7 @@ class AccessLogTest : public testing::Test {
   AccessLog log_{clock_, [this](LogLevel, const std::string& line) { lines_.push_back(line); }};
 };
 
-TEST_F(AccessLogTest, ALineSaysWhoWasRefusedWhereAndWhy) {
+TEST_F(AccessLogTest, LogsUserAddressMethodAndReason) {
   log_.NoteRefusal(Method::kEtcdRange, "ann", "10.0.0.7", refusal_reason::kPermissionDenied);
   log_.NoteRefusal(Method::kGet, "", "10.0.0.8", refusal_reason::kNoIdentity);
   log_.NoteLogin("ann", "10.0.0.7", false);
@@ -33,7 +33,7 @@ TEST_F(AccessLogTest, ALineSaysWhoWasRefusedWhereAndWhy) {
                 "what=\"ann: readers\""}));
 }
 
-TEST_F(AccessLogTest, TextOfClientsStaysOnItsLineAndIsCut) {
+TEST_F(AccessLogTest, EscapesAndTruncatesClientInput) {
   log_.NoteLogin("eve\n2026-01-01 login user=root", "10.0.0.9", false);
   log_.NoteLogin(std::string(100'000, 'x'), "10.0.0.9", false);
   ASSERT_EQ(lines_.size(), 2U);
@@ -41,7 +41,7 @@ TEST_F(AccessLogTest, TextOfClientsStaysOnItsLineAndIsCut) {
   EXPECT_EQ(lines_[1], "login failed user=" + std::string(64, 'x') + "... address=10.0.0.9");
 }
 
-TEST_F(AccessLogTest, AFloodIsCountedAndHidesNoOtherKindOfLine) {
+TEST_F(AccessLogTest, RateLimitsEachKindOfLineSeparately) {
   for (int i = 0; i < 1'000; ++i) {
     log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
   }
@@ -49,7 +49,7 @@ TEST_F(AccessLogTest, AFloodIsCountedAndHidesNoOtherKindOfLine) {
   log_.NoteLogin("ann", "10.0.0.7", true);
   EXPECT_EQ(lines_.back(), "login user=ann address=10.0.0.7");
   log_.ReportOmitted();
-  EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 1);  // Their second is not over.
+  EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 1);  // The window is still open.
   clock_.Advance(std::chrono::seconds(1));
   log_.ReportOmitted();
   EXPECT_EQ(lines_.back(), "access refused, lines left out count=980");
@@ -59,7 +59,7 @@ TEST_F(AccessLogTest, AFloodIsCountedAndHidesNoOtherKindOfLine) {
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 3);
 }
 
-TEST_F(AccessLogTest, CountersCountWhatIsLeftOutToo) {
+TEST_F(AccessLogTest, CountersIncludeSuppressedLines) {
   for (int i = 0; i < 100; ++i) {
     log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", refusal_reason::kPermissionDenied);
     log_.NoteLogin("eve", "10.0.0.9", false);

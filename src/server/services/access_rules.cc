@@ -22,7 +22,7 @@ using Freshness = AccessRule::Freshness;
 using Who = AccessRule::Who;
 using Kind = etcd::Permission::Kind;
 
-// How requests of etcd's API write a range without an end, and one that begins at the first key.
+// The etcd API's encoding of an unbounded range start or end.
 constexpr std::string_view kUnbounded("\0", 1);
 
 template <typename... Denials>
@@ -48,7 +48,7 @@ Denial CheckWrite(const AccessQuery& query, const Request& request) {
   return query.MayWrite({.key = request.key()});
 }
 
-// The answer tells whether the condition holds.
+// Needs read access too, because the response reveals whether the condition held.
 Denial CheckCompareAndSet(const AccessQuery& query, const v1::CompareAndSetRequest& request) {
   return MayReadAndWrite(query, {.key = request.key()});
 }
@@ -64,8 +64,7 @@ Denial CheckBatch(const AccessQuery& query, const v1::BatchWriteRequest& request
   return query.access().IsKnown();
 }
 
-// Here an empty bound is the first key, or the end of all. No key sorts below "\0", so that a scan
-// up to it is of nothing.
+// In firn.v1 an empty bound is unbounded. No key sorts below "\0", so a scan ending there is empty.
 Denial CheckScan(const AccessQuery& query, const v1::ScanRequest& request) {
   const std::string_view end = request.end();
   if (end == kUnbounded) {
@@ -86,7 +85,7 @@ Denial CheckRange(const AccessQuery& query, const etcdserverpb::RangeRequest& re
   return query.MayRead({.key = request.key(), .end = request.range_end()});
 }
 
-// A key that is put on a lease ends with it, and so do its others.
+// Attaching a key to a lease requires write access to its other keys, since they expire together.
 Denial CheckPut(const AccessQuery& query, const etcdserverpb::PutRequest& request) {
   const etcd::KeyInterval key{.key = request.key()};
   return FirstOf(
@@ -114,7 +113,7 @@ Denial CheckOperation(const AccessQuery& query, const etcdserverpb::RequestOp& o
   return query.access().IsKnown();
 }
 
-// Both branches: which one runs is for the store to find.
+// Checks both branches, because only the store knows which will run.
 Denial CheckTxn(const AccessQuery& query, const etcdserverpb::TxnRequest& request) {
   for (const etcdserverpb::Compare& compare : request.compare()) {
     const Denial denial = query.MayRead({.key = compare.key(), .end = compare.range_end()});
@@ -136,14 +135,14 @@ bool IsSerializableRange(const Message& request) {
   return static_cast<const etcdserverpb::RangeRequest&>(request).serializable();
 }
 
-// One that writes carries the revision of users into the log.
+// A write transaction carries the auth revision into the log.
 bool IsWriteOrSerializable(const Message& request) {
   const auto& txn = static_cast<const etcdserverpb::TxnRequest&>(request);
   return !IsReadOnly(txn) || IsSerializable(txn);
 }
 
 Denial CheckWatch(const AccessQuery& query, const etcdserverpb::WatchRequest& request) {
-  if (!request.has_create_request()) {  // About the caller's own watches.
+  if (!request.has_create_request()) {  // Only affects the caller's own watches.
     return query.access().IsKnown();
   }
   const etcdserverpb::WatchCreateRequest& create = request.create_request();
@@ -151,7 +150,7 @@ Denial CheckWatch(const AccessQuery& query, const etcdserverpb::WatchRequest& re
       {.key = create.key().empty() ? kUnbounded : create.key(), .end = create.range_end()});
 }
 
-// --- Leases. They belong to those who may write the keys that are attached to them.
+// --- Leases: using one requires write access to its keys.
 
 template <typename Request>
 Denial CheckLease(const AccessQuery& query, const Request& request) {
@@ -167,7 +166,7 @@ Denial CheckLeases(const AccessQuery& query, const etcdserverpb::LeaseLeasesRequ
   return query.MayReadAllLeases();
 }
 
-// --- Locks and elections: keys below a name, which are read and written for the caller.
+// --- Locks and elections: these read and write keys under a prefix on the caller's behalf.
 
 template <typename Request>
 Denial CheckQueue(const AccessQuery& query, const Request& request) {
@@ -182,7 +181,7 @@ Denial CheckUnlock(const AccessQuery& query, const v3lockpb::UnlockRequest& requ
   return query.MayWrite({.key = request.key()});
 }
 
-// The key counts, whatever name the request gives beside it.
+// Checks the key and ignores the election name in the request.
 template <typename Request>
 Denial CheckLeaderKey(const AccessQuery& query, const Request& request) {
   return MayReadAndWrite(query, {.key = request.leader().key()});
@@ -229,7 +228,7 @@ constexpr AccessRule User(Method method) {
 constexpr AccessRule Administrator(Method method) {
   return {.method = method, .who = Who::kAdministrator, .needs = "the role root"};
 }
-// A change that carries the revision of users into the log.
+// For changes that carry the auth revision into the log.
 constexpr AccessRule LoggedAdministrator(Method method) {
   return {.method = method,
           .who = Who::kAdministrator,
@@ -266,13 +265,13 @@ constexpr std::array kRules = std::to_array<AccessRule>({
     ByRequest<CheckCompareAndSet>(Method::kCompareAndSet, "read and write the key",
                                   Freshness::kLog),
     User(Method::kOpenSession),
-    User(Method::kCloseSession),  // Sessions of others are unknown to the log.
+    User(Method::kCloseSession),  // The log treats other users' sessions as unknown.
     Administrator(Method::kFlushMemTable),
     Administrator(Method::kTriggerCompaction),
-    Administrator(Method::kGetLevels),  // They name keys.
+    Administrator(Method::kGetLevels),  // The response contains keys.
     User(Method::kGetStorageStats),
     Administrator(Method::kBackup),
-    Everybody(Method::kGetStatus),  // Clients and members find the leader by it.
+    Everybody(Method::kGetStatus),  // Clients and members use it to find the leader.
     AdministratorOrMember(Method::kAddMember),
     AdministratorOrMember(Method::kPromoteMember),
     AdministratorOrMember(Method::kRemoveMember),

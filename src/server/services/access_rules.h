@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who may call what, once users are enabled: one rule for each method of every service, on every
-// port, over gRPC and JSON alike. A method without a rule does not compile. AccessGuard applies the
-// rules before any handler runs.
+// Authorization rules: one for each method of every service, shared by all ports and by gRPC and
+// JSON. A missing rule is a compile error. While auth is enabled, AccessGuard applies the rules
+// before any handler runs.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -18,10 +18,10 @@
 
 namespace firn::server {
 
-// What a rule asks about the caller and the store.
+// A rule's view of the caller and the store.
 class AccessQuery {
  public:
-  // Without an engine nothing is read, and `needs_store` tells whether something should have been.
+  // If `engine` is null, reads are skipped and needs_store() reports whether any was needed.
   AccessQuery(const Access& access, const Engine* engine) : access_(access), engine_(engine) {}
 
   bool needs_store() const { return needs_store_; }
@@ -32,9 +32,9 @@ class AccessQuery {
   Access::Denial MayWrite(const etcd::KeyInterval& keys) const {
     return access_.May(etcd::Permission::Kind::kWrite, keys);
   }
-  // Of all keys that are attached to a lease.
+  // Checks every key attached to the lease.
   Access::Denial MayUseLease(std::int64_t lease, etcd::Permission::Kind kind) const;
-  // Of those of every lease.
+  // Checks the keys of every lease.
   Access::Denial MayReadAllLeases() const;
 
  private:
@@ -45,32 +45,31 @@ class AccessQuery {
 
 struct AccessRule {
   enum class Who : std::uint8_t {
-    kEverybody,      // No login is needed.
-    kUser,           // Whoever is logged in.
-    kByRequest,      // Users whose roles permit what the request asks for, which `check` decides.
-    kAdministrator,  // Users with the role root.
-    kAdministratorOrMember,  // And nodes of the cluster, or with a certificate for one.
+    kEverybody,              // No login is needed.
+    kUser,                   // Any authenticated user.
+    kByRequest,              // `check` decides, from the request and the user's roles.
+    kAdministrator,          // Users with the root role.
+    kAdministratorOrMember,  // Also members, and holders of a node certificate.
   };
-  // How recent the users and roles must be against which a call is checked.
+  // How fresh the auth state must be for the check.
   enum class Freshness : std::uint8_t {
     kQuorum,  // No older than the call.
-    // The same while a leader is known, else as this member knows them: for what has to work on a
-    // member without a quorum.
+    // Like kQuorum while a leader is known, otherwise local. For calls that must work without a
+    // quorum.
     kQuorumIfAny,
-    // As this member knows them: the call carries their revision into the log, where it is refused
-    // if they have changed.
+    // Local. The command carries the auth revision into the log and is rejected if that has
+    // changed.
     kLog,
   };
 
   Method method;
   Who who;
-  std::string_view needs;  // For people.
+  std::string_view needs;  // Human-readable.
   Freshness freshness = Freshness::kQuorumIfAny;
-  // Of kByRequest.
+  // Set for kByRequest only.
   Access::Denial (*check)(const AccessQuery& query,
                           const google::protobuf::Message& request) = nullptr;
-  // Whether this request may be checked against users and roles as this member knows them, whatever
-  // `freshness` says; null: never.
+  // Whether this request may use the local auth state regardless of `freshness`. Null means never.
   bool (*may_be_stale)(const google::protobuf::Message& request) = nullptr;
 };
 
@@ -80,7 +79,7 @@ bool IsSerializable(const etcdserverpb::TxnRequest& request);
 
 const AccessRule& RuleOf(Method method);
 std::span<const AccessRule> AccessRules();
-// "keys", as the documentation and tests show it.
+// Returns the name used in docs and tests, such as "by request".
 std::string_view Name(AccessRule::Who who);
 
 }  // namespace firn::server

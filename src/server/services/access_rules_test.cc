@@ -32,12 +32,12 @@ std::string DescribeRules() {
   return text;
 }
 
-TEST(AccessRules, AreThoseOfTheManual) {
+TEST(AccessRules, MatchTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/security.md",
                   [](const golden::Command&) { return DescribeRules(); });
 }
 
-TEST(AccessRules, CoverEveryMethodOfTheProtocolFiles) {
+TEST(AccessRules, CoverEveryProtoMethod) {
   std::set<std::string> ruled;
   for (const AccessRule& rule : AccessRules()) {
     ruled.insert(std::string(Name(rule.method)));

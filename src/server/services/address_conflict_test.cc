@@ -33,7 +33,7 @@ TEST_F(AddressConflictTest, ANewAddressIsFree) {
   EXPECT_EQ(conflict.lost, NodeId{});
 }
 
-TEST_F(AddressConflictTest, WhoComesToTheAddressOfASilentMemberTakesItsPlace) {
+TEST_F(AddressConflictTest, NewcomerReplacesUnreachableMemberAtSameAddress) {
   EXPECT_EQ(LookFor(At("d3", "n2:1")).lost, NodeId{2});
   for (const PeerReach& there :
        {PeerReach{.is_heard = true, .advertised = "n2:1", .address = {}},
@@ -45,7 +45,7 @@ TEST_F(AddressConflictTest, WhoComesToTheAddressOfASilentMemberTakesItsPlace) {
   }
 }
 
-TEST_F(AddressConflictTest, AMemberMovesUnlessItIsStillElsewhere) {
+TEST_F(AddressConflictTest, MemberMayMoveUnlessActiveAtOldAddress) {
   EXPECT_FALSE(LookFor(At("d2", "new:1")).refusal);
   reach_[{2}] = {.is_heard = true, .advertised = "new:1", .address = {}};
   EXPECT_FALSE(LookFor(At("d2", "new:1")).refusal);

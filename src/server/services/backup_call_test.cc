@@ -15,7 +15,7 @@ using Stream = std::unique_ptr<grpc::ClientReader<v1::BackupResponse>>;
 
 class BackupCallTest : public ServerTest {
  protected:
-  // More than the windows of a connection take while nobody reads.
+  // Writes more data than a connection's flow control windows hold.
   void FillWithMuch() {
     for (int i = 0; i < 20; ++i) {
       std::string value(500'000, '\0');
@@ -37,7 +37,7 @@ class BackupCallTest : public ServerTest {
     return static_cast<std::size_t>(std::ranges::count_if(
         names, [](const std::string& name) { return name.starts_with("checkpoint-"); }));
   }
-  // The reason why there is no backup, or nothing.
+  // Takes a backup and returns the failure reason, or "" on success.
   std::string RpcError() {
     grpc::ClientContext context;
     const Stream stream = storage_->Backup(&context, {});
@@ -48,7 +48,7 @@ class BackupCallTest : public ServerTest {
   Random random_{1};
 };
 
-TEST_F(BackupCallTest, BringsAllThatWasAcknowledgedIntoANewCluster) {
+TEST_F(BackupCallTest, RestoresAllAcknowledgedWritesIntoNewCluster) {
   Start();
   std::vector<std::uint64_t> revisions;
   for (int i = 0; i < 100; ++i) {
@@ -86,7 +86,7 @@ TEST_F(BackupCallTest, BringsAllThatWasAcknowledgedIntoANewCluster) {
   }
 }
 
-TEST_F(BackupCallTest, ThatIsAbandonedLeavesNothingOnTheNode) {
+TEST_F(BackupCallTest, CancelledBackupLeavesNoCheckpoint) {
   config_.limits.backups_max = 1;
   Start();
   FillWithMuch();
@@ -105,7 +105,7 @@ TEST_F(BackupCallTest, ThatIsAbandonedLeavesNothingOnTheNode) {
   EXPECT_EQ(RpcError(), "");
 }
 
-TEST_F(BackupCallTest, WhoTakesNothingForTooLongLosesIt) {
+TEST_F(BackupCallTest, AbortsBackupWhenReaderStalls) {
   config_.limits.backup_idle_max = std::chrono::milliseconds(200);
   Start();
   FillWithMuch();

@@ -20,7 +20,7 @@ void Outbox::Open(Callbacks callbacks) {
 }
 
 void Outbox::Close() {
-  Callbacks dropped;  // They may hold what holds this.
+  Callbacks dropped;  // The callbacks may own this object.
   MutexLock lock(mutex_);
   is_open_ = false;
   std::swap(dropped, callbacks_);

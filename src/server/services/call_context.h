@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A call as those who answer it see it, whichever way it came: over gRPC or as JSON over HTTP.
+// A handler's view of calls and streams, independent of the transport (gRPC or JSON over HTTP).
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -22,29 +22,29 @@ namespace firn::server {
 
 // --- Outbox.
 //
-// What a stream has to say to its client, until it is sent. Whoever speaks never waits: he asks
-// first whether there is room. What sends is woken when there is something again. Thread-safe.
+// Queues a stream's outgoing messages. Producers never block, so they should check HasRoom first.
+// The sender is woken when messages arrive. Thread-safe.
 
 class Outbox {
  public:
   struct Callbacks {
-    // Called under the mutex, at most once until Take has found nothing: what sends is to look.
+    // Wakes the sender. Called under the mutex, and not again until Take returns nothing.
     std::function<void()> wake;
-    // Somebody was told that there was no room, and now there is.
+    // Called when space frees up after HasRoom returned false.
     std::function<void()> has_room_again;
   };
 
-  // Of whoever sends, before anything is said.
+  // The sender calls this before Take.
   void Open(Callbacks callbacks) FIRN_EXCLUDES(mutex_);
-  // Nothing is sent, and no callback is started, after this.
+  // After this, nothing is sent and no callback starts.
   void Close() FIRN_EXCLUDES(mutex_);
 
   void Put(Rope message) FIRN_EXCLUDES(mutex_);
-  // After all that was put. The first counts.
+  // Ends the stream after the queued messages. The first status wins.
   void End(RpcStatus status) FIRN_EXCLUDES(mutex_);
   bool HasRoom() const FIRN_EXCLUDES(mutex_);
 
-  // What comes next: a message, or how the stream ends; nothing: wait to be woken.
+  // The next message or the final status. If neither is set, wait for `wake`.
   struct Next {
     std::optional<Rope> message{};
     std::optional<RpcStatus> end{};
@@ -60,25 +60,25 @@ class Outbox {
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<RpcStatus> end_ FIRN_GUARDED_BY(mutex_);
   bool is_open_ FIRN_GUARDED_BY(mutex_) = false;
-  bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;  // Take has not found nothing since.
+  bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;  // Cleared when Take returns nothing.
   mutable bool was_full_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
-// --- Exchange.
+// --- Call context.
 
 class AccessGuard;
 
-// The client of a call. Constant while the call lasts.
+// The client of a call. Immutable during the call.
 class Caller {
  public:
   virtual ~Caller() = default;
-  // The first value of metadata, or of a header, with this name in lower case; empty: none. Any
-  // client can send any of it: identity is in the credentials.
+  // Returns the first metadata or header value for the lower-case `name`, or "". Clients control
+  // these values, so use the credentials for identity.
   virtual std::string Metadata(const std::string& name) const = 0;
   virtual Credentials GetCredentials() const = 0;
 };
 
-// Where somebody goes on who was told something in a thread that must not be held up.
+// Lets a callback move its work off a thread that must not block.
 class TaskRunner {
  public:
   virtual ~TaskRunner() = default;
@@ -86,29 +86,28 @@ class TaskRunner {
   virtual void Post(std::function<void()> task) = 0;
 };
 
-// One request and one response. Lives until End was called, once. Tasks run in the thread that
-// sends answers: they are short and do not wait.
+// A unary call. Lives until End, which must be called exactly once. Posted tasks run on the thread
+// that sends responses, so they must be short and must not block.
 class CallContext : public Caller, public TaskRunner {
  public:
-  // With the response as it is, if the status is OK. Any thread.
+  // Sends the response if `status` is OK. Any thread.
   virtual void End(const RpcStatus& status) = 0;
-  // Whether the client is known to have gone, so that building a response would be wasted work.
+  // Whether the client is known to be gone, so building a response would be wasted work.
   virtual bool IsAbandoned() const { return false; }
-  // Runs a task that builds the response on a worker. The exchange may delay it while its client
-  // has many responses to read, or end without it if the client has gone. Any thread.
+  // Runs a task that builds the response on a worker. The call may delay the task while the client
+  // has a backlog of responses, or skip it if the client is gone. Any thread.
   virtual void PostRead(WorkerPool& workers, std::function<void()> task) {
     workers.Post(std::move(task));
   }
 
-  // What the caller was found to be permitted; all, where users are disabled.
+  // The caller's permissions; unrestricted if auth is disabled.
   const Access& access() const { return access_; }
-  // Whether the store is known to hold all that was acknowledged before the call.
+  // Whether the store is known to have every write acknowledged before the call.
   bool is_fresh() const { return is_fresh_; }
-  // Checks the caller anew and runs the handler again: the log refused the command, since what is
-  // permitted has changed.
+  // Reauthorizes the caller and reruns the handler. Used when the auth state changed mid-call.
   void Restart();
-  // Whether users or roles have changed since the call was let in. To be asked once it is decided
-  // which state of the store a read shows, and before it is shown.
+  // Whether the auth state has changed since the call was authorized. Check after choosing a read's
+  // snapshot and before responding.
   bool NeedsRestart() const;
 
  private:
@@ -122,19 +121,19 @@ class CallContext : public Caller, public TaskRunner {
   bool is_fresh_ = false;
 };
 
-// Takes the requests of a stream and answers them by an outbox. GuardedStream alone implements it
-// for transports: it passes on to a StreamHandler what the caller is permitted.
+// Receives a stream's requests from the transport and responds through an Outbox. The only
+// implementation is GuardedStream, which passes authorized requests to a StreamHandler.
 class RequestListener {
  public:
   virtual ~RequestListener() = default;
   virtual void Receive(const google::protobuf::Message& request) = 0;
-  // The client says no more, but listens.
+  // The client has half-closed.
   virtual void ReceiveEnd() {}
-  // The client is gone. Nothing is called after it.
+  // The client has disconnected. This is the last call.
   virtual void Leave() {}
   virtual void HasRoomAgain() {}
 };
-// Made when a stream begins; null: the outbox was ended.
+// Called when a stream starts. Returns null if it has ended the outbox instead.
 using MakeListener =
     std::function<std::shared_ptr<RequestListener>(const Caller&, std::shared_ptr<Outbox>)>;
 

@@ -41,7 +41,7 @@ void UnaryCall::OnMessage(std::string_view bytes) {
     begun_ = node_.clock.Now();
     node_.counts.Begin();
     RunWhenWritable([this] {
-      if (!is_open()) {  // It waited, and its client has gone meanwhile.
+      if (!is_open()) {  // The client left while the call was queued.
         return Refuse(Cancelled());
       }
       node_.guard.Run(method_, *this, request(), [this] { Begin(); });

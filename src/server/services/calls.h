@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A gRPC call with one request and one response. It keeps itself alive from its request until End.
-// One thread has it at a time, starting with the loop, and must not touch it after ending it.
+// Unary, server-streaming and bidirectional gRPC calls, on which the services build.
 #pragma once
 
 #include <atomic>
@@ -22,6 +21,9 @@
 namespace firn::server {
 
 // --- Unary call.
+//
+// The call keeps itself alive from its request until End. One thread owns it at a time, starting
+// with the loop, and must not touch it after ending it.
 
 // Serves `method` with calls that are constructed from the node, the method and `arguments`.
 template <typename Call, typename... Arguments>
@@ -50,7 +52,7 @@ class UnaryCall : public ServerCall, public CallContext {
   void End(const RpcStatus& status) final;
 
  protected:
-  // The caller is permitted to make the request. Runs on the loop, so it must not block.
+  // Called once the request is authorized. Runs on the loop, so it must not block.
   virtual void Begin() = 0;
 
   // Each ends the call.
@@ -99,17 +101,17 @@ class TypedCall : public UnaryCall {
   const google::protobuf::Message& response() const final { return response_; }
 };
 
-// How a chore is refused that would have to wait for too many others.
+// The error returned when the maintenance queue is full.
 RpcError TooManyChores();
 
-// Does its work in one go on a thread of a pool.
+// Runs as a single task on a thread pool.
 template <typename Request, typename Response>
 class TaskCall final : public TypedCall<Request, Response> {
  public:
   using Task = std::function<std::optional<RpcError>(const Request&, Response&)>;
   enum class Length : std::uint8_t {
     kShort,  // On the workers.
-    kChore,  // After other long work; refused when too much of it waits or the node is closed.
+    kChore,  // On the maintenance queue; rejected if that is full or the node is closed.
   };
 
   TaskCall(const ServiceContext& node, Method method, Length length, Task task)
@@ -147,7 +149,7 @@ class StreamCall : public ServerCall, public TaskRunner {
 
  protected:
   virtual google::protobuf::Message& request() = 0;
-  // Begin runs once the caller is permitted, GoOn when the next response is due. Both run on the
+  // Begin runs once the call is authorized, GoOn when the next response is due. Both run on the
   // loop, so they must not block.
   virtual void Begin() = 0;
   virtual void GoOn() = 0;
@@ -161,9 +163,9 @@ class StreamCall : public ServerCall, public TaskRunner {
   void Succeed() { End({}); }
   void Refuse(const RpcError& refusal) { End(StatusOf(refusal)); }
 
-  // Whether the store is known to hold all that was acknowledged before the call.
+  // Whether the store is known to have every write acknowledged before the call.
   bool is_fresh() const { return is_fresh_; }
-  // Whether users or roles have changed since the last permission check. Ask before each read.
+  // Whether users or roles have changed since the last permission check. Call before each read.
   bool HasAccessChanged() const { return node_.guard.revision() != permitted_at_; }
   // Checks the caller again, then continues on the loop or ends the call. Any thread.
   void AdmitAgain(std::function<void()> then);

@@ -11,13 +11,13 @@ namespace firn::server {
 namespace {
 
 constexpr std::chrono::seconds kAskAgain{5};
-// Of the leader; about two elections.
+// Timeout for the leader's reply: about two elections.
 constexpr std::chrono::seconds kPatience{3};
 constexpr std::chrono::milliseconds kLookInterval{50};
 
 constexpr const char* kNoLeader = "no leader has answered in time";
 
-// A request to the replica, which may answer when nobody waits any more.
+// A request to the replica. The reply may arrive after the waiter has given up.
 struct Request {
   void Answer(CommandStatus given) {
     {
@@ -26,7 +26,7 @@ struct Request {
     }
     answered.NotifyAll();
   }
-  // kUnknown when no answer has come in time, or the server stops.
+  // Returns kUnknown on timeout or shutdown.
   CommandStatus Await(Scheduler& scheduler, const std::function<bool()>& is_stopping) {
     const std::chrono::nanoseconds limit = scheduler.clock().Now() + kPatience;
     MutexLock lock(mutex);

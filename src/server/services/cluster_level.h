@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether every member of the cluster supports what this release may write into the log: authors of
-// commands, and what else came with level 1. While clusters are upgraded node by node, some members
-// would stop at an entry that they do not know. So the level is a row of the replicated store, and
-// is written once all members have said that they support it. It never falls. Thread-safe.
+// Gates log features that need every member's support, such as command authors (level 1). During a
+// rolling upgrade, older members would stop at an unknown entry. The level is therefore a row in
+// the replicated store, written once all members report support. It never decreases. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -21,30 +20,30 @@ namespace firn::server {
 
 class ClusterLevel {
  public:
-  // All of it outlives this.
+  // The referenced objects must outlive the ClusterLevel.
   struct Setup {
     Replica& replica;
     Scheduler& scheduler;  // For waiting.
     const Clock& clock;
     WorkerPool& workers;
-    // The level that the member supports, by its own account. Blocks for about a second at most;
-    // an error when it does not answer.
+    // Returns the level that the member reports, or an error if it does not respond within about a
+    // second.
     std::function<Result<std::uint64_t>(const MemberStatus& member)> ask;
     std::function<bool()> is_stopping;
     bool serves_etcd = false;
   };
   explicit ClusterLevel(Setup setup) : setup_(std::move(setup)) {}
 
-  // As applied here: what is submitted here from now on comes after the row. Cheap.
+  // Reflects locally applied state, so later proposals follow the row in the log. Cheap.
   bool is_raised() const { return setup_.replica.cluster_level() >= kClusterLevel; }
 
-  // Raises it if every member supports it. True: it is raised now. Blocks, for a few seconds if
-  // there is no leader. False at once while another thread is at it, and for some seconds after a
-  // member did not support it.
+  // Raises the level if every member supports it, and returns whether it is raised. Blocks, for a
+  // few seconds if there is no leader. Returns false immediately during another thread's attempt
+  // and for a few seconds after a failure.
   bool Raise() FIRN_EXCLUDES(mutex_) { return RaiseFor(Trigger::kRequest); }
 
-  // To be called periodically. The leader raises the level in the background if etcd's API is in
-  // use, which includes users.
+  // Call periodically. The leader raises the level in the background if the etcd API, including
+  // auth, is in use.
   void Tend();
 
  private:
@@ -52,18 +51,18 @@ class ClusterLevel {
   enum class Trigger : std::uint8_t { kRequest, kTimer };
 
   bool RaiseFor(Trigger trigger) FIRN_EXCLUDES(mutex_);
-  // What stands in the way; empty: nothing.
+  // Returns the reason for failure, or "" on success.
   std::string TryToRaise();
   std::string WhoLacksIt() const;
   bool WriteRow();
-  // Whether all that was acknowledged before is applied here.
+  // Waits until all acknowledged writes are applied locally. Returns false on failure.
   bool CatchUp();
 
   const Setup setup_;
   Mutex mutex_;
   bool is_busy_ FIRN_GUARDED_BY(mutex_) = false;
   std::map<Trigger, std::chrono::nanoseconds> ask_again_at_ FIRN_GUARDED_BY(mutex_);
-  std::string obstacle_ FIRN_GUARDED_BY(mutex_);  // As it was logged last.
+  std::string obstacle_ FIRN_GUARDED_BY(mutex_);  // The last one logged.
 };
 
 }  // namespace firn::server

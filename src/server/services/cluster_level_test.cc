@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// On a replica of one voter and a learner that is not there, for which the test answers.
+// Uses one real voter and a learner whose replies the test fakes.
 #include "server/services/cluster_level.h"
 
 #include <gtest/gtest.h>
@@ -35,7 +35,7 @@ class ClusterLevelTest : public testing::Test {
         .kind = MembershipRequest::Kind::kAdd,
         .node = {2},
         .member = {.directory = "two", .peer_address = "p:2", .client_address = "c:2"}};
-    for (bool is_added = false; !is_added;) {  // Not before the node leads.
+    for (bool is_added = false; !is_added;) {  // Retry until the node is leader.
       std::promise<bool> done;
       replica_->ChangeMembership(add, [&done](const MembershipReply& reply) {
         done.set_value(reply.status == CommandStatus::kDone);
@@ -109,7 +109,7 @@ TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
   EXPECT_TRUE(asked_.empty());
 }
 
-TEST_F(ClusterLevelTest, IsLeftAloneWhileEtcdsApiIsUnused) {
+TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {
   answer_ = kClusterLevel;
   level_->Tend();
   std::promise<void> ended;

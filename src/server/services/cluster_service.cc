@@ -20,7 +20,7 @@ namespace firn::server {
 
 namespace {
 
-// A transfer that has not happened after a few election timeouts will not: Raft gives it up.
+// Raft aborts a transfer that has not completed within a few election timeouts.
 constexpr std::chrono::seconds kTransferMax{5};
 constexpr std::uint64_t kLaterMs = 1'000;
 
@@ -54,7 +54,7 @@ void DescribeMember(const MemberStatus& member, const ReplicaStatus& status,
   described.set_gets_snapshot(member.gets_snapshot);
 }
 
-// What a request asks for, and what is told once the change is applied.
+// Per-method overloads that validate the request and build the response.
 MembershipOrError Validated(const v1::AddMemberRequest& request, const Limits& limits) {
   return Validate(request, limits);
 }
@@ -71,7 +71,7 @@ void DescribeChange(const Replica&, NodeId, const v1::PromoteMemberRequest& requ
   response.set_replaced(request.replaces());
 }
 
-// The status may be a moment older than the change.
+// The status may not reflect the change yet.
 void DescribeChange(const Replica& replica, NodeId added, const v1::AddMemberRequest& request,
                     v1::AddMemberResponse& response) {
   const ReplicaStatus status = replica.Status();
@@ -90,7 +90,7 @@ void DescribeChange(const Replica& replica, NodeId added, const v1::AddMemberReq
   }
 }
 
-// Whether the change would take the leadership away from the node that is to make it.
+// Whether the request asks the leader to remove itself while other voters exist.
 bool RemovesLeader(const MembershipRequest& request, const ReplicaStatus& status, NodeId self) {
   const auto voters = std::ranges::count(status.members, false, &MemberStatus::is_learner);
   return request.kind == MembershipRequest::Kind::kRemove && request.node == self &&
@@ -116,7 +116,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
     const ReplicaStatus status = node.replica.Status();
     if (const NodeProof* proof = this->access().node();
         proof != nullptr && !proof->is_for_administrator()) {
-      if (status.raft.role != RaftRole::kLeader) {  // Who may know the members only of before.
+      if (status.raft.role != RaftRole::kLeader) {  // A follower's member list may be stale.
         return this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership);
       }
       if (const auto refusal = CheckAuthority(request, *proof, status.members)) {
@@ -143,7 +143,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
     Change(request);
   }
 
-  // The disk of the member that was at the newcomer's address is lost: it goes first.
+  // First removes the member that had the newcomer's address and lost its disk.
   void Replace(NodeId lost, const MembershipRequest& newcomer) {
     Log(LogLevel::kWarning, "a member's disk is lost, another takes its place",
         {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
@@ -154,7 +154,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
           this->Post([this, newcomer] {
             if (reply_.status == CommandStatus::kDone) {
               Change(newcomer);
-            } else if (reply_.status == CommandStatus::kRefused) {  // It may be taken out later.
+            } else if (reply_.status == CommandStatus::kRefused) {  // Removal may succeed later.
               this->Refuse(Overloaded(reply_.reason, kLaterMs));
             } else {
               Complete();
@@ -173,7 +173,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
         });
   }
 
-  // The leader that is to go names the new one, which is to be asked again.
+  // The departing leader transfers leadership, then redirects the client.
   void HandOver() {
     const ServiceContext& node = this->node_;
     Replica& replica = node.replica;
@@ -204,13 +204,13 @@ class ChangeCall final : public TypedCall<Request, Response> {
     this->Succeed();
   }
 
-  // A user who may add members, and has sent a token for that.
+  // Whether this is an AddMember call authenticated as a user rather than a node.
   bool IsForNewcomerWithToken() const {
     return std::is_same_v<Request, v1::AddMemberRequest> && !this->access().user().empty() &&
            this->access().node() == nullptr;
   }
 
-  // The newcomer takes the proof to the leader, so that its token has to go no further.
+  // Returns a proof that the newcomer can send to the leader instead of its token.
   void Vouch() {
     this->node_.workers.Post([this] {
       const Result<std::string> proof =
@@ -263,7 +263,7 @@ class TransferCall final
     replica.TransferLeadership(to);
   }
 
-  // Raft is silent about a transfer to somebody who cannot lead.
+  // Raft silently ignores a transfer to a node that cannot lead.
   std::optional<RpcError> Check(const ReplicaStatus& status) const {
     const auto may_lead = [this](const MemberStatus& member) {
       return !member.is_learner && (to_.value == 0 ? member.id != node_.id() : member.id == to_);

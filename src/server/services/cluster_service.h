@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ClusterService (proto/firn/v1/cluster.proto): who takes part, who leads, and changing both.
+// ClusterService (proto/firn/v1/cluster.proto) reports and changes membership and leadership. Also
+// declares the authority and address checks for membership changes.
 #pragma once
 
 #include <chrono>
@@ -19,12 +20,12 @@ namespace firn::server {
 
 // --- Cluster service.
 
-// What a status tells that the replica does not know.
+// Status fields that the replica does not know.
 struct NodeFacts {
   std::string version{};
   std::string durability{};
   const Clock& clock;
-  std::chrono::nanoseconds started{0};  // On the clock.
+  std::chrono::nanoseconds started{0};  // As read from `clock`.
 };
 
 // `node` outlives the service.
@@ -35,28 +36,28 @@ void Describe(const ReplicaStatus& status, const Identity& identity,
 
 // --- Member authority.
 //
-// What a node may change of the membership by its own proof, without an administrator: itself. It
-// joins, moves, asks for its vote, and takes the place of a member whose disk was its own.
+// Without an administrator, a node may only change its own membership: join, move, request
+// promotion, or replace its former self after losing its disk.
 
-// Nothing: it may. `members` as the leader knows them.
+// Returns nullopt if the change is allowed. `members` is the leader's view.
 std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const NodeProof& proof,
                                        const std::vector<MemberStatus>& members);
 
 // --- Address conflict.
 //
-// Whether a node may come to the addresses that it names: two nodes are never taken for one, nor
-// one for two. What the leader sees of its peers decides; what only the membership can tell stands
+// Checks whether a node may use the addresses it requests, so two nodes are never mistaken for one,
+// or one for two. Relies on the leader's peer connections; checks that only need the membership are
 // in replica/membership_rules.h.
 
 struct AddressConflict {
-  std::optional<RpcError> refusal;  // May pass, so that the node asks again.
-  NodeId lost;  // The member that was at the address and is silent, to be removed first; 0: none.
+  std::optional<RpcError> refusal;  // May be transient, so the node retries.
+  NodeId lost;  // An unreachable member at that address, to remove first; 0 if none.
 };
 
-// Of anything but an addition, and on a node that does not lead: nothing stands in the way.
+// Only reports conflicts for additions, and only on the leader.
 AddressConflict FindAddressConflict(const MembershipRequest& request, const ServiceContext& node);
 
-// The same, of what is known of the members.
+// The same check, given the members and their reachability.
 AddressConflict FindAddressConflict(const Member& newcomer,
                                     const std::vector<MemberStatus>& members,
                                     const std::function<PeerReach(NodeId)>& reach_of);

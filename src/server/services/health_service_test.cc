@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What gRPC's own tools ask a server for: its health, and what its services are.
+// Tests the standard gRPC health and reflection services.
 #include <grpcpp/generic/generic_stub.h>
 
 #include "grpc/health/v1/health.grpc.pb.h"
@@ -49,7 +49,7 @@ TEST_F(HealthTest, AServerIsHealthyOnceItHasALeader) {
             grpc::StatusCode::NOT_FOUND);
 }
 
-TEST_F(HealthTest, WhoWatchesHearsThatTheServerDrains) {
+TEST_F(HealthTest, WatchReportsDraining) {
   AwaitServing();
   grpc::ClientContext context;
   const auto watch = health_->Watch(&context, Of("firn.v1.KVService"));
@@ -63,7 +63,7 @@ TEST_F(HealthTest, WhoWatchesHearsThatTheServerDrains) {
   EXPECT_FALSE(watch->Read(&response));
 }
 
-TEST_F(HealthTest, WhoWatchesWhatIsNotThereIsToldSo) {
+TEST_F(HealthTest, WatchReportsUnknownService) {
   grpc::ClientContext context;
   const auto watch = health_->Watch(&context, Of("nobody's"));
   Status response;
@@ -73,7 +73,7 @@ TEST_F(HealthTest, WhoWatchesWhatIsNotThereIsToldSo) {
   EXPECT_EQ(watch->Finish().error_code(), grpc::StatusCode::CANCELLED);
 }
 
-// Its messages have no header here; this is ServerReflectionRequest{list_services: "*"}.
+// No generated header is available; the bytes encode ServerReflectionRequest{list_services: "*"}.
 TEST_F(HealthTest, ReflectionListsTheServices) {
   const std::string bytes = "\x3a\x01*";
   grpc::Slice slice(bytes);
@@ -110,7 +110,7 @@ TEST_F(HealthTest, ReflectionListsTheServices) {
   }
 }
 
-TEST_F(HealthTest, ReflectionIsOffWhereItIsTurnedOffAndNowhereElse) {
+TEST_F(HealthTest, ReflectionIsConfiguredPerServer) {
   const auto offers_reflection = [](const std::shared_ptr<grpc::Channel>& channel) {
     grpc::GenericStub stub(channel);
     grpc::ClientContext context;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes and reads wait for the replica, which answers them in groups from its own task: that only
-// hands them to their loop. A read that is in memory is done there, too; one that needs the disk
-// goes to a worker first.
+// The replica completes reads and writes in batches on its own task, so its callbacks only post
+// each call to a loop or a worker.
 #include "server/services/kv_service.h"
 
 #include <optional>
@@ -16,16 +15,16 @@
 
 namespace firn::server {
 
-// --- Scan calls.
+// --- Scans.
 //
-// Scans under way: one page at a time with tokens between them (Scan), or all pages as fast as they
-// are taken (ScanStream). At most one page of each is in memory.
+// Scan returns one page per call, linked by tokens. ScanStream sends all pages as fast as the
+// client reads. Each scan holds at most one page in memory.
 
-// Answers once the store is as fresh as a read with this consistency needs.
+// Calls `reply` once the store is fresh enough for `consistency`.
 void AwaitFreshness(Replica& replica, const v1::Consistency& consistency,
                     const std::function<void(CommandStatus)>& reply);
 
-// One page. It is read on a worker.
+// Reads one page on a worker.
 class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
  public:
   using TypedCall::TypedCall;
@@ -43,7 +42,7 @@ class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
   std::optional<PinnedState> state_;
 };
 
-// All pages. Workers read them.
+// Streams all pages, reading them on workers.
 class ScanStreamCall final : public StreamCall {
  public:
   using StreamCall::StreamCall;
@@ -58,7 +57,7 @@ class ScanStreamCall final : public StreamCall {
   ScanPlan plan_;
   CommandStatus status_ = CommandStatus::kStopped;
   std::optional<PinnedState> state_;
-  std::optional<Iterator> iterator_;  // Of the state.
+  std::optional<Iterator> iterator_;  // Reads state_.
   v1::ScanRequest request_;
   v1::ScanResponse page_;
 };
@@ -84,7 +83,7 @@ void AwaitFreshness(Replica& replica, const v1::Consistency& consistency,
   }
 }
 
-// --- One page.
+// --- Scan.
 
 void ScanCall::Begin() {
   if (IsClosed()) {
@@ -156,7 +155,6 @@ void ScanCall::ReadPage() {
   Succeed();
 }
 
-// The next page.
 void ScanCall::AttachPageToken() {
   if (pin_ == 0) {
     pin_ = node_.pins.Add(*state_);
@@ -169,7 +167,7 @@ void ScanCall::AttachPageToken() {
                        .last_key = response_.entries(response_.entries_size() - 1).key()}));
 }
 
-// --- All pages.
+// --- ScanStream.
 
 void ScanStreamCall::Begin() {
   if (!node_.availability.is_open()) {
@@ -228,7 +226,7 @@ void ScanStreamCall::GoOn() {
   node_.workers.Post([this] { ReadPage(); });
 }
 
-// --- Kv service.
+// --- Writes and point reads.
 
 namespace {
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// KVService (proto/firn/v1/kv.proto) over a replica. A write is checked, encoded, given to the
-// replica and answered when it is applied; a read waits for the replica's word that the store is
-// fresh enough, and reads it: in the loop of the call where it is in memory, else on a worker.
+// KVService (proto/firn/v1/kv.proto): writes, point reads and scans. A write is validated, encoded
+// and submitted to the replica, and completes once applied. A read waits until the store is fresh
+// enough, then runs on the call's loop if the data is in memory and on a worker otherwise.
 //
 // A write whose deadline passes may still be applied.
 #pragma once

@@ -8,7 +8,7 @@ using grpc::StatusCode;
 
 class KvServiceTest : public ServerTest {
  protected:
-  // Of one call that fails; reason and text follow in `reason_` and `text_`.
+  // Makes one call and stores any error's reason and message in `reason_` and `text_`.
   template <typename Request, typename Response>
   StatusCode CodeOf(grpc::Status (v1::KVService::Stub::*method)(grpc::ClientContext*,
                                                                 const Request&, Response*),
@@ -31,7 +31,7 @@ class KvServiceTest : public ServerTest {
   std::string text_;
 };
 
-TEST_F(KvServiceTest, WhatIsPutIsGotWithItsRevision) {
+TEST_F(KvServiceTest, GetReturnsValueAndRevisionOfPut) {
   Start();
   const std::uint64_t revision = Put("hello", "world").revision();
   EXPECT_GT(revision, 0U);
@@ -42,7 +42,7 @@ TEST_F(KvServiceTest, WhatIsPutIsGotWithItsRevision) {
   EXPECT_FALSE(Get("nobody").found());
 }
 
-TEST_F(KvServiceTest, KeysAndValuesAreAnyBytes) {
+TEST_F(KvServiceTest, KeysAndValuesAreBinarySafe) {
   Start();
   const std::string key("\0\xff\x80 key", 8);
   Put(key, std::string("\0\0", 2));
@@ -62,7 +62,7 @@ TEST_F(KvServiceTest, ADeletedKeyIsGone) {
   EXPECT_FALSE(Get("k").found());
 }
 
-TEST_F(KvServiceTest, ABatchIsWrittenWhole) {
+TEST_F(KvServiceTest, BatchAppliesAllOperations) {
   Start();
   Put("b", "old");
   v1::BatchWriteRequest request;
@@ -79,7 +79,7 @@ TEST_F(KvServiceTest, ABatchIsWrittenWhole) {
   EXPECT_EQ(Get("c").revision() + 1, response.revision());
 }
 
-TEST_F(KvServiceTest, CompareAndSetChangesWhatIsAsExpected) {
+TEST_F(KvServiceTest, CompareAndSetAppliesOnlyWhenConditionHolds) {
   Start();
   Put("other", "x");
   v1::CompareAndSetRequest request;
@@ -99,7 +99,7 @@ TEST_F(KvServiceTest, CompareAndSetChangesWhatIsAsExpected) {
   EXPECT_FALSE(Get("k").found());
 }
 
-TEST_F(KvServiceTest, ARequestThatIsRepeatedInItsSessionIsAppliedOnce) {
+TEST_F(KvServiceTest, RetryWithinSessionIsAppliedOnce) {
   Start();
   Put("warm", "up");
   v1::OpenSessionResponse session;
@@ -127,7 +127,7 @@ TEST_F(KvServiceTest, ARequestThatIsRepeatedInItsSessionIsAppliedOnce) {
   EXPECT_EQ(reason_, "SESSION_EXPIRED");
 }
 
-TEST_F(KvServiceTest, RequestsThatMakeNoSenseAreRefused) {
+TEST_F(KvServiceTest, RejectsInvalidRequests) {
   Start();
   Put("warm", "up");
   v1::GetResponse got;
@@ -144,7 +144,7 @@ TEST_F(KvServiceTest, RequestsThatMakeNoSenseAreRefused) {
   EXPECT_EQ(CodeOf(&v1::KVService::Stub::Put, large, &put), StatusCode::INVALID_ARGUMENT);
 }
 
-TEST_F(KvServiceTest, AMessageAboveAllLimitsIsNotEvenReceived) {
+TEST_F(KvServiceTest, TransportRejectsOversizedMessage) {
   Start();
   Put("warm", "up");
   v1::PutRequest request;
@@ -156,7 +156,7 @@ TEST_F(KvServiceTest, AMessageAboveAllLimitsIsNotEvenReceived) {
   EXPECT_EQ(Get("k").value(), "still there");
 }
 
-TEST_F(KvServiceTest, MetadataAboveTheLimitAreRefused) {
+TEST_F(KvServiceTest, RejectsOversizedMetadata) {
   Start();
   Put("warm", "up");
   v1::GetRequest request;
@@ -165,7 +165,7 @@ TEST_F(KvServiceTest, MetadataAboveTheLimitAreRefused) {
   grpc::ClientContext context;
   context.AddMetadata("ballast", std::string(4 * config_.limits.metadata_bytes_max, 'x'));
   EXPECT_EQ(kv_->Get(&context, request, &response).error_code(), StatusCode::RESOURCE_EXHAUSTED);
-  // gRPC may end the connection with the call; then another one is made.
+  // gRPC may close the connection along with the call, and then reconnects.
   StatusCode next = StatusCode::UNAVAILABLE;
   for (int attempt = 0; attempt < 10 && next == StatusCode::UNAVAILABLE; ++attempt) {
     next = CodeOf(&v1::KVService::Stub::Get, request, &response);
@@ -174,7 +174,7 @@ TEST_F(KvServiceTest, MetadataAboveTheLimitAreRefused) {
   EXPECT_FALSE(response.found());
 }
 
-TEST_F(KvServiceTest, AStaleReadIsAnsweredByANodeThatLeads) {
+TEST_F(KvServiceTest, LeaderServesStaleRead) {
   Start();
   Put("k", "v");
   v1::GetRequest request;
@@ -185,7 +185,7 @@ TEST_F(KvServiceTest, AStaleReadIsAnsweredByANodeThatLeads) {
   EXPECT_EQ(response.value(), "v");
 }
 
-TEST_F(KvServiceTest, CallsThatAreCancelledOrTooLateEndAndHarmNobody) {
+TEST_F(KvServiceTest, ExpiredCallsDoNotAffectLaterCalls) {
   Start();
   Put("warm", "up");
   v1::PutRequest request;
@@ -203,7 +203,7 @@ TEST_F(KvServiceTest, CallsThatAreCancelledOrTooLateEndAndHarmNobody) {
   EXPECT_EQ(Get("k").value(), "last");
 }
 
-TEST_F(KvServiceTest, EverythingAcknowledgedIsThereAfterARestart) {
+TEST_F(KvServiceTest, AcknowledgedWritesSurviveRestart) {
   Start();
   for (int i = 0; i < 100; ++i) {
     Put("key" + std::to_string(i), "value");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What one request, one connection and all of them together may take. Each is checked before the
-// memory or the work is spent; docs/protocol/grpc.md tells clients.
+// Resource limits per request, connection and server (docs/protocol/grpc.md). Each is checked
+// before the memory or work is spent.
 #pragma once
 
 #include <algorithm>
@@ -18,24 +18,24 @@ struct Limits {
   std::size_t value_bytes_max = std::size_t{16} << 20;
   std::size_t batch_operations_max = 10'000;
   std::size_t batch_bytes_max = std::size_t{16} << 20;
-  // By etcd's API, with the values that etcd has unless told otherwise.
+  // Limits of the etcd API, with etcd's defaults.
   std::size_t etcd_request_bytes_max = 3 * (std::size_t{512} << 10);
-  int etcd_operations_max = 128;                      // Of a transaction.
-  std::size_t page_bytes_max = std::size_t{1} << 20;  // A larger entry is a page of its own.
+  int etcd_operations_max = 128;                      // Per transaction.
+  std::size_t page_bytes_max = std::size_t{1} << 20;  // A larger entry gets its own page.
   std::size_t metadata_bytes_max = std::size_t{8} << 10;
   std::size_t address_bytes_max = 255;
   std::size_t request_memory_bytes = std::size_t{512} << 20;  // For all gRPC calls in progress.
-  int streams_max = 1'024;                                    // Calls under way on one connection.
-  int connections_max = 1'000;                                // Of clients.
-  int connections_per_client_max = 0;                         // By address; 0: nine tenths of them.
-  std::size_t scans_max = 256;       // Scans under way: pinned pages, and streams.
-  std::size_t maintenance_max = 16;  // Flushes and compactions that wait for their turn.
-  std::chrono::milliseconds scan_idle_max{60'000};     // Between two pages, or for taking one.
-  std::size_t backups_max = 4;                         // Under way.
-  std::chrono::milliseconds backup_idle_max{600'000};  // For taking a part.
+  int streams_max = 1'024;                                    // Calls in flight per connection.
+  int connections_max = 1'000;                                // Client connections.
+  int connections_per_client_max = 0;                         // Per address; 0: 90% of the total.
+  std::size_t scans_max = 256;                                // Open scans, paged and streamed.
+  std::size_t maintenance_max = 16;                           // Queued flushes and compactions.
+  std::chrono::milliseconds scan_idle_max{60'000};     // Time to request or read the next page.
+  std::size_t backups_max = 4;                         // Concurrent backups.
+  std::chrono::milliseconds backup_idle_max{600'000};  // Time to read the next part.
   std::chrono::milliseconds handshake_max{5'000};      // From a connection to its first request.
 
-  // Of one message, so that each request that is within the limits above gets in.
+  // Large enough for any request within the limits above.
   std::size_t MessageBytesMax() const {
     constexpr std::size_t kFraming = std::size_t{512} << 10;
     const std::size_t single = value_bytes_max + key_bytes_max;

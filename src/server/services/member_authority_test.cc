@@ -22,7 +22,7 @@ class MemberAuthorityTest : public testing::Test {
     Add({2}, {.directory = kSecond, .peer_address = "db2:7201", .client_address = "db2:7101"});
   }
 
-  // With a certificate for these hosts, or for one node.
+  // Returns a proof backed by a certificate for the given hosts or node.
   static NodeProof Certified(NodeId node, const std::vector<std::string>& hosts) {
     const PemPair authority = MakeCertificateAuthority("test").value();
     const PemPair pair = IssueNodeCertificate(authority, node, hosts).value();
@@ -51,7 +51,7 @@ class MemberAuthorityTest : public testing::Test {
   std::vector<MemberStatus> members_;
 };
 
-TEST_F(MemberAuthorityTest, AMemberMovesItselfAndNobodyElse) {
+TEST_F(MemberAuthorityTest, MemberMayMoveOnlyItself) {
   const NodeProof second({2}, ProofFor::kItself);
   EXPECT_TRUE(MayAdd(second, kSecond, "db9"));
   EXPECT_FALSE(MayAdd(second, kFirst, "db9"));
@@ -60,7 +60,7 @@ TEST_F(MemberAuthorityTest, AMemberMovesItselfAndNobodyElse) {
   EXPECT_FALSE(MayAdd(second, kNew, "db1"));
 }
 
-TEST_F(MemberAuthorityTest, AMemberAsksForItsOwnVoteAndRemovesNobody) {
+TEST_F(MemberAuthorityTest, MemberMayPromoteOnlyItselfAndCannotRemove) {
   const NodeProof second({2}, ProofFor::kItself);
   EXPECT_TRUE(May(Kind::kPromote, {2}, second));
   EXPECT_FALSE(May(Kind::kPromote, {1}, second));
@@ -69,7 +69,7 @@ TEST_F(MemberAuthorityTest, AMemberAsksForItsOwnVoteAndRemovesNobody) {
   EXPECT_FALSE(May(Kind::kRemove, {2}, second));
 }
 
-TEST_F(MemberAuthorityTest, ACertificateIsGoodForTheNodeThatItNames) {
+TEST_F(MemberAuthorityTest, CertificateAuthorizesOnlyNamedNode) {
   const NodeProof third = Certified({3}, {});
   EXPECT_TRUE(MayAdd(third, kNew, "db3"));
   EXPECT_FALSE(MayAdd(third, kNew, "db2")) << "there is somebody";

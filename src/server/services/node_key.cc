@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is signed is context, cluster and node with the caller's bytes, so that a signature moves
-// neither to another use nor to another cluster.
+// A signature covers the context, cluster and node as well as the caller's bytes, so it cannot be
+// replayed for another purpose or cluster.
 #include "server/services/node_key.h"
 
 #include <fcntl.h>
@@ -106,7 +106,7 @@ Result<Key> FromPem(const std::string& path, const std::string& pem) {
   return key;
 }
 
-// Made with its mode, so that nobody can open it in between, and renamed once it is whole.
+// Creates the file with its final mode, so it is never exposed, and renames it once complete.
 Result<void> WritePrivate(const std::string& path, const std::string& content) {
   const std::string draft = path + ".new";
   if (::unlink(draft.c_str()) != 0 && errno != ENOENT) {
@@ -168,7 +168,7 @@ std::optional<std::string> PublicKeyIn(std::string_view row, std::string_view di
              : std::nullopt;
 }
 
-// Waits for the reply to a request to the replica, for as long as a write may take.
+// Waits up to kPublishMax for a reply from the replica.
 template <typename Reply>
 class Answer {
  public:
@@ -193,14 +193,14 @@ class Answer {
   std::optional<Reply> reply_ FIRN_GUARDED_BY(mutex_);
 };
 
-// Once all that was acknowledged before is applied here.
+// Waits until all acknowledged writes are applied locally.
 CommandStatus AwaitFresh(Replica& replica) {
   const auto read = std::make_shared<Answer<CommandStatus>>();
   replica.Read([read](CommandStatus reply) { read->Set(reply); });
   return read->Await().value_or(CommandStatus::kUnknown);
 }
 
-// The log takes no write without an author while users are enabled. The node itself has no name.
+// With auth enabled, every write needs an author. The node itself has no user name.
 Author AuthorNow(const Replica& replica) {
   const etcd::StoreState state = replica.etcd().state;
   return {.user = {}, .auth_revision = state.auth_enabled ? state.auth_revision : 0};
@@ -358,7 +358,7 @@ Result<bool> NodeKeys::Verify(NodeId node, std::string_view context, std::string
   if (is_signed_with(known->Find(node))) {
     return true;
   }
-  // The node may have come or changed its key a moment ago.
+  // The node may have just joined or changed its key.
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> now, RefreshPeers());
   return now->generation != known->generation && is_signed_with(now->Find(node));
 }
@@ -373,7 +373,7 @@ std::optional<std::uint64_t> NodeKeys::GenerationInMemory() const {
   return peers == nullptr ? std::nullopt : std::optional(peers->generation);
 }
 
-// Null when they are too old.
+// Returns null if the cache has expired.
 std::shared_ptr<const NodeKeys::Peers> NodeKeys::PeersInMemory() const {
   MutexLock lock(peers_mutex_);
   const bool is_fresh = peers_ != nullptr && clock_.Now() - peers_->read_at < kRefreshInterval;
@@ -415,12 +415,12 @@ namespace {
 using google::protobuf::Message;
 using std::chrono::milliseconds;
 
-// For signatures of this kind alone.
+// Separates proofs from other signatures.
 constexpr std::string_view kContext = "firn change of members";
 
 enum class Signer : std::uint8_t { kMember = 1, kCertificate = 2 };
 
-// What is signed beside the cluster: who asks for what, when, and in whose name.
+// Signed together with the cluster id and the request.
 struct Statement {
   Signer signer{};
   ProofFor purpose{};
@@ -435,7 +435,7 @@ std::string Encode(const Statement& statement) {
   return bytes;
 }
 
-// The request's type stands for the method.
+// The request type identifies the method.
 std::string SignedBytes(const Statement& statement, const Message& request) {
   std::string bytes = Encode(statement);
   PutString(bytes, request.GetTypeName());
@@ -443,7 +443,7 @@ std::string SignedBytes(const Statement& statement, const Message& request) {
   return bytes;
 }
 
-// A member's key signs the cluster by itself.
+// Only needed for certificates: NodeKeys::Sign adds the cluster id itself.
 std::string WithCluster(std::uint64_t cluster, const std::string& signed_bytes) {
   std::string bytes(kContext);
   PutLittle(bytes, cluster);

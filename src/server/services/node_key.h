@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A signing key for each node. The private key is in a file of the node's data directory and
-// nowhere else: not in the store, so neither in checkpoints, backups nor exports. The public key is
-// a row of the replicated store:
+// Per-node signing keys, and the proofs that authenticate a node's membership changes.
 //
-//   ff ff ff ff 'k' node:u64be -> 1:u8 directory:string public_key:string        (Ed25519, 32
-//   bytes)
+// The private key exists only in a file in the data directory. It is not in the store, so
+// checkpoints, backups and exports omit it. The public key (Ed25519, 32 bytes) is a row in the
+// replicated store:
 //
-// A row counts while the node is a member with this data directory, so the keys of a cluster mean
-// nothing to one that was restored or recovered from its data. Members of earlier releases store
-// the row like any other. Thread-safe.
+//   ff ff ff ff 'k' node:u64be -> 1:u8 directory:string public_key:string
+//
+// A row is valid only while the node is a member with that data directory, so a restored or
+// recovered cluster ignores the old keys. Older releases store it like any other row. Thread-safe.
 #pragma once
 
 #include <google/protobuf/message.h>
@@ -39,34 +39,34 @@ inline constexpr std::string_view kNodeKeyFileName = "NODE-KEY";
 
 class NodeKeys {
  public:
-  // What this class needs of a cluster.
+  // The cluster operations that this class depends on.
   struct Cluster {
-    Identity identity;  // Of this node.
+    Identity identity;  // The local node.
     std::function<std::vector<MemberStatus>()> members;
     std::function<Result<std::optional<std::string>>(const std::string& row)> read;
-    // Returns once the row is committed and can be read here. Blocks.
+    // Blocks until the row is committed and readable locally.
     std::function<Result<void>(const std::string& row, const std::string& value)> write;
   };
   static Cluster ClusterOf(Replica& replica);
 
-  // The file is made when the key is first needed.
+  // The key file is created on first use.
   NodeKeys(Cluster cluster, const std::string& directory, const Clock& clock);
   ~NodeKeys();
   NodeKeys(const NodeKeys&) = delete;
   NodeKeys& operator=(const NodeKeys&) = delete;
 
-  // Signs with the key of this node. `context` names the use: a signature for one use is good for
-  // no other. The first call makes the key, publishes it and blocks for that: worker threads only.
-  // kCorruption names a damaged file; kBusy: the cluster took no write in time.
+  // Signs with this node's key. The signature is valid only for `context`. The first call blocks to
+  // create and publish the key: worker threads only. Returns kCorruption for a corrupt key file, or
+  // kBusy if publishing times out.
   Result<std::string> Sign(std::string_view context, std::string_view bytes)
       FIRN_EXCLUDES(own_mutex_);
-  // Whether `node`, which is a member now, has signed this. Takes about 100 µs.
+  // Whether `node` is a current member and made this signature. Takes about 100 µs.
   Result<bool> Verify(NodeId node, std::string_view context, std::string_view bytes,
                       std::string_view signature) FIRN_EXCLUDES(peers_mutex_);
-  // Changes when a member joins, leaves or gets another key: what was verified before may not hold
-  // any more. Cheap; at most kRefreshInterval behind.
+  // Changes when a member's key is added, removed or replaced, which invalidates earlier
+  // verifications. Cheap; lags by at most kRefreshInterval.
   Result<std::uint64_t> Generation() FIRN_EXCLUDES(peers_mutex_);
-  // The same; nothing when it would have to read the store.
+  // Like Generation, but returns nullopt instead of reading the store.
   std::optional<std::uint64_t> GenerationInMemory() const FIRN_EXCLUDES(peers_mutex_);
 
   static constexpr std::chrono::milliseconds kRefreshInterval{200};
@@ -98,24 +98,22 @@ class NodeKeys {
 
 // --- Node proof.
 //
-// How a node proves that a change of members is its own, where users are enabled: it sends no
-// password or token, but a signature over the request, good for that request, that cluster and a
-// few minutes. A member signs with its own key (node_key.h), a newcomer with that of its
-// certificate for peers, whose chain it sends along. docs/protocol/grpc.md has the bytes.
-//
-// Thread-safe.
+// With auth enabled, a node signs a membership request instead of sending a password or token. The
+// signature is valid for that request and cluster, for a few minutes. A member signs with its node
+// key; a newcomer uses its peer certificate's key and attaches the chain. See docs/protocol/grpc.md
+// for the encoding. Thread-safe.
 
 struct x509_st;
 
 namespace firn::server {
 
-// In whose name a node asks.
+// On whose behalf a node makes a request.
 enum class ProofFor : std::uint8_t {
   kItself = 0,
-  kAdministrator = 1,  // The member has checked that one asked it for this.
+  kAdministrator = 1,  // The member has verified that an administrator made the request.
 };
 
-// Who signed a request that was checked.
+// The signer of a verified request.
 class NodeProof {
  public:
   NodeProof(NodeId member, ProofFor purpose) : member_(member), for_(purpose) {}
@@ -123,20 +121,20 @@ class NodeProof {
       : certificate_(std::move(certificate)) {}
 
   bool is_for_administrator() const { return for_ == ProofFor::kAdministrator; }
-  // Whether it was this very member, which is known to be at "host:port".
+  // Whether the signer is `member`, whose known address is `address` ("host:port").
   bool IsOf(NodeId member, const std::string& address) const;
-  // Whether it was a node that no member has to be yet, at "host:port".
+  // Whether the signer, member or not, holds a node certificate valid for `address`.
   bool IsOfNewcomer(const std::string& address) const;
   // "node 3", "a node's certificate"
   std::string name() const;
 
  private:
-  const NodeId member_;  // 0: the certificate says who.
+  const NodeId member_;  // 0 if the certificate identifies the signer.
   const ProofFor for_ = ProofFor::kItself;
   const std::shared_ptr<const x509_st> certificate_;
 };
 
-// Of a node that is in no cluster yet. Empty where it has no certificate for peers.
+// Signs for a node that is not in a cluster yet. Returns "" if it has no peer certificate.
 Result<std::string> ProveAsNewcomer(const TlsFiles& peer_tls, std::uint64_t cluster,
                                     const google::protobuf::Message& request, const Clock& clock);
 
@@ -144,19 +142,19 @@ class NodeProofs {
  public:
   struct Setup {
     NodeKeys& keys;
-    Identity identity;           // Of this node.
-    std::string peer_authority;  // File of those who sign certificates of nodes; empty: nobody.
+    Identity identity;           // The local node.
+    std::string peer_authority;  // CA file for node certificates; empty accepts none.
     const Clock& clock;
   };
   explicit NodeProofs(Setup setup) : setup_(std::move(setup)) {}
 
-  // As NodeKeys::Sign, and so for threads that may wait.
+  // Blocks and fails like NodeKeys::Sign.
   Result<std::string> Prove(const google::protobuf::Message& request, ProofFor purpose) const;
-  // May wait for the disk. kInvalidArgument says why the proof does not count.
+  // May block on disk I/O. Returns kInvalidArgument with the reason if the proof is invalid.
   Result<std::shared_ptr<const NodeProof>> Check(const google::protobuf::Message& request,
                                                  std::string_view proof) const;
 
-  // Clocks of nodes may differ by so much, with the time on the way.
+  // Maximum clock skew between nodes, including transit time.
   static constexpr std::chrono::minutes kToleranceMax{5};
 
  private:

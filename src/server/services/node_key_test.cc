@@ -14,7 +14,7 @@
 namespace firn::server::node_key_test {
 namespace {
 
-// Keys of the nodes of one cluster, whose store is a map.
+// Fakes the replicated store with a map.
 class NodeKeysTest : public testing::Test {
  protected:
   std::unique_ptr<NodeKeys> OpenKeys(const Identity& identity) {
@@ -72,23 +72,23 @@ TEST_F(NodeKeysTest, EveryMemberVerifiesWhatAMemberSigned) {
   }
 }
 
-TEST_F(NodeKeysTest, AKeyIsMadeWhenItIsNeededAndOnlyItsOwnerReadsIt) {
+TEST_F(NodeKeysTest, CreatesKeyLazilyWithOwnerOnlyPermissions) {
   const auto keys = Join(kOne);
   struct stat about{};
   EXPECT_NE(::stat(KeyFileOf(kOne).c_str(), &about), 0);
   const std::string signature = keys->Sign("token", "bytes").value();
   ASSERT_EQ(::stat(KeyFileOf(kOne).c_str(), &about), 0);
   EXPECT_EQ(about.st_mode & 0777, 0600U);
-  // After a restart the node has the same key, which is published already.
+  // After a restart, the node reuses the key without republishing it.
   const auto restarted = OpenKeys(kOne);
   EXPECT_TRUE(restarted->Verify({1}, "token", "bytes", signature).value());
   EXPECT_EQ(restarted->Sign("token", "bytes").value(), signature);
   MutexLock lock(mutex_);
   EXPECT_EQ(writes_, 1);
-  EXPECT_EQ(rows_.begin()->second.size(), 1 + 1 + 16 + 1 + 32U);  // Nothing but a public key.
+  EXPECT_EQ(rows_.begin()->second.size(), 1 + 1 + 16 + 1 + 32U);  // No private key.
 }
 
-TEST_F(NodeKeysTest, FirstCallersShareOneKey) {
+TEST_F(NodeKeysTest, ConcurrentFirstCallersShareOneKey) {
   const auto keys = Join(kOne);
   std::vector<std::string> signatures(8);
   std::vector<std::thread> callers;
@@ -103,7 +103,7 @@ TEST_F(NodeKeysTest, FirstCallersShareOneKey) {
   EXPECT_EQ(writes_, 1);
 }
 
-TEST_F(NodeKeysTest, ANodeThatHasLeftSignsNothingAnyMore) {
+TEST_F(NodeKeysTest, RejectsSignaturesOfRemovedNode) {
   const auto one = Join(kOne);
   const auto two = Join(kTwo);
   const std::string signature = two->Sign("token", "bytes").value();
@@ -115,10 +115,10 @@ TEST_F(NodeKeysTest, ANodeThatHasLeftSignsNothingAnyMore) {
   EXPECT_NE(one->Generation().value(), generation);
 }
 
-TEST_F(NodeKeysTest, ARestoredClusterKnowsNoSignatureOfBefore) {
+TEST_F(NodeKeysTest, RestoredClusterRejectsOldSignatures) {
   const auto one = Join(kOne);
   const std::string signature = one->Sign("token", "bytes").value();
-  // The store is the same, and so is the number of the node; cluster and directory are new.
+  // Same store and node id, but new cluster and directory ids.
   members_.clear();
   constexpr Identity kRestored{.cluster = 8, .node = {1}, .directory = 0x33};
   const auto restored = Join(kRestored);
@@ -128,14 +128,14 @@ TEST_F(NodeKeysTest, ARestoredClusterKnowsNoSignatureOfBefore) {
   EXPECT_FALSE(restored->Verify({1}, "token", "bytes", signature).value());
 }
 
-TEST_F(NodeKeysTest, ALostKeyIsReplacedAndADamagedOneNamesItsFile) {
+TEST_F(NodeKeysTest, ReplacesMissingKeyAndReportsCorruptKeyFile) {
   const auto one = Join(kOne);
   const auto two = Join(kTwo);
   const std::string former = one->Sign("token", "bytes").value();
   ASSERT_TRUE(two->Verify({1}, "token", "bytes", former).value());
   ASSERT_TRUE(PosixFileSystem()->Delete(KeyFileOf(kOne)));
   const std::string latter = OpenKeys(kOne)->Sign("token", "bytes").value();
-  EXPECT_TRUE(two->Verify({1}, "token", "bytes", latter).value());  // Without waiting.
+  EXPECT_TRUE(two->Verify({1}, "token", "bytes", latter).value());  // No refresh delay.
   EXPECT_FALSE(two->Verify({1}, "token", "bytes", former).value());
 
   std::ofstream(KeyFileOf(kOne)) << "no key";

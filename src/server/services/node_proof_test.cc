@@ -13,7 +13,7 @@
 namespace firn::server::node_proof_test {
 namespace {
 
-// A cluster of one, whose store is a map.
+// A single-node cluster whose store is a map.
 class NodeProofTest : public testing::Test {
  protected:
   NodeProofTest() {
@@ -62,7 +62,7 @@ class NodeProofTest : public testing::Test {
   v1::AddMemberRequest addition_;
 };
 
-TEST_F(NodeProofTest, AMembersProofIsGoodForOneRequestAndFiveMinutes) {
+TEST_F(NodeProofTest, MemberProofIsValidForOneRequestAndFiveMinutes) {
   const NodeProofs proofs = Proofs("");
   const std::string proof = proofs.Prove(request_, ProofFor::kItself).value();
   const auto checked = proofs.Check(request_, proof).value();
@@ -84,21 +84,21 @@ TEST_F(NodeProofTest, AMembersProofIsGoodForOneRequestAndFiveMinutes) {
   EXPECT_NE(late.error().context.find("301 s ago"), std::string::npos) << late.error().context;
 }
 
-TEST_F(NodeProofTest, NobodyMakesMoreOfAProofThanItIs) {
+TEST_F(NodeProofTest, RejectsTamperedProofAndRemovedSigner) {
   const NodeProofs proofs = Proofs("");
   const std::string proof = proofs.Prove(request_, ProofFor::kItself).value();
-  for (std::size_t i = 0; i < proof.size(); ++i) {  // Such as into one for an administrator.
+  for (std::size_t i = 0; i < proof.size(); ++i) {  // Includes the administrator flag.
     std::string changed = proof;
     changed[i] = static_cast<char>(changed[i] ^ 1);
     EXPECT_FALSE(proofs.Check(request_, changed)) << i;
     EXPECT_FALSE(proofs.Check(request_, proof.substr(0, i))) << i;
   }
-  members_.clear();  // A member that was removed.
+  members_.clear();  // Remove the signer.
   clock_.Advance(NodeKeys::kRefreshInterval);
   EXPECT_FALSE(proofs.Check(request_, proof));
 }
 
-TEST_F(NodeProofTest, ANewcomerProvesItselfToOneCluster) {
+TEST_F(NodeProofTest, NewcomerProofIsBoundToOneCluster) {
   const TlsFiles tls = CertificateOf({2});
   const std::string proof = ProveAsNewcomer(tls, identity_.cluster, addition_, clock_).value();
   const auto checked = Proofs(tls.authority).Check(addition_, proof).value();

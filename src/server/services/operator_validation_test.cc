@@ -14,7 +14,7 @@ v1::AddMemberRequest Joiner() {
   return request;
 }
 
-TEST(OperatorDemand, OfANewMemberNamesItAsItIsKnown) {
+TEST(OperatorDemand, AddMemberKeepsIdsAndAddresses) {
   v1::AddMemberRequest request = Joiner();
   request.set_node_id(7);
   const auto validated = std::get<MembershipRequest>(Validate(request, {}));
@@ -23,7 +23,7 @@ TEST(OperatorDemand, OfANewMemberNamesItAsItIsKnown) {
   EXPECT_EQ(validated.member, (Member{"0123456789abcdef", "node4:7201", "[::1]:7101"}));
 }
 
-TEST(OperatorDemand, RefusesWhatIsNoAddress) {
+TEST(OperatorDemand, RejectsInvalidAddress) {
   for (const std::string& address :
        {std::string(), std::string(":1"), std::string("a:"), std::string("a"), std::string("a:b"),
         std::string("a:123456"), std::string("a b:1"), std::string("\0:1", 3),
@@ -36,7 +36,7 @@ TEST(OperatorDemand, RefusesWhatIsNoAddress) {
   }
 }
 
-TEST(OperatorDemand, RefusesWhatIsNoDirectory) {
+TEST(OperatorDemand, RejectsInvalidDirectoryId) {
   for (const char* id : {"", "0123456789abcde", "0123456789abcdefa", "0123456789ABCDEF"}) {
     v1::AddMemberRequest request = Joiner();
     request.set_directory_id(id);
@@ -44,7 +44,7 @@ TEST(OperatorDemand, RefusesWhatIsNoDirectory) {
   }
 }
 
-TEST(OperatorDemand, AboutNobodyIsRefused) {
+TEST(OperatorDemand, RejectsNodeIdZero) {
   v1::RemoveMemberRequest removal;
   EXPECT_TRUE(std::holds_alternative<RpcError>(Validate(removal)));
   removal.set_node_id(3);
@@ -56,7 +56,7 @@ TEST(OperatorDemand, AboutNobodyIsRefused) {
             MembershipRequest::Kind::kPromote);
 }
 
-TEST(OperatorDemand, CompactsNoLevelThatHasNoneBelow) {
+TEST(OperatorDemand, RejectsCompactingLastLevelOrBeyond) {
   v1::TriggerCompactionRequest request;
   request.set_level(5);
   EXPECT_EQ(std::get<LevelsToCompact>(Validate(request)).level, 5);

@@ -18,11 +18,11 @@
 
 namespace firn::server {
 
-// --- Page.
+// --- Reading pages.
 
 namespace {
 
-// What an entry adds to a message besides its bytes, about.
+// Approximate encoding overhead per entry.
 constexpr std::size_t kEntryOverhead = 16;
 
 }  // namespace
@@ -32,7 +32,7 @@ void ScanPlan::ContinueAfter(const std::string& last_key) {
     upper = std::min(upper, last_key);
   } else {
     std::string next = last_key;
-    next.push_back('\0');  // No key lies between.
+    next.push_back('\0');  // The immediate successor.
     lower = std::max(lower, next);
   }
 }
@@ -124,7 +124,7 @@ Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t byte
 
 // --- Page token.
 //
-// The seal is HMAC-SHA256, cut to 16 bytes, of everything but itself.
+// The seal is an HMAC-SHA256 of all other fields, truncated to 16 bytes.
 
 namespace {
 
@@ -136,7 +136,7 @@ constexpr std::size_t kHeadBytes = 1 + 4 * sizeof(std::uint64_t);
 PageTokenSeal::PageTokenSeal() : key_{EntropySeed(), EntropySeed(), EntropySeed(), EntropySeed()} {}
 
 PageTokenSeal::Mac PageTokenSeal::MacOf(std::string_view head, std::string_view last_key) const {
-  std::string sealed(head);  // Of fixed length, so that nothing can move across the border.
+  std::string sealed(head);  // Fixed length, so the concatenation is unambiguous.
   sealed.append(last_key);
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
   unsigned int length = 0;
@@ -182,8 +182,8 @@ PageTokenSeal::Opened PageTokenSeal::Open(std::string_view bytes) const {
 
 // --- Scan pins.
 //
-// Releasing a snapshot may close files, so pins are destroyed outside the mutex. They are few
-// enough to be walked.
+// Releasing a snapshot may close files, so pins are destroyed outside the mutex. There are few
+// enough for linear scans.
 
 namespace {
 

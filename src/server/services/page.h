@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One page of a scan: which part of the key space a request names, and reading so much of it as
-// fits. Keys of the reserved prefix are never shown. Reading may wait for a disk. Thread-safe: no
-// state.
+// Scan pagination: page tokens, pinned snapshots, and reading one page of a key range. Scans never
+// return reserved keys. Reads may block on disk I/O. Thread-safe.
 #pragma once
 
 #include <array>
@@ -30,18 +29,18 @@ namespace firn::server {
 
 // --- Page token.
 //
-// Where a scan goes on: on which node, in which pinned state of its store, and after which key. The
-// bytes are opaque to clients and sealed with a key of this run of the node, so that neither a
-// client nor a token of another run can point into a pin it was not given.
+// Records where a scan resumes: the node, the pinned snapshot and the last key. Tokens are opaque
+// and sealed with a key chosen at startup, so neither a forged token nor one from an earlier run
+// can reach another scan's pin.
 //
 // version:u8=1 node:u64le pin:u64le revision:u64le query:u64le mac:byte[16] last_key:byte[…]
 
 struct PageToken {
   NodeId node;
   std::uint64_t pin = 0;
-  std::uint64_t revision = 0;  // Of the pinned state.
-  std::uint64_t query = 0;     // Hash of what must be as it was in the request.
-  std::string last_key;        // Where the page before ended; the next one begins beyond it.
+  std::uint64_t revision = 0;  // The pinned snapshot's sequence.
+  std::uint64_t query = 0;     // Hash of the request fields that must not change.
+  std::string last_key;        // The next page starts after this key.
 
   friend bool operator==(const PageToken&, const PageToken&) = default;
 };
@@ -49,15 +48,15 @@ struct PageToken {
 // Thread-safe: constant after construction.
 class PageTokenSeal {
  public:
-  // With a key from the operating system.
+  // Gets a random key from the operating system.
   PageTokenSeal();
 
   std::string Seal(const PageToken& token) const;
 
   struct Opened {
-    bool is_token = false;           // Else the bytes are none at all.
-    NodeId node;                     // Whose it says it is.
-    std::optional<PageToken> token;  // Nothing: another run or another node sealed it.
+    bool is_token = false;           // False if the bytes are malformed.
+    NodeId node;                     // The claimed issuer.
+    std::optional<PageToken> token;  // Empty unless this run of this node sealed it.
   };
   Opened Open(std::string_view bytes) const;
 
@@ -72,12 +71,11 @@ class PageTokenSeal {
 
 // --- Scan pins.
 //
-// The states of the store that scans under way are reading, one for each scan, so that all its
-// pages show one moment. A pin keeps old versions of keys from being compacted away, therefore
-// their number and the time between two pages are bounded: above the number the one that was
-// longest unused goes, and a scan that lost its pin is told to begin anew. Thread-safe.
+// Pins one snapshot per open scan, so its pages are consistent. Pins keep compaction from dropping
+// old versions, so their number and idle time are bounded. At the limit, the least recently used
+// pin is evicted and its scan must restart. Thread-safe.
 
-// The engine of the snapshot: after a state snapshot was installed the node has another.
+// Also holds the engine, because installing a Raft snapshot replaces the node's engine.
 struct PinnedState {
   std::shared_ptr<const Engine> engine;
   Snapshot snapshot;
@@ -93,13 +91,13 @@ class ScanPins {
   // `clock` outlives the pins.
   ScanPins(const Clock& clock, const Bounds& bounds) : clock_(clock), bounds_(bounds) {}
 
-  // Never 0.
+  // Returns the pin's id, which is never 0.
   std::uint64_t Add(const PinnedState& state) FIRN_EXCLUDES(mutex_);
-  // Nothing when the pin is gone. Else it is as good as new.
+  // Resets the pin's idle timeout. Returns nullopt if the pin is gone.
   std::optional<PinnedState> Use(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
-  // The last page was read. The pin stays a moment, for an answer that is lost and asked for again.
+  // Call after the last page. The pin lingers briefly in case the client retries.
   void Finish(std::uint64_t pin) FIRN_EXCLUDES(mutex_);
-  // Drops those that were idle for too long; to be called now and then.
+  // Drops expired pins. Call periodically.
   void Sweep() FIRN_EXCLUDES(mutex_);
   void Clear() FIRN_EXCLUDES(mutex_);
 
@@ -108,7 +106,7 @@ class ScanPins {
  private:
   struct Pin {
     PinnedState state;
-    std::chrono::nanoseconds due{0};  // When it goes, unless it is used.
+    std::chrono::nanoseconds due{0};  // Expiry time, extended by Use.
   };
 
   const Clock& clock_;
@@ -118,33 +116,33 @@ class ScanPins {
   std::map<std::uint64_t, Pin> pins_ FIRN_GUARDED_BY(mutex_);
 };
 
-// --- Page.
+// --- Reading pages.
 
-// What a scan asks for. [lower, upper) holds no reserved key.
+// A validated scan request. [lower, upper) contains no reserved key.
 struct ScanPlan {
   std::string lower{};
   std::string upper{};  // Never empty.
   bool reverse = false;
   bool keys_only = false;
-  std::size_t entries_max = 0;  // Of a page; 0: as many as fit.
+  std::size_t entries_max = 0;  // Per page; 0 means as many as fit.
 
   bool is_empty() const { return lower >= upper; }
-  // Goes on beyond the last key of the page before.
+  // Narrows the range to resume after the previous page.
   void ContinueAfter(const std::string& last_key);
 };
 
 std::variant<ScanPlan, RpcError> PlanOf(const v1::ScanRequest& request, const Limits& limits);
-// Equal for requests that may follow each other with page tokens.
+// Equal for requests that can share a page token.
 std::uint64_t QueryHash(const v1::ScanRequest& request);
-// Of a request that has one: its page token, if it is of this scan and of this run of this node.
+// Returns the request's page token if this run of this node issued it for the same query.
 std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const PageTokenSeal& seal,
                                           NodeId self);
 
-// At the first entry of the plan.
+// Returns an iterator positioned at the plan's first entry.
 Iterator OpenScan(const PinnedState& state, const ScanPlan& plan);
 
-// Moves entries from the iterator into the response until one of the limits is met. True: there are
-// more, and the iterator stands at the next. kCorruption, kIo.
+// Copies entries into `page` until a limit is reached. Returns true if more remain, leaving the
+// iterator at the next one. May fail with kCorruption or kIo.
 Result<bool> FillPage(Iterator& iterator, const ScanPlan& plan, std::size_t bytes_max,
                       v1::ScanResponse& page);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The whole table of how calls end, as a document: server/services/testdata/refusals.golden.
+// Checks the RPC error mapping against server/services/testdata/refusals.golden.
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <gtest/gtest.h>
@@ -61,7 +61,7 @@ std::string DescribeOwn() {
          Describe(Draining()) + Describe(Cancelled());
 }
 
-TEST(Refusals, AreAsTheDocumentSays) {
+TEST(Refusals, MatchGoldenFile) {
   golden::RunFile(FIRN_TEST_SOURCE_DIR "/server/services/testdata/refusals.golden",
                   [](const golden::Command& command) {
                     const LeaderHint leader{.node = {3}, .address = "10.0.0.3:7101"};
@@ -81,7 +81,7 @@ TEST(Refusals, AreAsTheDocumentSays) {
 }
 
 // The bytes are a google.rpc.Status: code, message, one detail.
-TEST(Refusals, CarryTheirReasonInTheDetailsOfTheStatus) {
+TEST(Refusals, CarryReasonInStatusDetails) {
   const RpcError refusal =
       RpcErrorOf(CommandStatus::kNotLeader, RequestKind::kWrite, {.node = {3}, .address = "h:1"});
   const std::string bytes = StatusOf(refusal).trailers.front().second;

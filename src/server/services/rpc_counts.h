@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How often each method of the services has ended, and how, and how many calls are under way.
-// Counting is one atomic addition. Thread-safe.
+// Counts calls in flight, and completed calls by method and status. Each update is one atomic add.
+// Thread-safe.
 #pragma once
 
 #include <array>
@@ -90,7 +90,7 @@ enum class Method : std::uint8_t {
 inline constexpr std::size_t kMethodCount = 69;
 
 enum class CallKind : std::uint8_t { kRead, kWrite, kOther };
-// Whether its time tells how fast clients read or write.
+// Selects the latency histogram that a method contributes to.
 constexpr CallKind KindOf(Method method) {
   switch (method) {
     case Method::kGet:
@@ -106,7 +106,7 @@ constexpr CallKind KindOf(Method method) {
   }
 }
 
-// "/firn.v1.KVService/Get", as gRPC has it; lives for ever.
+// Returns the gRPC path as a static string: "/firn.v1.KVService/Get".
 const char* PathOf(Method method);
 // "firn.v1.KVService/Get"
 std::string_view Name(Method method);
@@ -124,7 +124,7 @@ class RpcCounts {
   void Begin() { under_way_.fetch_add(1, std::memory_order_relaxed); }
   void Done() { under_way_.fetch_sub(1, std::memory_order_relaxed); }
   std::int64_t under_way() const { return under_way_.load(std::memory_order_relaxed); }
-  // Those that are not 0, by the names of method and status.
+  // Returns the nonzero counts, keyed by method and status name.
   std::map<std::pair<std::string, std::string>, std::uint64_t> All() const;
 
  private:

@@ -10,7 +10,7 @@ namespace {
 
 using Reason = v1::ErrorDetail;
 
-// About the time in which an election, a group commit and a flush can change the answer.
+// Roughly how long an election, a group commit or a flush takes to change the outcome.
 constexpr std::uint64_t kElectionRetryMs = 100;
 constexpr std::uint64_t kOverloadRetryMs = 50;
 // Another node may lead by then.
@@ -31,7 +31,7 @@ RpcError NotLeader(const LeaderHint& leader) {
           .leader_address = leader.address};
 }
 
-// A read whose answer was lost has done nothing, so that asking again is safe.
+// Reads have no side effects, so they are always safe to retry.
 RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
   if (kind == RequestKind::kRead) {
     return {.code = RpcCode::kUnavailable,
@@ -193,7 +193,7 @@ RpcError Cancelled() {
 
 namespace {
 
-// The bytes of a google.rpc.Status: code 1, message 2, details 3.
+// Encodes a google.rpc.Status: code = 1, message = 2, details = 3.
 std::string DetailsOf(const RpcError& refusal) {
   v1::ErrorDetail detail;
   detail.set_reason(refusal.reason);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How calls that are not carried out end: one table from what the replica, the state machine, the
-// engine and the server itself say to gRPC's status, with a reason that programs can act on and a
-// text that tells people what to do (docs/protocol/grpc.md lists it). Thread-safe: no state.
+// Maps errors from the replica, state machine, engine and server to gRPC statuses, with a
+// machine-readable reason and an actionable message (listed in docs/protocol/grpc.md). Stateless
+// and thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -22,35 +22,35 @@ namespace firn::server {
 struct RpcError {
   RpcCode code = RpcCode::kInternal;
   v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
-  std::string text{};  // Lower case, without a final period; ends in what to do.
-  NodeId leader{};     // 0: none is known.
+  std::string text{};  // Lower case, no final period; ends with the next step.
+  NodeId leader{};     // 0 if unknown.
   std::string leader_address{};
   std::uint64_t retry_after_ms = 0;
 };
 
-// What was asked for decides what a lost answer means.
+// Determines how a lost reply is reported.
 enum class RequestKind : std::uint8_t { kWrite, kRead, kMembership };
 
-// Who leads, as far as this node knows.
+// The leader, as far as this node knows.
 struct LeaderHint {
-  NodeId node;  // 0: nobody.
+  NodeId node;  // 0 if unknown.
   std::string address{};
 };
 
-// Of every status but kDone. `reason` is of kRefused.
+// `status` must not be kDone. `reason` is only used for kRefused.
 RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& leader,
                     std::string_view reason = {});
-// Nothing when the command was applied or its condition failed.
+// Returns nullopt if the command was applied or its condition failed.
 std::optional<RpcError> RpcErrorOf(const Outcome& outcome);
 RpcError RpcErrorOf(const Error& error);
-// The server's own.
+// Errors raised by the server itself.
 RpcError InvalidRequest(std::string text);
 RpcError Overloaded(std::string text, std::uint64_t retry_after_ms);
 RpcError ScanExpired(std::string text);
 RpcError Draining();
-// `by`: members of another cluster that take this node for theirs.
+// `by` names the foreign member that claims this node.
 RpcError Claimed(const std::string& by);
-// Of a node that is in no cluster yet.
+// The node has not joined a cluster yet.
 RpcError NotLetInYet(const std::string& why);
 RpcError Cancelled();
 

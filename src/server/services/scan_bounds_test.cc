@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What bounds scans: pins, watched streams, tokens and threads, each alone and on virtual time.
+// Unit tests, on virtual time, for scan pins, the stream watch, page tokens and the worker pool.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -30,7 +30,7 @@ class ScanPinsTest : public testing::Test {
   ScanPins pins_{clock_, {.count_max = 2, .idle_max = milliseconds(100)}};
 };
 
-TEST_F(ScanPinsTest, APinStaysAsLongAsItIsUsed) {
+TEST_F(ScanPinsTest, UseKeepsPinAlive) {
   const std::uint64_t pin = pins_.Add(State());
   for (int i = 0; i < 5; ++i) {
     clock_.Advance(milliseconds(90));
@@ -42,7 +42,7 @@ TEST_F(ScanPinsTest, APinStaysAsLongAsItIsUsed) {
   EXPECT_EQ(pins_.size(), 0U);
 }
 
-TEST_F(ScanPinsTest, TheOneThatWasLongestUnusedMakesRoom) {
+TEST_F(ScanPinsTest, EvictsLeastRecentlyUsedPin) {
   const std::uint64_t first = pins_.Add(State());
   clock_.Advance(milliseconds(1));
   const std::uint64_t second = pins_.Add(State());
@@ -55,7 +55,7 @@ TEST_F(ScanPinsTest, TheOneThatWasLongestUnusedMakesRoom) {
   EXPECT_TRUE(pins_.Use(third).has_value());
 }
 
-TEST_F(ScanPinsTest, AFinishedPinGoesSoon) {
+TEST_F(ScanPinsTest, FinishedPinExpiresEarly) {
   ScanPins pins(clock_, {.count_max = 2, .idle_max = std::chrono::minutes(10)});
   const std::uint64_t pin = pins.Add(State());
   pins.Finish(pin);
@@ -65,7 +65,7 @@ TEST_F(ScanPinsTest, AFinishedPinGoesSoon) {
   EXPECT_FALSE(pins.Use(0).has_value());
 }
 
-TEST(StreamWatch, CancelsOnceWhatStandsStill) {
+TEST(StreamWatch, CancelsStalledStreamOnce) {
   ManualClock clock;
   StreamWatch watch(clock, {.count_max = 2, .idle_max = milliseconds(100)});
   int cancelled = 0;
@@ -83,7 +83,7 @@ TEST(StreamWatch, CancelsOnceWhatStandsStill) {
   EXPECT_EQ(watch.size(), 0U);
 }
 
-TEST(PageToken, IsOpenedByTheSealThatMadeIt) {
+TEST(PageToken, OpensOnlyWithIssuingSeal) {
   const PageTokenSeal seal;
   const PageToken token{
       .node = {7}, .pin = 9, .revision = 11, .query = 13, .last_key = std::string("a\0b", 3)};
@@ -97,7 +97,7 @@ TEST(PageToken, IsOpenedByTheSealThatMadeIt) {
   EXPECT_FALSE(foreign.token.has_value());
 }
 
-TEST(PageToken, IsNoneWhenTruncatedAndFalseWhenChanged) {
+TEST(PageToken, RejectsTruncatedOrModifiedBytes) {
   const PageTokenSeal seal;
   const std::string bytes = seal.Seal({.node = {1}, .pin = 2, .last_key = "key"});
   for (std::size_t length = 0; length < bytes.size(); ++length) {
@@ -111,7 +111,7 @@ TEST(PageToken, IsNoneWhenTruncatedAndFalseWhenChanged) {
   EXPECT_FALSE(seal.Open(bytes + "x").token.has_value());
 }
 
-TEST(WorkerPool, RunsEverythingBeforeItEnds) {
+TEST(WorkerPool, RunsAllTasksBeforeDestruction) {
   std::atomic<int> ran{0};
   {
     WorkerPool pool("test", 3);
@@ -125,7 +125,7 @@ TEST(WorkerPool, RunsEverythingBeforeItEnds) {
   EXPECT_EQ(ran.load(), 2'000);
 }
 
-TEST(WorkerPool, SaysWhenTooMuchWaits) {
+TEST(WorkerPool, RejectsTaskWhenQueueIsFull) {
   Mutex mutex;
   ConditionVariable changed;
   bool may_go = false;

@@ -25,7 +25,7 @@ class ScanServiceTest : public ServerTest {
     reason_ = ReasonOf(context);
     return status;
   }
-  // Pages to the end.
+  // Collects the keys from all pages.
   std::vector<std::string> Keys(v1::ScanRequest request) {
     std::vector<std::string> keys;
     v1::ScanResponse page;
@@ -40,7 +40,7 @@ class ScanServiceTest : public ServerTest {
     return keys;
   }
 
-  // To its end; the reason why there is none, or nothing.
+  // Reads a stream to its end and returns the failure reason, or "" on success.
   std::string ReadStream() {
     grpc::ClientContext context;
     const auto stream = kv_->ScanStream(&context, {});
@@ -74,7 +74,7 @@ TEST_F(ScanServiceTest, PagesGoForwardsAndBackwardsOverAllKeys) {
   EXPECT_EQ(Keys(request), std::vector<std::string>(expected_.rbegin(), expected_.rend()));
 }
 
-TEST_F(ScanServiceTest, BoundsAreTheFirstIncludedAndTheLastExcluded) {
+TEST_F(ScanServiceTest, StartIsInclusiveAndEndIsExclusive) {
   Start();
   Fill(10);
   v1::ScanRequest request;
@@ -88,7 +88,7 @@ TEST_F(ScanServiceTest, BoundsAreTheFirstIncludedAndTheLastExcluded) {
   EXPECT_TRUE(Keys(request).empty());
 }
 
-TEST_F(ScanServiceTest, KeysAloneComeWithoutValues) {
+TEST_F(ScanServiceTest, KeysOnlyOmitsValues) {
   Start();
   Fill(3);
   v1::ScanRequest request;
@@ -108,7 +108,7 @@ TEST_F(ScanServiceTest, SessionsAreNotShown) {
   EXPECT_EQ(Keys({}), expected_);
 }
 
-TEST_F(ScanServiceTest, APageEndsWhereItsBytesAreFull) {
+TEST_F(ScanServiceTest, PageEndsAtByteLimit) {
   config_.limits.page_bytes_max = 4'096;
   Start();
   for (int i = 0; i < 10; ++i) {
@@ -125,7 +125,7 @@ TEST_F(ScanServiceTest, APageEndsWhereItsBytesAreFull) {
   EXPECT_EQ(page.entries_size(), 1);
 }
 
-TEST_F(ScanServiceTest, AllPagesShowOneMoment) {
+TEST_F(ScanServiceTest, AllPagesReadOneSnapshot) {
   Start();
   Fill(10);
   v1::ScanRequest request;
@@ -141,7 +141,7 @@ TEST_F(ScanServiceTest, AllPagesShowOneMoment) {
   EXPECT_EQ(page.entries(2).key(), "key1006");
 }
 
-TEST_F(ScanServiceTest, TokensThatAreNotOursAreRefused) {
+TEST_F(ScanServiceTest, RejectsInvalidPageTokens) {
   Start();
   Fill(10);
   v1::ScanRequest request;
@@ -165,7 +165,7 @@ TEST_F(ScanServiceTest, TokensThatAreNotOursAreRefused) {
   EXPECT_TRUE(Scan(request, page).ok());
 }
 
-TEST_F(ScanServiceTest, AScanWhosePinIsGoneHasToBeginAnew) {
+TEST_F(ScanServiceTest, ScanExpiresWhenPinIsEvicted) {
   config_.limits.scans_max = 1;
   Start();
   Fill(10);
@@ -174,13 +174,13 @@ TEST_F(ScanServiceTest, AScanWhosePinIsGoneHasToBeginAnew) {
   v1::ScanResponse page;
   ASSERT_TRUE(Scan(request, page).ok());
   const std::string token = page.next_page_token();
-  ASSERT_TRUE(Scan(request, page).ok());  // Takes the one pin there is.
+  ASSERT_TRUE(Scan(request, page).ok());  // Evicts the only pin.
   request.set_page_token(token);
   EXPECT_EQ(Scan(request, page).error_code(), StatusCode::ABORTED);
   EXPECT_EQ(reason_, "SCAN_EXPIRED");
 }
 
-TEST_F(ScanServiceTest, ATokenOfAnEarlierRunHasExpired) {
+TEST_F(ScanServiceTest, RestartExpiresPageTokens) {
   Start();
   Fill(10);
   v1::ScanRequest request;
@@ -194,7 +194,7 @@ TEST_F(ScanServiceTest, ATokenOfAnEarlierRunHasExpired) {
   EXPECT_EQ(Scan(request, page).error_code(), StatusCode::ABORTED);
 }
 
-TEST_F(ScanServiceTest, AStreamBringsAllPages) {
+TEST_F(ScanServiceTest, StreamReturnsAllPages) {
   config_.limits.page_bytes_max = 1'024;
   Start();
   Fill(200);
@@ -214,7 +214,7 @@ TEST_F(ScanServiceTest, AStreamBringsAllPages) {
   EXPECT_GT(pages, 3);
 }
 
-TEST_F(ScanServiceTest, AStreamThatIsAbandonedMakesRoomForTheNext) {
+TEST_F(ScanServiceTest, CancelledStreamReleasesItsSlot) {
   config_.limits.page_bytes_max = 1'024;
   config_.limits.scans_max = 1;
   Start();
@@ -227,10 +227,10 @@ TEST_F(ScanServiceTest, AStreamThatIsAbandonedMakesRoomForTheNext) {
     context.TryCancel();
     EXPECT_EQ(stream->Finish().error_code(), StatusCode::CANCELLED);
   }
-  AwaitRoom();  // The server hears of it a moment later.
+  AwaitRoom();  // The server sees the cancellation asynchronously.
 }
 
-TEST_F(ScanServiceTest, AReaderThatTakesNothingLosesItsStream) {
+TEST_F(ScanServiceTest, CancelsStreamWhenReaderStalls) {
   config_.limits.scan_idle_max = std::chrono::milliseconds(200);
   config_.limits.scans_max = 1;
   Start();
@@ -239,8 +239,8 @@ TEST_F(ScanServiceTest, AReaderThatTakesNothingLosesItsStream) {
   }
   grpc::ClientContext context;
   const auto idle = kv_->ScanStream(&context, {});
-  // What fits the windows of the connection is sent; the rest waits, and with it everybody else,
-  // until the server has had enough.
+  // The stream stalls once the flow control windows fill, and holds the only slot until it times
+  // out.
   ASSERT_EQ(ReadStream(), "OVERLOADED");
   AwaitRoom();
   v1::ScanResponse page;

@@ -14,7 +14,7 @@ LeaderHint LeaderOf(const Replica& replica) {
   const ReplicaStatus status = replica.Status();
   const NodeId leader = status.raft.leader;
   if (leader == replica.identity().node) {
-    return {};  // It has come to lead since the call was refused: no use in naming it.
+    return {};  // This node became leader after rejecting the call, so a hint is useless.
   }
   const MemberStatus* member = FindMember(status, leader);
   return {.node = leader, .address = member == nullptr ? "" : member->member.client_address};
@@ -56,7 +56,7 @@ bool StatusWatch::WaitFor(Scheduler& scheduler, const std::function<void()>& beg
   return *outcome;
 }
 
-// Conditions are looked at, and answered, outside the mutex.
+// Evaluates conditions and runs callbacks outside the mutex.
 void StatusWatch::Poll() {
   std::vector<Waiting> waiting;
   {
@@ -99,7 +99,7 @@ void StatusWatch::End() {
 
 // --- Stream watch.
 //
-// Cancelling happens under the mutex, which keeps the stream from being destroyed meanwhile.
+// Cancellation runs under the mutex, so the stream cannot be destroyed concurrently.
 
 std::optional<std::uint64_t> StreamWatch::Add(std::function<void()> cancel) {
   const std::chrono::nanoseconds due = clock_.Now() + bounds_.idle_max;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the services of one server share: the replica they speak for, and the threads, pins and
-// limits around it. All of it outlives the calls.
+// State shared by a server's services: the replica, its availability, the status and stream
+// watches, thread pools, pins and limits. All of it outlives the calls.
 #pragma once
 
 #include <atomic>
@@ -33,18 +33,17 @@ namespace firn::server {
 
 // --- Availability.
 //
-// Whether the node takes requests of clients, and what it says to them when it does not.
-// Thread-safe.
+// Tracks whether the node accepts client requests, and if not, why. Thread-safe.
 
 class Availability {
  public:
   bool is_open() const { return is_open_.load(std::memory_order_relaxed); }
 
-  // Nothing new is begun from now on, since the node is being stopped.
+  // Rejects new requests because the node is shutting down.
   void Drain() { is_open_.store(false); }
 
-  // Members of another cluster take this node for theirs, so that its own data are most likely a
-  // second beginning after a lost disk. `by` names them; the first stays. False: it was known.
+  // Records that `by`, in another cluster, claims this node, which most likely lost its disk and
+  // founded a second cluster. The first claim wins; later ones return false.
   bool Claim(const std::string& by) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     if (!claimed_by_.empty()) {
@@ -54,21 +53,21 @@ class Availability {
     is_open_.store(false);
     return true;
   }
-  // Empty: nobody.
+  // Empty if unclaimed.
   std::string claimed_by() const FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     return claimed_by_;
   }
 
-  // Whether the others were found to go on without this node. They may have closed their
-  // connections before it could hear so.
+  // Whether the node has detected its removal. Peers may disconnect it before it receives that
+  // entry.
   bool was_removed() const { return was_removed_.load(std::memory_order_relaxed); }
   void NoteRemoved() {
     was_removed_.store(true);
     is_open_.store(false);
   }
 
-  // Of a node that is not open.
+  // Requires !is_open().
   RpcError WhyClosed() const {
     const std::string by = claimed_by();
     return by.empty() ? Draining() : Claimed(by);
@@ -83,30 +82,29 @@ class Availability {
 
 // --- Status watch.
 //
-// Waits for the status of a replica to become what somebody asked for, by looking now and then: for
-// rare requests such as a transfer of leadership, which ends somewhere in the cluster and is
-// announced by nobody. Thread-safe.
+// Polls the replica's status until a condition holds. Meant for rare requests that complete
+// elsewhere without a notification, such as leadership transfers. Thread-safe.
 
 class StatusWatch {
  public:
-  // Both outlive it.
+  // The arguments must outlive the watch.
   StatusWatch(const Replica& replica, const Clock& clock) : replica_(replica), clock_(clock) {}
 
   struct Condition {
     std::function<bool(const ReplicaStatus&)> holds;
     std::chrono::nanoseconds limit{0};
-    // Called once, from Poll or End: with true, and the status that fulfilled it, or with false.
+    // Called once, from Poll or End, with whether the condition held and the current status.
     std::function<void(bool, const ReplicaStatus&)> done;
   };
   void Await(Condition condition) FIRN_EXCLUDES(mutex_);
-  // Begins what may lead to it, and waits. Whether it came to hold.
+  // Calls `begin`, then blocks. Returns whether the condition held within `limit`.
   bool WaitFor(Scheduler& scheduler, const std::function<void()>& begin,
                std::function<bool(const ReplicaStatus&)> holds, std::chrono::nanoseconds limit)
       FIRN_EXCLUDES(mutex_);
 
-  // To be called every few hundredths of a second. Cheap when nobody waits.
+  // Call every few tens of milliseconds. Cheap if there are no waiters.
   void Poll() FIRN_EXCLUDES(mutex_);
-  // Tells all who wait that it did not happen.
+  // Fails all pending waits.
   void End() FIRN_EXCLUDES(mutex_);
 
  private:
@@ -123,8 +121,8 @@ class StatusWatch {
 
 // --- Stream watch.
 //
-// Streams hold a snapshot or a checkpoint for as long as their readers take, so their number is
-// bounded and a reader that takes nothing for too long loses its stream. Thread-safe.
+// An open stream holds a snapshot or checkpoint, so this limits the number of streams and cancels
+// those whose readers stall. Thread-safe.
 
 class StreamWatch {
  public:
@@ -136,20 +134,20 @@ class StreamWatch {
   // `clock` outlives the watch.
   StreamWatch(const Clock& clock, const Bounds& bounds) : clock_(clock), bounds_(bounds) {}
 
-  // Nothing when there are too many. `cancel` is called at most once, by Sweep, only until Remove
-  // has returned; it must not call the watch and must not block.
+  // Returns nullopt at the limit. Sweep calls `cancel` at most once, and never after Remove
+  // returns. It must not block or call the watch.
   std::optional<std::uint64_t> Add(std::function<void()> cancel) FIRN_EXCLUDES(mutex_);
-  // It made progress.
+  // Resets the stream's idle timeout.
   void Touch(std::uint64_t stream) FIRN_EXCLUDES(mutex_);
   void Remove(std::uint64_t stream) FIRN_EXCLUDES(mutex_);
-  // Cancels those that stood still for too long; to be called now and then.
+  // Cancels stalled streams. Call periodically.
   void Sweep() FIRN_EXCLUDES(mutex_);
 
   std::size_t size() const FIRN_EXCLUDES(mutex_);
 
  private:
   struct Stream {
-    std::function<void()> cancel;  // Null once it was called.
+    std::function<void()> cancel;  // Null once called.
     std::chrono::nanoseconds due{0};
   };
 
@@ -168,11 +166,11 @@ class NodeProofs;
 struct ServiceContext {
   Replica& replica;
   const Limits& limits;
-  WorkerPool& workers;      // Short work that may wait for a disk.
-  WorkerPool& maintenance;  // Flushes and compactions, one after another.
+  WorkerPool& workers;      // Short tasks that may block on disk I/O.
+  WorkerPool& maintenance;  // Flushes and compactions, one at a time.
   WorkerPool& copying;      // Backups, part by part.
   ScanPins& pins;
-  StreamWatch& streams;  // Of scans.
+  StreamWatch& streams;  // Streaming scans.
   StreamWatch& backups;
   StatusWatch& status_watch;
   const PageTokenSeal& seal;
@@ -188,12 +186,12 @@ struct ServiceContext {
   NodeKeys& keys;
   ClusterLevel& level;
   const PeerTransport& peers;
-  const std::string& peer_address;  // Where the others are told that this node is.
+  const std::string& peer_address;  // As advertised.
 
   NodeId id() const { return replica.identity().node; }
 };
 
-// Who leads instead of this node. Takes a copy of the status: for calls that are refused.
+// Returns the leader unless it is this node. Copies the status, so use it only on error paths.
 LeaderHint LeaderOf(const Replica& replica);
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id);
 bool IsVoter(const ReplicaStatus& status, NodeId id);

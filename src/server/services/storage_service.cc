@@ -16,9 +16,8 @@ namespace firn::server {
 
 // --- Backup call.
 //
-// A backup under way (replica/backup.h): one part of it is in memory, and the next is read
-// when the caller has taken it. However slow the caller is, the node goes on: what the backup still
-// needs stands on the disk.
+// Streams a backup (replica/backup.h), holding one part in memory until the client has read it. A
+// slow client does not stall the node, because the remaining data stays on disk.
 
 class BackupCall final : public StreamCall {
  public:
@@ -56,8 +55,7 @@ void BackupCall::Begin() {
   });
 }
 
-// A response without a part: memtables may have to be written before there is one, and the caller
-// is to know that it has found its node.
+// Sends an empty response to acknowledge the call, because the first part may wait for a flush.
 void BackupCall::Accept() {
   if (HasAccessChanged()) {
     return AdmitAgain([this] { node_.copying.Post([this] { Accept(); }); });
@@ -69,7 +67,7 @@ void BackupCall::Accept() {
   }
 }
 
-// A node that is told to stop does not wait for hours until a backup is complete.
+// Shutdown aborts the backup, which could otherwise take hours.
 void BackupCall::GoOn() {
   if (node_.availability.is_open()) {
     node_.copying.Post([this] { ReadPart(); });

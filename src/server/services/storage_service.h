@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StorageService (proto/firn/v1/storage.proto): the store of this node, as it is and on request
-// flushed, compacted and copied. Flushes and compactions run one after another on a thread of their
-// own, and so do the parts of backups (storage_service.cc).
+// StorageService (proto/firn/v1/storage.proto) inspects, flushes, compacts and backs up the local
+// store. Flushes and compactions run serially on one dedicated thread, and backups on another.
 #pragma once
 
 #include "firn/statistics.h"
@@ -15,8 +14,8 @@ namespace firn::server {
 // `node` outlives the service.
 void AddStorageService(MethodMap& methods, const ServiceContext& node);
 
-// What the tables hold for each byte that a full merge would leave, estimated by the deepest level
-// that holds anything: all else is newer, and at worst replaces what is there. 1 for an empty
+// Estimates the ratio of table bytes to the bytes left after a full compaction. Uses the deepest
+// non-empty level for the latter, since newer data at worst overwrites it. Returns 1 for an empty
 // store.
 double SpaceAmplification(const std::vector<LevelInfo>& levels);
 

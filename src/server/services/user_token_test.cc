@@ -8,7 +8,7 @@
 namespace firn::server::user_token_test {
 namespace {
 
-TEST(UserToken, IsReadAsItWasWritten) {
+TEST(UserToken, RoundTripsThroughText) {
   for (const char* user : {"ann", "a.b.2", "", "Zoë", "two words", "100%", "%41"}) {
     const UserToken token{.user = user, .node = {12}, .signature = std::string("\0\xff sig", 6)};
     const std::string text = Encode(token);
@@ -17,7 +17,7 @@ TEST(UserToken, IsReadAsItWasWritten) {
   }
 }
 
-TEST(UserToken, OtherTextIsNone) {
+TEST(UserToken, RejectsMalformedText) {
   for (const char* text : {"", "ann", "ann.1", "ann.1.0", "ann.1.0g", "ann.x.00", "ann.-1.00",
                            "ann..00", "a%4.1.00", "a%.1.00", "a%zz.1.00"}) {
     EXPECT_FALSE(DecodeUserToken(text)) << text;
@@ -40,8 +40,8 @@ TEST(UserToken, TheSignatureCoversUserPasswordAndNonce) {
   EXPECT_NE(ann, SignedBytes(state, "ann"));
 }
 
-// Members of earlier releases have to accept it.
-TEST(UserToken, TheFormerKindStaysAsItWas) {
+// Members on older releases must accept this format.
+TEST(UserToken, LegacyFormatIsStable) {
   etcd::AuthState state;
   state.users["root"] = {.password_hash = "hash", .roles = {}};
   state.nonce = "secret";

@@ -12,7 +12,7 @@
 
 namespace firn::server {
 
-// --- Write validation.
+// --- Client writes.
 
 namespace {
 
@@ -24,7 +24,7 @@ std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits)
   return std::nullopt;
 }
 
-// Without a session nothing is remembered, so that half a request id is a mistake.
+// Deduplication needs both session and sequence, so setting only one is an error.
 std::variant<RequestTag, RpcError> TagOf(const v1::RequestId& id) {
   if ((id.session() == 0) != (id.sequence() == 0)) {
     return InvalidRequest("request id with session " + std::to_string(id.session()) +
@@ -108,7 +108,7 @@ std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& re
   return InvalidRequest("nothing is expected: set absent, value or revision, or use Put");
 }
 
-// A request id that comes back with another kind of request finds that one's outcome.
+// Reusing a request id for another kind of request yields the original request's outcome.
 std::optional<RpcError> RefusalFor(const Outcome& outcome) {
   if (auto refusal = RpcErrorOf(outcome)) {
     return refusal;
@@ -263,11 +263,11 @@ std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse&
   return RefusalFor(outcome);
 }
 
-// --- Operator validation.
+// --- Operator requests.
 
 namespace {
 
-// "host:port" with something on both sides; whether anything is there shows later.
+// Checks the "host:port" syntax only, not reachability.
 bool IsAddress(std::string_view address) {
   const std::size_t colon = address.rfind(':');
   if (colon == std::string_view::npos || colon == 0 || colon + 1 == address.size()) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// From the requests of clients that change something to commands of the replica, and from outcomes
-// to responses. Everything that can be known to be wrong is refused here, before anything is
-// proposed. Pure functions over untrusted requests; thread-safe.
+// Validates client writes and operator requests, converts them to commands, and converts outcomes
+// to responses. Invalid requests are rejected before anything is proposed. Pure, thread-safe
+// functions over untrusted input.
 #pragma once
 
 #include <optional>
@@ -20,16 +20,16 @@
 
 namespace firn::server {
 
-// --- Write validation.
+// --- Client writes.
 
-// The condition points into the request, which outlives this; the operations are its own.
+// Owns its operations. The condition points into the request, which must outlive it.
 struct ValidatedWrite {
   Command::Kind kind = Command::Kind::kWrite;
   RequestTag tag{};
   Condition condition{};
   std::string operations{};
 
-  // Points into this, and to the author's name.
+  // The result points into this object and the author's name.
   Command AsCommand(const Author& author) const {
     return {.kind = kind,
             .tag = tag,
@@ -41,7 +41,7 @@ struct ValidatedWrite {
 
 using WriteOrError = std::variant<ValidatedWrite, RpcError>;
 
-// Nothing when it is a key that clients may use.
+// Returns nullopt if clients may use the key.
 std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits);
 
 WriteOrError Validate(const v1::PutRequest& request, const Limits& limits);
@@ -51,7 +51,7 @@ WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& lim
 WriteOrError Validate(const v1::OpenSessionRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits& limits);
 
-// Fills the response, or says why there is none.
+// Fills in the response or returns an error.
 std::optional<RpcError> Answer(const Outcome& outcome, v1::PutResponse& response);
 std::optional<RpcError> Answer(const Outcome& outcome, v1::DeleteResponse& response);
 std::optional<RpcError> Answer(const Outcome& outcome, v1::BatchWriteResponse& response);
@@ -59,11 +59,7 @@ std::optional<RpcError> Answer(const Outcome& outcome, v1::CompareAndSetResponse
 std::optional<RpcError> Answer(const Outcome& outcome, v1::OpenSessionResponse& response);
 std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse& response);
 
-// --- Operator validation.
-//
-// From the requests of operators, about members and about the store of one node, to what the
-// replica and the engine are asked. What can be known to be wrong is refused here, before anybody
-// is asked. Pure functions over untrusted requests; thread-safe.
+// --- Operator requests: membership changes and compactions.
 
 using MembershipOrError = std::variant<MembershipRequest, RpcError>;
 
@@ -71,10 +67,9 @@ MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& li
 MembershipOrError Validate(const v1::PromoteMemberRequest& request);
 MembershipOrError Validate(const v1::RemoveMemberRequest& request);
 
-// Which levels are merged into the ones below them.
 struct LevelsToCompact {
   bool all = false;
-  int level = 0;  // Unless all are.
+  int level = 0;  // Compacted into the next level. Ignored if `all`.
 };
 
 std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request);

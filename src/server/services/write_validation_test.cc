@@ -35,7 +35,7 @@ std::vector<std::string> OperationsOf(const WriteOrError& validated) {
   return shown;
 }
 
-TEST(ValidatedWrite, OfAPutIsOneOperation) {
+TEST(ValidatedWrite, PutEncodesOneOperation) {
   v1::PutRequest request;
   request.set_key("k");
   request.set_value("v");
@@ -44,7 +44,7 @@ TEST(ValidatedWrite, OfAPutIsOneOperation) {
   EXPECT_EQ(std::get<ValidatedWrite>(validated).tag, RequestTag{});
 }
 
-TEST(ValidatedWrite, RefusesKeysThatNobodyMayUse) {
+TEST(ValidatedWrite, RejectsInvalidKeys) {
   v1::PutRequest request;
   EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "the key is empty: it needs a byte at least");
   request.set_key("nine byte");
@@ -65,7 +65,7 @@ TEST(ValidatedWrite, RefusesValuesAboveTheLimit) {
             "value of 17 bytes: at most 16 here; split it");
 }
 
-TEST(ValidatedWrite, TakesBothHalvesOfARequestIdOrNone) {
+TEST(ValidatedWrite, RejectsPartialRequestId) {
   v1::DeleteRequest request;
   request.set_key("k");
   request.mutable_request_id();
@@ -79,7 +79,7 @@ TEST(ValidatedWrite, TakesBothHalvesOfARequestIdOrNone) {
   EXPECT_NE(TextOf(Validate(request, SmallLimits())), "");
 }
 
-TEST(ValidatedWrite, OfABatchKeepsTheOrder) {
+TEST(ValidatedWrite, BatchPreservesOrder) {
   v1::BatchWriteRequest request;
   request.add_operations()->mutable_put()->set_key("a");
   request.add_operations()->mutable_delete_()->set_key("b");
@@ -87,7 +87,7 @@ TEST(ValidatedWrite, OfABatchKeepsTheOrder) {
             (std::vector<std::string>{"put a ", "del b "}));
 }
 
-TEST(ValidatedWrite, RefusesABatchThatIsEmptyOrTooLargeOrHasAHole) {
+TEST(ValidatedWrite, RejectsEmptyOversizedOrIncompleteBatch) {
   v1::BatchWriteRequest request;
   EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("empty"), std::string::npos);
   request.add_operations()->mutable_delete_()->set_key("a");
@@ -105,7 +105,7 @@ TEST(ValidatedWrite, RefusesABatchThatIsEmptyOrTooLargeOrHasAHole) {
             "batch of 4 operations: at most 3 here; split it");
 }
 
-TEST(ValidatedWrite, OfACompareAndSetNeedsAnExpectationAndAnUpdate) {
+TEST(ValidatedWrite, CompareAndSetRequiresConditionAndUpdate) {
   v1::CompareAndSetRequest request;
   request.set_key("k");
   EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("nothing is expected"),
@@ -127,7 +127,7 @@ TEST(ValidatedWrite, OfACompareAndSetNeedsAnExpectationAndAnUpdate) {
   EXPECT_EQ(condition.value, "old");
 }
 
-TEST(ValidatedWrite, OfASessionToCloseNamesIt) {
+TEST(ValidatedWrite, CloseSessionRequiresSessionId) {
   v1::CloseSessionRequest request;
   EXPECT_NE(TextOf(Validate(request, SmallLimits())), "");
   request.set_session(7);
@@ -136,14 +136,14 @@ TEST(ValidatedWrite, OfASessionToCloseNamesIt) {
   EXPECT_EQ(std::get<ValidatedWrite>(validated).AsCommand({}).tag.session, 7U);
 }
 
-TEST(Answers, SayWhetherAConditionHeldAndAreOthersMistakes) {
+TEST(Answers, FailedConditionIsErrorExceptForCompareAndSet) {
   const Outcome failed{.code = Outcome::Code::kConditionFailed, .revision = 12};
   v1::CompareAndSetResponse compared;
   EXPECT_FALSE(Answer(failed, compared).has_value());
   EXPECT_FALSE(compared.applied());
   EXPECT_EQ(compared.revision(), 12U);
   v1::PutResponse put;
-  ASSERT_TRUE(Answer(failed, put).has_value());  // Its request id was a CompareAndSet's.
+  ASSERT_TRUE(Answer(failed, put).has_value());  // Reused a CompareAndSet's request id.
   EXPECT_EQ(Answer(failed, put)->code, RpcCode::kInvalidArgument);
   EXPECT_FALSE(Answer({.code = Outcome::Code::kApplied, .revision = 13}, put).has_value());
   EXPECT_EQ(put.revision(), 13U);
