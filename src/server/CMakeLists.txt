@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# From settings to a node that serves, and to its end.
+# Configuration, startup and shutdown of a node.
 firn_part(server
   SOURCES bootstrap.cc cluster_client.cc config.cc config_file.cc foreign_cluster_guard.cc
     founding_rules.cc membership_reconciler.cc node_setup.cc process.cc server.cc settings.cc

@@ -23,18 +23,18 @@
 
 namespace firn::server {
 
-// --- Pre join service.
+// --- Pre-join service.
 //
-// The client port of a node that is in no cluster yet. Nodes that wait for each other ask who is
-// there, and are told (GetStatus, with cluster 0); everybody else hears why to ask elsewhere.
+// Serves the client port until the node is in a cluster. GetStatus reports cluster 0, so waiting
+// nodes can discover each other. All other calls fail with advice to try another node.
 
 class PreJoinService {
  public:
   struct Setup {
-    std::unique_ptr<ClientListener> listener;  // Bound, not started. Closed at the end.
+    std::unique_ptr<ClientListener> listener;  // Bound, not started. Closed on destruction.
     const Config& config;
     const Clock& clock;
-    std::string directory;  // As FormatId shows it.
+    std::string directory;  // Formatted by FormatId.
     std::string peer_address;
     std::vector<std::string> awaited_addresses;
     std::string why;  // Lower case, without a final period.
@@ -51,7 +51,7 @@ class PreJoinService {
 
 namespace {
 
-// Ignores its request. The answer belongs to the method map, which outlives all calls.
+// Ignores its request. The method map owns the reply and outlives all calls.
 class FixedReply final : public ServerCall {
  public:
   FixedReply(const RpcStatus& outcome, const v1::GetStatusResponse& response)
@@ -97,10 +97,10 @@ Result<std::unique_ptr<PreJoinService>> PreJoinService::Open(Setup setup) {
 namespace {
 
 constexpr NodeId kFirstNode{1};
-// Where the log of every cluster begins: as if an entry before the first had made the membership.
+// Every cluster's log starts here, as if an earlier entry had created the membership.
 constexpr LogIndex kFirstIndex{1};
 constexpr Term kFirstTerm{1};
-// For nodes of the list that do not answer, before its first node founds without them.
+// How long the first listed node waits for unreachable nodes before founding without them.
 constexpr std::chrono::milliseconds kPatience{5'000};
 constexpr std::chrono::milliseconds kEndLookInterval{50};
 
@@ -125,9 +125,9 @@ class Admitter {
  private:
   Result<AdmittedNode> Begin();
   Result<AdmittedNode> Found(std::uint64_t directory);
-  // A member that calls at this node's address, which nobody does where a new cluster begins.
+  // Returns a member that dials this node's peer address. A new cluster has none.
   Result<std::string> FindCaller(std::uint64_t directory);
-  // Of a directory that others may take for a member's.
+  // Rejects requests until stopped, because another cluster considers this node a member.
   Error AwaitEnd(const std::string& caller);
 
   Result<AdmittedNode> Enter(const std::string& through);
@@ -159,7 +159,7 @@ Result<AdmittedNode> Admitter::Run() {
   return attempt ? Enter(attempt->through) : Begin();
 }
 
-// --- Told of no others.
+// --- Without --join.
 
 Result<AdmittedNode> Admitter::Begin() {
   const std::uint64_t directory = NewId();
@@ -204,7 +204,7 @@ Error Admitter::AwaitEnd(const std::string& caller) {
   return {ErrorCode::kClosed, why};
 }
 
-// --- Told of others.
+// --- With --join.
 
 Result<void> Admitter::NoteAttempt(const std::string& through) {
   FIRN_TRY_ASSIGN(std::optional<JoinAttempt> earlier, ReadJoinFile(setup_.config.data));
@@ -213,7 +213,7 @@ Result<void> Admitter::NoteAttempt(const std::string& through) {
   attempt_.through = through;
   attempt_.client_address = setup_.advertised.client;
   attempt_.peer_address = setup_.advertised.peer;
-  if (attempt_ != earlier) {  // Written down before anybody hears of it.
+  if (attempt_ != earlier) {  // Persist it before contacting any node.
     FIRN_TRY(WriteJoinFile(setup_.config.data, attempt_));
   }
   return {};
@@ -224,7 +224,7 @@ Result<AdmittedNode> Admitter::Enter(const std::string& through) {
   list_ = SplitAddresses(through);
   FIRN_TRY_ASSIGN(const auto others, setup_.ask(list_));
   Log(LogLevel::kInfo, "asking to be added to a cluster", {{"through", through}});
-  if (list_.size() > 1) {  // Others of the list may ask this node before it has asked them.
+  if (list_.size() > 1) {  // Other listed nodes may probe this one first.
     FIRN_TRY(OpenRoom("it asks " + through));
   }
   std::string caller;
@@ -292,7 +292,7 @@ Result<AdmittedNode> Admitter::Join(ClusterClient& members, std::uint64_t cluste
                                     cluster));
   const Identity identity{
       .cluster = admission.cluster, .node = admission.node, .directory = attempt_.directory};
-  ReplicaState initial;  // Of before the first entry: what it is to know comes from the leader.
+  ReplicaState initial;  // Precedes the first entry; the leader sends the rest.
   for (const auto& [node, member] : admission.members) {
     initial.members[node] = member;
   }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a data directory becomes a node's: it is one already, or the first of a new cluster, or one
-// that a cluster has agreed to add. Ends with IDENTITY in place, after which the directory is the
-// same node for ever. What tells a new beginning from a lost disk stands in founding_rules.h, and
-// for a node that is told of no others, in foreign_cluster_guard.h.
+// Bootstraps a data directory: reuses its identity, founds a new cluster, or joins an existing one.
+// Afterwards IDENTITY binds the directory to one node permanently. For how a new cluster is
+// distinguished from a lost disk, see founding_rules.h (with --join) and foreign_cluster_guard.h
+// (without).
 #pragma once
 
 #include <functional>
@@ -20,7 +20,6 @@
 
 namespace firn::server {
 
-// What others are told of a node.
 struct AdvertisedAddresses {
   std::string client;
   std::string peer;
@@ -38,18 +37,18 @@ struct AdmissionSetup {
   const NodeSetup& node;
   std::shared_ptr<Scheduler> scheduler;
   AdvertisedAddresses advertised;
-  // Where the node listens for its peers: a wire of that address, without an identity yet.
+  // Transport settings for the peer address, with no identity yet.
   PeerTransportConfig wire;
-  // For clients: bound, not started. Nothing is left of it if the node had to wait.
+  // Bound but not started. Consumed if the node has to wait.
   std::unique_ptr<ClientListener>& listener;
   std::function<Result<std::unique_ptr<ClusterClient>>(std::vector<std::string> endpoints)> ask;
-  std::function<bool()> is_stopping;  // Asked now and then. May be null.
-  // Told why the node is not let in yet. May be null.
+  std::function<bool()> is_stopping;  // Polled periodically. May be null.
+  // Called with the reason the node is still waiting. May be null.
   std::function<void(const std::string& why)> on_wait;
 };
 
-// Blocks until the directory is a node's. kClosed when told to stop before; kInvalidArgument when
-// the cluster refuses it; else as CreateNode.
+// Blocks until the directory has an identity. Returns kClosed if stopped first, kInvalidArgument if
+// the cluster rejects the node, or an error from CreateNode.
 Result<AdmittedNode> Admit(const AdmissionSetup& setup);
 
 }  // namespace firn::server

@@ -19,26 +19,24 @@
 
 namespace firn::server {
 
-// --- Cluster client.
-
 namespace {
 
 constexpr std::chrono::milliseconds kAttemptMax{5'000};
 constexpr std::chrono::milliseconds kGlimpseMax{1'000};
 constexpr std::chrono::milliseconds kRetry{200};
 
-// Nobody may have said it: the connection failed, or the time was up.
+// Whether the code may mean a failed connection or a timeout rather than a server's reply.
 bool IsSilence(grpc::StatusCode code) {
   return code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED ||
          code == grpc::StatusCode::CANCELLED;
 }
 
-// A new channel for each question: one that was made while a node was down would wait out gRPC's
-// own back-off, and a name may have got another address meanwhile.
+// Uses a new channel for each call: one created while the node was down would wait out gRPC's
+// backoff, and the host name may resolve differently by now.
 std::unique_ptr<v1::ClusterService::Stub> StubOf(
     const std::string& endpoint, const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
   grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Nodes reach each other without one.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Nodes connect directly.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   return v1::ClusterService::NewStub(grpc::CreateCustomChannel(endpoint, credentials, arguments));
 }
@@ -123,7 +121,7 @@ Result<std::uint64_t> ClusterClient::AskLevel(std::uint64_t cluster, const Membe
   return met.supported_level;
 }
 
-// Until it is answered. `is_patient`: what is refused is refused for now.
+// Retries until success or a final error. `is_patient` means that rejections are temporary.
 template <typename Attempt>
 auto ClusterClient::Persist(bool is_patient, const Attempt& attempt)
     -> Result<std::variant_alternative_t<0, std::invoke_result_t<Attempt>>> {
@@ -136,7 +134,7 @@ auto ClusterClient::Persist(bool is_patient, const Attempt& attempt)
     if (problem.is_final) {
       return Error{ErrorCode::kInvalidArgument, problem.text};
     }
-    if (std::exchange(reported, problem.text) != problem.text) {  // Nothing is told twice.
+    if (std::exchange(reported, problem.text) != problem.text) {  // Do not log repeats.
       Log(is_patient ? LogLevel::kInfo : LogLevel::kWarning,
           "the cluster was asked and will be again", {{"answer", problem.text}});
     }
@@ -191,8 +189,8 @@ ClusterClient::Outcome<client::ResponseTo<Request>> ClusterClient::Send(const Re
                  .is_refusal = failure.kind == client::FailureKind::kRefused};
 }
 
-// A member that does not lead answers with a proof that root has asked for this, which the leader
-// takes from anybody: so the token goes nowhere else.
+// A follower replies with a proof that root made the request. The leader accepts that proof from
+// any caller, so the token is never sent beyond `endpoints`.
 ClusterClient::Outcome<v1::AddMemberResponse> ClusterClient::TryWithToken(
     const v1::AddMemberRequest& request) {
   Problem problem;
@@ -262,13 +260,13 @@ Result<void> ClusterClient::PromoteNow(NodeId node, std::uint64_t cluster) {
   return {};
 }
 
-// --- Node clients.
+// --- Authenticated clients.
 
 namespace {
 
 using google::protobuf::Message;
 
-// For a leader to be found and to answer.
+// Timeout for finding the leader and getting its reply.
 constexpr std::chrono::seconds kChangeMax{10};
 
 ClusterClient::Setup SetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler,
@@ -305,7 +303,7 @@ Result<std::unique_ptr<ClusterClient>> MakeNewcomerClient(
   return ClusterClient::Make(std::move(setup));
 }
 
-// A member that was away may not know yet that users are enabled.
+// A member that was down may not know yet that auth is enabled.
 Result<std::unique_ptr<ClusterClient>> MakeMemberClient(const MemberContext& member,
                                                         ClientRequest request, ProofFor purpose) {
   ClusterClient::Setup setup = SetupOf(member.config, member.scheduler, std::move(request));

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node asks of other servers: who they are, to be let into their cluster, to be given a
-// vote, and that they remember where it is now. AddMember and Promote go on until they are
-// answered, or refused for good, or told to stop.
-//
-// Calls block.
+// A node's client for other servers: probes their status and requests membership changes. AddMember
+// and Promote retry until they succeed, fail permanently or are stopped. All calls block.
 #pragma once
 
 #include <functional>
@@ -26,50 +23,47 @@
 
 namespace grpc {
 
-// --- Cluster client.
-
 class ChannelCredentials;
 }  // namespace grpc
 
 namespace firn::server {
 
-// What somebody at an address has said of itself.
+// The status that a probed node reports.
 struct Neighbour {
-  std::uint64_t cluster = 0;  // 0: in none yet.
+  std::uint64_t cluster = 0;  // 0 if not in a cluster yet.
   NodeId node;
-  std::string directory;                       // Empty: an older version, which does not say.
-  std::string peer_address;                    // Empty: an older version, which does not say.
-  std::vector<std::string> awaited_addresses;  // In no cluster yet: whom it asks.
-  std::uint64_t applied = 0;                   // The index as of which these are the members.
+  std::string directory;                       // Empty from older versions.
+  std::string peer_address;                    // Empty from older versions.
+  std::vector<std::string> awaited_addresses;  // Its join list, while it is in no cluster.
+  std::uint64_t applied = 0;                   // The log index that `members` reflects.
   std::vector<NodeId> members;
-  std::uint64_t supported_level = 0;  // Of a cluster (replica/command.h).
+  std::uint64_t supported_level = 0;  // Cluster level (replica/command.h).
 };
 
 class ClusterClient {
  public:
   struct Setup {
-    std::shared_ptr<Scheduler> scheduler;  // For waiting.
-    std::vector<std::string> endpoints;    // Of any nodes; at least one.
-    TlsFiles tls;                          // Of this node; on if the cluster's is.
-    std::vector<std::string>
-        authorities{};                  // Files of those who sign for servers; none: the system's.
-    std::function<bool()> is_stopping;  // Asked between attempts. May be null.
-    // That this node may ask this of the cluster, for kNodeProofMetadata; empty: it has no proof,
-    // or none is needed. Called for each attempt, and again with `was_refused` if the cluster
-    // refuses a request without one. May block. Null: as empty.
+    std::shared_ptr<Scheduler> scheduler;    // For waiting.
+    std::vector<std::string> endpoints;      // Any nodes; at least one.
+    TlsFiles tls;                            // This node's; enabled if the cluster uses TLS.
+    std::vector<std::string> authorities{};  // CA files for servers; empty uses the system's.
+    std::function<bool()> is_stopping;       // Polled between attempts. May be null.
+    // Returns the proof to send as kNodeProofMetadata, or "" if none is available or needed. Called
+    // for each attempt, and again with `was_refused` if the cluster rejects a request that had no
+    // proof. May block. May be null.
     std::function<Result<std::string>(const google::protobuf::Message& request,
                                       std::uint64_t cluster, bool was_refused)>
         prove{};
-    // Of root, for AddMember where there is no proof. Sent to `endpoints` and nobody else.
+    // Root token for AddMember when there is no proof. Only sent to `endpoints`.
     std::string token{};
   };
-  // kNotFound, kIo: a certificate cannot be read.
+  // Returns kNotFound or kIo if a certificate cannot be read.
   static Result<std::unique_ptr<ClusterClient>> Make(Setup setup);
 
-  // Once, for a second at most. kIo: nobody has answered; kInvalidArgument: somebody refuses to.
+  // Probes once, with a 1 s timeout. Returns kIo if unreachable, kInvalidArgument if rejected.
   Result<Neighbour> Ask(const std::string& endpoint);
 
-  // The level of a cluster that its member supports, as Ask. kNotFound: another node is there now.
+  // Probes the member's supported cluster level. Returns kNotFound if another node responds.
   Result<std::uint64_t> AskLevel(std::uint64_t cluster, const MemberStatus& member);
 
   struct Admission {
@@ -77,18 +71,17 @@ class ClusterClient {
     NodeId node;
     std::vector<std::pair<NodeId, Member>> members;
   };
-  // Adds the node of this directory as a learner; the same again for one that was added before,
-  // whose addresses are changed to these. kInvalidArgument when the cluster refuses it, with the
-  // cluster's words; kClosed when told to stop.
+  // Adds the node as a learner, or updates its addresses if it is already a member. Returns
+  // kInvalidArgument with the cluster's message if rejected, kClosed if stopped.
   Result<Admission> AddMember(const Member& member, std::uint64_t cluster);
-  // Until the learner has caught up and has its vote.
+  // Retries until the learner has caught up and is a voter.
   Result<void> Promote(NodeId node, std::uint64_t cluster);
 
-  // Once: kInvalidArgument when the cluster refuses it, with its words.
+  // These do not retry a rejection: they return kInvalidArgument with the cluster's message.
   Result<void> RemoveMember(NodeId node, std::uint64_t cluster);
   Result<void> PromoteNow(NodeId node, std::uint64_t cluster);
 
-  // Waits a moment between two attempts. False: told to stop.
+  // Sleeps between attempts. Returns false if the node is stopping.
   bool Pause();
 
  private:
@@ -98,11 +91,11 @@ class ClusterClient {
         credentials_(std::move(credentials)),
         client_(std::move(client)) {}
 
-  // What came of an attempt that was not answered as hoped.
+  // A failed attempt.
   struct Problem {
     std::string text{};
-    bool is_final = false;    // Asking again gives the same.
-    bool is_refusal = false;  // For now, or for good.
+    bool is_final = false;    // Retrying will not help.
+    bool is_refusal = false;  // Temporary or permanent.
   };
   template <typename Response>
   using Outcome = std::variant<Response, Problem>;
@@ -119,26 +112,25 @@ class ClusterClient {
   Outcome<v1::AddMemberResponse> TryWithToken(const v1::AddMemberRequest& request);
 
   const Setup setup_;
-  const std::shared_ptr<grpc::ChannelCredentials> credentials_;  // For questions to one address.
-  const std::unique_ptr<client::Client> client_;  // For calls that the leader answers.
+  const std::shared_ptr<grpc::ChannelCredentials> credentials_;  // For calls to one address.
+  const std::unique_ptr<client::Client> client_;                 // For calls to the leader.
 };
 
-// --- Node clients.
+// --- Authenticated clients.
 //
-// Clients by which a node asks the cluster for changes of members, and how it proves there that it
-// may: by its certificate or a token of root while it is a newcomer, by its own key once it is a
-// member (server/services/node_key.h).
+// A joining node authenticates membership changes with its certificate or a root token. A member
+// uses its own key (server/services/node_key.h).
 
 struct ClientRequest {
   std::vector<std::string> endpoints;
   std::function<bool()> is_stopping{};  // As in ClusterClient::Setup.
 };
 
-// A token goes to these endpoints alone.
+// The join token is only sent to the given endpoints.
 Result<std::unique_ptr<ClusterClient>> MakeNewcomerClient(
     const Config& config, const std::shared_ptr<Scheduler>& scheduler, ClientRequest request);
 
-// All of it outlives the clients.
+// The referenced objects must outlive the clients.
 struct MemberContext {
   const Config& config;
   std::shared_ptr<Scheduler> scheduler;
@@ -149,8 +141,8 @@ Result<std::unique_ptr<ClusterClient>> MakeMemberClient(const MemberContext& mem
                                                         ClientRequest request,
                                                         ProofFor purpose = ProofFor::kItself);
 
-// Has the leader carry out what an administrator has asked of this member. Blocks for some seconds
-// at most. kClosed: no leader has answered in time.
+// Forwards an administrator's request to the leader. Blocks for a bounded time; returns kClosed if
+// no leader responds.
 Result<void> ChangeAtLeader(const MemberContext& member, const MembershipRequest& request,
                             std::function<bool()> is_stopping);
 

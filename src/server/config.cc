@@ -22,18 +22,16 @@
 
 namespace firn::server {
 
-// --- Exposure.
+// --- Exposed ports.
 //
-// Which ports of a node other machines can reach without a certificate. That has to be asked for
-// (--insecure), and the log says at each start what is open.
+// A port that other machines can reach without TLS requires --insecure and is logged at startup.
 
-// Whether only this machine can reach it.
 bool IsLoopback(std::string_view address);
 
-// kInvalidArgument names a port that would be open though nobody asked for that.
+// Returns kInvalidArgument if a port would be exposed without --insecure.
 Result<void> CheckExposure(const Config& config);
 
-// One line for each port that is open, with what that permits.
+// Returns one line per exposed port, describing the risk.
 std::vector<std::string> DescribeExposure(const Config& config);
 
 namespace {
@@ -42,7 +40,7 @@ struct Listener {
   std::string_view setting;
   std::string address;
   bool has_tls;
-  // The pages never had TLS nor a login, and nodes that show them to others start as ever.
+  // False for the status pages: they never had TLS or auth, and existing setups must still start.
   bool has_to_be_asked_for;
   std::string_view permits;
 };
@@ -97,12 +95,11 @@ std::vector<std::string> DescribeExposure(const Config& config) {
   return lines;
 }
 
-// --- Service link.
+// --- Kubernetes service links.
 //
-// The variables that Kubernetes sets in every container for each Service: for one called firn-a,
-// with port 7101, FIRN_A_SERVICE_HOST, FIRN_A_SERVICE_PORT and the same with the name of a port
-// behind it, FIRN_A_PORT=tcp://10.0.0.1:7101, and FIRN_A_PORT_7101_TCP with _PROTO, _PORT and
-// _ADDR. Pure.
+// Kubernetes sets variables for each Service in every container. For firn-a on port 7101 they are
+// FIRN_A_SERVICE_HOST, FIRN_A_SERVICE_PORT (also suffixed with the port's name),
+// FIRN_A_PORT=tcp://10.0.0.1:7101, and FIRN_A_PORT_7101_TCP (also with _PROTO, _PORT and _ADDR).
 
 namespace service_link {
 
@@ -128,7 +125,7 @@ inline bool IsOneOf(std::string_view word, std::initializer_list<std::string_vie
   return std::ranges::find(known, word) != known.end();
 }
 
-// PORT_7101_TCP and what may follow it.
+// Matches PORT_7101_TCP with an optional suffix.
 inline bool IsPortOf(const Words& words, std::size_t at) {
   const std::size_t rest = words.size() - at;
   return rest >= 3 && rest <= 4 && words[at] == "PORT" && IsNumber(words[at + 1]) &&
@@ -138,7 +135,6 @@ inline bool IsPortOf(const Words& words, std::size_t at) {
 
 }  // namespace service_link
 
-// Whether the variable has such a name.
 inline bool IsServiceLink(std::string_view variable) {
   const service_link::Words words = service_link::WordsOf(variable);
   for (std::size_t i = 1; i < words.size(); ++i) {
@@ -152,15 +148,14 @@ inline bool IsServiceLink(std::string_view variable) {
   return words.back() == "PORT";
 }
 
-// Whether the text is what Kubernetes would set it to; else a person may have meant something by
-// it.
+// Whether Kubernetes could have set this value. If not, a user may have meant it as a setting.
 inline bool IsValueOfServiceLink(std::string_view variable, std::string_view text) {
   const bool is_place = variable.ends_with("_PORT") && !variable.ends_with("_SERVICE_PORT") &&
                         variable.find("_PORT_") == std::string_view::npos;
   return !is_place || text.find("://") != std::string_view::npos;
 }
 
-// --- Config.
+// --- Loading and validation.
 
 namespace {
 
@@ -170,7 +165,7 @@ constexpr std::string_view kDefaultOrigin = "default";
 constexpr std::array<std::string_view, 4> kOtherVariables = {"FIRN_CONFIG", "FIRN_ENDPOINTS",
                                                              "FIRN_PROGRAM", "FIRN_SOAK_MINUTES"};
 constexpr std::string_view kClientPrefix = "FIRN_CLIENT_";
-// A batch has to fit a quarter of the memory with what goes along with it.
+// A batch plus this overhead must fit in a quarter of the memory budget.
 constexpr std::size_t kBatchMargin = std::size_t{512} << 10;
 constexpr std::size_t kMemoryMin = std::size_t{8} << 20;
 constexpr std::size_t kPageMin = std::size_t{1} << 10;
@@ -191,7 +186,7 @@ std::string_view NearestTo(std::string_view name) {
       ->name;
 }
 
-// "FIRN_PEER_LISTEN" as "peer-listen".
+// Converts "FIRN_PEER_LISTEN" to "peer-listen".
 std::string SettingName(std::string_view variable) {
   std::string name(variable.substr(kPrefix.size()));
   for (char& c : name) {
@@ -258,7 +253,7 @@ std::string FileOf(const ConfigSources& sources) {
   return found == sources.environment.end() ? "" : found->second;
 }
 
-// Defaults that would not fit a small memory follow it.
+// Shrinks defaults that do not fit a small memory budget.
 void FitToMemory(LoadedConfig& loaded) {
   const std::size_t quarter = loaded.config.engine.memory_budget_bytes / 4;
   const std::size_t batch_max = quarter > kBatchMargin ? quarter - kBatchMargin : 0;
@@ -282,7 +277,7 @@ Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
   return {};
 }
 
-// Nobody can connect to an address that stands for all.
+// A wildcard address cannot be advertised.
 Result<void> CheckTold(const std::string& name, const std::string& address,
                        const std::string& advertised) {
   const std::string host = address.substr(0, address.rfind(':'));
@@ -335,9 +330,9 @@ Result<void> CheckLimits(const Config& config) {
   return {};
 }
 
-// As the engine will, in the words of the settings.
+// Runs the engine's validation and translates option names to setting names.
 Result<void> CheckEngine(Options options) {
-  options.wal = false;  // The replicated log takes its place.
+  options.wal = false;  // The Raft log replaces the WAL.
   const Result<void> checked = CheckOptions(options);
   if (checked) {
     return {};

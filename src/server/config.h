@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a server can be told, and where it hears it: flags, then the environment (FIRN_ and the name
-// in capitals, with _ for -), then a TOML file, then defaults. One table of settings drives all of
-// them, --help and `firn config show`. What is unknown or makes no sense is an error that names the
-// setting, where it came from and the nearest that there is. Nothing is ignored but the variables
-// that Kubernetes sets beside a Service whose name begins with firn.
+// Server configuration. In order of precedence: flags, the environment (FIRN_ plus the upper-case
+// name, with _ for -), a TOML file, defaults. One table of settings drives these, --help and `firn
+// config show`. Errors for unknown or invalid settings name the setting, its source and the closest
+// known name. Only the variables that Kubernetes sets for a Service named firn* are ignored.
 #pragma once
 
 #include <chrono>
@@ -31,27 +30,27 @@ struct Config {
   std::string listen = "127.0.0.1:7101";
   std::string peer_listen = "127.0.0.1:7201";
   std::string http_listen = "127.0.0.1:7301";
-  std::string etcd_listen;  // Empty: nowhere.
-  // What others are told; empty: what is listened on.
+  std::string etcd_listen;  // Empty disables the etcd API.
+  // If empty, the listen addresses are advertised.
   std::string advertise;
   std::string peer_advertise;
   std::string etcd_advertise;
   EtcdRetention etcd_retention;
   std::chrono::milliseconds etcd_progress{std::chrono::minutes(10)};
-  // Addresses of nodes, with commas between them; this one may be among them. Empty: the first of a
-  // new cluster, when the directory is new.
+  // Comma-separated node addresses, which may include this node's. If empty, a new directory founds
+  // a cluster.
   std::string join;
-  std::string join_token;       // Of root. Empty: see the file.
-  std::string join_token_file;  // Empty: there is none.
+  std::string join_token;       // A root token.
+  std::string join_token_file;  // Overrides join_token if set.
   bool learner = false;
   bool insecure = false;
   TlsFiles tls;
   ClientCertificates client_certificates = ClientCertificates::kIgnored;
   TlsFiles peer_tls;
-  std::string server_authority;  // Signs what other servers show to clients. Empty: see `tls-ca`.
+  std::string server_authority;  // CA of other servers' client ports. Default: see `tls-ca`.
   std::chrono::milliseconds drain{10'000};
   std::chrono::milliseconds tick{50};
-  std::size_t workers = 0;  // Threads; 0: two for each processor, four at least.
+  std::size_t workers = 0;  // Threads; 0 means two per CPU, at least four.
   bool reflection = true;
   std::string ready_file;
   LogLevel log_level = LogLevel::kInfo;
@@ -64,33 +63,33 @@ struct Config {
 
 struct Setting {
   std::string_view name;         // "peer-listen"
-  std::string_view placeholder;  // Of its value, for --help: "HOST:PORT".
+  std::string_view placeholder;  // Stands for the value in --help: "HOST:PORT".
   std::string_view about;
-  // kInvalidArgument says what would be a value.
+  // Returns kInvalidArgument with a description of the valid values.
   Result<void> (*set)(Config& config, std::string_view text);
   std::string (*get)(const Config& config);
-  // No flag, since other users of the machine see those, and never shown.
+  // Secrets are never displayed and cannot be flags, which other local users can see.
   bool is_secret = false;
 };
-// In the order in which they are shown.
+// In display order.
 std::span<const Setting> Settings();
 // "FIRN_PEER_LISTEN"
 std::string EnvironmentName(std::string_view setting);
 
 using Assignments = std::vector<std::pair<std::string, std::string>>;  // Name and text.
 
-// Where settings come from, the strongest first.
+// In order of precedence, highest first.
 struct ConfigSources {
-  Assignments flags{};        // By name of the setting.
+  Assignments flags{};        // Keyed by setting name.
   Assignments environment{};  // The variables that begin with FIRN_.
-  std::string file{};         // Empty: what the environment says, or none.
+  std::string file{};         // If empty, FIRN_CONFIG is used if set.
 };
 
 struct LoadedConfig {
   Config config;
   // By setting; "flag --data", "environment FIRN_DATA", "/etc/firn.toml", "default".
   std::map<std::string, std::string, std::less<>> origins;
-  // Variables that were passed over and may have been meant as settings, and ports that are open.
+  // Reports exposed ports, and ignored variables that may have been meant as settings.
   std::vector<std::string> warnings;
 };
 Result<LoadedConfig> LoadConfig(const ConfigSources& sources);
@@ -98,13 +97,13 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources);
 // The variables of this process that begin with FIRN_.
 Assignments FirnEnvironment();
 
-// The settings of a file: top-level keys with strings, numbers and booleans. kInvalidArgument names
-// file and line; kNotFound, kIo.
+// Reads top-level keys with string, integer or boolean values. Returns kInvalidArgument with the
+// file and line, kNotFound or kIo.
 Result<Assignments> ReadConfigFile(const std::string& path);
-// The same of its text.
+// Like ReadConfigFile, given the file's contents.
 Result<Assignments> ParseConfigText(std::string_view text, const std::string& path);
 
-// Contradictions, and what would expose an unprotected node. kInvalidArgument.
+// Returns kInvalidArgument if settings conflict or would expose an unprotected node.
 Result<void> CheckConfig(const Config& config);
 
 }  // namespace firn::server

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The only place that includes the TOML library, which is told not to throw.
+// The only file that includes the TOML library. Its exceptions are disabled.
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 

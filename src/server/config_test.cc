@@ -31,7 +31,7 @@ class ConfigTest : public testing::Test {
   TemporaryDirectory directory_;
 };
 
-TEST_F(ConfigTest, DefaultsMakeSense) {
+TEST_F(ConfigTest, DefaultsAreValid) {
   const LoadedConfig loaded = LoadConfig({}).value();
   EXPECT_EQ(loaded.config.listen, "127.0.0.1:7101");
   EXPECT_EQ(loaded.config.limits.value_bytes_max, std::size_t{16} << 20);
@@ -40,7 +40,7 @@ TEST_F(ConfigTest, DefaultsMakeSense) {
   }
 }
 
-TEST_F(ConfigTest, FlagsAreStrongerThanTheEnvironmentAndThatThanTheFile) {
+TEST_F(ConfigTest, FlagsOverrideEnvironmentWhichOverridesFile) {
   const std::string file =
       File("data = \"of-file\"\nmemory = \"1GiB\"\nworkers = 3\nlearner = true\n");
   const LoadedConfig loaded =
@@ -63,7 +63,7 @@ TEST_F(ConfigTest, TheEnvironmentMayNameTheFile) {
   EXPECT_EQ(LoadConfig({.environment = {{"FIRN_CONFIG", file}}}).value().config.data, "of-file");
 }
 
-TEST_F(ConfigTest, WhatIsUnknownIsAnErrorThatNamesTheNearest) {
+TEST_F(ConfigTest, UnknownSettingSuggestsClosestName) {
   EXPECT_EQ(ErrorOf({.flags = {{"memmory", "1GiB"}}}),
             "flag --memmory: there is no setting 'memmory'; the nearest is 'memory'");
   EXPECT_EQ(ErrorOf({.environment = {{"FIRN_PEER_LISTN", "x"}}}),
@@ -78,7 +78,7 @@ TEST_F(ConfigTest, WhatIsUnknownIsAnErrorThatNamesTheNearest) {
             "");
 }
 
-TEST_F(ConfigTest, WhatKubernetesSetsForAServiceIsNoSetting) {
+TEST_F(ConfigTest, IgnoresKubernetesServiceVariables) {
   const LoadedConfig loaded =
       LoadConfig({.environment = {{"FIRN_SERVICE_HOST", "10.43.0.17"},
                                   {"FIRN_SERVICE_PORT", "7101"},
@@ -99,7 +99,7 @@ TEST_F(ConfigTest, WhatKubernetesSetsForAServiceIsNoSetting) {
   EXPECT_NE(ErrorOf({.environment = {{"FIRN_SERVICE", "x"}}}), "");
 }
 
-TEST_F(ConfigTest, NodesToJoinAreAList) {
+TEST_F(ConfigTest, JoinAcceptsAddressList) {
   EXPECT_EQ(LoadConfig({.flags = {{"join", "a:1,b:2"}}}).value().config.join, "a:1,b:2");
   EXPECT_NE(ErrorOf({.flags = {{"join", "a:1,b"}}}).find("'b' is not an address"),
             std::string::npos);
@@ -114,7 +114,7 @@ TEST_F(ConfigTest, SecretsComeFromTheEnvironmentOrAFileAndNotFromFlags) {
             std::string::npos);
 }
 
-TEST_F(ConfigTest, AFileThatIsNoneIsAnErrorWithItsLine) {
+TEST_F(ConfigTest, InvalidFileReportsErrorLocation) {
   EXPECT_NE(ErrorOf({.file = File("data = \"a\"\nlisten = = 3\n")}).find("line 2"),
             std::string::npos);
   EXPECT_NE(ErrorOf({.file = File("[server]\ndata = \"a\"\n")}).find("server is neither"),
@@ -123,7 +123,7 @@ TEST_F(ConfigTest, AFileThatIsNoneIsAnErrorWithItsLine) {
   EXPECT_NE(ErrorOf({.file = directory_ / "absent.toml"}).find("absent.toml"), std::string::npos);
 }
 
-TEST_F(ConfigTest, ValuesThatAreNoneSayWhatWouldBe) {
+TEST_F(ConfigTest, InvalidValueReportsExpectedFormat) {
   EXPECT_EQ(ErrorOf({.flags = {{"memory", "much"}}}),
             "flag --memory: memory: 'much' is not a size: give bytes, or 16KiB, 64MiB, 1GiB");
   EXPECT_NE(ErrorOf({.flags = {{"drain", "10"}}}).find("250ms"), std::string::npos);
@@ -134,13 +134,13 @@ TEST_F(ConfigTest, ValuesThatAreNoneSayWhatWouldBe) {
   EXPECT_NE(ErrorOf({.flags = {{"learner", "maybe"}}}).find("true or false"), std::string::npos);
 }
 
-TEST_F(ConfigTest, WhatTheEngineWouldRefuseIsRefusedBeforeItIsMade) {
+TEST_F(ConfigTest, RejectsInvalidEngineOptionsEarly) {
   EXPECT_EQ(ErrorOf({.flags = {{"level0-tables", "0"}}}),
             "level0-tables is 0, allowed are 1 to 1000");
   EXPECT_NE(ErrorOf({.flags = {{"memtable", "1"}}}).find("memtable is 1"), std::string::npos);
 }
 
-TEST_F(ConfigTest, AnOpenPortWithoutTlsHasToBeAskedFor) {
+TEST_F(ConfigTest, ExposedPortRequiresTlsOrInsecure) {
   const Assignments open = {{"listen", "0.0.0.0:7101"}, {"advertise", "db1:7101"}};
   EXPECT_NE(ErrorOf({.flags = open}).find("without TLS"), std::string::npos);
   Assignments insecure = open;
@@ -155,7 +155,7 @@ TEST_F(ConfigTest, AnOpenPortWithoutTlsHasToBeAskedFor) {
             std::string::npos);
 }
 
-TEST_F(ConfigTest, WarnsOfEachPortThatOthersReachWithoutACertificate) {
+TEST_F(ConfigTest, WarnsAboutEachExposedPort) {
   const Assignments open = {{"listen", "db1:7101"},
                             {"etcd-listen", "db1:2379"},
                             {"peer-listen", "db1:7201"},
@@ -170,19 +170,19 @@ TEST_F(ConfigTest, WarnsOfEachPortThatOthersReachWithoutACertificate) {
   EXPECT_TRUE(LoadConfig({}).value().warnings.empty());
 }
 
-TEST_F(ConfigTest, PagesForOtherMachinesAreWarnedOfAndNotRefused) {
+TEST_F(ConfigTest, ExposedStatusPagesOnlyCauseWarning) {
   const LoadedConfig loaded = LoadConfig({.flags = {{"http-listen", "0.0.0.0:7301"}}}).value();
   ASSERT_EQ(loaded.warnings.size(), 1U);
   EXPECT_TRUE(loaded.warnings.front().starts_with("http-listen 0.0.0.0:7301 "));
 }
 
-TEST_F(ConfigTest, AnAddressThatStandsForAllCannotBeTold) {
+TEST_F(ConfigTest, WildcardAddressRequiresAdvertise) {
   EXPECT_NE(
       ErrorOf({.flags = {{"listen", "0.0.0.0:7101"}, {"insecure", "true"}}}).find("set advertise"),
       std::string::npos);
 }
 
-TEST_F(ConfigTest, DefaultsFollowASmallMemoryAndChosenValuesDoNot) {
+TEST_F(ConfigTest, SmallMemoryShrinksDefaultsButNotExplicitValues) {
   const LoadedConfig loaded = LoadConfig({.flags = {{"memory", "32MiB"}}}).value();
   EXPECT_EQ(loaded.config.engine.memtable_bytes, std::size_t{8} << 20);
   EXPECT_LT(loaded.config.limits.value_bytes_max, std::size_t{8} << 20);
@@ -191,7 +191,7 @@ TEST_F(ConfigTest, DefaultsFollowASmallMemoryAndChosenValuesDoNot) {
             std::string::npos);
 }
 
-TEST(Settings, AreReadAsTheyAreShown) {
+TEST(Settings, DefaultsRoundTripThroughText) {
   const Config defaults;
   for (const Setting& setting : Settings()) {
     Config config;
@@ -202,14 +202,14 @@ TEST(Settings, AreReadAsTheyAreShown) {
   }
 }
 
-TEST(SettingText, CountsLettersToBeChanged) {
+TEST(SettingText, ComputesEditDistance) {
   EXPECT_EQ(EditDistance("", "abc"), 3U);
   EXPECT_EQ(EditDistance("listen", "lisen"), 1U);
   EXPECT_EQ(EditDistance("abc", "abc"), 0U);
   EXPECT_EQ(EditDistance("kitten", "sitting"), 3U);
 }
 
-TEST(SettingText, RefusesNumbersThatDoNotFit) {
+TEST(SettingText, RejectsMalformedAndOutOfRangeValues) {
   EXPECT_EQ(ParseBytes("17KiB").value(), std::size_t{17} << 10);
   EXPECT_FALSE(ParseBytes("99999999999GiB").has_value());
   EXPECT_FALSE(ParseBytes("-1").has_value());

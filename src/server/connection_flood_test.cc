@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Connections above the cap, connections that say nothing, and descriptors that run out.
+// Tests the connection limit, silent connections and file descriptor exhaustion.
 #include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -33,7 +33,7 @@ posix::Descriptor ConnectTo(const std::string& address) {
   return socket;
 }
 
-// While it lives this process may open few descriptors more.
+// Lowers the process's file descriptor limit while in scope.
 class FewDescriptors {
  public:
   explicit FewDescriptors(rlim_t more) {
@@ -47,7 +47,7 @@ class FewDescriptors {
   FewDescriptors(const FewDescriptors&) = delete;
   FewDescriptors& operator=(const FewDescriptors&) = delete;
 
-  // Sockets, until there can be no more.
+  // Opens sockets until the limit is reached.
   static std::vector<posix::Descriptor> TakeAll(int family) {
     std::vector<posix::Descriptor> taken;
     for (;;) {
@@ -64,7 +64,7 @@ class FewDescriptors {
   rlimit before_{};
 };
 
-// Blocks until the other side has ended the connection; false: it does not for very long.
+// Blocks until the peer closes the connection. Returns false on timeout.
 bool IsClosedByPeer(const posix::Descriptor& socket) {
   const timeval patience{.tv_sec = 60, .tv_usec = 0};
   ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
@@ -79,11 +79,11 @@ bool IsClosedByPeer(const posix::Descriptor& socket) {
 
 class FloodTest : public ServerTest {
  protected:
-  // Of somebody who comes by and needs a connection of its own.
+  // Whether a call on a new connection succeeds.
   bool IsServed(std::int64_t within_seconds = 60) {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);  // As our clients have it.
+    arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);  // Same as Firn's clients.
     const auto stub = v1::ClusterService::NewStub(grpc::CreateCustomChannel(
         server_->addresses().client, grpc::InsecureChannelCredentials(), arguments));
     grpc::ClientContext context;
@@ -95,7 +95,7 @@ class FloodTest : public ServerTest {
   }
 };
 
-TEST_F(FloodTest, AboveTheCapConnectionsAreResetAndAfterItOthersAreServed) {
+TEST_F(FloodTest, ResetsConnectionsOverLimitAndRecovers) {
   config_.limits.connections_max = 8;
   Start();
   {
@@ -115,7 +115,7 @@ TEST_F(FloodTest, AboveTheCapConnectionsAreResetAndAfterItOthersAreServed) {
   EXPECT_TRUE(IsServed());
 }
 
-TEST_F(FloodTest, AConnectionThatSaysNothingIsEnded) {
+TEST_F(FloodTest, ClosesSilentConnection) {
   config_.limits.handshake_max = std::chrono::milliseconds(100);
   Start();
   const posix::Descriptor silent = ConnectTo(server_->addresses().client);
@@ -132,7 +132,7 @@ TEST_F(FloodTest, TheServerSendsItsSettingsWithoutWaitingForTheClient) {
 }
 
 // The HTTP/2 preface is enough to keep a connection while there is room.
-TEST_F(FloodTest, ConnectionsThatNeverMakeARequestMakeRoomForOthers) {
+TEST_F(FloodTest, EvictsConnectionsThatNeverSendRequests) {
   config_.limits.connections_max = 8;
   config_.limits.handshake_max = std::chrono::milliseconds(100);
   Start();
@@ -149,7 +149,7 @@ TEST_F(FloodTest, ConnectionsThatNeverMakeARequestMakeRoomForOthers) {
   }
 }
 
-TEST_F(FloodTest, GarbageEndsItsConnectionAndNothingElse) {
+TEST_F(FloodTest, GarbageClosesOnlyItsOwnConnection) {
   Start();
   for (int i = 0; i < 20; ++i) {
     const posix::Descriptor socket = ConnectTo(server_->addresses().client);
@@ -160,7 +160,7 @@ TEST_F(FloodTest, GarbageEndsItsConnectionAndNothingElse) {
   EXPECT_TRUE(IsServed());
 }
 
-TEST_F(FloodTest, OnceDescriptorsAreThereAgainACallIsServedWithinASecond) {
+TEST_F(FloodTest, RecoversWithinOneSecondOfDescriptorExhaustion) {
   Start();
   const SocketAddress to = Resolve(server_->addresses().client).value().front();
   const FewDescriptors few(32);
@@ -168,20 +168,20 @@ TEST_F(FloodTest, OnceDescriptorsAreThereAgainACallIsServedWithinASecond) {
   for (const posix::Descriptor& socket : flood) {
     ASSERT_TRUE(Reaches(socket, to));
   }
-  // None of them can be served, so each is turned away.
+  // The server has no descriptors left, so it rejects them all.
   for (const posix::Descriptor& socket : flood) {
     ASSERT_TRUE(IsClosedByPeer(socket));
   }
   flood.clear();
   const MonotonicClock clock;
   const auto end_of_flood = clock.Now();
-  EXPECT_TRUE(IsServed(1));  // The promise.
+  EXPECT_TRUE(IsServed(1));  // The guaranteed recovery time.
   const auto took =
       std::chrono::duration_cast<std::chrono::milliseconds>(clock.Now() - end_of_flood);
   std::cout << "served " << took.count() << " ms after the flood\n";
 }
 
-TEST(ClientListener, NamesWhatItCannotListenOn) {
+TEST(ClientListener, BindErrorNamesAddress) {
   EXPECT_EQ(ClientListener::Bind("nonsense").error().code, ErrorCode::kInvalidArgument);
   const auto taken = ClientListener::Bind("127.0.0.1:0").value();
   const auto again = ClientListener::Bind(taken->address());

@@ -12,13 +12,11 @@
 
 namespace firn::server {
 
-// --- Claims.
-
 std::string ForeignClusterGuard::MarkPath() const { return JoinPath(data_, "CLAIMED"); }
 
 void ForeignClusterGuard::Take(const std::string& by) {
   if (ReadWholeFile(*PosixFileSystem(), JoinPath(data_, kRecoveredFileName))) {
-    return;  // Its data come from that cluster, of which others are left.
+    return;  // The node was recovered from that cluster, which still has live members.
   }
   if (!availability_.Claim(by)) {
     return;
@@ -47,13 +45,13 @@ Result<void> ForeignClusterGuard::Recall(PeerTransportConfig wire, Scheduler& sc
   return {};
 }
 
-// --- Call watch.
+// --- Listening for former peers.
 
 namespace {
 
 using std::chrono::milliseconds;
 
-// Beyond the longest pause between two calls, for one that is on its way.
+// Added to the maximum redial interval to allow for a dial in flight.
 constexpr milliseconds kMargin{500};
 constexpr milliseconds kCallerLookInterval{20};
 

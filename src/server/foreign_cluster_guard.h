@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node that is alone and is taken for a member of another cluster has most likely founded its own
-// after a lost disk, while the others were away: it stops taking requests. The file CLAIMED tells
-// the next start, which listens for a moment whether that still holds before it serves. A node that
-// was recovered from the other cluster on purpose (replica/recovery.h) serves on.
+// Detects that another cluster considers this node a member. A single node in that position most
+// likely lost its disk and founded a new cluster while its peers were down, so it stops serving.
+// The CLAIMED file makes the next startup recheck the claim before serving. A node deliberately
+// recovered from the other cluster (replica/recovery.h) keeps serving.
 #pragma once
 
 #include <functional>
@@ -16,17 +16,15 @@
 
 namespace firn::server {
 
-// --- Claims.
-
 class ForeignClusterGuard {
  public:
-  // Of the node with this data directory.
+  // `data` is the node's data directory.
   ForeignClusterGuard(std::string data, Availability& standing)
       : data_(std::move(data)), availability_(standing) {}
 
-  // `by`: who takes the node for theirs.
+  // Records that `by` claims this node as a member.
   void Take(const std::string& by);
-  // Before the node takes its peer port: `wire` is for that. `is_stopping` may be null.
+  // Rechecks a recorded claim. Call before opening the peer port. `is_stopping` may be null.
   Result<void> Recall(PeerTransportConfig wire, Scheduler& scheduler,
                       const std::function<bool()>& is_stopping);
 
@@ -37,15 +35,14 @@ class ForeignClusterGuard {
   Availability& availability_;
 };
 
-// --- Call watch.
+// --- Listening for former peers.
 //
-// A node with an empty directory that is told of no others may be the first of a new cluster, or
-// one whose disk was lost or is not mounted. The others would know: members dial each other all the
-// time. So it listens at its old address for a moment before it begins anything.
+// An empty directory without --join means either a new cluster or a lost or unmounted disk. Members
+// redial each other constantly, so the node first listens briefly on its peer address.
 
-// Who has called this node as a member of its own cluster; empty: nobody, for longer than members
-// wait between two calls. Nobody can know a port that the system is to choose: then at once.
-// `is_stopping`, which may be null, ends it early. As PeerTransport::Listen.
+// Returns the first peer that dials this node as a member of its cluster, or "" if none does within
+// the maximum redial interval. `is_stopping` (may be null) ends the wait early. Fails like
+// PeerTransport::Listen.
 Result<std::string> ListenForCallers(PeerTransportConfig wire, Scheduler& scheduler,
                                      const std::function<bool()>& is_stopping);
 

@@ -21,7 +21,7 @@ namespace {
 
 using Kind = ProbeResult::Kind;
 
-// Whether that node takes itself for the first of a list, which is then another list than ours.
+// Whether `other` is first in its own list, which must then differ from ours.
 bool TakesItselfForFirst(const ProbeResult& other) {
   return !other.awaited_addresses.empty() && other.awaited_addresses.front() == other.address;
 }
@@ -37,7 +37,7 @@ BootstrapDecision Decide(const std::vector<ProbeResult>& met, const std::string&
   if (met.empty() || met.front().kind != Kind::kSelf) {
     return BootstrapDecision::kWait;
   }
-  // Two lists with two firsts, both here: the smaller directory founds, and the other joins it.
+  // If two nodes each head their own list, the smaller directory id founds and the other joins.
   if (any([&](const ProbeResult& other) {
         return other.kind == Kind::kWaiting && TakesItselfForFirst(other) &&
                other.directory < directory;
@@ -61,13 +61,13 @@ std::vector<std::string> SplitAddresses(const std::string& list) {
   return addresses;
 }
 
-// --- Join file.
+// --- The JOIN and ADDRESSES files.
 
 namespace {
 
 constexpr std::string_view kAddressesFileName = "ADDRESSES";
 
-// Lines without a value are left out.
+// Skips lines without a value.
 std::map<std::string, std::string> ParseLines(std::string_view text) {
   std::map<std::string, std::string> values;
   while (!text.empty()) {

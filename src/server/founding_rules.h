@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether a node with a new directory founds a cluster, joins one, or waits, after it has asked the
-// addresses of --join (docs/decisions/0027-the-first-of-a-list-founds.md). All nodes may be given
-// the same list: only the first of it ever founds, so that there are never two clusters, and it
-// does not while anybody there belongs to one, so that a lost disk is no new beginning. Pure.
+// Decides whether a new node founds a cluster, joins one or waits, after probing the --join list
+// (docs/decisions/0027-the-first-of-a-list-founds.md), and persists the join state. All nodes may
+// share one list. Only its first node may found, so there are never two clusters. It does not found
+// while any listed node is in a cluster, so a lost disk does not start a new one.
 #pragma once
 
 #include <cstdint>
@@ -15,21 +15,20 @@
 
 namespace firn::server {
 
-// --- Founding rules.
+// --- Founding rules (pure functions).
 
-// What came of asking one address.
 struct ProbeResult {
   enum class Kind {
-    kNobody,   // No answer.
-    kSelf,     // The asking node itself.
-    kWaiting,  // A node with a new directory too.
-    kMember,   // Of some cluster; or somebody who refuses to say.
+    kNobody,   // No response.
+    kSelf,     // The probing node itself.
+    kWaiting,  // Another node with a new directory.
+    kMember,   // A member of any cluster, or a server that rejects the probe.
   };
 
   std::string address;
   Kind kind = Kind::kNobody;
-  std::uint64_t cluster = 0;  // Of a member that says so.
-  std::string directory{};    // Of a waiting one, and whom it asks.
+  std::uint64_t cluster = 0;  // Set if a member reports it.
+  std::string directory{};    // This and the join list below are set for kWaiting.
   std::vector<std::string> awaited_addresses{};
 };
 
@@ -39,36 +38,33 @@ enum class BootstrapDecision {
   kJoin,
 };
 
-// `met` in the order of the list. `is_patience_over`: the same was seen for as long as nodes may
-// take to answer.
+// `met` is in list order. `is_patience_over` means the wait for unreachable nodes has timed out.
 BootstrapDecision Decide(const std::vector<ProbeResult>& met, const std::string& directory,
                          bool is_patience_over);
 
-// "a:1,b:1" as two addresses; blanks around them are passed over.
+// Splits "a:1,b:1" at commas, ignoring blanks.
 std::vector<std::string> SplitAddresses(const std::string& list);
 
-// --- Join file.
+// --- The JOIN and ADDRESSES files.
 //
-// A node that joins a cluster is known there by the random id of its data directory before it has
-// one. JOIN remembers that id, and the addresses that were advertised, from the first attempt on,
-// so that one that was cut short is repeated as the same node; it is deleted when the node has all
-// it asked for. ADDRESSES remembers the ports of a node that takes free ones, so that others find
-// it again.
+// Until a joining node has a node id, the cluster knows it by its random directory id. JOIN stores
+// that id and the advertised addresses, so an interrupted join resumes as the same node. It is
+// deleted once the join completes. ADDRESSES stores ephemeral ports for reuse after a restart.
 //
-// Both are small text files, "name value" a line, written in one piece.
+// Both are text files with one "name value" pair per line, replaced atomically.
 
 struct JoinAttempt {
   std::uint64_t directory = 0;
-  std::string through;         // The node that is asked.
-  std::string client_address;  // What was told of this one.
+  std::string through;         // The join list.
+  std::string client_address;  // As advertised.
   std::string peer_address;
 
   friend bool operator==(const JoinAttempt&, const JoinAttempt&) = default;
 };
 
-// Nothing when there is none; kCorruption names the file.
+// Returns nullopt if the file is missing, or kCorruption with its path.
 Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory);
-// Replaces one that is there; makes the directory when missing. Durable.
+// Durably replaces the file, creating the directory if needed.
 Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& attempt);
 Result<void> DeleteJoinFile(const std::string& directory);
 
@@ -80,15 +76,15 @@ struct BoundAddresses {
 
   friend bool operator==(const BoundAddresses&, const BoundAddresses&) = default;
 };
-// What is not there or not understood is empty: it only serves to take the same ports again.
+// Best effort: missing or unreadable entries are empty.
 BoundAddresses ReadAddressesFile(const std::string& directory);
-// The same; without any, those that an attempt to join has told.
+// Like ReadAddressesFile, but falls back to the addresses in JOIN.
 Result<BoundAddresses> FormerAddresses(const std::string& directory);
 Result<void> WriteAddressesFile(const std::string& directory, const BoundAddresses& addresses);
 
-// `address` with the port that was `bound` before, if it asks for any; else as it is.
+// If `address` has port 0, substitutes the port of `bound`.
 std::string WithFormerPort(const std::string& address, const std::string& bound);
-// What others are told: the address that is advertised, else the one that is bound.
+// Returns `advertised` if set, otherwise `bound`.
 std::string AdvertisedOr(const std::string& advertised, const std::string& bound);
 
 }  // namespace firn::server

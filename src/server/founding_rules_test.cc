@@ -24,7 +24,7 @@ ProbeResult InCluster(const std::string& address) {
 }
 ProbeResult Nobody(const std::string& address) { return {.address = address}; }
 
-TEST(FoundingRules, OfNodesWithOneListTheFirstAloneFounds) {
+TEST(FoundingRules, OnlyFirstListedNodeFounds) {
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Waiting("c:1")}, "7", false),
             BootstrapDecision::kFound);
   for (const bool is_patience_over : {false, true}) {
@@ -42,7 +42,7 @@ TEST(FoundingRules, ANewDirectoryNeverFoundsWhileAnyMemberAnswers) {
             BootstrapDecision::kJoin);
 }
 
-TEST(FoundingRules, TheFirstWaitsAMomentForThoseWhoDoNotAnswer) {
+TEST(FoundingRules, FirstNodeWaitsBrieflyForUnreachableNodes) {
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", false),
             BootstrapDecision::kWait);
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", true),
@@ -50,18 +50,18 @@ TEST(FoundingRules, TheFirstWaitsAMomentForThoseWhoDoNotAnswer) {
   EXPECT_EQ(Decide({Self("a:1")}, "1", false), BootstrapDecision::kFound);
 }
 
-TEST(FoundingRules, WhoIsNotInTheListNeverFounds) {
+TEST(FoundingRules, UnlistedNodeNeverFounds) {
   EXPECT_EQ(Decide({Nobody("a:1")}, "1", true), BootstrapDecision::kWait);
   EXPECT_EQ(Decide({Waiting("a:1"), Waiting("b:1")}, "1", true), BootstrapDecision::kWait);
 }
 
-TEST(FoundingRules, OfTwoFirstsOfTwoListsOneFounds) {
+TEST(FoundingRules, SmallerDirectoryIdFoundsWhenListsDiffer) {
   const ProbeResult other = Waiting("b:1", "5", {"b:1", "a:1"});
   EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), BootstrapDecision::kFound);
   EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), BootstrapDecision::kWait);
 }
 
-TEST(FoundingRules, ListsAreWrittenWithCommas) {
+TEST(FoundingRules, SplitsCommaSeparatedList) {
   EXPECT_EQ(SplitAddresses("a:1, b:1,,c:1 "), kList);
   EXPECT_EQ(SplitAddresses("a:1"), List{"a:1"});
   EXPECT_EQ(SplitAddresses(""), List{});

@@ -13,9 +13,9 @@
 namespace firn::server {
 namespace {
 
-// Of asking all others, a moment apart: about as long as it takes to elect a leader.
+// This many probe rounds take about as long as an election.
 constexpr int kMeetingRounds = 8;
-// So many pauses without a leader are longer than an election.
+// This many rounds without a leader take longer than an election.
 constexpr int kSilentRounds = 15;
 
 }  // namespace
@@ -24,8 +24,7 @@ MembershipReconciler::MembershipReconciler(Setup setup)
     : setup_(std::move(setup)), thread_("firn-join", 1) {
   thread_.Post([this] {
     const Result<void> ran = Run();
-    if (!ran &&
-        ran.error().code != ErrorCode::kClosed) {  // What is left is done at the next start.
+    if (!ran && ran.error().code != ErrorCode::kClosed) {  // The next startup finishes the work.
       Log(LogLevel::kError, "the membership of this node is not as it should be",
           {{"why", ran.error().context}});
     }
@@ -47,9 +46,9 @@ Result<void> MembershipReconciler::Run() {
   return AwaitRemoval();
 }
 
-// While a leader is known, members find each other by themselves. One that cannot reach this node
-// is not: then it is enough to have met somebody who can pass on where it is. Who starts later
-// looks for the others itself.
+// While a leader is known, members find each other unaided. A leader that cannot reach this node
+// stays unknown, so reaching any member that can relay our address is enough. Nodes that start
+// later do their own probing.
 Result<void> MembershipReconciler::FindOthers() {
   if (setup_.others.empty()) {
     return {};
@@ -100,8 +99,8 @@ Result<void> MembershipReconciler::TellAddresses() {
   return {};
 }
 
-// A node that joined is a learner until it has caught up; it asks for its vote itself, also after a
-// restart, for as long as JOIN is there.
+// A new node is a learner until it catches up. It requests its own promotion as long as JOIN
+// exists, even after a restart.
 Result<void> MembershipReconciler::SeekVote() {
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(setup_.directory));
   if (!attempt) {
@@ -121,7 +120,7 @@ Result<void> MembershipReconciler::SeekVote() {
   return DeleteJoinFile(setup_.directory);
 }
 
-// A node that has data goes on with them, whomever --join names.
+// Only warns: a node with data stays in its cluster regardless of --join.
 Result<void> MembershipReconciler::TellOfOtherClusters() {
   if (setup_.others.empty()) {
     return {};
@@ -139,8 +138,8 @@ Result<void> MembershipReconciler::TellOfOtherClusters() {
   return {};
 }
 
-// The others close their connections to a node that is removed, mostly before it has heard of it.
-// One that still joins has its members from hearsay, in which it is a learner: it cannot tell yet.
+// Peers usually disconnect a removed node before it learns of the removal. A joining node only has
+// a provisional member list, in which it is a learner, so it cannot tell yet.
 Result<void> MembershipReconciler::AwaitRemoval() {
   std::vector<std::string> endpoints{setup_.advertised.client};
   const NodeId self = setup_.replica.identity().node;
@@ -165,7 +164,7 @@ Result<void> MembershipReconciler::AwaitRemoval() {
   return {};
 }
 
-// Who has applied what this voter has, and is not a member together with it, has applied its
+// A peer that has applied at least as much as this voter and does not list it has applied its
 // removal.
 bool MembershipReconciler::IsRemovedBySomebody(ClusterClient& others) const {
   const Identity& self = setup_.replica.identity();

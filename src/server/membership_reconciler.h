@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node sees to once it runs, in a thread of its own: that it finds the others when they have
-// moved, that they know where it is, and that it gets its vote if it has joined. Each is asked for
-// until it is so. Later, whenever no leader is to be heard of, it asks whether it was removed.
+// A background thread that finds members that have moved, publishes this node's addresses and
+// requests promotion after a join, retrying each step until it succeeds. After that, whenever no
+// leader is known, it checks whether this node was removed.
 #pragma once
 
 #include <atomic>
@@ -22,25 +22,25 @@ namespace firn::server {
 
 class MembershipReconciler {
  public:
-  // Replica and transport outlive it.
+  // `replica` and `transport` must outlive the reconciler.
   struct Setup {
     const Replica& replica;
     PeerTransport& transport;
-    std::function<void()> on_removed;  // Once, if the others go on without this node.
+    std::function<void()> on_removed;  // Called at most once.
     AdvertisedAddresses advertised;
-    std::vector<std::string> others;  // Of --join: where to look for members that have moved.
-    std::string directory;            // Of the data. While JOIN is in it, the node wants a vote.
-    // A client of these endpoints that stops when `is_stopping` says so.
+    std::vector<std::string> others;  // The --join list, probed for members that have moved.
+    std::string directory;            // Data directory. A JOIN file in it requests promotion.
+    // Creates a client that gives up once `is_stopping` returns true.
     std::function<Result<std::unique_ptr<ClusterClient>>(std::vector<std::string> endpoints,
                                                          std::function<bool()> is_stopping)>
         ask;
   };
   explicit MembershipReconciler(Setup setup);
-  ~MembershipReconciler();  // As Stop, and waits.
+  ~MembershipReconciler();  // Stops and joins the thread.
   MembershipReconciler(const MembershipReconciler&) = delete;
   MembershipReconciler& operator=(const MembershipReconciler&) = delete;
 
-  // It gives up soon.
+  // Does not wait for the thread.
   void Stop() { stopping_.store(true); }
 
  private:

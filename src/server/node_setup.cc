@@ -34,7 +34,7 @@ std::vector<std::string> AuthoritiesOfServers(const Config& config) {
 
 RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
                                 MethodMap methods) {
-  // A loop keeps a processor busy when the rest of the node has about as much to do for its calls.
+  // When a loop saturates a CPU, its calls cause about as much work in the rest of the node.
   constexpr std::size_t kProcessorsPerLoop = 4;
   return {.clock = clock,
           .budget = budget,

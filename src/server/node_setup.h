@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node makes of its settings for those that it is made of.
+// Derives the options of a node's components from its Config.
 #pragma once
 
 #include <memory>
@@ -16,7 +16,7 @@ namespace firn::server {
 
 NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler);
 
-// Who may sign what other servers show to clients. Unless it is said, whom the node knows anyway.
+// Returns the CA files for other servers' client ports. Defaults to the peer and client CAs.
 std::vector<std::string> AuthoritiesOfServers(const Config& config);
 
 // `clock` and `budget` outlive the server.

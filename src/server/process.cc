@@ -28,9 +28,9 @@ namespace firn::server {
 
 namespace {
 
-constexpr int kStoppedAtOnce = 1;  // The exit code when the second signal has come.
+constexpr int kStoppedAtOnce = 1;  // Exit code after a second signal.
 
-// All that a handler may touch. Lock-free atomics are safe in it.
+// The only state a handler may touch. Lock-free atomics are async-signal-safe.
 std::atomic<int> pipe_end{-1};
 std::atomic<int> signals_seen{0};
 std::atomic<bool> is_raised{false};
@@ -118,11 +118,11 @@ std::size_t RaiseDescriptorLimit() {
   return static_cast<std::size_t>(limit.rlim_cur);
 }
 
-// --- Service notice.
+// --- systemd notifications.
 
 namespace {
 
-// For a manager whose queue is full, as it is while a machine starts all its services.
+// The manager's queue can be full while the machine boots.
 constexpr timeval kSendTimeout{.tv_sec = 30, .tv_usec = 0};
 
 }  // namespace
@@ -140,7 +140,7 @@ Result<void> NotifyServiceManager(std::string_view state) {
   }
   std::memcpy(address.sun_path, path.data(), path.size());
   if (path.front() == '@') {
-    address.sun_path[0] = '\0';  // A name that is in no directory.
+    address.sun_path[0] = '\0';  // Abstract socket namespace.
   }
   const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
   const posix::Descriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));

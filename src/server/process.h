@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What ends a program from outside (SIGTERM, SIGINT, SIGHUP) or from inside, as something one
-// thread can wait for. A signal that is ignored when the program starts stays so: that is how nohup
-// and shells keep their programs alive. Handlers write to a pipe. A second
-// signal ends the process at once.
-//
-// One object in a process.
+// Process-wide facilities: stop signals, resource limits and systemd notifications.
 #pragma once
 
 #include <cstddef>
@@ -18,26 +13,30 @@
 namespace firn::server {
 
 // --- Stop signals.
+//
+// Lets one thread wait for SIGTERM, SIGINT, SIGHUP or an internal stop request. Handlers write to a
+// pipe, and a second signal exits immediately. Signals ignored at startup stay ignored, because
+// nohup and shells rely on that. Use one instance per process.
 
 class StopSignals {
  public:
   enum class Hangup : bool {
-    kEnds,     // As the other signals.
-    kReloads,  // Await returns it, as often as it comes, and it is no reason to end.
+    kEnds,     // SIGHUP acts like the other signals.
+    kReloads,  // Await returns each SIGHUP, which does not count as a stop request.
   };
-  // From then on signals do not end the process, until the second. SIGPIPE is ignored for good.
+  // Installs the handlers and permanently ignores SIGPIPE.
   static Result<StopSignals> Install(Hangup hangup = Hangup::kEnds);
 
   struct Reason {
     int signal = 0;  // 0: Raise was called.
   };
-  // Blocks until there is a reason to end, or to reload.
+  // Blocks until a stop or reload is requested.
   Reason Await();
-  // Readable when there is one.
+  // Readable when Await would not block.
   int descriptor() const { return read_.get(); }
-  // Whether there is a reason to end. Thread-safe.
+  // Whether a stop was requested. Thread-safe.
   bool HasReason() const;
-  // Ends the wait. Thread-safe.
+  // Requests a stop. Thread-safe.
   void Raise() const;
 
  private:
@@ -50,19 +49,16 @@ class StopSignals {
 
 // --- Process limits.
 
-// That this process may run on; at least 1.
+// Returns the number of CPUs this process may run on, at least 1.
 std::size_t ProcessorCount();
 
-// Lets this process open as many files as it is allowed to; returns how many that are.
+// Raises the open-file limit to the hard limit and returns the limit in effect.
 std::size_t RaiseDescriptorLimit();
 
-// --- Service notice.
-//
-// Tells the service manager how the process is, by systemd's protocol: a datagram to the socket
-// that NOTIFY_SOCKET names. Without that variable nobody wants to know.
+// --- systemd notifications.
 
-// `state` as in sd_notify(3): "READY=1", "STOPPING=1". Waits while the
-// manager's queue is full. kIo when it could not be told.
+// Sends `state` ("READY=1", "STOPPING=1"; see sd_notify(3)) to NOTIFY_SOCKET, if that is set.
+// Blocks while the manager's queue is full. Returns kIo if sending fails.
 Result<void> NotifyServiceManager(std::string_view state);
 
 }  // namespace firn::server

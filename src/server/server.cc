@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Order matters at both ends. The client port is bound first, so that a taken one costs nothing;
-// pages tell from the start why the node does not serve yet; the peer port is reserved before
-// others are told of it; services start when the replica is there. At the end calls go before the
-// threads that answer them, those before the replica, and the replica before the wire that it sends
-// on.
+// Order matters. Startup binds the client port first, to fail early if it is in use. It then starts
+// the status pages, which report progress, reserves the peer port before advertising it, and starts
+// the replica before the services. Shutdown destroys the calls, then their worker threads, then the
+// replica, then the transport that it sends on.
 #include "server/server.h"
 
 #include <algorithm>
@@ -39,22 +38,19 @@
 
 namespace firn::server {
 
-// --- Startup progress.
-//
-// What a node that starts is waiting for, as its pages tell. Thread-safe.
-
+// Tracks startup progress for the status pages. Thread-safe.
 class StartupProgress {
  public:
   void Set(const std::string& why) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     why_ = why;
   }
-  // It serves.
+  // Marks startup as complete.
   void End() FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     why_.reset();
   }
-  // Nothing: it serves.
+  // Returns what startup is waiting for, or nullopt once the node is serving.
   std::optional<std::string> Get() const FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     return why_;
@@ -65,8 +61,6 @@ class StartupProgress {
   std::optional<std::string> why_ FIRN_GUARDED_BY(mutex_) = "the node starts";
 };
 
-// --- Server.
-
 namespace {
 
 using std::chrono::milliseconds;
@@ -74,10 +68,10 @@ using std::chrono::milliseconds;
 constexpr milliseconds kWatchInterval{50};
 constexpr milliseconds kSweepInterval{1'000};
 constexpr milliseconds kHandOverMax{2'000};
-// A full disk has some space now and then, for as long as a merge needs to fill it.
+// A full disk intermittently has free space, until a compaction fills it again.
 constexpr std::chrono::seconds kSpaceAgain{10};
 constexpr milliseconds kLookInterval{5};
-// For clients to take the last answers and to hear that the connection ends.
+// Grace period for clients to read the last responses and notice the shutdown.
 constexpr milliseconds kFarewell{250};
 constexpr milliseconds kFarewellOfStreams{1'000};
 constexpr std::size_t kWorkersMin = 4;
@@ -143,7 +137,7 @@ class Server::Node {
   ServerAddresses addresses_;
   AdvertisedAddresses advertised_;
   StartupProgress startup_;
-  Mutex ending_mutex_;  // Of etcd's API.
+  Mutex ending_mutex_;  // Serializes shutdown of the etcd API.
   PageTokenSeal seal_;
   ScanPins pins_;
   StreamWatch streams_;
@@ -152,7 +146,7 @@ class Server::Node {
   AccessLog access_log_{clock_};
   NodeTimings timings_;
   RecentPast past_;
-  std::atomic<bool> stopping_{false};  // Health says so.
+  std::atomic<bool> stopping_{false};  // Reported by health checks.
   Availability availability_;
   ForeignClusterGuard claims_{config_.data, availability_};
   std::unique_ptr<PeerTransport> transport_;
@@ -169,14 +163,14 @@ class Server::Node {
   std::optional<ServiceContext> serving_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
-  std::unique_ptr<EtcdApi> etcd_;                // Null unless it is asked for.
-  std::atomic<EtcdApi*> told_of_etcd_{nullptr};  // The same, for the replica's task.
+  std::unique_ptr<EtcdApi> etcd_;                // Null unless enabled.
+  std::atomic<EtcdApi*> told_of_etcd_{nullptr};  // etcd_, published to the replica's task.
   std::unique_ptr<NodePages> http_;
   std::unique_ptr<MembershipReconciler> care_;
   std::vector<TimerId> timers_;
-  // The timers' thread.
-  std::optional<bool> health_;                            // As it was told last.
-  std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last, until the log says otherwise.
+  // Used by the timer thread.
+  std::optional<bool> health_;                            // Last reported value.
+  std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
 };
 
 Server::Node::~Node() {
@@ -202,7 +196,7 @@ Server::Node::~Node() {
 }
 
 Result<void> Server::Node::Start() {
-  // Before a cluster is founded, which a start with the mistake corrected would return to.
+  // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
   FIRN_TRY_ASSIGN(const BoundAddresses former, FormerAddresses(config_.data));
@@ -238,7 +232,7 @@ Result<void> Server::Node::Start() {
   return CareForMembership();
 }
 
-// Pages and, where it has to wait, calls are answered meanwhile.
+// Status pages are served meanwhile, and so are RPCs if the node has to wait.
 Result<void> Server::Node::Admit(const NodeSetup& setup, const std::string& peer_address,
                                  std::unique_ptr<ClientListener>& listener) {
   FIRN_TRY_ASSIGN(
@@ -490,14 +484,14 @@ Result<void> Server::Node::CareForMembership() {
   return {};
 }
 
-// A cluster of several goes on, whoever errs about it.
+// A multi-node cluster ignores claims.
 void Server::Node::OnClaim(const std::string& by) {
   if (replica_->Status().members.size() == 1) {
     claims_.Take(by);
   }
 }
 
-// Clients of etcd stay with a node for as long as it takes connections, and would wait here.
+// etcd clients stick to a node as long as it accepts connections, and would hang here.
 void Server::Node::OnRemoved() {
   availability_.NoteRemoved();
   const MutexLock lock(ending_mutex_);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A whole node: its data directory, made or joined where there is none yet, the replica, the wire
-// to its peers and the services for clients. One object in a process.
+// A complete node: the data directory (bootstrapped if new), the replica, the peer transport and
+// the client services. Use one instance per process.
 #pragma once
 
 #include <functional>
@@ -18,23 +18,23 @@ namespace firn::server {
 struct ServerAddresses {
   std::string client;
   std::string peer;
-  std::string http;  // Empty: there is none.
-  std::string etcd;  // Empty: there is none.
+  std::string http;  // Empty if disabled.
+  std::string etcd;  // Empty if disabled.
 };
 
 class Server {
  public:
   struct Events {
-    // Once, from any thread: the node takes no part any more. The process should end.
+    // Called once, from any thread, if the node fails. The process should then exit.
     std::function<void(const Error&)> on_failure;
-    // Asked now and then while a node waits to be let into a cluster: true ends that.
+    // Polled while the node waits to join a cluster. Returning true aborts the wait.
     std::function<bool()> is_stopping;
   };
 
-  // Serves when it returns. Blocks for the recovery of the log, and, for a node that joins, until
-  // the cluster agrees. Errors name the setting, the address or the file.
+  // Returns once the node is serving. Blocks for log recovery and, when joining, until the cluster
+  // accepts the node. Errors name the setting, address or file.
   static Result<std::unique_ptr<Server>> Start(const Config& config, Events events);
-  // Without Drain: as if killed, but in order.
+  // Without a prior Drain, this acts like a kill but releases resources cleanly.
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -43,13 +43,12 @@ class Server {
   Arrival arrival() const;
   const ServerAddresses& addresses() const;
 
-  // Nodes that connect from now on are shown, and held against, the certificates that are in the
-  // files now; clients too, within seconds, without being asked. As Start, and then nothing has
-  // changed.
+  // Reloads the certificates that new peer connections present and verify against. Client ports
+  // reload theirs automatically. Fails like Start, in which case nothing changes.
   Result<void> ReadCertificates();
 
-  // Hands leadership over, refuses what is new, lets what is under way end within the time that is
-  // configured, and writes memtables to tables. Blocks; longer than that only while a disk hangs.
+  // Transfers leadership, rejects new requests, waits up to the drain timeout for those in flight,
+  // and flushes the memtables. Blocks longer only if the disk stalls.
   Result<void> Drain();
 
  private:

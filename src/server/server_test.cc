@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Servers as wholes: founding, joining, draining, and the services about the node itself.
+// End-to-end server tests: founding, joining, draining and the operator services.
 #include "server/server.h"
 
 #include <filesystem>
@@ -23,7 +23,7 @@ class WholeServerTest : public ServerTest {
     EXPECT_TRUE(cluster_->GetStatus(&context, {}, &response).ok());
     return response;
   }
-  // A second server beside the first, in a directory of its own.
+  // Starts another server in its own directory and joins it to the first.
   std::unique_ptr<Server> Join(const std::string& name, bool learner = false) {
     Config config = config_;
     config.data = directory_ / name;
@@ -51,7 +51,7 @@ class WholeServerTest : public ServerTest {
   }
 };
 
-TEST_F(WholeServerTest, ANewDirectoryFoundsAClusterOfOne) {
+TEST_F(WholeServerTest, NewDirectoryFoundsSingleNodeCluster) {
   Start();
   EXPECT_EQ(server_->arrival(), Arrival::kFounded);
   Put("k", "v");
@@ -65,7 +65,7 @@ TEST_F(WholeServerTest, ANewDirectoryFoundsAClusterOfOne) {
   EXPECT_GE(status.applied_index(), 2U);
 }
 
-TEST_F(WholeServerTest, TheRootOfAFileSystemIsAnEmptyDirectory) {
+TEST_F(WholeServerTest, TreatsFileSystemRootAsEmptyDirectory) {
   std::filesystem::create_directories(std::filesystem::path(config_.data) / "lost+found");
   std::ofstream(config_.data + "/.keep") << "";
   Start();
@@ -77,7 +77,7 @@ TEST_F(WholeServerTest, TheRootOfAFileSystemIsAnEmptyDirectory) {
   EXPECT_TRUE(std::filesystem::exists(config_.data + "/lost+found"));
 }
 
-TEST_F(WholeServerTest, ADirectoryComesBackAsTheSameNodeOnTheSamePorts) {
+TEST_F(WholeServerTest, RestartKeepsIdentityAndPorts) {
   Start();
   Put("k", "v");
   const Identity identity = server_->identity();
@@ -98,7 +98,7 @@ TEST_F(WholeServerTest, ADirectoryServesOneServerAtATime) {
   EXPECT_FALSE(second.has_value());
 }
 
-TEST_F(WholeServerTest, APortThatIsTakenIsNamed) {
+TEST_F(WholeServerTest, ReportsPortInUse) {
   Start();
   Config config = config_;
   config.data = directory_ / "other";
@@ -109,7 +109,7 @@ TEST_F(WholeServerTest, APortThatIsTakenIsNamed) {
   EXPECT_NE(second.error().context.find("give --listen another"), std::string::npos);
 }
 
-TEST_F(WholeServerTest, NodesJoinGetTheirVoteAndServeReadsAndForwardedWrites) {
+TEST_F(WholeServerTest, JoinedNodesBecomeVotersServeReadsAndForwardWrites) {
   Start();
   Put("k", "v");
   const std::unique_ptr<Server> second = Join("second");
@@ -146,7 +146,7 @@ TEST_F(WholeServerTest, NodesJoinGetTheirVoteAndServeReadsAndForwardedWrites) {
   EXPECT_EQ(std::string(leader->second.data(), leader->second.size()), server_->addresses().client);
 }
 
-TEST_F(WholeServerTest, ALeaderThatDrainsHandsOverAndTheOthersServeOn) {
+TEST_F(WholeServerTest, ClusterKeepsServingAfterLeaderDrains) {
   Start();
   Put("k", "v");
   const std::unique_ptr<Server> second = Join("second");
@@ -167,7 +167,7 @@ TEST_F(WholeServerTest, ALeaderThatDrainsHandsOverAndTheOthersServeOn) {
   });
 }
 
-TEST_F(WholeServerTest, ALearnerStaysOne) {
+TEST_F(WholeServerTest, LearnerIsNotPromoted) {
   Start();
   Put("k", "v");
   const std::unique_ptr<Server> learner = Join("learner", true);
@@ -178,7 +178,7 @@ TEST_F(WholeServerTest, ALearnerStaysOne) {
   EXPECT_FALSE(ReadJoinFile(directory_ / "learner").value().has_value());
 }
 
-TEST_F(WholeServerTest, AnAttemptToJoinThatWasCutShortIsRepeatedAsTheSameNode) {
+TEST_F(WholeServerTest, InterruptedJoinResumesAsSameNode) {
   Start();
   Put("k", "v");
   const JoinAttempt attempt{.directory = 0x1234,
@@ -190,16 +190,16 @@ TEST_F(WholeServerTest, AnAttemptToJoinThatWasCutShortIsRepeatedAsTheSameNode) {
   EXPECT_EQ(second->identity().directory, attempt.directory);
 }
 
-TEST_F(WholeServerTest, WhoIsToldToStopWhileItWaitsForAClusterGivesUp) {
+TEST_F(WholeServerTest, StopAbortsPendingJoin) {
   Config config = config_;
-  config.join = "127.0.0.1:1";  // Nobody is there.
+  config.join = "127.0.0.1:1";  // Nothing listens here.
   const auto started =
       Server::Start(config, {.on_failure = {}, .is_stopping = [] { return true; }});
   ASSERT_FALSE(started.has_value());
   EXPECT_EQ(started.error().code, ErrorCode::kClosed);
 }
 
-TEST_F(WholeServerTest, DrainingEndsWithEverythingInTables) {
+TEST_F(WholeServerTest, DrainStopsServingAndKeepsData) {
   Start();
   for (int i = 0; i < 50; ++i) {
     Put("key" + std::to_string(i), "value");
@@ -216,7 +216,7 @@ TEST_F(WholeServerTest, DrainingEndsWithEverythingInTables) {
   EXPECT_EQ(Get("key49").value(), "value");
 }
 
-TEST_F(WholeServerTest, MembersThatMakeNoSenseAreRefused) {
+TEST_F(WholeServerTest, RejectsInvalidMembershipRequests) {
   Start();
   Put("k", "v");
   v1::AddMemberRequest request;
@@ -249,7 +249,7 @@ TEST_F(WholeServerTest, MembersThatMakeNoSenseAreRefused) {
             StatusCode::FAILED_PRECONDITION);
 }
 
-TEST_F(WholeServerTest, ThePagesHaveAPortOfTheirOwn) {
+TEST_F(WholeServerTest, StatusPagesUseSeparatePort) {
   config_.http_listen = "127.0.0.1:0";
   Start();
   Put("k", "v");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A whole server of one node for tests: real files in a temporary directory, real threads, free
-// ports on loopback.
+// A single-node server fixture with real files in a temporary directory, real threads and ephemeral
+// loopback ports.
 #pragma once
 
 #include <grpcpp/create_channel.h>
@@ -43,7 +43,7 @@ class ServerTest : public testing::Test {
     storage_ = v1::StorageService::NewStub(channel_);
     cluster_ = v1::ClusterService::NewStub(channel_);
   }
-  // With a connection of its own.
+  // Each channel gets its own connection.
   std::shared_ptr<grpc::Channel> NewChannel() const {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -52,7 +52,7 @@ class ServerTest : public testing::Test {
                                      grpc::InsecureChannelCredentials(), arguments);
   }
 
-  // Waits until the node leads, which a node of one does after an election timeout.
+  // Retries until the node is leader, which takes a single node one election timeout.
   v1::PutResponse Put(const std::string& key, const std::string& value) {
     v1::PutRequest request;
     request.set_key(key);
@@ -76,7 +76,7 @@ class ServerTest : public testing::Test {
     return response;
   }
 
-  // Looks until it holds. A moment between two looks leaves the processors to the servers.
+  // Polls until the condition holds, sleeping in between to leave CPU time for the servers.
   template <typename Condition>
   void Await(const Condition& holds) {
     while (!holds()) {

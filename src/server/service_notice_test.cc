@@ -15,7 +15,7 @@
 namespace firn::server::service_notice_test {
 namespace {
 
-TEST(ServiceNotice, WaitsUntilTheManagerHasRoomForIt) {
+TEST(ServiceNotice, WaitsWhileManagerQueueIsFull) {
   const TemporaryDirectory directory;
   const std::string path = directory / "notify";
   sockaddr_un address{};

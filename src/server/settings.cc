@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of settings. Each kind of value has a maker that takes a place in the configuration;
-// the places are lambdas without state, so that the table needs no memory and no order of starting.
+// The table of settings and the parsers for their values. Each value type has a factory that takes
+// an accessor for a Config field. Accessors are stateless lambdas, so they need no storage and do
+// not depend on initialization order.
 #include "server/settings.h"
 
 #include <algorithm>
@@ -15,7 +16,7 @@
 
 namespace firn::server {
 
-// --- Settings.
+// --- The table of settings.
 
 namespace {
 
@@ -58,7 +59,7 @@ Setting Address(std::string_view name, std::string_view about, Place) {
           .get = [](const Config& config) -> std::string { return At<Place>(config); }};
 }
 
-// Several, with commas between them.
+// A comma-separated list.
 template <typename Place>
 Setting Addresses(std::string_view name, std::string_view about, Place) {
   return {.name = name,
@@ -127,7 +128,7 @@ Setting Count(std::string_view name, std::string_view about, Place) {
           .get = [](const Config& config) { return std::to_string(At<Place>(config)); }};
 }
 
-// One of a few words.
+// The name of an enum value.
 template <typename Value>
 struct Word {
   std::string_view word;
@@ -382,7 +383,7 @@ std::span<const Setting> Settings() {
   return all;
 }
 
-// --- Setting text.
+// --- Parsing and formatting.
 
 namespace {
 
@@ -401,7 +402,7 @@ Error Unfit(std::string_view text, std::string_view wanted) {
   return {ErrorCode::kInvalidArgument, "'" + std::string(text) + "' is not " + std::string(wanted)};
 }
 
-// A whole number with one of the units, or none when that is allowed.
+// Parses an integer and a unit, which is optional unless `unit_is_needed`.
 template <std::size_t N>
 Result<std::uint64_t> ParseWithUnit(std::string_view text, const std::array<Unit, N>& units,
                                     bool unit_is_needed, std::string_view wanted) {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Parses and formats setting values. settings.cc also defines the table of settings.
 #pragma once
 
 #include <chrono>
@@ -27,7 +29,7 @@ Result<bool> ParseBoolean(std::string_view text);
 // "host:port", with port 0 to 65535 and an IPv6 host in brackets.
 Result<void> CheckAddress(std::string_view text);
 
-// Tells of an address that cannot be had which setting to change.
+// Adds the name of the setting to change to a bind error.
 template <typename Listening>
 Result<Listening> Naming(const std::string& setting, Result<Listening> listening) {
   if (listening || (listening.error().code != ErrorCode::kBusy &&
