@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How backups begin and break, against scripted nodes and virtual time.
+// Tests how backup streams start and fail, using scripted nodes and virtual time.
 #include "client/streams.h"
 
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ class BackupStreamTest : public ::testing::Test {
   void Script(std::vector<Attempt> attempts) {
     transport_->script.assign(attempts.begin(), attempts.end());
   }
-  // The parts, and how it ends.
+  // Returns the chunks, followed by the final status.
   static std::string Drain(BackupStream& backup) {
     std::string text;
     while (true) {
@@ -50,7 +50,7 @@ class BackupStreamTest : public ::testing::Test {
                                         .value();
 };
 
-TEST_F(BackupStreamTest, YieldsWhatTheNodeSendsAndGivesItTime) {
+TEST_F(BackupStreamTest, ReturnsChunksWithALongTimeoutOnceStarted) {
   Script({Part(""), Part("x"), Part("y"), EndOfStream()});
   BackupStream backup = client_->Backup();
   EXPECT_TRUE(transport_->sent.empty());
@@ -61,7 +61,7 @@ TEST_F(BackupStreamTest, YieldsWhatTheNodeSendsAndGivesItTime) {
                                                milliseconds(120'000), milliseconds(120'000)}));
 }
 
-TEST_F(BackupStreamTest, LooksForANodeUntilOneIsAtWork) {
+TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
   Script({FailsBecause(v1::ErrorDetail::NO_LEADER), FailsWith(StatusCode::kDeadlineExceeded),
           Part(""), Part("x"), EndOfStream()});
   BackupStream backup = client_->Backup();
@@ -69,7 +69,7 @@ TEST_F(BackupStreamTest, LooksForANodeUntilOneIsAtWork) {
   EXPECT_EQ(transport_->sent.size(), 3U);
 }
 
-TEST_F(BackupStreamTest, ThatBreaksIsNotBegunAgain) {
+TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
   for (const Attempt& failure :
        {FailsWith(StatusCode::kUnavailable), FailsBecause(v1::ErrorDetail::DRAINING)}) {
     Script({Part(""), Part("x"), failure, Part("y")});
@@ -84,7 +84,7 @@ TEST_F(BackupStreamTest, ThatBreaksIsNotBegunAgain) {
   EXPECT_EQ(damaged.Next().error().kind, FailureKind::kServer);
 }
 
-TEST_F(BackupStreamTest, OfAClientThatIsClosedEnds) {
+TEST_F(BackupStreamTest, FailsAfterTheClientIsClosed) {
   Script({Part(""), Part("x")});
   BackupStream backup = client_->Backup();
   EXPECT_TRUE(backup.Next());
@@ -92,7 +92,7 @@ TEST_F(BackupStreamTest, OfAClientThatIsClosedEnds) {
   EXPECT_EQ(backup.Next().error().kind, FailureKind::kClosed);
 }
 
-TEST_F(BackupStreamTest, OfAnOlderNodeSaysWhatToDo) {
+TEST_F(BackupStreamTest, SuggestsUpgradingAnOlderNode) {
   Script({FailsWith(StatusCode::kUnimplemented)});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(backup.Next().error().context,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A call lives in the callbacks that hold it: of the session desk, the transport and the alarms.
-// Only one of them is outstanding at any time, so its members need no lock.
+// A call is kept alive by its pending callback in Sessions, Transport or Alarms. Only one is
+// outstanding at a time, so its members need no lock.
 #include "client/caller.h"
 
 #include <algorithm>
@@ -18,15 +18,15 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// News of a leader are followed at once so often; then two nodes may name each other in turn.
+// Maximum leader redirects without backoff, since two nodes may redirect to each other.
 constexpr int kHopsAtOnceMax = 3;
-// For about as long as an election takes, nodes are asked often whether there is a leader again.
+// For about the length of an election, backoff is capped so that the new leader is found quickly.
 constexpr milliseconds kElectionTime{1'500};
 constexpr milliseconds kElectionWaitMax{100};
-// Of so many attempts the last lets a node pass the request on, for a leader that this client
-// cannot reach. The others find a new leader sooner than a node that still waits for the old one.
+// Every Nth attempt allows forwarding, in case this client cannot reach the leader. Direct attempts
+// find a new leader sooner than a node that is still waiting for the old one.
 constexpr int kAttemptsARound = 4;
-// A large request has time for its way on top of what every attempt has: this is 8 Mbit/s.
+// The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 constexpr std::size_t kBytesPerMillisecond = 1'000;
 constexpr int kDoublingsMax = 10;
 
@@ -55,10 +55,10 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     return std::chrono::duration_cast<milliseconds>(deadline_ - caller_.world_.clock->Now());
   }
 
-  // What an attempt may take of the time that is left. The link may be slower than is assumed: an
-  // attempt that ran out of time gives the next one twice as much, and all of it if the answer was
-  // already under way. A node that forwards may wait for a leader that has just died, so it has
-  // little time at first.
+  // Returns the next attempt's timeout. The link may be slower than assumed, so the timeout doubles
+  // after each expiry, and covers all remaining time if the response had started to arrive.
+  // Forwarded attempts start with a short timeout, because the node may be waiting for a dead
+  // leader.
   milliseconds AttemptTime() const {
     const milliseconds remaining = Remaining();
     if (setup_.method.is_slow || answer_is_slow_) {
@@ -146,8 +146,8 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     Remedied(diagnosis.remedy, attempt.detail);
   }
 
-  // A node that is too busy, or whose disk is full, says so once; a later attempt that ends without
-  // an answer does not hide it.
+  // Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a later
+  // attempt gets no response.
   void Describe(const Attempt& attempt, const Diagnosis& diagnosis) {
     problem_ = endpoint_ + ": " + attempt.text;
     if (attempt.detail.reason() == v1::ErrorDetail::REASON_UNSPECIFIED) {
@@ -157,7 +157,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     }
   }
 
-  // What the attempt tells of the node and of the link to it.
+  // Records the attempt's timeout and reachability information.
   void Note(const Attempt& attempt) {
     const bool is_late = attempt.code == StatusCode::kDeadlineExceeded;
     timeouts_ += is_late && !may_forward_ ? 1 : 0;
@@ -178,7 +178,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       case Remedy::kAskSame:
       case Remedy::kGiveUp: break;
     }
-    // Hours would be as good as never.
+    // Cap the hint: waiting for hours amounts to never retrying.
     Wait(milliseconds(std::min<std::uint64_t>(detail.retry_after_ms(), 60'000)));
   }
 
@@ -224,7 +224,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     Wait(milliseconds(0));
   }
 
-  // The next attempt, after a back-off of at least so long.
+  // Schedules the next attempt after a backoff of at least `least`.
   void Wait(milliseconds least) { Wait(least, caller_.options_.back_off); }
   void Wait(milliseconds least, const BackOffLimits& limits) {
     hops_at_once_ = 0;
@@ -248,7 +248,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     Fail(FailureKind::kUnavailable, problem_.empty() ? "no time was left" : problem_);
   }
 
-  // What came before may have been done, whatever is said of the last attempt.
+  // An earlier attempt may have been applied, regardless of how the last one failed.
   void Fail(FailureKind kind, const std::string& context) {
     const bool says_not_done = kind != FailureKind::kServer && kind != FailureKind::kClosed;
     const bool is_unknown =
@@ -272,12 +272,12 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   std::chrono::nanoseconds deadline_{0};
   RequestTag tag_;
   std::string request_;
-  std::string endpoint_;  // Of the last attempt.
-  std::string problem_;   // With the last attempt.
-  std::string why_busy_;  // The node that explained itself last was too busy, for this reason.
+  std::string endpoint_;  // Target of the last attempt.
+  std::string problem_;   // Error text of the last attempt.
+  std::string why_busy_;  // Set if the last reason a node gave was overload.
   bool perhaps_done_ = false;
   int attempts_ = 0;
-  bool may_forward_ = false;  // The last attempt.
+  bool may_forward_ = false;  // Whether the last attempt allowed forwarding.
   int timeouts_ = 0;
   bool answer_is_slow_ = false;
   int hops_at_once_ = 0;
@@ -311,7 +311,7 @@ void Caller::Start(CallSetup setup, Done done) {
   Run(std::move(setup), std::move(done), has_id);
 }
 
-// The callback may still be leaving when the waiter goes on, so both share what they meet in.
+// The state is shared because the callback may still be running when the waiter returns.
 Reply<Caller::Answer> Caller::Await(CallSetup setup) {
   struct Meeting {
     Mutex mutex;
@@ -339,8 +339,8 @@ void Caller::Run(CallSetup setup, Done done, bool has_id) {
   std::make_shared<Call>(*this, std::move(setup), std::move(done), has_id)->Prepare();
 }
 
-// Given the time of one attempt, so that a write with little time does not wait for long for one
-// that has much: each of them asks again.
+// Uses a single attempt's timeout, so that a write with a short deadline is not stuck behind one
+// with a long deadline. Each write retries on its own.
 void Caller::OpenSession(const std::string& endpoint) {
   CallSetup setup{.method = MethodOf<v1::OpenSessionRequest>::kInfo,
                   .encode = [](const RequestTag&) { return std::string(); },
@@ -434,7 +434,7 @@ void Sessions::Return(const RequestTag& tag) {
   {
     const MutexLock lock(mutex_);
     if (tag.session != session_) {
-      return;  // Its window went with it.
+      return;  // The old session's window no longer exists.
     }
     in_use_.erase(tag.sequence);
     Serve(grants);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs calls: sends a request, judges what comes of it (failure.h), and sends it again where
-// that is right, until it has succeeded, failed for good, or run out of time. It knows paths and
-// bytes, not message types; client.h puts the types on.
+// The client's retry loop, with endpoint selection and request ids. Caller sends a request,
+// classifies the result (failure.h) and retries until the call succeeds, fails permanently or times
+// out. It works on method paths and bytes; client.h adds the message types.
 //
-// Thread-safe. No lock is held while something is sent or anybody is called back.
+// Caller is thread-safe and holds no lock while sending or running callbacks.
 #pragma once
 
 #include <algorithm>
@@ -29,29 +29,27 @@
 
 namespace firn::client {
 
-// --- Endpoints.
-//
-// Which node to ask next. The leader for as long as it is believed to lead; without one the nodes
-// in turn. A leader need not be among the addresses that the client was given.
+// Picks the next node to try: the presumed leader, or round robin if there is none. The leader need
+// not be one of the configured addresses.
 
 // Not thread-safe: the client's mutex guards it.
 class Endpoints {
  public:
-  // At least one address; asked in this order.
+  // Requires at least one address. They are tried in order.
   explicit Endpoints(std::vector<std::string> addresses) : addresses_(std::move(addresses)) {}
 
   const std::string& Next() const { return leader_.empty() ? addresses_[turn_] : leader_; }
-  const std::string& leader() const { return leader_; }  // Empty: none is believed.
+  const std::string& leader() const { return leader_; }  // Empty if unknown.
 
   void Leads(std::string address) { leader_ = std::move(address); }
-  // A node answered well, so it is where to go on.
+  // Sticks with a node that responded successfully, unless a leader is known.
   void Serves(const std::string& address) {
     if (leader_.empty()) {
       leader_ = address;
     }
   }
-  // Of the node that failed: news about a node that is no longer asked change nothing, so that many
-  // calls that fail together move on by one.
+  // Advances only if the failed node is the current one, so that many calls failing together
+  // advance by a single node.
   void Fails(const std::string& address) {
     if (address == leader_) {
       leader_.clear();
@@ -64,13 +62,13 @@ class Endpoints {
     }
   }
 
-  // Whether a node was there to be asked, in the order in which this becomes known.
+  // Record whether a node was reachable, in the order the results arrive.
   void IsThere() { away_.clear(); }
   void IsAway(const std::string& address, std::chrono::nanoseconds now) {
     away_since_ = away_.empty() ? now : away_since_;
     away_.insert(address);
   }
-  // For how long nobody has been there: at this address, or at any where it is empty.
+  // Returns how long `address` has been unreachable, or all endpoints if it is empty.
   std::chrono::nanoseconds AwayFor(const std::string& address, std::chrono::nanoseconds now) const {
     const auto is_away = [this](const std::string& known) { return away_.contains(known); };
     const bool all_are = address.empty()
@@ -89,14 +87,14 @@ class Endpoints {
 
 // --- Sessions.
 //
-// The request ids of a client. A session is opened when the first write asks for an id, and again
-// after the cluster has forgotten it. The cluster remembers the results of the last 1,024 sequences
-// of a session, so no id is given out that is far ahead of one still in use: who asks then waits.
+// Allocates request ids. A session is opened on the first write and reopened after it expires. The
+// cluster keeps the results of a session's last 1,024 sequences, so a request waits if its id would
+// be too far ahead of the oldest one in flight.
 //
-// Thread-safe. Calls back outside its lock, from within the call that made the id available.
+// Thread-safe. Callbacks run outside the lock, in the call that made the id available.
 
 struct RequestTag {
-  std::uint64_t session = 0;  // 0: without an id.
+  std::uint64_t session = 0;  // 0 means no id.
   std::uint64_t sequence = 0;
 
   friend bool operator==(const RequestTag&, const RequestTag&) = default;
@@ -104,23 +102,23 @@ struct RequestTag {
 
 class Sessions {
  public:
-  static constexpr std::uint64_t kWindow = 768;  // Below what a session remembers, with room.
+  static constexpr std::uint64_t kWindow = 768;  // Safely below the 1,024 results a session keeps.
 
-  // A failure: no session could be opened this time, for this reason.
+  // Receives an id, or the reason why no session could be opened.
   using Taker = std::function<void(const Reply<RequestTag>&)>;
 
-  // `open` begins to open a session and ends in a call of Opened. It runs outside the lock, at most
-  // once at a time.
+  // `open` starts opening a session and must lead to a call of Opened. It runs outside the lock,
+  // and at most one is in flight.
   explicit Sessions(std::function<void()> open) : open_(std::move(open)) {}
 
   void Take(Taker taker) FIRN_EXCLUDES(mutex_);
-  // The request is over, however it ended, and is not sent again.
+  // Releases the id of a finished request, which must not be retried.
   void Return(const RequestTag& tag) FIRN_EXCLUDES(mutex_);
-  // With a failure all who wait are told.
+  // A failure is reported to all waiters.
   void Opened(const Reply<std::uint64_t>& session) FIRN_EXCLUDES(mutex_);
-  // The cluster knows this session no more.
+  // Records that the cluster has dropped this session.
   void Expired(std::uint64_t session) FIRN_EXCLUDES(mutex_);
-  // The one that is open; 0: none.
+  // Returns the open session, or 0.
   std::uint64_t current() const FIRN_EXCLUDES(mutex_);
 
  private:
@@ -128,7 +126,7 @@ class Sessions {
     Taker taker;
     Reply<RequestTag> tag;
   };
-  // Serves those who wait, as far as the window allows; says whether a session has to be opened.
+  // Grants ids to waiters as the window allows. Returns whether a session must be opened.
   bool Serve(std::vector<Grant>& grants) FIRN_REQUIRES(mutex_);
   void Hand(const std::vector<Grant>& grants, bool must_open) FIRN_EXCLUDES(mutex_);
 
@@ -145,14 +143,14 @@ class Sessions {
 
 struct CallSetup {
   MethodInfo method;
-  // The request with this id in it. Called again only when a new session makes a new id.
+  // Serializes the request with this id. Called again only if a new session changes the id.
   std::function<std::string(const RequestTag&)> encode;
   CallOptions options{};
-  // How an attempt is made, where it is not by sending the request.
+  // If set, replaces Transport::Send for each attempt.
   std::function<void(Sending, std::function<void(Attempt)>)> send{};
 };
 
-// The world, as the client sees it.
+// The client's injectable dependencies.
 struct Surroundings {
   std::shared_ptr<Transport> transport;
   std::shared_ptr<Alarms> alarms;
@@ -170,28 +168,28 @@ class Caller {
   using Done = std::function<void(Reply<Answer>)>;
 
   Caller(ClientOptions options, Surroundings surroundings);
-  // As Close.
+  // Calls Close.
   ~Caller();
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
 
-  // `done` is called exactly once, and must be short: it has a thread of the transport.
+  // `done` is called exactly once and must be quick, because it runs on a transport thread.
   void Start(CallSetup setup, Done done) FIRN_EXCLUDES(mutex_);
-  // The same, and blocks until it has ended.
+  // Blocking version of Start.
   Reply<Answer> Await(CallSetup setup) FIRN_EXCLUDES(mutex_);
-  // Ends every call with kClosed, also those to come, and blocks until all have called back. Not
-  // from within such a callback.
+  // Fails all current and future calls with kClosed, and waits for their callbacks. Must not be
+  // called from such a callback.
   void Close() FIRN_EXCLUDES(mutex_);
 
-  std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty: none is believed to lead.
+  std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty if unknown.
   bool is_closing() const FIRN_EXCLUDES(mutex_);
   Transport& transport() const { return *world_.transport; }
 
  private:
   class Call;
 
-  // The request ids for one node alone, or for whoever leads where none is named: a call that asks
-  // only one node must not depend on another for its id.
+  // Returns the id allocator for a node, or for the leader if `endpoint` is empty. A call pinned to
+  // one node must not depend on another for its id.
   Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool NobodyIsThere(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);

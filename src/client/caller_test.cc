@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a client does for each way in which nodes fail, against scripted nodes and virtual time.
+// Tests how the client handles each kind of node failure, using scripted nodes and virtual time.
 #include "client/caller.h"
 
 #include <gtest/gtest.h>
@@ -71,7 +71,7 @@ class CallerTest : public ::testing::Test {
   std::unique_ptr<Client> client_;
 };
 
-TEST_F(CallerTest, FollowsTheLeaderAtOnceAndStaysWithIt) {
+TEST_F(CallerTest, FollowsARedirectImmediatelyAndCachesTheLeader) {
   Script({FailsBecause(Detail::NOT_LEADER, "x:9"), Answer(Found("1")), Answer(Found("2"))});
   EXPECT_EQ(client().Get("k").value(), "1");
   EXPECT_EQ(client().Get("k").value(), "2");
@@ -80,7 +80,7 @@ TEST_F(CallerTest, FollowsTheLeaderAtOnceAndStaysWithIt) {
   EXPECT_EQ(client().leader(), "x:9");
 }
 
-TEST_F(CallerTest, BacksOffWhenNodesNameEachOtherInTurn) {
+TEST_F(CallerTest, BacksOffInARedirectLoop) {
   std::vector<Attempt> script;
   for (int i = 0; i < 4; ++i) {
     script.push_back(FailsBecause(Detail::NOT_LEADER, i % 2 == 0 ? "x:9" : "y:9"));
@@ -92,7 +92,7 @@ TEST_F(CallerTest, BacksOffWhenNodesNameEachOtherInTurn) {
   EXPECT_EQ(alarms_->delays.size(), 1U);
 }
 
-TEST_F(CallerTest, AsksTheOthersInTurnWhileThereIsNoLeader) {
+TEST_F(CallerTest, RotatesEndpointsWhileThereIsNoLeader) {
   Script({FailsBecause(Detail::NO_LEADER), FailsBecause(Detail::NO_LEADER),
           FailsWith(StatusCode::kUnavailable), FailsBecause(Detail::DRAINING), Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -103,7 +103,7 @@ TEST_F(CallerTest, AsksTheOthersInTurnWhileThereIsNoLeader) {
   }
 }
 
-TEST_F(CallerTest, LeavesALeaderThatDied) {
+TEST_F(CallerTest, FailsOverWhenTheLeaderDies) {
   Script({FailsBecause(Detail::NOT_LEADER, "x:9"), Answer(Found("1")),
           FailsWith(StatusCode::kUnavailable), Answer(Found("2"))});
   EXPECT_EQ(client().Get("k").value(), "1");
@@ -111,7 +111,7 @@ TEST_F(CallerTest, LeavesALeaderThatDied) {
   EXPECT_EQ(Asked(), (Nodes{"a:1", "x:9", "x:9", "a:1"}));
 }
 
-TEST_F(CallerTest, GivesUpWhenTheTimeIsOver) {
+TEST_F(CallerTest, GivesUpAtTheDeadline) {
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(FailsBecause(Detail::NO_LEADER));
   }
@@ -123,7 +123,7 @@ TEST_F(CallerTest, GivesUpWhenTheTimeIsOver) {
   EXPECT_GT(clock_->Now(), options_.timeout - milliseconds(1000));
 }
 
-TEST_F(CallerTest, ASilentAttemptDoesNotHideWhyTheNodeIsBusy) {
+TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
   Attempt full = FailsBecause(Detail::OVERLOADED);
   full.text = "the disk is full";
   Script({Answer(Session(7)), full});
@@ -136,7 +136,7 @@ TEST_F(CallerTest, ASilentAttemptDoesNotHideWhyTheNodeIsBusy) {
       << reply.error().context;
 }
 
-TEST_F(CallerTest, NoAttemptHasMoreTimeThanItsShareOrThanIsLeft) {
+TEST_F(CallerTest, CapsAnAttemptByItsTimeoutAndTheDeadline) {
   options_.timeout = milliseconds(2'100);
   Script({FailsBecause(Detail::OVERLOADED, "", 1'500), Answer(Found("v"))});
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -144,15 +144,15 @@ TEST_F(CallerTest, NoAttemptHasMoreTimeThanItsShareOrThanIsLeft) {
   EXPECT_LE(transport_->sent[1].timeout, milliseconds(600));
 }
 
-TEST_F(CallerTest, ALargeRequestHasTimeForItsWay) {
+TEST_F(CallerTest, ExtendsTheTimeoutForALargeRequest) {
   options_.timeout = milliseconds(60'000);
   Script({Answer(Session(7)), FailsWith(StatusCode::kDeadlineExceeded), Answer(Written(5))});
   EXPECT_EQ(client().Put("k", std::string(std::size_t{15} << 20, 'v')).value(), 5U);
   EXPECT_GT(transport_->sent[1].timeout, milliseconds(17'000));
-  EXPECT_GT(transport_->sent[2].timeout, milliseconds(34'000));  // The link is slower than that.
+  EXPECT_GT(transport_->sent[2].timeout, milliseconds(34'000));  // Doubled for a slow link.
 }
 
-TEST_F(CallerTest, ALargeAnswerThatHasBegunToComeHasAllTheTimeThereIs) {
+TEST_F(CallerTest, UsesTheFullDeadlineAfterAPartialResponse) {
   options_.timeout = milliseconds(60'000);
   Attempt late = FailsWith(StatusCode::kDeadlineExceeded);
   Script({late, late, Answer(Found("v"))});
@@ -163,7 +163,7 @@ TEST_F(CallerTest, ALargeAnswerThatHasBegunToComeHasAllTheTimeThereIs) {
   EXPECT_GT(transport_->sent[2].timeout, milliseconds(50'000));
 }
 
-TEST_F(CallerTest, GivesSlowCallsAllTheTimeThereIs) {
+TEST_F(CallerTest, GivesSlowCallsTheFullDeadline) {
   Script({Answer(v1::TriggerCompactionResponse())});
   EXPECT_TRUE(client().Call(v1::TriggerCompactionRequest(), {.timeout = milliseconds(60'000)}));
   EXPECT_EQ(transport_->sent[0].timeout, milliseconds(60'000));
@@ -177,13 +177,13 @@ TEST_F(CallerTest, WaitsAsLongAsAnOverloadedNodeAsks) {
   EXPECT_GE(alarms_->delays[0], milliseconds(700));
 }
 
-TEST_F(CallerTest, AHostileHintDoesNotOutlastTheCall) {
+TEST_F(CallerTest, HugeRetryHintDoesNotOutlastTheCall) {
   Script({FailsBecause(Detail::OVERLOADED, "", ~std::uint64_t{0})});
   EXPECT_EQ(client().Get("k").error().kind, FailureKind::kUnavailable);
   EXPECT_TRUE(alarms_->delays.empty());
 }
 
-TEST_F(CallerTest, SendsAWriteAgainUnderTheSameId) {
+TEST_F(CallerTest, RetriesAWriteWithTheSameId) {
   Script({Answer(Session(7)), FailsBecause(Detail::OUTCOME_UNKNOWN),
           FailsWith(StatusCode::kDeadlineExceeded), FailsBecause(Detail::NODE_STOPPED),
           Answer(Written(5)), Answer(Written(6))});
@@ -197,7 +197,7 @@ TEST_F(CallerTest, SendsAWriteAgainUnderTheSameId) {
   EXPECT_EQ(IdOf(5).sequence(), 2U);
 }
 
-TEST_F(CallerTest, DoesNotRepeatAWriteWithoutIdThatWasPerhapsDone) {
+TEST_F(CallerTest, DoesNotRetryAnAmbiguousWriteWithoutId) {
   options_.has_request_ids = false;
   Script({FailsBecause(Detail::NO_LEADER), FailsBecause(Detail::OUTCOME_UNKNOWN)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
@@ -205,7 +205,7 @@ TEST_F(CallerTest, DoesNotRepeatAWriteWithoutIdThatWasPerhapsDone) {
   EXPECT_EQ(IdOf(1).session(), 0U);
 }
 
-TEST_F(CallerTest, DoesNotRepeatAMembershipChangeThatWasPerhapsDone) {
+TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
   Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::kUnavailable)});
   v1::RemoveMemberRequest request;
   request.set_node_id(3);
@@ -213,8 +213,8 @@ TEST_F(CallerTest, DoesNotRepeatAMembershipChangeThatWasPerhapsDone) {
   EXPECT_EQ(transport_->sent.size(), 2U);
 }
 
-// As when the first endpoint is the node that is to be removed because it is dead.
-TEST_F(CallerTest, RepeatsAMembershipChangeThatNeverLeft) {
+// This happens when the first endpoint is the dead node being removed.
+TEST_F(CallerTest, RetriesAnUnsentMembershipChange) {
   Script({NeverLeft(), FailsBecause(Detail::NOT_LEADER, "x:9"), NeverLeft(),
           Answer(v1::RemoveMemberResponse())});
   v1::RemoveMemberRequest request;
@@ -224,7 +224,7 @@ TEST_F(CallerTest, RepeatsAMembershipChangeThatNeverLeft) {
 }
 
 // Nodes may differ in what they allow.
-TEST_F(CallerTest, AWriteThatWasPerhapsDoneIsUnknownWhateverIsSaidOfItLater) {
+TEST_F(CallerTest, AmbiguousWriteStaysUnknownAfterALaterRejection) {
   for (const StatusCode code : {StatusCode::kInvalidArgument, StatusCode::kPermissionDenied}) {
     client_.reset();
     Script({Answer(Session(7)), FailsWith(StatusCode::kUnavailable), FailsWith(code)});
@@ -237,7 +237,7 @@ TEST_F(CallerTest, AWriteThatWasPerhapsDoneIsUnknownWhateverIsSaidOfItLater) {
   EXPECT_EQ(client().Call(request, {.endpoint = "a:1"}).error().kind, FailureKind::kUnknownOutcome);
 }
 
-TEST_F(CallerTest, EndsSoonWhenNobodyIsThereIfToldSo) {
+TEST_F(CallerTest, AbsenceTimeoutFailsFastWhenNoNodeIsReachable) {
   options_.absence_timeout = milliseconds(1'000);
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(NeverLeft());
@@ -249,7 +249,7 @@ TEST_F(CallerTest, EndsSoonWhenNobodyIsThereIfToldSo) {
   EXPECT_EQ(transport_->sent.back().endpoint, "x:9");
 }
 
-TEST_F(CallerTest, GoesOnWhileOneOfTheNodesIsThere) {
+TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
   options_.absence_timeout = milliseconds(100);
   for (int i = 0; i < 20; ++i) {
     transport_->script.push_back(i % 3 == 2 ? FailsBecause(Detail::NO_LEADER) : NeverLeft());
@@ -258,7 +258,7 @@ TEST_F(CallerTest, GoesOnWhileOneOfTheNodesIsThere) {
   EXPECT_EQ(client().Get("k").value(), "v");
 }
 
-TEST_F(CallerTest, OutOfTimeAWriteThatWasPerhapsDoneIsUnknown) {
+TEST_F(CallerTest, AmbiguousWriteTimesOutWithUnknownOutcome) {
   Script({Answer(Session(7)), FailsWith(StatusCode::kUnavailable)});
   for (int i = 0; i < 1000; ++i) {
     transport_->script.push_back(FailsBecause(Detail::NO_LEADER));
@@ -266,7 +266,7 @@ TEST_F(CallerTest, OutOfTimeAWriteThatWasPerhapsDoneIsUnknown) {
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
 }
 
-TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasDoneUnderIt) {
+TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasApplied) {
   Script({Answer(Session(7)), FailsBecause(Detail::SESSION_EXPIRED), Answer(Session(8)),
           Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
@@ -274,7 +274,7 @@ TEST_F(CallerTest, RenewsAnExpiredSessionIfNothingWasDoneUnderIt) {
   EXPECT_EQ(IdOf(3).sequence(), 1U);
 }
 
-TEST_F(CallerTest, NeverRepeatsUnderANewSessionWhatWasPerhapsDoneUnderTheOld) {
+TEST_F(CallerTest, NeverRetriesAnAmbiguousWriteInANewSession) {
   Script({Answer(Session(7)), FailsWith(StatusCode::kUnavailable),
           FailsBecause(Detail::SESSION_EXPIRED)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
@@ -282,7 +282,7 @@ TEST_F(CallerTest, NeverRepeatsUnderANewSessionWhatWasPerhapsDoneUnderTheOld) {
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
 }
 
-TEST_F(CallerTest, ANodeThatForgetsEverySessionDoesNotSpinForEver) {
+TEST_F(CallerTest, DoesNotSpinWhenEverySessionExpires) {
   for (std::uint64_t i = 1; i < 2'000; ++i) {
     transport_->script.push_back(Answer(Session(i)));
     transport_->script.push_back(FailsBecause(Detail::SESSION_EXPIRED));
@@ -291,12 +291,12 @@ TEST_F(CallerTest, ANodeThatForgetsEverySessionDoesNotSpinForEver) {
   EXPECT_LT(transport_->sent.size(), 200U);
 }
 
-TEST_F(CallerTest, SaysWhenAResultIsForgotten) {
+TEST_F(CallerTest, ReportsAForgottenResultAsUnknownOutcome) {
   Script({Answer(Session(7)), FailsBecause(Detail::RESULT_FORGOTTEN)});
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnknownOutcome);
 }
 
-TEST_F(CallerTest, AsksForASessionUntilOneOpens) {
+TEST_F(CallerTest, RetriesUntilASessionOpens) {
   Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::kUnavailable), Answer(Session(7)),
           Answer(Written(5))});
   EXPECT_EQ(client().Put("k", "v").value(), 5U);
@@ -308,7 +308,7 @@ TEST_F(CallerTest, ANodeWithoutSessionsIsReported) {
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kInvalid);
 }
 
-TEST_F(CallerTest, GivesUpAtOnceOnWhatCanNeverBe) {
+TEST_F(CallerTest, DoesNotRetryPermanentErrors) {
   for (const auto& [code, kind] : {std::pair(StatusCode::kInvalidArgument, FailureKind::kInvalid),
                                    std::pair(StatusCode::kUnauthenticated, FailureKind::kRefused),
                                    std::pair(StatusCode::kDataLoss, FailureKind::kServer)}) {
@@ -320,12 +320,12 @@ TEST_F(CallerTest, GivesUpAtOnceOnWhatCanNeverBe) {
   EXPECT_TRUE(alarms_->delays.empty());
 }
 
-TEST_F(CallerTest, AResponseThatMakesNoSenseIsAFailure) {
+TEST_F(CallerTest, FailsOnAMalformedResponse) {
   Script({{.code = StatusCode::kOk, .response = "\xff\xff"}});
   EXPECT_EQ(client().Get("k").error().kind, FailureKind::kServer);
 }
 
-TEST_F(CallerTest, AsksOnlyTheNodeThatIsNamed) {
+TEST_F(CallerTest, PinnedCallUsesOnlyItsEndpoint) {
   Script({FailsBecause(Detail::NO_LEADER), Answer(v1::GetStatusResponse()),
           FailsBecause(Detail::NOT_LEADER, "x:9")});
   EXPECT_TRUE(client().Call(v1::GetStatusRequest(), {.endpoint = "c:3"}));
@@ -335,7 +335,7 @@ TEST_F(CallerTest, AsksOnlyTheNodeThatIsNamed) {
   EXPECT_EQ(client().leader(), "");
 }
 
-TEST_F(CallerTest, AWriteToANodeThatIsNamedHasItsSessionFromThere) {
+TEST_F(CallerTest, PinnedWriteOpensItsSessionOnTheSameNode) {
   Script({Answer(Session(7)), Answer(Written(5)), Answer(Session(8)), Answer(Written(6))});
   v1::PutRequest request;
   request.set_key("k");
@@ -346,7 +346,7 @@ TEST_F(CallerTest, AWriteToANodeThatIsNamedHasItsSessionFromThere) {
   EXPECT_EQ(IdOf(3).session(), 8U);
 }
 
-TEST_F(CallerTest, LetsNodesForwardOnlyAfterTheLeaderWasOutOfReach) {
+TEST_F(CallerTest, AllowsForwardingOnlyAfterDirectAttemptsFail) {
   for (int i = 0; i < 4; ++i) {
     transport_->script.push_back(FailsWith(StatusCode::kUnavailable));
   }
@@ -359,8 +359,8 @@ TEST_F(CallerTest, LetsNodesForwardOnlyAfterTheLeaderWasOutOfReach) {
   EXPECT_EQ(forwarded, (std::vector<bool>{false, false, false, true, false}));
 }
 
-// A node that does not know yet that the leader died keeps what it forwards.
-TEST_F(CallerTest, DoesNotWaitLongForANodeThatForwards) {
+// A forwarded request hangs if the node has not yet noticed that the leader died.
+TEST_F(CallerTest, UsesAShortTimeoutForForwardedAttempts) {
   Script({Answer(Session(7))});
   for (int i = 0; i < 7; ++i) {
     transport_->script.push_back(
@@ -373,7 +373,7 @@ TEST_F(CallerTest, DoesNotWaitLongForANodeThatForwards) {
   EXPECT_EQ(transport_->sent[8].timeout, milliseconds(1'000));
 }
 
-TEST_F(CallerTest, ClosingEndsWhatIsUnderWay) {
+TEST_F(CallerTest, CloseFailsCallsInFlight) {
   std::vector<FailureKind> ends;
   for (int i = 0; i < 2; ++i) {
     v1::PutRequest request;
@@ -391,7 +391,7 @@ TEST_F(CallerTest, ClosingEndsWhatIsUnderWay) {
   EXPECT_EQ(client().Get("k").error().kind, FailureKind::kClosed);
 }
 
-TEST_F(CallerTest, OptionsThatMakeNoSenseAreRefused) {
+TEST_F(CallerTest, RejectsInvalidOptions) {
   for (const char* endpoint : {"", "host", "host:", ":1", "host:12x"}) {
     EXPECT_FALSE(Client::Make({.endpoints = {endpoint}})) << endpoint;
   }

@@ -10,11 +10,9 @@
 
 namespace firn::client {
 
-// --- Client.
-
 namespace {
 
-// Puts the endpoints into the form that gRPC takes.
+// Validates the options and normalizes the endpoints for gRPC.
 Result<void> Check(ClientOptions& options) {
   const auto invalid = [](std::string what) {
     return Error{ErrorCode::kInvalidArgument, "client: " + std::move(what)};
@@ -86,7 +84,7 @@ Reply<std::uint64_t> Client::Delete(std::string_view key) {
   return response.revision();
 }
 
-// --- Endpoint text.
+// --- Endpoint parsing.
 
 namespace {
 

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A client of a cluster: any of its nodes' addresses in, calls that find the leader, survive its
-// loss and are carried out once, out. Requests and responses are the messages of proto/firn/v1;
-// Get, Put and the like are short forms of the common ones.
+// The cluster client and its endpoint parser. Given any node's address, the client finds the
+// leader, survives failover and applies each write once. Requests and responses are the messages of
+// proto/firn/v1; Get, Put and Delete are shorthands for the common ones.
 //
 //   auto client = firn::client::Client::Make({.endpoints = {"127.0.0.1:7101"}}).value();
 //   client->Put("user:1", "Alice").value();
 //   std::optional<std::string> name = client->Get("user:1").value();
 //
-// Thread-safe. Calls block until they have succeeded, failed for good, or run out of time; Start
-// does not block. Nothing connects before the first call.
+// Thread-safe. Except for Start, calls block until they succeed, fail permanently or time out.
+// Connections are opened on first use.
 #pragma once
 
 #include <cstdint>
@@ -29,47 +29,44 @@
 
 namespace firn::client {
 
-// --- Client.
-
 class Client {
  public:
-  // kInvalidArgument: an option makes no sense.
+  // Returns kInvalidArgument for an invalid option.
   static Result<std::unique_ptr<Client>> Make(ClientOptions options);
-  // With other surroundings than the real ones.
+  // The same with injected dependencies.
   static Result<std::unique_ptr<Client>> Make(ClientOptions options, Surroundings surroundings);
-  ~Client();  // As Close.
+  ~Client();  // Calls Close.
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // Any request of the services but streams. The request's id, where it has one, is the client's to
-  // set. `answered_by`, where it is given, is told which node answered.
+  // Sends any unary request. The client overwrites the request id, if the message has one.
+  // `answered_by`, if not null, receives the address of the responding node.
   template <typename Request>
   Reply<ResponseTo<Request>> Call(const Request& request, const CallOptions& options = {},
                                   std::string* answered_by = nullptr);
 
-  // The same without blocking. `done` is called exactly once, on a thread of gRPC, and must be
-  // short.
+  // Asynchronous version of Call. `done` runs exactly once, on a gRPC thread, and must be quick.
   template <typename Request>
   void Start(Request request, const CallOptions& options,
              std::function<void(Reply<ResponseTo<Request>>)> done);
 
-  // All entries of a scan, of one state of the store; its limit is of a page on the wire. Nothing
-  // is asked before the first Next.
+  // Streams a scan from one snapshot. The request's limit is the page size on the wire. Nothing is
+  // sent before the first Next.
   class ScanStream ScanStream(v1::ScanRequest request, const StreamOptions& options = {});
-  // All that was acknowledged before the first Next.
+  // The backup contains every write acknowledged before the first Next.
   BackupStream Backup(const CallOptions& options = {}) { return {caller_, options}; }
 
-  // Absence is a value.
+  // Returns nullopt if the key does not exist.
   Reply<std::optional<std::string>> Get(std::string_view key);
-  // Each returns its revision.
+  // Both return the write's revision.
   Reply<std::uint64_t> Put(std::string_view key, std::string_view value);
   Reply<std::uint64_t> Delete(std::string_view key);
 
-  // Ends every call with kClosed, also those to come and those of streams, and blocks until all
-  // have called back, as destruction does. Not from within such a callback.
+  // Fails all current and future calls and streams with kClosed, and waits for their callbacks.
+  // Must not be called from such a callback.
   void Close() { caller_->Close(); }
 
-  // The address of the node that is believed to lead; empty: none is.
+  // Returns the presumed leader's address, or "" if unknown.
   std::string leader() const { return caller_->leader(); }
 
  private:
@@ -80,7 +77,7 @@ class Client {
   template <typename Response>
   static Reply<Response> Parse(const Reply<Caller::Answer>& answer);
 
-  const std::shared_ptr<Caller> caller_;  // With the streams.
+  const std::shared_ptr<Caller> caller_;  // Shared with the streams.
 };
 
 template <typename Request>
@@ -131,13 +128,13 @@ void Client::Start(Request request, const CallOptions& options,
                  });
 }
 
-// --- Endpoint text.
+// --- Endpoint parsing.
 //
-// Addresses of nodes as people write them and copy them from elsewhere: "http://db1:7101/" with a
-// scheme and a slash, with blanks or quotes around it. What cannot be meant is refused by name.
+// Accepts addresses as people type or paste them: with a scheme and a trailing slash
+// ("http://db1:7101/"), or surrounded by whitespace or quotes.
 
-// As "host:port", an IPv6 host in brackets. kInvalidArgument says what is wrong with it, also when
-// it names a scheme with TLS and the client has none.
+// Returns "host:port", with an IPv6 host in brackets. Fails with kInvalidArgument if the text is
+// malformed, or if its scheme requires TLS and `has_tls` is false.
 Result<std::string> ReadEndpoint(std::string_view text, bool has_tls);
 
 }  // namespace firn::client

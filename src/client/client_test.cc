@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The client over real gRPC, against a service of this process that answers as a script says.
+// Tests the client over real gRPC against a scripted in-process service.
 #include "client/client.h"
 
 #include <grpcpp/server.h>
@@ -28,7 +28,7 @@ struct Scripted {
   std::map<std::string, std::string> trailers;
 };
 
-// A node that fails as scripted and then does as it is told, once for each id.
+// A node that returns the scripted failures and then succeeds. Applies each request id once.
 class FakeNode final : public v1::KVService::Service {
  public:
   FakeNode() {
@@ -51,7 +51,7 @@ class FakeNode final : public v1::KVService::Service {
     const MutexLock lock(mutex_);
     script_.push_back(std::move(scripted));
   }
-  // Blocks until every scripted failure was answered with.
+  // Blocks until every scripted failure has been returned.
   void AwaitScriptEnd() FIRN_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
     while (!script_.empty()) {
@@ -69,7 +69,7 @@ class FakeNode final : public v1::KVService::Service {
     return NextStatus(*context);
   }
 
-  // A failure "after" it was applied tells the client nothing of it.
+  // Applies the write before failing, so the client cannot know the outcome.
   grpc::Status Put(grpc::ServerContext* context, const v1::PutRequest* request,
                    v1::PutResponse* response) override {
     {
@@ -82,7 +82,7 @@ class FakeNode final : public v1::KVService::Service {
     return NextStatus(*context);
   }
 
-  // The script decides how it ends, and a silent one never does.
+  // The script sets the final status. A scan from "silence" hangs instead.
   grpc::Status ScanStream(grpc::ServerContext* context, const v1::ScanRequest* request,
                           grpc::ServerWriter<v1::ScanResponse>* writer) override {
     for (int page = 0; page < kPages; ++page) {
@@ -168,7 +168,7 @@ TEST(ClientOverGrpc, ReadsTheReasonFromTheTrailers) {
   EXPECT_EQ(client->leader(), leader.address());
 }
 
-TEST(ClientOverGrpc, TrailersThatMakeNoSenseDoNoHarm) {
+TEST(ClientOverGrpc, IgnoresMalformedTrailers) {
   FakeNode node;
   node.Fail({.code = grpc::StatusCode::FAILED_PRECONDITION,
              .trailers = {{"firn-reason", "WORSE_THAN_EVER"},
@@ -178,7 +178,7 @@ TEST(ClientOverGrpc, TrailersThatMakeNoSenseDoNoHarm) {
   EXPECT_EQ(client->Put("k", "v").error().kind, FailureKind::kRefused);
 }
 
-TEST(ClientOverGrpc, AWriteWhoseAnswerIsLostIsAppliedOnce) {
+TEST(ClientOverGrpc, AppliesAWriteOnceWhenItsResponseIsLost) {
   FakeNode node;
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
   EXPECT_EQ(client->Put("k", "v").value(), 1U);
@@ -189,7 +189,7 @@ TEST(ClientOverGrpc, AWriteWhoseAnswerIsLostIsAppliedOnce) {
   EXPECT_EQ(node.applied(), 2U);
 }
 
-TEST(ClientOverGrpc, GoesOnWithTheOthersWhenANodeIsDead) {
+TEST(ClientOverGrpc, SkipsADeadNode) {
   auto dead = std::make_unique<FakeNode>();
   const std::string address = dead->address();
   dead.reset();
@@ -198,7 +198,7 @@ TEST(ClientOverGrpc, GoesOnWithTheOthersWhenANodeIsDead) {
   EXPECT_EQ(client->Put("k", "v").value(), 1U);
 }
 
-TEST(ClientOverGrpc, WhatNeverLeftIsKnownNotToBeDone) {
+TEST(ClientOverGrpc, ReportsAnUnsentRequestAsNotApplied) {
   auto dead = std::make_unique<FakeNode>();
   const std::string address = dead->address();
   dead.reset();
@@ -211,7 +211,7 @@ TEST(ClientOverGrpc, WhatNeverLeftIsKnownNotToBeDone) {
   EXPECT_EQ(client->Call(request).error().kind, FailureKind::kUnavailable);
 }
 
-TEST(ClientOverGrpc, WordsOfGrpcAreExplained) {
+TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
   const grpc::ClientContext never_sent;
   const auto text = [&never_sent](grpc::StatusCode code, const char* words) {
     return AttemptOf(grpc::Status(code, words), never_sent).text;
@@ -223,8 +223,8 @@ TEST(ClientOverGrpc, WordsOfGrpcAreExplained) {
             "handshake failed: wrong version number; the node speaks without TLS");
 }
 
-TEST(ClientOverGrpc, ARequestAboveAllLimitsIsToldAtOnce) {
-  FakeNode node;  // Takes 4 MiB, as gRPC does when nothing is said.
+TEST(ClientOverGrpc, RejectsAnOversizedRequestImmediately) {
+  FakeNode node;  // Uses gRPC's default limit of 4 MiB.
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
   const Reply<std::uint64_t> put = client->Put("k", std::string(std::size_t{5} << 20, 'v'));
   EXPECT_EQ(put.error().kind, FailureKind::kRefused);
@@ -241,8 +241,8 @@ TEST(ClientOverGrpc, ASilentNodeCostsOneAttempt) {
   EXPECT_EQ(client->Get("silence").error().kind, FailureKind::kUnavailable);
 }
 
-// A stream that falls silent, to a caller that waits for the end of one answer.
-TEST(ClientOverGrpc, AnAnswerThatHasBegunIsToldFromSilence) {
+// A unary call to a stalled stream simulates a partial response.
+TEST(ClientOverGrpc, DistinguishesAPartialResponseFromNoResponse) {
   FakeNode node;
   const std::shared_ptr<Transport> transport = MakeGrpcTransport({});
   const auto has_begun = [&](const char* path, const std::string& request, milliseconds timeout) {
@@ -265,7 +265,7 @@ TEST(ClientOverGrpc, AnAnswerThatHasBegunIsToldFromSilence) {
   }
 }
 
-TEST(ClientOverGrpc, DestructionEndsCallsThatNobodyAnswers) {
+TEST(ClientOverGrpc, DestructorCancelsUnansweredCalls) {
   FakeNode node;
   auto client =
       Client::Make({.endpoints = {node.address()}, .attempt_timeout = milliseconds(600'000)})
@@ -285,8 +285,8 @@ TEST(ClientOverGrpc, DestructionEndsCallsThatNobodyAnswers) {
   EXPECT_EQ(ends, (std::vector<FailureKind>(3, FailureKind::kClosed)));
 }
 
-// The last thing that a call lets go of is a channel, which gRPC's own threads must not end.
-TEST(ClientOverGrpc, EndsAsSoonAsACallHasEnded) {
+// A call releases its channel last, and a channel must not be destroyed on a gRPC thread.
+TEST(ClientOverGrpc, CanBeDestroyedRightAfterACall) {
   FakeNode node;
   for (int i = 0; i < 100; ++i) {
     const auto client = Client::Make({.endpoints = {node.address()}}).value();
@@ -294,7 +294,7 @@ TEST(ClientOverGrpc, EndsAsSoonAsACallHasEnded) {
   }
 }
 
-TEST(ClientOverGrpc, EndsWhileACallWaitsToBeSentAgain) {
+TEST(ClientOverGrpc, CanBeDestroyedDuringBackoff) {
   FakeNode node;
   for (int i = 0; i < 20; ++i) {
     node.Fail({.code = grpc::StatusCode::RESOURCE_EXHAUSTED,
@@ -306,7 +306,7 @@ TEST(ClientOverGrpc, EndsWhileACallWaitsToBeSentAgain) {
                   [&](const Reply<v1::PutResponse>& reply) { end = reply.error().kind; });
     node.AwaitScriptEnd();
     client.reset();
-    // The second when the refusal had not arrived yet.
+    // kUnknownOutcome if the rejection had not arrived yet.
     EXPECT_TRUE(end == FailureKind::kClosed || end == FailureKind::kUnknownOutcome);
   }
 }
@@ -333,7 +333,7 @@ TEST(ClientOverGrpc, StreamsAScan) {
   EXPECT_EQ(Count(breaks).error().kind, FailureKind::kScanExpired);
 }
 
-TEST(ClientOverGrpc, AStreamThatFallsSilentCostsOneTimeout) {
+TEST(ClientOverGrpc, StalledStreamCostsOneTimeout) {
   FakeNode node;
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
   v1::ScanRequest request;
@@ -344,7 +344,7 @@ TEST(ClientOverGrpc, AStreamThatFallsSilentCostsOneTimeout) {
   EXPECT_NE(count.error().context.find("nothing came in time"), std::string::npos);
 }
 
-TEST(ClientOverGrpc, AStreamIsGivenUpInTheMiddle) {
+TEST(ClientOverGrpc, StreamCanBeAbandonedMidway) {
   FakeNode node;
   for (int i = 0; i < 20; ++i) {
     auto client = Client::Make({.endpoints = {node.address()}}).value();
@@ -359,7 +359,7 @@ TEST(ClientOverGrpc, AStreamIsGivenUpInTheMiddle) {
   }
 }
 
-TEST(ClientOverGrpc, ClosingEndsAStreamThatWaits) {
+TEST(ClientOverGrpc, CloseInterruptsABlockedStream) {
   FakeNode node;
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
   v1::ScanRequest request;
@@ -373,7 +373,7 @@ TEST(ClientOverGrpc, ClosingEndsAStreamThatWaits) {
   closer.join();
 }
 
-TEST(ClientOverGrpc, ManyWritesAtOnceHaveIdsOfTheirOwn) {
+TEST(ClientOverGrpc, ConcurrentWritesGetDistinctIds) {
   constexpr int kWrites = 2'000;  // More than the window of a session.
   FakeNode node;
   struct Tally {

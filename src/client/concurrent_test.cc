@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Many threads that use one client, whose answers come on other threads and are lost now and then.
+// Many threads share one client. Responses arrive on other threads and are sometimes lost.
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -15,7 +15,7 @@
 namespace firn::client::concurrent_test {
 namespace {
 
-// Runs what it is given on two threads of its own.
+// A pool of two threads.
 class Workers {
  public:
   Workers() {
@@ -68,7 +68,7 @@ class Workers {
   std::vector<std::thread> threads_;
 };
 
-// A node that applies each id once and loses every third answer.
+// A node that applies each id once and drops every third response.
 class LossyNode final : public Transport, public Alarms {
  public:
   explicit LossyNode(Workers& workers) : workers_(workers) {}
@@ -139,7 +139,7 @@ TEST(ConcurrentClient, EachWriteOfEachThreadIsAppliedOnce) {
   EXPECT_EQ(node->applied(), kThreads * kWrites);
 }
 
-TEST(ConcurrentClient, ClosesWhileOthersStillAsk) {
+TEST(ConcurrentClient, ClosesWhileOtherThreadsAreCalling) {
   Workers workers;
   const auto node = std::make_shared<LossyNode>(workers);
   const auto client =

@@ -6,7 +6,7 @@
 namespace firn::client::endpoint_text_test {
 namespace {
 
-TEST(Endpoint, IsReadAsPeopleWriteIt) {
+TEST(Endpoint, AcceptsCommonSpellings) {
   for (const char* text : {"db1:7101", " db1:7101\n", "http://db1:7101", "http://db1:7101/",
                            "grpc://db1:7101", "'db1:7101'", "\"db1:7101\"", "db1:7101/"}) {
     EXPECT_EQ(ReadEndpoint(text, false).value(), "db1:7101") << text;
@@ -14,7 +14,7 @@ TEST(Endpoint, IsReadAsPeopleWriteIt) {
   EXPECT_EQ(ReadEndpoint("https://[::1]:7101", true).value(), "[::1]:7101");
 }
 
-TEST(Endpoint, ThatCannotBeMeantIsNamed) {
+TEST(Endpoint, NamesTheInvalidEndpointInTheError) {
   for (const char* text : {"", "db1", "db1:", ":7101", "db1:71x", "db1:0", "db1:70000", "::1:7101",
                            "db1 7101", "db1:7101/path", "ftp://db1:7101", "user@db1:7101",
                            "db1:7101;db2:7101", "a b:7101", "[]:1"}) {

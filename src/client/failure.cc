@@ -7,8 +7,6 @@
 
 namespace firn::client {
 
-// --- Failure.
-
 std::string_view Name(FailureKind kind) {
   switch (kind) {
     case FailureKind::kInvalid: return "invalid request";
@@ -33,15 +31,15 @@ void internal::AbortOnBadReplyAccess(const Failure& failure) {
 
 namespace {
 
-// The node did not say why. What comes from gRPC itself, such as a broken connection or want of
-// memory for one, says nothing of what the node did before. Only of what was wrong with the request
-// or with the client is it certain that nothing was done.
+// Handles a status without a reason from the node. Errors from gRPC itself, such as a broken
+// connection or memory exhaustion, do not reveal what the node did. Only errors that blame the
+// request or the client guarantee that nothing was applied.
 Diagnosis DiagnoseBareStatus(StatusCode code) {
   switch (code) {
     case StatusCode::kUnavailable:
     case StatusCode::kDeadlineExceeded:
     case StatusCode::kCancelled:
-    case StatusCode::kInternal:  // Also a stream that was reset.
+    case StatusCode::kInternal:  // Includes stream resets.
     case StatusCode::kUnknown:
       return {.remedy = Remedy::kAskOther, .perhaps_done = true, .kind = FailureKind::kUnavailable};
     case StatusCode::kInvalidArgument:
@@ -87,7 +85,7 @@ Diagnosis Diagnose(const Attempt& attempt) {
       return {.perhaps_done = true, .kind = FailureKind::kUnknownOutcome};
     case v1::ErrorDetail::SCAN_EXPIRED: return {.kind = FailureKind::kScanExpired};
     case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
-    default: return DiagnoseBareStatus(attempt.code);  // Also reasons of a later version.
+    default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.
   }
 }
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a call to a cluster ends when it does not end well. The engine's ErrorCode speaks of files
-// and disks; what a caller of a cluster has to know is another thing: whether the request was
-// carried out, and whether asking again makes sense.
+// Client errors and the retry policy. The engine's ErrorCode describes files and disks, whereas a
+// cluster client needs to know whether its request was applied and whether to retry.
 #pragma once
 
 #include <chrono>
@@ -17,17 +16,15 @@
 
 namespace firn::client {
 
-// --- Failure.
-
-// What the caller should do about each kind is part of its meaning.
+// Each kind implies what the caller should do next.
 enum class FailureKind : std::uint8_t {
-  kInvalid,         // Not done, and never will be as it stands. Change the request.
-  kRefused,         // Not done: it makes no sense at present, the text says why.
-  kUnavailable,     // Not done in the time given. Try again later, or give more time.
-  kUnknownOutcome,  // Done or not; nobody can tell any more. Read, then decide.
-  kScanExpired,     // The state that the scan was reading is gone. Begin the scan anew.
-  kServer,          // The node failed at it, done or not; the text says how. See to the node.
-  kClosed,          // The client was destroyed meanwhile. Like kUnknownOutcome.
+  kInvalid,         // Not applied, and can never succeed. Fix the request.
+  kRefused,         // Not applied: rejected in the current state. The text says why.
+  kUnavailable,     // Not applied before the deadline. Retry later or raise the timeout.
+  kUnknownOutcome,  // May or may not have been applied. Read, then decide.
+  kScanExpired,     // The scan's snapshot is gone. Restart the scan.
+  kServer,          // Server error; may have been applied. Check the text and the node.
+  kClosed,          // The client was closed. Treat like kUnknownOutcome.
 };
 
 // "unknown outcome"
@@ -35,7 +32,7 @@ std::string_view Name(FailureKind kind);
 
 struct Failure {
   FailureKind kind;
-  std::string context;  // Lower case, without a final period; names the node where there is one.
+  std::string context;  // Lower case, no final period. Names the node, if any.
 
   // "unavailable: 127.0.0.1:7101: connection refused"
   std::string Describe() const;
@@ -48,7 +45,7 @@ namespace internal {
 [[noreturn]] void AbortOnBadReplyAccess(const Failure& failure);
 }  // namespace internal
 
-// Either a T or a Failure, with the member names of firn::Result, so that FIRN_TRY takes it too.
+// Either a T or a Failure. Mirrors firn::Result, so that FIRN_TRY works on it.
 template <typename T>
 class [[nodiscard]] Reply {
  public:
@@ -85,37 +82,36 @@ class [[nodiscard]] Reply {
 
 // --- Retry policy.
 //
-// What an attempt's failure means for the call: the table of ErrorDetail in kv.proto, and what gRPC
-// itself reports, as one pure function; and how long to wait before the next attempt. The one idea:
-// each failure says whether the request was perhaps carried out, and that is never forgotten for as
-// long as the call lasts.
+// Classifies a failed attempt by its ErrorDetail (see the table in kv.proto) or gRPC status, and
+// computes the backoff. Each diagnosis says whether the request may have been applied, and the call
+// remembers that across all later attempts.
 
 enum class Remedy : std::uint8_t {
-  kGiveUp,        // Asking again gives the same.
-  kAskLeader,     // Another node leads, and is named.
-  kAskSame,       // The node is well but busy.
-  kAskOther,      // Nothing is to be had from this node at present.
-  kRenewSession,  // With a new session, if nothing was done under the old one.
+  kGiveUp,        // A retry would fail the same way.
+  kAskLeader,     // The node redirected to the leader.
+  kAskSame,       // The node is healthy but overloaded.
+  kAskOther,      // The node cannot serve requests right now.
+  kRenewSession,  // Retry in a new session, if nothing was applied in the old one.
 };
 
 struct Diagnosis {
   Remedy remedy = Remedy::kGiveUp;
   bool perhaps_done = false;
-  FailureKind kind = FailureKind::kServer;  // If it ends here.
+  FailureKind kind = FailureKind::kServer;  // Reported if the call gives up.
 
   friend bool operator==(const Diagnosis&, const Diagnosis&) = default;
 };
 
-// Of a failed attempt.
+// Requires a failed attempt.
 Diagnosis Diagnose(const Attempt& attempt);
 
 struct BackOffLimits {
   std::chrono::milliseconds first{20};  // The first wait is at most this long.
-  std::chrono::milliseconds last{500};  // No wait is longer, unless the node asks for more.
+  std::chrono::milliseconds last{500};  // Maximum wait, unless the node asks for more.
 };
 
 // Full jitter: uniformly random up to a bound that doubles (Brooker, "Exponential Backoff And
-// Jitter", 2015), so that clients that failed together do not come back together.
+// Jitter", 2015), so that clients that failed together do not retry together.
 std::chrono::milliseconds BackOff(const BackOffLimits& limits, int attempts_before, Random& random);
 
 }  // namespace firn::client

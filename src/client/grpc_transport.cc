@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is under way is held twice: by itself, since gRPC holds it, and in a set by which it can be
-// cancelled.
+// A call in flight owns itself while gRPC uses it, and is also registered in a set so that it can
+// be cancelled.
 #include "client/grpc_transport.h"
 
 #include <grpcpp/alarm.h>
@@ -29,17 +29,17 @@
 
 namespace firn::client {
 
-// --- Grpc stream.
+// --- Streaming calls.
 //
-// A call over gRPC with one request and many responses, each of which is read when it is asked for.
+// A server-streaming call whose responses are read on demand.
 
 std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsUnderWay> calls,
                                                std::shared_ptr<grpc::GenericStub> stub,
                                                const Sending& sending);
 
-// The call lives until gRPC has said its last word, whoever reads from it until its end or until
-// the reader gives up. Reading starts outside gRPC's reactions, so a hold keeps gRPC from ending
-// the call; it is given back when a reading finds nothing more, or when nobody will read any more.
+// The call lives until OnDone, whether the reader drains or abandons it. Reads start outside gRPC's
+// reactions, so a hold keeps gRPC from finishing the call. The hold is released at the end of the
+// stream or when the stream is abandoned.
 
 namespace {
 
@@ -85,7 +85,7 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
     StartRead(&response_);
   }
 
-  // Nobody will read any more.
+  // Cancels the call. No reads may follow.
   void Abandon() FIRN_EXCLUDES(mutex_) {
     {
       const MutexLock lock(mutex_);
@@ -98,7 +98,7 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
   void OnReadDone(bool is_there) override FIRN_EXCLUDES(mutex_) {
     if (!is_there) {
-      return ReleaseHold();  // How it ended comes next.
+      return ReleaseHold();  // OnDone delivers the status.
     }
     std::optional<std::string> bytes = BytesOf(response_);
     response_.Clear();
@@ -107,7 +107,7 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
               : Attempt{.code = StatusCode::kInternal, .text = "the response cannot be read"});
   }
 
-  // The last of all.
+  // gRPC's final callback.
   void OnDone(const grpc::Status& status) override FIRN_EXCLUDES(mutex_) {
     const std::shared_ptr<StreamCall> self = std::move(self_);
     std::unique_ptr<CallHold> hold;
@@ -118,7 +118,7 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
       is_late = is_late_;
     }
     Attempt end = AttemptOf(status, hold->context());
-    hold.reset();  // Whoever is told may end the transport.
+    hold.reset();  // The callback may destroy the transport.
     end.is_end = status.ok();
     if (is_late && !status.ok()) {
       end = {.code = StatusCode::kDeadlineExceeded, .text = "nothing came in time"};
@@ -172,11 +172,11 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
-  std::shared_ptr<StreamCall> self_;  // Until the end.
+  std::shared_ptr<StreamCall> self_;  // Keeps the call alive until OnDone.
   Mutex mutex_;
-  std::unique_ptr<CallHold> hold_ FIRN_GUARDED_BY(mutex_);  // Null at the end.
+  std::unique_ptr<CallHold> hold_ FIRN_GUARDED_BY(mutex_);  // Null after OnDone.
   std::function<void(Attempt)> done_ FIRN_GUARDED_BY(mutex_);
-  std::shared_ptr<grpc::Alarm> alarm_ FIRN_GUARDED_BY(mutex_);  // Of the reading.
+  std::shared_ptr<grpc::Alarm> alarm_ FIRN_GUARDED_BY(mutex_);  // Times out the current read.
   std::uint64_t reading_ FIRN_GUARDED_BY(mutex_) = 0;
   bool is_late_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_released_ FIRN_GUARDED_BY(mutex_) = false;
@@ -205,11 +205,11 @@ std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsUnderWay> ca
   return std::make_unique<GrpcStream>(std::move(call));
 }
 
-// --- Grpc transport.
+// --- Unary calls, transport and alarms.
 
 namespace {
 
-// A call with one response. It lives until gRPC has said its last word.
+// Owns itself until OnDone.
 class UnaryCall final : public grpc::ClientUnaryReactor {
  public:
   UnaryCall(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub,
@@ -224,7 +224,7 @@ class UnaryCall final : public grpc::ClientUnaryReactor {
     call->request_ = grpc::ByteBuffer(&slice, 1);
     call->hold_->stub().PrepareUnaryCall(&context, sending.path, grpc::StubOptions(),
                                          &call->request_, &call->response_, call.get());
-    call.release()->StartCall();  // OnDone takes it back.
+    call.release()->StartCall();  // OnDone deletes it.
   }
 
   void OnReadInitialMetadataDone(bool has_begun) override { has_begun_ = has_begun; }
@@ -232,7 +232,7 @@ class UnaryCall final : public grpc::ClientUnaryReactor {
   void OnDone(const grpc::Status& status) override {
     const std::unique_ptr<UnaryCall> self(this);
     Attempt attempt = Landed(status);
-    hold_.reset();  // Whoever is told may end the transport.
+    hold_.reset();  // The callback may destroy the transport.
     done_(std::move(attempt));
   }
 
@@ -266,12 +266,11 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(const TlsOptions& tls) 
                                .pem_cert_chain = tls.certificate});
 }
 
-// A node that comes back is to be found within a second, and no proxy of the environment stands
-// between a cluster and its clients.
+// Reconnects to a restarted node within a second, and ignores proxies set in the environment.
 grpc::ChannelArguments ChannelArguments(int connection) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);  // Also the time to connect in.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);  // Also the connect timeout.
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1'000);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
@@ -304,7 +303,7 @@ class GrpcTransport final : public Transport {
   void CancelAll() override { calls_->CancelAll(); }
 
  private:
-  // The channels of one node, taken in turn.
+  // One node's channels, used round robin.
   struct Node {
     std::vector<std::shared_ptr<grpc::GenericStub>> stubs;
     std::size_t turn = 0;
@@ -329,13 +328,13 @@ class GrpcTransport final : public Transport {
   std::map<std::string, Node> nodes_ FIRN_GUARDED_BY(mutex_);
 };
 
-// Alarms that wait are shared with their callbacks, which may run after GrpcAlarms went. A callback
-// does not hold its alarm, which keeps the callback for as long as it lives.
+// The set of pending alarms is shared with their callbacks, which may outlive GrpcAlarms. An alarm
+// owns its callback, so the callback must not own the alarm.
 class GrpcAlarms final : public Alarms {
  public:
   void After(std::chrono::milliseconds delay, std::function<void()> wake) override {
     const auto alarm = std::make_shared<grpc::Alarm>();
-    const MutexLock lock(waiting_->mutex);  // What is set later is not missed by CancelAll.
+    const MutexLock lock(waiting_->mutex);  // Held across Set, so CancelAll cannot miss it.
     waiting_->alarms.emplace(alarm.get(), alarm);
     alarm->Set(In(waiting_->is_cancelled ? std::chrono::milliseconds(0) : delay),
                [key = alarm.get(), waiting = waiting_, wake = std::move(wake)](bool) {
@@ -375,7 +374,7 @@ std::shared_ptr<Transport> MakeGrpcTransport(const ClientOptions& options) {
 
 std::shared_ptr<Alarms> MakeGrpcAlarms() { return std::make_shared<GrpcAlarms>(); }
 
-// --- Grpc call.
+// --- Status conversion and calls in flight.
 
 namespace {
 
@@ -404,20 +403,19 @@ v1::ErrorDetail DetailOf(const grpc::ClientContext& context) {
   return detail;
 }
 
-// A call has the peer of its connection once it has one; until then the name of who was to be
-// asked.
+// peer() is a resolved address once the call has a connection, and the target name before that.
 bool WasSent(const grpc::ClientContext& context) {
   const std::string peer = context.peer();
   return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") || peer.starts_with("unix:");
 }
 
-// Says what gRPC's own words mean here.
+// Translates gRPC's error messages into actionable ones.
 void Explain(const grpc::Status& status, Attempt& attempt) {
   const auto says = [&status](const char* words) {
     return status.error_message().find(words) != std::string::npos;
   };
   if (attempt.code == StatusCode::kResourceExhausted && says("message larger than max")) {
-    attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // It was not even received.
+    attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
     attempt.text = "the request is larger than this node takes: " + attempt.text;
   } else if (attempt.code == StatusCode::kDeadlineExceeded && says("Deadline Exceeded")) {
     attempt.text = "no answer in time";
@@ -430,7 +428,7 @@ void Explain(const grpc::Status& status, Attempt& attempt) {
 
 }  // namespace
 
-// With the lock held, so that none goes meanwhile; TryCancel only asks for an end.
+// The lock keeps the contexts alive. TryCancel only requests cancellation.
 void CallsUnderWay::CancelAll() {
   const MutexLock lock(mutex_);
   is_cancelled_ = true;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The client's seams over gRPC: unary calls of bytes on channels that are opened when first needed,
-// and alarms of its event engine. Everything calls back from gRPC's own threads.
+// gRPC implementations of Transport and Alarms, and the tracking of calls in flight. Channels are
+// opened on first use. All callbacks run on gRPC's threads.
 #pragma once
 
 #include <grpcpp/client_context.h>
@@ -20,32 +20,29 @@
 
 namespace firn::client {
 
-// --- Grpc transport.
-
 std::shared_ptr<Transport> MakeGrpcTransport(const ClientOptions& options);
 std::shared_ptr<Alarms> MakeGrpcAlarms();
 
-// --- Grpc call.
+// --- Calls in flight.
 //
-// What a call over gRPC holds while it is under way. The one idea: a channel of gRPC must not end
-// on a thread that gRPC calls back on. Its end waits for those threads, and one that waits for
-// itself goes on with a queue that is already freed. A call's context refers to its channel, so the
-// transport, whose own thread may wait, has to be the last to let go of a channel: it waits for all
-// holds first.
+// A gRPC channel must not be destroyed on a gRPC callback thread. Its destructor waits for those
+// threads, and a thread that waits for itself goes on to use a freed queue. A call's context
+// references its channel, so the transport, whose thread may block, must release the channel last.
+// It therefore waits for every CallHold first.
 
-// The calls of a transport. Thread-safe.
+// A transport's calls in flight. Thread-safe.
 class CallsUnderWay {
  public:
-  // Asks for the end of those that are there, and of those that come from now on.
+  // Cancels all current and future calls.
   void CancelAll() FIRN_EXCLUDES(mutex_);
-  // Blocks until none is left; they all must have ended, or been cancelled.
+  // Blocks until no call is left. All calls must have finished or been cancelled.
   void AwaitNone() FIRN_EXCLUDES(mutex_);
 
  private:
   friend class CallHold;
 
   void Enter(grpc::ClientContext& context) FIRN_EXCLUDES(mutex_);
-  // The context is about to go.
+  // Called before the context is destroyed.
   void Forget(grpc::ClientContext& context) FIRN_EXCLUDES(mutex_);
   void Leave() FIRN_EXCLUDES(mutex_);
 
@@ -56,7 +53,7 @@ class CallsUnderWay {
   std::unordered_set<grpc::ClientContext*> contexts_ FIRN_GUARDED_BY(mutex_);
 };
 
-// One of them: its context and its way to the channel, let go of together.
+// Owns one call's context and stub, and releases them together.
 class CallHold {
  public:
   CallHold(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub);
@@ -65,7 +62,6 @@ class CallHold {
   CallHold& operator=(const CallHold&) = delete;
 
   grpc::ClientContext& context() { return *context_; }
-  // What a request says beside itself.
   void AddMetadata(const Sending& sending);
   grpc::GenericStub& stub() { return *stub_; }
 
@@ -75,12 +71,12 @@ class CallHold {
   std::shared_ptr<grpc::GenericStub> stub_;
 };
 
-// That far from now, on the clock that gRPC has for delays.
+// Returns the deadline `delay` from now, on gRPC's monotonic clock.
 gpr_timespec In(std::chrono::milliseconds delay);
 
-// How the call of the context ended.
+// Converts a finished call's status and trailers.
 Attempt AttemptOf(const grpc::Status& status, const grpc::ClientContext& context);
-// Nothing when the bytes cannot be read.
+// Returns nullopt if the buffer cannot be read.
 std::optional<std::string> BytesOf(const grpc::ByteBuffer& buffer);
 
 }  // namespace firn::client

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls of proto/firn/v1 as the client treats them: to whom each goes, and when it may be sent
-// again. MethodOf<Request> finds a call by its request message.
+// The path and retry policy of each unary RPC in proto/firn/v1. MethodOf<Request> looks up an RPC
+// by its request type.
 #pragma once
 
 #include <cstdint>
@@ -13,15 +13,15 @@
 namespace firn::client {
 
 enum class Repeat : std::uint8_t {
-  kFreely,         // Doing it twice is doing it once.
-  kWithRequestId,  // Doing it twice is doing it once, because it carries a request id.
-  kIfNotDone,      // Only if the attempt before certainly did nothing.
+  kFreely,         // Idempotent.
+  kWithRequestId,  // Idempotent because it carries a request id.
+  kIfNotDone,      // Retried only if the previous attempt certainly had no effect.
 };
 
 struct MethodInfo {
   const char* path;
   Repeat repeat = Repeat::kFreely;
-  bool is_slow = false;  // May take as long as the whole call has, not just one attempt's share.
+  bool is_slow = false;  // One attempt may use the whole call's timeout.
 };
 
 template <typename ResponseMessage>

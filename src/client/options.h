@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a client has to be told, and what it may be told for one call.
+// Options for a client, a call and a stream.
 #pragma once
 
 #include <chrono>
@@ -12,52 +12,52 @@
 
 namespace firn::client {
 
-// PEM texts, not paths.
+// The strings hold PEM data, not paths.
 struct TlsOptions {
   bool is_on = false;
-  std::string authorities{};  // Who may vouch for nodes; empty: those that the system trusts.
-  std::string certificate{};  // Of this client, with its key, where the cluster asks for one.
+  std::string authorities{};  // CA certificates. Empty uses the system's trust store.
+  std::string certificate{};  // Client certificate, if the cluster requires one. Needs `key`.
   std::string key{};
 };
 
 struct ClientOptions {
-  // "host:port" of any nodes; others are learned from them. Also as people write them: see
-  // client.h.
+  // "host:port" of any nodes; the client discovers the others. See ReadEndpoint (client.h) for
+  // other accepted forms.
   std::vector<std::string> endpoints{"127.0.0.1:7101"};
-  // For a whole call with all its attempts.
+  // Covers a whole call, including retries.
   std::chrono::milliseconds timeout{10'000};
-  // After this long an attempt counts as lost and another node is asked. Large requests have more,
-  // and so has each attempt after one that was not answered in time.
+  // Time before an attempt is abandoned and another node is tried. Extended for large requests and
+  // after each timeout.
   std::chrono::milliseconds attempt_timeout{2'000};
-  // When for this long nobody was there at any endpoint, calls end. 0: they go on for as long as
-  // they have time, and so survive the restart of a whole cluster.
+  // Calls fail once all endpoints have been unreachable for this long. With 0 they retry until
+  // their deadline, and so survive a full cluster restart.
   std::chrono::milliseconds absence_timeout{0};
   BackOffLimits back_off{};
-  // To each node; calls take them in turn. More than one is of use for load generators.
+  // Connections per node, used round robin. More than one helps load generators.
   int connections = 1;
-  // Writes are given ids, so that a write that is sent again is applied once. Without them, a write
-  // whose answer is lost ends with kUnknownOutcome at once.
+  // Gives each write an id, so that a retried write is applied once. Without ids, a write whose
+  // response is lost fails immediately with kUnknownOutcome.
   bool has_request_ids = true;
   TlsOptions tls{};
-  // Of a user, where users are enabled; `firn etcd token` gets one.
+  // Auth token from `firn etcd token`, if authentication is enabled.
   std::string token{};
 };
 
 struct CallOptions {
-  std::chrono::milliseconds timeout{0};  // 0: the client's.
-  // Only this node is asked, whoever leads. Empty: the leader, where one is known.
+  std::chrono::milliseconds timeout{0};  // 0 uses the client's timeout.
+  // Pins the call to this node. If empty, the call goes to the leader, if known.
   std::string endpoint{};
-  // Sent with each attempt: names and values, which are bytes where the name ends with "-bin".
+  // Name-value pairs sent with each attempt. A value is binary if its name ends in "-bin".
   std::vector<std::pair<std::string, std::string>> metadata{};
 };
 
 struct StreamOptions {
-  // For each page of the stream with all its attempts; 0: the client's. A scan may take for ever.
+  // Per page, including retries; 0 uses the client's timeout. The whole scan has no deadline.
   std::chrono::milliseconds timeout{0};
-  std::string endpoint{};  // As of a call.
-  // What becomes of a stream that breaks in the middle: the state that it was reading is gone with
-  // it. Without this the scan ends with kScanExpired. With it the scan goes on behind the last
-  // entry in another state, so that what it yields never was in the store at one moment.
+  std::string endpoint{};  // See CallOptions.
+  // A stream that breaks midway loses its snapshot, and by default fails with kScanExpired. If set,
+  // the scan resumes after the last entry in a new snapshot, so its result is no longer a
+  // point-in-time view.
   bool may_change_state = false;
 };
 

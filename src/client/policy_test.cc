@@ -11,7 +11,7 @@ namespace {
 using std::chrono::milliseconds;
 using Detail = v1::ErrorDetail;
 
-TEST(Diagnosis, OnlyWhatTheNodeSaysWasNotDoneCountsAsNotDone) {
+TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
   for (int reason = Detail::Reason_MIN; reason <= Detail::Reason_MAX; ++reason) {
     const Diagnosis diagnosis = Diagnose(FailsBecause(static_cast<Detail::Reason>(reason)));
     const bool perhaps_done = reason == Detail::REASON_UNSPECIFIED ||
@@ -21,8 +21,8 @@ TEST(Diagnosis, OnlyWhatTheNodeSaysWasNotDoneCountsAsNotDone) {
   }
 }
 
-// gRPC ends any call of a node that is short of memory, also one that is already committed.
-TEST(Diagnosis, OfWhatTheNodeDoesNotExplainOnlyAFaultOfTheRequestCountsAsNotDone) {
+// When a node runs low on memory, gRPC may abort any call, even one that has committed.
+TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
   for (int code = 1; code <= static_cast<int>(StatusCode::kUnauthenticated); ++code) {
     const auto status = static_cast<StatusCode>(code);
     const bool is_fault_of_request =
@@ -34,17 +34,17 @@ TEST(Diagnosis, OfWhatTheNodeDoesNotExplainOnlyAFaultOfTheRequestCountsAsNotDone
   EXPECT_EQ(Diagnose(FailsWith(StatusCode::kResourceExhausted)).remedy, Remedy::kAskSame);
 }
 
-TEST(Diagnosis, WhatNeverLeftWasNotDone) {
+TEST(Diagnosis, UnsentRequestWasNotApplied) {
   EXPECT_EQ(Diagnose(NeverLeft()),
             (Diagnosis{.remedy = Remedy::kAskOther, .kind = FailureKind::kUnavailable}));
 }
 
-TEST(Diagnosis, ANodeThatKnowsNoLeaderIsNotFollowed) {
+TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
   EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER)).remedy, Remedy::kAskOther);
   EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER, "a:1")).remedy, Remedy::kAskLeader);
 }
 
-TEST(Diagnosis, ReasonsOfALaterVersionAreJudgedByTheirStatus) {
+TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
   Attempt attempt = FailsBecause(static_cast<Detail::Reason>(99));
   attempt.code = StatusCode::kInvalidArgument;
   EXPECT_EQ(Diagnose(attempt), (Diagnosis{.kind = FailureKind::kInvalid}));
@@ -62,13 +62,13 @@ TEST(BackOff, StaysWithinItsBoundAndUsesAllOfIt) {
   }
 }
 
-TEST(Endpoints, CallsThatFailTogetherMoveOnByOne) {
+TEST(Endpoints, SimultaneousFailuresAdvanceByOneNode) {
   Endpoints endpoints({"a", "b", "c"});
   endpoints.Fails("a");
   endpoints.Fails("a");
   EXPECT_EQ(endpoints.Next(), "b");
   endpoints.Leads("x");
-  endpoints.Fails("b");  // Late news of a node that is not asked any more.
+  endpoints.Fails("b");  // A late failure from a node that is no longer the target.
   EXPECT_EQ(endpoints.Next(), "x");
   endpoints.Fails("x");
   EXPECT_EQ(endpoints.Next(), "c");

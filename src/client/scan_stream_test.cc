@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How streams of entries begin, go on and break, against scripted nodes and virtual time.
+// Tests how scan streams start, resume and fail, using scripted nodes and virtual time.
 #include "client/streams.h"
 
 #include <gtest/gtest.h>
@@ -28,7 +28,7 @@ class ScanStreamTest : public ::testing::Test {
     transport_->script.assign(attempts.begin(), attempts.end());
   }
   ScanStream Open(const StreamOptions& options = {}) { return client_->ScanStream(scan_, options); }
-  // Their keys, one after another, and how it ends.
+  // Returns the keys, followed by the final status.
   static std::string Drain(ScanStream& stream) {
     std::string text;
     while (true) {
@@ -68,13 +68,13 @@ TEST_F(ScanStreamTest, YieldsAllPagesOfOneStream) {
   EXPECT_EQ(transport_->readings.size(), 3U);
 }
 
-TEST_F(ScanStreamTest, OfNothingEndsAtOnce) {
+TEST_F(ScanStreamTest, EmptyScanEndsImmediately) {
   Script({EndOfStream()});
   ScanStream stream = Open();
   EXPECT_EQ(Drain(stream), "|");
 }
 
-TEST_F(ScanStreamTest, LooksForANodeUntilItHasBegun) {
+TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
   Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::kUnavailable), Page({"a"}),
           EndOfStream()});
   ScanStream stream = Open();
@@ -84,7 +84,7 @@ TEST_F(ScanStreamTest, LooksForANodeUntilItHasBegun) {
   EXPECT_EQ(stream.state_changes(), 0U);
 }
 
-TEST_F(ScanStreamTest, ThatBreaksInTheMiddleSaysThatItsStateIsGone) {
+TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
   Script({Page({"a", "b"}), FailsWith(StatusCode::kUnavailable)});
   ScanStream stream = Open();
   const std::string end =
@@ -95,7 +95,7 @@ TEST_F(ScanStreamTest, ThatBreaksInTheMiddleSaysThatItsStateIsGone) {
   EXPECT_EQ(transport_->sent.size(), 1U);
 }
 
-TEST_F(ScanStreamTest, GoesOnBehindItsLastEntryIfItMay) {
+TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
   scan_.set_start("a");
   scan_.set_end("x");
   Script({Page({"a", "b"}), FailsWith(StatusCode::kUnavailable), FailsBecause(Detail::DRAINING),
@@ -109,7 +109,7 @@ TEST_F(ScanStreamTest, GoesOnBehindItsLastEntryIfItMay) {
   EXPECT_EQ(Sent(1).end(), "x");
 }
 
-TEST_F(ScanStreamTest, GoesOnBackwards) {
+TEST_F(ScanStreamTest, ResumesAReverseScan) {
   scan_.set_reverse(true);
   Script({Page({"d", "c"}), FailsWith(StatusCode::kCancelled), Page({"b"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
@@ -118,7 +118,7 @@ TEST_F(ScanStreamTest, GoesOnBackwards) {
   EXPECT_EQ(Sent(1).end(), "c");
 }
 
-TEST_F(ScanStreamTest, WhatHasNoRemedyEndsItAsItIs) {
+TEST_F(ScanStreamTest, ReportsPermanentErrorsUnchanged) {
   Script({FailsWith(StatusCode::kInvalidArgument)});
   ScanStream refused = Open();
   EXPECT_EQ(refused.Next().error().kind, FailureKind::kInvalid);
@@ -127,7 +127,7 @@ TEST_F(ScanStreamTest, WhatHasNoRemedyEndsItAsItIs) {
   EXPECT_EQ(Drain(damaged), "a | server failure: a:1: as scripted");
 }
 
-TEST_F(ScanStreamTest, APageThatMakesNoSenseIsAFailure) {
+TEST_F(ScanStreamTest, FailsOnAMalformedPage) {
   Script({{.response = "\xff\xff\xff"}});
   ScanStream stream = Open();
   EXPECT_EQ(stream.Next().error().kind, FailureKind::kServer);
@@ -142,8 +142,8 @@ TEST_F(ScanStreamTest, GivesUpWhenNoNodeAnswersInTime) {
   EXPECT_EQ(Drain(stream), "a |") << "nothing was yielded yet, so it may begin";
 }
 
-// A reading of a stream that cannot be replaced has the time of the whole page.
-TEST_F(ScanStreamTest, OnlyWhatCanBeAskedOfOthersIsGivenLittleTime) {
+// A read from a stream that cannot be reopened gets the full page timeout.
+TEST_F(ScanStreamTest, OnlyRetryableReadsUseTheAttemptTimeout) {
   Script({Page({"a"}), EndOfStream()});
   ScanStream stays = Open({.timeout = milliseconds(60'000)});
   EXPECT_EQ(Drain(stays), "a |");
@@ -155,7 +155,7 @@ TEST_F(ScanStreamTest, OnlyWhatCanBeAskedOfOthersIsGivenLittleTime) {
   EXPECT_EQ(transport_->readings, (std::vector{milliseconds(2'000), milliseconds(2'000)}));
 }
 
-TEST_F(ScanStreamTest, AsksOnlyTheNodeThatItIsTold) {
+TEST_F(ScanStreamTest, UsesOnlyThePinnedEndpoint) {
   Script({FailsWith(StatusCode::kUnavailable), Page({"a"}), EndOfStream()});
   ScanStream stream = Open({.endpoint = "b:2"});
   EXPECT_EQ(Drain(stream), "a |");

@@ -24,7 +24,7 @@ class SessionsTest : public ::testing::Test {
   Sessions sessions_{[this] { ++opened_; }};
 };
 
-TEST_F(SessionsTest, OpensOnceForAllWhoWait) {
+TEST_F(SessionsTest, OpensOneSessionForAllWaiters) {
   Take();
   Take();
   EXPECT_EQ(opened_, 1);
@@ -33,7 +33,7 @@ TEST_F(SessionsTest, OpensOnceForAllWhoWait) {
   EXPECT_EQ(taken_, (std::vector<RequestTag>{{9, 1}, {9, 2}}));
 }
 
-TEST_F(SessionsTest, TellsAllWhoWaitWhenItCannotBeOpenedAndOpensAgainWhenAsked) {
+TEST_F(SessionsTest, ReportsAFailedOpenToAllWaitersAndRetriesOnDemand) {
   Take();
   Take();
   sessions_.Opened(Failure{FailureKind::kUnavailable, "nobody is there"});
@@ -42,7 +42,7 @@ TEST_F(SessionsTest, TellsAllWhoWaitWhenItCannotBeOpenedAndOpensAgainWhenAsked) 
   EXPECT_EQ(opened_, 2);
 }
 
-TEST_F(SessionsTest, NoIdIsFarAheadOfOneInUse) {
+TEST_F(SessionsTest, KeepsIdsWithinTheWindow) {
   Take();
   sessions_.Opened(9);
   for (std::uint64_t i = 0; i < 2 * Sessions::kWindow; ++i) {
@@ -50,19 +50,19 @@ TEST_F(SessionsTest, NoIdIsFarAheadOfOneInUse) {
   }
   EXPECT_EQ(taken_.size(), Sessions::kWindow);
   sessions_.Return({9, 2});
-  EXPECT_EQ(taken_.size(), Sessions::kWindow);  // The oldest is what counts.
+  EXPECT_EQ(taken_.size(), Sessions::kWindow);  // Only the oldest id moves the window.
   sessions_.Return({9, 1});
   EXPECT_EQ(taken_.size(), Sessions::kWindow + 2);
 }
 
-TEST_F(SessionsTest, ExpiryOfASessionThatIsNoLongerUsedChangesNothing) {
+TEST_F(SessionsTest, IgnoresExpiryOfAStaleSession) {
   Take();
   sessions_.Opened(9);
   sessions_.Expired(8);
   EXPECT_EQ(sessions_.current(), 9U);
   sessions_.Expired(9);
   sessions_.Expired(9);
-  EXPECT_EQ(opened_, 1);  // Nobody waits.
+  EXPECT_EQ(opened_, 1);  // There are no waiters.
   Take();
   EXPECT_EQ(opened_, 2);
   sessions_.Opened(10);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each page is a call of the Caller's, whose attempts read from the stream that is open or open
-// one. So streams have the deadlines, the back-off and the choice of nodes that all calls have;
-// only that a stream broke in the middle is judged here.
+// Each scan page or backup chunk is one Caller call, whose attempts read from the open stream or
+// open a new one. Streams thus share the deadlines, backoff and node selection of other calls. Only
+// mid-stream failures are handled here.
 #include "client/streams.h"
 
 #include <chrono>
@@ -17,7 +17,7 @@ namespace firn::client {
 
 // --- Scan stream.
 
-// Used by the thread that waits for a page and by the one that it waits for, in turn.
+// Used by the reader's thread and the transport's thread, never concurrently.
 class ScanStream::Source {
  public:
   Source(std::shared_ptr<Caller> caller, v1::ScanRequest request, StreamOptions options)
@@ -26,7 +26,7 @@ class ScanStream::Source {
   bool is_complete() const { return is_complete_; }
   std::uint64_t state_changes() const { return state_changes_; }
 
-  // Empty at the end.
+  // Returns an empty page at the end.
   Reply<v1::ScanResponse> TakePage() {
     CallSetup setup{
         .method = {.path = "/firn.v1.KVService/ScanStream",
@@ -77,7 +77,7 @@ class ScanStream::Source {
     stream_ = caller_->transport().Open(std::move(opening));
   }
 
-  // What has no remedy stays what it is, and a client that is closing says so by itself.
+  // Leaves non-retryable errors unchanged. A closing client reports its own error.
   Attempt Judged(Attempt attempt) const {
     const bool stands = !has_begun_ || options_.may_change_state ||
                         Diagnose(attempt).remedy == Remedy::kGiveUp || caller_->is_closing();
@@ -93,18 +93,18 @@ class ScanStream::Source {
     if (request_.reverse()) {
       request_.set_end(last_key);
     } else {
-      request_.set_start(last_key + '\0');  // No key lies between.
+      request_.set_start(last_key + '\0');  // The immediate successor.
     }
   }
 
   const std::shared_ptr<Caller> caller_;
-  v1::ScanRequest request_;  // Of what has not come yet.
+  v1::ScanRequest request_;  // Covers the remaining range.
   const StreamOptions options_;
   std::unique_ptr<ResponseStream> stream_;
-  std::string endpoint_;  // Of the stream.
+  std::string endpoint_;  // The node serving stream_.
   bool has_begun_ = false;
   bool is_complete_ = false;
-  bool is_other_state_ = false;  // The stream's, if it answers at all.
+  bool is_other_state_ = false;  // stream_ was reopened and has not responded yet.
   std::uint64_t state_changes_ = 0;
 };
 
@@ -129,12 +129,10 @@ Reply<std::optional<v1::KeyValue>> ScanStream::Next() {
 std::uint64_t ScanStream::state_changes() const { return source_->state_changes(); }
 
 // --- Backup stream.
-//
-// As in a streams.cc, each part is a call of the Caller's.
 
 namespace {
 
-// A node may first have to write its memtables, and checks each table before it sends it.
+// A node may have to flush first, and verifies each table before sending it.
 constexpr std::chrono::milliseconds kPartTimeout{120'000};
 
 }  // namespace
@@ -195,12 +193,12 @@ void BackupStream::Read(const Sending& sending, std::function<void(Attempt)> don
   });
 }
 
-// Whatever the remedy would be for another call, this one is over.
+// Makes a mid-stream failure final, even if another call would retry it.
 Attempt BackupStream::Judged(Attempt attempt) {
   if (!caller_->is_closing()) {
     failure_ =
         Failure{Diagnose(attempt).kind, endpoint_ + ": the backup broke off: " + attempt.text};
-    attempt.code = StatusCode::kDataLoss;  // Which no attempt follows.
+    attempt.code = StatusCode::kDataLoss;  // Never retried.
     attempt.detail.Clear();
   }
   return attempt;

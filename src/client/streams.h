@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A scan whose entries are pulled one by one while the node sends ahead as much as the connection
-// takes: far fewer round trips than page after page. The node that answers first sends all of it,
-// of the state that it has then, fresh as the request asks. Until the first page has come, the
-// client looks for a node as for any call; a stream that breaks later is honest about it
-// (StreamOptions).
+// Streaming scans and backups.
+//
+// ScanStream returns entries one by one while the node sends ahead as far as flow control allows,
+// which takes far fewer round trips than paging. The first node to respond serves the whole scan
+// from one snapshot, at the requested consistency. Until the first page arrives, the client retries
+// as for any call; see StreamOptions for later failures.
 //
 //   ScanStream rows = client->ScanStream(request);
 //   for (auto row = rows.Next().value(); row; row = rows.Next().value()) { … row->key() … }
 //
-// Not thread-safe, but for Client::Close, which ends a Next that waits. It may outlive its client.
-// A node gives up a stream that nothing is taken from for long (docs/protocol/grpc.md).
+// Not thread-safe, except that Client::Close interrupts a blocked Next. May outlive its client. A
+// node aborts a stream whose reader stalls for too long (docs/protocol/grpc.md).
 #pragma once
 
 #include <cstdint>
@@ -23,68 +24,66 @@
 
 namespace firn::client {
 
-// --- Scan stream.
-
 class ScanStream {
  public:
   ScanStream(std::shared_ptr<Caller> caller, v1::ScanRequest request, const StreamOptions& options);
   ScanStream(ScanStream&&) noexcept;
   ScanStream& operator=(ScanStream&&) noexcept;
-  ~ScanStream();  // Gives up the rest.
+  ~ScanStream();  // Cancels the rest of the scan.
 
-  // The next entry; nothing: the scan is complete. May block. After kUnavailable it may be called
-  // again, and goes on if that is allowed; kScanExpired is for ever.
+  // Returns the next entry, or nullopt at the end. May block. After kUnavailable it may be called
+  // again, and resumes if the options allow it. kScanExpired is permanent.
   Reply<std::optional<v1::KeyValue>> Next();
 
-  // How often the scan went on in another state of the store.
+  // Number of times the scan resumed in a new snapshot.
   std::uint64_t state_changes() const;
 
  private:
   class Source;
 
-  std::unique_ptr<Source> source_;  // Stays where it is.
+  std::unique_ptr<Source> source_;  // Needs a stable address.
   v1::ScanResponse page_;
-  int taken_ = 0;  // Of the page.
+  int taken_ = 0;  // Entries consumed from page_.
 };
 
 // --- Backup stream.
 //
-// The bytes of a backup (docs/format/backup.md), part by part, from the node that answers first.
-// Until that one is at work the client looks for a node as for any call; another node would have
-// another backup, so a stream that breaks later ends.
+// Streams a backup (docs/format/backup.md) in chunks from the first node to respond. Until then the
+// client retries as for any call. A later failure is final, because another node would produce a
+// different backup.
 //
 //   BackupStream backup = client->Backup();
 //   for (auto part = backup.Next().value(); part; part = backup.Next().value()) { … *part … }
 //
-// Not thread-safe, but for Client::Close, which ends a Next that waits. It may outlive its client.
+// Not thread-safe, except that Client::Close interrupts a blocked Next. May outlive its client.
 
 class BackupStream {
  public:
-  // Once a node is at work, `timeout` is for each part; 0: two minutes.
+  // Once the backup has started, `timeout` applies to each chunk; 0 means two minutes.
   BackupStream(std::shared_ptr<Caller> caller, CallOptions options)
       : caller_(std::move(caller)), options_(std::move(options)) {}
   BackupStream(const BackupStream&) = delete;
   BackupStream& operator=(const BackupStream&) = delete;
 
-  // Never empty; nothing: the backup is complete. May block. After a failure there is no more.
+  // Returns a non-empty chunk, or nullopt at the end. May block. A broken stream does not resume.
   Reply<std::optional<std::string>> Next();
 
-  const std::string& endpoint() const { return endpoint_; }  // Of the node; empty before Next.
+  const std::string& endpoint() const { return endpoint_; }  // Serving node; empty before Next.
 
  private:
-  // The next part, which may be empty.
+  // Returns the next chunk, which may be empty.
   Reply<std::string> Take();
   void Read(const Sending& sending, std::function<void(Attempt)> done);
   Attempt Judged(Attempt attempt);
 
   const std::shared_ptr<Caller> caller_;
   const CallOptions options_;
-  // Used by the thread that waits for a part and by the one that it waits for, in turn.
+  // Used by the reader's thread and the transport's thread, never concurrently.
   std::unique_ptr<ResponseStream> stream_;
   std::string endpoint_;
   bool has_begun_ = false;
   bool is_complete_ = false;
-  std::optional<Failure> failure_;  // Of a stream that has begun.
+  std::optional<Failure> failure_;  // Set if the stream failed after it started.
 };
 
 }  // namespace firn::client

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A world for clients in tests, all on one thread: nodes whose answers are written down in advance,
-// and alarms that go off at once on a clock that jumps to their time.
+// Single-threaded test doubles for the client: nodes with scripted responses, and alarms that fire
+// immediately by advancing a manual clock.
 #pragma once
 
 #include <deque>
@@ -30,7 +30,7 @@ inline Attempt FailsBecause(v1::ErrorDetail::Reason reason, const std::string& l
 
 inline Attempt FailsWith(StatusCode code) { return {.code = code, .text = "as scripted"}; }
 
-// Nobody was there to send it to.
+// An attempt that was never sent because the node was unreachable.
 inline Attempt NeverLeft() {
   Attempt attempt = FailsWith(StatusCode::kUnavailable);
   attempt.was_sent = false;
@@ -43,8 +43,8 @@ inline Attempt EndOfStream() {
   return attempt;
 }
 
-// Gives the answers in their order; after the last one, silence. A stream that is opened is one of
-// what is sent, and its readings take their answers from the same script.
+// Returns the scripted responses in order, then stops responding. Opening a stream is recorded in
+// `sent`, and its reads consume the same script.
 class ScriptedTransport final : public Transport {
  public:
   void Send(Sending sending, std::function<void(Attempt)> done) override {
@@ -83,7 +83,7 @@ class ScriptedTransport final : public Transport {
 
   std::deque<Attempt> script;
   std::vector<Sending> sent;
-  std::vector<std::chrono::milliseconds> readings;  // The timeouts of streams.
+  std::vector<std::chrono::milliseconds> readings;  // The timeout of each stream read.
   std::vector<std::function<void(Attempt)>> waiting;
 };
 

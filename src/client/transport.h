@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The seams of the client to the world: sending bytes to a node once, and being woken later. Behind
-// them stands gRPC (grpc_transport.h); tests put scripts and virtual time there. Both are
-// thread-safe, and both call back exactly once for each call, from a thread of their own or from
-// within the call.
+// The client's I/O interfaces: Transport makes a single attempt, and Alarms provides timers.
+// Production uses gRPC (grpc_transport.h); tests use scripts and virtual time. Both are thread-safe
+// and run each callback exactly once, either inline or on their own thread.
 #pragma once
 
 #include <chrono>
@@ -16,7 +15,7 @@
 
 namespace firn::client {
 
-// The numbers of gRPC.
+// Values match gRPC's status codes.
 enum class StatusCode : std::uint8_t {
   kOk = 0,
   kCancelled = 1,
@@ -37,16 +36,16 @@ enum class StatusCode : std::uint8_t {
   kUnauthenticated = 16,
 };
 
-// What came of sending a request to a node once.
+// The result of sending a request to a node once.
 struct Attempt {
   StatusCode code = StatusCode::kOk;
-  std::string text{};        // Of a failure.
-  v1::ErrorDetail detail{};  // Of a failure that the node has explained.
-  std::string response{};    // Of a success.
-  bool is_end = false;       // Of a success of a stream: that was all, there is no response.
-  bool was_sent = true;      // Of a failure: false when nobody was there to send it to.
-  bool has_begun = false;    // The node had begun to answer.
-  std::string endpoint{};    // Who answered, where that is not who was asked.
+  std::string text{};        // Error message.
+  v1::ErrorDetail detail{};  // Set if the node gave a reason for the failure.
+  std::string response{};    // Set on success.
+  bool is_end = false;       // The stream ended cleanly; there is no response.
+  bool was_sent = true;      // False if the node was unreachable.
+  bool has_begun = false;    // The node had started to respond.
+  std::string endpoint{};    // The responding node, if different from the target.
 };
 
 struct Sending {
@@ -54,17 +53,17 @@ struct Sending {
   std::string endpoint{};  // "host:port"
   std::string request{};   // Serialised.
   std::chrono::milliseconds timeout{0};
-  bool may_forward = false;  // A node that does not lead may ask the leader in its turn.
-  std::string token{};       // Of a user; empty: none.
+  bool may_forward = false;  // A follower may forward the request to the leader.
+  std::string token{};       // Auth token; may be empty.
   std::vector<std::pair<std::string, std::string>> metadata{};
 };
 
-// The responses to one request, taken one after another; destruction gives up those to come.
+// The responses to one request, read in order. Destruction cancels the rest.
 class ResponseStream {
  public:
   virtual ~ResponseStream() = default;
-  // The next one, or the end. That nothing comes for `timeout` is a failure, and after a failure
-  // nothing more comes. One at a time.
+  // Reads the next response or the end of the stream. Fails if nothing arrives within `timeout`.
+  // Any failure ends the stream. Only one read may be in flight.
   virtual void Read(std::chrono::milliseconds timeout, std::function<void(Attempt)> done) = 0;
 };
 
@@ -72,9 +71,9 @@ class Transport {
  public:
   virtual ~Transport() = default;
   virtual void Send(Sending sending, std::function<void(Attempt)> done) = 0;
-  // For a call with many responses. Its readings have timeouts, the sending's does not count.
+  // Starts a streaming call. Ignores `sending.timeout`; each read has its own.
   virtual std::unique_ptr<ResponseStream> Open(Sending sending) = 0;
-  // Makes everything under way, and everything sent from now on, end soon with kCancelled.
+  // Makes all current and future calls fail promptly with kCancelled.
   virtual void CancelAll() = 0;
 };
 
@@ -82,7 +81,7 @@ class Alarms {
  public:
   virtual ~Alarms() = default;
   virtual void After(std::chrono::milliseconds delay, std::function<void()> wake) = 0;
-  // Makes everything that waits, and whatever comes from now on, be woken soon.
+  // Makes all pending and future alarms fire promptly.
   virtual void CancelAll() = 0;
 };
 
