@@ -28,8 +28,8 @@ target_link_libraries(firn_cli PRIVATE
   firn_build_flags firn_client_verbs firn_server firn_etcd firn_etcd_messages firn_tls firn_node firn_db CLI11::CLI11
   PkgConfig::editline ${LEVELDB_ARCHIVE} ${SNAPPY_LIBRARY})
 if(NOT FIRN_SANITIZE)
-  # Calls allocate and free in batches, which overflow glibc's thread cache: it takes a fifth of a
-  # get's time. The library leaves the choice of an allocator to its host.
+  # RPCs allocate and free in batches that overflow glibc's thread cache, which costs a fifth of a
+  # get's time. The library leaves the choice of allocator to the application.
   find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
   target_link_libraries(firn_cli PRIVATE ${JEMALLOC_LIBRARY})
 endif()

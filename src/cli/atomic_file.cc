@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The handler of signals removes the draft and lets the signal do what it does by itself, so that
-// whoever started the program sees by what it ended. It makes only async-signal-safe calls.
+// The signal handler removes the temporary file and re-raises the signal, so that the parent sees
+// what killed the process. It makes only async-signal-safe calls.
 #include "cli/atomic_file.h"
 
 #include <fcntl.h>
@@ -29,14 +29,14 @@ namespace firn::cli {
 
 namespace {
 
-std::array<char, PATH_MAX> draft_to_remove{};  // Empty: none.
+std::array<char, PATH_MAX> draft_to_remove{};  // May be empty.
 
 void RemoveDraft(int signal) {
   ::unlink(draft_to_remove.data());
-  ::raise(signal);  // It comes when this handler returns, and finds no handler any more.
+  ::raise(signal);  // Delivered with the default action once this handler returns.
 }
 
-// A signal that is ignored when the program starts stays so.
+// Signals that were ignored at startup stay ignored.
 void RemoveOnSignals(const std::string& draft) {
   draft_to_remove.fill('\0');
   std::copy_n(draft.begin(), std::min(draft.size(), draft_to_remove.size() - 1),
@@ -106,7 +106,7 @@ Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace) 
   if (!file.is_unnamed_) {
     made = posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_EXCL);
   }
-  if (!made) {  // The draft's name would say nothing to anybody.
+  if (!made) {  // Report the final path; the temporary one means nothing to the user.
     Error error = made.error();
     error.context.replace(error.context.find(draft), draft.size(), path);
     return error;
@@ -199,7 +199,7 @@ void KeepNewFilesAsPrivateAs(const std::string& directory) {
   }
 }
 
-// The directory first: from then on nobody else reaches what is in it.
+// Restricts the directory first, which immediately blocks access to its contents.
 Result<std::size_t> CloseToOthers(const std::string& directory) {
   struct stat status{};
   if (::stat(directory.c_str(), &status) != 0) {
@@ -217,7 +217,7 @@ Result<std::size_t> CloseToOthers(const std::string& directory) {
        entry.increment(error)) {
     closer.Close(entry->path().string());
   }
-  if (error && error != std::errc::no_such_file_or_directory) {  // Files come and go meanwhile.
+  if (error && error != std::errc::no_such_file_or_directory) {  // Files may vanish concurrently.
     return Error{ErrorCode::kIo, "list " + directory + ": " + error.message()};
   }
   return closer.End();

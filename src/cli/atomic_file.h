@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A large file that gets its name once it is complete and synced. Until then it has no name, so
-// even kill -9 leaves nothing behind. On file systems without O_TMPFILE it is a ".part" file, which
-// the destructor, SIGINT, SIGTERM and SIGHUP remove. A pipe or a tape is written to directly.
+// Atomic creation of large files, and helpers that keep files private to their owner.
 //
-// One object in a process at a time. Not thread-safe.
+// AtomicFile renames a file into place once it is complete and synced. Until then the file has no
+// name, so even kill -9 leaves nothing behind. Without O_TMPFILE it is a ".part" file, which the
+// destructor, SIGINT, SIGTERM and SIGHUP remove. Pipes and tapes are written directly. Only one
+// instance may exist per process. Not thread-safe.
 #pragma once
 
 #include <sys/types.h>
@@ -19,11 +20,9 @@
 
 namespace firn::cli {
 
-// --- Atomic file.
-
 class AtomicFile {
  public:
-  // kAlreadyExists unless the file may be replaced; kNotFound, kIo, kNoSpace.
+  // Fails with kAlreadyExists (unless `may_replace`), kNotFound, kIo or kNoSpace.
   static Result<AtomicFile> Begin(const std::string& path, bool may_replace);
   AtomicFile(AtomicFile&& other) noexcept
       : path_(std::move(other.path_)),
@@ -35,7 +34,7 @@ class AtomicFile {
   ~AtomicFile();
 
   Result<void> Append(std::string_view bytes);
-  // Gives it its name, for good. kAlreadyExists: another file has it now.
+  // Durably renames the file into place. Returns kAlreadyExists if the name was taken meanwhile.
   Result<void> Finish();
 
  private:
@@ -44,28 +43,28 @@ class AtomicFile {
 
   std::string path_;
   bool may_replace_ = false;
-  std::string draft_;        // Empty: there is none, or none any more.
+  std::string draft_;        // Temporary path; empty if there is none.
   bool is_unnamed_ = false;  // Finish has yet to link the file to `draft_`.
   posix::Descriptor file_;
 };
 
 // --- Private files.
 //
-// The data of a cluster hold every key, and the secrets and password hashes of its users: only the
-// user who runs the program may read them, whatever umask the shell has. Databases of the embedded
-// library are different: other users read them on purpose.
+// Cluster data includes every key, plus secrets and password hashes, so only its owner may read it,
+// regardless of the shell's umask. This does not apply to embedded databases, which are often
+// shared with other users on purpose.
 
-// Every file that this process creates from now on is 0600 at most, every directory 0700. Returns
-// the former umask. Call it before there are other threads.
+// Limits new files to 0600 and new directories to 0700. Returns the previous umask. Call it before
+// starting threads.
 mode_t KeepNewFilesPrivate();
 
-// The same if the directory is closed to other users itself.
+// The same, but only if `directory` is itself inaccessible to other users.
 void KeepNewFilesAsPrivateAs(const std::string& directory);
 
-// Takes the rights of others from a directory and all that is in it, and returns how many entries
-// that changed. Leaves alone what belongs to another user. The group keeps its rights where the
-// directory hands its group down (setgid), as volumes do that Kubernetes mounts with an fsGroup. A
-// directory that does not exist is fine. kIo names what could not be changed, after the rest.
+// Recursively removes group and other permissions, and returns the number of entries changed. Skips
+// files owned by other users. Keeps group permissions if the directory is setgid, like Kubernetes
+// volumes with an fsGroup. A missing directory is not an error. If an entry cannot be changed,
+// processes the rest and then returns kIo.
 Result<std::size_t> CloseToOthers(const std::string& directory);
 
 }  // namespace firn::cli

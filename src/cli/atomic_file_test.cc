@@ -27,7 +27,7 @@ class AtomicFileTest : public testing::Test {
   const std::string path_ = directory_ / "monday";
 };
 
-TEST_F(AtomicFileTest, HasItsNameOnceItIsWhole) {
+TEST_F(AtomicFileTest, AppearsOnlyOnceComplete) {
   {
     AtomicFile file = AtomicFile::Begin(path_, false).value();
     file.Append("half").value();
@@ -41,7 +41,7 @@ TEST_F(AtomicFileTest, HasItsNameOnceItIsWhole) {
   EXPECT_EQ(Content(), "second");
 }
 
-TEST_F(AtomicFileTest, ReplacesNothingThatCameMeanwhile) {
+TEST_F(AtomicFileTest, DoesNotReplaceAConcurrentlyCreatedFile) {
   AtomicFile file = AtomicFile::Begin(path_, false).value();
   Write("other", false);
   EXPECT_EQ(file.Finish().error().code, ErrorCode::kAlreadyExists);

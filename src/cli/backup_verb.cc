@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn backup`: what a node sends goes to a file or to standard output, and is checked as it
-// passes.
+// `firn backup` streams a node's backup to a file or standard output, verifying it on the fly.
 #include <unistd.h>
 
 #include <cerrno>

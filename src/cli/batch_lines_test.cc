@@ -45,7 +45,7 @@ std::string RandomBytes(Random& random) {
   return bytes;
 }
 
-TEST(BatchLines, ReadBackWhatAScanWritesByteForByte) {
+TEST(BatchLines, RoundTripsScanOutput) {
   Random random(1);
   for (int round = 0; round < 2'000; ++round) {
     Entries entries{{"a", ""}};
@@ -73,26 +73,26 @@ TEST(BatchLines, ReadBackWhatAScanWritesByteForByte) {
   }
 }
 
-TEST(BatchLines, OfAnOperationLargerThanABatchComeAlone) {
+TEST(BatchLines, AcceptsAnOperationLargerThanABatch) {
   const std::string large(5'000, 'v');
   EXPECT_EQ(ReadBack("a\t1\nb\t" + large + "\nc\t3", {}).value(),
             (Entries{{"a", "1"}, {"b", large}, {"c", "3"}}));
 }
 
-TEST(BatchLines, AreUnderstoodAsEditorsSaveThem) {
+TEST(BatchLines, HandlesByteOrderMarksAndCrlf) {
   EXPECT_EQ(ReadBack("\xef\xbb\xbfput a 1\r\nput b 2\r\n", {}).value(),
             (Entries{{"a", "1"}, {"b", "2"}}));
   EXPECT_EQ(ReadBack(std::string("\xff\xfep\0u\0t\0", 8), {}).error().context,
             "line 1: the text is UTF-16; save it as UTF-8");
 }
 
-TEST(BatchLines, AKeyIsToldFromACommentByWhatStandsBesideIt) {
+TEST(BatchLines, DistinguishesKeysFromCommentsByContext) {
   EXPECT_EQ(ReadBack("#red\t1\nblue\t2\n", {}).value(), (Entries{{"#red", "1"}, {"blue", "2"}}));
   EXPECT_EQ(ReadBack("#put\ta\nput b 2\n", {}).value(), (Entries{{"b", "2"}}));
   EXPECT_FALSE(ReadBack("#red\t1\n", {}));
 }
 
-TEST(BatchLines, AMisspeltOperationIsNoKey) {
+TEST(BatchLines, DoesNotTreatAMisspelledOperationAsAKey) {
   EXPECT_FALSE(ReadBack("put a 1\ndell\tb\n", {}));
   EXPECT_FALSE(ReadBack("dell\tb\nput a 1\n", {}));
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn cert dev`: an authority of one's own and what it signs, so that TLS can be tried, and
-// tested against, in a minute.
+// `firn cert dev` creates a private CA and certificates, for quickly trying and testing TLS.
 #include <sys/stat.h>
 
 #include <cerrno>
@@ -36,7 +35,7 @@ Result<void> MakeDirectory(const std::string& directory) {
   return {};
 }
 
-// The one that is there signs on: what it has signed before goes on working.
+// Reuses an existing CA, so that the certificates it has signed stay valid.
 Result<PemPair> AuthorityIn(const std::string& directory) {
   const std::string stem = directory + "/" + kAuthority;
   if (!IsThere(stem + ".pem") && !IsThere(stem + ".key")) {
@@ -51,7 +50,7 @@ Result<PemPair> AuthorityIn(const std::string& directory) {
 
 using Named = std::pair<std::string, PemPair>;  // STEM of STEM.pem and STEM.key.
 
-// Before anything is written: half a set would be of no use.
+// Issues all certificates before writing any, because a partial set is useless.
 Result<std::vector<Named>> IssueMissing(const CertificateRequest& request,
                                         const PemPair& authority) {
   const std::string in = request.directory + "/";
@@ -72,7 +71,7 @@ Result<std::vector<Named>> IssueMissing(const CertificateRequest& request,
   return issued;
 }
 
-// The names of what was made.
+// Returns the stems of the new files.
 Result<std::vector<std::string>> MakeMissing(const CertificateRequest& request) {
   FIRN_TRY(MakeDirectory(request.directory));
   FIRN_TRY_ASSIGN(const PemPair authority, AuthorityIn(request.directory));

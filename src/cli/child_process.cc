@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Between fork and exec only async-signal-safe calls are made: other threads run.
+// The parent is multithreaded, so only async-signal-safe calls are made between fork and exec.
 #include "cli/child_process.h"
 
 #include <fcntl.h>
@@ -22,7 +22,7 @@ Error Failed(const std::string& what) {
   return {ErrorCode::kIo, what + ": " + std::generic_category().message(errno)};
 }
 
-// In the child. Never returns.
+// Runs in the child.
 [[noreturn]] void Become(char* const* words, const char* log) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   ::setpgid(0, 0);

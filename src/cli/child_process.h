@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A process that belongs to this object: it stands in a process group of its own, so that Ctrl-C
-// reaches the parent alone, writes to a log file, and outlives neither the object nor, since the
-// kernel sees to it, the thread that started it. For one thread.
+// Owns a child process. The child writes to a log file and has its own process group, so that
+// Ctrl-C reaches only the parent. It is killed when this object is destroyed, or by the kernel when
+// the thread that started it exits. Not thread-safe.
 #pragma once
 
 #include <sys/types.h>
@@ -18,26 +18,24 @@ namespace firn::cli {
 
 class ChildProcess {
  public:
-  // None.
   ChildProcess() = default;
-  // The first word is the program's path; what it says is appended to `log`. A program that cannot
-  // be run ends at once, with exit code 127. kIo.
+  // words[0] is the program's path. Output is appended to `log`. If exec fails, the child exits
+  // with code 127. Returns kIo if fork fails.
   static Result<ChildProcess> Start(std::vector<std::string> words, const std::string& log);
   ChildProcess(ChildProcess&& other) noexcept : id_(std::exchange(other.id_, -1)) {}
   ChildProcess& operator=(ChildProcess&& other) noexcept {
     std::swap(id_, other.id_);
     return *this;
   }
-  // As Kill.
   ~ChildProcess() { Kill(); }
 
-  // -1: there is none, or none any more.
+  // Returns -1 if there is no process.
   pid_t id() const { return id_; }
-  // Whether there is none; takes note of one that has ended by itself.
+  // Reaps the child if it has exited. Returns true if there is no process.
   bool HasEnded();
-  // Nothing happens to none.
+  // Does nothing if there is no process.
   void Signal(int signal);
-  // kill -9, and waits until it is gone.
+  // Sends SIGKILL and waits for the child to exit.
   void Kill();
 
  private:
@@ -46,10 +44,10 @@ class ChildProcess {
   pid_t id_ = -1;
 };
 
-// Asks all to end, also those that are stopped, waits that long and kills the rest.
+// Sends SIGTERM to all processes, including stopped ones, and kills those left after `patience`.
 void EndAll(const std::vector<ChildProcess*>& processes, std::chrono::milliseconds patience);
 
-// The path of the program that runs. kIo.
+// Returns the path of the running executable, or kIo.
 Result<std::string> OwnProgram();
 
 }  // namespace firn::cli

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The client library and a server as they meet in the field, over a socket.
+// Tests the client library against a real server over a socket.
 #include "client/client.h"
 #include "server/server_testing.h"
 
@@ -19,12 +19,12 @@ class ClientAgainstServerTest : public server::ServerTest {
   std::unique_ptr<client::Client> client_;
 };
 
-TEST_F(ClientAgainstServerTest, AStreamedScanGivesEveryEntryOfOneState) {
+TEST_F(ClientAgainstServerTest, StreamedScanReadsOneSnapshot) {
   for (int i = 0; i < 500; ++i) {
     ASSERT_TRUE(client_->Put(Key(i), std::string(100, 'v')));
   }
   for (const bool reverse : {false, true}) {
-    const std::string late = reverse ? "key0000" : "key9999";  // Where the scan comes to last.
+    const std::string late = reverse ? "key0000" : "key9999";  // At the far end of the scan.
     v1::ScanRequest request;
     request.set_reverse(reverse);
     client::ScanStream rows = client_->ScanStream(request);
@@ -42,7 +42,7 @@ TEST_F(ClientAgainstServerTest, AStreamedScanGivesEveryEntryOfOneState) {
   }
 }
 
-TEST_F(ClientAgainstServerTest, AStreamThatIsGivenUpLeavesTheServerAsItWas) {
+TEST_F(ClientAgainstServerTest, AbandonedStreamDoesNotAffectTheServer) {
   for (int i = 0; i < 500; ++i) {
     ASSERT_TRUE(client_->Put(Key(i), std::string(100, 'v')));
   }

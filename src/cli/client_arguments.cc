@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The command lines of the verbs that talk to a cluster. Like main.cc it includes CLI11, which is
-// why what the verbs do stands elsewhere.
+// Argument parsing for the client commands. Like main.cc, this file includes CLI11, so the commands
+// are implemented elsewhere.
 #include <CLI/CLI.hpp>
 #include <cmath>
 #include <cstdlib>
@@ -27,7 +27,7 @@ or value that is named like an option write --.
 Exit codes: 0 done, 1 no such key or the condition does not hold, 2 the command makes no sense,
 3 unavailable and nothing done, 4 refused, 5 done or not, 6 failed otherwise.)";
 
-// What every verb takes.
+// Options common to all commands.
 struct Connection {
   std::string endpoints = "127.0.0.1:7101";
   std::optional<double> timeout_seconds;
@@ -59,20 +59,18 @@ struct ClientArguments {
 };
 
 constexpr double kTimeoutSeconds = 10;
-// Who did not say how long to try is told soon that nobody is there; a node that is just being
-// restarted is back by then.
+// Without --timeout, fail fast if no node is reachable. This is still enough for a node restart.
 constexpr std::chrono::milliseconds kAbsenceTimeout{1'000};
 
-// An option that is given is stronger than the environment. CLI11's own way to read variables is
-// not: it does so for every verb, also for those that were not called, into the same place.
+// Flags must override the environment. CLI11's own environment support breaks that: it writes the
+// shared variable for every subcommand, even those that were not invoked.
 void TakeFromEnvironment(const char* variable, std::string& value) {
   if (const char* text = std::getenv(variable); text != nullptr && *text != '\0') {
     value = text;
   }
 }
 
-// Quotes around the whole list, as shells and files of settings leave them, are no part of it; nor
-// is a comma at its end.
+// Ignores a trailing comma, and quotes that shells and config files leave around the list.
 std::vector<std::string> Split(std::string_view list) {
   while (list.size() > 1 && list.front() == list.back() &&
          (list.front() == '"' || list.front() == '\'')) {
@@ -147,7 +145,7 @@ int RunVerb(const std::string& verb, const Connection& connection, const ClientP
     }
     call_options.endpoint = *node;
   }
-  ::setenv("GRPC_VERBOSITY", "NONE", 0);  // What gRPC would say of a failure stands in its text.
+  ::setenv("GRPC_VERBOSITY", "NONE", 0);  // Our error text already includes gRPC's.
   const Result<std::unique_ptr<client::Client>> client = program.connect(*std::move(options));
   if (!client) {
     return fail(client.error());
@@ -168,7 +166,7 @@ int RunVerb(const std::string& verb, const Connection& connection, const ClientP
   return exit_code;
 }
 
-// Adds verbs to the command line, each with what all of them take.
+// Registers subcommands along with their common options.
 class Verbs {
  public:
   Verbs(CLI::App& app, const ClientProgram& program, int& exit_code)
@@ -232,7 +230,7 @@ class Verbs {
   std::shared_ptr<ClientArguments> arguments_ = std::make_shared<ClientArguments>();
 };
 
-// The library takes -1 for the largest number.
+// CLI11 would parse -1 as the largest unsigned value.
 std::string RefuseBelowZero(const std::string& text) {
   return text.starts_with('-') ? text + " is below 0" : "";
 }

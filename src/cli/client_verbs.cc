@@ -11,7 +11,7 @@
 
 namespace firn::cli {
 
-// --- Dialogue.
+// --- Error reporting and output.
 
 namespace {
 
@@ -44,10 +44,10 @@ const char* AdviceFor(FailureKind kind) {
   return "";
 }
 
-// Time for a node to say whether it knows a leader.
+// Timeout for asking a node whether it knows a leader.
 constexpr std::chrono::milliseconds kLeaderTimeout{500};
 
-// Without a quorum nodes keep a call until its time is over, and the call cannot say why.
+// Without a quorum, nodes hold a call until it times out, so its error does not show the cause.
 bool IsLeaderless(const Dialogue& dialogue) {
   const client::Reply<v1::GetStatusResponse> status = dialogue.client.Call(
       v1::GetStatusRequest(), {.timeout = kLeaderTimeout, .endpoint = dialogue.options.endpoint});
@@ -79,13 +79,11 @@ void Dialogue::Say(const std::string& text) const {
   std::fwrite(text.data(), 1, text.size(), streams.out);
 }
 
-// --- Key verbs.
-//
-// The verbs on one key: get, put, del, cas.
+// --- Single-key commands: get, put, del, cas.
 
 namespace {
 
-// Runs `verb`, which gives an exit code or the Error that stopped it before anything was sent.
+// Runs `verb`, which returns an exit code, or an Error if it failed before sending anything.
 template <typename Verb>
 int Reporting(const Dialogue& dialogue, Verb verb) {
   const Result<int> exit_code = verb();
@@ -207,17 +205,15 @@ int CompareAndSet(const Dialogue& dialogue, const CompareArguments& arguments) {
   });
 }
 
-// --- Range verbs.
-//
-// The verbs on many keys: scan, which writes while it reads, and batch.
+// --- Multi-key commands: scan, which prints as it reads, and batch.
 
 namespace {
 
 constexpr std::uint64_t kPageLimit = 10'000;
-// What nodes take unless they are told otherwise, with room for the request's id.
+// The server's default batch limit, less room for the request id.
 constexpr std::size_t kBatchBytes = (std::size_t{16} << 20) - 64;
 
-// The first key behind all that begin with the prefix; empty: there is none.
+// Returns the exclusive upper bound of a prefix, or "" if there is none.
 std::string EndOf(std::string prefix) {
   while (!prefix.empty() && prefix.back() == '\xff') {
     prefix.pop_back();
@@ -257,8 +253,8 @@ std::string KeyLine(const Dialogue& dialogue, const v1::KeyValue& entry) {
   return JsonLine(json);
 }
 
-// A scan belongs to the node that began it, which alone knows its page tokens, and no two of its
-// requests differ in anything else.
+// Page tokens are valid only on the node that started the scan, and the requests must be otherwise
+// identical.
 int ScanPages(const Dialogue& dialogue, v1::ScanRequest request, std::uint64_t limit) {
   std::uint64_t left = limit == 0 ? std::numeric_limits<std::uint64_t>::max() : limit;
   request.set_limit(static_cast<std::uint32_t>(std::min(limit, kPageLimit)));
@@ -284,15 +280,15 @@ int ScanPages(const Dialogue& dialogue, v1::ScanRequest request, std::uint64_t l
   }
 }
 
-// What batches of one input have done so far.
+// Totals of the batches applied so far.
 struct Progress {
   std::uint64_t operations = 0;
   std::uint64_t batches = 0;
   std::uint64_t revision = 0;
-  std::size_t line = 0;  // The last that was carried out.
+  std::size_t line = 0;  // The last line applied.
 };
 
-// A single operation may be larger than a batch.
+// A single operation may exceed the batch limit; it is then sent as a Put.
 client::Reply<std::uint64_t> Send(const Dialogue& dialogue, const v1::BatchWriteRequest& batch) {
   if (batch.operations_size() == 1 && batch.ByteSizeLong() > kBatchBytes) {
     v1::PutRequest put;
@@ -306,7 +302,7 @@ client::Reply<std::uint64_t> Send(const Dialogue& dialogue, const v1::BatchWrite
   return response.revision();
 }
 
-// Operations that are carried out are so even if later ones fail, which changes what that means.
+// Earlier batches stay applied when a later one fails, which changes the exit code.
 template <typename Problem>
 int FailAfter(const Dialogue& dialogue, const Progress& done, const Problem& problem) {
   const int exit_code = dialogue.Fail(problem);
@@ -340,7 +336,7 @@ int Scan(const Dialogue& dialogue, const ScanArguments& arguments) {
                  : dialogue.Fail(request.error());
 }
 
-// An input that fits one batch is read to its end before anything is sent.
+// Input that fits in one batch is read completely before anything is sent.
 int Batch(const Dialogue& dialogue, const BatchArguments& arguments) {
   Result<InputLines> input = InputLines::Open(arguments.file, dialogue.streams.in);
   if (!input) {

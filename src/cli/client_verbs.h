@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The verbs that talk to a cluster, each a function of what it was asked and of the dialogue it
-// takes part in: a client, the streams, and how to write. docs/protocol/cli.md describes them with
-// their output, which a test checks. Each returns the exit code of the process.
+// The commands that talk to a cluster. Each takes its arguments and a Dialogue (client, streams and
+// output format), and returns the process exit code. docs/protocol/cli.md documents their output,
+// and a test checks it.
 #pragma once
 
 #include <chrono>
@@ -22,11 +22,11 @@ class App;
 namespace firn::cli {
 
 inline constexpr int kDone = 0;
-inline constexpr int kAnswerIsNo = 1;      // No such key; the condition does not hold.
-inline constexpr int kMakesNoSense = 2;    // The command line or the request.
-inline constexpr int kNotAvailable = 3;    // Nothing was done. Later.
-inline constexpr int kWasRefused = 4;      // Nothing was done. The text says why.
-inline constexpr int kOutcomeUnknown = 5;  // Done or not.
+inline constexpr int kAnswerIsNo = 1;      // Key not found, or condition failed.
+inline constexpr int kMakesNoSense = 2;    // Invalid command line or request.
+inline constexpr int kNotAvailable = 3;    // Not applied. Retry later.
+inline constexpr int kWasRefused = 4;      // Not applied. The message says why.
+inline constexpr int kOutcomeUnknown = 5;  // May or may not have been applied.
 inline constexpr int kOtherFailure = 6;
 
 struct Streams {
@@ -43,12 +43,12 @@ struct Dialogue {
   Notation notation = Notation::kLiteral;
   bool is_json = false;
 
-  // Says why on standard error; returns the exit code.
+  // Prints the error to standard error and returns the exit code.
   int Fail(const client::Failure& failure) const;
   int Fail(const Error& error) const;
   // Writes to standard output.
   void Say(const std::string& text) const;
-  // Bytes as text, and those of an argument.
+  // Encode output and decode arguments in the selected notation.
   std::string Text(std::string_view bytes) const { return Write(notation, bytes); }
   Result<std::string> BytesOf(const std::string& text) const { return Read(notation, text); }
 };
@@ -66,13 +66,13 @@ struct PutArguments {
   std::string key;
   std::string value;
   bool has_value = false;
-  std::string file;  // "-" or none, without a value: standard input.
+  std::string file;  // Used if there is no value. "-" or empty means standard input.
 };
 int Put(const Dialogue& dialogue, const PutArguments& arguments);
 
 struct CompareArguments {
   std::string key;
-  std::string value;  // The new one.
+  std::string value;  // The new value.
   bool has_value = false;
   bool deletes = false;
   bool if_absent = false;
@@ -87,7 +87,7 @@ struct ScanArguments {
   std::string start;
   std::string end;
   std::string prefix;
-  std::uint64_t limit = 0;  // 0: all.
+  std::uint64_t limit = 0;  // 0 means no limit.
   bool is_reverse = false;
   bool keys_only = false;
   std::uint64_t stale_ms = 0;
@@ -95,7 +95,8 @@ struct ScanArguments {
 };
 int Scan(const Dialogue& dialogue, const ScanArguments& arguments);
 
-// Operations, one per line, from the file or standard input. So many at a time are all or none.
+// Reads one operation per line from `file` or standard input, and applies them in atomic batches of
+// up to `operations_max`.
 struct BatchArguments {
   std::string file;
   int operations_max = 10'000;
@@ -127,22 +128,22 @@ int Compact(const Dialogue& dialogue, const CompactArguments& arguments);
 struct BackupArguments {
   std::string file;  // "-": standard output.
   bool may_replace = false;
-  bool shows_progress = false;           // Also where there is no terminal.
-  std::chrono::milliseconds timeout{0};  // For each part; 0: what a node may need.
+  bool shows_progress = false;           // Even without a terminal.
+  std::chrono::milliseconds timeout{0};  // Per chunk; 0 uses BackupStream's default.
 };
 int Backup(const Dialogue& dialogue, const BackupArguments& arguments);
 
-// As nodes write it in their logs; too large for the numbers of some JSON readers.
+// Formats the id as in node logs. As a number, it would overflow some JSON parsers.
 std::string ClusterName(std::uint64_t cluster_id);
 
-// What the verbs stand on, and what a test puts in its place.
+// The commands' dependencies, which tests replace.
 struct ClientProgram {
   Streams streams{};
   std::function<Result<std::unique_ptr<client::Client>>(client::ClientOptions)> connect =
       [](client::ClientOptions options) { return client::Client::Make(std::move(options)); };
 };
 
-// Adds every verb to the command line. Both references must hold until it is parsed.
+// Registers all client commands. `program` and `exit_code` must outlive parsing.
 void AddClientVerbs(CLI::App& app, const ClientProgram& program, int& exit_code);
 
 }  // namespace firn::cli

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The verbs as their users meet them: whole command lines against nodes whose answers stand in the
-// file, in protobuf's text format. "firn …" gives what is written and the exit code, "sends …" what
-// is asked of the nodes. Input lines: "<Message> <fields>" is an answer, "fails <reason> <leader>
-// <text>" a refusal, "in <line>" a line of standard input, "env <name>=<value>" a variable of the
-// environment, "backup <name>=<content> …" a backup of such files, which "backup cut …" is without
-// its end. A node that has no answer left refuses connections.
+// Runs whole command lines against nodes scripted in protobuf text format. "firn …" shows the
+// output and exit code; "sends …" shows the requests. Input lines: "<Message> <fields>" is a
+// response, "fails <reason> <leader> <text>" an error, "in <line>" a line of standard input, "env
+// <name>=<value>" an environment variable, "backup <name>=<content> …" a backup of those files, and
+// "backup cut …" a truncated one. Nodes refuse connections once the script runs out.
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/text_format.h>
@@ -107,7 +106,7 @@ client::Attempt Refusal(std::istringstream& words) {
   return attempt;
 }
 
-// What a node answers to one who asks for a backup: of these files, each "name=content".
+// Builds the responses for a backup of the given "name=content" files.
 std::vector<client::Attempt> BackupOf(std::istringstream& words) {
   std::vector<std::pair<std::string, std::string>> files;
   BackupHead head{.cluster = 77, .index = 9, .term = 2, .revision = 655359};
@@ -141,7 +140,7 @@ std::vector<client::Attempt> BackupOf(std::istringstream& words) {
   return answers;
 }
 
-// What one command was given and gave.
+// One command's scripted nodes, input and environment.
 struct Play {
   std::shared_ptr<Nodes> nodes = std::make_shared<Nodes>();
   std::string in;
@@ -241,11 +240,11 @@ std::string Perform(const golden::Command& command) {
   return command.name == "sends" ? play.nodes->sent : text;
 }
 
-TEST(ClientVerbs, WriteWhatTheirDocumentSays) {
+TEST(ClientVerbs, OutputMatchesTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/protocol/cli.md", Perform);
 }
 
-TEST(ClientVerbs, AskAndAnswerAsBefore) {
+TEST(ClientVerbs, RequestsAndOutputMatchTheGoldenFile) {
   golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/client_verbs.golden", Perform);
 }
 

@@ -13,10 +13,10 @@
 namespace firn::cli {
 namespace {
 
-// Verbs whose arguments are any text.
+// Commands whose arguments are arbitrary text.
 constexpr std::array<std::string_view, 5> kVerbsOnText = {"get", "put", "del", "cas", "scan"};
 
-// What other programs call the same thing.
+// Names that other tools use for our commands.
 constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
     {"delete", "del"}, {"remove", "del"}, {"rm", "del"},   {"unset", "del"},
     {"set", "put"},    {"write", "put"},  {"read", "get"}, {"cat", "get"},
@@ -24,7 +24,7 @@ constexpr std::pair<std::string_view, std::string_view> kOtherNames[] = {
 
 Error NotUnderstood(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
-// "--file" of "--file=photo.jpg"
+// Returns "--file" for "--file=photo.jpg".
 std::string_view NameIn(std::string_view word) { return word.substr(0, word.find('=')); }
 
 std::string_view WithoutDashes(std::string_view name) {
@@ -35,7 +35,7 @@ bool IsAlike(std::string_view word, std::string_view known) {
   return 2 * EditDistance(word, known) < std::max(word.size(), known.size());
 }
 
-// The nearest option of the verb, or the same one of another verb.
+// Suggests a similar option of this command, or another command that has the option.
 std::string MeantBy(const CLI::App& app, const CLI::App& verb, std::string_view name) {
   const std::string_view word = WithoutDashes(name);
   for (const CLI::Option* option : verb.get_options()) {
@@ -53,7 +53,7 @@ std::string MeantBy(const CLI::App& app, const CLI::App& verb, std::string_view 
   return "";
 }
 
-// The words of one verb, told apart.
+// Separates one command's options from its positional arguments.
 class VerbWords {
  public:
   VerbWords(const CLI::App& app, const CLI::App& verb) : app_(app), verb_(verb) {}
@@ -65,7 +65,7 @@ class VerbWords {
       if (words[at] == "--") {
         texts_.insert(texts_.end(), words.begin() + static_cast<std::ptrdiff_t>(at) + 1,
                       words.end());
-        break;  // If these are too many, CLI11 says so.
+        break;  // CLI11 reports any surplus.
       }
       if (const CLI::Option* option = OptionOf(words[at])) {
         FIRN_TRY(TakeOption(*option, words, at));
@@ -87,8 +87,8 @@ class VerbWords {
     return HasDash(word) ? verb_.get_option_no_throw(std::string(NameIn(word))) : nullptr;
   }
 
-  // With its value, which may be the next word, and is then at `at`. CLI11 itself would take the
-  // next word for the value in "--if-value=".
+  // Consumes an option and its value, advancing `at` if the value is the next word. Splits
+  // "--if-value=", because CLI11 would take the next word as its value.
   Result<void> TakeOption(const CLI::Option& option, const std::vector<std::string>& words,
                           std::size_t& at) {
     const std::string& word = words[at];
@@ -146,7 +146,7 @@ const CLI::App* FindVerb(const CLI::App& app, const std::string& name) {
   return found.empty() ? nullptr : found.front();
 }
 
-// Says which verb may have been meant.
+// Suggests a similar command if `word` is unknown.
 Result<void> CheckVerb(const CLI::App& app, const std::string& word) {
   if (word.empty() || word.front() == '-' || FindVerb(app, word) != nullptr) {
     return {};
@@ -173,7 +173,7 @@ Result<std::vector<std::string>> ArrangeWords(const CLI::App& app, std::vector<s
       FIRN_TRY_ASSIGN(words, VerbWords(app, *FindVerb(app, words.front())).Arrange(words));
     }
   }
-  std::reverse(words.begin(), words.end());  // CLI11 takes them from the back.
+  std::reverse(words.begin(), words.end());  // CLI11 consumes them from the back.
   return words;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The words of a command line before CLI11 sees them. Keys and values are any text, also "-5",
-// "--x" or a certificate, which CLI11 alone would take for options that it does not know.
+// Preprocesses the command line for CLI11. Keys and values are arbitrary text, such as "-5", "--x"
+// or a certificate, which CLI11 would mistake for unknown options.
 #pragma once
 
 #include <string>
@@ -15,9 +15,10 @@ class App;
 
 namespace firn::cli {
 
-// The words behind the program's name as CLI::App::parse takes them. A word that begins with a dash
-// and is no option of its verb is a key or value where one is wanted; whatever follows "--" is no
-// option. kInvalidArgument: this looks like a misspelt option, or there is no such verb.
+// Arranges the arguments after the program name for CLI::App::parse. A word that starts with a dash
+// but is not an option of the command becomes a key or value, if one is expected. Everything after
+// "--" is positional. Returns kInvalidArgument for a likely misspelled option or an unknown
+// command.
 Result<std::vector<std::string>> ArrangeWords(const CLI::App& app, std::vector<std::string> words);
 
 }  // namespace firn::cli

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The verbs on who takes part and who leads: status, members, transfer, add-member, promote,
+// Membership and leadership commands: status, members, transfer, add-member, promote,
 // remove-member.
 #include <algorithm>
 #include <chrono>
@@ -14,7 +14,7 @@ namespace {
 
 using client::Reply;
 
-// Asked of each node besides the first, so that a table with dead nodes comes soon.
+// Timeout for each node after the first, so that dead nodes do not hold up the table.
 constexpr std::chrono::milliseconds kStatusTimeout{1'000};
 
 std::string RoleName(v1::Role role) {
@@ -44,7 +44,7 @@ struct NodeStatus {
   Reply<v1::GetStatusResponse> status;
 };
 
-// The node that answered, and all the members that it names, by id.
+// Returns the status of every member listed in `first`, sorted by id.
 std::vector<NodeStatus> AskAll(const Dialogue& dialogue, const v1::GetStatusResponse& first) {
   std::vector<NodeStatus> nodes;
   for (const v1::Member& member : first.members()) {
@@ -131,7 +131,7 @@ Json JsonOf(const v1::Member& member) {
           {"gets_snapshot", member.gets_snapshot()}};
 }
 
-// The leader alone knows how far the others are.
+// Only the leader knows each member's replication progress.
 std::string MembersText(const Dialogue& dialogue, const v1::GetStatusResponse& status) {
   if (dialogue.is_json) {
     Json json = Json::array();
@@ -157,7 +157,7 @@ std::string MembersText(const Dialogue& dialogue, const v1::GetStatusResponse& s
   return TextTable(rows);
 }
 
-// A change of the cluster that answers with nothing but its success.
+// Runs a membership change whose response carries no data.
 template <typename Request>
 int Change(const Dialogue& dialogue, const Request& request, const std::string& done) {
   const auto response = dialogue.client.Call(request, dialogue.options);

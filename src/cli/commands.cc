@@ -19,7 +19,7 @@
 
 namespace firn::cli {
 
-// --- Failure.
+// --- Error reporting.
 
 namespace {
 
@@ -44,7 +44,7 @@ const char* AdviceFor(const std::string& verb, ErrorCode code) {
     return "see to what the message names, then try again";
   }
   if (verb == "serve" && code == ErrorCode::kCorruption) {
-    // An older copy of the directory would have lost what this node has acknowledged.
+    // Restoring an older copy would lose writes that this node has acknowledged.
     return "its cluster has the data: remove this member ('firn remove-member') and let it join "
            "with an empty directory; 'firn repair' is for a node that was alone";
   }
@@ -82,13 +82,13 @@ FilePath SplitPath(const std::string& path) {
   return {.directory = slash == 0 ? "/" : path.substr(0, slash), .name = path.substr(slash + 1)};
 }
 
-// --- Bench command.
+// --- `firn bench`.
 
 namespace {
 
 Result<void> Become(const std::string& program, const std::vector<std::string>& arguments) {
   std::string name = "firn bench";
-  std::vector<std::string> copies = arguments;  // execv takes pointers to bytes it may change.
+  std::vector<std::string> copies = arguments;  // execv takes non-const pointers.
   std::vector<char*> pointers{name.data()};
   for (std::string& argument : copies) {
     pointers.push_back(argument.data());
@@ -116,9 +116,9 @@ int RunBench(const std::vector<std::string>& arguments) {
   return Fail("bench", Become(directory + "/firn-bench", arguments).error());
 }
 
-// --- Node command.
+// --- `firn node`.
 //
-// Signals that end the node show on a descriptor that the conversation watches.
+// Stop signals arrive on a descriptor that the I/O loop polls.
 
 namespace {
 

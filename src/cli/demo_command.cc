@@ -24,7 +24,7 @@ Error System(const std::string& what) {
   return {ErrorCode::kIo, what + ": " + std::generic_category().message(errno)};
 }
 
-// Goes with this object, unless it was given by name.
+// Removed on destruction, unless the user named it.
 class DemoDirectory {
  public:
   static Result<DemoDirectory> Make(const std::string& named) {
@@ -52,7 +52,7 @@ class DemoDirectory {
     }
   }
 
-  // After a failure there are logs to be read.
+  // Preserves the logs after a failure.
   void Keep() { is_temporary_ = false; }
   const std::string& path() const { return path_; }
 
@@ -73,7 +73,7 @@ Result<bool> Play(const DemoArguments& arguments) {
   FIRN_TRY_ASSIGN(std::vector<DemoStep> script, ParseDemoScript(arguments.script, arguments.nodes));
   FIRN_TRY_ASSIGN(const std::string program, OwnProgram());
   FIRN_TRY_ASSIGN(DemoDirectory directory, DemoDirectory::Make(arguments.directory));
-  if (IsToldToStop()) {  // From here on a signal ends it in order.
+  if (IsToldToStop()) {  // Installs the signal handlers for a clean shutdown.
     return true;
   }
   DemoCluster cluster(program, directory.path());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `firn demo`: a cluster on loopback to do harm to. See its --help.
+// `firn demo` runs a loopback cluster and injects faults. See its --help.
 #pragma once
 
 #include <string>
@@ -10,14 +10,14 @@
 namespace firn::cli {
 
 struct DemoArguments {
-  std::string directory;  // Kept; empty: a temporary one, removed at the end.
+  std::string directory;  // Kept afterwards. If empty, a temporary directory is used.
   int nodes = 5;
   int writers = 8;
-  std::string script;  // Empty: key presses.
-  double seconds = 0;  // 0: as long as the script takes, or until told to stop.
+  std::string script;  // If empty, the demo is interactive.
+  double seconds = 0;  // 0 runs until the script ends or the user quits.
 };
 
-// Runs it. kFailed when a write was lost, or when it could not be run.
+// Returns kFailed if a write was lost or the demo could not run.
 int RunDemo(const DemoArguments& arguments);
 
 }  // namespace firn::cli

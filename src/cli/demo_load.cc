@@ -30,7 +30,7 @@ std::string KeyOf(std::size_t writer, std::uint64_t number) {
 
 std::string ValueOf(std::uint64_t number) { return "written as number " + std::to_string(number); }
 
-// The writer and the number of a key that KeyOf made.
+// The inverse of KeyOf.
 std::pair<std::size_t, std::uint64_t> PlaceOf(const std::string& key) {
   return {std::strtoull(key.c_str() + 5, nullptr, 10), std::strtoull(key.c_str() + 9, nullptr, 10)};
 }
@@ -70,7 +70,7 @@ void DemoLoad::Start() {
   }
 }
 
-// Writers end with their client: none begins another write after kClosed.
+// Closing the client stops the writers, since none continues after kClosed.
 void DemoLoad::Stop() {
   client_->Close();
   const MutexLock lock(mutex_);
@@ -151,7 +151,7 @@ DemoLoad::Tally DemoLoad::tally() const {
   return tally;
 }
 
-// A node restarts, or another leads, while the scan goes on: it is begun anew a few times.
+// Retries the scan a few times, because a restart or leader change may interrupt it.
 Reply<std::uint64_t> DemoLoad::CountMissing() {
   constexpr int kScansMax = 5;
   const Result<std::unique_ptr<client::Client>> reader = client::Client::Make(options_);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The load of `firn demo` and its checker. Writers put keys that nobody has put before, each the
-// next when the one before is acknowledged, and now and then read one of those that were: what is
-// not there then, or at the end, was lost. Thread-safe.
+// Load generator and checker for `firn demo`. Each writer puts unique keys one at a time, and
+// occasionally reads back an acknowledged one. A key that is missing then, or in the final scan,
+// counts as lost. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -24,33 +24,33 @@ class DemoLoad {
 
   struct Tally {
     std::uint64_t acknowledged = 0;
-    std::uint64_t unknown = 0;  // Writes of which nobody can tell.
+    std::uint64_t unknown = 0;  // Writes with an unknown outcome.
     std::uint64_t checked = 0;  // Reads of acknowledged writes.
-    std::uint64_t lost = 0;     // Those that found nothing, or another value.
-    // Time without an acknowledgement, counted where it was longer than kGapMin.
+    std::uint64_t lost = 0;     // Reads that found no value or the wrong one.
+    // Total of the gaps between acknowledgements that exceeded kGapMin.
     std::chrono::milliseconds unavailable{0};
     std::chrono::milliseconds longest{0};
     std::uint64_t gaps = 0;
   };
 
   static Result<std::unique_ptr<DemoLoad>> Make(std::vector<std::string> endpoints, int writers);
-  // As Stop.
+  // Calls Stop.
   ~DemoLoad();
   DemoLoad(const DemoLoad&) = delete;
   DemoLoad& operator=(const DemoLoad&) = delete;
 
   void Start();
-  // Ends what is under way.
+  // Cancels the requests in flight.
   void Stop();
-  // With the gap of now, if there is one.
+  // Includes the current gap, if any.
   Tally tally() const FIRN_EXCLUDES(mutex_);
-  // After Stop: reads everything and returns how many acknowledged writes are missing. Blocks.
+  // Scans all keys and returns the number of missing acknowledged writes. Call after Stop. Blocks.
   client::Reply<std::uint64_t> CountMissing() FIRN_EXCLUDES(mutex_);
 
  private:
   struct Writer {
     std::uint64_t next = 1;
-    std::vector<bool> acknowledged{false};  // By number.
+    std::vector<bool> acknowledged{false};  // Indexed by write number.
   };
 
   DemoLoad(client::ClientOptions options, int writers);
@@ -62,7 +62,7 @@ class DemoLoad {
 
   const client::ClientOptions options_;
   const MonotonicClock clock_;
-  std::unique_ptr<client::Client> client_;  // Made once, before anything runs.
+  std::unique_ptr<client::Client> client_;  // Set once, before any request starts.
   mutable Mutex mutex_;
   Random random_ FIRN_GUARDED_BY(mutex_);
   std::vector<Writer> writers_ FIRN_GUARDED_BY(mutex_);

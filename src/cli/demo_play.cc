@@ -19,7 +19,7 @@
 
 namespace firn::cli {
 
-// --- Demo play.
+// --- Driver.
 
 namespace {
 
@@ -29,8 +29,8 @@ using State = DemoCluster::State;
 
 constexpr milliseconds kTurn{100};
 constexpr milliseconds kStartTurn{20};
-constexpr milliseconds kStartMax{60'000};    // For a node to serve.
-constexpr milliseconds kReportEvery{1'000};  // Of the figures, where nothing is drawn.
+constexpr milliseconds kStartMax{60'000};    // Startup timeout per node.
+constexpr milliseconds kReportEvery{1'000};  // Progress interval without a terminal.
 
 std::string Describe(const DemoLoad::Tally& tally) {
   return "acknowledged " + std::to_string(tally.acknowledged) + ", lost " +
@@ -103,7 +103,7 @@ Result<bool> DemoPlay::StartNodes() {
   return true;
 }
 
-// Before that the loss of one node may be too much.
+// Until all nodes are voters, losing a single one may break the quorum.
 Result<bool> DemoPlay::AwaitVotes() {
   const std::chrono::nanoseconds deadline = clock_.Now() + kStartMax;
   while (!IsToldToStop()) {
@@ -213,7 +213,7 @@ Result<void> DemoPlay::FollowScript() {
     } else {
       FIRN_TRY_ASSIGN(const bool was_done, Do(step));
       if (!was_done) {
-        return {};  // Next turn there may be such a node.
+        return {};  // Retry on the next turn.
       }
     }
     ++next_step_;
@@ -221,7 +221,7 @@ Result<void> DemoPlay::FollowScript() {
   return {};
 }
 
-// The node from 0; -1: none is.
+// Resolves a step's target to a node index, or -1 if none matches.
 int DemoPlay::Whom(int node) const {
   const int leader = board_->Leader();
   if (node == DemoStep::kLeader) {
@@ -292,7 +292,7 @@ std::string DemoPlay::Panel() const {
          "\n";
 }
 
-// Who is told to stop does not wait for nodes to come back.
+// Skips the restart and the final scan after a stop signal.
 Result<bool> DemoPlay::CheckAnswer() {
   load_->Stop();
   DemoLoad::Tally tally = load_->tally();
@@ -311,7 +311,7 @@ Result<bool> DemoPlay::CheckAnswer() {
   return tally.lost == 0;
 }
 
-// --- Demo board.
+// --- Status polling.
 
 namespace {
 
@@ -378,7 +378,7 @@ int DemoBoard::Leader() const {
   return leader;
 }
 
-// --- Demo cluster.
+// --- Node processes.
 
 namespace {
 
@@ -483,7 +483,7 @@ void DemoCluster::Stop(std::chrono::milliseconds patience) {
   Reap();
 }
 
-// --- Demo terminal.
+// --- Terminal.
 
 namespace {
 

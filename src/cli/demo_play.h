@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The course of `firn demo`: nodes are started and loaded, harm is done to them as keys or a script
-// say, and at the end all come back and everything that was acknowledged is looked for. For one
-// thread; load, checks and questions run on those of the clients.
+// The parts of `firn demo`: status polling, node processes, the terminal and the driver. The driver
+// starts the nodes under load, injects faults from key presses or a script, then restarts all nodes
+// and verifies every acknowledged write. It is single-threaded; load, checks and polls run on the
+// clients' threads.
 #pragma once
 
 #include <termios.h>
@@ -25,10 +26,9 @@
 
 namespace firn::cli {
 
-// --- Demo board.
+// --- Status polling.
 //
-// What `firn demo` knows of its nodes: it asks each for its status again and again, without
-// waiting. Thread-safe.
+// Polls each node's status asynchronously and caches the result. Thread-safe.
 
 class DemoBoard {
  public:
@@ -37,11 +37,11 @@ class DemoBoard {
   DemoBoard(const DemoBoard&) = delete;
   DemoBoard& operator=(const DemoBoard&) = delete;
 
-  // Asks those who have answered since they were asked.
+  // Polls every node that has no poll in flight.
   void Ask() FIRN_EXCLUDES(mutex_);
-  // By node from 0; nullopt: it does not answer.
+  // Indexed by node from 0; nullopt if the node does not respond.
   std::vector<std::optional<v1::GetStatusResponse>> Statuses() const FIRN_EXCLUDES(mutex_);
-  // The node from 0 that says that it leads in the highest term; -1: none.
+  // Returns the index of the node that claims leadership in the highest term, or -1.
   int Leader() const FIRN_EXCLUDES(mutex_);
 
  private:
@@ -53,47 +53,46 @@ class DemoBoard {
 
   explicit DemoBoard(std::vector<std::string> endpoints);
 
-  std::unique_ptr<client::Client> client_;  // Made once, before anything runs.
+  std::unique_ptr<client::Client> client_;  // Set once, before any request starts.
   mutable Mutex mutex_;
   std::vector<Node> nodes_ FIRN_GUARDED_BY(mutex_);
 };
 
-// --- Demo cluster.
+// --- Node processes.
 //
-// The processes of `firn demo`: nodes on loopback, each with a directory of its own below one that
-// is given. A node keeps its addresses over restarts. No node outlives this object, nor, since the
-// kernel sees to it, this process. For one thread.
+// Runs nodes on loopback, each in its own subdirectory. A node keeps its client address across
+// restarts. Nodes are killed when this object is destroyed, or by the kernel when this process
+// exits. Not thread-safe.
 
 class DemoCluster {
  public:
   enum class State : std::uint8_t { kRuns, kPaused, kDead };
 
-  // Nodes of this program, below `directory`, which exists.
+  // Nodes run `program`. `directory` must exist.
   DemoCluster(std::string program, std::string directory)
       : program_(std::move(program)), directory_(std::move(directory)) {}
   DemoCluster(const DemoCluster&) = delete;
   DemoCluster& operator=(const DemoCluster&) = delete;
 
-  // Begins to start one more node; the first begins the cluster, the others join it.
+  // Launches a node without waiting for it. The first bootstraps the cluster, the others join.
   Result<void> AddNode();
-  // Whether the last node that was added serves by now. An Error: it never will.
+  // Returns whether the newest node is serving, or an Error if it never will.
   Result<bool> LastIsReady();
 
   int size() const { return static_cast<int>(nodes_.size()); }
-  // Of nodes from 0. Where it serves clients; empty until it is ready.
+  // Nodes are indexed from 0. Returns the client address, or "" until the node is ready.
   const std::string& address(int node) const { return At(node).address; }
   State state(int node) const { return At(node).state; }
-  // In that state already: nothing happens.
+  // Both do nothing if the node is already in that state.
   void Kill(int node);
   void Pause(int node);
-  // Lets it run, whether it was paused or dead.
+  // Resumes a paused node or restarts a dead one.
   Result<void> Restart(int node);
-  // Notes which nodes have ended by themselves.
+  // Marks nodes that have exited as dead.
   void Reap();
-  // Where a node writes what it has to say.
   std::string LogPath(int node) const { return At(node).directory + "/log"; }
 
-  // Asks all to end, waits that long and kills the rest.
+  // Sends SIGTERM to all nodes and kills those left after `patience`.
   void Stop(std::chrono::milliseconds patience);
 
  private:
@@ -107,7 +106,7 @@ class DemoCluster {
   Node& At(int node) { return nodes_[static_cast<std::size_t>(node)]; }
   Result<void> Start(Node& node, const std::string& join);
   Result<void> ReadAddress(Node& node);
-  // Whether the process is gone; takes note.
+  // Returns whether the process has exited, and updates the node's state.
   static bool HasEnded(Node& node);
 
   const std::string program_;
@@ -115,25 +114,24 @@ class DemoCluster {
   std::vector<Node> nodes_;
 };
 
-// --- Demo terminal.
+// --- Terminal.
 //
-// The terminal of `firn demo`: keys as they are pressed, and a panel that is drawn over the one
-// before, below lines that stay. Without a terminal there are no keys, and panels are not drawn.
-// One at a time in a process.
+// Reads key presses and redraws a panel below the regular output. Both are disabled without a
+// terminal. Only one instance may exist per process.
 
 class DemoTerminal {
  public:
   DemoTerminal();
-  // Puts the terminal back as it was.
+  // Restores the terminal settings.
   ~DemoTerminal();
   DemoTerminal(const DemoTerminal&) = delete;
   DemoTerminal& operator=(const DemoTerminal&) = delete;
 
-  // Waits for a key, up to that long; 0: there was none.
+  // Waits for a key press. Returns 0 on timeout.
   char Key(std::chrono::milliseconds limit);
-  // A line that stays.
+  // Prints a permanent line.
   void Say(const std::string& line);
-  // Lines in place of the last ones that were drawn.
+  // Replaces the previous panel.
   void Draw(const std::string& panel);
   bool draws() const { return draws_; }
 
@@ -146,23 +144,23 @@ class DemoTerminal {
   termios former_{};
 };
 
-// Whether SIGINT, SIGTERM or SIGHUP has come since the first call, which installs the handlers.
+// Whether SIGINT, SIGTERM or SIGHUP has arrived since the first call, which installs the handlers.
 bool IsToldToStop();
 
-// --- Demo play.
+// --- Driver.
 
 class DemoPlay {
  public:
-  // On a cluster without nodes.
+  // `cluster` must be empty.
   DemoPlay(const DemoArguments& arguments, std::vector<DemoStep> script, DemoCluster& cluster)
       : arguments_(arguments), script_(std::move(script)), cluster_(cluster) {}
 
-  // Blocks until it is over. True: nothing was lost. An Error: it could not go on.
+  // Blocks until the demo ends. Returns true if nothing was lost, or an Error if it had to abort.
   Result<bool> Run();
 
  private:
   std::chrono::milliseconds Elapsed() const;
-  // False, of each of these: told to stop meanwhile.
+  // These four return false if a stop signal interrupts them.
   Result<bool> StartNodes();
   Result<bool> AwaitLast();
   Result<bool> AwaitVotes();
@@ -171,7 +169,7 @@ class DemoPlay {
   bool IsOver() const;
   Result<void> Obey(char key);
   Result<void> FollowScript();
-  // False: at present there is no such node.
+  // Returns false if no node currently matches the step.
   Result<bool> Do(const DemoStep& step);
   Result<void> DoTo(const DemoStep& step, int node);
   int Whom(int node) const;

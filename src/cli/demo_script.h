@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `firn demo` is told to do to its nodes, by key presses or by a script such as
+// The fault injection steps of `firn demo`. They come from key presses or from a script such as
 // "kill leader; wait 3; restart".
 #pragma once
 
@@ -15,20 +15,20 @@ namespace firn::cli {
 
 struct DemoStep {
   enum class Deed : std::uint8_t { kKill, kPause, kRestart, kWait };
-  // Which node, counted from 1, or one of these.
+  // `node` is a node number from 1, or one of these.
   static constexpr int kAll = 0;
   static constexpr int kLeader = -1;
   static constexpr int kFollower = -2;
 
   Deed deed = Deed::kWait;
   int node = kAll;
-  std::chrono::milliseconds duration{0};  // Of kWait.
+  std::chrono::milliseconds duration{0};  // For kWait.
 
   friend bool operator==(const DemoStep&, const DemoStep&) = default;
 };
 
-// Steps with semicolons between: "kill WHOM", "pause WHOM", "restart [NODE]", "wait SECONDS"; whom
-// is "leader", "follower" or a node's number. kInvalidArgument names the step.
+// Parses semicolon-separated steps: "kill WHOM", "pause WHOM", "restart [NODE]", "wait SECONDS".
+// WHOM is "leader", "follower" or a node number. kInvalidArgument names the bad step.
 Result<std::vector<DemoStep>> ParseDemoScript(std::string_view script, int nodes);
 
 }  // namespace firn::cli

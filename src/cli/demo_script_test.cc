@@ -8,7 +8,7 @@ namespace {
 
 using Deed = DemoStep::Deed;
 
-TEST(DemoScript, ReadsItsSteps) {
+TEST(DemoScript, ParsesSteps) {
   const std::vector<DemoStep> expected = {
       {.deed = Deed::kKill, .node = DemoStep::kLeader},
       {.deed = Deed::kWait, .duration = std::chrono::milliseconds(2500)},
@@ -22,7 +22,7 @@ TEST(DemoScript, ReadsItsSteps) {
   EXPECT_TRUE(ParseDemoScript(" ; ", 5).value().empty());
 }
 
-TEST(DemoScript, NamesTheStepThatMakesNoSense) {
+TEST(DemoScript, NamesTheInvalidStep) {
   for (const char* script :
        {"kil leader", "kill", "kill 0", "kill 6", "kill 1 2", "wait", "wait -1", "wait soon",
         "wait 1e9", "wait nan", "restart leader", "pause 1x"}) {

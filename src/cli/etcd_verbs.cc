@@ -38,24 +38,24 @@
 
 namespace firn::cli {
 
-// --- Etcd connection.
+// --- Connection.
 //
-// Calls to a server that speaks etcd's API, one after another. Each blocks. One thread.
+// A blocking client for the etcd API. Not thread-safe.
 
 class EtcdConnection {
  public:
-  // Signs in if a user is given. Errors say what to do.
+  // Authenticates if a user is given. Errors suggest a fix.
   static Result<std::unique_ptr<EtcdConnection>> Open(const EtcdArguments& arguments);
   ~EtcdConnection();
   EtcdConnection(const EtcdConnection&) = delete;
   EtcdConnection& operator=(const EtcdConnection&) = delete;
 
-  // Of the user; empty without one.
+  // Empty if no user was given.
   const std::string& token() const { return token_; }
 
   Result<void> Call(const std::string& method, const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite& response);
-  // Fills the response with each message that comes, and calls `take`.
+  // Parses each streamed message into `response` and calls `take`.
   Result<void> Receive(const std::string& method, const google::protobuf::MessageLite& request,
                        google::protobuf::MessageLite& response,
                        const std::function<Result<void>()>& take);
@@ -90,14 +90,14 @@ bool FromBytes(const grpc::ByteBuffer& bytes, google::protobuf::MessageLite& mes
          message.ParseFromArray(slice.begin(), static_cast<int>(slice.size()));
 }
 
-// A line of standard input. A terminal does not show it.
+// Reads a line from standard input, with terminal echo disabled.
 Result<std::string> AskPassword(const std::string& user) {
   termios before{};
   const bool is_terminal = ::tcgetattr(STDIN_FILENO, &before) == 0;
   if (is_terminal) {
     std::fprintf(stderr, "Password of %s: ", user.c_str());
     termios silent = before;
-    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO | ISIG);  // A signal would leave it silent.
+    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO | ISIG);  // A signal would leave echo off.
     ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
   }
   FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", stdin));
@@ -222,7 +222,7 @@ Result<void> EtcdConnection::Receive(const std::string& method,
   return {};
 }
 
-// --- Etcd verbs.
+// --- Commands.
 
 namespace {
 
@@ -235,7 +235,7 @@ constexpr const char* kExamples =
 Import fills an empty cluster with keys, their revisions, leases, users and roles. Export writes a
 file that etcd restores from. All talk to a node that was started with --etcd-listen.)";
 
-// So much goes in one command.
+// Batch size of one import command.
 constexpr std::size_t kBytesAtOnce = std::size_t{512} << 10;
 constexpr std::size_t kKeysAtOnce = 2'000;
 
@@ -253,7 +253,7 @@ Error Unreadable(const std::string& what) {
   return {ErrorCode::kCorruption, "snapshot of etcd: " + what + " cannot be read; take another"};
 }
 
-// Brings what a snapshot has to a cluster, in the order of its revisions.
+// Replays an etcd snapshot into a cluster in revision order.
 class Importer {
  public:
   Importer(EtcdConnection& connection, const etcd::BoltReader& snapshot)
@@ -274,7 +274,7 @@ class Importer {
       compacted_ = last_revision() + revision_bump;
       FIRN_TRY(Send(compacted_));
     }
-    // After the keys: a lease that expired during the import would leave its later keys for ever.
+    // Import leases after keys. If a lease expired mid-import, its later keys would never expire.
     FIRN_TRY(ImportLeases());
     return ImportUsers();
   }
@@ -283,7 +283,7 @@ class Importer {
   std::uint64_t last_revision() const { return std::max(last_revision_, compacted_); }
 
  private:
-  // Of a revision that is gathered.
+  // One change in a buffered revision.
   struct Key {
     bool is_delete = false;
     mvccpb::KeyValue value;
@@ -338,7 +338,7 @@ class Importer {
     return {};
   }
 
-  // A revision travels in one request, however many keys it deleted.
+  // A revision is sent in a single request, however many keys it deleted.
   Error WithAdviceOnSize(Error error) const {
     error.context += "; revision " + std::to_string(last_revision_) + " changes " +
                      std::to_string(gathered_.back().keys.size()) +
@@ -395,7 +395,7 @@ class Importer {
     return {};
   }
 
-  // Last, since from then on only users may do anything.
+  // Runs last, because enabling authentication blocks anonymous requests.
   Result<void> ImportUsers() {
     FIRN_TRY(snapshot_.VisitBucket(
         "authRoles", [this](std::string_view, std::string_view value) -> Result<void> {
@@ -429,7 +429,7 @@ class Importer {
   EtcdConnection& connection_;
   const etcd::BoltReader& snapshot_;
   std::uint64_t compacted_ = 0;
-  std::uint64_t last_revision_ = 1;  // Of an empty store.
+  std::uint64_t last_revision_ = 1;  // An empty store is at revision 1.
   std::vector<Revision> gathered_;
   std::size_t bytes_ = 0;
   std::size_t keys_ = 0;
@@ -494,7 +494,7 @@ void AddEtcdVerbs(CLI::App& app, EtcdArguments& arguments, int& exit_code) {
   struct Verb {
     const char* name;
     const char* about;
-    const char* file;  // Null: it takes none.
+    const char* file;  // Null if there is no FILE argument.
     int (*run)(const EtcdArguments&);
   };
   const Verb verbs[] = {

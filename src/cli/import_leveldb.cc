@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes a Firn database of one of LevelDB. The new one is whole before it takes the place of the
-// old one, which is kept beside it.
+// Migrates a LevelDB database to Firn. The new database replaces the old one only once it is
+// complete, and the old one is kept next to it.
 #include <leveldb/db.h>
 
 #include <cstdio>
@@ -24,7 +24,7 @@ Result<std::unique_ptr<leveldb::DB>> OpenOld(const std::string& directory) {
     return Error{ErrorCode::kNotFound, directory + ": no database of LevelDB in it"};
   }
   leveldb::Options options;
-  options.paranoid_checks = true;  // What is damaged is told, and not left out.
+  options.paranoid_checks = true;  // Report corruption instead of skipping it.
   leveldb::DB* opened = nullptr;
   const leveldb::Status status = leveldb::DB::Open(options, directory, &opened);
   if (!status.ok()) {
@@ -58,7 +58,7 @@ Result<std::uint64_t> Fill(Database& database, leveldb::DB& old) {
   return count;
 }
 
-// Of a failure nothing stays but what was there before.
+// A failed copy removes the files it created.
 Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
   FIRN_TRY_ASSIGN(const std::unique_ptr<leveldb::DB> old, OpenOld(from));
   const std::string place = PlaceOf(to).string();
@@ -78,7 +78,7 @@ Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
   return copied;
 }
 
-// The old database keeps its data under another name.
+// Renames the old database to `kept` and moves the new one into its place.
 Result<void> Exchange(const std::string& directory, const std::string& imported,
                       const std::string& kept) {
   std::error_code error;
@@ -97,7 +97,7 @@ Result<void> Exchange(const std::string& directory, const std::string& imported,
 
 int ImportLevelDB(const std::string& from, const std::string& to) {
   std::error_code error;
-  // "." has no name that the new one could take, and "x/" none to put more behind.
+  // Canonicalize: "." cannot be renamed, and "x/" cannot take a suffix.
   const std::string directory = fs::weakly_canonical(from, error).string();
   if (error || directory.empty()) {
     return Fail("import leveldb", {ErrorCode::kInvalidArgument,
@@ -110,7 +110,7 @@ int ImportLevelDB(const std::string& from, const std::string& to) {
                 {ErrorCode::kAlreadyExists, kept + ": here the old database would be kept"});
   }
   if (to.empty()) {
-    fs::remove_all(target, error);  // Of an import that was interrupted.
+    fs::remove_all(target, error);  // Left over from an interrupted import.
   }
   const Result<std::uint64_t> copied = Copy(directory, target);
   if (!copied) {

@@ -11,8 +11,6 @@
 
 namespace firn::cli {
 
-// --- Input.
-
 namespace {
 
 Error CannotRead(const std::string& name) {
@@ -36,7 +34,7 @@ Result<std::string> ReadAll(const std::string& name, std::FILE* file) {
   return bytes;
 }
 
-// The largest value with each of its bytes as \\xNN.
+// Fits the largest value with every byte escaped as \xNN.
 constexpr std::size_t kLineBytesMax = 4 * kInputBytesMax;
 
 bool IsStandardInput(const std::string& path) { return path.empty() || path == "-"; }
@@ -86,7 +84,7 @@ constexpr std::string_view kBetweenWords = " \t\r";
 
 Error NotALine(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
-// Takes the next word of a line.
+// Removes and returns the next word.
 std::string_view NextWord(std::string_view& line) {
   const std::size_t start = std::min(line.find_first_not_of(kBetweenWords), line.size());
   const std::size_t end = std::min(line.find_first_of(kBetweenWords, start), line.size());
@@ -101,7 +99,7 @@ bool IsVerb(std::string_view word) { return word == "put" || word == "del"; }
 
 bool IsEntry(std::string_view line) { return std::count(line.begin(), line.end(), '\t') == 1; }
 
-// A key that would read as an operation, or as nothing, has its first character escaped.
+// Escapes the first character of a key that would parse as an operation or a blank line.
 std::string KeyText(Notation notation, std::string_view key) {
   std::string text = Write(notation, key);
   const std::string_view word = FirstWord(text);
@@ -111,7 +109,7 @@ std::string KeyText(Notation notation, std::string_view key) {
   return text;
 }
 
-// What editors and shells put before the text.
+// Strips the BOM that some editors and shells add. Rejects UTF-16.
 Result<void> TakeByteOrderMark(std::string& line) {
   if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
     return NotALine("the text is UTF-16; save it as UTF-8");
@@ -135,7 +133,7 @@ std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
          "\n";
 }
 
-// Literal text has no form for a line's end, so lines are escaped text.
+// Literal text cannot represent a newline, so it is parsed as escaped text.
 Result<std::string> BatchLines::BytesOf(std::string_view text) const {
   return Read(format_.notation == Notation::kLiteral ? Notation::kEscaped : format_.notation, text);
 }
@@ -245,7 +243,7 @@ Result<bool> BatchLines::ReadOn() {
 }
 
 Result<v1::BatchWriteRequest> BatchLines::Next() {
-  constexpr std::size_t kFrameBytes = 8;  // Of an operation in its batch.
+  constexpr std::size_t kFrameBytes = 8;  // Encoding overhead per operation.
   v1::BatchWriteRequest batch;
   std::size_t bytes = 0;
   while (true) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What comes from a file or from standard input: values whole, operations line by line.
+// Reads values and lines from a file or standard input, and defines the line format of `firn scan`
+// and `firn batch`.
 #pragma once
 
 #include <cstddef>
@@ -19,22 +20,21 @@
 
 namespace firn::cli {
 
-// --- Input.
-
-// What fits into one request, with room for its frame.
+// The largest input that fits in one request, allowing for framing.
 inline constexpr std::size_t kInputBytesMax = std::size_t{128} << 20;
 
-// Of the file, or of `standard_input` when the path is empty or "-". kNotFound, kIo;
-// kInvalidArgument above kInputBytesMax.
+// Reads the whole file, or `standard_input` if the path is empty or "-". Fails with kNotFound, kIo,
+// or kInvalidArgument above kInputBytesMax.
 Result<std::string> ReadInput(const std::string& path, std::FILE* standard_input);
 
-// Lines of any bytes and number, one at a time. Not thread-safe.
+// Streams lines of arbitrary bytes. Not thread-safe.
 class InputLines {
  public:
-  // As ReadInput.
+  // Interprets `path` like ReadInput.
   static Result<InputLines> Open(const std::string& path, std::FILE* standard_input);
 
-  // Without its end; nothing after the last. kIo; kInvalidArgument for a line that nothing needs.
+  // Returns the next line without its newline, or nullopt at the end. Fails with kIo, or
+  // kInvalidArgument if the line is too long.
   Result<std::optional<std::string>> Next();
 
  private:
@@ -47,17 +47,17 @@ class InputLines {
 
 // --- Batch lines.
 //
-// Entries and operations as lines. `firn scan` writes KEY, tab, VALUE, which `firn batch` reads
-// back byte for byte; people write "put KEY VALUE" and "del KEY". One input holds either the lines
-// of a scan or such operations, and the first line that can only be one of them tells which: so a
-// key that begins with # is told from a comment, and a misspelt "del" from a key.
+// `firn scan` writes KEY, tab, VALUE, which `firn batch` reads back byte for byte. People write
+// "put KEY VALUE" and "del KEY". An input uses only one of the two formats, and its first
+// unambiguous line decides which. This distinguishes a key that starts with # from a comment, and a
+// misspelled "del" from a key.
 
 struct LineFormat {
   Notation notation = Notation::kLiteral;
   bool is_json = false;
 };
 
-// With the end of the line.
+// Includes the newline.
 std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry);
 
 // Not thread-safe.
@@ -71,11 +71,11 @@ class BatchLines {
   BatchLines(InputLines lines, const LineFormat& format, const Limits& limits)
       : lines_(std::move(lines)), format_(format), limits_(limits) {}
 
-  // The next operations, as many as one batch takes; none: that was all. One that is larger than a
-  // batch comes alone. kInvalidArgument names the line.
+  // Returns the next batch, which is empty at the end. An oversized operation gets its own batch.
+  // kInvalidArgument names the bad line.
   Result<v1::BatchWriteRequest> Next();
 
-  // The last whose operations were given out.
+  // The last line whose operations were returned.
   std::size_t line() const { return pending_.empty() ? number_ : number_ - 1; }
 
  private:
@@ -96,7 +96,7 @@ class BatchLines {
   Kind kind_ = Kind::kUnknown;
   std::size_t number_ = 0;
   std::vector<std::string> unsettled_;  // Comments, or entries whose keys begin with #.
-  std::deque<v1::Operation> pending_;   // Read, and not given out yet.
+  std::deque<v1::Operation> pending_;   // Parsed but not yet returned.
 };
 
 }  // namespace firn::cli

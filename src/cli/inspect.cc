@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Prints every record whose header is intact, also behind damage, and says where the chain of
-// checksums breaks. What counts at recovery is for replay to decide: it knows the other segments.
+// `firn inspect` dumps a WAL segment, table or manifest. `firn verify` checks a whole database.
 #include <cstdio>
 
 #include "base/check.h"
@@ -16,7 +15,10 @@
 
 namespace firn::cli {
 
-// --- Inspect wal.
+// --- `firn inspect wal`.
+//
+// Prints every record with an intact header, even past corruption, and reports where the checksum
+// chain breaks. Only replay, which sees the other segments, can tell what recovery would keep.
 
 namespace {
 
@@ -34,7 +36,7 @@ void PrintHeader(const wal::SegmentHeader& header) {
   }
 }
 
-// "put user:1 (5 bytes)", the first operations of a batch.
+// Describes the first operations of a batch, such as "put user:1 (5 bytes)".
 std::string DescribeBatch(std::string_view payload) {
   constexpr int kShown = 3;
   std::string text;
@@ -62,7 +64,7 @@ class SegmentPrinter {
  public:
   explicit SegmentPrinter(wal::SegmentReader& reader) : reader_(reader) {}
 
-  // False when the chain of records breaks before the end of what was written.
+  // Returns false if the record chain breaks before the end of the written data.
   Result<bool> Run() {
     FIRN_TRY_ASSIGN(const std::string_view bytes, reader_.View(0, wal::kSegmentHeaderBytes));
     FIRN_TRY_ASSIGN(const wal::SegmentHeader header, wal::DecodeSegmentHeader(bytes));
@@ -76,7 +78,7 @@ class SegmentPrinter {
   }
 
  private:
-  // Records that follow one another, each proving the one before it.
+  // Prints consecutive records while the running checksum matches.
   Result<void> PrintChain() {
     for (;;) {
       const wal::RecordPlace place{.segment = reader_.number(), .offset = end_};
@@ -151,7 +153,7 @@ int InspectWal(const std::string& path) {
   return inspected ? kOk : Fail("inspect wal", inspected.error());
 }
 
-// --- Inspect table.
+// --- `firn inspect table`.
 
 int InspectTable(const std::string& path) {
   constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
@@ -184,7 +186,7 @@ int InspectTable(const std::string& path) {
   return kOk;
 }
 
-// --- Inspect manifest.
+// --- `firn inspect manifest`.
 
 namespace {
 
@@ -259,7 +261,7 @@ int InspectManifest(const std::string& path) {
   return kOk;
 }
 
-// --- Verify command.
+// --- `firn verify`.
 
 // Opening replays the log, which checks it; Verify reads the tables.
 int Verify(const std::string& directory) {

@@ -18,15 +18,13 @@
 
 namespace firn::cli {
 
-// --- Levels drawing.
-
 namespace {
 
 constexpr std::size_t kCells = 48;
 
 struct Drawing {
   std::vector<VersionEdit> edits;
-  // Every key that a table begins or ends with: where it stands among them is where it is drawn.
+  // All table boundary keys, sorted. A key's rank determines its position in the drawing.
   std::vector<std::string> bounds;
 
   double PlaceOf(std::string_view key) const {
@@ -36,7 +34,7 @@ struct Drawing {
   }
 };
 
-// A writer may put another one in its place meanwhile.
+// Retries, because a writer may replace the manifest concurrently.
 Result<ManifestContent> ReadCurrentManifest(const std::string& directory) {
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   for (int tries_left = 10;; --tries_left) {
@@ -180,9 +178,9 @@ int DrawLevels(const Dialogue& dialogue, const LevelsArguments& arguments) {
   return kDone;
 }
 
-// --- Levels page.
+// --- HTML page.
 //
-// What `firn levels --html` writes: levels_page.html, one file that needs no other.
+// `firn levels --html` fills in the self-contained template levels_page.html.
 
 namespace {
 
@@ -193,7 +191,7 @@ constexpr std::string_view kMark = "/* steps */";
 
 }  // namespace
 
-// No text of a key ends the script: its < is written as JSON may write it.
+// Escapes < in the JSON, so that a key cannot close the script element.
 std::string LevelsPage(const std::string& steps) {
   const std::size_t place = kPage.find(kMark);
   std::string page(kPage.substr(0, place));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The levels of a database on disk, drawn of its manifest: as text, or as a page that plays how
-// they came to be. The database may be in use meanwhile.
+// Renders a database's levels from its manifest, as text or as an HTML page that animates their
+// history. The database may be in use.
 #pragma once
 
 #include <string>
@@ -12,13 +12,13 @@
 namespace firn::cli {
 
 struct LevelsArguments {
-  std::string directory;  // Empty: the store of a node is asked for.
-  std::string page;       // File to write. Empty: text is printed.
+  std::string directory;  // If empty, a node is queried instead.
+  std::string page;       // HTML file to write. If empty, text is printed.
 };
 
 int DrawLevels(const Dialogue& dialogue, const LevelsArguments& arguments);
 
-// A page with `steps`, which is JSON, in it.
+// Returns the HTML page with the JSON `steps` embedded.
 std::string LevelsPage(const std::string& steps);
 
 }  // namespace firn::cli

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The command line of Firn. Each verb has its help with examples that can be pasted; what a verb
-// does stands in its own file.
+// Firn's command line. Each command has help text with examples ready to paste. The commands are
+// implemented in other files.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -244,12 +244,12 @@ void AddDemo(CLI::App& app, DemoArguments& arguments, int& exit_code) {
   demo.callback([&] { exit_code = RunDemo(arguments); });
 }
 
-// Started with standard streams closed, as daemons are, the first sockets and files would take
-// their numbers, and what is printed would go there.
+// A daemon may start with its standard streams closed. The first sockets and files would then reuse
+// those descriptors and receive our output.
 void OpenMissingStreams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (::fcntl(stream, F_GETFD) < 0) {
-      static_cast<void>(::open("/dev/null", O_RDWR));  // Takes the lowest number that is free.
+      static_cast<void>(::open("/dev/null", O_RDWR));  // Takes the lowest free descriptor.
     }
   }
 }
@@ -314,7 +314,7 @@ int Main(int argc, char** argv) {
   try {
     app.parse(*std::move(words));
   } catch (const CLI::ParseError& error) {
-    // Help goes to standard output and is no error.
+    // Help goes to standard output and is not an error.
     return app.exit(error) == 0 ? kOk : kUsage;
   }
   if (exit_code == kOk && (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)) {
@@ -331,7 +331,7 @@ int main(int argc, char** argv) {
   firn::cli::OpenMissingStreams();
   try {
     return firn::cli::Main(argc, argv);
-  } catch (const std::exception& error) {  // Of libraries, such as want of memory.
+  } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.
     std::fprintf(stderr, "firn: %s\n", error.what());
     return firn::cli::kFailed;
   }

@@ -29,7 +29,7 @@ std::optional<unsigned> HexDigit(char c) {
   return std::nullopt;
 }
 
-// The byte of two hexadecimal digits at `at`.
+// Decodes the two hex digits at `at`.
 std::optional<char> HexByte(std::string_view text, std::size_t at) {
   if (at + 2 > text.size()) {
     return std::nullopt;
@@ -42,7 +42,7 @@ std::optional<char> HexByte(std::string_view text, std::size_t at) {
   return static_cast<char>(*high << 4 | *low);
 }
 
-// Neither control characters nor those that turn the direction of writing or cannot be seen.
+// Excludes control, bidirectional formatting and invisible characters.
 bool IsVisible(char32_t point) {
   return point >= 0x20 && !(point >= 0x7F && point < 0xA0) &&
          !(point >= 0x200B && point <= 0x200F) && !(point >= 0x2028 && point <= 0x202E) &&
@@ -106,7 +106,7 @@ Result<std::string> ReadHex(std::string_view text) {
   return bytes;
 }
 
-// What stands behind a backslash at `at`, which moves behind it.
+// Decodes the escape at `at`, just after the backslash, and advances `at` past it.
 std::optional<char> ReadEscape(std::string_view text, std::size_t& at) {
   constexpr std::string_view kNames = "\\ntr0";
   constexpr std::string_view kMeanings("\\\n\t\r\0", 5);
@@ -139,7 +139,7 @@ Result<std::string> ReadEscaped(std::string_view text) {
 }
 
 Result<std::string> ReadBase64(std::string_view text) {
-  const std::size_t end = text.find_last_not_of('=') + 1;  // 0 when there is nothing else.
+  const std::size_t end = text.find_last_not_of('=') + 1;  // 0 if the text is all padding.
   if (text.size() % 4 != 0 || text.size() - end > 2) {
     return NotIn("base64", text, text.size(), "the length is a multiple of four, padded by =");
   }

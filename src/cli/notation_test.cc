@@ -8,7 +8,7 @@
 namespace firn::cli::notation_test {
 namespace {
 
-TEST(Notation, WhatIsWrittenReadsBackAsTheSameBytes) {
+TEST(Notation, RoundTripsArbitraryBytes) {
   Random random(1);
   for (int round = 0; round < 3'000; ++round) {
     std::string bytes;
@@ -22,7 +22,7 @@ TEST(Notation, WhatIsWrittenReadsBackAsTheSameBytes) {
   }
 }
 
-TEST(Notation, EscapedTextKeepsWhatPeopleCanRead) {
+TEST(Notation, EscapingKeepsPrintableText) {
   EXPECT_EQ(Write(Notation::kEscaped, "Grüße, 雪!"), "Grüße, 雪!");
   EXPECT_EQ(Write(Notation::kEscaped, std::string_view("a\0\n\t\\\x7f", 6)),
             "a\\x00\\x0a\\x09\\\\\\x7f");
@@ -30,21 +30,21 @@ TEST(Notation, EscapedTextKeepsWhatPeopleCanRead) {
             std::string("a\0\n\t\\\x7f", 6));
 }
 
-TEST(Notation, EscapedTextDoesNotMoveTheCursorOrTurnTheDirection) {
+TEST(Notation, EscapesControlAndBidiCharacters) {
   EXPECT_EQ(Write(Notation::kEscaped, "\x1b[2J"), "\\x1b[2J");
   EXPECT_EQ(Write(Notation::kEscaped, "\u009b"), "\\xc2\\x9b");
   EXPECT_EQ(Write(Notation::kEscaped, "\u202e"), "\\xe2\\x80\\xae");
   EXPECT_EQ(Write(Notation::kEscaped, "\xc3"), "\\xc3");
 }
 
-TEST(Notation, KnowsBase64) {
+TEST(Notation, EncodesBase64) {
   EXPECT_EQ(Write(Notation::kBase64, ""), "");
   EXPECT_EQ(Write(Notation::kBase64, "f"), "Zg==");
   EXPECT_EQ(Write(Notation::kBase64, "fo"), "Zm8=");
   EXPECT_EQ(Write(Notation::kBase64, "foo"), "Zm9v");
 }
 
-TEST(Notation, RefusesTextThatIsNotInTheNotation) {
+TEST(Notation, RejectsMalformedText) {
   for (const char* text : {"\\", "\\x", "\\x1", "\\xg0", "a\\q"}) {
     EXPECT_FALSE(Read(Notation::kEscaped, text)) << text;
   }

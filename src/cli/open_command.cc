@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the lines of `firn open`: from a terminal with history and completion, else as they come.
+// `firn open` is a shell for an embedded database, with history and completion on a terminal.
 #include <editline/readline.h>
 #include <unistd.h>
 
@@ -32,30 +32,30 @@ namespace firn::cli {
 
 // --- Shell.
 //
-// What the lines of `firn open` do: one command a line, its words parted by blanks. Keys and values
-// are escaped text (notation.h), in quotes where they have blanks.
+// Executes one command per line, with whitespace between words. Keys and values are escaped text
+// (notation.h), quoted if they contain spaces.
 
 class Shell {
  public:
   explicit Shell(Database database) : database_(std::move(database)) {}
 
-  // What to print. Sets `ended` when the line says so.
+  // Returns the output to print. The quit command sets ended().
   Result<std::string> Run(const std::string& line);
   bool ended() const { return ended_; }
-  // The keyspace that commands are for; empty is the database itself.
+  // The current keyspace; empty for the database itself.
   const std::string& keyspace() const { return name_; }
   Result<void> Close() { return database_.Close(); }
 
-  // Verbs that begin so.
+  // Returns the commands with this prefix.
   static std::vector<std::string> Complete(std::string_view begin);
 
  private:
   using Words = std::vector<std::string>;
   struct Command {
     std::string_view name;
-    std::string_view words;  // What follows it.
+    std::string_view words;  // Argument synopsis.
     std::string_view about;
-    std::size_t least;  // Words that it needs, and takes.
+    std::size_t least;  // Minimum and maximum number of arguments.
     std::size_t most;
     Result<std::string> (Shell::*run)(const Words& words);
   };
@@ -85,13 +85,13 @@ class Shell {
 
 namespace {
 
-constexpr std::uint64_t kScanned = 50;  // Entries, where nothing is said.
+constexpr std::uint64_t kScanned = 50;  // Default scan limit.
 
 std::string Shown(std::string_view bytes) { return Write(Notation::kEscaped, bytes); }
 
 Error Unusable(std::string text) { return {ErrorCode::kInvalidArgument, std::move(text)}; }
 
-// The words of a line as bytes. A quote may begin anywhere in a word; within it \" is a quote.
+// Splits a line into decoded words. Quoting may start mid-word, and \" is a literal quote.
 Result<std::vector<std::string>> WordsOf(std::string_view line) {
   std::vector<std::string> words;
   std::string word;
@@ -240,7 +240,7 @@ Result<std::string> Shell::Keyspaces(const Words& /*words*/) {
   return text;
 }
 
-// One that is not there is not made: it would be a slip of the keyboard.
+// Does not create a missing keyspace, since the name is probably a typo.
 Result<std::string> Shell::Use(const Words& words) {
   if (words.empty()) {
     keyspace_.reset();
@@ -301,11 +301,11 @@ Result<std::string> Shell::Quit(const Words& /*words*/) {
   return std::string();
 }
 
-// --- Open command.
+// --- Line editing and main loop.
 
 namespace {
 
-// Called again and again until it has no more: the interface of readline.
+// readline calls this generator until it returns null.
 char* NextCompletion(const char* begin, int state) {
   static std::vector<std::string> left;
   if (state == 0) {
@@ -319,7 +319,7 @@ char* NextCompletion(const char* begin, int state) {
   return next;
 }
 
-// The first word alone: what follows are keys.
+// Completes only the first word; the rest are keys.
 char** CompleteVerb(const char* begin, int start, int /*end*/) {
   rl_attempted_completion_over = 1;
   return start == 0 ? rl_completion_matches(begin, NextCompletion) : nullptr;
@@ -329,7 +329,7 @@ class Lines {
  public:
   Lines() : is_terminal_(isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) {
     if (is_terminal_) {
-      // The library drops what is not a character of the locale. Keys are UTF-8, whatever it is.
+      // libedit drops characters that are invalid in the locale, but keys are always UTF-8.
       if (std::setlocale(LC_CTYPE, "") == nullptr || MB_CUR_MAX == 1) {
         std::setlocale(LC_CTYPE, "C.UTF-8");
       }
@@ -342,7 +342,7 @@ class Lines {
     }
   }
 
-  // Nothing at the end of the input.
+  // Returns nullopt at the end of input.
   std::optional<std::string> Next(const std::string& prompt) const {
     if (!is_terminal_) {
       std::string line;
@@ -356,7 +356,7 @@ class Lines {
     if (*line != '\0') {
       add_history(line.get());
       if (!history_.empty()) {
-        write_history(history_.c_str());  // At once: Ctrl-C ends the program.
+        write_history(history_.c_str());  // Save now, because Ctrl-C kills the process.
       }
     }
     return std::string(line.get());
@@ -364,7 +364,7 @@ class Lines {
 
  private:
   const bool is_terminal_;
-  std::string history_;  // Where it is kept. Empty: nowhere.
+  std::string history_;  // History file; empty if there is none.
 };
 
 }  // namespace

@@ -14,14 +14,14 @@ namespace firn::cli {
 
 namespace {
 
-// In characters, as far as UTF-8 tells: one for each byte that does not continue another.
+// Counts UTF-8 code points by skipping continuation bytes.
 std::size_t Width(const std::string& text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) {
     return (static_cast<unsigned char>(c) & 0xC0) != 0x80;
   }));
 }
 
-// An empty cell goes with numbers.
+// An empty cell counts as numeric.
 bool IsNumber(const std::string& text) {
   return text.find_first_not_of("0123456789.") == std::string::npos;
 }
@@ -68,7 +68,7 @@ std::string Bytes(unsigned long long bytes) {
   return text;
 }
 
-// --- Json text.
+// --- JSON.
 
 namespace {
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rows in columns for people: each column as wide as its widest cell, two blanks between, numbers
-// to the right. The first row is the heading.
+// Output formatting for the CLI: text tables, JSON lines and a progress indicator.
 #pragma once
 
 #include <unistd.h>
@@ -21,18 +20,18 @@ namespace firn::cli {
 
 using TextRow = std::vector<std::string>;
 
-// All rows have as many cells as the first.
+// Aligns rows in columns two spaces apart, with numbers right-aligned. The first row is the header,
+// and all rows must have the same number of cells.
 std::string TextTable(const std::vector<TextRow>& rows);
 
 // "1.5 MiB"
 std::string Bytes(unsigned long long bytes);
 
-// --- Json text.
+// --- JSON.
 //
-// One JSON value as one line, fields in the order in which they were given. Keys and values of the
-// store are strings of their own text; bytes that are not UTF-8 have no such string, and stand in
-// base64 under the field's name with "_base64" behind it. Where a notation was asked for, all are
-// strings in that notation.
+// Each value is printed on one line, with fields in insertion order. UTF-8 keys and values become
+// plain strings. Others are base64-encoded, and the field name gets the suffix "_base64". An
+// explicitly selected notation applies to all keys and values.
 
 using Json = nlohmann::ordered_json;
 
@@ -40,16 +39,15 @@ inline std::string JsonLine(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-// Adds the field.
 void AddBytes(Json& json, const std::string& name, std::string_view bytes, Notation notation);
 
-// The bytes of the field, as AddBytes wrote them. kInvalidArgument.
+// Decodes a field written by AddBytes, or returns kInvalidArgument.
 Result<std::string> TakeBytes(const Json& json, const std::string& name, Notation notation);
 
 // --- Progress line.
 //
-// How far a long copy is, on standard error: one line that changes on a terminal; elsewhere, if it
-// is asked for, a line for each tenth.
+// Shows the progress of a long copy on standard error. On a terminal it updates one line. Otherwise
+// it prints a line every 10%, if requested.
 
 class ProgressLine {
  public:
@@ -66,7 +64,7 @@ class ProgressLine {
                  Bytes(all).c_str());
     std::fflush(err_);
   }
-  // Makes room for what is said next.
+  // Clears the line for subsequent output.
   void End() {
     if (is_terminal_ && has_shown_) {
       std::fputs("\r\033[K", err_);

@@ -17,8 +17,6 @@
 
 namespace firn::cli {
 
-// --- Places.
-
 namespace fs = std::filesystem;
 
 fs::path PlaceOf(const std::string& path) {

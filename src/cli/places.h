@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where directories lie that are named on the command line.
+// Path resolution, safety checks and ownership for directories named on the command line.
 #pragma once
 
 #include <sys/types.h>
@@ -13,19 +13,16 @@
 
 namespace firn::cli {
 
-// --- Places.
-
-// As the system names it, so that "data", "./data/" and a link to it are one place.
+// Returns the canonical path, so that "data", "./data/" and a symlink to it compare equal.
 std::filesystem::path PlaceOf(const std::string& path);
 
 bool IsWithin(const std::filesystem::path& inner, const std::filesystem::path& outer);
 
-// Whether it is the data directory of a node. It holds more than a database, and its cluster has
-// all of it.
+// Whether this is a node's data directory, which holds more than a database and is replicated.
 bool IsNode(const std::filesystem::path& directory);
 
-// Refuses the data directory of a node and what is in it: the other nodes would not have what is
-// written there.
+// Rejects a node's data directory and its direct children, because writes there would bypass
+// replication.
 Result<void> RequireNoNode(const std::string& directory);
 
 // --- Ownership.
@@ -38,15 +35,15 @@ struct FileOwner {
   gid_t group = 0;
 };
 
-// Who should own a data directory that root is about to fill: the first owner other than root of
-// the directory itself, of the `original` that it is made from, or else, if there is no original,
-// of its parent. Nothing if the process is not root.
+// Picks the owner for a data directory that root is about to fill. This is the first non-root owner
+// of the directory itself, or of its source `original` (its parent if there is no source). Returns
+// nullopt unless running as root.
 std::optional<FileOwner> IntendedOwner(const std::string& directory,
                                        const std::string& original = {});
 
-// Gives the directory and root's files in it to `owner`, if there is one. Skips links, hidden files
-// and lost+found. `directory` was resolved (PlaceOf) before it was filled. The error says how to
-// finish by hand.
+// Chowns the directory and root's files in it to `owner`, if set. Skips links, hidden files and
+// lost+found. Resolve `directory` (PlaceOf) before filling it. The error says how to finish by
+// hand.
 Result<void> TransferOwnership(const std::string& directory, const std::optional<FileOwner>& owner);
 
 }  // namespace firn::cli

@@ -38,7 +38,7 @@ class PrivateFilesTest : public testing::Test {
   const mode_t former_;
 };
 
-TEST_F(PrivateFilesTest, NewFilesAreTheirOwnersWhateverTheUmaskWas) {
+TEST_F(PrivateFilesTest, NewFilesArePrivateRegardlessOfUmask) {
   EXPECT_EQ(KeepNewFilesPrivate(), 022U);
   const std::string folder = MakeFolder("data");
   EXPECT_EQ(ModeOf(folder), 0700U);
@@ -54,7 +54,7 @@ TEST_F(PrivateFilesTest, CopiesAreAsPrivateAsTheOriginal) {
   EXPECT_EQ(ModeOf(MakeFile(directory_ / "of-closed")), 0600U);
 }
 
-TEST_F(PrivateFilesTest, ClosesADirectoryWithAllThatIsInIt) {
+TEST_F(PrivateFilesTest, RestrictsADirectoryRecursively) {
   const std::string data = MakeFolder("data");
   const std::string store = MakeFolder("data/store-1");
   const std::string table = MakeFile(store + "/L0_001.sst");
@@ -66,7 +66,7 @@ TEST_F(PrivateFilesTest, ClosesADirectoryWithAllThatIsInIt) {
   EXPECT_EQ(CloseToOthers(directory_ / "absent").value(), 0U);
 }
 
-TEST_F(PrivateFilesTest, AGroupThatTheDirectoryHandsDownKeepsItsRights) {
+TEST_F(PrivateFilesTest, SetgidDirectoryKeepsGroupPermissions) {
   const std::string data = MakeFolder("data");
   const std::string file = MakeFile(data + "/file");
   ASSERT_EQ(::chmod(data.c_str(), 02775), 0);
@@ -76,7 +76,7 @@ TEST_F(PrivateFilesTest, AGroupThatTheDirectoryHandsDownKeepsItsRights) {
   EXPECT_EQ(ModeOf(file), 0660U);
 }
 
-TEST_F(PrivateFilesTest, LeavesAloneWhatLinksPointAtAndWhatIsAnothers) {
+TEST_F(PrivateFilesTest, SkipsSymlinkTargetsAndOtherUsersFiles) {
   const std::string data = MakeFolder("data");
   const std::string outside = MakeFile(directory_ / "outside");
   ASSERT_EQ(::symlink(outside.c_str(), (data + "/link").c_str()), 0);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Signals end a repair as any failure does: what it has written goes away first.
+// `firn repair`. A signal aborts it like any other failure: partial output is removed first.
 #include "db/repair.h"
 
 #include <unistd.h>

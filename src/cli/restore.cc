@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Signals end a restore as any failure does: what it has written goes away first.
+// `firn restore` and `firn recover` bootstrap a new cluster from a backup or a surviving node.
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/stat.h>
@@ -26,13 +26,15 @@
 
 namespace firn::cli {
 
-// --- Restore.
+// --- `firn restore`.
+//
+// A signal aborts it like any other failure: partial output is removed first.
 
 namespace {
 
 constexpr const char* kRestoring = "restore";
 
-// A file, or what comes through a pipe.
+// A file or a pipe.
 class Input {
  public:
   static Result<Input> Open(const std::string& path, const server::StopSignals& signals) {
@@ -54,7 +56,7 @@ class Input {
 
   const std::string& name() const { return name_; }
 
-  // The next bytes; none: that was all. kClosed: a signal has come.
+  // Returns the next bytes, an empty view at the end, or kClosed after a signal.
   Result<std::string_view> Read() {
     pollfd awaited[] = {{.fd = number(), .events = POLLIN, .revents = 0},
                         {.fd = signals_->descriptor(), .events = POLLIN, .revents = 0}};
@@ -79,12 +81,12 @@ class Input {
   int number() const { return file_.valid() ? file_.get() : STDIN_FILENO; }
 
   std::string name_;
-  posix::Descriptor file_;  // None: standard input.
+  posix::Descriptor file_;  // Invalid when reading standard input.
   const server::StopSignals* signals_;
   std::vector<char> buffer_ = std::vector<char>(kReadAtOnce);
 };
 
-// Gives all bytes to `take`. `reader` is who looks at them in the end.
+// Passes all input to `take`, which feeds `reader`. Progress is read from `reader`.
 Result<void> PassOn(Input& input, const std::function<Result<void>(std::string_view)>& take,
                     const BackupReader& reader, ProgressLine& progress) {
   while (true) {
@@ -164,7 +166,7 @@ int Restore(const RestoreArguments& arguments) {
   return Fail(kRestoring, done.error());
 }
 
-// --- Recover.
+// --- `firn recover`.
 
 namespace {
 

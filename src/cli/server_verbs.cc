@@ -27,10 +27,9 @@
 
 namespace firn::cli {
 
-// --- Server arguments.
+// --- Argument parsing.
 //
-// The command lines of the verbs about running a server, made from the table of settings. Like
-// main.cc it includes CLI11, which is why what the verbs do stands elsewhere.
+// The flags are generated from the settings table.
 
 namespace {
 
@@ -53,7 +52,7 @@ constexpr const char* kShowFooter = R"(Examples:
 
 Prints each setting as the file would have it, and where its value comes from.)";
 
-// Given texts, by the place of the setting in the table; CLI11 writes through pointers.
+// Flag values, indexed like the settings table. CLI11 writes to them through pointers.
 struct Given {
   std::string file;
   std::vector<std::string> texts;
@@ -71,7 +70,7 @@ struct Given {
   }
 };
 
-// A switch alone says true.
+// A boolean flag without a value means true.
 CLI::Option* AddSetting(CLI::App& verb, const server::Setting& setting, std::string& text) {
   const std::string flag = "--" + std::string(setting.name);
   const std::string value = setting.get(server::Config{});
@@ -108,22 +107,22 @@ void AddServerVerbs(CLI::App& app, int& exit_code) {
   AddSettings(show, ShowConfig, exit_code);
 }
 
-// --- Serve command.
+// --- `firn serve`.
 //
-// One thread waits for what ends the node; a stop that takes much longer than it may, because a
-// disk hangs, is cut short.
+// The main thread waits for a signal or a fatal error. A watchdog exits the process if shutdown
+// takes far too long, for example on a stalled disk.
 
 namespace {
 
 using server::Log;
 using server::LogLevel;
 
-// How long a stop may take beyond the time for requests under way.
+// Time allowed for shutdown on top of the drain timeout.
 constexpr std::chrono::milliseconds kStopGrace{20'000};
 // Descriptors for tables, logs and peers.
 constexpr std::size_t kOwnDescriptors = 512;
 
-// What made the node end by itself. Thread-safe.
+// The fatal error that stopped the node. Thread-safe.
 class Failure {
  public:
   void Set(const Error& error) FIRN_EXCLUDES(mutex_) {
@@ -149,7 +148,7 @@ const char* Describe(server::Arrival arrival) {
   return "";
 }
 
-// What a client of this node has to say beside its address; nothing without TLS.
+// Returns the TLS flags that a client of this node needs, if any.
 std::string ClientOptions(const server::Config& config) {
   if (!config.tls.is_on()) {
     return "";
@@ -165,7 +164,7 @@ std::string ClientOptions(const server::Config& config) {
   return options;
 }
 
-// What another node on this machine has to say: its certificate may be the same.
+// Returns the TLS flags for another node on this machine, which can share the certificate.
 std::string NodeOptions(const server::Config& config) {
   std::string options;
   for (const server::Setting& setting : server::Settings()) {
@@ -206,7 +205,7 @@ void Greet(const server::Server& node, const server::Config& config) {
   std::fflush(stdout);
 }
 
-// Holds no secret, and is for whoever waits for the node.
+// The file holds no secrets, and is read by processes that wait for the node.
 Result<void> WriteReadyFile(const server::Server& node, const std::string& path, mode_t mode) {
   if (path.empty()) {
     return {};
@@ -222,7 +221,7 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
   return server::ReplaceFile(path, ready.dump() + "\n", mode);
 }
 
-// Earlier releases left the data open to every user of the machine.
+// Earlier releases left the data world-readable.
 void CloseDataDirectory(const std::string& directory) {
   const Result<std::size_t> closed = CloseToOthers(directory);
   if (!closed) {
@@ -251,7 +250,7 @@ void Notify(std::string_view state) {
   }
 }
 
-// Ends the process if it lives for so much longer.
+// Exits the process if it is still running after `limit`.
 void CutShortAfter(const std::shared_ptr<Scheduler>& scheduler, std::chrono::milliseconds limit) {
   scheduler->Every(limit, [] {
     Log(LogLevel::kError, "the stop takes too long and is cut short");
@@ -268,7 +267,7 @@ Result<void> Stop(std::unique_ptr<server::Server> node, const server::Config& co
   return {};
 }
 
-// Whether there is one that could hang up.
+// Whether the process has a controlling terminal.
 bool HasTerminal() {
   const int terminal = ::open("/dev/tty", O_RDWR | O_NOCTTY | O_CLOEXEC);
   return terminal >= 0 && ::close(terminal) == 0;
@@ -293,8 +292,8 @@ void Reload(server::Server& node, const ServerArguments& arguments) {
   Log(LogLevel::kInfo, "certificates and log level were read again");
 }
 
-// Returns when the node is to end. A hangup asks it to read its files again, unless it tells that
-// the terminal has gone from which the node was started.
+// Returns when the node should stop. SIGHUP triggers a reload, unless it means that the controlling
+// terminal has hung up.
 void AwaitEnd(server::StopSignals& signals, server::Server& node,
               const ServerArguments& arguments) {
   const bool had_terminal = HasTerminal();
@@ -357,11 +356,11 @@ int RunServe(const ServerArguments& arguments) {
   return served ? kOk : Fail("serve", served.error());
 }
 
-// --- Config command.
+// --- `firn config show`.
 
 namespace {
 
-// A line that the file takes back, unless it is about a secret.
+// Formats a setting in config file syntax, with secrets redacted.
 std::string LineOf(const server::Setting& setting, const server::Config& config) {
   const std::string value = setting.get(config);
   return std::string(setting.name) + " = \"" +

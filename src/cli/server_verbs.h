@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The verbs about running a server: `firn serve` and `firn config show`. Both take the settings of
-// server/config.h, each as a flag of its name.
+// The server commands `firn serve` and `firn config show`. Both accept the settings of
+// server/config.h as flags of the same name.
 #pragma once
 
 #include <string>
@@ -15,22 +15,22 @@ class App;
 
 namespace firn::cli {
 
-// The exit code of what was run goes to `exit_code`, which outlives the parsing.
+// `exit_code` receives the command's exit code and must outlive parsing.
 void AddServerVerbs(CLI::App& app, int& exit_code);
 
 struct ServerArguments {
-  std::string config_file;    // Empty: FIRN_CONFIG, or none.
-  server::Assignments flags;  // Those that were given.
+  std::string config_file;    // If empty, FIRN_CONFIG is used, if set.
+  server::Assignments flags;  // Only the flags that were passed.
 };
 
 // Runs a node until a signal or a failure ends it.
 int RunServe(const ServerArguments& arguments);
-// Prints every setting with its value and where that came from.
+// Prints every setting with its value and source.
 int ShowConfig(const ServerArguments& arguments);
 
-// With the environment of the process.
+// Also reads the process environment.
 Result<server::LoadedConfig> LoadServerConfig(const ServerArguments& arguments);
-// Says that the settings make no sense. Returns kUsage.
+// Reports invalid settings. Returns kUsage.
 int FailUsage(const std::string& what, const Error& error);
 
 }  // namespace firn::cli

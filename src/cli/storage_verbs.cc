@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The verbs on the store of one node: levels, stats, flush, compact.
+// Commands for one node's storage: levels, stats, flush, compact.
 #include <vector>
 
 #include "cli/client_verbs.h"

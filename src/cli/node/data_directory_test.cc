@@ -12,7 +12,7 @@
 namespace firn::node::data_directory_test {
 namespace {
 
-// Points TMPDIR elsewhere while it lives.
+// Overrides TMPDIR for its lifetime.
 class ScopedTmpdir {
  public:
   explicit ScopedTmpdir(const std::string& path) {
@@ -49,7 +49,7 @@ TEST(DataDirectory, IsRemovedWithItsFilesWhenItIsTemporary) {
   EXPECT_FALSE(std::filesystem::exists(path));
 }
 
-TEST(DataDirectory, StaysWhenItWasNamed) {
+TEST(DataDirectory, KeepsANamedDirectory) {
   const TemporaryDirectory parent;
   {
     DataDirectory directory = DataDirectory::Named(parent.path());
@@ -58,7 +58,7 @@ TEST(DataDirectory, StaysWhenItWasNamed) {
   EXPECT_TRUE(std::filesystem::exists(parent.path()));
 }
 
-TEST(DataDirectory, SaysWhyItCannotBeMade) {
+TEST(DataDirectory, ReportsWhyCreationFailed) {
   const TemporaryDirectory parent;
   const ScopedTmpdir tmpdir(parent / "missing");
   const Result<DataDirectory> directory = DataDirectory::Temporary(PosixFileSystem());
@@ -66,7 +66,7 @@ TEST(DataDirectory, SaysWhyItCannotBeMade) {
   EXPECT_NE(directory.error().context.find("missing/firn-node-"), std::string::npos);
 }
 
-TEST(DataDirectory, SaysWhichFileItCouldNotRemove) {
+TEST(DataDirectory, ReportsWhichFileItCouldNotRemove) {
   const TemporaryDirectory parent;
   const ScopedTmpdir tmpdir(parent.path());
   DataDirectory directory = DataDirectory::Temporary(PosixFileSystem()).value();

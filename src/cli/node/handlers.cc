@@ -8,14 +8,12 @@
 
 namespace firn::node {
 
-// --- Handlers.
-
 Options NodeOptions() {
   Options options;
   options.memory_budget_bytes = std::size_t{256} << 20;
   options.memtable_bytes = std::size_t{4} << 20;
   options.level0_tables_max = 4;
-  options.compact_when_idle = false;  // What a level holds is what the levels' rules say.
+  options.compact_when_idle = false;  // Only the level limits trigger compactions.
   options.level0_bytes_max = std::uint64_t{40} << 20;
   options.level1_bytes_max = std::uint64_t{400} << 20;
   options.level_ratio = 10;
@@ -48,7 +46,7 @@ void TextOrNull(JsonWriter& reply, std::string_view name, const std::optional<st
 
 // --- Memtable handlers.
 //
-// Writes, point reads and range reads. A write is answered once it survives the end of the process.
+// Writes, point reads and scans. A write is acknowledged once it would survive a process crash.
 
 namespace {
 
@@ -76,7 +74,7 @@ Result<void> Get(Engine& engine, const Request& request, JsonWriter& reply) {
   FIRN_TRY_ASSIGN(const std::string_view key, request.Key());
   FIRN_TRY_ASSIGN(const TracedRead read, engine.Get(key, {}));
   TextOrNull(reply, "value", read.value);
-  // A key that is nowhere is answered by the memtable: it was asked first.
+  // A miss is attributed to the memtable, which was checked first.
   const std::string place = PlaceOf(read.trace);
   reply.Text("source", place.empty() ? "memtable" : place);
   return {};
@@ -97,7 +95,7 @@ Result<ScanOptions> BoundsOf(const Request& request) {
   return bounds;
 }
 
-// A reply is built in memory as a whole; a range that needs more has to be asked for in parts.
+// Replies are built in memory, so a larger range must be requested in parts.
 Result<void> CheckReplySize(std::size_t bytes, std::size_t bytes_max) {
   if (bytes <= bytes_max) {
     return {};
@@ -159,7 +157,7 @@ void AddMemtableHandlers(Node& node, Engine& engine, std::size_t scan_reply_byte
 
 // --- Log handlers.
 //
-// The plain log, and the exercise of recovering from a log that is given in the message.
+// The plain log, and a recovery exercise on a log supplied in the message.
 
 namespace {
 
@@ -222,7 +220,7 @@ Result<void> Recover(const Request& request, JsonWriter& reply) {
   bool reached_damage = false;
   for (const JsonValue& fields : *entries) {
     FIRN_TRY_ASSIGN(const LoggedEntry entry, TakeLoggedEntry(Request(fields)));
-    // Nothing behind damage counts: it may follow something that is missing.
+    // Skip everything after a corrupt entry, since it may depend on lost data.
     reached_damage = reached_damage || !entry.checksum_is_valid;
     if (!reached_damage) {
       Replay(entry.payload, state);
@@ -254,7 +252,7 @@ void AddLogHandlers(Node& node, PlainLog& log) {
 
 // --- Level handlers.
 //
-// The tree as a whole: its levels, reads through them, compactions.
+// Level information, reads across levels, and compactions.
 
 namespace {
 
@@ -276,7 +274,7 @@ Result<void> Read(const Engine& engine, const Request& request, JsonWriter& repl
   FIRN_TRY_ASSIGN(const std::string_view key, request.Key());
   FIRN_TRY_ASSIGN(const TracedRead read, engine.Get(key, {}));
   TextOrNull(reply, "value", read.value);
-  // A deletion settles the read where it stands, but the key was not found there.
+  // A tombstone ends the read, but does not count as finding the key.
   TextOrNull(reply, "found_at", read.value ? std::optional(PlaceOf(read.trace)) : std::nullopt);
   reply.Integer("levels_checked", static_cast<std::uint64_t>(read.trace.levels_checked));
   return {};
@@ -292,7 +290,7 @@ Result<void> Compact(Engine& engine, const Request& request, JsonWriter& reply) 
                                                   " want " + std::to_string(source + 1)};
   }
   FIRN_TRY_ASSIGN(const CompactionResult result, engine.CompactLevel(static_cast<int>(source)));
-  // A table that is passed down unread is one that went in and one that came out.
+  // A trivial move counts as one input table and one output table.
   reply.Integer("sstables_merged", result.tables_merged + result.tables_moved);
   reply.Integer("new_sstables", result.tables_written + result.tables_moved);
   reply.Integer("keys_deduplicated", result.entries_dropped);
@@ -330,7 +328,7 @@ void AddLevelHandlers(Node& node, Engine& engine) {
 
 // --- Table handlers.
 //
-// Flushing on request, and reading one table by its name.
+// Manual flushes, and lookups in a named table.
 
 namespace {
 
@@ -348,7 +346,7 @@ Result<void> Flush(Engine& engine, const Request& request, JsonWriter& reply) {
   return {};
 }
 
-// The live table of this name. The name is only ever compared.
+// Returns the live table with this name. The name is only compared, never used as a path.
 const TableFile* FindTable(const Version& version, std::string_view name) {
   auto find_in = [name](const TableList& tables) -> const TableFile* {
     for (const auto& table : tables) {
@@ -374,10 +372,10 @@ Result<void> LookUp(Engine& engine, const Request& request, JsonWriter& reply) {
   if (file == nullptr) {
     return Error{ErrorCode::kNotFound, "no live table of that name"};
   }
-  // Opening loads filter and index for all lookups to come: before the scope, since it blocks, and
-  // no part of what this lookup costs.
+  // Open before creating the ReadContext, because it blocks. It loads the filter and index for all
+  // later lookups, so it is not charged to this one.
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
-  // After the view: no table in it holds anything newer.
+  // Read after taking the view, so that none of its tables holds a newer sequence.
   const SequenceNumber latest = engine.LatestSequence();
   ReadContext scope;
   scope.SetOwner(view.get());
@@ -404,7 +402,7 @@ void AddTableHandlers(Node& node, Engine& engine) {
 
 // --- Statistics handlers.
 //
-// Every counter of firn::Statistics under its own name, in the order of its members.
+// Reports the counters of firn::Statistics by name, in declaration order.
 
 namespace {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the messages of docs/protocol/node.md do, one file for each noun. The engine counts what the
-// replies report; handlers only pass it on. What is given must outlive the node.
+// Handlers for the messages of docs/protocol/node.md. The figures in replies come from the engine;
+// handlers only relay them. The engine and the log must outlive the node.
 #pragma once
 
 #include "cli/node/node.h"
@@ -11,8 +11,8 @@
 
 namespace firn::node {
 
-// The shape of tree that the protocol reports: memtables of 4 MiB, level 0 merged at four tables or
-// 40 MiB, each level ten times larger than the one above.
+// The LSM shape that the protocol reports: 4 MiB memtables, level 0 compacted at four tables or 40
+// MiB, and each level ten times larger than the one above.
 Options NodeOptions();
 
 inline constexpr std::size_t kScanReplyBytesMax = std::size_t{256} << 20;
@@ -25,13 +25,13 @@ void AddLevelHandlers(Node& node, Engine& engine);       // lsm_level_info, lsm_
 void AddStatisticsHandlers(Node& node, Engine& engine);  // stats
 void AddLogHandlers(Node& node, PlainLog& log);          // wal_append, _read, _info, _recover
 
-// All of them.
+// Registers all of the above.
 void AddHandlers(Node& node, Engine& engine, PlainLog& log);
 
-// Where a read ended, as replies name it: "memtable", "L0", …; "" when it ended nowhere.
+// Names the source that resolved a read: "memtable", "L0", …, or "" if none did.
 std::string PlaceOf(const ReadTrace& trace);
 
-// A member that is null when there is no value.
+// Writes the field, as null if there is no value.
 void TextOrNull(JsonWriter& reply, std::string_view name, const std::optional<std::string>& value);
 
 }  // namespace firn::node

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The grammar is nlohmann's, through its event interface: its parser keeps its own stack, so
-// nesting costs a bit for each level and never the thread's stack. TreeBuilder keeps what the
-// limits allow and passes over the rest, so that the envelope of an excessive message is still
-// found.
+// Uses nlohmann's SAX parser, which is iterative: nesting costs one bit per level and no thread
+// stack. TreeBuilder skips whatever exceeds the limits, so that it still finds the envelope of an
+// oversized message.
 //
-// Text that is not Unicode ends nlohmann's parse. Such a line is parsed a second time with the bad
-// places replaced, only to learn whom to tell.
+// Invalid Unicode aborts nlohmann's parser. Such a line is parsed again with the bad sequences
+// replaced, only to find out where to send the error.
 #include "cli/node/json_message.h"
 
 #include <nlohmann/json.hpp>
@@ -21,7 +20,7 @@
 
 namespace firn::node {
 
-// --- Json message.
+// --- Parsing.
 
 namespace {
 
@@ -30,7 +29,7 @@ using Json = nlohmann::json;
 constexpr std::string_view kReplacementInUtf8 = "\xEF\xBF\xBD";
 constexpr std::size_t kFieldsExpected = 8;
 
-// Receives the parser's events. Method names are the parser's.
+// SAX handler. The parser dictates the method names.
 class TreeBuilder {
  public:
   bool null() {
@@ -63,7 +62,7 @@ class TreeBuilder {
       to.text = std::move(value);
     });
   }
-  bool binary(const Json::binary_t&) { return true; }  // Not in text.
+  bool binary(const Json::binary_t&) { return true; }  // Never occurs in JSON text.
 
   bool start_object(std::size_t) { return Open(JsonValue::Kind::kObject); }
   bool end_object() { return Close(); }
@@ -87,7 +86,7 @@ class TreeBuilder {
   const std::string& error() const { return error_; }
 
  private:
-  // Where the next value goes; null when it is passed over.
+  // Returns the slot for the next value, or null to skip it.
   JsonValue* Place();
   template <typename Fill>
   bool Keep(Fill fill) {
@@ -105,13 +104,13 @@ class TreeBuilder {
   }
 
   JsonValue root_;
-  // The open containers. An element of a vector that grows is never open: it is added when the one
-  // before it is closed.
+  // The open containers. The pointers stay valid, because a vector grows only after its previous
+  // element is closed.
   std::vector<JsonValue*> open_;
-  std::size_t passed_over_ = 0;  // Open containers that are not kept.
+  std::size_t passed_over_ = 0;  // Depth of skipped containers.
   bool pass_over_next_ = false;
   std::size_t values_ = 0;
-  std::string name_;  // Of the member to come.
+  std::string name_;  // Name of the next member.
   std::optional<std::string> fault_;
   std::string error_;
 };
@@ -208,7 +207,7 @@ Result<JsonMessage> TakeMessage(TreeBuilder& tree) {
   return message;
 }
 
-// The number behind a \u at `at`, or nothing.
+// Decodes the \u escape at `at`, if there is one.
 std::optional<unsigned> EscapedUnit(std::string_view line, std::size_t at) {
   constexpr std::size_t kEscapeBytes = 6;
   if (line.size() - at < kEscapeBytes || line[at] != '\\' || line[at + 1] != 'u') {
@@ -229,7 +228,7 @@ std::optional<unsigned> EscapedUnit(std::string_view line, std::size_t at) {
 bool IsHighSurrogate(unsigned unit) { return unit >= 0xD800 && unit < 0xDC00; }
 bool IsLowSurrogate(unsigned unit) { return unit >= 0xDC00 && unit < 0xE000; }
 
-// The line with replacement characters for what is not Unicode in it.
+// Copies a line, substituting U+FFFD for invalid Unicode.
 class TextRepair {
  public:
   explicit TextRepair(std::string_view line) : line_(line) {
@@ -243,7 +242,7 @@ class TextRepair {
   }
 
   const std::string& repaired() const { return repaired_; }
-  // The first fault; empty when the text is Unicode throughout.
+  // The first error; empty if the text is valid.
   const std::string& fault() const { return fault_; }
 
  private:
@@ -260,7 +259,7 @@ class TextRepair {
     const std::size_t start = at_;
     const auto unit = EscapedUnit(line_, at_);
     if (!unit) {
-      // An escape of one character, which may be a backslash itself.
+      // A single-character escape, possibly of another backslash.
       at_ = std::min(at_ + 2, line_.size());
       repaired_.append(line_, start, at_ - start);
       return;
@@ -328,7 +327,7 @@ std::string_view Name(JsonValue::Kind kind) {
 }
 
 Result<JsonMessage> ParseMessage(std::string_view line) {
-  // The parser takes a zero byte for the end of its input.
+  // The parser treats a NUL byte as the end of input.
   if (const std::size_t zero = line.find('\0'); zero != std::string_view::npos) {
     return Unanswerable("not JSON at byte " + std::to_string(zero + 1) + ": a zero byte");
   }
@@ -339,7 +338,7 @@ Result<JsonMessage> ParseMessage(std::string_view line) {
   return TakeMessage(tree);
 }
 
-// --- Reply code.
+// --- Error codes.
 
 ReplyCode ReplyCodeOf(ErrorCode code) {
   switch (code) {
@@ -358,7 +357,7 @@ ReplyCode ReplyCodeOf(ErrorCode code) {
   return ReplyCode::kCrash;
 }
 
-// --- Request.
+// --- Field access.
 
 namespace {
 

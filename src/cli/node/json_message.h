@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One line of the protocol, taken apart: the envelope {"src", "dest", "body"} and the fields of the
-// body (docs/protocol/node.md). Lines come from anybody, so depth, number of values and number of
-// fields are bounded, and what is said twice is not guessed at. Memory and time are linear in the
-// line. Thread-safe: no state.
+// Message parsing, typed field access and error codes for the line protocol
+// (docs/protocol/node.md). A line holds the envelope {"src", "dest", "body"}. Input is untrusted,
+// so depth, value count and field count are bounded, and duplicate fields are rejected. Memory and
+// time are linear in the line length. Stateless and thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -17,9 +17,9 @@
 
 namespace firn::node {
 
-// --- Json message.
+// --- Parsing.
 
-// A JSON value. Of numbers only integers that fit 64 bits are kept: no message has others.
+// A JSON value. The only numbers stored are 64-bit integers, since no message uses others.
 struct JsonValue {
   enum class Kind : std::uint8_t {
     kNull,
@@ -35,57 +35,56 @@ struct JsonValue {
   bool boolean = false;
   std::int64_t integer = 0;
   std::string text;
-  std::string name;                 // As a member of an object.
-  std::vector<JsonValue> elements;  // Of an array, or the members of an object.
+  std::string name;                 // Set for an object member.
+  std::vector<JsonValue> elements;  // Array elements or object members.
 
-  // The member of this name, or null.
+  // Returns the named member, or null.
   const JsonValue* Find(std::string_view member) const;
 };
 
-// "string", "integer": for messages.
+// Returns "string", "integer" and so on, for error messages.
 std::string_view Name(JsonValue::Kind kind);
 
 inline constexpr std::size_t kJsonDepthMax = 32;
-inline constexpr std::size_t kJsonFieldsMax = 64;  // In one object.
+inline constexpr std::size_t kJsonFieldsMax = 64;  // Per object.
 inline constexpr std::size_t kJsonValuesMax = std::size_t{1} << 18;
 
 struct JsonMessage {
   std::string source;
-  std::string destination;  // Empty when the line names none.
+  std::string destination;  // Empty if the line has no "dest".
   std::int64_t id = 0;
   JsonValue body;
 
-  // Why the message cannot be acted on although it can be answered: too deep, a field that appears
-  // twice, text that is not Unicode.
+  // Set if the message is invalid but can still get an error reply: nesting too deep, a duplicate
+  // field, or invalid Unicode.
   std::optional<std::string> fault;
 };
 
-// kInvalidArgument, saying at which byte, for a line that cannot be answered: it is not JSON, or
-// has no "src" or "msg_id" to answer to.
+// Returns kInvalidArgument if no reply is possible: the line is not JSON (the error gives the
+// offset), or lacks "src" or "msg_id".
 Result<JsonMessage> ParseMessage(std::string_view line);
 
-// --- Reply code.
+// --- Error codes.
 //
-// The error codes of the protocol, which are Maelstrom's, and the one table from the engine's
-// errors to them. Codes below 20 other than 13 promise that the request was not carried out.
+// The protocol uses Maelstrom's error codes, and ReplyCodeOf maps engine errors to them. Codes
+// below 20 other than 13 guarantee that the request was not applied.
 
 enum class ReplyCode {
-  kNotSupported = 10,            // The type of message, or what a file would need.
-  kTemporarilyUnavailable = 11,  // Not initialised, no space, read-only: later perhaps.
-  kMalformed = 12,               // The message can never succeed as it stands.
-  kCrash = 13,                   // Damage or a failed device: carried out or not, nobody knows.
-  kAbort = 14,                   // Refused as it stands, and not carried out.
-  kDoesNotExist = 20,            // A table, or an entry of the log.
+  kNotSupported = 10,            // Unknown message type or unsupported file feature.
+  kTemporarilyUnavailable = 11,  // Not initialised, out of space or read-only. Retry later.
+  kMalformed = 12,               // The message can never succeed.
+  kCrash = 13,                   // Corruption or I/O error. The outcome is unknown.
+  kAbort = 14,                   // Rejected and not applied.
+  kDoesNotExist = 20,            // No such table or log entry.
   kAlreadyExists = 21,
 };
 
 ReplyCode ReplyCodeOf(ErrorCode code);
 
-// --- Request.
+// --- Field access.
 //
-// The fields of a message as its handler wants them: of the right type and within bounds, or an
-// error that names the field. A field that is null counts as missing. Every error is
-// kInvalidArgument. Views hold as long as the message does. Thread-safe.
+// Gives handlers type-checked and range-checked fields. A null field counts as missing. Every error
+// is kInvalidArgument and names the field. Views are valid as long as the message. Thread-safe.
 
 class Request {
  public:
@@ -94,25 +93,25 @@ class Request {
     std::int64_t max = INT64_MAX;
   };
 
-  // Of the body of a message, or of an object inside it; `fields` must outlive the request.
+  // `fields` is a message body or a nested object, and must outlive the request.
   explicit Request(const JsonValue& fields) : fields_(fields) {}
 
   Result<std::string_view> Text(std::string_view name) const;
   Result<std::optional<std::string_view>> OptionalText(std::string_view name) const;
-  // The field "key", of 1 byte to kKeyBytesMax.
+  // Returns the field "key", which must be 1 to kKeyBytesMax bytes long.
   Result<std::string_view> Key() const;
 
   Result<std::uint64_t> Integer(std::string_view name, Range range) const;
   Result<std::optional<std::uint64_t>> OptionalInteger(std::string_view name, Range range) const;
-  // False when it is missing.
+  // Defaults to false.
   Result<bool> OptionalBoolean(std::string_view name) const;
 
-  // Elements that are all objects.
+  // Requires an array of objects.
   Result<const std::vector<JsonValue>*> Objects(std::string_view name) const;
-  Result<void> CheckTexts(std::string_view name) const;  // An array of strings.
+  Result<void> CheckTexts(std::string_view name) const;  // Requires an array of strings.
 
  private:
-  // Null when the field is missing; an error when it is of another kind.
+  // Returns null if the field is missing, and an error if it has the wrong type.
   Result<const JsonValue*> Optional(std::string_view name, JsonValue::Kind kind) const;
   Result<const JsonValue*> Required(std::string_view name, JsonValue::Kind kind) const;
   Result<const JsonValue*> ArrayOf(std::string_view name, JsonValue::Kind kind) const;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the golden transcripts cannot show: excess, raw bytes, and what the parser makes of values.
+// Covers what the golden transcripts cannot: oversized input, raw bytes and parsed values.
 #include "cli/node/json_message.h"
 
 #include <gtest/gtest.h>
@@ -68,7 +68,7 @@ TEST(JsonMessage, SurvivesNestingThatWouldExhaustAStack) {
   EXPECT_TRUE(FaultOf(std::string(kDeep, '[')).starts_with("unanswerable: not JSON at byte"));
 }
 
-TEST(JsonMessage, FindsTheEnvelopeBehindAnExcess) {
+TEST(JsonMessage, FindsTheEnvelopeAfterExcessiveNesting) {
   const std::string deep = std::string(100, '[') + std::string(100, ']');
   EXPECT_EQ(
       FaultOf("{\"x\": " + deep + R"(, "body": {"x": )" + deep + R"(, "msg_id": 3}, "src": "c1"})"),
@@ -95,7 +95,7 @@ TEST(JsonMessage, NamesTheByteThatIsNotUtf8) {
   EXPECT_EQ(FaultOf(start + "\xC3\xBC\xE2\x82\xAC\xF0\x9F\x98\x80\"}}"), "");
 }
 
-TEST(JsonMessage, TakesAZeroByteForNoEndOfTheLine) {
+TEST(JsonMessage, DoesNotTreatNulAsEndOfLine) {
   const std::string line = WithBody("\"x\": 1");
   EXPECT_TRUE(FaultOf(line + '\0').ends_with("a zero byte"));
   EXPECT_TRUE(FaultOf(line + '\0' + "junk").ends_with("a zero byte"));

@@ -9,10 +9,10 @@ namespace {
 std::string Quoted(std::string_view text) {
   std::string out;
   JsonWriter(out).Text("x", text);
-  return out.substr(5);  // Behind the name.
+  return out.substr(5);  // Skip the field name.
 }
 
-TEST(JsonWriter, SeparatesAsTheProtocolPrints) {
+TEST(JsonWriter, UsesTheProtocolsSeparators) {
   std::string out;
   JsonWriter writer(out);
   writer.BeginObject();
@@ -39,7 +39,7 @@ TEST(JsonWriter, SeparatesAsTheProtocolPrints) {
             R"("z": "{", "i": -9223372036854775808, "u": 18446744073709551615})");
 }
 
-TEST(JsonWriter, EscapesWhateverIsNotPlainAscii) {
+TEST(JsonWriter, EscapesSpecialAndNonAsciiCharacters) {
   EXPECT_EQ(Quoted("a~ \x7F"), "\"a~ \x7F\"");
   EXPECT_EQ(Quoted("\"\\/"), R"("\"\\/")");
   EXPECT_EQ(Quoted({"\0\b\f\n\r\t\x1F", 7}), R"("\u0000\b\f\n\r\t\u001f")");
@@ -55,7 +55,7 @@ TEST(JsonWriter, ReplacesBytesThatAreNotUtf8) {
   EXPECT_EQ(Quoted("\xED\xA0\x80"), R"("\ufffd\ufffd\ufffd")");
 }
 
-TEST(JsonWriter, PrintsRealsThatReadAsReals) {
+TEST(JsonWriter, PrintsRealsWithAFractionOrExponent) {
   auto real = [](double value) {
     std::string out;
     JsonWriter(out).Real("x", value);

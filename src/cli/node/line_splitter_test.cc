@@ -21,7 +21,7 @@ class Feed {
  public:
   explicit Feed(std::size_t line_bytes_max) : lines_(line_bytes_max) {}
 
-  // Gives the bytes in pieces of at most `piece`.
+  // Feeds the bytes in chunks of at most `piece`.
   void Give(std::string_view bytes, std::size_t piece = LineSplitter::kChunkBytes) {
     while (!bytes.empty()) {
       const std::size_t length = std::min(piece, bytes.size());
@@ -45,7 +45,7 @@ class Feed {
   std::vector<std::string> seen_;
 };
 
-TEST(LineSplitter, CutsAtNewlinesWhereverThePiecesEnd) {
+TEST(LineSplitter, SplitsAtNewlinesRegardlessOfChunkBoundaries) {
   const std::string text = "one\n\ntwo\r\n\r\n three \nlast";
   const std::vector<std::string> want = {"1:one", "2:", "3:two", "4:", "5: three ", "6:last"};
   for (std::size_t piece = 1; piece <= text.size(); ++piece) {
@@ -55,14 +55,14 @@ TEST(LineSplitter, CutsAtNewlinesWhereverThePiecesEnd) {
   }
 }
 
-TEST(LineSplitter, MakesNoLineOfAnEndThatHasNone) {
+TEST(LineSplitter, EmitsNoEmptyLineAtEndOfInput) {
   EXPECT_TRUE(Feed(10).Finish().empty());
   Feed feed(10);
   feed.Give("a\n");
   EXPECT_EQ(feed.Finish(), std::vector<std::string>{"1:a"});
 }
 
-TEST(LineSplitter, SkipsALineThatIsTooLongAndGoesOnBehindIt) {
+TEST(LineSplitter, SkipsAnOverlongLineAndContinues) {
   for (std::size_t piece : {1u, 7u, 1000u}) {
     Feed feed(10);
     feed.Give("0123456789\n0123456789x\nshort\n" + std::string(500, 'y') + "\nb", piece);
@@ -75,7 +75,7 @@ TEST(LineSplitter, SkipsALineThatIsTooLongAndGoesOnBehindIt) {
   EXPECT_EQ(feed.Finish(), std::vector<std::string>{"1!"});
 }
 
-TEST(LineSplitter, HoldsLinesOfAnyLengthInAnyPieces) {
+TEST(LineSplitter, HandlesRandomLineAndChunkLengths) {
   Random random(7);
   for (int round = 0; round < 20; ++round) {
     std::string text;

@@ -11,8 +11,6 @@
 
 namespace firn::node {
 
-// --- Node.
-
 namespace {
 
 constexpr std::string_view kInit = "init";
@@ -56,7 +54,7 @@ void Node::Act(const JsonMessage& message, std::string& out) {
     return;
   }
   const std::size_t start = out.size();
-  // Before the reply begins, since it names the node.
+  // Initialise first, because the reply includes the node's id.
   Result<void> done = is_init ? Initialise(request) : Result<void>();
   if (done) {
     JsonWriter reply = BeginReply(message, out);
@@ -96,7 +94,7 @@ void Node::Refuse(const JsonMessage& message, const Failure& failure, std::strin
   EndReply(reply, out);
 }
 
-// A node that has no name yet answers under the one it was called by.
+// Before `init`, the node replies under the name it was addressed by.
 JsonWriter Node::BeginReply(const JsonMessage& message, std::string& out) const {
   JsonWriter reply(out);
   reply.BeginObject();

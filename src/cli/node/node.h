@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node of the line protocol (docs/protocol/node.md): takes a line, gives the line that answers
-// it. What each type of message does is told by handlers; the node itself knows the envelope, the
-// numbers of messages, errors, and `init`.
+// The message dispatcher and data directory of `firn node` (docs/protocol/node.md). Node turns a
+// request line into a reply line. It deals with the envelope, message ids, errors and `init`, and
+// leaves all other message types to handlers.
 //
 //   Node node;
 //   node.On("echo", [](const Request& request, JsonWriter& reply) -> Result<void> {
@@ -12,7 +12,7 @@
 //   });
 //   node.Answer(line, out);
 //
-// Knows no input or output of the process. One thread at a time; blocks as long as its handlers do.
+// Node does no I/O itself, and blocks only in its handlers. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -29,19 +29,17 @@
 
 namespace firn::node {
 
-// --- Node.
-
 class Node {
  public:
-  // Writes the fields of the reply; what it wrote before an error is taken back. Error texts go to
-  // the client, error codes through ReplyCodeOf.
+  // Writes the reply's fields. On error, partial output is discarded, and the client gets the error
+  // text with the code from ReplyCodeOf.
   using Handler = std::function<Result<void>(const Request& request, JsonWriter& reply)>;
 
-  // Says what to do with messages of a type that has no handler yet. They wait for `init`.
+  // Registers the handler for a new message type. Such messages are rejected before `init`.
   void On(std::string type, Handler handler);
 
-  // Appends the answer and a newline to `out`; or nothing and kInvalidArgument when the line cannot
-  // be answered.
+  // Appends the reply and a newline to `out`. If no reply is possible, appends nothing and returns
+  // kInvalidArgument.
   Result<void> Answer(std::string_view line, std::string& out);
 
   // Empty before `init`.
@@ -66,13 +64,13 @@ class Node {
 
 // --- Data directory.
 //
-// Where a node keeps its data: a directory that was named, which stays, or a fresh one of its own
-// under $TMPDIR, which is removed with all its files at the end. Not thread-safe.
+// Either a named directory, which is kept, or a temporary one under $TMPDIR, which is removed with
+// its files on destruction. Not thread-safe.
 
 class DataDirectory {
  public:
   static DataDirectory Named(std::string path) { return DataDirectory(std::move(path), nullptr); }
-  // kIo when none can be made.
+  // Returns kIo if it cannot be created.
   static Result<DataDirectory> Temporary(std::shared_ptr<FileSystem> files);
 
   DataDirectory(DataDirectory&&) noexcept = default;
@@ -80,8 +78,8 @@ class DataDirectory {
 
   const std::string& path() const { return path_; }
 
-  // Removes it now if it is temporary. When nothing uses it any more. Errors of the first file that
-  // cannot be removed.
+  // Removes the directory if it is temporary. It must no longer be in use. Stops at the first
+  // error.
   Result<void> Remove();
 
  private:
@@ -89,7 +87,7 @@ class DataDirectory {
       : path_(std::move(path)), files_(std::move(files)) {}
 
   std::string path_;
-  std::shared_ptr<FileSystem> files_;  // Null for a directory that stays.
+  std::shared_ptr<FileSystem> files_;  // Null for a named directory.
 };
 
 }  // namespace firn::node

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The protocol as documents: testdata/*.golden and the examples in docs/protocol/node.md. The
-// vocabulary:
+// Runs the protocol transcripts in testdata/*.golden and docs/protocol/node.md. Commands:
 //
 //   node               a fresh node
 //   say                lines in, answers and reports out
@@ -87,7 +86,7 @@ class Document {
 
 class NodeGolden : public testing::TestWithParam<const char*> {};
 
-TEST_P(NodeGolden, DoesWhatTheDocumentSays) {
+TEST_P(NodeGolden, MatchesTheTranscript) {
   Document document;
   golden::RunFile(std::string(FIRN_SOURCE_ROOT) + "/" + GetParam(),
                   [&](const Command& command) { return document.Run(command); });

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages too large for a transcript, and what a node does without an engine.
+// Tests messages too large for a transcript, and Node without an engine.
 #include "cli/node/node.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 namespace firn::node::node_test {
 namespace {
 
-TEST(Node, TakesBackWhatAHandlerWroteBeforeItFailed) {
+TEST(Node, DiscardsPartialOutputOfAFailedHandler) {
   Node node;
   node.On("half", [](const Request&, JsonWriter& reply) -> Result<void> {
     reply.Text("a", "b");
@@ -43,7 +43,7 @@ std::string Put(const std::string& key, const std::string& value) {
          "\"}";
 }
 
-TEST(Node, TakesValuesOfManyMebibytes) {
+TEST(Node, AcceptsVeryLargeValues) {
   TestingNode node;
   node.Initialise();
   const std::string value(std::size_t{16} << 20, 'v');

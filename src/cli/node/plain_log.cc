@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How entries are told from what a crash left: an entry was acknowledged if an intact one follows
-// it in its file, or if a later file starts behind it. So a damaged entry in the middle is an
-// entry, and bad bytes at the end of the newest file are not.
+// Recovery treats an entry as acknowledged if an intact one follows it in its file, or if a later
+// file starts after it. So a corrupt entry in the middle is kept, whereas bad bytes at the end of
+// the newest file are a torn write.
 #include "cli/node/plain_log.h"
 
 #include <algorithm>
@@ -47,8 +47,8 @@ struct StoredEntry {
   std::uint64_t bytes() const { return kHeaderBytes + payload.size(); }
 };
 
-// The entry at `offset` of a file of `size` bytes; nothing when none fits. Eight zeros are none:
-// they may be space that a crash left unwritten.
+// Reads the entry at `offset`, or returns nullopt if none fits in the file's `size`. An all-zero
+// header is not an entry, because a crash may have left that space unwritten.
 Result<std::optional<StoredEntry>> ReadEntry(const ReadableFile& file, std::uint64_t size,
                                              std::uint64_t offset) {
   char header[kHeaderBytes];
@@ -128,7 +128,7 @@ Result<void> PlainLog::TakeFile(std::uint64_t base, std::optional<std::uint64_t>
 }
 
 Result<void> PlainLog::StartFile() {
-  // A file that starts where this one has to holds nothing that was acknowledged.
+  // An existing file with the same start offset holds no acknowledged entries.
   if (last_base_ == end_) {
     FIRN_TRY(files_->Delete(PathOf(end_)));
   }

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A log as textbooks draw it, beside the database and unknown to it: entries of
+// A textbook append-only log, stored next to the database but independent of it. Each entry is
 //
 //   length:u32le crc32:u32le payload:byte[length]
 //
-// one after another, addressed by the offset at which they start, each on the disk before its
-// offset is told. Every run that appends does so in a file of its own, plain-<offset of its
-// start>.log, so that nothing written is ever changed; offsets count through all files. Entries
-// that a crash tore were never acknowledged and are passed over.
+// and is addressed by its offset, which is returned only after a sync. Each run appends to a new
+// file, plain-<start offset>.log, so written data never changes. Offsets span all files. Entries
+// torn by a crash were never acknowledged and are skipped.
 //
-// Opens its files with the first call. Memory is 16 bytes for each entry. One thread at a time.
+// Opens its files on first use. Uses 16 bytes of memory per entry. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -33,8 +32,8 @@ class PlainLog {
     std::uint64_t offset = 0;
     std::uint32_t checksum = 0;  // CRC-32 of the payload.
   };
-  // Blocks until the entry survives power loss. kInvalidArgument for an empty payload. After any
-  // other failure every later call is kReadOnly, and reads go on.
+  // Blocks until the entry is synced. Returns kInvalidArgument for an empty payload. After a failed
+  // write, later appends return kReadOnly, but reads still work.
   Result<Appended> Append(std::string_view payload);
 
   struct Entry {
@@ -46,7 +45,7 @@ class PlainLog {
 
   struct Info {
     std::uint64_t entries = 0;
-    std::uint64_t bytes = 0;  // Headers included: the offset of the next entry.
+    std::uint64_t bytes = 0;  // Includes headers, so it is the next entry's offset.
     bool is_synced = true;    // False once appending has failed.
   };
   Result<Info> GetInfo();
@@ -58,7 +57,7 @@ class PlainLog {
   };
 
   Result<void> EnsureOpen();
-  // Finds the entries of the file that starts at `base`; `next` is where the one after it does.
+  // Indexes the file that starts at `base`. `next` is the start offset of the following file.
   Result<void> TakeFile(std::uint64_t base, std::optional<std::uint64_t> next);
   Result<void> StartFile();
   Result<void> Write(std::string_view entry);
@@ -67,10 +66,10 @@ class PlainLog {
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
   bool is_open_ = false;
-  std::vector<Place> entries_;  // In the order of their offsets.
+  std::vector<Place> entries_;  // Sorted by offset.
   std::uint64_t end_ = 0;
-  std::optional<std::uint64_t> last_base_;  // Of the newest file.
-  std::unique_ptr<AppendableFile> file_;    // Of this run, once it has appended.
+  std::optional<std::uint64_t> last_base_;  // Start offset of the newest file.
+  std::unique_ptr<AppendableFile> file_;    // This run's file; null before the first append.
   std::optional<Error> failure_;
 };
 

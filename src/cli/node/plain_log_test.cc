@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What crashes and damage leave of the plain log.
+// Tests the plain log under crashes and corruption.
 #include "cli/node/plain_log.h"
 
 #include <gtest/gtest.h>
@@ -34,7 +34,7 @@ class PlainLogTest : public testing::Test {
   std::shared_ptr<MemoryFileSystem> memory_ = std::make_shared<MemoryFileSystem>();
 };
 
-TEST_F(PlainLogTest, IsWrittenAsTheDocumentSays) {
+TEST_F(PlainLogTest, WritesTheDocumentedFormat) {
   PlainLog log = Open();
   const PlainLog::Appended appended = log.Append("123456789").value();
   EXPECT_EQ(appended.offset, 0u);
@@ -58,7 +58,7 @@ TEST_F(PlainLogTest, SurvivesPowerLossOnceAcknowledged) {
   }
 }
 
-TEST_F(PlainLogTest, CutsATornTailOfAnyLengthAndGoesOn) {
+TEST_F(PlainLogTest, IgnoresATornTailOfAnyLengthAndContinues) {
   ASSERT_TRUE(Open().Append("first"));
   PlainLog log = Open();
   ASSERT_TRUE(log.Append("second"));
@@ -86,7 +86,7 @@ TEST_F(PlainLogTest, ReplacesAFileInWhichNothingWasAcknowledged) {
   EXPECT_EQ(State(), "1 entries, 9 bytes");
 }
 
-TEST_F(PlainLogTest, ShowsDamageInTheMiddleAndKeepsTheRest) {
+TEST_F(PlainLogTest, ReportsCorruptionInTheMiddleAndKeepsTheRest) {
   PlainLog log = Open();
   ASSERT_TRUE(log.Append("aaa"));
   ASSERT_TRUE(log.Append("bbb"));
@@ -114,7 +114,7 @@ TEST_F(PlainLogTest, ReportsAcknowledgedEntriesThatAreLost) {
             "ends at 0");
 }
 
-TEST_F(PlainLogTest, ShowsDamageToTheLastEntryBeforeALaterFile) {
+TEST_F(PlainLogTest, ReportsACorruptLastEntryOfAnOlderFile) {
   ASSERT_TRUE(Open().Append("aaa"));
   ASSERT_TRUE(Open().Append("bbb"));
   std::string content = Content(kFirstFile);
@@ -124,7 +124,7 @@ TEST_F(PlainLogTest, ShowsDamageToTheLastEntryBeforeALaterFile) {
   EXPECT_FALSE(Open().Read(0).value().checksum_is_valid);
 }
 
-TEST_F(PlainLogTest, OverlooksFilesThatAreNotItsOwn) {
+TEST_F(PlainLogTest, IgnoresUnrelatedFiles) {
   for (const char* name : {"plain.log", "plain-1.log", "plain-0000000000000000000x.log",
                            "plain-99999999999999999999.log", "L0_001.sst"}) {
     memory_->SetContent(JoinPath(kDirectory, name), "hello");
@@ -132,7 +132,7 @@ TEST_F(PlainLogTest, OverlooksFilesThatAreNotItsOwn) {
   EXPECT_EQ(State(), "0 entries, 0 bytes");
 }
 
-TEST_F(PlainLogTest, EndsWithTheFirstFailure) {
+TEST_F(PlainLogTest, BecomesReadOnlyAfterTheFirstFailure) {
   auto faulty = std::make_shared<FaultyFileSystem>(memory_);
   PlainLog log(faulty, kDirectory);
   ASSERT_TRUE(log.Append("aaa"));
@@ -144,7 +144,7 @@ TEST_F(PlainLogTest, EndsWithTheFirstFailure) {
   EXPECT_EQ(faulty->faults_hit(), 1u);
 }
 
-TEST_F(PlainLogTest, TriesAgainToOpenWhatItCouldNot) {
+TEST_F(PlainLogTest, RetriesAFailedOpen) {
   ASSERT_TRUE(Open().Append("aaa"));
   auto faulty = std::make_shared<FaultyFileSystem>(memory_);
   PlainLog log(faulty, kDirectory);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Being told to stop must get through at any time, also while a write would wait for a reader. So
-// nothing here blocks but poll: reads follow readiness, and writes are of at most PIPE_BUF bytes,
-// which a pipe that is ready always takes (poll(2), pipe(7)).
+// A stop request must get through even if the reader has stalled, so only poll may block. Reads
+// wait for readiness, and writes are at most PIPE_BUF bytes, which a ready pipe always accepts
+// (poll(2), pipe(7)).
 #include "cli/node/stdio_loop.h"
 
 #include <limits.h>
@@ -23,7 +23,7 @@ namespace firn::node {
 namespace {
 
 constexpr std::size_t kAnswersFlushBytes = std::size_t{64} << 10;
-constexpr int kPatienceMilliseconds = 1000;  // With a reader that does not read, once told to stop.
+constexpr int kPatienceMilliseconds = 1000;  // Timeout for a stalled reader during shutdown.
 constexpr std::size_t kAnswersKeptBytes = std::size_t{1} << 20;
 
 Error Failed(const std::string& operation, int error_number) {
@@ -101,7 +101,7 @@ Result<void> StdioLoop::Flush() {
     FIRN_TRY_ASSIGN(const Wake wake, Wait(descriptors_.output, POLLOUT));
     stopping_ = stopping_ || wake == Wake::kStop;
     if (stopping_) {
-      // A reader gets what is left as long as it reads.
+      // Keep flushing as long as the reader makes progress.
       pollfd polled{.fd = descriptors_.output, .events = POLLOUT, .revents = 0};
       if (::poll(&polled, 1, kPatienceMilliseconds) <= 0) {
         return Error{ErrorCode::kIo, "stopped with " + std::to_string(left.size()) +

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Feeds a node the lines of one descriptor and writes its answers to another. Answers are held back
-// only while whole lines wait to be answered: a client that waits for its answer gets it at once,
-// and one that streams costs a system call for many lines, not for each.
+// Splits one descriptor's input into lines, feeds them to a Node, and writes the replies to
+// another. Replies are buffered only while complete lines are pending. A waiting client thus gets
+// its reply immediately, and a pipelining client costs one system call for many lines.
 //
-// One thread. Memory is bounded by the longest line and the longest answer: while nobody reads the
-// answers, no more lines are read.
+// Single-threaded. Memory is bounded by the longest line and the longest reply, because unread
+// replies apply backpressure to the input.
 #pragma once
 
 #include <cstddef>
@@ -24,31 +24,30 @@ namespace firn::node {
 
 // --- Line splitter.
 //
-// Cuts a stream of bytes into lines. Bytes are read straight into its buffer and lines are views of
-// it, so a line is copied only when the buffer's end comes in its middle. A line longer than
-// allowed is thrown away as it comes in, and reported by its number when it ends.
+// Splits a byte stream into lines. Bytes are read directly into the buffer and lines are views of
+// it, so a line is copied only if it crosses the buffer's end. An overlong line is discarded as it
+// arrives, and reported by number when it ends.
 //
-// Memory: twice the longest line allowed, and back to a chunk once a long line is done. Not
-// thread-safe.
+// Uses up to twice the maximum line length, and shrinks again after a long line. Not thread-safe.
 
 class LineSplitter {
  public:
   explicit LineSplitter(std::size_t line_bytes_max) : line_bytes_max_(line_bytes_max) {}
 
   struct Line {
-    std::uint64_t number = 0;  // From 1.
-    std::string_view text;     // Without the newline and a carriage return before it.
-    bool too_long = false;     // Then the text is empty.
+    std::uint64_t number = 0;  // 1-based.
+    std::string_view text;     // Excludes the trailing LF or CRLF.
+    bool too_long = false;     // If set, `text` is empty.
   };
 
-  // Where to read the next bytes of the stream to: kChunkBytes. Ends the life of lines.
+  // Returns kChunkBytes of space for the next read. Invalidates earlier lines.
   std::span<char> Room();
-  // So many were read there.
+  // Commits the bytes that were read into Room().
   void Take(std::size_t bytes) { end_ += bytes; }
 
-  // The next whole line; nothing when more bytes are needed. Holds until Room is called.
+  // Returns the next complete line, or nullopt if it needs more input. Valid until Room is called.
   std::optional<Line> Next();
-  // At the end of the stream: what stands behind the last newline, if anything.
+  // Returns the unterminated last line, if any. Call at the end of the stream.
   std::optional<Line> Last();
 
   static constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
@@ -60,10 +59,10 @@ class LineSplitter {
   const std::size_t line_bytes_max_;
   std::unique_ptr<char[]> buffer_;
   std::size_t capacity_ = 0;
-  std::size_t begin_ = 0;    // Of the line to come.
+  std::size_t begin_ = 0;    // Start of the next line.
   std::size_t scanned_ = 0;  // No newline in [begin_, scanned_).
   std::size_t end_ = 0;
-  bool discarding_ = false;  // The line to come is too long; what was read of it is gone.
+  bool discarding_ = false;  // The current line is too long and is being dropped.
   std::uint64_t lines_ = 0;
 };
 
@@ -76,21 +75,21 @@ class StdioLoop {
   struct Descriptors {
     int input = 0;
     int output = 1;
-    int stop = -1;  // Readable once the loop is to end; -1: it never is.
+    int stop = -1;  // The loop exits when this is readable; -1 disables it.
   };
 
-  // `report` is told about lines that are not answered.
+  // `report` is called for lines that cannot be answered.
   StdioLoop(Node& node, Descriptors descriptors, std::function<void(const std::string&)> report)
       : node_(node), descriptors_(descriptors), report_(std::move(report)) {}
 
-  // Until the input ends or stop becomes readable; then every answer has been written. kIo when a
-  // descriptor fails, or when answers are left that nobody reads.
+  // Runs until the input ends or `stop` becomes readable, and flushes all replies. Returns kIo if a
+  // descriptor fails or the remaining replies are not read.
   Result<void> Run();
 
  private:
   enum class Wake { kReady, kStop };
 
-  // Until `descriptor` is ready for `events` (of poll), or it is time to stop.
+  // Blocks until `descriptor` is ready for the poll `events`, or a stop is requested.
   Result<Wake> Wait(int descriptor, short events) const;
   // Reads once; false at the end of the input.
   Result<bool> ReadSome();

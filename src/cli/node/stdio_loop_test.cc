@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The loop over real pipes, which are filled before it runs: no thread, no process.
+// Tests the loop over real pipes. They are filled in advance, so no thread or process is needed.
 #include "cli/node/stdio_loop.h"
 
 #include <fcntl.h>
@@ -34,7 +34,7 @@ class Pipe {
     FIRN_CHECK(::write(write_end(), bytes.data(), bytes.size()) ==
                static_cast<ssize_t>(bytes.size()));
   }
-  // Everything until the end; the write end must be closed.
+  // Reads until EOF. The write end must be closed.
   std::string Drain() {
     std::string all;
     char chunk[4096];
@@ -96,7 +96,7 @@ class StdioLoopTest : public testing::Test {
   std::vector<std::string> reports_;
 };
 
-TEST_F(StdioLoopTest, AnswersUntilTheInputEndsAlsoALastLineWithoutNewline) {
+TEST_F(StdioLoopTest, AnswersEveryLineIncludingAnUnterminatedOne) {
   input_.Fill(Echo("one") + "\n\n  \t\r\n" + Echo("two") + "\r\n" + Echo("three"));
   input_.CloseWrite();
   ASSERT_TRUE(Run());
@@ -107,7 +107,7 @@ TEST_F(StdioLoopTest, AnswersUntilTheInputEndsAlsoALastLineWithoutNewline) {
   EXPECT_TRUE(reports_.empty());
 }
 
-TEST_F(StdioLoopTest, ReportsLinesByTheirNumbers) {
+TEST_F(StdioLoopTest, ReportsBadLinesByNumber) {
   input_.Fill("\nnonsense\n" + Echo("one") + "\n{}\n");
   input_.CloseWrite();
   ASSERT_TRUE(Run());
@@ -117,19 +117,19 @@ TEST_F(StdioLoopTest, ReportsLinesByTheirNumbers) {
   EXPECT_EQ(std::ranges::count(Answers(), '\n'), 1);
 }
 
-TEST_F(StdioLoopTest, EndsWhenToldToWhileItWaitsForInput) {
+TEST_F(StdioLoopTest, StopsWhileWaitingForInput) {
   node_.On("stop", [this](const Request&, JsonWriter&) -> Result<void> {
     stop_.Fill("x");
     return {};
   });
   input_.Fill(Echo("one") + "\n" + Line(R"({"type": "stop", "msg_id": 2})") + "\n");
-  ASSERT_TRUE(Run());  // The input has not ended, but there is nothing in it.
+  ASSERT_TRUE(Run());  // The input is empty but still open.
   const std::string answers = Answers();
   EXPECT_NE(answers.find("\"one\""), std::string::npos);
   EXPECT_NE(answers.find("stop_ok"), std::string::npos);
 }
 
-TEST_F(StdioLoopTest, EndsWhenToldToAlthoughNobodyReadsTheAnswers) {
+TEST_F(StdioLoopTest, StopsEvenIfRepliesAreNotRead) {
   node_.On("stop", [this](const Request&, JsonWriter& reply) -> Result<void> {
     stop_.Fill("x");
     reply.Text("text", std::string(1 << 20, 'x'));  // More than a pipe holds.
@@ -142,7 +142,7 @@ TEST_F(StdioLoopTest, EndsWhenToldToAlthoughNobodyReadsTheAnswers) {
       << ran.error().context;
 }
 
-TEST_F(StdioLoopTest, SaysThatItsOutputFailed) {
+TEST_F(StdioLoopTest, ReportsOutputFailure) {
   input_.Fill(Echo("one") + "\n");
   output_.CloseRead();
   const auto previous = std::signal(SIGPIPE, SIG_IGN);

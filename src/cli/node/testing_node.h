@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node on simulated files and a stepped scheduler, for tests and fuzzing: no process, no thread,
-// and the same lines give the same answers. Not thread-safe.
+// A deterministic node on simulated files and a stepped scheduler, for tests and fuzzing. Starts no
+// processes or threads. Not thread-safe.
 #pragma once
 
 #include <memory>
@@ -20,7 +20,7 @@ class TestingNode {
  public:
   TestingNode() { Start(); }
 
-  // The process is killed and started again on what its files hold.
+  // Simulates kill -9 and a restart on the same files.
   void KillAndRestart() {
     std::shared_ptr<MemoryFileSystem> left = memory_->CloneAfterKill();
     Stop();
@@ -28,7 +28,7 @@ class TestingNode {
     Start();
   }
 
-  // The answer to a line, or "report: …", without the newline.
+  // Returns the reply without its newline, or "report: …".
   std::string Say(std::string_view line) {
     std::string answer;
     const Result<void> answered = node_->Answer(line, answer);
@@ -38,7 +38,7 @@ class TestingNode {
     answer.pop_back();
     return answer;
   }
-  // The same for a body alone, from "c1" to "n1".
+  // Like Say, but wraps `body` in an envelope from "c1" to "n1".
   std::string SayBody(std::string_view body) {
     return Say(R"({"src": "c1", "dest": "n1", "body": )" + std::string(body) + "}");
   }
