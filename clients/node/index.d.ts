@@ -10,7 +10,7 @@ import {
   AbstractSnapshot
 } from 'abstract-level'
 
-/** A database in a folder. KDefault and VDefault are the types of keys and values where a call says nothing else. */
+/** A database in a directory. KDefault and VDefault are the default key and value types. */
 declare class FirnLevel<KDefault = string, VDefault = string>
   extends AbstractLevel<string | Buffer | Uint8Array, KDefault, VDefault> {
   constructor (location: string, options?: DatabaseOptions<KDefault, VDefault> | undefined)
@@ -31,15 +31,15 @@ declare class FirnLevel<KDefault = string, VDefault = string>
 
   snapshot (options?: any | undefined): AbstractSnapshot
 
-  /** Bytes that the keys from `start` on and before `end` take in files and memory. */
+  /** Estimates the bytes that the keys in [start, end) use on disk and in memory. */
   approximateSize (start: KDefault, end: KDefault): Promise<number>
   approximateSize<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<number>
 
-  /** Merges the tables that hold the range. */
+  /** Compacts the tables that overlap the range. */
   compactRange (start: KDefault, end: KDefault): Promise<void>
   compactRange<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<void>
 
-  /** Figures of the database in words, whatever is asked for. */
+  /** Returns human-readable statistics, regardless of `property`. */
   getProperty (property: string): string
 
   /** Deletes the database in a folder. */
@@ -50,20 +50,20 @@ export interface DatabaseOptions<K, V>
   extends AbstractDatabaseOptions<K, V>, Omit<OpenOptions, 'passive'> {}
 
 export interface OpenOptions extends AbstractOpenOptions {
-  /** Compress with LZ4. True unless it is turned off. */
+  /** Compress with LZ4. Defaults to true. */
   compression?: boolean | undefined
-  /** Bytes of memory for all that is kept in it. 256 MiB where nothing is said. */
+  /** Total memory budget in bytes. Defaults to 256 MiB. */
   memoryBudgetBytes?: number | undefined
-  /** Bytes that are written to memory before they become a table. 64 MiB where nothing is said. */
+  /** Bytes buffered in memory before they are flushed to a table. Defaults to 64 MiB. */
   writeBufferSize?: number | undefined
 }
 
 export interface WriteOptions {
-  /** Resolve when the write is on the disk and survives a loss of power. */
+  /** Resolve only once the write is synced to disk and survives power loss. */
   sync?: boolean | undefined
 }
 
-/** For batches. */
+/** Options for `batch()`. */
 export interface BatchOptions<K, V> extends AbstractBatchOptions<K, V>, WriteOptions {}
 
 export interface RangeOptions<K> {

@@ -1,7 +1,7 @@
 'use strict'
 // SPDX-License-Identifier: Apache-2.0
 //
-// Firn as a database of the level family. binding/ does the work.
+// An abstract-level database backed by Firn. The native code is in binding/.
 
 const { AbstractLevel, AbstractSnapshot } = require('abstract-level')
 const ModuleError = require('module-error')
@@ -102,12 +102,12 @@ class FirnLevel extends AbstractLevel {
     return new FirnSnapshot(options, this[kNative].snapshot())
   }
 
-  // Bytes that the keys from `start` on and before `end` take in files and memory.
+  // Estimates the bytes that the keys in [start, end) use on disk and in memory.
   async approximateSize (start, end, options) {
     return this.#ofRange('estimate', start, end, options)
   }
 
-  // Merges the tables that hold the range, so that it takes the least space and time to read.
+  // Compacts the tables that overlap the range, to reclaim space and speed up reads.
   async compactRange (start, end, options) {
     return this.#ofRange('compact', start, end, options)
   }
@@ -124,7 +124,7 @@ class FirnLevel extends AbstractLevel {
     return this[kNative][operation](encoding.encode(start), encoding.encode(end))
   }
 
-  // Figures in words, for 'leveldb.stats' or any other name.
+  // Returns human-readable statistics for 'leveldb.stats' or any other name.
   getProperty (property) {
     if (typeof property !== 'string') {
       throw new TypeError("The first argument 'property' must be a string")
@@ -156,5 +156,5 @@ class FirnSnapshot extends AbstractSnapshot {
   }
 }
 
-// Under the names that programs of the level family import.
+// The aliases match what users of level and classic-level import.
 module.exports = { FirnLevel, ClassicLevel: FirnLevel, Level: FirnLevel }

@@ -5,7 +5,7 @@ const { AbstractIterator } = require('abstract-level')
 
 const AT_ONCE_MAX = 1024
 
-// Fetches more than it is asked for when it is asked again and again.
+// Prefetches in growing batches when next() is called repeatedly.
 class FirnIterator extends AbstractIterator {
   #scan
   #fetched = []

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# The engine for Node: a module that any version of Node from 18 on loads. `npm run build` in the folder
-# above calls this; the headers are among what `npm install` brings.
+# The engine as an addon for Node.js 18 and later. `npm run build` in the parent directory builds
+# it, and `npm install` provides the headers.
 set(packages ${CMAKE_CURRENT_SOURCE_DIR}/../node_modules)
 add_library(firn_node_module MODULE database.cc module.cc scan.cc values.cc work_queue.cc)
 target_include_directories(firn_node_module SYSTEM PRIVATE
   ${packages}/node-addon-api ${packages}/node-api-headers/include)
 target_compile_definitions(firn_node_module PRIVATE NAPI_VERSION=8 NODE_ADDON_API_CPP_EXCEPTIONS
-  # While a worker thread is terminated nothing can be thrown into it. Without this definition, an
-  # attempt ends the whole process.
+  # A terminating worker thread cannot receive exceptions. Without this definition, throwing one
+  # aborts the whole process.
   NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS)
 target_link_libraries(firn_node_module PRIVATE firn
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)

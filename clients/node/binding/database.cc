@@ -12,7 +12,7 @@
 namespace firn::node {
 namespace {
 
-// As of that of JavaScript, or of now.
+// Returns the snapshot passed from JavaScript, or takes a new one.
 Snapshot SnapshotOf(const Napi::Value& value, const Database& database) {
   return value.IsObject() ? HeldSnapshot::Unwrap(value.As<Napi::Object>())->snapshot()
                           : database.TakeSnapshot();
@@ -40,7 +40,7 @@ Options OptionsOf(const Napi::Object& given) {
   return options;
 }
 
-// Deletes the first of the range, at most `limit`, that a snapshot shows.
+// Deletes the first `limit` keys that the scan's snapshot has in the range, or all if negative.
 Result<void> ClearSome(Database& database, const ScanOptions& scan, std::int64_t limit) {
   WriteBatch batch;
   Iterator iterator = database.NewIterator(scan);
@@ -95,7 +95,7 @@ Napi::Value HeldDatabase::Open(const Info& info) {
   return writes_->Add(info.Env(), std::move(task));
 }
 
-// After all that was asked before. JavaScript asks for nothing more.
+// Closes after all pending operations. The JavaScript side issues no new ones.
 Napi::Value HeldDatabase::Close(const Info& info) {
   const Napi::Env env = info.Env();
   const auto deferred = Napi::Promise::Deferred::New(env);
@@ -264,7 +264,7 @@ Napi::Value HeldDatabase::Estimate(const Info& info) {
                                   }});
 }
 
-// Beside reads: writes go on meanwhile.
+// Runs on the read queue, so that it does not block writes.
 Napi::Value HeldDatabase::Compact(const Info& info) {
   return reads_->Add(info.Env(), {.run = [database = database(), lower = BytesOf(info[0]),
                                           upper = BytesOf(info[1])]() -> Result<void> {
@@ -280,7 +280,7 @@ Napi::Value HeldDatabase::Describe(const Info& info) {
 
 Napi::Value HeldDatabase::NewScan(const Info& info) {
   const Napi::Object scan = info.Env().GetInstanceData<Classes>()->scan.New({});
-  // An iterator of a closed snapshot may be made. abstract-level refuses its first read.
+  // Creating an iterator on a closed snapshot is allowed. abstract-level rejects its first read.
   if (info[1].IsObject() && !HeldSnapshot::Unwrap(info[1].As<Napi::Object>())->is_open()) {
     return scan;
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What stands behind a database of abstract-level, and a snapshot of one. Reads and writes go to
-// other threads; writes take effect in the order of their calls, and a read sees those that were
-// answered when it was called.
+// The native side of an abstract-level database and its snapshots. Reads and writes run on worker
+// threads. Writes are applied in call order, and a read sees every write that had resolved when it
+// was called.
 #pragma once
 
 #include <napi.h>
@@ -68,12 +68,12 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
       const Info& info, const Napi::Value& snapshot,
       std::function<Napi::Value(Napi::Env, const std::optional<std::string>&)> each);
 
-  std::shared_ptr<Database> database_;  // Null while it is not open.
+  std::shared_ptr<Database> database_;  // Null unless open.
   const std::shared_ptr<WorkQueue> reads_ = std::make_shared<WorkQueue>(4);
   const std::shared_ptr<WorkQueue> writes_ = std::make_shared<WorkQueue>(1);
 };
 
-// Classes of this module that others make objects of.
+// Constructors of the classes that native code instantiates.
 struct Classes {
   Napi::FunctionReference scan;
   Napi::FunctionReference snapshot;

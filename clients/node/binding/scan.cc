@@ -44,7 +44,7 @@ void Scan::Begin(const Database& database, const Napi::Object& options, const Sn
   value_as_text_ = IsText(options, "valueEncoding");
 }
 
-// Before the first entry of a step. Whoever seeks a key outside the range is at the end.
+// Positions the iterator before a step. Step treats a seek outside the range as the end.
 Result<void> Scan::Position(State& state) {
   if (const std::optional<std::string> target = std::exchange(state.target, {})) {
     state.has_begun = true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What stands behind an iterator of abstract-level.
+// The native side of an abstract-level iterator.
 #pragma once
 
 #include <napi.h>
@@ -22,7 +22,7 @@ class Scan final : public Napi::ObjectWrap<Scan> {
   static Napi::Function Define(Napi::Env env);
   explicit Scan(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Scan>(info) {}
 
-  // After the constructor.
+  // Completes construction.
   void Begin(const Database& database, const Napi::Object& options, const Snapshot* snapshot,
              std::shared_ptr<WorkQueue> queue);
 
@@ -34,7 +34,7 @@ class Scan final : public Napi::ObjectWrap<Scan> {
     bool keys;
     bool values;
     bool has_begun = false;
-    std::optional<std::string> target{};  // To seek before the next step.
+    std::optional<std::string> target{};  // Pending seek, applied before the next step.
   };
   using Entries = std::vector<std::pair<std::string, std::string>>;
 

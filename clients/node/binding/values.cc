@@ -52,7 +52,7 @@ void Check(Napi::Env env, const Result<void>& result) {
   }
 }
 
-// The next key after one ends with a zero byte.
+// Appending a zero byte gives a key's immediate successor.
 Range::Range(const Napi::Object& options) {
   if (options.Has("gte")) {
     lower = BytesOf(options.Get("gte"));

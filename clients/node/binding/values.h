@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values of JavaScript as Firn's, and back.
+// Conversions between JavaScript and Firn values.
 #pragma once
 
 #include <napi.h>
@@ -13,19 +13,19 @@
 
 namespace firn::node {
 
-// A string as UTF-8, or what a Uint8Array holds.
+// Returns a string's UTF-8 encoding or a Uint8Array's contents.
 std::string BytesOf(const Napi::Value& value);
 
-// A string, or a Buffer.
+// Returns a string if `as_text`, otherwise a Buffer.
 Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text);
 
-// With the codes of abstract-level where it has one.
+// Uses abstract-level's error codes where they exist.
 Napi::Value ErrorOf(Napi::Env env, const Error& error);
 
-// Throws it in JavaScript.
+// Throws a JavaScript error if `result` failed.
 void Check(Napi::Env env, const Result<void>& result);
 
-// `held`, which holds nothing before it is open and once it is closed: then throws in JavaScript.
+// Returns `held`, or throws a JavaScript error if it is empty (not yet open, or closed).
 template <typename Held>
 const Held& Opened(Napi::Env env, const Held& held, const char* code) {
   if (!held) {

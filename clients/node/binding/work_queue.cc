@@ -10,7 +10,7 @@
 
 namespace firn::node {
 
-// Deletes itself when it has ended.
+// Deletes itself on completion.
 class WorkQueue::Worker final : public Napi::AsyncWorker {
  public:
   Worker(Napi::Env env, std::shared_ptr<WorkQueue> queue, std::vector<Pending> pending)
@@ -21,7 +21,7 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
       each.ended = each.task.run();
     }
   }
-  // In an environment that ends, every call throws. Then this is left here, with all that waits.
+  // During environment teardown every call throws, which abandons this batch and all queued tasks.
   void OnOK() override {
     for (const Pending& each : pending_) {
       const Napi::HandleScope scope(Env());
@@ -32,7 +32,7 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
   }
 
  private:
-  // An answer that JavaScript cannot hold fails its own promise and no other.
+  // A result that JavaScript cannot represent rejects only its own promise.
   void Answer(const Pending& ended) const {
     if (!ended.ended) {
       ended.promise.Reject(ErrorOf(Env(), ended.ended.error()));
@@ -67,7 +67,7 @@ void WorkQueue::WhenIdle(std::function<void()> then) {
 }
 
 void WorkQueue::Start(Napi::Env env) {
-  constexpr std::size_t kTasksMax = 256;  // So that the first of them need not wait for long.
+  constexpr std::size_t kTasksMax = 256;  // Bounds the latency of the batch's first task.
   const auto end =
       waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(kTasksMax, waiting_.size()));
   std::vector<Pending> pending(std::make_move_iterator(waiting_.begin()),

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Work that keeps JavaScript's thread free. One trip to another thread serves all that has come
-// together by then, since the trip takes longer than most of the work. What one worker does is done
-// in order. Used by JavaScript's thread alone.
+// Runs tasks off the JavaScript thread. Pending tasks are batched, because the thread handoff costs
+// more than most tasks. Each worker runs its batch in order. Use only from the JavaScript thread.
 #pragma once
 
 #include <napi.h>
@@ -17,8 +16,8 @@
 namespace firn::node {
 
 struct Task {
-  std::function<Result<void>()> run;             // On another thread.
-  std::function<Napi::Value(Napi::Env)> answer;  // Of the promise. Null: undefined.
+  std::function<Result<void>()> run;             // Runs on a worker thread.
+  std::function<Napi::Value(Napi::Env)> answer;  // The promise's value; undefined if null.
 };
 
 class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
@@ -26,7 +25,7 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
   explicit WorkQueue(int workers_max) : workers_max_(workers_max) {}
 
   Napi::Value Add(Napi::Env env, Task task);
-  // Calls `then` once nothing is under way.
+  // Calls `then` once no task is in flight.
   void WhenIdle(std::function<void()> then);
 
  private:

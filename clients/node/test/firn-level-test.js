@@ -1,5 +1,5 @@
 'use strict'
-// What the suite of abstract-level says nothing of.
+// Behavior that abstract-level's suite does not cover.
 
 const fs = require('fs')
 const os = require('os')

@@ -1,6 +1,6 @@
 'use strict'
-// Environments that end in the middle of an operation, and two copies of the library in one process.
-// What goes wrong here ends the process, so that each program has one of its own.
+// Tests environment teardown during an operation, and two copies of the library in one process.
+// Failures here crash the process, so each program runs in its own.
 
 const { execFile } = require('child_process')
 const fs = require('fs')
@@ -29,7 +29,7 @@ const OPERATIONS = {
   'failing get': 'db.get("a", { valueEncoding: "json" }).catch(() => {})'
 }
 
-// Runs a program, which has FirnLevel and `location`, and fails with what it said.
+// Runs a program with FirnLevel and `location` in scope, and reports its output on failure.
 function run (t, program) {
   const location = fs.mkdtempSync(path.join(folder, 'db-'))
   const start = `const { FirnLevel } = require(${PACKAGE}); const location = ${JSON.stringify(location)};`
@@ -40,7 +40,7 @@ function run (t, program) {
     }))
 }
 
-// A worker that has many operations under way when it says so, and after that.
+// Returns the source of a worker that keeps many operations in flight once it reports ready.
 function worker (operation, end) {
   return `
     const { FirnLevel } = require(${PACKAGE})

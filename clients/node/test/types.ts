@@ -1,4 +1,4 @@
-// What programs of the level family write, with types. It is compiled, not run.
+// Typical typed usage of the level API. It is compiled, not run.
 import { ClassicLevel, FirnLevel, Level } from '..'
 
 export async function use (): Promise<void> {

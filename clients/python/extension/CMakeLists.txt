@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# firn._engine, the embedded engine for Python. A build of a package (pyproject.toml) takes the
-# interpreter that asks for it, any other build Debian's.
+# firn._engine, the embedded engine for Python. A package build (pyproject.toml) targets the
+# invoking interpreter; other builds use Debian's.
 if(SKBUILD)
   set(PYBIND11_FINDPYTHON ON)
   set(folder ${CMAKE_CURRENT_BINARY_DIR})
@@ -21,7 +21,7 @@ if(FIRN_SANITIZE)
 endif()
 
 if(SKBUILD)
-  # The messages of the client of a cluster.
+  # Protobuf modules for the cluster client.
   set(messages ${CMAKE_CURRENT_BINARY_DIR}/messages)
   file(MAKE_DIRECTORY ${messages})
   add_custom_target(firn_python_messages

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes that take effect together: firn.Batch and firn.Transaction. Both are context managers,
-// which commit unless an exception ends them.
+// Atomic writes: firn.Batch and firn.Transaction. Both are context managers that commit unless the
+// block raises.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class Batch {
   Batch(const Batch& other, const Database& keyspace)
       : state_(other.state_), keyspace_(keyspace.held()) {}
 
-  // Adds what `write` writes, for the keyspace that this one is of.
+  // Calls `write` on the batch, targeting this object's keyspace.
   template <typename Write>
   void Add(const Write& write) {
     const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
@@ -38,13 +38,13 @@ class Batch {
     std::exchange(state_->batch, {});
     state_->target = nullptr;
   }
-  static bool has_ended() { return false; }  // It may be filled and written again.
+  static bool has_ended() { return false; }  // A batch is reusable after a commit.
   std::size_t size() const { return state_->batch.count(); }
 
  private:
   struct State {
     WriteBatch batch;
-    const OpenDatabase* target;  // Of what was added last.
+    const OpenDatabase* target;  // Keyspace of the last operation.
     HeldDatabase writer;
   };
 
@@ -73,10 +73,10 @@ class HeldTransaction final : public Reader {
   bool has_ended() const { return state_->has_ended(); }
 
  private:
-  // Entries that are read ahead can conflict too.
+  // Prefetched entries can cause conflicts too.
   std::size_t FirstFetch() const override { return 1; }
 
-  // One thread of Python at a time.
+  // The mutex serializes Python threads.
   struct State {
     explicit State(Transaction begun) : transaction(std::move(begun)) {}
     State(State&& other) noexcept : transaction(std::move(other.transaction)) {}

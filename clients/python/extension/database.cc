@@ -23,7 +23,7 @@ std::optional<std::string_view> End(const std::optional<Text>& upper) {
   return upper ? std::optional(upper->view) : std::nullopt;
 }
 
-// A path as Python has it: str, bytes or anything with __fspath__.
+// Accepts str, bytes or any object with __fspath__.
 std::string PathOf(const py::object& path) {
   return Call(py::module_::import("os").attr("fsencode"), path).cast<std::string>();
 }
@@ -37,7 +37,7 @@ Text TextOf(const py::handle& bytes) {
   }
 }
 
-// Calls `visit` with each item of an iterable. Other threads run meanwhile, and Ctrl-C ends it.
+// Calls `visit` on each item, periodically yielding the GIL and checking for Ctrl-C.
 template <typename Visit>
 void ForEach(const py::handle& iterable, const Visit& visit) {
   constexpr std::size_t kItemsBetweenSignals = 1024;
@@ -59,7 +59,7 @@ void ForEach(const py::handle& iterable, const Visit& visit) {
   }
 }
 
-// All of one moment, in parts between which Ctrl-C ends it.
+// Reads from one snapshot in chunks, checking for Ctrl-C between them.
 py::list MultiGet(const Database& self, const py::object& keys) {
   constexpr std::size_t kPart = 1024;
   if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
@@ -82,8 +82,8 @@ py::list MultiGet(const Database& self, const py::object& keys) {
   return values;
 }
 
-// Runs `body` with a transaction until no one else has changed what it read. The program may keep
-// the transaction, by a generator for example: it has ended then.
+// Runs `body` in a transaction, retrying on conflict. The transaction ends on return, even if the
+// application keeps a reference, for example in a generator.
 py::object Transact(const Database& self, const py::function& body) {
   struct Ended {
     ~Ended() { transaction.Discard(); }
@@ -109,7 +109,7 @@ py::object Transact(const Database& self, const py::function& body) {
   }
 }
 
-// The value of a key that is deleted with it, or nothing where there is none.
+// Atomically deletes a key and returns its value, or nullopt if it does not exist.
 std::optional<std::string> Take(const Database& self, std::string_view key) {
   std::optional<std::string> taken;
   self.Do([&](firn::Database& database) {
@@ -172,7 +172,7 @@ py::bytes SetDefault(const Database& self, const Text& key, const Text& otherwis
   return BytesOf(value);
 }
 
-// As MutableMapping.update, but that all of it takes effect together.
+// Like MutableMapping.update, but atomic.
 void Update(const Database& self, const py::args& arguments, const py::kwargs& named) {
   if (arguments.size() > 1) {
     throw py::type_error("update takes one mapping, or one iterable of pairs");
@@ -206,7 +206,7 @@ void Update(const Database& self, const py::args& arguments, const py::kwargs& n
     put_all(arguments[0]);
   }
   for (const auto& [name, value] : named) {
-    // The name that the argument had once: no value is a mapping or a list.
+    // Accept the former keyword `entries`. This is unambiguous: values are never mappings or lists.
     if (name.cast<std::string_view>() == "entries" && !py::isinstance<py::str>(value) &&
         PyObject_CheckBuffer(value.ptr()) == 0) {
       put_all(value);
@@ -380,7 +380,7 @@ std::unique_ptr<Database> Database::Keyspace(const std::string& name,
       new Database(family(), std::move(keyspace), name_ + "/" + name, false));
 }
 
-// More than once is no error.
+// Idempotent.
 void Database::Close() {
   if (held_->released()) {
     return;

@@ -14,7 +14,7 @@
 
 namespace firn::python {
 
-// Closing can take a while: the last who uses it does so without the GIL.
+// Closing can be slow, so the last owner releases the GIL first.
 class OpenDatabase {
  public:
   explicit OpenDatabase(firn::Database database)
@@ -28,7 +28,7 @@ class OpenDatabase {
   }
   firn::Database& operator*() const { return *database_; }
   firn::Database* operator->() const { return database_.get(); }
-  // For threads that Python knows nothing of.
+  // For native threads.
   const std::shared_ptr<firn::Database>& shared() const { return database_; }
 
  private:
@@ -53,7 +53,7 @@ class Database final : public Reader {
     const std::shared_ptr<OpenDatabase> database = held_->Use();
     return Value(WithoutGil([&] { return work(**database); }));
   }
-  // The same for what may take long: Ctrl-C ends it. `work` must own all that it uses.
+  // Like Do, for slow work that Ctrl-C can interrupt. `work` must own everything it uses.
   template <typename Work>
   auto DoInterruptibly(Work work) const {
     return Interruptible(
@@ -78,7 +78,7 @@ class Database final : public Reader {
   bool is_root_;
 };
 
-// What a database, and every keyspace of it, held at one moment.
+// A point-in-time view of a database and all its keyspaces.
 class HeldSnapshot final : public Reader {
  public:
   explicit HeldSnapshot(const Database& database)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What Python refers to and a database may end: its keyspaces, scans, snapshots and transactions.
-// When it is closed they are let go of, whoever still has a variable for them, so that the next
-// program can open it. All of this is used under the GIL alone.
+// Handles for objects that depend on a database: keyspaces, scans, snapshots and transactions.
+// Closing the database releases them even if Python still references them, so that it can be
+// reopened. Everything here requires the GIL.
 #pragma once
 
 #include <algorithm>
@@ -30,7 +30,7 @@ class Held final : public Dependent {
  public:
   Held(std::shared_ptr<T> value, const char* name) : value_(std::move(value)), name_(name) {}
 
-  // Who is using it while it is let go of ends it when they are done.
+  // The returned pointer keeps the value alive across a concurrent Release.
   std::shared_ptr<T> Use() const {
     if (value_ == nullptr) {
       throw Failure({ErrorCode::kClosed, std::string("the ") + name_ +
@@ -41,7 +41,7 @@ class Held final : public Dependent {
     return value_;
   }
   bool released() const { return value_ == nullptr; }
-  // By whoever used it: it has not been closed before its time.
+  // Releases the value because its user has finished, rather than because it was closed early.
   void End() {
     has_ended_ = true;
     Release();
@@ -55,7 +55,7 @@ class Held final : public Dependent {
   bool has_ended_ = false;
 };
 
-// All that ends with one database.
+// The objects to release when one database closes.
 class Family {
  public:
   template <typename T>

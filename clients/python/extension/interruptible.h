@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls that may take seconds or minutes, and that Ctrl-C ends.
+// Lets Ctrl-C interrupt calls that may take seconds or minutes.
 #pragma once
 
 #include <chrono>
@@ -15,21 +15,21 @@
 
 namespace firn::python {
 
-// Runs `work`, which returns a Result, on a thread of its own while this one listens for signals.
-// After a KeyboardInterrupt the work goes on in the background and its result is dropped: `work`
-// must own everything that it uses, and no Python object.
+// Runs `work`, which returns a Result, on a new thread while this one checks for signals. After a
+// KeyboardInterrupt the work continues in the background and its result is dropped, so `work` must
+// own everything it uses and hold no Python object.
 template <typename Work>
 auto Interruptible(Work work) {
   using Outcome = std::invoke_result_t<Work&>;
   constexpr std::chrono::milliseconds kSignalInterval{20};
   const auto task = std::make_shared<std::packaged_task<Outcome()>>(
-      // What the work owns is released before its result is there: the caller may open again what
-      // it has closed.
+      // Destroy the captures before publishing the result, so that the caller can immediately
+      // reopen what it has closed.
       [given = std::move(work)]() mutable { return Work(std::move(given))(); });
   std::future<Outcome> outcome = task->get_future();
   try {
     std::thread([task] { (*task)(); }).detach();
-  } catch (const std::system_error&) {  // The system has no thread left.
+  } catch (const std::system_error&) {  // Out of threads; run inline.
     WithoutGil([&] { (*task)(); });
   }
   while (WithoutGil([&] { return outcome.wait_for(kSignalInterval); }) !=

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// firn._engine: the embedded engine for Python. firn/_engine.pyi has its types, and the words that
-// help() shows are in the README beside the package.
+// firn._engine: the embedded engine for Python. See firn/_engine.pyi for its types and the
+// package's README for documentation.
 #include <array>
 #include <exception>
 #include <string>
@@ -34,8 +34,8 @@ void Translate(std::exception_ptr thrown) {
   }
 }
 
-// What belongs to a database is of one process. Programs meet this when worker processes are given
-// their arguments.
+// Database objects cannot cross processes. Applications hit this when they pass one as an argument
+// to a worker process.
 void RefuseToPickle(const py::module_& module) {
   const auto refuse = [](const py::object& self) -> py::object {
     throw py::type_error("cannot pickle or copy a firn." +
@@ -61,7 +61,7 @@ PYBIND11_MODULE(_engine, module) {
   firn::python::DefineChanges(module);
   firn::python::DefineStreams(module);
   firn::python::RefuseToPickle(module);
-  // Now, since an import runs code of Python, within which a daemon thread may end (values.h).
+  // Import eagerly: an import runs Python code, which may terminate a daemon thread (values.h).
   for (const char* const used : {"firn.change", "firn.errors", "firn.views"}) {
     pybind11::module_::import(used);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Options as keyword arguments of Python: names as in firn/options.h, times in seconds or as a
-// timedelta, codecs and durability by their names.
+// Converts Python keyword arguments to options. Names match firn/options.h, durations are seconds
+// or a timedelta, and codecs and durability levels are strings.
 #pragma once
 
 #include "firn/options.h"

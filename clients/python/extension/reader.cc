@@ -28,7 +28,7 @@ ScanOptions OptionsOf(const Bound& lower, const Bound& upper, const Bound& prefi
   return options;
 }
 
-// Ctrl-C ends it. Of a range of deleted keys a single step may take long.
+// Runs interruptibly, because a single step over many tombstones can be slow.
 std::size_t Count(const Reader& reader, const ScanOptions& options) {
   struct Guard {
     ~Guard() { *left = true; }
@@ -105,8 +105,8 @@ void DefineReader(py::module_& module) {
            [](const Reader& self, const Bound& lower, const Bound& upper, const Bound& prefix) {
              return Count(self, OptionsOf(lower, upper, prefix, false));
            });
-  // Two with the same entries are equal, as mappings are. Each keeps the hash of an object, so that
-  // programs have them in sets.
+  // Readers compare by content, like mappings, but keep the identity hash so that applications can
+  // put them in sets.
   reader.attr("__hash__") = py::module_::import("builtins").attr("object").attr("__hash__");
   reader.def("__eq__", [](const py::object& self, const py::object& other) {
     return Call(py::module_::import("firn.views").attr("are_equal"), self, other);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What can be read as a mapping: a database or keyspace, a snapshot of one, and a transaction.
+// The read-only mapping interface shared by databases, keyspaces, snapshots and transactions.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,7 @@ class Reader {
   Reader& operator=(const Reader&) = delete;
   virtual ~Reader() = default;
 
-  // None where there is no such key.
+  // Returns None if the key does not exist.
   virtual py::object Get(std::string_view key) const = 0;
   virtual Iterator NewIterator(const ScanOptions& options) const = 0;
 
@@ -34,7 +34,7 @@ class Reader {
   std::shared_ptr<Family> family_;
 };
 
-// As Database::Get, of a snapshot or of now.
+// Like Database::Get. Reads the latest state if `snapshot` is null.
 py::object ReadOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot);
 
 void DefineReader(py::module_& module);

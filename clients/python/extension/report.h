@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a database tells of itself, as dicts and lists with the names of firn/statistics.h.
+// Converts database statistics to dicts and lists, using the names in firn/statistics.h.
 #pragma once
 
 #include <vector>

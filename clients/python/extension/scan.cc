@@ -51,7 +51,7 @@ void Scan::Fetch() {
   const Result<void> fetched = WithoutGil([&] { return FetchFrom(*iterator); });
   is_fetching_ = false;
   if (!fetched || entries_.empty()) {
-    iterator_ = nullptr;  // It keeps old tables.
+    iterator_ = nullptr;  // It pins obsolete tables.
     entries_.clear();
   }
   Value(fetched);
@@ -74,7 +74,7 @@ Result<void> Scan::FetchFrom(Iterator& iterator) {
     entries_.push_back({key, bytes_.size()});
   }
   fetches_ = std::min(2 * fetches_, kFetchMax);
-  // What was read before a failure is good: the failure comes after it.
+  // Entries read before an error are valid, so defer the error to the next fetch.
   return entries_.empty() ? iterator.status() : Result<void>();
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An iterator of Python over entries, keys or values. It fetches many at once, without the GIL.
+// A Python iterator over entries, keys or values. It fetches in batches with the GIL released.
 #pragma once
 
 #include <cstddef>
@@ -22,9 +22,9 @@ class Scan {
        std::size_t first_fetch)
       : iterator_(std::move(iterator)), reverse_(reverse), yields_(yields), fetches_(first_fetch) {}
 
-  // StopIteration at the end.
+  // Raises StopIteration at the end.
   py::object Next();
-  // Whether nothing comes any more.
+  // Whether the scan is exhausted.
   bool done();
 
  private:
@@ -41,13 +41,13 @@ class Scan {
   const Yields yields_;
   bool has_begun_ = false;
   bool is_fetching_ = false;
-  std::size_t fetches_;  // Entries: a short scan reads little in vain, a long one goes fast.
+  std::size_t fetches_;  // Entries per fetch. Starts small for short scans, then grows.
 
-  // What was fetched, back to back.
+  // The fetched keys and values, concatenated.
   std::string bytes_;
   std::vector<Ends> entries_;
   std::size_t next_ = 0;
-  std::size_t begin_ = 0;  // Of the next one's bytes.
+  std::size_t begin_ = 0;  // Offset of the next entry in bytes_.
 };
 
 }  // namespace firn::python

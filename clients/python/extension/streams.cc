@@ -17,7 +17,7 @@ py::object Optional(const std::optional<std::string_view>& bytes) {
   return bytes ? py::object(BytesOf(*bytes)) : py::none();
 }
 
-// The views of a change hold until the stream is asked again, which another thread may do.
+// A Change's views are invalidated by the next read, which another thread may issue.
 struct CopiedChange {
   explicit CopiedChange(const Change& change)
       : sequence(change.sequence),
@@ -83,7 +83,7 @@ HeldChangeStream::HeldChangeStream(const Database& database, std::uint64_t seque
 
 py::object HeldChangeStream::Next() const {
   const auto changes = changes_->Use();
-  // Nothing is locked while this thread waits for the GIL, where it may stay for good.
+  // Hold no lock while reacquiring the GIL, which may block forever.
   const auto change = Value(WithoutGil([&]() -> Result<std::optional<CopiedChange>> {
     const std::scoped_lock lock(changes->mutex);
     const Result<std::optional<Change>> next = changes->stream.Next();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// firn.BulkLoad, which takes many keys in order, and firn.ChangeStream, which shows what was
-// written.
+// firn.BulkLoad ingests sorted keys, and firn.ChangeStream iterates over past writes.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +15,7 @@
 
 namespace firn::python {
 
-// Of C++, for one thread of Python at a time.
+// A C++ object with a mutex that serializes Python threads.
 template <typename Stream>
 struct Guarded {
   explicit Guarded(Stream begun) : stream(std::move(begun)) {}
@@ -26,7 +25,7 @@ struct Guarded {
   Stream stream;
 };
 
-// A context manager, which finishes unless an exception ends it.
+// A context manager that finishes the load unless the block raises.
 class HeldBulkLoad {
  public:
   explicit HeldBulkLoad(const Database& database);
@@ -40,7 +39,7 @@ class HeldBulkLoad {
   std::shared_ptr<Held<Guarded<BulkLoad>>> load_;
 };
 
-// An iterator that may be asked again after its end, for what came since.
+// An iterator that can be resumed after exhaustion to get newer changes.
 class HeldChangeStream {
  public:
   HeldChangeStream(const Database& database, std::uint64_t sequence);

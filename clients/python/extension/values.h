@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How arguments of Python reach Firn, and how failures come back.
+// Argument conversion, error propagation and GIL handling.
 #pragma once
 
 #include <cxxabi.h>
@@ -19,7 +19,7 @@ namespace firn::python {
 
 namespace py = pybind11;
 
-// Becomes the exception of firn/errors.py that stands for its code (module.cc).
+// Translated to the matching exception of firn/errors.py (see module.cc).
 class Failure : public std::exception {
  public:
   explicit Failure(Error error) : error_(std::move(error)) {}
@@ -39,10 +39,10 @@ T Value(Result<T> result) {
   }
 }
 
-// Calls into Python where the thread may have to wait for the GIL. Up to 3.13, Python ends a daemon
-// thread that asks for the GIL while the program exits: it unwinds the stack, which would release
-// Python objects without the GIL. Such a thread stays here until the process is gone, which is what
-// Python 3.14 does itself (gh-87135). `call` must own no Python object.
+// Wraps a Python call that may wait for the GIL. Up to 3.13, Python terminates a daemon thread that
+// requests the GIL during shutdown by unwinding its stack, which would release Python objects
+// without the GIL. We park such a thread until the process exits, as Python 3.14 does (gh-87135).
+// `call` must own no Python object.
 template <typename Call>
 auto SurviveExit(const Call& call) noexcept {
   try {
@@ -54,7 +54,7 @@ auto SurviveExit(const Call& call) noexcept {
   }
 }
 
-// Calls a function of Python's C API that may run code of the program.
+// Calls a Python C API function that may run application code.
 template <typename... Parameters, typename... Arguments>
 py::object CallPython(PyObject* (*function)(Parameters...), Arguments... arguments) {
   PyObject* const result = SurviveExit([&] { return function(arguments...); });
@@ -90,21 +90,20 @@ class ReleasedGil {
   PyThreadState* const thread_;
 };
 
-// Other threads of Python run meanwhile. The work must touch no object of Python.
+// Lets other Python threads run. `work` must not touch Python objects.
 template <typename Work>
 auto WithoutGil(const Work& work) {
   const ReleasedGil released;
   return work();
 }
 
-// A key or value: bytes, a str as UTF-8, or a copy of whatever else has a buffer. It holds a
-// reference to the object that has the bytes, since nobody else may: sequences and generators make
-// their items as they are read.
+// A key or value: bytes, a str as UTF-8, or a copy of any other buffer. It keeps the underlying
+// object alive, because sequences and generators may create their items on the fly.
 struct Text {
   std::string_view view{};
   py::object owner{};
 
-  // NOLINTNEXTLINE(google-explicit-constructor): it is an argument like those of C++.
+  // NOLINTNEXTLINE(google-explicit-constructor): passed to C++ APIs as a string_view.
   operator std::string_view() const { return view; }
 };
 

@@ -10,14 +10,14 @@
         response = await client.Get(key="user:1")
         assert response.found and response.value == b"Alice"
 
-README.md beside this package says more. Each half is imported when it is first used, so that a
-program has no need of what only the other one needs.
+See README.md next to this package. The engine and the client are imported on first use, so using
+one does not require the other's dependencies.
 """
 import importlib
 import pkgutil
 import typing
 
-# The engine and the messages (firn.v1) are made by the build and may stand elsewhere on the path.
+# The engine and the messages (firn.v1) are build outputs and may be elsewhere on the path.
 __path__ = pkgutil.extend_path(__path__, __name__)
 
 # pylint: disable=wrong-import-position

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs calls: sends a request, judges what comes of it, and sends it again where that is right,
-until it has succeeded, failed for good, or run out of time.
+"""The retry loop: sends a request, classifies the result, and retries until the call succeeds,
+fails permanently or times out.
 
-For one event loop. Whether a request was perhaps carried out is never forgotten for as long as its
-call lasts."""
+Use from one event loop only. A call remembers across attempts whether its request may have been
+applied."""
 import asyncio
 import collections
 import dataclasses
@@ -17,26 +17,26 @@ from firn import failures
 from firn.diagnosis import AttemptFailed, Diagnosis, Remedy, diagnose
 from firn.methods import METHODS, Method, Repeat
 
-# News of a leader are followed at once so often; then two nodes may name each other in turn.
+# Maximum leader redirects without backoff, since two nodes may redirect to each other.
 HOPS_AT_ONCE_MAX = 3
-# For about as long as an election takes, nodes are asked often whether there is a leader again.
+# For about the length of an election, backoff is capped so that the new leader is found quickly.
 ELECTION_TIME = 1.5
 ELECTION_WAIT_MAX = 0.1
-# Of so many attempts the last lets a node pass the request on, for a leader that this client cannot
-# reach. The others find a new leader sooner than a node that still waits for the old one.
+# Every Nth attempt allows forwarding, in case this client cannot reach the leader. Direct attempts
+# find a new leader sooner than a node that is still waiting for the old one.
 ATTEMPTS_A_ROUND = 4
-WINDOW = 768  # Of sequences; a session remembers the results of the last 1024.
-# A large request has time for its way on top of what every attempt has: this is 8 Mbit/s.
+WINDOW = 768  # In sequences; a session keeps the results of the last 1024.
+# The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 BYTES_PER_SECOND = 1_000_000
 DOUBLINGS_MAX = 10
-# The others wait for their turn. What waits on the way instead takes the time of its attempt, and
-# is then sent again to nodes that are not the slow part.
+# Further attempts queue here. Queuing in the transport would use up their timeouts and cause
+# retries, although the nodes are not the bottleneck.
 ATTEMPTS_AT_ONCE_MAX = 1_000
 
 
 @dataclasses.dataclass
 class World:
-    """What tests put other things in place of."""
+    """Dependencies that tests replace."""
     transport: typing.Any
     clock: typing.Callable[[], float] = time.monotonic
     sleep: typing.Any = asyncio.sleep
@@ -44,7 +44,7 @@ class World:
 
 
 class Endpoints:
-    """Which node to ask next: the leader while one is believed to lead, else all in turn."""
+    """Picks the next node to try: the presumed leader, or round robin if there is none."""
 
     def __init__(self, addresses):
         self.addresses = list(addresses)
@@ -58,8 +58,8 @@ class Endpoints:
         self.leader = self.leader or address
 
     def fails(self, address):
-        """News of a node that is no longer asked change nothing, so that many calls that fail
-        together move on by one."""
+        """Advances only if the failed node is the current one, so that many calls failing together
+        advance by a single node."""
         if address == self.leader:
             self.leader = ""
         if address == self.addresses[self.turn]:
@@ -67,12 +67,12 @@ class Endpoints:
 
 
 class Session:
-    """The request ids of one session. None is given out that is far ahead of one still in use."""
+    """Allocates one session's request ids, within WINDOW of the oldest id in flight."""
 
     def __init__(self, number):
         self.number = number
         self._last = 0
-        self._in_use = {}  # Ordered by sequence; values mean nothing.
+        self._in_use = {}  # An ordered set of sequences.
         self._returned = asyncio.Event()
 
     async def take(self):
@@ -90,22 +90,22 @@ class Session:
 
 @dataclasses.dataclass
 class Progress:
-    """Of one call."""
+    """The retry state of one call."""
     method: Method
     request: typing.Any
-    endpoint: str  # Empty: whoever leads.
+    endpoint: str  # Empty means the leader.
     began: float
     deadline: float
     session: Session | None = None
     perhaps_done: bool = False
     problem: str = "no time was left"
-    why_busy: str = ""  # The node that explained itself last was too busy, for this reason.
+    why_busy: str = ""  # Set if the last reason a node gave was overload.
     attempts: int = 0
-    may_forward: bool = False  # The last attempt.
+    may_forward: bool = False  # Whether the last attempt allowed forwarding.
     timeouts: int = 0
     hops: int = 0
     waits: int = 0
-    asked: str = ""  # The node of the last attempt.
+    asked: str = ""  # Target of the last attempt.
 
 
 class Caller:
@@ -113,19 +113,19 @@ class Caller:
         self.endpoints = Endpoints(endpoints)
         self.options = options
         self.world = world
-        # By the node that is asked, or for whoever leads: a call that asks only one node must not
-        # depend on another for its id.
+        # Keyed by endpoint, or "" for the leader. A call pinned to one node must not depend on
+        # another for its id.
         self._sessions = {}
         self._opening = collections.defaultdict(asyncio.Lock)
         self._closed = asyncio.Event()
         self._turns = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
 
     def close(self):
-        """Calls end with their next attempt or wait."""
+        """Makes calls fail at their next attempt or backoff."""
         self._closed.set()
 
     async def call(self, name, request, *, timeout=None, endpoint=""):
-        """The response, and the address of the node that gave it."""
+        """Returns the response and the address of the responding node."""
         method = METHODS[name]
         began = self.world.clock()
         call = Progress(method, request, endpoint, began,
@@ -148,8 +148,8 @@ class Caller:
             call.session = None
 
     async def _identify(self, call):
-        """An attempt at a session has the time of one attempt, so that a call with little time does
-        not wait for long for one that has much."""
+        """Assigns a request id. Opening a session uses a single attempt's timeout, so that a call
+        with a short deadline is not stuck behind one with a long deadline."""
         session = None
         while session is None:
             try:
@@ -173,10 +173,9 @@ class Caller:
             return self._sessions[call.endpoint]
 
     def _attempt_time(self, call: Progress) -> float:
-        """What an attempt may take of the time that is left. The link may be slower than is
-        assumed, and the answer may be large: an attempt that ran out of time gives the next one
-        twice as much. A node that forwards may wait for a leader that has just died, so it has
-        little time at first."""
+        """Returns the next attempt's timeout. The link may be slow or the response large, so the
+        timeout doubles after each expiry. Forwarded attempts start with a short timeout, because
+        the node may be waiting for a dead leader."""
         remaining = call.deadline - self.world.clock()
         if call.method.is_slow:
             return remaining
@@ -219,7 +218,7 @@ class Caller:
         return response
 
     async def _remedy(self, call, failed):
-        """Returns when the next attempt is due, or raises how the call ends."""
+        """Returns when the next attempt is due, or raises the call's final error."""
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)
         call.perhaps_done |= diagnosis.perhaps_done
@@ -248,8 +247,8 @@ class Caller:
 
     @staticmethod
     def _describe(call: Progress, failed: AttemptFailed, diagnosis: Diagnosis) -> None:
-        """A node that is too busy, or whose disk is full, says so once; a later attempt that ends
-        without an answer does not hide it."""
+        """Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a
+        later attempt gets no response."""
         call.problem = f"{call.asked}: {failed.text or failed.code.name.lower()}"
         if failed.reason:
             call.why_busy = call.problem if diagnosis.remedy is Remedy.ASK_SAME else ""
@@ -270,7 +269,7 @@ class Caller:
         await self._wait(call, 0, last)
 
     async def _wait(self, call, least, last):
-        """The next attempt is due after a back-off of at least so long, and `last` at most."""
+        """Sleeps for `least` seconds plus a random backoff of at most `last`."""
         bound = min(self.options.back_off.first * 2 ** min(call.waits, 20), last)
         call.waits += 1
         call.hops = 0
@@ -280,7 +279,7 @@ class Caller:
         await self._sleep(wait)
 
     async def _sleep(self, seconds: float) -> None:
-        """Until then, or until the client is closed."""
+        """Returns early if the client is closed."""
         tasks = [asyncio.ensure_future(self.world.sleep(seconds)),
                  asyncio.ensure_future(self._closed.wait())]
         try:
@@ -293,7 +292,7 @@ class Caller:
         return self._failure(call, failures.Unavailable)
 
     def _failure(self, call: Progress, kind: type) -> failures.FirnError:
-        """What came before may have been done, whatever is said of the last attempt."""
+        """An earlier attempt may have been applied, regardless of how the last one failed."""
         is_unknown = (call.perhaps_done and call.method.repeat is not Repeat.FREELY
                       and kind is not failures.ServerFailure)
         return (failures.UnknownOutcome if is_unknown else kind)(call.problem)

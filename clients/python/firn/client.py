@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The client: the methods of the services as coroutines with keyword arguments."""
+"""The cluster client, which exposes each RPC as a coroutine with keyword arguments."""
 import asyncio
 import contextlib
 import dataclasses
@@ -16,19 +16,19 @@ from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 
 
 def _bytes(text):
-    """Of a str or of what has bytes; bytes(7) would be seven zeros."""
+    """Accepts only str and buffers; plain bytes(7) would give seven zeros."""
     return text.encode() if isinstance(text, str) else bytes(memoryview(text))
 
 
 def _consistency(stale_ms):
-    """None: linearizable; else a state that is at most so old, 0: of any age."""
+    """None means linearizable. Otherwise the maximum staleness, with 0 for unbounded."""
     if stale_ms is None:
         return None
     return kv_pb2.Consistency(stale=kv_pb2.Consistency.Stale(max_age_ms=stale_ms))
 
 
 def _operation(operation):
-    """("put", key, value) or ("delete", key), or the message itself."""
+    """Accepts ("put", key, value), ("delete", key) or an Operation message."""
     if isinstance(operation, kv_pb2.Operation):
         return operation
     match tuple(operation):
@@ -41,7 +41,7 @@ def _operation(operation):
 
 
 def _prefix_end(prefix):
-    """The first key behind all that begin with the prefix; empty: there is none."""
+    """Returns the exclusive upper bound of a prefix, or empty bytes if there is none."""
     stripped = prefix.rstrip(b"\xff")
     return stripped[:-1] + bytes([stripped[-1] + 1]) if stripped else b""
 
@@ -57,11 +57,11 @@ def _scan_request(*, start=b"", end=b"", prefix=None, limit=0, reverse=False, ke
 
 
 class Client:
-    """A client of the cluster that the nodes at `endpoints`, "host:port", belong to.
+    """A cluster client. `endpoints` lists any of the cluster's nodes as "host:port".
 
-    Calls take str (as UTF-8) or bytes for keys and values, and two arguments besides what their
-    requests hold: `timeout`, in seconds for the whole call, and `endpoint`, to ask that node and
-    no other. They raise what firn.failures lists. For one event loop; any number of calls at once.
+    Keys and values are str (as UTF-8) or bytes. Besides the request fields, calls accept `timeout`,
+    in seconds for the whole call, and `endpoint`, which pins the call to one node. They raise the
+    exceptions in firn.failures. Any number of calls may run concurrently on one event loop.
     """
 
     def __init__(self, endpoints, options=None, *, world=None, **changed):
@@ -82,7 +82,7 @@ class Client:
         await self.close()
 
     async def close(self):
-        """Ends every call that is under way, as one that has run out of time."""
+        """Fails every call in flight as if it had timed out."""
         self._caller.close()
         await self._world.transport.close()
 
@@ -108,14 +108,14 @@ class Client:
         return await self._call("Delete", kv_pb2.DeleteRequest(key=_bytes(key)), how)
 
     async def BatchWrite(self, *, operations, **how):
-        """Of ("put", key, value) and ("delete", key): all or none."""
+        """Atomically applies ("put", key, value) and ("delete", key) operations."""
         return await self._call("BatchWrite", kv_pb2.BatchWriteRequest(
             operations=[_operation(operation) for operation in operations]), how)
 
     async def CompareAndSet(self, *, key, absent=False, value=None, revision=None, new_value=None,
                             delete=False, **how):
-        """Exactly one of `absent`, `value` and `revision` is what must hold; either `new_value` or
-        `delete` what is done then. The response says whether it was."""
+        """Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value`
+        or `delete`). The response says whether the action was applied."""
         request = kv_pb2.CompareAndSetRequest(key=_bytes(key))
         if absent + (value is not None) + (revision is not None) != 1:
             raise ValueError("give one of absent, value and revision")
@@ -134,13 +134,13 @@ class Client:
         return await self._call("CompareAndSet", request, how)
 
     async def Scan(self, *, endpoint="", timeout=None, **scan):
-        """One page: start, end or prefix, limit, reverse, keys_only, page_token, stale_ms. A
-        further page is to be asked of the node that gave the first: `scan` yields all of them."""
+        """Returns one page. Takes start, end or prefix, limit, reverse, keys_only, page_token and
+        stale_ms. Later pages must be requested from the same node; `scan` does that for you."""
         return await self._call("Scan", _scan_request(**scan),
                                 {"endpoint": endpoint, "timeout": timeout})
 
     async def scan(self, *, endpoint="", timeout=None, **scan):
-        """Yields every entry, of one state of the store. `timeout` is for each page."""
+        """Yields every entry from one snapshot. `timeout` applies to each page."""
         request = _scan_request(**scan)
         left = request.limit or None
         while True:
@@ -155,8 +155,8 @@ class Client:
             request.page_token = page.next_page_token
 
     async def ScanStream(self, *, endpoint="", timeout=None, **scan):
-        """Yields pages as fast as they are taken, each within `timeout`. A stream that breaks is
-        not begun again: that would be another state of the store."""
+        """Yields pages as fast as they are consumed, each within `timeout`. A broken stream is not
+        restarted, because it would read a different snapshot."""
         async for page in self._stream("ScanStream", _scan_request(**scan), endpoint, timeout):
             yield page
 
@@ -171,7 +171,7 @@ class Client:
         except AttemptFailed as failed:
             raise diagnose(failed).failure(failed.text) from failed
 
-    # The store of one node: the leader, or that of `endpoint`.
+    # Storage of one node: the leader, or `endpoint` if given.
 
     async def FlushMemTable(self, **how):
         return await self._call("FlushMemTable", storage_pb2.FlushMemTableRequest(), how)
@@ -187,16 +187,16 @@ class Client:
         return await self._call("GetStorageStats", storage_pb2.GetStorageStatsRequest(), how)
 
     async def Backup(self, *, endpoint="", timeout=120):
-        """Yields the bytes of a backup of all that was acknowledged before, each part within
-        `timeout`. If it ends without an exception, the backup is whole."""
+        """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup
+        is complete if no exception is raised."""
         async for response in self._stream("Backup", storage_pb2.BackupRequest(), endpoint,
                                            timeout):
             if response.part:
                 yield response.part
 
     async def backup(self, path, *, replace=False, **how):
-        """Writes such a backup to a file, for `firn restore`. The file has its name when it is
-        whole; one that is there is replaced only if that is asked for."""
+        """Writes a backup file for `firn restore`. The file is renamed into place once it is
+        complete. An existing file is overwritten only if `replace` is set."""
         with DraftFile(path, replace) as draft:
             async with contextlib.aclosing(self.Backup(**how)) as parts:
                 async for part in parts:
@@ -226,8 +226,8 @@ class Client:
                                 cluster_pb2.TransferLeadershipRequest(node_id=node_id), how)
 
     async def follow_leader(self, timeout=None):
-        """Returns when a node that leads is known; calls then go to it. Unavailable: none was found
-        in time."""
+        """Waits until a leader is found and directs later calls to it. Raises Unavailable on
+        timeout."""
         world, back_off = self._world, self.options.back_off
         deadline = world.clock() + (timeout or self.options.timeout)
         bound = back_off.first
@@ -240,7 +240,7 @@ class Client:
         return self
 
     async def _ask_who_leads(self):
-        """Asks every node, and those that they name; says whether one leads."""
+        """Queries the endpoints and follows their leader hints. Returns whether one is leader."""
         asked = set()
         nodes = list(self.endpoints)
         while nodes:
@@ -262,8 +262,8 @@ class Client:
 
 
 async def find_leader(endpoints, options=None, **changed):
-    """A client whose calls go to the leader of the cluster. `endpoints` is a list of host:port, or
-    anything that has such a list as its attribute `endpoints`."""
+    """Returns a client whose calls go to the leader. `endpoints` is a list of host:port, or an
+    object with such a list as its `endpoints` attribute."""
     client = Client(getattr(endpoints, "endpoints", endpoints), options, **changed)
     try:
         return await client.follow_leader()

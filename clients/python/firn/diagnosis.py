@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an attempt's failure means for the call: the table of ErrorDetail in kv.proto, and what gRPC
-itself reports. Each failure says whether the request was perhaps carried out."""
+"""Classifies a failed attempt by its ErrorDetail (see the table in kv.proto) or gRPC status. Each
+diagnosis says whether the request may have been applied."""
 import dataclasses
 import enum
 
@@ -22,13 +22,13 @@ class Remedy(enum.Enum):
 
 @dataclasses.dataclass(eq=False)
 class AttemptFailed(Exception):
-    """A request was sent to a node once, and failed."""
+    """A single attempt failed."""
     code: grpc.StatusCode
     text: str = ""
     reason: int = Reason.REASON_UNSPECIFIED
     leader: str = ""
     retry_after: float = 0.0
-    was_sent: bool = True  # False when nobody was there to send it to.
+    was_sent: bool = True  # False if the node was unreachable.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,8 +53,8 @@ _OF_REASON = {
 }
 _INVALID = Diagnosis(Remedy.GIVE_UP, False, failures.InvalidRequest)
 _REFUSED = Diagnosis(Remedy.GIVE_UP, False, failures.Refused)
-# Of what gRPC itself reports, such as a broken connection or want of memory for one, only a fault
-# of the request or of the client says that nothing was done.
+# Errors from gRPC itself, such as a broken connection or memory exhaustion, are ambiguous. Only
+# errors that blame the request or the client guarantee that nothing was applied.
 _LOST = Diagnosis(Remedy.ASK_OTHER, True)
 _REFUSED_PERHAPS = Diagnosis(Remedy.GIVE_UP, True, failures.Refused)
 _OF_CODE = {
@@ -77,7 +77,7 @@ _OF_CODE = {
 
 
 def diagnose(failed):
-    """The Diagnosis of an AttemptFailed. Reasons of a later version are judged by their status."""
+    """Classifies an AttemptFailed. Reasons from newer versions fall back to the status code."""
     if not failed.was_sent:
         return Diagnosis(Remedy.ASK_OTHER)
     if failed.reason == Reason.NOT_LEADER and not failed.leader:

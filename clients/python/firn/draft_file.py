@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A file that has its name only when it is whole."""
+"""A file that is renamed into place once it is complete."""
 import os
 import pathlib
 import secrets
 
 
 class DraftFile:
-    """Written beside `path` until `finish`, and gone if that is not reached."""
+    """Writes a temporary file next to `path`, and removes it unless `finish` is called."""
 
     def __init__(self, path, replace):
         self._path = pathlib.Path(path)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Addresses of nodes as people write them and copy them from elsewhere: with a scheme, a slash,
-blanks or quotes. What cannot be meant is refused by name."""
+"""Parses node addresses as people type or paste them: with a scheme, a trailing slash, whitespace
+or quotes."""
 import re
 
 _SCHEME = re.compile(r"(http|https|grpc)://")
@@ -8,7 +8,7 @@ _ADDRESS = re.compile(r"""(\[[^\s/\\@'"\[\]]+\]|[^\s/\\@'":\[\]?#,;=]+):([0-9]{1
 
 
 def read_endpoint(text: str, has_tls: bool) -> str:
-    """As "host:port", an IPv6 host in brackets; ValueError says what is wrong with it."""
+    """Returns "host:port", with an IPv6 host in brackets. Raises ValueError if invalid."""
     address = text.strip(" \t\r\n'\"")
     scheme = _SCHEME.match(address)
     if scheme:

@@ -1,51 +1,51 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How operations of an embedded database fail."""
+"""Exceptions raised by the embedded database."""
 from firn.failures import FirnError
 
 
 class DatabaseError(FirnError):
-    """What they have in common. The text says what happened, and where."""
+    """Base class of database errors. The message says what failed and where."""
 
 
 class InvalidArgument(DatabaseError, ValueError):
-    """It can never succeed as it stands. Change it."""
+    """The call can never succeed with these arguments. Fix them."""
 
 
 class NotFound(DatabaseError):
-    """A file, directory or keyspace that was named does not exist. Check the name."""
+    """The file, directory or keyspace does not exist. Check the name."""
 
 
 class AlreadyExists(DatabaseError):
-    """A database or file stands where a new one was asked for. Choose another place."""
+    """A database or file already exists at that path. Choose another."""
 
 
 class Busy(DatabaseError):
-    """Another program, or another variable of this one, holds the database. Close it."""
+    """The database is already open, in this process or another. Close it first."""
 
 
 class Corruption(DatabaseError):
-    """A checksum or structure is wrong. Other data is served. Write anew what is lost."""
+    """A checksum or structure is invalid. Other data stays readable. Rewrite the lost data."""
 
 
 class IoError(DatabaseError):
-    """The system refused an operation. The database may be read-only until it is reopened."""
+    """A system call failed. The database may be read-only until it is reopened."""
 
 
 class NoSpace(DatabaseError):
-    """The disk is full, or no descriptor is left. Free some and go on: no reopening."""
+    """Out of disk space or file descriptors. Free some and retry; there is no need to reopen."""
 
 
 class ReadOnly(DatabaseError):
-    """A write met a database that was opened, or made by a failure, read-only. Reopen it."""
+    """The database was opened read-only, or became read-only after a failure. Reopen it."""
 
 
 class Unsupported(DatabaseError):
-    """The file or option needs a version or a system feature that is not here."""
+    """The file or option requires a version or system feature that is not available."""
 
 
 class Closed(DatabaseError):
-    """The database, or what belongs to it, was closed, or is that of a forked process's parent."""
+    """The database or a dependent object was closed, or was inherited across a fork."""
 
 
 class Conflict(DatabaseError):
-    """Somebody has changed what a transaction has read. Begin it again."""
+    """Another writer changed data that the transaction read. Retry the transaction."""

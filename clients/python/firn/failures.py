@@ -1,30 +1,30 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How calls end when they do not end well, and what the caller should do about each."""
+"""Exceptions raised by the cluster client, and what the caller should do about each."""
 
 
 class FirnError(Exception):
-    """What all failures of calls have in common. The text names the node where there is one."""
+    """Base class of all Firn errors. The message names the node, if any."""
 
 
 class InvalidRequest(FirnError):
-    """Not done, and never will be as it stands. Change the request."""
+    """The request was not applied and can never succeed. Fix it."""
 
 
 class Refused(FirnError):
-    """Not done: it makes no sense at present, the text says why."""
+    """The request was rejected in the current state and not applied. The message says why."""
 
 
 class Unavailable(FirnError):
-    """Not done in the time given. Try again later, or give more time."""
+    """The request was not applied before the deadline. Retry later or raise the timeout."""
 
 
 class UnknownOutcome(FirnError):
-    """Done or not; nobody can tell any more. Read, then decide."""
+    """The request may or may not have been applied. Read, then decide."""
 
 
 class ScanExpired(FirnError):
-    """The state that the scan was reading is gone. Begin the scan anew."""
+    """The scan's snapshot is gone. Restart the scan."""
 
 
 class ServerFailure(FirnError):
-    """The node failed at it, done or not; the text says how. See to the node."""
+    """The node failed, and the request may have been applied. Check the message and the node."""

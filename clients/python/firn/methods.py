@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The calls of proto/firn/v1 as the client treats them: when each may be sent again."""
+"""The path and retry policy of each RPC in proto/firn/v1."""
 import dataclasses
 import enum
 
@@ -18,7 +18,7 @@ class Method:
     request: type
     response: type
     repeat: Repeat = Repeat.FREELY
-    is_slow: bool = False  # May take as long as the whole call has, not one attempt's share.
+    is_slow: bool = False  # One attempt may use the whole call's timeout.
 
 
 def _methods(service, module, names, **how):

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a client may be told. Times are in seconds."""
+"""Client options. Durations are in seconds."""
 import dataclasses
 
 
 @dataclasses.dataclass(frozen=True)
 class Tls:
-    """PEM bytes, not paths. Without `authorities` those that the system trusts."""
+    """PEM bytes, not paths. Without `authorities`, the system's trust store is used."""
     authorities: bytes | None = None
-    certificate: bytes | None = None  # Of this client, with its key, where a cluster asks for one.
+    certificate: bytes | None = None  # Client certificate, if required. Needs `key`.
     key: bytes | None = None
 
 
@@ -20,11 +20,11 @@ class BackOff:
 
 @dataclasses.dataclass(frozen=True)
 class Options:
-    timeout: float = 10.0  # For a whole call with all its attempts.
-    attempt_timeout: float = 2.0  # After this long an attempt counts as lost.
+    timeout: float = 10.0  # Covers a whole call, including retries.
+    attempt_timeout: float = 2.0  # Time before an attempt is abandoned.
     back_off: BackOff = BackOff()
-    # Writes are given ids, so that a write that is sent again is applied once. Without them, a
-    # write whose answer is lost ends in UnknownOutcome at once.
+    # Gives each write an id, so that a retried write is applied once. Without ids, a write whose
+    # response is lost raises UnknownOutcome immediately.
     request_ids: bool = True
     tls: Tls | None = None
-    token: str = ""  # Of a user, where users are enabled; `firn etcd token` gets one.
+    token: str = ""  # Auth token from `firn etcd token`, if authentication is enabled.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sending a request to a node once, over grpc.aio. Channels are opened when first needed."""
+"""Makes single attempts over grpc.aio. Channels are opened on first use."""
 import asyncio
 import contextlib
 
@@ -8,8 +8,8 @@ import grpc.aio
 
 from firn.diagnosis import AttemptFailed, Reason
 
-# A node that comes back is to be found within a second, and no proxy of the environment stands
-# between a cluster and its clients. The node bounds what it sends.
+# Reconnect to a restarted node within a second, and ignore proxies set in the environment. The node
+# limits the response size.
 _CHANNEL_OPTIONS = (
     ("grpc.initial_reconnect_backoff_ms", 50),
     ("grpc.min_reconnect_backoff_ms", 1000),
@@ -21,7 +21,7 @@ _CHANNEL_OPTIONS = (
 )
 
 
-# gRPC's own words for a call that had no connection.
+# gRPC's error messages for a call that never got a connection.
 _NEVER_LEFT = ("failed to connect to all addresses", "DNS resolution failed")
 
 
@@ -30,10 +30,10 @@ def _number(text):
 
 
 def _explained(failed: AttemptFailed) -> AttemptFailed:
-    """Says what gRPC's own words mean here."""
+    """Translates gRPC's error messages into actionable ones."""
     code, text = failed.code, failed.text
     if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "message larger than max" in text:
-        failed.reason = Reason.REFUSED  # It was not even received.
+        failed.reason = Reason.REFUSED  # The node never received it.
         failed.text = f"the request is larger than this node takes: {text}"
     elif code is grpc.StatusCode.DEADLINE_EXCEEDED and "Deadline Exceeded" in text:
         failed.text = "no answer in time"
@@ -45,13 +45,13 @@ def _explained(failed: AttemptFailed) -> AttemptFailed:
 
 
 def failure_of(error):
-    """The AttemptFailed of a grpc.aio.AioRpcError."""
+    """Converts a grpc.aio.AioRpcError to an AttemptFailed."""
     trailers = {name: value for name, value in (error.trailing_metadata() or ())
                 if isinstance(value, str)}
     try:
         reason = Reason.Reason.Value(trailers.get("firn-reason", "REASON_UNSPECIFIED"))
     except ValueError:
-        reason = Reason.REASON_UNSPECIFIED  # Of a later version.
+        reason = Reason.REASON_UNSPECIFIED  # A reason from a newer version.
     text = error.details() or ""
     return _explained(AttemptFailed(
         code=error.code(), text=text, reason=reason, leader=trailers.get("firn-leader", ""),
@@ -65,7 +65,7 @@ class GrpcTransport:
         self._credentials = tls and grpc.ssl_channel_credentials(tls.authorities, tls.key,
                                                                  tls.certificate)
         self._channels = {}
-        self._calls = set()  # Under way. Closing a channel does not end all that it should.
+        self._calls = set()  # Calls in flight. Closing a channel does not cancel them all.
         self._is_closed = False
 
     def _metadata(self, may_forward):
@@ -80,7 +80,7 @@ class GrpcTransport:
         return self._channels[endpoint]
 
     async def send(self, endpoint, method, request, *, timeout, may_forward):
-        """The response, or AttemptFailed."""
+        """Returns the response or raises AttemptFailed."""
         call = self._channel(endpoint).unary_unary(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
@@ -95,12 +95,12 @@ class GrpcTransport:
             yield
         finally:
             self._calls.remove(call)
-            call.cancel()  # Changes nothing when it has ended.
+            call.cancel()  # A no-op if the call has finished.
 
     @contextlib.contextmanager
     def _failures(self):
-        """Whatever ends a call is an AttemptFailed, also that its channel was closed, which gRPC
-        tells as if the caller's task had been cancelled."""
+        """Converts every call failure to AttemptFailed. This includes a closed channel, which gRPC
+        reports as if the caller's task had been cancelled."""
         try:
             yield
         except grpc.aio.AioRpcError as error:
@@ -114,7 +114,7 @@ class GrpcTransport:
                                 "nothing came in time") from error
 
     async def stream(self, endpoint, method, request, *, timeout):
-        """Yields responses as they come, each within the timeout; ends in AttemptFailed when the
+        """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
         stream breaks."""
         method_of_channel = self._channel(endpoint).unary_stream(
             method.path, request_serializer=type(request).SerializeToString,

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keys made of several parts that sort as the parts do, as those of firn/tuple_key.h:
+"""Order-preserving composite keys, compatible with firn/tuple_key.h:
 
     database[firn.tuple_key("order", customer, -3.5)] = "…"
     for key, value in database.scan(*firn.tuple_range("order", customer)):
         _, _, price = firn.parse_tuple_key(key)
 
-The encoding is that of FoundationDB's tuple layer. Numbers sort among each other by value, integers
-before floats; None comes first.
+The encoding is FoundationDB's tuple layer. None sorts first, integers sort before floats, and
+numbers of the same type sort by value.
 """
 import struct
 
@@ -40,7 +40,7 @@ def _encode(part: Part) -> bytes:
 
 
 def _decode(key: bytes, at: int) -> tuple[Part, int]:
-    """The part that begins there, and where it ends."""
+    """Returns the part that starts at `at`, and its end offset."""
     code, begin = key[at], at + 1
     if code == _NOTHING:
         return None, begin
@@ -64,7 +64,7 @@ def _decode(key: bytes, at: int) -> tuple[Part, int]:
 
 
 def tuple_key(*parts: Part) -> bytes:
-    """The key of these parts."""
+    """Encodes the parts as a key."""
     return b"".join(map(_encode, parts))
 
 
@@ -75,7 +75,7 @@ def tuple_range(*parts: Part) -> tuple[bytes, bytes]:
 
 
 def parse_tuple_key(key: bytes) -> tuple[Part, ...]:
-    """The parts of such a key. ValueError for any other."""
+    """Decodes a tuple key. Raises ValueError if it is malformed."""
     parts: list[Part] = []
     at = 0
     while at < len(key):

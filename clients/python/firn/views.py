@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What keys(), items() and values() return: views as those of a dict, of all keys or of a range.
+"""The dict-like views that keys(), items() and values() return, over all keys or a range.
 
-A view shows what is in the database when it is read. Programs that were written when these methods
-returned iterators call next() on them; from then on the view is that iterator.
+A view reflects the database at the time it is read. These methods used to return iterators, so for
+compatibility, calling next() on a view turns it into one.
 """
 import collections.abc
 import typing
@@ -41,7 +41,7 @@ class _View:
                 and key.startswith(_bytes_of(self._prefix) or b""))
 
     def _value(self, key: typing.Any) -> bytes | None:
-        """None where the view does not have the key, whatever it is."""
+        """Returns None if the key is not in the view, whatever its type."""
         text = _bytes_of(key)
         return None if text is None or not self._holds(text) else self._mapping.get(text)
 
@@ -84,7 +84,7 @@ class Values(_View, collections.abc.ValuesView):
 
 
 def are_equal(reader: "Reader", other: object) -> bool:
-    """As Mapping.__eq__, without a copy of all entries in memory."""
+    """Like Mapping.__eq__, but without copying all entries into memory."""
     if reader is other:
         return True
     if not isinstance(other, collections.abc.Mapping):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the client does for each way in which nodes fail, on scripted nodes and virtual time."""
+"""Tests how the client handles each kind of node failure, using scripted nodes and virtual time."""
 import asyncio
 
 import grpc
@@ -105,7 +105,7 @@ async def test_a_membership_change_that_was_perhaps_done_is_not_repeated():
 
 
 async def test_a_membership_change_that_never_left_is_repeated():
-    """As when the first endpoint is the node that is to be removed because it is dead."""
+    """This happens when the first endpoint is the dead node being removed."""
     world = ScriptedWorld(NEVER_LEFT, fails_because(Reason.NOT_LEADER, "x:9"), NEVER_LEFT,
                           cluster_pb2.RemoveMemberResponse())
     await client_in(world).RemoveMember(node_id=3)
@@ -143,7 +143,7 @@ async def test_a_large_request_has_time_for_its_way():
 
 
 async def test_a_node_that_forwards_is_not_waited_for_long():
-    """One that does not know yet that the leader died keeps what it forwards."""
+    """A forwarded request hangs if the node has not yet noticed that the leader died."""
     slow = fails_with(grpc.StatusCode.DEADLINE_EXCEEDED)
     world = ScriptedWorld(SESSION, LOST, LOST, LOST, slow, LOST, LOST, LOST, WRITTEN)
     await client_in(world).Put(key="k", value="v")
@@ -259,7 +259,7 @@ def test_only_what_a_node_says_was_not_done_counts_as_not_done():
 
 
 def test_of_what_a_node_does_not_explain_only_a_fault_of_the_request_counts_as_not_done():
-    """gRPC ends any call of a node that is short of memory, also one that is already committed."""
+    """When a node runs low on memory, gRPC may abort any call, even one that has committed."""
     certain = {code for code in grpc.StatusCode
                if code is not grpc.StatusCode.OK and not diagnose(fails_with(code)).perhaps_done}
     assert certain == {grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.OUT_OF_RANGE,
@@ -289,7 +289,7 @@ async def test_what_has_no_bytes_is_refused():
 
 
 class CountingTransport:
-    """Answers each call after all that were sent with it."""
+    """Yields before responding, and records the peak number of calls in flight."""
 
     def __init__(self):
         self.count = 0

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The embedded engine as a program in Python uses it."""
+"""Tests the embedded engine through its Python API."""
 import collections.abc
 import datetime
 import subprocess
@@ -65,7 +65,7 @@ def test_scans_are_iterators(database):
         for key, value in entries:
             batch[key] = value
     scan = database.scan()
-    del database["00000"]  # It shows what was there.
+    del database["00000"]  # The scan still sees the key.
     assert list(scan) == entries and not list(scan)
     assert list(database.scan("00100", "00103")) == entries[100:103]
     assert list(database.scan(prefix="0123", reverse=True)) == entries[1239:1229:-1]
@@ -180,7 +180,7 @@ def test_options_are_named_as_in_the_engine(tmp_path):
 
 
 def test_other_threads_run_while_it_works(database):
-    """Each adds to one counter; all of them together."""
+    """All threads increment one counter concurrently."""
     def work(number):
         for step in range(200):
             database.add("sum", 1)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The client over real gRPC, against a service of this process that answers as it is told."""
+"""Tests the client over real gRPC against a scripted in-process service."""
 import asyncio
 
 import grpc
@@ -14,9 +14,9 @@ from firn.v1 import kv_pb2, kv_pb2_grpc, storage_pb2, storage_pb2_grpc
 class FakeNode(kv_pb2_grpc.KVServiceServicer):
     def __init__(self):
         self.results = {}
-        self.stream_time = 0  # What a stream had left when it began; None: all the time there is.
+        self.stream_time = 0  # Time left when the stream started; None without a deadline.
         self.silence_began = asyncio.Event()
-        self.failures = []  # (code, trailers) of the next answers to Put, given after it was done.
+        self.failures = []  # (code, trailers) to fail the next Puts with, after applying them.
 
     async def OpenSession(self, request, context):
         return kv_pb2.OpenSessionResponse(session=77)
@@ -44,7 +44,7 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
 
 
 class FakeStore(storage_pb2_grpc.StorageServiceServicer):
-    """Whose backups break off after some parts, if it is told so."""
+    """Aborts backups after a few chunks if `breaks` is set."""
     breaks = False
 
     async def Backup(self, request, context):
@@ -118,7 +118,7 @@ async def test_a_stream_of_pages_is_read_to_its_end(node):
     async with firn.Client(node.address) as client:
         pages = [page async for page in client.ScanStream(endpoint=node.address)]
     assert [page.entries[0].key for page in pages] == [b"a", b"b"]
-    assert node.stream_time is None  # A scan may take for ever; each page has its time.
+    assert node.stream_time is None  # The timeout applies per page, not to the whole scan.
 
 
 async def test_a_stream_that_falls_silent_costs_one_timeout(node):

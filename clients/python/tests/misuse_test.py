@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What programs do by mistake: threads that die in a call, objects that are kept too long,
-generators, interpreters that shut down, two copies of the library. Python reports an error and
-lives on.
+"""Tests misuse: threads that die in a call, objects kept too long, generators, interpreter
+shutdown, and two copies of the library. Python must raise an error rather than crash.
 
-Each program runs in an interpreter of its own, which fills memory that was freed."""
+Each program runs in its own interpreter, which poisons freed memory."""
 import collections.abc
 import copy
 import os
@@ -234,7 +233,7 @@ def test_ctrl_c_ends_a_call_that_has_not_read_all_its_items(call, tmp_path):
 
 
 def test_ctrl_c_ends_a_call_that_waits_for_the_disk(tmp_path):
-    """Opening a pipe in place of a file waits for good."""
+    """Opening a FIFO instead of a file blocks forever."""
     run(INTERRUPT + """
         blocked = pathlib.Path(sys.argv[1] + "-blocked")
         blocked.mkdir()
@@ -306,7 +305,7 @@ def test_a_second_process_is_told_what_to_do(database, tmp_path):
 
 
 class Dict(collections.abc.MutableMapping):
-    """What collections.abc makes of the five methods that it asks for."""
+    """Reference mapping, which collections.abc derives from the five abstract methods."""
 
     def __init__(self):
         self.entries = {}

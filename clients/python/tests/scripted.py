@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A world for clients in tests: nodes whose answers are written down in advance, and a clock that
-jumps over every wait."""
+"""Test doubles for the client: nodes with scripted responses, and a clock that skips every wait."""
 import copy
 
 import grpc
@@ -23,7 +22,7 @@ NEVER_LEFT = AttemptFailed(grpc.StatusCode.UNAVAILABLE, "as scripted", was_sent=
 
 
 class ScriptedWorld(World):
-    """Gives the answers in their order; after the last one nodes have no leader."""
+    """Returns the scripted responses in order, then NO_LEADER."""
 
     def __init__(self, *script):
         super().__init__(transport=self, clock=lambda: self.now, sleep=self._sleep,

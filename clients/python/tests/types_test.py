@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The package's types hold, and the stub of the engine has what the engine has."""
+"""Checks the package's types, and that the engine's stub matches the extension."""
 import pathlib
 import subprocess
 import sys
 
 PACKAGE = pathlib.Path(__file__).parents[1] / "firn"
 SETTINGS = ["--config-file", str(PACKAGE.parents[2] / "pyproject.toml")]
-# Objects of C++ have a metaclass and an attribute of pybind11's, and are made by functions alone.
+# Bound classes have pybind11's metaclass and marker attribute, and no public constructor.
 OF_PYBIND11 = r"firn\._engine\.\w+(\.__(init|pybind11_module_local_\w+)__)?"
 
 
