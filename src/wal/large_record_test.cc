@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Records that are too large to be lent of the file at once are written in pieces, between which
-// others sync and make ready what is behind.
+// Records too large for one LogFile::Lend are written in pieces, while other threads sync and
+// prepare the space after them.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -22,7 +22,7 @@ namespace {
 
 class LargeRecords : public ::testing::TestWithParam<WalAppend> {};
 
-TEST_P(LargeRecords, ComeBackWhateverTheirSizeAndParts) {
+TEST_P(LargeRecords, RoundTripForAnySizeAndSplit) {
   const TemporaryDirectory directory;
   FileSystem& files = *PosixFileSystem();
   auto log = MakeLog({.files = files,

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Three parties meet here. The appender alone touches the current segment's memory, the running
-// checksum and the offset, without a lock. Syncers elect one of them, who syncs what was appended
-// before it began and wakes the rest. Release runs beside both on files that neither touches. They
-// share, under the mutex, the list of segments; and two positions, bytes since the log began: what
-// was appended (released by the appender) and what is synced (released by the syncer).
+// Concurrency: only the appender touches the current segment's memory, the running checksum and the
+// offset, without a lock. Syncing threads elect a leader, which syncs everything appended before it
+// began and wakes the rest. Release runs concurrently, on files that neither touches. They share
+// the segment list, under the mutex, and two log positions: appended (published by the appender)
+// and synced (published by the leader).
 //
-// Nothing is acknowledged to disk in a segment before the segments under it and the names in the
-// directory are synced: one sync does all of that, oldest first, so that a position below which
-// everything is synced always exists and can be written into records and headers.
+// No record is reported as durable until all earlier segments and their directory entries are
+// synced. One sync does all of that, oldest first, so there is always a position below which
+// everything is synced. Records and headers store that position.
 #include "wal/log.h"
 
 #include <algorithm>
@@ -27,7 +27,7 @@
 
 namespace firn {
 
-// --- Log.
+// --- Log writer.
 
 using wal::kFirstRecord;
 using wal::kRecordHeaderBytes;
@@ -37,7 +37,7 @@ using wal::RecordKind;
 
 namespace {
 
-// The bytes [begin, end) of the file, as they are read.
+// Reads the bytes [begin, end) of the file and writes them back.
 Result<void> WriteAgain(FileSystem& files, const std::string& path, std::uint64_t begin,
                         std::uint64_t end) {
   constexpr std::uint64_t kPieceBytes = 256 << 10;
@@ -60,19 +60,19 @@ Result<void> WriteAgain(FileSystem& files, const std::string& path, std::uint64_
 
 namespace {
 
-// Below it a segment is made when it is wanted.
+// Segments below this size are created on demand.
 constexpr std::uint64_t kSmallSegmentBytes = std::uint64_t{1} << 20;
 
-// What is lent of the file at once: memory is taken for as much.
+// Limits a single LogFile::Lend, which needs that much memory.
 constexpr std::uint64_t kLentBytesMax = std::uint64_t{1} << 20;
 
-// Fills a part of the file from front to back, a piece at a time.
+// Writes a range of the file sequentially, one piece at a time.
 class PieceWriter {
  public:
   PieceWriter(LogFile& file, std::uint64_t begin, std::uint64_t end)
       : file_(file), begin_(begin), end_(end) {}
 
-  // What is full is the file's at once, and what ends with the part.
+  // Commits each piece as soon as it is full. The last piece ends with the range.
   Result<void> Put(std::string_view bytes) {
     while (!bytes.empty()) {
       if (filled_ == lent_.size()) {
@@ -92,10 +92,10 @@ class PieceWriter {
 
  private:
   LogFile& file_;
-  std::uint64_t begin_;  // Of what is not yet committed.
+  std::uint64_t begin_;  // First uncommitted offset.
   const std::uint64_t end_;
   std::span<char> lent_;
-  std::size_t filled_ = 0;  // Of that.
+  std::size_t filled_ = 0;  // Bytes used in lent_.
 };
 
 }  // namespace
@@ -137,10 +137,10 @@ class Log::State {
     WalNumber number;
     std::shared_ptr<LogFile> file;
     std::uint64_t start = 0;   // Position of its first byte.
-    bool name_synced = false;  // Only the one who syncs looks at it.
+    bool name_synced = false;  // Accessed only by the sync leader.
   };
   using Segments = std::vector<std::shared_ptr<Segment>>;
-  // What one sync of the device is to cover.
+  // The data that one device sync covers.
   struct Round {
     std::uint64_t covers = 0;  // Position.
     Segments segments;
@@ -152,10 +152,10 @@ class Log::State {
   Result<void> WriteRecord(const RecordHeader& header, std::span<const std::string_view> parts);
   Result<void> WriteLargeRecord(const RecordHeader& header,
                                 std::span<const std::string_view> parts);
-  // Keeps kIo for ever.
+  // Makes any error except kNoSpace permanent.
   Result<void> Keep(Result<void> result) FIRN_EXCLUDES(mutex_);
   Result<void> Failure() const FIRN_EXCLUDES(mutex_);
-  // Waits until `wanted` is synced by others (false) or the caller is to sync.
+  // Waits until another thread has synced `wanted` (false) or the caller is the leader (true).
   Result<bool> JoinSync(std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
   Round BeginRound() FIRN_EXCLUDES(mutex_);
   Result<void> EndRound(const Round& round, Result<void> result) FIRN_EXCLUDES(mutex_);
@@ -163,14 +163,14 @@ class Log::State {
 
   const LogSetup setup_;
 
-  // The appender's.
+  // Owned by the appender.
   std::shared_ptr<Segment> current_;
   std::uint64_t offset_ = 0;
-  std::uint64_t progress_at_ = 0;  // Offset of the record that is told to on_progress.
+  std::uint64_t progress_at_ = 0;  // A record at or past this offset triggers on_progress.
   std::uint32_t running_crc_ = 0;
   LogPlace last_place_;
   std::uint64_t last_record_end_ = 0;  // Position.
-  std::uint64_t recorded_synced_ = 0;  // Largest synced position that a record or header states.
+  std::uint64_t recorded_synced_ = 0;  // Largest synced position stored in a record or header.
 
   // Read by any thread.
   std::atomic<std::uint64_t> appended_{0};  // Position.
@@ -179,16 +179,16 @@ class Log::State {
   std::atomic<std::uint64_t> appended_bytes_{0};
   std::atomic<std::uint64_t> syncs_{0};
 
-  wal::SegmentPool pool_;  // Synchronises itself.
+  wal::SegmentPool pool_;  // Internally synchronized.
   wal::SyncGroup group_;
 
   Mutex preparing_;  // Held by Prepare; taken before mutex_.
   mutable Mutex mutex_;
   ConditionVariable sync_ended_;
   bool syncing_ FIRN_GUARDED_BY(mutex_) = false;
-  std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position: of the last round.
+  std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position that the latest round covers.
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
-  // Segments that may hold unsynced bytes, ascending; the last one is the current.
+  // Segments that may hold unsynced bytes, ascending. The last is the current segment.
   std::deque<std::shared_ptr<Segment>> unsynced_ FIRN_GUARDED_BY(mutex_);
 };
 
@@ -211,10 +211,9 @@ Result<void> Log::State::Failure() const {
   return {};
 }
 
-// A failed sync leaves bytes in memory that are not on disk and that the system takes for written:
-// it tells so once, to a process that may be gone, and no later sync writes them. So what the log
-// does not call synced is written again, from the last segment back. After a clean end that is one
-// page.
+// After a failed sync, the kernel treats the unwritten pages as clean. It reports the error once,
+// possibly to a process that has since exited, and no later sync writes them. So we rewrite
+// everything not recorded as synced, newest segment first. After a clean shutdown that is one page.
 Result<void> Log::State::WriteUnsyncedAgain() {
   LogEnd end = setup_.predecessor;
   while (end.position > setup_.synced_position &&
@@ -232,8 +231,8 @@ Result<void> Log::State::WriteUnsyncedAgain() {
   return {};
 }
 
-// A process that was killed may have left them, and their names, in memory only. The first header
-// will call them synced, so they are before it is written.
+// A killed process may have left these segments and their names only in the page cache. The first
+// new header declares them synced, so sync them before writing it.
 Result<void> Log::State::SyncEarlierSegments() {
   FIRN_TRY(WriteUnsyncedAgain());
   for (const WalNumber number : setup_.earlier_segments) {
@@ -259,8 +258,8 @@ Result<void> Log::State::WriteHeader(const Segment& segment, const wal::SegmentH
   return segment.file->Commit(0, bytes.size());
 }
 
-// Nothing of the log changes before the new segment has its header, so that a full disk leaves the
-// current one as it was.
+// The log's state changes only after the new header is written, so a full disk leaves the current
+// segment usable.
 Result<void> Log::State::StartSegment(std::uint64_t record_bytes) {
   FIRN_TRY(Failure());
   wal::SegmentHeader header = {.predecessor = setup_.predecessor,
@@ -286,8 +285,7 @@ Result<void> Log::State::StartSegment(std::uint64_t record_bytes) {
   FIRN_TRY_ASSIGN(const auto decoded, wal::DecodeSegmentHeader(wal::EncodeSegmentHeader(header)));
   running_crc_ = decoded.crc;
   offset_ = kFirstRecord;
-  // A log that never comes this far needs nothing made ready, nor does one with the first small
-  // segments.
+  // Skip preparation until the log gets this far, and entirely for the small initial segments.
   progress_at_ = header.capacity < std::min(kSmallSegmentBytes, setup_.segment_bytes)
                      ? header.capacity
                      : std::min(LogFile::kPartBytes, header.capacity) / 2;
@@ -314,7 +312,7 @@ Result<void> Log::State::WriteRecord(const RecordHeader& header,
   char* out = memory.data() + kRecordHeaderBytes;
   for (const std::string_view part : parts) {
     running_crc = Crc32c(part, running_crc);
-    if (!part.empty()) {  // Without bytes it may have no place either.
+    if (!part.empty()) {  // An empty view may have a null data pointer.
       std::memcpy(out, part.data(), part.size());
       out += part.size();
     }
@@ -328,7 +326,7 @@ Result<void> Log::State::WriteRecord(const RecordHeader& header,
   return {};
 }
 
-// From front to back: after a sync the file may make zeros of what is behind a piece that it lends.
+// Writes sequentially, because after a sync the file may zero the space past a piece it lends.
 Result<void> Log::State::WriteLargeRecord(const RecordHeader& header,
                                           std::span<const std::string_view> parts) {
   const std::uint64_t bytes = RecordBytes(header.length);
@@ -359,7 +357,7 @@ Result<void> Log::State::Append(RecordKind kind, SequenceNumber first,
     length += part.size();
   }
   FIRN_CHECK(length <= wal::kPayloadBytesMax && first <= kSequenceMax, length, first);
-  // Room for a marker is always left: marking an idle log needs no new segment.
+  // Always leave room for a marker, so that marking an idle log needs no new segment.
   const std::uint64_t bytes = RecordBytes(length);
   const std::uint64_t reserve = kind == RecordKind::kMarker ? 0 : kRecordHeaderBytes;
   if (offset_ + bytes + reserve > current_->file->capacity()) [[unlikely]] {
@@ -428,7 +426,7 @@ Result<void> Log::State::Sync() {
   group_.AwaitOthers([] { std::this_thread::yield(); });
   const Round round = BeginRound();
   Result<void> result = EndRound(round, SyncAll(round.segments));
-  sync_ended_.NotifyAll();  // Without the mutex, which they take.
+  sync_ended_.NotifyAll();  // Outside the mutex, which the waiters need.
   return result;
 }
 
@@ -437,7 +435,7 @@ Result<void> Log::State::EndRound(const Round& round, Result<void> result) {
   syncing_ = false;
   group_.End();
   if (!result) {
-    // Whatever the reason: the kernel may have dropped the pages, and nothing brings them back.
+    // Every sync error is permanent: the kernel may have dropped the pages.
     failure_ = failure_.value_or(result.error());
     failed_.store(true, std::memory_order_release);
     return result;
@@ -470,7 +468,7 @@ Result<bool> Log::State::JoinSync(std::uint64_t wanted) {
 Log::State::Round Log::State::BeginRound() {
   MutexLock lock(mutex_);
   group_.Begin();
-  // In this order: a segment is listed before a position in it is appended.
+  // Load the position first: a segment is listed before any position in it is published.
   covering_ = appended_.load(std::memory_order_acquire);
   return {covering_, Segments(unsynced_.begin(), unsynced_.end())};
 }
@@ -486,7 +484,7 @@ Result<void> Log::State::Release(WalNumber min_live) {
   }
   dropped.clear();
   {
-    MutexLock lock(preparing_);  // Whoever makes one of them ready still writes zeros there.
+    MutexLock lock(preparing_);  // Wait for Prepare, which may still be zeroing one of them.
   }
   return pool_.Release(min_live);
 }
@@ -500,17 +498,17 @@ void Log::State::Prepare() {
   }
   const std::uint64_t appended = appended_.load(std::memory_order_acquire);
   if (appended < current->start) {
-    return;  // It begins just now.
+    return;  // The segment is just being started.
   }
   const std::uint64_t offset = appended - current->start;
   current->file->Prepare(offset);
   const std::uint64_t next = (offset / LogFile::kPartBytes + 1) * LogFile::kPartBytes;
   const std::uint64_t capacity = current->file->capacity();
-  // Late, so that most often one was recycled before.
+  // Do this late, so that a recycled segment is usually available first.
   if (next >= capacity - capacity / 4) {
     pool_.MakeReady();
   }
-  // The new file cannot know that the one before was synced in its last two parts.
+  // Skip prefaulting after a sync in the last two parts, which the new file cannot know about.
   const std::uint64_t synced = synced_.load(std::memory_order_acquire);
   if (next >= capacity && synced + 2 * LogFile::kPartBytes <= current->start + next) {
     pool_.Prepare();
@@ -552,9 +550,9 @@ namespace firn::wal {
 
 // --- Segment pool.
 //
-// A number given to a segment made ready may be overtaken: an oversized record, or one that came
-// while the file was being made, takes the next. The file is then of no use under its number;
-// it has no header, so no chain holds it, and it goes with the others below some later `min_live`.
+// A spare segment's number can be overtaken: an oversized record, or one that arrives while the
+// spare is being created, takes the next number. The spare is then unusable. It has no header, so
+// it belongs to no chain, and a later Release removes it.
 
 namespace {
 
@@ -572,7 +570,7 @@ SegmentPool::~SegmentPool() {
   MutexLock lock(mutex_);
   if (ready_) {
     ready_->file.reset();
-    // It holds nothing: should it stay, the next replay passes over it.
+    // The file holds no records, so replay skips it if the delete fails.
     static_cast<void>(setup_.files.Delete(PathOf(ready_->number)).has_value());
   }
 }
@@ -668,7 +666,7 @@ void SegmentPool::MakeReady() {
 }
 
 bool SegmentPool::Recycle(WalNumber victim) {
-  // Smaller ones are soon made when they are wanted.
+  // Recycle only into full-size segments; smaller ones are cheap to create on demand.
   const std::optional<Wanted> wanted = BeginMaking(setup_.segment_bytes);
   if (!wanted) {
     return false;
@@ -677,7 +675,7 @@ bool SegmentPool::Recycle(WalNumber victim) {
       setup_.files.RecycleLog(PathOf(victim), PathOf(wanted->number), wanted->bytes, setup_.way);
   const bool recycled = file.has_value();
   EndMaking(wanted->number, recycled ? *std::move(file) : nullptr);
-  return recycled;  // Else deleted like the others: a full disk is all the more reason.
+  return recycled;  // On failure the caller deletes it, which also helps a full disk.
 }
 
 void SegmentPool::Prepare() {
@@ -704,7 +702,7 @@ void SegmentPool::ReleaseSpareSegments() {
     unused->file.reset();
     if (!setup_.files.Delete(PathOf(unused->number))) {
       MutexLock lock(mutex_);
-      AddExisting(unused->number);  // Until some Release.
+      AddExisting(unused->number);  // Left for a later Release.
     }
   }
 }
@@ -719,7 +717,7 @@ Result<void> SegmentPool::Release(WalNumber min_live) {
     existing_.erase(existing_.begin(), live);
   }
   Result<void> result;
-  std::reverse(victims.begin(), victims.end());  // The last was the largest.
+  std::reverse(victims.begin(), victims.end());  // The newest is the largest.
   for (const WalNumber victim : victims) {
     if (Recycle(victim)) {
       continue;

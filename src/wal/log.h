@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The write-ahead log: a chain of preallocated segments of framed records (docs/format/wal.md). One
-// thread appends; syncing may go on in others at the same time. Replay reads the chain back, cuts a
-// torn tail, and reports damage to what had been synced.
+// The write-ahead log, with its group commit and segment pool. The log is a chain of preallocated
+// segments of framed records (docs/format/wal.md). One thread appends while others may sync. Replay
+// reads the chain back, drops a torn tail, and reports corruption of synced data.
 #pragma once
 
 #include <algorithm>
@@ -24,34 +24,33 @@
 
 namespace firn {
 
-// --- Log.
+// --- Log writer and replay.
 
-// Where an accepted log ends: what the next segment records of its predecessor.
+// The end of the accepted log. Each segment header stores this for its predecessor.
 struct LogEnd {
   WalNumber segment;              // 0 when there is no predecessor.
-  std::uint64_t offset = 0;       // Byte of that file after its last accepted record.
-  std::uint64_t position = 0;     // The same counted over all segments since the log began.
-  std::uint32_t running_crc = 0;  // Of the chain up to there.
+  std::uint64_t offset = 0;       // File offset just past the last accepted record.
+  std::uint64_t position = 0;     // The same point, in bytes since the start of the log.
+  std::uint32_t running_crc = 0;  // Running checksum up to this point.
 
   friend bool operator==(const LogEnd&, const LogEnd&) = default;
 };
 
-// The newest manifest edit known to be durable, so that a manifest that ends before it is known to
-// be damaged.
+// The newest manifest edit known to be durable. A manifest that ends before it is corrupt.
 struct ManifestPosition {
   ManifestNumber manifest;
-  std::uint64_t edit = 0;  // Count of edits in it.
+  std::uint64_t edit = 0;  // Number of edits in the manifest.
 
   friend auto operator<=>(const ManifestPosition&, const ManifestPosition&) = default;
 };
 
-// What the records of a log are. Replay refuses a log of the other content, by name.
+// The type of records in a log. Replay rejects the other type and names it in the error.
 enum class LogContent : std::uint8_t {
-  kBatches = 1,      // Operations of the engine, by sequence.
-  kRaftEntries = 3,  // Entries of a replicated log, by index; in `first`.
+  kBatches = 1,      // Engine write batches; `first` is a sequence.
+  kRaftEntries = 3,  // Raft log entries; `first` is the index.
 };
 
-// Where a record stands and what leads to it: all that reading it alone takes.
+// Everything needed to read and verify a single record.
 struct LogPlace {
   WalNumber segment;
   std::uint64_t offset = 0;
@@ -70,70 +69,69 @@ struct LogSetup {
   FileSystem& files;
   std::string directory;
   LogContent content = LogContent::kBatches;
-  std::uint64_t segment_bytes = 0;  // Of the largest; the first ones are smaller.
+  std::uint64_t segment_bytes = 0;  // Maximum size; the first segments are smaller.
   std::uint64_t first_segment_bytes = std::uint64_t{1} << 20;
   WalAppend way = WalAppend::kAuto;
-  WalNumber first_segment;  // Above every number ever used.
+  WalNumber first_segment;  // Must exceed every number used before.
   LogEnd predecessor;
   std::uint64_t synced_position = 0;        // ReplayReport::synced_position.
   std::vector<WalNumber> earlier_segments;  // ReplayReport::segments. The log will release them.
-  std::function<ManifestPosition()> durable_manifest;  // Asked when a segment is made. Thread-safe.
-  // Called by Append each time Prepare is worth a call; must not wait. May be empty.
+  std::function<ManifestPosition()> durable_manifest;  // Called per new segment. Thread-safe.
+  // Append calls this whenever Prepare has work to do. Must not block. May be empty.
   std::function<void()> on_progress = nullptr;
 };
 
 struct LogCounters {
-  std::uint64_t appended_bytes = 0;  // Records with their headers.
-  std::uint64_t syncs = 0;           // Times the device was asked, for any number of callers.
+  std::uint64_t appended_bytes = 0;  // Includes record headers.
+  std::uint64_t syncs = 0;           // Device syncs; one may serve many callers.
 };
 
 class Log {
  public:
-  // Writes again what the earlier segments do not call synced, syncs them, then makes and syncs the
-  // first segment of its own. kNoSpace, kIo.
+  // Rewrites the parts of earlier segments not recorded as synced and syncs them, then creates and
+  // syncs a new segment. Errors: kNoSpace, kIo.
   static Result<std::unique_ptr<Log>> Create(LogSetup setup);
   ~Log();
 
-  // Appends one record whose payload is the concatenation of `parts`; it survives the process once
-  // this returns. Goes on in a new segment when the current one is full; a record that fits none
-  // gets one of its own size. After kNoSpace nothing was appended and a later call may succeed;
-  // after kIo every later Append and Sync fails the same way. One thread at a time.
+  // Appends one record whose payload is the concatenation of `parts`. On return it survives a
+  // process crash. Rolls over when the segment is full; an oversized record gets a segment sized to
+  // fit. After kNoSpace nothing was appended and a retry may succeed. After kIo every later Append
+  // and Sync fails with the same error. Only one thread at a time, the appender, may call this.
   Result<void> Append(SequenceNumber first, std::span<const std::string_view> parts);
 
-  // Ends the current segment; the next record goes to the returned one. Like Append.
+  // Rolls over to a new segment and returns its number. Threading and errors as for Append.
   Result<WalNumber> StartSegment();
 
-  // Makes every Append that returned before the call survive power loss, in all segments. One sync
-  // runs at a time and covers all who asked before it began; those who ask meanwhile share the
-  // next. kIo is final.
+  // Makes every Append that returned before this call durable, across all segments. One sync runs
+  // at a time and covers all callers that arrived before it began; later callers share the next
+  // one. kIo is permanent.
   Result<void> Sync();
 
-  // Records the synced position when everything is synced and no record says so yet: then damage to
-  // the last synced records can be told from a torn tail. For an idle log and before closing; Sync
-  // after it where the mark itself has to survive power loss. Like Append.
+  // Appends a sync marker if everything is synced and no record says so yet. This lets replay tell
+  // corruption of the last synced records from a torn tail. Call when idle and before closing, then
+  // Sync if the marker must survive power loss. Threading and errors as for Append.
   Result<void> MarkSynced();
 
-  // Segments below `min_live` are not needed: recycles one into the next segment to be, ready
-  // before Append needs it, and deletes the rest. The edit that says so must be durable. Any
-  // thread; concurrently with Append. After an error a later call tries again.
+  // Releases the segments below `min_live`: recycles one as the spare segment and deletes the rest.
+  // The manifest edit that makes them obsolete must be durable. May run on any thread, concurrently
+  // with Append. After an error, the next call retries.
   Result<void> Release(WalNumber min_live);
 
-  // Has memory, and the next segment, made ready before Append comes to them. Where that fails,
-  // Append does it itself and says why. Any thread, one at a time, beside all of the others.
-  // Blocks.
+  // Prepares memory and the next segment ahead of Append. On failure, Append does the work itself
+  // and reports the error. Blocks. One caller at a time, concurrently with any other method.
   void Prepare();
 
-  // Nobody writes: gives back what was made ready, and lets segments be small again. Any thread.
+  // For an idle log: deletes the spare segment and resets the segment size. Thread-safe.
   void ReleaseSpareSegments();
 
-  // Bytes since the log began, up to the end of the last record. Like Append.
+  // Bytes from the start of the log to the end of the last record. Appender only.
   std::uint64_t end_position() const;
-  // Of these, what survives power loss. Any thread.
+  // The position up to which the log is durable. Thread-safe.
   std::uint64_t synced_position() const;
 
-  WalNumber current_segment() const;  // Like Append.
-  LogPlace last_place() const;        // Of the record appended last. Like Append.
-  LogCounters counters() const;       // Any thread.
+  WalNumber current_segment() const;  // Appender only.
+  LogPlace last_place() const;        // Location of the last record. Appender only.
+  LogCounters counters() const;       // Thread-safe.
 
  private:
   class State;
@@ -141,67 +139,65 @@ class Log {
   std::unique_ptr<State> state_;
 };
 
-// What Replay found.
 struct ReplayReport {
-  LogEnd end;                         // Where the next segment takes up.
-  std::uint64_t synced_position = 0;  // What stands before it is synced, the log says, or released.
-  WalNumber largest_segment;          // Of files, replayed or not; min_live - 1 at least.
+  LogEnd end;                         // Where the next segment continues.
+  std::uint64_t synced_position = 0;  // Earlier data is recorded as synced, or was released.
+  WalNumber largest_segment;          // Includes files not replayed; at least min_live - 1.
   std::vector<WalNumber> segments;    // All segment files present, ascending.
-  ManifestPosition durable_manifest;  // The newest that any header names.
+  ManifestPosition durable_manifest;  // The newest one in any segment header.
   std::uint64_t records = 0;
-  std::uint64_t bytes_cut = 0;  // Torn tail: bytes after the end, up to the last that is not zero.
+  std::uint64_t bytes_cut = 0;  // Size of the torn tail, up to its last nonzero byte.
 };
 
 struct ReplayRange {
   WalNumber min_live;
   LogContent content = LogContent::kBatches;
-  // Of the directory, where the caller has just listed it.
+  // The segments in the directory, if the caller has just listed it.
   std::optional<std::vector<WalNumber>> segments = std::nullopt;
 };
 
-// Gives every accepted record of segments >= min_live to `apply`, in order, and stops at its first
-// error. kCorruption names the file and the offset of a damaged record or header that had been
-// synced, or a missing segment that had been; kUnsupported names what a newer version wrote.
-// Changes nothing on disk. Damage to the last synced bytes of all looks like a torn tail when no
-// record or segment after them says that they were synced.
+// Passes every accepted record of segments >= min_live to `apply`, in order, and stops at its first
+// error. Returns kCorruption, with file and offset, if a synced record, header or segment is
+// corrupt or missing, and kUnsupported for data from a newer version. Read-only. Corruption of the
+// last synced bytes looks like a torn tail unless a later record or segment marks them as synced.
 Result<ReplayReport> ReplayLog(FileSystem& files, const std::string& directory, ReplayRange range,
                                const std::function<Result<void>(const LogRecord&)>& apply);
 
-// The payload of one record, read and checked again. kCorruption names the file and the offset.
+// Reads and verifies the payload of one record. kCorruption names the file and the offset.
 Result<std::string> ReadLogRecord(FileSystem& files, const std::string& directory,
                                   const LogPlace& place);
 
 // "000007.wal"
 std::string WalFileName(WalNumber number);
-// The number of such a name; nothing for any other name.
+// The inverse of WalFileName. Returns nullopt for any other name.
 std::optional<WalNumber> ParseWalFileName(std::string_view name);
 
 }  // namespace firn
 
 namespace firn::wal {
 
-// --- Sync group.
+// --- Group commit.
 //
-// Whom a sync of the log serves, and whom it waits for (group commit). Writers whose records one
-// sync made durable come back with their next ones a few microseconds apart. Began the next sync
-// with the first of them, the others would wait for it and then for their own. So it begins when as
-// many have asked as there were when the last one ended, or after some pauses. Where these are in
-// vain, since the writers have more to do in between, fewer and fewer syncs try them.
+// Decides how long a sync waits for more writers. The writers that one sync served return with
+// their next records a few microseconds apart. If the next sync started with the first of them, the
+// others would wait for two syncs. It therefore starts once as many writers have joined as were
+// waiting when the last sync ended, or after kPauses pauses. If waiting does not pay off because
+// the writers are busy elsewhere, it backs off exponentially.
 //
-// The log's mutex is held by whoever calls anything but AwaitOthers.
+// All methods except AwaitOthers require the log's mutex.
 
 class SyncGroup {
  public:
   static constexpr int kPauses = 100;
-  static constexpr int kSyncsWithoutPauses = 63;  // At most, one after another.
+  static constexpr int kSyncsWithoutPauses = 63;  // Backoff limit, in consecutive syncs.
 
-  // A writer asks for a sync. Whether the one under way covers its records already.
+  // Registers a writer. `is_covered` means that the sync in flight already covers its records.
   void Join(bool is_covered) {
     asking_.fetch_add(1, std::memory_order_relaxed);
     covered_ += is_covered ? 1 : 0;
   }
 
-  // Before Begin, by the one who is to sync; others join meanwhile.
+  // The sync leader calls this before Begin to let other writers join.
   template <typename Pause>
   void AwaitOthers(Pause&& pause) {
     if (IsComplete()) {
@@ -218,7 +214,7 @@ class SyncGroup {
     without_pauses_ = in_vain_;
   }
 
-  // The sync covers the records of all who have joined.
+  // Starts a sync that covers every writer that has joined.
   void Begin() { covered_ = asking_.load(std::memory_order_relaxed); }
 
   void End() {
@@ -229,35 +225,34 @@ class SyncGroup {
  private:
   bool IsComplete() const { return asking_.load(std::memory_order_relaxed) >= expected_; }
 
-  std::atomic<int> asking_{0};  // Their records are not known to be synced.
-  int covered_ = 0;             // Of them, by the sync under way.
+  std::atomic<int> asking_{0};  // Writers whose records are not known to be synced.
+  int covered_ = 0;             // How many of them the sync in flight covers.
 
-  // Of the one who syncs.
+  // Owned by the sync leader.
   int expected_ = 0;
-  int in_vain_ = 0;  // Grows with each wait that was.
+  int in_vain_ = 0;  // Current backoff; grows with each wait that times out.
   int without_pauses_ = 0;
 };
 
 // --- Segment pool.
 //
-// The segment files of one log: gives out new ones, and takes back those that are not needed, the
-// last of them to be given out again. Recycling zeroes the space and syncs that, so it happens
-// where files are taken back, on a background thread, and a new segment is ready before it is
-// wanted. Each is four times as large as the one before, up to what was set: a log with little in
-// it takes little.
+// Manages the segment files of one log: hands out new ones, deletes obsolete ones, and recycles the
+// newest of those as a spare. Recycling zeroes and syncs the file, so it runs in Release, on a
+// background thread, before the segment is needed. Each segment is four times as large as the last,
+// up to the configured size, so a small log uses little space.
 //
-// Thread-safe; Take may run beside Release. No file work is done under the mutex.
+// Thread-safe; Take may run concurrently with Release. No file I/O happens under the mutex.
 
 class SegmentPool {
  public:
   struct Setup {
     FileSystem& files;
     std::string directory;
-    std::uint64_t segment_bytes = 0;  // At most.
-    std::uint64_t first_bytes = 0;    // Of the first one, and after a rest.
+    std::uint64_t segment_bytes = 0;  // Maximum segment size.
+    std::uint64_t first_bytes = 0;    // Initial size, also used after an idle period.
     WalAppend way = WalAppend::kAuto;
-    WalNumber next;                   // Numbers from here on are free.
-    std::vector<WalNumber> existing;  // Files of earlier runs, ascending.
+    WalNumber next;                   // The first unused number.
+    std::vector<WalNumber> existing;  // Files from earlier runs, ascending.
   };
   struct Taken {
     WalNumber number;
@@ -265,34 +260,33 @@ class SegmentPool {
   };
 
   explicit SegmentPool(Setup setup);
-  ~SegmentPool();  // Deletes the segment made ready, if any.
+  ~SegmentPool();  // Deletes the spare segment, if any.
 
-  // A file of zeros with room for `bytes`, numbered above all that were taken before. Its name and
-  // size are not synced yet. kNoSpace, kIo.
+  // Returns a zeroed file with room for `bytes`, numbered above all those taken before. Its name
+  // and size are not synced yet. Errors: kNoSpace, kIo.
   Result<Taken> Take(std::uint64_t bytes) FIRN_EXCLUDES(mutex_);
-  // Deletes the segment just taken, which could not be used.
+  // Deletes a segment that was just taken but could not be used.
   void GiveBack(WalNumber number) FIRN_EXCLUDES(mutex_);
-  // Makes a segment ready, if none is or is about to be: Take would have to create it. Where that
-  // fails, Take will say why.
+  // Creates a spare segment for Take, unless one exists or is being created. On failure, Take
+  // retries and reports the error.
   void MakeReady() FIRN_EXCLUDES(mutex_);
-  // Makes the first part of the segment that is ready, if one is, storable without waiting.
+  // Prefaults the first part of the spare segment, if any, so that writes to it do not stall.
   void Prepare() FIRN_EXCLUDES(mutex_);
-  // Nobody writes: gives back the segment that is ready, if one is, and begins with small ones
-  // again.
+  // For an idle log: deletes the spare segment, if any, and resets the segment size.
   void ReleaseSpareSegments() FIRN_EXCLUDES(mutex_);
-  // Recycles or deletes all files below `min_live`. What failed is tried again by the next call.
+  // Recycles or deletes all files below `min_live`. The next call retries any that failed.
   Result<void> Release(WalNumber min_live) FIRN_EXCLUDES(mutex_);
 
  private:
   std::string PathOf(WalNumber number) const;
-  // Of `bytes`, or where there is no space for as many, of less: `bytes_min` at least.
+  // Creates a file of `bytes`. If space is short, tries smaller sizes down to `bytes_min`.
   Result<std::unique_ptr<LogFile>> Create(WalNumber number, std::uint64_t bytes,
                                           std::uint64_t bytes_min);
   std::uint64_t BytesOfNext() const FIRN_REQUIRES(mutex_);
-  // Makes `victim` the segment that is ready; whether its file is gone.
+  // Tries to turn `victim` into the spare segment. Returns true if its file was reused.
   bool Recycle(WalNumber victim) FIRN_EXCLUDES(mutex_);
-  // The segment that the caller is to make ready; nothing when that is not wanted, or is smaller
-  // than `bytes_min`.
+  // The spare segment that the caller should create. BeginMaking returns nullopt if none is needed
+  // or it would be smaller than `bytes_min`.
   struct Wanted {
     WalNumber number;
     std::uint64_t bytes = 0;
@@ -306,7 +300,7 @@ class SegmentPool {
   WalNumber next_ FIRN_GUARDED_BY(mutex_);
   WalNumber last_taken_ FIRN_GUARDED_BY(mutex_);
   std::uint64_t bytes_taken_ FIRN_GUARDED_BY(mutex_) =
-      0;  // Size of segment last_taken_; 0: sizes begin anew.
+      0;  // Size of segment last_taken_; 0 restarts the growth.
   std::vector<WalNumber> existing_ FIRN_GUARDED_BY(mutex_);  // Ascending.
   std::optional<Taken> ready_ FIRN_GUARDED_BY(mutex_);
   bool making_ FIRN_GUARDED_BY(mutex_) = false;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Thousands of crashes at random moments of random runs, each followed by recoveries that crash
-// again. After every one: what was acknowledged as synced is there, what is there is a prefix of
-// what was written, and no damage is reported, because a crash damages nothing that was promised.
+// Crashes random workloads, and their recoveries, at thousands of random points. After each crash,
+// all synced records must be present, the log must be a prefix of the writes, and replay must
+// report no corruption.
 #include <gtest/gtest.h>
 
 #include "env/testing/faulty_file_system.h"
@@ -11,7 +11,7 @@
 namespace firn::log_crash_test {
 namespace {
 
-// One machine's life: runs of a log, each ended by a kill or a power loss.
+// Simulates one machine: a series of runs, each ended by a kill or a power loss.
 class Life {
  public:
   Life(std::uint64_t seed, WalAppend way) : random_(seed), way_(way) {
@@ -28,7 +28,7 @@ class Life {
   }
 
  private:
-  // Writes, and plans a crash before some operation of the file system or after the last.
+  // Writes until a crash before a random file system operation, or after the last one.
   void WriteUntilCrash() {
     FaultyFileSystem faulty(files_);
     std::uint64_t countdown = 1 + random_.Below(60);
@@ -71,7 +71,7 @@ class Life {
     }
   }
 
-  // As after a flush: all that was written is elsewhere, and durable there.
+  // Simulates a flush: all writes so far are durable elsewhere.
   void ReleaseAll(Log& log) {
     const WalNumber live = log.StartSegment().value();
     if (crashed_ != nullptr) {
@@ -100,7 +100,7 @@ class Life {
     }
     ASSERT_GE(records.size(), synced_) << "a synced record is lost";
     if (killed_) {
-      // The record that was being written when the process was killed may be there or not.
+      // The record in flight at the kill may or may not be present.
       ASSERT_GE(records.size() + 1, written_.size()) << "a record that was whole is lost by a kill";
     }
     auto again = Replay(*files_, "/db", min_live_);
@@ -118,13 +118,13 @@ class Life {
   std::optional<Replayed> recovered_;
   WalNumber min_live_{1};
   std::uint64_t base_ = 0;            // Records released.
-  std::vector<std::string> written_;  // After those.
+  std::vector<std::string> written_;  // Records not yet released.
   std::size_t synced_ = 0;
 };
 
 class Crashes : public ::testing::TestWithParam<WalAppend> {};
 
-TEST_P(Crashes, LoseNothingSyncedAndInventNothing) {
+TEST_P(Crashes, NeverLoseSyncedRecordsOrInventNewOnes) {
   for (std::uint64_t seed = 1; seed <= 1000 && !HasFatalFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Life(seed, GetParam()).Run(6);

@@ -9,7 +9,7 @@
 
 namespace firn {
 
-// --- Log format.
+// --- File names and headers.
 
 namespace {
 constexpr std::string_view kSuffix = ".wal";
@@ -25,7 +25,7 @@ std::string WalFileName(WalNumber number) {
   return digits.append(kSuffix);
 }
 
-// Exactly the names that WalFileName makes, so that no two names mean one number.
+// Accepts only names that WalFileName produces, so each number has exactly one name.
 std::optional<WalNumber> ParseWalFileName(std::string_view name) {
   if (!name.ends_with(kSuffix) || name.size() > kDigitsMax + kSuffix.size()) {
     return std::nullopt;
@@ -107,7 +107,7 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   return header;
 }
 
-// No kind is 0: zeros are never a header, even where their checksum happens to be 0.
+// No kind is 0, so zeros never form a header, even if their checksum happens to be 0.
 bool IsRecordHeader(const char* bytes, RecordPlace place) {
   return bytes[kRecordHeaderBytes - 1] != 0 &&
          LoadLittle<std::uint32_t>(bytes) == HeaderCrc(bytes, place);
@@ -154,7 +154,7 @@ Result<std::string_view> SegmentReader::View(std::uint64_t offset, std::uint64_t
   offset = std::min(offset, size_);
   length = std::min(length, size_ - offset);
   if (!Holds(offset, length)) {
-    // Up to the end of a page: what lies behind may never have been written.
+    // Stop at a page boundary: the space after it may never have been written.
     const std::uint64_t end = offset + std::max(length, next_window_bytes_);
     next_window_bytes_ = std::min(2 * next_window_bytes_, kWindowBytesMax);
     window_.resize(std::min(end / kPageBytes * kPageBytes + kPageBytes, size_) - offset);
@@ -167,7 +167,7 @@ Result<std::string_view> SegmentReader::View(std::uint64_t offset, std::uint64_t
   return std::string_view(window_).substr(offset - window_at_, length);
 }
 
-// Reading space that was never written would make it look like data from then on.
+// Reads ahead only over data. Reading unwritten space would make it look like data afterwards.
 Result<void> SegmentReader::AnnounceWindowAt(std::uint64_t offset) const {
   if (offset < size_) {
     FIRN_TRY_ASSIGN(const std::uint64_t data, file_->NextData(offset));

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of a log segment, as docs/format/wal.md specifies them: one header, then records, then
-// zeros. Two checksums guard a record. The header's own is bound to the segment and the offset, so
-// a reader can find records behind damage; the running one continues from record to record, so that
-// nothing is accepted that did not follow what was accepted before it.
+// The log segment format (docs/format/wal.md) and a segment reader. A segment holds one header,
+// then records, then zeros. Each record has two checksums. The header checksum is seeded with the
+// segment and offset, so a reader can find records past corruption. The running checksum chains the
+// records, so one is accepted only if it followed the last accepted record.
 //
 //   0        4         8        12         16            23    24
 //   | header | running | length | unsynced | first       | kind | payload, zeros to 8 bytes
 //   |  crc   |  crc    |        |          | sequence:56 |      |
 //
-// What payloads mean is not known here. Thread-safe: no state.
+// Payloads are opaque here. The free functions are stateless and thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +28,7 @@
 
 namespace firn::wal {
 
-// --- Log format.
+// --- Segment and record headers.
 
 inline constexpr std::string_view kMagic = "FIRN-WAL";
 inline constexpr std::uint32_t kFormatVersion = 1;
@@ -40,9 +40,9 @@ inline constexpr std::uint64_t kPayloadBytesMax = std::uint64_t{1} << 30;
 inline constexpr std::uint32_t kUnsyncedUnknown = 0xFFFFFFFF;
 
 enum class RecordKind : std::uint8_t {
-  kBatch = 1,      // Operations of the engine.
-  kMarker = 2,     // No payload: only says what is synced.
-  kRaftEntry = 3,  // An entry of a replicated log.
+  kBatch = 1,      // An engine write batch.
+  kMarker = 2,     // No payload; only records the synced position.
+  kRaftEntry = 3,  // A Raft log entry.
 };
 
 struct SegmentHeader {
@@ -51,23 +51,23 @@ struct SegmentHeader {
   LogEnd predecessor{};        // Its position is where this segment starts.
   std::uint64_t unsynced = 0;  // Bytes right before this segment not known to be synced.
   ManifestPosition durable_manifest{};
-  std::uint32_t crc = 0;  // The header's own, where the running checksum starts. Set by decoding.
+  std::uint32_t crc = 0;  // Header checksum; seeds the running checksum. Set by decoding.
 };
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);
-// kCorruption when it is none or damaged, kUnsupported when it is whole but of another version. The
-// context does not name the file.
+// Returns kCorruption if the header is missing or corrupt, and kUnsupported if it is intact but has
+// an unknown version or feature. The error does not name the file.
 Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes);
 
 struct RecordHeader {
   RecordKind kind = RecordKind::kBatch;
   SequenceNumber first{};
-  std::uint32_t length = 0;    // Of the payload.
+  std::uint32_t length = 0;    // Payload bytes.
   std::uint32_t unsynced = 0;  // Bytes right before this record not known to be synced.
   std::uint32_t running_crc = 0;
 };
 
-// Where a record stands: seeds its header checksum.
+// A record's location, which seeds its header checksum.
 struct RecordPlace {
   WalNumber segment;
   std::uint64_t offset = 0;
@@ -78,7 +78,7 @@ inline std::uint64_t RecordBytes(std::uint64_t payload_bytes) {
          kRecordAlignment;
 }
 
-// Writes the fields that both checksums cover, all but the checksums.
+// Writes all header fields except the two checksums that cover them.
 inline void StoreRecordFields(char* out, const RecordHeader& header) {
   StoreLittle(out + 8, header.length);
   StoreLittle(out + 12, header.unsynced);
@@ -86,7 +86,7 @@ inline void StoreRecordFields(char* out, const RecordHeader& header) {
               header.first.value | std::uint64_t{static_cast<std::uint8_t>(header.kind)} << 56);
 }
 
-// The running checksum over the fields stored at `record`; the payload continues it.
+// Extends the running checksum over the fields at `record`. The caller adds the payload.
 inline std::uint32_t RunningCrcOfFields(const char* record, std::uint32_t running_crc) {
   return Crc32c({record + 8, kRecordHeaderBytes - 8}, running_crc);
 }
@@ -104,8 +104,8 @@ inline void SealRecordHeader(char* out, RecordPlace place, std::uint32_t running
   StoreLittle(out, HeaderCrc(out, place));
 }
 
-// Whether a header that belongs to this place starts here, and its fields if so. Needs
-// kRecordHeaderBytes. A header that passes is one that a log wrote here, whatever kind it names.
+// Returns whether `bytes` (at least kRecordHeaderBytes) start with a valid header for `place`. Such
+// a header was written there by a log, even if its kind is unknown.
 bool IsRecordHeader(const char* bytes, RecordPlace place);
 RecordHeader LoadRecordHeader(const char* bytes);
 
@@ -114,9 +114,9 @@ std::string_view Name(RecordKind kind);
 
 // --- Segment reader.
 //
-// One segment file being read: a window of its bytes that follows the reader, and a search for
-// record headers behind a place where the chain broke. Memory is the window, which grows from 16 to
-// 256 KiB since most segments hold little, or the largest record asked for. One thread at a time.
+// Reads one segment file through a sliding window, and can search for record headers past a break
+// in the chain. Most segments hold little, so the window starts at 16 KiB and grows to 256 KiB, or
+// to the largest record requested. Not thread-safe.
 
 class SegmentReader {
  public:
@@ -127,9 +127,9 @@ class SegmentReader {
   WalNumber number() const { return number_; }
   std::uint64_t size() const { return size_; }
 
-  // The bytes at `offset`, fewer only at the end of the file. Holds until the next call.
+  // Returns `length` bytes at `offset`, or fewer at the end of the file. Valid until the next call.
   Result<std::string_view> View(std::uint64_t offset, std::uint64_t length);
-  // Gives back the memory that the largest view took.
+  // Frees the window's memory.
   void DropWindow() { window_ = std::string(); }
 
   struct Sighting {
@@ -141,9 +141,8 @@ class SegmentReader {
     std::uint64_t to = 0;
     std::function<bool(const Sighting&)> visit;  // Returns whether to stop.
   };
-  // Visits every record header in the range, whatever stands between them; what a header says is
-  // its payload is passed over. Returns the offset after the last byte that is not zero, up to the
-  // word and to where the search ended; `from` when all are.
+  // Visits every record header in the range, skipping payloads and any garbage in between. Returns
+  // the offset after the last nonzero word searched, or `from` if all were zero.
   Result<std::uint64_t> Find(const Search& search);
 
  private:

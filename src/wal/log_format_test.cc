@@ -28,7 +28,7 @@ std::string HexOf(std::string_view bytes) {
   return text;
 }
 
-// One line for each field, by eight bytes: offset, bytes, name.
+// Prints offset, bytes and name for each field, eight bytes per line.
 std::string Annotate(std::string_view bytes, std::uint64_t offset,
                      std::initializer_list<Field> fields) {
   std::ostringstream out;
@@ -137,11 +137,11 @@ std::string RunCommand(const golden::Command& command) {
   return command.name == "segment" ? DescribeSegment(file) : DescribeRecords(file);
 }
 
-TEST(LogFormat, IsWhatItsSpecificationShows) {
+TEST(LogFormat, MatchesTheSpecification) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/wal.md", RunCommand);
 }
 
-TEST(LogFormat, SegmentHeadersComeBackAndEveryFlipIsNoticed) {
+TEST(LogFormat, SegmentHeadersRoundTripAndDetectEveryBitFlip) {
   const SegmentHeader header = {
       .number = {7},
       .capacity = 1 << 20,
@@ -163,7 +163,7 @@ TEST(LogFormat, SegmentHeadersComeBackAndEveryFlipIsNoticed) {
   EXPECT_FALSE(DecodeSegmentHeader(bytes.substr(0, 95)).has_value());
 }
 
-TEST(LogFormat, ARecordHeaderIsValidOnlyInItsPlace) {
+TEST(LogFormat, ARecordHeaderIsValidOnlyAtItsOwnLocation) {
   char bytes[kRecordHeaderBytes];
   StoreRecordFields(bytes, {.kind = RecordKind::kBatch,
                             .first = kSequenceMax,

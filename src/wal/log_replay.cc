@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which segments count is found from the newest intact header backwards: each header names its
-// predecessor and where that one ended when it was accepted. So a tail that an earlier recovery cut
-// stays cut, and segments that it discarded are in no chain. The chain is then read forwards.
+// Replay builds the segment chain backwards from the newest intact header, then reads it forwards.
+// Each header names its predecessor and that segment's accepted end. A tail that an earlier
+// recovery dropped therefore stays dropped, and discarded segments are in no chain.
 //
-// Where a record is bad, the log may simply end: it was being written. It is damage to what had
-// been promised if anything behind it, a record or a later header, says that the place was synced.
-// A header's claim counts on its own, because its checksum is bound to the segment and the offset;
-// the running checksum is broken there. Behind an end that is accepted nothing is ever read.
+// A bad record may just be a torn write at the end of the log. It is corruption if any later record
+// or segment header says that its position was synced. Such a header is trusted even though the
+// running checksum is broken, because its own checksum is bound to the segment and offset. Nothing
+// past an accepted end is ever replayed.
 #include <algorithm>
 #include <limits>
 #include <map>
@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::uint64_t kEverything = std::numeric_limits<std::uint64_t>::max();
 
-// Where and why reading cannot go on. `position` counts bytes since the log began.
+// Where and why reading stopped. `position` counts bytes since the start of the log.
 struct Damage {
   WalNumber segment;
   std::uint64_t offset = 0;
@@ -55,18 +55,18 @@ class LogReplay {
  private:
   struct Segment {
     std::unique_ptr<SegmentReader> reader;
-    std::optional<SegmentHeader> header;  // Nothing when it is damaged or was never written.
-    std::string reason;                   // Then: why.
+    std::optional<SegmentHeader> header;  // Unset if corrupt or never written.
+    std::string reason;                   // Why `header` is unset.
   };
   using Segments = std::map<WalNumber, Segment>;
 
   Result<std::vector<WalNumber>> ListSegments() const;
   Result<void> OpenSegments(WalNumber min_live);
-  // Finds the chain; segments it discards for good reason are forgotten.
+  // Builds the chain and drops the segments that can safely be discarded.
   Result<void> LinkChain(WalNumber min_live);
   Result<bool> ExtendChain(WalNumber min_live);
   Result<void> ReadSegment(const Segment& segment, const Segment* next);
-  // One record at `end_`; true when it was accepted.
+  // Reads the record at `end_`. Returns true if it was accepted.
   Result<bool> ReadRecord(const Segment& segment, std::uint64_t limit);
   Result<void> Accept(const Segment& segment, const RecordHeader& header, std::string_view payload);
   Result<void> CheckLength(const Segment& segment) const;
@@ -75,9 +75,9 @@ class LogReplay {
         std::max(report_.synced_position, position - std::min(unsynced, position));
   }
 
-  // kCorruption when something after the damage says that it had been synced; else counts what is
-  // cut. Looks into the damaged segment from `search_from` on, the chain after it, and segments
-  // newer than the chain.
+  // Returns kCorruption if later data says that the damaged position was synced; otherwise counts
+  // the dropped bytes. Searches the damaged segment from `search_from`, then the rest of the chain.
+  // RuleOutLossBehindChain covers segments newer than the chain.
   Result<void> RuleOutLoss(const Damage& damage, std::uint64_t search_from);
   Result<void> RuleOutLossIn(const Segment& segment, const Damage& damage, std::uint64_t from);
   Result<void> RuleOutLossBehindChain();
@@ -89,9 +89,9 @@ class LogReplay {
   const Apply& apply_;
   Segments segments_;
   std::vector<WalNumber> chain_;  // Ascending.
-  std::optional<Damage> damage_;  // Set by ReadRecord when it does not accept.
+  std::optional<Damage> damage_;  // Set when ReadRecord rejects a record.
   std::uint64_t search_from_ = 0;
-  bool proved_synced_ = false;  // A record of the current segment said that the file was synced.
+  bool proved_synced_ = false;  // A record shows that the current segment was synced.
   LogEnd end_;
   ReplayReport report_;
 };
@@ -107,7 +107,7 @@ Result<std::vector<WalNumber>> LogReplay::ListSegments() const {
   return segments;
 }
 
-// All of them are in the report.
+// Requires report_.segments to list all segment files.
 Result<void> LogReplay::OpenSegments(WalNumber min_live) {
   std::sort(report_.segments.begin(), report_.segments.end());
   for (const WalNumber number : report_.segments) {
@@ -122,7 +122,7 @@ Result<void> LogReplay::OpenSegments(WalNumber min_live) {
     if (header && header->number == number) {
       report_.durable_manifest = std::max(report_.durable_manifest, header->durable_manifest);
       segment.header = *std::move(header);
-    } else if (header) {  // No crash does that: a segment's name is new, or its content zeros.
+    } else if (header) {  // No crash causes this: a new segment has a fresh name or is zeroed.
       return Error{ErrorCode::kCorruption, At(number, 0) + ": header is of segment " +
                                                std::to_string(header->number.value)};
     } else if (header.error().code == ErrorCode::kUnsupported) {
@@ -142,9 +142,8 @@ Result<void> LogReplay::LinkChain(WalNumber min_live) {
   return {};
 }
 
-// Walks from the newest intact header back. Where a predecessor is missing or has no header, and
-// nothing says that it was synced, it and all after it never counted: they are forgotten, and the
-// walk starts again (false).
+// Walks back from the newest intact header. If a predecessor is missing or has no header, and
+// nothing marks it as synced, drops it and all later segments and returns false to restart.
 Result<bool> LogReplay::ExtendChain(WalNumber min_live) {
   chain_.clear();
   const auto newest = std::find_if(segments_.rbegin(), segments_.rend(),
@@ -202,9 +201,9 @@ Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_f
   return {};
 }
 
-// A record's claim reaches back `unsynced` bytes from where it stands. Where its segment starts is
-// known from the header, or from the damage when it is the damaged one. The damage may be the end
-// itself: a claim about the bytes before it proves nothing.
+// A record proves that the log was synced up to `unsynced` bytes before it. The segment's start
+// comes from its header, or else from `damage`. The damage may simply be the end of the log, so a
+// claim that covers only earlier bytes proves nothing.
 Result<void> LogReplay::RuleOutLossIn(const Segment& segment, const Damage& damage,
                                       std::uint64_t from) {
   const WalNumber number = segment.reader->number();
@@ -231,8 +230,8 @@ Result<void> LogReplay::RuleOutLossIn(const Segment& segment, const Damage& dama
   return {};
 }
 
-// Segments after the chain have no intact header: made, and not yet or never written. A record in
-// one that says the file was synced proves that the header was too.
+// Segments after the chain have no intact header, normally because it was never written. If a
+// record in one says that the file was synced, then the header was synced too.
 Result<void> LogReplay::RuleOutLossBehindChain() {
   const auto behind = chain_.empty() ? segments_.begin() : segments_.upper_bound(chain_.back());
   for (auto entry = behind; entry != segments_.end(); ++entry) {
@@ -302,7 +301,7 @@ Result<bool> LogReplay::ReadRecord(const Segment& segment, std::uint64_t limit) 
   return true;
 }
 
-// A segment that was synced once has its full length for ever.
+// Once synced, a segment always keeps its full length.
 Result<void> LogReplay::CheckLength(const Segment& segment) const {
   const SegmentReader& reader = *segment.reader;
   if (proved_synced_ && reader.size() < segment.header->capacity) {
@@ -353,7 +352,7 @@ Result<ReplayReport> LogReplay::Run(ReplayRange range) {
   report_.largest_segment.value = min_live.value - std::min<std::uint64_t>(min_live.value, 1);
   FIRN_TRY(OpenSegments(min_live));
   FIRN_TRY(LinkChain(min_live));
-  if (!chain_.empty()) {  // Nobody needs what stands before it.
+  if (!chain_.empty()) {  // Everything before the chain has been released.
     NoteSynced(segments_[chain_.front()].header->predecessor.position, 0);
   }
   for (std::size_t i = 0; i < chain_.size() && !damage_; ++i) {

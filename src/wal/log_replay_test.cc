@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Damage planted by hand: what replay makes of it. Records are known, so every test can say not
-// only that replay ended well but that what it gave out is a prefix of what was written.
+// Replays logs with injected corruption. The records are known, so tests can also check that the
+// result is a prefix of the writes.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -80,7 +80,7 @@ TEST_F(Damage, AnEmptyDirectoryIsAnEmptyLog) {
   EXPECT_EQ(Replay(*FilesOf({}), "/nowhere").error().code, ErrorCode::kNotFound);
 }
 
-TEST_F(Damage, TheErrorOfTheReceiverEndsReplay) {
+TEST_F(Damage, ACallbackErrorStopsReplay) {
   Append(10);
   int seen = 0;
   const auto report = ReplayLog(*files_, "/db", {{1}}, [&](const LogRecord&) {
@@ -90,7 +90,7 @@ TEST_F(Damage, TheErrorOfTheReceiverEndsReplay) {
   EXPECT_EQ(seen, 4);
 }
 
-TEST_F(Damage, GarbageBehindTheEndIsCut) {
+TEST_F(Damage, TrailingGarbageIsDropped) {
   Append(10);
   const Contents whole = ContentsOf(*files_);
   const std::uint64_t end = Replay(*files_, "/db")->report.end.offset;
@@ -108,7 +108,7 @@ TEST_F(Damage, GarbageBehindTheEndIsCut) {
   }
 }
 
-TEST_F(Damage, ATornRecordCutsItAndTheIntactOnesBehindIt) {
+TEST_F(Damage, ATornRecordIsDroppedWithAllLaterRecords) {
   Append(3);
   Contents contents = ContentsOf(*files_);
   contents["000001.wal"][OffsetOf(2, contents, "000001.wal") + 30] ^= 1;
@@ -117,7 +117,7 @@ TEST_F(Damage, ATornRecordCutsItAndTheIntactOnesBehindIt) {
   EXPECT_GT(replayed.report.bytes_cut, 0u);
 }
 
-// Torn A, intact B; A is written again in a new segment with the same length. B must stay dead.
+// A is torn and B is intact. A is rewritten in a new segment at the same length. B must not return.
 TEST_F(Damage, AReplacementOfATornRecordDoesNotReviveItsSuccessors) {
   Append(3);
   Contents contents = ContentsOf(*files_);
@@ -127,7 +127,7 @@ TEST_F(Damage, AReplacementOfATornRecordDoesNotReviveItsSuccessors) {
   const Replayed cut = Replay(*damaged, "/db").value();
   auto log = MakeLog({.files = *damaged, .after = &cut.report}).value();
   AppendOne(*log, 2, PayloadOf(2)).value();
-  // The damage heals itself: the bytes of A return, so A and B are valid where they stand.
+  // Undo the corruption, so that A and B are valid again in the old segment.
   Contents healed = ContentsOf(*damaged);
   healed["000001.wal"][torn] ^= 1;
   for (const Contents& state : {ContentsOf(*damaged), healed}) {
@@ -137,7 +137,7 @@ TEST_F(Damage, AReplacementOfATornRecordDoesNotReviveItsSuccessors) {
   }
 }
 
-TEST_F(Damage, WhatALaterRecordCallsSyncedIsReported) {
+TEST_F(Damage, IsReportedIfALaterRecordMarksItSynced) {
   Append(3);
   log_->Sync().value();
   Append(1);
@@ -157,7 +157,7 @@ TEST_F(Damage, WhatALaterRecordCallsSyncedIsReported) {
   }
 }
 
-TEST_F(Damage, AMarkProtectsTheLastSyncedRecords) {
+TEST_F(Damage, AMarkerProtectsTheLastSyncedRecords) {
   Append(3);
   log_->Sync().value();
   Contents unmarked = ContentsOf(*files_);
@@ -169,7 +169,7 @@ TEST_F(Damage, AMarkProtectsTheLastSyncedRecords) {
   EXPECT_TRUE(ErrorOf(marked).starts_with("corruption: log 000001.wal @"));
 }
 
-TEST_F(Damage, AZeroedPageInTheMiddleIsNotAnEnd) {
+TEST_F(Damage, AZeroedPageInTheMiddleIsNotTheEnd) {
   Append(200);
   log_->Sync().value();
   Append(1);
@@ -214,9 +214,8 @@ TEST_F(Damage, ASegmentWithoutAnIntactHeaderIsTheEndUnlessItHadBeenSynced) {
                   .starts_with("corruption: log " + last + " @0: segment header checksum"));
 }
 
-// Exchanged segments were taken for ones never written: what was in them, synced, was gone without
-// a word.
-TEST_F(Damage, AFileUnderTheNameOfAnotherSegmentIsReported) {
+// Regression test: swapped segments were treated as never written, silently losing synced data.
+TEST_F(Damage, AMisnamedSegmentIsReported) {
   Append(60);
   Contents contents = ContentsOf(*files_);
   const Contents whole = contents;
@@ -230,7 +229,7 @@ TEST_F(Damage, AFileUnderTheNameOfAnotherSegmentIsReported) {
                                    std::to_string(contents.size()));
 }
 
-TEST_F(Damage, BytesOfARecycledSegmentAreNeverRecords) {
+TEST_F(Damage, StaleBytesInARecycledSegmentAreNeverReplayed) {
   Append(60);
   Contents contents = ContentsOf(*files_);
   const std::string last = contents.rbegin()->first;
@@ -242,7 +241,7 @@ TEST_F(Damage, BytesOfARecycledSegmentAreNeverRecords) {
   EXPECT_TRUE(IsPrefix(replayed.records));
 }
 
-TEST_F(Damage, VersionsFeaturesAndKindsOfTheFutureAreRefusedByName) {
+TEST_F(Damage, UnknownVersionsFeaturesAndKindsAreRejectedByName) {
   Append(1);
   const Contents contents = ContentsOf(*files_);
   const auto with_header = [&](std::size_t at, std::uint32_t value) {
@@ -271,7 +270,7 @@ TEST_F(Damage, VersionsFeaturesAndKindsOfTheFutureAreRefusedByName) {
             "unsupported: log 000001.wal @4096: record kind 3 (raft entry) belongs in another log");
 }
 
-TEST(RaftEntries, AreReplayedAndReadAloneByTheirPlaces) {
+TEST(RaftEntries, CanBeReplayedOrReadByLocation) {
   MemoryFileSystem files;
   ASSERT_TRUE(files.CreateDirectory("/db"));
   auto log = MakeLog({.files = files, .content = LogContent::kRaftEntries}).value();
@@ -305,8 +304,8 @@ TEST(RaftEntries, AreReplayedAndReadAloneByTheirPlaces) {
                                          ": record checksum does not match"}));
 }
 
-// Three segments, synced now and then. A flip may cost the unsynced tail, or be reported; it may
-// never change a record, and never cut below what the log itself says was synced.
+// Three segments with occasional syncs. A bit flip may drop the unsynced tail or be reported, but
+// must never alter a record or drop one that the log marks as synced.
 class ThreeSegments : public Damage {
  protected:
   ThreeSegments() {
@@ -327,10 +326,10 @@ class ThreeSegments : public Damage {
   const std::string& NameOf(int index) { return std::next(contents_.begin(), index)->first; }
 
   Contents contents_;
-  std::uint64_t recorded_ = 0;  // Records that a later one calls synced.
+  std::uint64_t recorded_ = 0;  // Records that a later one marks as synced.
 };
 
-TEST_F(ThreeSegments, AFlipAtAnyByteNeverChangesARecordNorCutsWhatWasSynced) {
+TEST_F(ThreeSegments, AFlipAtAnyByteNeverAltersRecordsOrDropsSyncedOnes) {
   ASSERT_EQ(contents_.size(), 3u);
   int reported = 0;
   int cut = 0;
@@ -386,7 +385,7 @@ TEST_F(ThreeSegments, HostileHeadersWithValidChecksumsAreErrorsNotCrashes) {
   }
 }
 
-TEST_F(ThreeSegments, SegmentsBelowTheLiveOnesAreNotLookedAt) {
+TEST_F(ThreeSegments, ObsoleteSegmentsAreIgnored) {
   contents_[NameOf(0)] = "rubbish";
   const Replayed replayed = Replay(*FilesOf(contents_), "/db", {2}).value();
   ASSERT_FALSE(replayed.records.empty());

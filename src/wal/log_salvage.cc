@@ -32,43 +32,43 @@ class LogSalvage {
  private:
   struct Segment {
     std::unique_ptr<SegmentReader> reader;  // Null when the file is missing.
-    std::optional<SegmentHeader> header;    // Nothing when it is damaged.
-    std::string reason;                     // Then: why.
-    WalNumber holds;                        // Another one, under the name of this.
-    std::uint32_t first_crc = 0;            // What the first record continues, if that is intact.
-    std::uint64_t first_sequence = kNoEnd;  // Of the first batch whose header is intact.
+    std::optional<SegmentHeader> header;    // Unset if corrupt.
+    std::string reason;                     // Why `header` is unset.
+    WalNumber holds;                        // The number in the header, if the file is misnamed.
+    std::uint32_t first_crc = 0;            // Running checksum seed, unless that is corrupt.
+    std::uint64_t first_sequence = kNoEnd;  // From the first batch with an intact header.
     bool holds_records = false;
-    std::optional<std::uint64_t> end;  // Where it ended when the next one was begun, if known.
+    std::optional<std::uint64_t> end;  // End offset from the next segment's header, if known.
   };
   struct OpenGap {
     LogGap gap;
-    bool is_proved = false;  // Else it may be the end that a power loss leaves.
+    bool is_proved = false;  // If false, it may be a torn tail from a power loss.
   };
 
   Result<void> OpenSegments();
   Result<void> LookInto(Segment& segment);
-  // Lists the segments that count, from the newest back.
+  // Lists the segments to read, newest first.
   Result<void> Link();
   std::optional<WalNumber> NewestThatCounts();
   std::optional<WalNumber> LastBefore(WalNumber number) const;
 
-  // Files that hold a segment which is not there under its own name.
+  // Reports a gap for each misnamed file whose segment is missing under its real name.
   void NoteMisnamed();
 
   Result<void> ReadSegment(WalNumber number, std::uint64_t sequence_end);
-  // One record at offset_, or whatever is there instead. False: nothing follows.
+  // Advances past the record or garbage at offset_. Returns false if nothing follows.
   Result<bool> Step(SegmentReader& reader, std::uint64_t limit);
   Result<bool> StepOverDamagedHeader(SegmentReader& reader, const char* fields,
                                      std::uint64_t limit);
-  // What stands in the place of a payload that cannot be proved.
+  // Passes an unverified payload to `behind_gap`.
   Result<void> HandOverDoubtful(SegmentReader& reader, std::uint64_t length);
-  // Whether the record's bytes are those that were written after running_crc_.
+  // Returns whether the record's checksum continues running_crc_.
   Result<bool> IsWhole(SegmentReader& reader, const char* fields);
   Result<void> Accept(SegmentReader& reader, const RecordHeader& header);
   Result<void> AcceptBatch(RecordPlace place, const RecordHeader& header, std::string_view payload);
   void BreakOff(RecordPlace place, std::string reason);
-  // A header counts on its own, also of a record that is damaged: it may say that the place where
-  // reading broke off had been synced.
+  // An intact header is trusted even if its payload is corrupt. It may prove that the start of the
+  // open gap had been synced.
   void NoteClaim(WalNumber segment, const RecordHeader& header);
 
   FileSystem& files_;
@@ -78,12 +78,12 @@ class LogSalvage {
   std::map<WalNumber, Segment> segments_;
   std::vector<WalNumber> counted_;  // Newest first.
 
-  // Where reading is.
+  // Read state.
   std::uint64_t offset_ = 0;
   std::uint32_t running_crc_ = 0;
-  bool file_was_synced_ = false;         // Says a record of the segment.
-  bool end_is_known_ = false;            // Of the segment, from the next one's header.
-  std::uint64_t sequence_end_ = kNoEnd;  // From here on sequences were given out again.
+  bool file_was_synced_ = false;         // According to a record in this segment.
+  bool end_is_known_ = false;            // The next header gives this segment's end.
+  std::uint64_t sequence_end_ = kNoEnd;  // Sequences from here on were reused.
   std::optional<std::uint64_t> next_sequence_;
   std::optional<OpenGap> gap_;
   SalvagedLog log_;
@@ -136,7 +136,7 @@ Result<void> LogSalvage::LookInto(Segment& segment) {
   return {};
 }
 
-// One without a header and without records was made ready and never used.
+// Skips segments with neither a header nor records: those are unused spares.
 std::optional<WalNumber> LogSalvage::LastBefore(WalNumber number) const {
   for (auto entry = segments_.lower_bound(number); entry != segments_.begin();) {
     --entry;
@@ -251,7 +251,7 @@ Result<void> LogSalvage::Accept(SegmentReader& reader, const RecordHeader& heade
                                               " belongs in another log, or needs a newer version"};
   }
   if (header.first.value >= sequence_end_) {
-    offset_ = kNoEnd;  // An earlier recovery ended the segment before this.
+    offset_ = kNoEnd;  // An earlier recovery dropped the segment's tail from here.
     return {};
   }
   FIRN_TRY_ASSIGN(const std::string_view payload,
@@ -259,8 +259,8 @@ Result<void> LogSalvage::Accept(SegmentReader& reader, const RecordHeader& heade
   return AcceptBatch({reader.number(), offset}, header, payload);
 }
 
-// Where only the header's own checksum is hit, the running one proves the record. Else it is lost,
-// and what it says of the running checksum is tried on the record behind it.
+// If only the header checksum is corrupt, the running checksum still verifies the record. Otherwise
+// the record is lost, and we try its stored running checksum on the next one.
 Result<bool> LogSalvage::StepOverDamagedHeader(SegmentReader& reader, const char* fields,
                                                std::uint64_t limit) {
   const RecordHeader header = LoadRecordHeader(fields);
@@ -297,7 +297,7 @@ Result<bool> LogSalvage::Step(SegmentReader& reader, std::uint64_t limit) {
   if (bytes.size() < kRecordHeaderBytes) {
     return false;
   }
-  char fields[kRecordHeaderBytes];  // The view ends with the next one.
+  char fields[kRecordHeaderBytes];  // The next View call invalidates `bytes`.
   bytes.copy(fields, sizeof fields);
   if (!IsRecordHeader(fields, {reader.number(), offset_})) {
     return StepOverDamagedHeader(reader, fields, limit);
@@ -336,7 +336,7 @@ Result<void> LogSalvage::ReadSegment(WalNumber number, std::uint64_t sequence_en
   while (goes_on && offset_ < limit) {
     FIRN_TRY_ASSIGN(goes_on, Step(*segment.reader, limit));
   }
-  // A file that was synced once has its full length for ever.
+  // Once synced, a file always keeps its full length.
   if (!segment.end && segment.header && file_was_synced_ && size < segment.header->capacity) {
     BreakOff({number, size}, "file ends, but had been synced with more bytes");
     gap_->is_proved = true;
@@ -345,7 +345,7 @@ Result<void> LogSalvage::ReadSegment(WalNumber number, std::uint64_t sequence_en
     if (size < *segment.end) {
       BreakOff({number, size}, "file ends, but went on to " + std::to_string(*segment.end));
     }
-    if (gap_) {  // Something was written behind it.
+    if (gap_) {  // More data was written after the gap.
       gap_->is_proved = true;
     }
   }
@@ -366,7 +366,7 @@ void LogSalvage::NoteMisnamed() {
 Result<SalvagedLog> LogSalvage::Run() {
   FIRN_TRY(OpenSegments());
   FIRN_TRY(Link());
-  std::vector<std::uint64_t> ends(counted_.size(), kNoEnd);  // Of sequences, by later ones.
+  std::vector<std::uint64_t> ends(counted_.size(), kNoEnd);  // Later segments' first sequence.
   for (std::size_t i = 1; i < counted_.size(); ++i) {
     ends[i] = std::min(ends[i - 1], segments_[counted_[i - 1]].first_sequence);
   }

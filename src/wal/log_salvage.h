@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reading a log that ReplayLog refuses because what had been synced is damaged or gone.
+// Salvages a log that ReplayLog rejects because synced data is corrupt or missing.
 //
-// Every record header states the running checksum after it, and is guarded by a checksum of its
-// own. So the record behind a damaged one can still be proved, and a flipped bit costs the record
-// it is in. Sequences follow each other without a gap, so they tell how many writes are missing,
-// and in which order segments count where the header that would say it is lost: what an earlier
-// recovery cut off has sequences that were given out again.
+// Each record header stores the running checksum and has a checksum of its own. The record after a
+// corrupt one can therefore still be verified, and a flipped bit usually loses only one record.
+// Sequences are contiguous, so they show how many writes are missing. They also show where a
+// segment ends if the next header is lost: records that an earlier recovery dropped have sequences
+// that were later reused.
 #pragma once
 
 #include <cstdint>
@@ -23,9 +23,9 @@ namespace firn {
 // Writes that were in the log and cannot be read.
 struct LogGap {
   WalNumber segment;
-  std::uint64_t offset = 0;  // Where reading broke off.
+  std::uint64_t offset = 0;  // Where reading failed.
   std::string reason;
-  // How many; nothing when no record behind them tells.
+  // The number of lost writes, if a later record reveals it.
   std::optional<std::uint64_t> writes;
 };
 
@@ -34,26 +34,25 @@ std::string Describe(const LogGap& gap);
 
 struct LogSalvageRange {
   WalNumber min_live;
-  // The last write that is in tables, if that is known: what is missing behind it is missed.
+  // The last sequence stored in tables, if known. Missing writes after it are reported as a gap.
   std::optional<SequenceNumber> in_tables;
 };
 
 struct LogReceiver {
-  // Every record that can be proved, in the order of sequences. An error ends it all.
+  // Receives every verified record, in sequence order. An error aborts the salvage.
   std::function<Result<void>(const LogRecord&)> apply;
-  // If set, it is given the payloads from the first gap on, those of damaged records too, as they
-  // stand; and `apply` only what came before: a state that the database was in.
+  // If set, receives all payloads from the first gap on, including corrupt ones, unmodified.
+  // `apply` then gets only the records before the gap, which form a consistent past state.
   std::function<void(std::string_view payload)> behind_gap = nullptr;
 };
 
 struct SalvagedLog {
   std::vector<LogGap> gaps;
-  SequenceNumber last_sequence;  // Read, or in tables.
+  SequenceNumber last_sequence;  // The last one in the log or in tables.
   ManifestPosition durable_manifest;
 };
 
-// Changes nothing. kUnsupported names what a newer version wrote, kIo what the system would not
-// read.
+// Read-only. Returns kUnsupported for data from a newer version, and kIo if a read fails.
 Result<SalvagedLog> SalvageLog(FileSystem& files, const std::string& directory,
                                const LogSalvageRange& range, const LogReceiver& receiver);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A log in which everything was synced, so that whatever is damaged is missed, and what can be read
-// of it: nothing wrong, nothing that an earlier recovery had cut, and an honest count of the rest.
+// Salvages a fully synced log, where any corruption is data loss. Salvage must return no wrong
+// records, none that an earlier recovery dropped, and an accurate count of the lost ones.
 #include "wal/log_salvage.h"
 
 #include <gtest/gtest.h>
@@ -26,10 +26,10 @@ std::string BatchOf(std::uint64_t write) {
 
 struct Salvaged {
   std::vector<std::uint64_t> writes;
-  std::uint64_t behind = 0;  // The first gap.
+  std::uint64_t behind = 0;  // Payloads from the first gap on.
   SalvagedLog log;
 
-  // Nothing when a gap does not say.
+  // Returns nullopt if any gap has an unknown size.
   std::optional<std::uint64_t> missing() const {
     std::uint64_t sum = 0;
     for (const LogGap& gap : log.gaps) {
@@ -78,7 +78,7 @@ class Salvage : public ::testing::Test {
     return salvaged;
   }
 
-  // Everything is there or said to be missing, and up to the first gap it is a prefix.
+  // Checks that each write is recovered or reported lost, with no holes before the first gap.
   void Check(MemoryFileSystem& files, std::uint64_t missing_max) {
     const Salvaged all = Read(files);
     EXPECT_GE(all.writes.size() + missing_max, kWrites);
@@ -87,7 +87,7 @@ class Salvage : public ::testing::Test {
     std::iota(expected.begin(), expected.end(), 1);
     EXPECT_EQ(prefix.writes, expected);
     EXPECT_GE(prefix.behind + expected.size(), all.writes.size());
-    // What is accepted without a repair may lack an end that nothing intact tells of.
+    // A log that replays without repair may have lost a tail that no intact record refers to.
     if (const auto replayed = Replay(files, "/db")) {
       EXPECT_EQ(replayed->records.size(), expected.size());
       EXPECT_TRUE(all.log.gaps.empty());
@@ -104,7 +104,7 @@ class Salvage : public ::testing::Test {
   std::map<std::string, std::string> bytes_;
 };
 
-TEST_F(Salvage, ReadsAWholeLogWhole) {
+TEST_F(Salvage, ReadsAnIntactLogCompletely) {
   ASSERT_GT(names_.size(), 3u);
   const Salvaged all = Read(*files_);
   EXPECT_EQ(all.writes.size(), kWrites);
@@ -113,7 +113,7 @@ TEST_F(Salvage, ReadsAWholeLogWhole) {
   EXPECT_EQ(all.log.durable_manifest, (ManifestPosition{{7}, 3}));
 }
 
-TEST_F(Salvage, AFlippedBitCostsNoMoreThanItsRecordAndTheNext) {
+TEST_F(Salvage, AFlippedBitLosesAtMostTwoRecords) {
   Random random(1);
   std::uint64_t lost = 0;
   for (int round = 0; round < 1500; ++round) {
@@ -136,7 +136,7 @@ TEST_F(Salvage, AFlippedBitCostsNoMoreThanItsRecordAndTheNext) {
   EXPECT_LT(lost, 1500u);
 }
 
-TEST_F(Salvage, LostSectorsAndCutFilesCostWhatWasThere) {
+TEST_F(Salvage, ZeroedSectorsAndTruncationLoseOnlyAffectedRecords) {
   Random random(2);
   for (int round = 0; round < 500; ++round) {
     SCOPED_TRACE(round);
@@ -169,9 +169,9 @@ TEST_F(Salvage, AMissingSegmentIsCounted) {
   }
 }
 
-// Writes 11 and 12 were torn by a power loss, and others took their sequences. The segment that
-// says so has lost its header.
-TEST(SalvageAfterARecovery, WhatItCutStaysCut) {
+// A power loss tore writes 11 and 12, and their sequences were reused. The segment header that
+// records this is corrupt.
+TEST(SalvageAfterARecovery, DoesNotReviveDroppedRecords) {
   auto files = std::make_shared<MemoryFileSystem>();
   files->CreateDirectory("/db").value();
   auto log = MakeLog({.files = *files}).value();
@@ -190,7 +190,7 @@ TEST(SalvageAfterARecovery, WhatItCutStaysCut) {
   AppendOne(*log, 11, other).value();
   log->Sync().value();
   log->MarkSynced().value();
-  bytes[torn] = 'k';  // Whole again, as a disk may give back what it could not read.
+  bytes[torn] = 'k';  // Intact again, as after a transient read error.
   files->SetContent("/db/000001.wal", bytes);
   std::string second = ReadWholeFile(*files, "/db/000002.wal").value();
   second[40] = static_cast<char>(second[40] ^ 1);

@@ -36,7 +36,7 @@ class LogWays : public ::testing::TestWithParam<WalAppend> {
   FaultyFileSystem faulty_{memory_};
 };
 
-TEST_P(LogWays, RecordsComeBackInOrderOverManySegments) {
+TEST_P(LogWays, ReplaysRecordsInOrderAcrossSegments) {
   auto log = Make();
   for (std::uint64_t n = 1; n <= 1000; ++n) {
     AppendOne(*log, n, PayloadOf(n)).value();
@@ -128,7 +128,7 @@ TEST_P(LogWays, SyncIsFreeWhenNothingWasAppended) {
   EXPECT_EQ(faulty_.Count(OperationKind::kSyncDirectory), directory_syncs);
 }
 
-TEST_P(LogWays, AMarkIsMadeOnceAndOnlyWhenAllIsSynced) {
+TEST_P(LogWays, WritesAMarkerOnceAndOnlyWhenFullySynced) {
   auto log = Make();
   log->MarkSynced().value();
   AppendOne(*log, 1, "x").value();
@@ -164,7 +164,7 @@ TEST_P(LogWays, AFullDiskLeavesTheLogUsable) {
   EXPECT_EQ(Replay(*memory_, "/db")->records, Expected(n - 1));
 }
 
-TEST_P(LogWays, AFailedSyncIsFinal) {
+TEST_P(LogWays, ASyncFailureIsPermanent) {
   for (const OperationKind kind : {OperationKind::kSync, OperationKind::kSyncDirectory}) {
     auto memory = std::make_shared<MemoryFileSystem>();
     FaultyFileSystem faulty(memory);
@@ -182,9 +182,9 @@ TEST_P(LogWays, AFailedSyncIsFinal) {
   }
 }
 
-// The next opening reads from memory what the disk does not have, and a sync alone writes none of
-// it: the system takes those pages for written.
-TEST_P(LogWays, WhatWasReadAfterAFailedSyncSurvivesAPowerLoss) {
+// The next open reads cached pages that never reached the disk. A sync alone does not write them,
+// because the kernel considers them clean.
+TEST_P(LogWays, RecordsReplayedAfterAFailedSyncSurvivePowerLoss) {
   auto log = Make();
   for (std::uint64_t n = 1; n <= 300; ++n) {
     AppendOne(*log, n, PayloadOf(n)).value();
@@ -210,7 +210,7 @@ TEST_P(LogWays, WhatWasReadAfterAFailedSyncSurvivesAPowerLoss) {
   EXPECT_EQ(left->records, Expected(300));
 }
 
-TEST_P(LogWays, AfterACleanEndOnePageIsWrittenAgain) {
+TEST_P(LogWays, RewritesOnePageAfterACleanShutdown) {
   auto log = Make();
   for (std::uint64_t n = 1; n <= 1000; ++n) {
     AppendOne(*log, n, PayloadOf(n)).value();
@@ -226,7 +226,7 @@ TEST_P(LogWays, AfterACleanEndOnePageIsWrittenAgain) {
   EXPECT_EQ(faulty_.Count(OperationKind::kWrite) - before, 1u);
 }
 
-TEST_P(LogWays, AFailedCommitOrLendIsFinalUnlessItIsNoSpace) {
+TEST_P(LogWays, CommitAndLendErrorsArePermanentExceptNoSpace) {
   auto log = Make();
   AppendOne(*log, 1, PayloadOf(1)).value();
   faulty_.Plant({.kind = OperationKind::kCommit, .code = ErrorCode::kNoSpace});
@@ -261,9 +261,9 @@ TEST_P(LogWays, ReleasedSegmentsAreRecycledOrDeletedAndNeverReplayed) {
   EXPECT_EQ(*memory_->List("/db"), std::vector<std::string>{WalFileName(last)});
 }
 
-TEST_P(LogWays, TheNextSegmentIsMadeReadyBeforeThisOneIsFull) {
+TEST_P(LogWays, PreparesTheNextSegmentBeforeTheCurrentOneFills) {
   auto log = Make(2 * LogFile::kPartBytes);
-  log->StartSegment().value();  // Of full size.
+  log->StartSegment().value();  // Now at full size.
   std::uint64_t n = 0;
   auto fill = [&](std::uint64_t bytes) {
     for (std::uint64_t done = 0; done < bytes; done += 1000) {
@@ -283,7 +283,7 @@ TEST_P(LogWays, TheNextSegmentIsMadeReadyBeforeThisOneIsFull) {
   fill(LogFile::kPartBytes);
   EXPECT_EQ(log->current_segment(), WalNumber{3});
   EXPECT_EQ(faulty_.Count(OperationKind::kAllocate), allocated);
-  // One that a large record overtakes is released with the others.
+  // A spare segment that a large record skips is released with the others.
   fill(LogFile::kPartBytes);
   log->Prepare();
   AppendOne(*log, ++n, std::string(3 * LogFile::kPartBytes, 'x')).value();
@@ -293,7 +293,7 @@ TEST_P(LogWays, TheNextSegmentIsMadeReadyBeforeThisOneIsFull) {
   EXPECT_EQ(memory_->List("/db")->size(), 2u) << "the current one and one that is ready";
 }
 
-TEST_P(LogWays, SegmentsGrowFromAMebibyteAndAgainAfterARest) {
+TEST_P(LogWays, SegmentsGrowFromOneMebibyteAndResetWhenIdle) {
   constexpr std::uint64_t kMebibyte = 1 << 20;
   auto log = Make(8 * kMebibyte);
   std::uint64_t n = 0;
@@ -310,7 +310,7 @@ TEST_P(LogWays, SegmentsGrowFromAMebibyteAndAgainAfterARest) {
   };
   fill_segment();
   fill_segment();
-  const std::uint64_t first = n;  // Of the third.
+  const std::uint64_t first = n;  // First record of segment 3.
   EXPECT_EQ(mebibytes_of({1}), 1u);
   EXPECT_EQ(mebibytes_of({2}), 4u);
   EXPECT_EQ(mebibytes_of({3}), 8u) << "what was set";
@@ -323,7 +323,7 @@ TEST_P(LogWays, SegmentsGrowFromAMebibyteAndAgainAfterARest) {
   EXPECT_EQ(Replay(*memory_, "/db", {3})->records.size(), n - first + 1);
 }
 
-TEST_P(LogWays, AFullDiskMakesNothingReadyAndDisturbsNothing) {
+TEST_P(LogWays, PrepareIsHarmlessOnAFullDisk) {
   auto log = Make(1 << 20);
   faulty_.SetQuota(3 << 19);
   for (std::uint64_t n = 1; n <= 800; ++n) {
@@ -338,7 +338,7 @@ TEST_P(LogWays, AFullDiskMakesNothingReadyAndDisturbsNothing) {
   EXPECT_EQ(Replay(*memory_, "/db")->records.size(), 1200u);
 }
 
-TEST_P(LogWays, AFailedReleaseIsTriedAgain) {
+TEST_P(LogWays, AFailedReleaseIsRetried) {
   auto log = Make();
   AppendOne(*log, 1, "x").value();
   log->StartSegment().value();
@@ -361,7 +361,7 @@ class PosixLogWays : public ::testing::TestWithParam<WalAppend> {
   FileSystem& files_ = *PosixFileSystem();
 };
 
-TEST_P(PosixLogWays, AppendersSyncersAndReleasersDoNotDisturbEachOther) {
+TEST_P(PosixLogWays, AppendSyncAndReleaseRunConcurrently) {
   auto log = MakeLog({.files = files_,
                       .directory = directory_.path(),
                       .way = GetParam(),
@@ -408,7 +408,7 @@ TEST_P(PosixLogWays, AppendersSyncersAndReleasersDoNotDisturbEachOther) {
   EXPECT_EQ(replayed.records.back(), (ReplayedRecord{kRecords, PayloadOf(kRecords)}));
 }
 
-TEST_P(PosixLogWays, WhatWasAppendedIsThereForAnotherOpeningAtOnce) {
+TEST_P(PosixLogWays, AppendsAreImmediatelyVisibleToReplay) {
   auto log = MakeLog({.files = files_, .directory = directory_.path(), .way = GetParam()}).value();
   for (std::uint64_t n = 1; n <= 500; ++n) {
     AppendOne(*log, n, PayloadOf(n)).value();
@@ -416,8 +416,8 @@ TEST_P(PosixLogWays, WhatWasAppendedIsThereForAnotherOpeningAtOnce) {
   EXPECT_EQ(Replay(files_, directory_.path())->records, Expected(500));
 }
 
-// Prepares as an engine does, in another thread, each time the log says that it is worth it.
-TEST_P(PosixLogWays, ProgressIsToldOncePerPartAndPreparingInBetweenChangesNothing) {
+// Like the engine, calls Prepare on another thread whenever the log reports progress.
+TEST_P(PosixLogWays, ReportsProgressOncePerPartAndPreparePreservesRecords) {
   constexpr std::uint64_t kSegmentBytes = 4 * LogFile::kPartBytes;
   std::uint64_t calls = 0;
   std::unique_ptr<Log> log;
@@ -432,7 +432,7 @@ TEST_P(PosixLogWays, ProgressIsToldOncePerPartAndPreparingInBetweenChangesNothin
                      }})
             .value();
   log->StartSegment().value();
-  log->StartSegment().value();  // Of full size.
+  log->StartSegment().value();  // Now at full size.
   const std::string payload(1000, 'p');
   std::uint64_t records = 0;
   auto fill = [&](std::uint64_t bytes) {
@@ -449,7 +449,7 @@ TEST_P(PosixLogWays, ProgressIsToldOncePerPartAndPreparingInBetweenChangesNothin
     fill(1);
   }
   EXPECT_EQ(calls, 4u);
-  log->Release(log->current_segment()).value();  // Now there is a segment ready to be prepared.
+  log->Release(log->current_segment()).value();  // Leaves a spare segment to prepare.
   const std::uint64_t records_released = records - 1;
   fill(2 * kSegmentBytes);
   EXPECT_GE(calls, 11u);
@@ -471,8 +471,8 @@ std::uint64_t DeviceBytesWritten() {
   return 0;
 }
 
-// The kernel counts a page once when it becomes dirty. A segment that came through the page cache
-// in large pieces would dirty all of one for every record.
+// The kernel counts a page once, when it becomes dirty. If the segment were cached in large folios,
+// every record would dirty a whole folio.
 TEST_P(PosixLogWays, ASmallSyncWritesAtMostSixteenKibibytes) {
   for (const bool much_was_ready : {false, true}) {
     const TemporaryDirectory directory;
@@ -484,7 +484,7 @@ TEST_P(PosixLogWays, ASmallSyncWritesAtMostSixteenKibibytes) {
     std::uint64_t n = 0;
     if (much_was_ready) {
       log->StartSegment().value();
-      log->StartSegment().value();  // Of full size.
+      log->StartSegment().value();  // Now at full size.
       for (std::uint64_t done = 0; done < LogFile::kPartBytes; done += 1000) {
         AppendOne(*log, ++n, std::string(1000, 'p')).value();
       }
@@ -511,8 +511,8 @@ INSTANTIATE_TEST_SUITE_P(BothWays, PosixLogWays,
                          ::testing::Values(WalAppend::kWrite, WalAppend::kMapped),
                          [](const auto& way) { return Name(way.param); });
 
-// A file system whose sync waits at a gate, so that a test decides who comes before and who after.
-TEST(LogSync, ThoseWhoCameBeforeASyncBeganShareItAndTheOthersShareTheNext) {
+// Syncs block at a gate, so the test controls which callers arrive during one.
+TEST(LogSync, CallersArrivingDuringASyncShareTheNextOne) {
   auto memory = std::make_shared<MemoryFileSystem>();
   memory->CreateDirectory("/db").value();
   FaultyFileSystem faulty(memory);
@@ -559,7 +559,7 @@ TEST(LogSync, ThoseWhoCameBeforeASyncBeganShareItAndTheOthersShareTheNext) {
   EXPECT_EQ(Replay(*memory->CloneAfterPowerLoss(random, 0), "/db")->records.size(), 2u);
 }
 
-TEST(WalFileName, IsReadBackExactly) {
+TEST(WalFileName, RoundTripsAndRejectsOtherNames) {
   EXPECT_EQ(WalFileName({7}), "000007.wal");
   EXPECT_EQ(WalFileName({12345678}), "12345678.wal");
   EXPECT_EQ(ParseWalFileName("000007.wal"), WalNumber{7});

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the tests of the log share: records that can be told from each other, a log in a memory file
-// system, and replay into a list.
+// Helpers for log tests: distinct records, log setup, and replay into a list.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -46,7 +45,7 @@ struct TestLogSetup {
   WalAppend way = WalAppend::kWrite;
   std::uint64_t segment_bytes = 16 << 10;
   LogContent content = LogContent::kBatches;
-  const ReplayReport* after = nullptr;  // Null: the first log of a directory.
+  const ReplayReport* after = nullptr;  // Null for the first log in a directory.
   std::function<void()> on_progress = nullptr;
 };
 
@@ -76,7 +75,7 @@ inline Result<void> AppendOne(Log& log, std::uint64_t first, std::string_view pa
   return log.Append({first}, parts);
 }
 
-// The payload of record `n`, of a length that differs from its neighbours'.
+// Returns the payload of record `n`. Adjacent records differ in length.
 inline std::string PayloadOf(std::uint64_t n, std::size_t scale = 100) {
   std::string payload = "record " + std::to_string(n) + ":";
   payload.append((n * 37) % scale, static_cast<char>('a' + n % 26));

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The encoding of batch operations, and the public WriteBatch built on it.
 #include "wal/operations.h"
 
 #include <algorithm>
@@ -13,7 +15,7 @@
 
 namespace firn {
 
-// --- Operations.
+// --- Encoding and decoding.
 
 namespace {
 
@@ -44,7 +46,7 @@ void EncodeHead(std::string& out, Kind kind, std::string_view key) {
   PutVarint(out, key.size());
 }
 
-// The same batch with what `replace(operation, out)` appends; false: the operation as it is.
+// Copies a batch. `replace(operation, out)` appends a replacement, or returns false to keep it.
 template <typename Replace>
 std::string WithValues(std::string_view operations, Replace&& replace) {
   std::string replaced;
@@ -120,7 +122,7 @@ void EncodeDelete(std::string& out, std::string_view key) {
   out.append(key);
 }
 
-// The length of the upper bound is one more than it is, so that 0 can say that there is none.
+// Stores the upper bound's length plus one, so that 0 can mean unbounded.
 void EncodeRangeDelete(std::string& out, std::string_view lower,
                        const std::optional<std::string_view>& upper) {
   EncodeHead(out, Kind::kRangeDelete, lower);
@@ -165,7 +167,7 @@ Result<BatchOperation> DecodeOperation(std::string_view& rest) {
 
 namespace {
 
-// What lies beyond the clock's range ends with it.
+// Saturates at the clock's maximum.
 std::chrono::system_clock::time_point TimePointOf(UnixTime time) {
   using Clock = std::chrono::system_clock;
   const auto last = std::chrono::duration_cast<UnixTime>(Clock::duration::max());
@@ -268,7 +270,7 @@ void WriteBatch::ForEach(const std::function<void(const BatchEntry&)>& visit) co
         keyspace = next->keyspace != nullptr ? std::string_view(next->keyspace->name) : "";
       }
     }
-    BatchEntry entry = EntryOf(DecodeOperation(rest).value());  // As the batch has encoded it.
+    BatchEntry entry = EntryOf(DecodeOperation(rest).value());  // Our own encoding is valid.
     entry.keyspace = keyspace;
     visit(entry);
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The operations inside a batch, one after another without a count (docs/format/wal.md,
-// "operation"). The decoder is for bytes from disk: whatever it is given, it yields operations
-// within the limits of the engine or an error. Thread-safe: no state.
+// Encodes and decodes the operations of a write batch, which are concatenated without a count
+// (docs/format/wal.md, "operation"). The decoder is safe on arbitrary input: it yields operations
+// within the engine's limits, or an error. Stateless and thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -21,15 +21,13 @@
 
 namespace firn {
 
-// --- Operations.
-
 struct BatchOperation {
   Kind kind = Kind::kPut;
   std::string_view key;
-  std::string_view value;    // Empty for a delete. Of a range delete the first key that it spares,
-  bool reaches_end = false;  // unless it spares none from `key` on.
+  std::string_view value;    // Empty for a delete; the exclusive upper bound for a range delete.
+  bool reaches_end = false;  // The range delete has no upper bound.
 
-  // Of a range delete.
+  // Requires a range delete.
   RangeTombstone Tombstone(SequenceNumber sequence) const {
     return {.lower = key,
             .upper = reaches_end ? std::nullopt : std::optional(value),
@@ -37,25 +35,23 @@ struct BatchOperation {
   }
 };
 
-// A put; with another kind that has a value that one.
+// Encodes a put, or any other `kind` that carries a value.
 void EncodePut(std::string& out, std::string_view key, std::string_view value,
                Kind kind = Kind::kPut);
-// The same batch, whose operands say that they were written now. Requires a sound one.
+// Copies a valid batch, setting the write time of its merge operands to `now`.
 std::string WithWritingTimes(std::string_view operations, UnixTime now);
-// The same batch, whose values expire so long after now, whatever it says itself. Requires a sound
-// one.
+// Copies a valid batch, making its values expire `lifetime` after `now`. Overrides any expiry.
 std::string WithLifetimes(std::string_view operations, UnixTime now,
                           std::chrono::milliseconds lifetime);
 void EncodeDelete(std::string& out, std::string_view key);
 void EncodeRangeDelete(std::string& out, std::string_view lower,
                        const std::optional<std::string_view>& upper);
 
-// Takes the first operation off `rest`, which is not empty. kCorruption, or kUnsupported for kinds
-// that a later version may know; each says what was wrong, but not in which file.
+// Consumes the first operation of `rest`, which must not be empty. Returns kCorruption, or
+// kUnsupported for an unknown kind. Errors name the cause but not the file.
 Result<BatchOperation> DecodeOperation(std::string_view& rest);
 
-// Gives each operation of an encoded batch to `visit`, which returns Result<void>. Stops at the
-// first error.
+// Calls `visit`, which returns Result<void>, for each operation. Stops at the first error.
 template <typename Visit>
 Result<void> VisitOperations(std::string_view operations, Visit visit) {
   while (!operations.empty()) {
@@ -65,8 +61,8 @@ Result<void> VisitOperations(std::string_view operations, Visit visit) {
   return {};
 }
 
-// The part of a put or delete before its key: for writers that append key and value from where they
-// are. Writes at most kOperationHeadBytesMax bytes at `out`; returns the byte after the last.
+// Encodes the part of a put or delete before the key, so callers can avoid copying key and value.
+// Writes at most kOperationHeadBytesMax bytes to `out` and returns the end pointer.
 inline constexpr std::size_t kOperationHeadBytesMax = 1 + 2 * kVarintBytesMax;
 inline char* StoreOperationHead(char* out, const BatchOperation& operation) {
   *out++ = static_cast<char>(operation.kind);
@@ -74,9 +70,7 @@ inline char* StoreOperationHead(char* out, const BatchOperation& operation) {
   return operation.kind == Kind::kDelete ? out : StoreVarint(out, operation.value.size());
 }
 
-// --- Batch entry.
-
-// The operation as users see it, for nobody in particular.
+// Converts an operation to its public form, without a keyspace.
 BatchEntry EntryOf(const BatchOperation& operation);
 
 }  // namespace firn

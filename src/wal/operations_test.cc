@@ -23,7 +23,7 @@ std::string Describe(std::string_view encoded) {
   return result ? text : text + result.error().Describe();
 }
 
-TEST(Operations, ABatchComesBackInOrder) {
+TEST(Operations, ABatchRoundTripsInOrder) {
   WriteBatch batch;
   EXPECT_TRUE(batch.empty());
   batch.Put("a", "1");
@@ -37,7 +37,7 @@ TEST(Operations, ABatchComesBackInOrder) {
   EXPECT_EQ(batch.bytes(), 0u);
 }
 
-TEST(Operations, EveryTruncationIsRefusedAndYieldsOnlyWholeOperations) {
+TEST(Operations, TruncatedOperationsAreRejected) {
   WriteBatch batch;
   batch.Put("key", std::string(200, 'v'));
   const std::size_t first = batch.bytes();
@@ -49,7 +49,7 @@ TEST(Operations, EveryTruncationIsRefusedAndYieldsOnlyWholeOperations) {
   }
 }
 
-TEST(Operations, KindsOfLaterVersionsAreRefusedByName) {
+TEST(Operations, UnknownKindsAreRejectedByName) {
   EXPECT_EQ(Describe("\x05"),
             "unsupported: operation: kind 5 (blob reference) needs a newer version");
   EXPECT_EQ(Describe("\x77"), "unsupported: operation: kind 119 (unknown) needs a newer version");
@@ -68,7 +68,7 @@ TEST(Operations, LimitsAreChecked) {
   EXPECT_EQ(Describe(long_value + "k"), "corruption: operation: value of 67108865 bytes");
 }
 
-TEST(Operations, GarbageNeverYieldsAnOperationOutsideItsBytes) {
+TEST(Operations, GarbageNeverDecodesOutOfBounds) {
   Random random(1);
   for (int round = 0; round < 20000; ++round) {
     std::string bytes;

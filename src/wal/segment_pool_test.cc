@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The next segment, made ready while the current one fills.
+// Tests preparing the next segment while the current one fills.
 #include "wal/log.h"
 
 #include <fcntl.h>
@@ -33,8 +33,8 @@ std::size_t ResidentPages(const std::string& path) {
       std::ranges::count_if(pages, [](unsigned char page) { return (page & 1) != 0; }));
 }
 
-// Each sync of a record would write a whole piece of what was made ready there.
-TEST(PreparedSegments, NoneIsPreparedBehindASyncedPart) {
+// Otherwise, each small sync would write a whole prefaulted folio.
+TEST(PreparedSegments, AreNotPrefaultedAfterARecentSync) {
   for (const bool is_synced : {false, true}) {
     const TemporaryDirectory directory;
     const auto log = MakeLog({.files = *PosixFileSystem(),
@@ -62,29 +62,29 @@ TEST(PreparedSegments, NoneIsPreparedBehindASyncedPart) {
   }
 }
 
-// Docker's /dev/shm has 64 MiB, as much as the largest segment.
-TEST(PreparedSegments, AreSmallerWhereThereIsLittleSpace) {
+// Docker's /dev/shm is 64 MiB, the size of the largest segment.
+TEST(PreparedSegments, ShrinkWhenDiskSpaceIsLow) {
   auto memory = std::make_shared<MemoryFileSystem>();
   memory->CreateDirectory("/db").value();
   FaultyFileSystem faulty(memory);
   constexpr std::uint64_t kMebibyte = 1 << 20;
   faulty.SetQuota(10 * kMebibyte);
   auto log = MakeLog({.files = faulty, .segment_bytes = 64 * kMebibyte}).value();
-  log->StartSegment().value();  // 5 MiB are taken, and the next would be one of 16.
+  log->StartSegment().value();  // 5 MiB are in use; the next segment would be 16 MiB.
   log->StartSegment().value();
   log->StartSegment().value();
   EXPECT_EQ(log->StartSegment().error().code, ErrorCode::kNoSpace);
   AppendOne(*log, 1, "goes on where it was").value();
 }
 
-// The file of a segment that is released may be the next one's: whoever still makes it ready would
-// write zeros over records there.
+// A released file may be recycled as the next segment, where a Prepare still in flight would zero
+// new records.
 TEST(PreparedSegments, AreNotReleasedWhileOneIsBeingPrepared) {
   auto memory = std::make_shared<MemoryFileSystem>();
   memory->CreateDirectory("/db").value();
   FaultyFileSystem faulty(memory);
   auto log = MakeLog({.files = faulty, .segment_bytes = 1 << 20}).value();
-  AppendOne(*log, 1, std::string(900'000, 'x')).value();  // The next is to be made ready.
+  AppendOne(*log, 1, std::string(900'000, 'x')).value();  // Makes Prepare create a spare.
   std::atomic<bool> is_preparing{false};
   std::atomic<bool> may_go_on{false};
   std::atomic<bool> was_released{false};
@@ -111,7 +111,7 @@ TEST(PreparedSegments, AreNotReleasedWhileOneIsBeingPrepared) {
   preparer.join();
   releaser.join();
   EXPECT_TRUE(was_released);
-  log.reset();  // Before what the hook refers to.
+  log.reset();  // Destroy it before the variables that the hook captures.
 }
 
 }  // namespace

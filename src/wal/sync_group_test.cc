@@ -6,7 +6,7 @@
 namespace firn::wal::sync_group_test {
 namespace {
 
-// How often the next sync pauses when one writer asks, and another after `arrives_after` pauses.
+// Counts the next sync's pauses when a second writer joins after `arrives_after` pauses.
 int PausesOfNextSync(SyncGroup& group, int arrives_after) {
   group.Join(false);
   int pauses = 0;
@@ -22,14 +22,14 @@ int PausesOfNextSync(SyncGroup& group, int arrives_after) {
 
 constexpr int kNever = -1;
 
-TEST(SyncGroup, AWriterAloneWaitsForNobody) {
+TEST(SyncGroup, ASingleWriterNeverWaits) {
   SyncGroup group;
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(PausesOfNextSync(group, kNever), 0);
   }
 }
 
-TEST(SyncGroup, WritersWhoTookTurnsAreBroughtTogether) {
+TEST(SyncGroup, GroupsAlternatingWriters) {
   SyncGroup group;
   group.Join(false);
   group.Begin();
@@ -38,7 +38,7 @@ TEST(SyncGroup, WritersWhoTookTurnsAreBroughtTogether) {
   int pauses = 0;
   group.AwaitOthers([&] {
     if (++pauses == 3) {
-      group.Join(false);  // The first one again.
+      group.Join(false);  // The first writer returns.
     }
   });
   EXPECT_EQ(pauses, 3);
@@ -47,7 +47,7 @@ TEST(SyncGroup, WritersWhoTookTurnsAreBroughtTogether) {
   EXPECT_EQ(PausesOfNextSync(group, 5), 5);
 }
 
-TEST(SyncGroup, AWriterWhoseRecordsAreCoveredAlreadyIsServedToo) {
+TEST(SyncGroup, CountsWritersCoveredByTheSyncInFlight) {
   SyncGroup group;
   group.Join(false);
   group.Begin();
@@ -56,11 +56,11 @@ TEST(SyncGroup, AWriterWhoseRecordsAreCoveredAlreadyIsServedToo) {
   EXPECT_EQ(PausesOfNextSync(group, 5), 5);
 }
 
-TEST(SyncGroup, PausesInVainBecomeRare) {
+TEST(SyncGroup, BacksOffWhenWaitingDoesNotHelp) {
   SyncGroup group;
   int expected_without = 1;
   for (int wait = 0; wait < 10; ++wait) {
-    // One comes during the sync, so that two are expected; nobody joins them.
+    // Two writers share a sync, so the next one expects two, but only one arrives.
     int without = -1;
     for (int pauses = 0; pauses == 0; ++without) {
       group.Join(false);
