@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chunks below 32 KiB come from the heap. Larger ones are mapped, so that they go back to the
-// system when the memtable ends, whatever the heap's fragmentation; full-sized ones may wait in a
-// pool. Each is charged as a whole, as it is allocated.
+// Chunks below 32 KiB come from the heap. Larger ones are mapped, so destroying a memtable returns
+// them to the OS regardless of heap fragmentation. Full-size chunks may go to a pool instead. Each
+// chunk is charged in full when allocated.
+//
+// The ASan header is optional because Clang may be installed without it.
 #include "memtable/arena.h"
 
 #include <sys/mman.h>
@@ -31,7 +33,7 @@ namespace {
 
 constexpr std::size_t kMappedBytesMin = std::size_t{32} << 10;
 constexpr std::align_val_t kHeapAlignment{64};
-// Headers older than Linux 5.14 do not name it.
+// Headers older than Linux 5.14 do not define it.
 #ifdef MADV_POPULATE_WRITE
 constexpr int kPopulateForStores = MADV_POPULATE_WRITE;
 #else
@@ -81,12 +83,12 @@ char* Arena::NewChunk(std::size_t bytes, std::size_t record_bytes) {
                                                            : ChunkPool::Pages::kSmall);
 }
 
-// A fault for each page would take twice as long.
+// Prefaults with one call; faulting page by page would take twice as long.
 Arena::Space Arena::AllocateLarge(std::size_t bytes) {
   const Space space = AllocateAligned(bytes);
   const auto address = reinterpret_cast<std::uintptr_t>(space.bytes);
   const std::uintptr_t first_page = SystemPageDown(address);
-  // Advice only: a page that is not made here is made when it is stored to.
+  // Only a hint: any page not populated here faults in on first write.
   madvise(reinterpret_cast<void*>(first_page), address + bytes - first_page, kPopulateForStores);
   return space;
 }
@@ -100,9 +102,9 @@ Arena::Space Arena::AllocateZeroed(std::size_t bytes) {
   return space;
 }
 
-// Large records have full chunks from the start, where the pool will keep them. Smaller ones would
-// go back to the system one by one when the memtable ends, and a writer that maps memory meanwhile
-// waits for each. What a memtable begins with is its filter, whatever records follow.
+// Large records get full-size chunks from the start if the pool will keep them. Smaller chunks
+// would be unmapped one by one with the memtable, each stalling any writer that is mapping memory.
+// The first allocation is always the filter, so it says nothing about record sizes.
 std::size_t Arena::NextChunkBytes(std::size_t record_bytes) const {
   const bool is_large = record_bytes >= kSmallPagedBytesMin && allocated_bytes() > 0;
   if (is_large && pool_ != nullptr && pool_->keeps_chunks()) {
@@ -121,8 +123,8 @@ Arena::Space Arena::AllocateFromNewChunk(std::size_t bytes) {
     chunk_bytes = kChunkBytesMax;
     newest_is_zeroed_ = false;
   } else if (bytes > chunk_bytes / 4) {
-    // The current chunk stays in use. Its owner alone knows the end of this one, which may lie
-    // beyond what offsets reach: only its start is ever named.
+    // The current chunk stays in use. The dedicated one may exceed the offset range, which is safe
+    // because only its start is ever referenced.
     const std::size_t own_bytes = bytes < kMappedBytesMin ? bytes : SystemPageUp(bytes);
     const std::size_t index = AddChunk(NewChunk(own_bytes, bytes), own_bytes);
     return {MakeRef(index, 0), chunks_.back().bytes};
@@ -137,7 +139,7 @@ Arena::Space Arena::AllocateFromNewChunk(std::size_t bytes) {
 }
 
 std::size_t Arena::AddChunk(char* chunk, std::size_t bytes) {
-  const std::size_t index = chunks_.size() + 1;  // Index 0 is left out: it would make kNoRef valid.
+  const std::size_t index = chunks_.size() + 1;  // Skip index 0, which would make kNoRef valid.
   FIRN_CHECK(index < kChunksMax, index);
   if (index >= table_size_) {
     GrowTable();
@@ -167,11 +169,9 @@ void Arena::GrowTable() {
 
 // --- Chunk pool.
 //
-// Chunks are aligned to 2 MiB and ask for a huge page: a point read touches a node and a record at
-// random, and with small pages each also costs a walk of the page table. Those that a large record
-// asked for have small pages, and keep them when a later memtable takes them from the pool.
-
-// Clang may be installed without it.
+// Chunks are aligned to 2 MiB and request a huge page. A point read touches a random node and
+// record, and with small pages each also costs a page table walk. Chunks mapped for a large record
+// use small pages, and keep them when reused from the pool.
 
 namespace firn {
 
@@ -233,8 +233,8 @@ void ChunkPool::Prepare() {
     return;
   }
   char* const chunk = Map(Pages::kHuge);
-  // By stores, not by MADV_POPULATE_WRITE: that holds up every other thread that maps memory until
-  // the kernel has made up a huge page.
+  // Touch the pages directly. MADV_POPULATE_WRITE would block all other threads that map memory
+  // until the kernel has allocated the huge page.
   for (std::size_t at = 0; at < kChunkBytes; at += SystemPageBytes()) {
     chunk[at] = 0;
   }
@@ -257,13 +257,13 @@ void ChunkPool::Keep(char* chunk) {
 
 char* ChunkPool::Map(Pages pages) {
   char* const chunk = MapAligned(kChunkBytes);
-  // Advice only: where huge pages are off, the chunk works with small ones.
+  // Only a hint: if huge pages are disabled, the chunk uses small ones.
   madvise(chunk, kChunkBytes, pages == Pages::kHuge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
   return chunk;
 }
 
 void ChunkPool::Unmap(char* chunk) {
-  ASAN_UNPOISON_MEMORY_REGION(chunk, kChunkBytes);  // Whoever is given the addresses next.
+  ASAN_UNPOISON_MEMORY_REGION(chunk, kChunkBytes);  // The addresses may be reused.
   munmap(chunk, kChunkBytes);
 }
 

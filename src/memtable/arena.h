@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Append-only memory of one memtable, in chunks that end together. What lies in it
-// is named by 32-bit references (14 bits of chunk, 18 bits of offset in units of 8 bytes), half the
-// size of pointers, since the nodes of the tree hold little else.
+// Memtable memory: an append-only arena, and a pool that recycles its chunks. An arena frees all
+// its chunks together. Allocations are addressed by 32-bit references (a 14-bit chunk index and an
+// 18-bit offset in 8-byte units), because pointers would take twice the space in tree nodes.
 //
-// Chunks grow with the arena, from 4 KiB to 2 MiB, each about an eighth of what is there, so that a
-// small memtable stays small and no more than that eighth is ever idle. What is larger than a
-// quarter of a chunk and does not fit gets a chunk of its own. An arena can thus hold at least 8
-// GiB. Chunks that a pool kept are taken first, whatever the size that is due: they are there.
+// Chunks grow from 4 KiB to 2 MiB, each about an eighth of the arena's size, so a small memtable
+// stays small and at most an eighth is unused. An allocation that does not fit and exceeds a
+// quarter of a chunk gets its own chunk, so an arena can hold at least 8 GiB. Pooled chunks are
+// already resident and are used first, regardless of size.
 //
-// One thread allocates. Any thread may follow a reference that was published to it by a release
-// store, and may read allocated_bytes().
+// One thread allocates. Any thread may follow a reference published by a release store, and may
+// read allocated_bytes().
 #pragma once
 
 #include <atomic>
@@ -25,61 +25,58 @@ namespace firn {
 
 // --- Chunk pool.
 //
-// Keeps the chunks of memtables that ended for the one that fills now and the next. Memory that
-// comes from the system is zeroed first, and on a virtual machine often fetched from the host: for
-// a chunk of 2 MiB 100 to 800 microseconds that a writer would wait for, every few thousand writes.
+// Keeps the chunks of destroyed memtables for the active memtable and the next. The OS zeroes fresh
+// memory, and a virtual machine often fetches it from the host. For a 2 MiB chunk that would stall
+// a writer for 100 to 800 microseconds, every few thousand writes.
 //
-// Of the memory budget it takes at most a memtable that is to come: chunks are taken from here
-// before any are made, so memtables and pool together never hold more than the memtables would at
-// their most, and the one chunk that was prepared. Thread-safe; a memtable and its pool may outlive
-// the engine.
+// The pool uses at most one future memtable's share of the memory budget. Pooled chunks are used
+// before new ones are mapped, so memtables and pool together never exceed the memtables' peak plus
+// one prepared chunk. Thread-safe; a memtable and its pool may outlive the engine.
 //
-// Small memtables take nothing from here. Each has two arenas, for nodes and for records, and a
-// whole chunk for either would be most of its memory: it would count as full with few entries.
+// Small memtables bypass the pool. A full chunk for either of their two arenas (nodes and records)
+// would be most of their memory, so they would count as full after a few entries.
 
 class ChunkPool {
  public:
   static constexpr std::size_t kChunkBytes = std::size_t{2} << 20;
-  // Smaller memtables are not served.
+  // Smaller memtables bypass the pool.
   static constexpr std::size_t kMemtableBytesMin = 8 * kChunkBytes;
 
-  // `memtable_bytes` is how large memtables become.
+  // `memtable_bytes` is the size of a full memtable.
   explicit ChunkPool(std::size_t memtable_bytes) : memtable_bytes_(memtable_bytes) {}
   ~ChunkPool();
   ChunkPool(const ChunkPool&) = delete;
   ChunkPool& operator=(const ChunkPool&) = delete;
 
   void SetMemtableBytes(std::size_t bytes);
-  // A memtable begins to fill; the one before is full.
+  // Called when a new memtable becomes active.
   void BeginMemtable() { taken_bytes_.store(0, std::memory_order_relaxed); }
 
-  // A chunk that was kept, aligned to its size, its bytes anything; null when there is none.
+  // Returns a pooled chunk, uninitialized and aligned to its size, or null if there is none.
   char* Take();
-  // The memtable that fills took so much that did not come from here.
+  // Accounts for memory that the active memtable allocated outside the pool.
   void CountTaken(std::size_t bytes);
-  // Has a chunk for the memtable that fills or the next, so that their writer need not wait for the
-  // system. Blocks.
+  // Prefaults a chunk for the active or next memtable, so that the writer does not stall. Blocks.
   void Prepare();
-  // Keeps a chunk that Map made, or gives it back to the system.
+  // Adds a chunk from Map to the pool, or returns it to the OS.
   void Keep(char* chunk);
-  // Nobody writes: gives all of them back, and what memtables leave, until memory is wanted again.
+  // For an idle database: releases all chunks and stops pooling until memory is needed again.
   void ReleaseSpareMemory();
 
   bool keeps_chunks() const { return held_bytes_max() > 0; }
   std::size_t held_bytes() const { return held_bytes_.load(std::memory_order_relaxed); }
-  // Of that, what the memtable that fills will not take.
+  // The part of held_bytes() that the active memtable will not need.
   std::size_t surplus_bytes() const;
 
   enum class Pages : std::uint8_t { kHuge, kSmall };
-  // A fresh one, its memory not there yet: the first store to a page waits for the page. Aborts
-  // when the system has none left.
+  // Maps a new chunk, whose pages fault in on first write. Aborts if out of memory.
   static char* Map(Pages pages);
   static void Unmap(char* chunk);
 
  private:
   void NoteDemand() { is_wanted_.store(true, std::memory_order_relaxed); }
   void Release();
-  // What may be kept, none for memtables that are too small.
+  // The pool's capacity; 0 for small memtables.
   std::size_t held_bytes_max() const {
     const std::size_t bytes = memtable_bytes_.load(std::memory_order_relaxed);
     return bytes < kMemtableBytesMin ? 0 : bytes;
@@ -88,7 +85,7 @@ class ChunkPool {
   Mutex mutex_;
   std::vector<char*> chunks_ FIRN_GUARDED_BY(mutex_);
   std::atomic<std::size_t> memtable_bytes_;
-  std::atomic<std::size_t> taken_bytes_{0};  // By the memtable that fills.
+  std::atomic<std::size_t> taken_bytes_{0};  // Allocated by the active memtable.
   std::atomic<std::size_t> held_bytes_{0};
   std::atomic<bool> is_wanted_{true};
 };
@@ -100,12 +97,12 @@ inline constexpr ArenaRef kNoRef = 0;
 
 class Arena {
  public:
-  // Records of this size and more are given small pages, all of a record's by one call: the system
-  // makes up a huge one at the first store, which takes 100 microseconds to 10 milliseconds.
+  // Records of at least this size use small pages, prefaulted with one call per record. Faulting in
+  // a huge page takes 100 microseconds to 10 milliseconds.
   static constexpr std::size_t kSmallPagedBytesMin = std::size_t{16} << 10;
 
-  // Every allocation is aligned to `alignment` bytes: a power of two from 8 to 64.
-  // Full chunks come from the pool and go back to it, if there is one; it outlives the arena.
+  // Every allocation is aligned to `alignment` bytes, a power of two from 8 to 64. Full-size chunks
+  // come from and return to `pool`, if set, which must outlive the arena.
   explicit Arena(std::size_t alignment, ChunkPool* pool = nullptr);
   ~Arena();
   Arena(const Arena&) = delete;
@@ -122,20 +119,20 @@ class Arena {
     }
     return AllocateAligned(bytes);
   }
-  // All zeros. Pages that are new from the system are that already, and are left to be made when
-  // they are stored to. Requires a multiple of the alignment.
+  // Allocates zeroed memory. Fresh pages from the OS are already zero and are left to fault in
+  // lazily. `bytes` must be a multiple of the alignment.
   Space AllocateZeroed(std::size_t bytes);
 
-  // Requires a reference that Allocate gave.
+  // Requires a reference from Allocate.
   template <typename T>
   T* At(ArenaRef ref) const {
     char* chunk = table_.load(std::memory_order_acquire)[ref >> kOffsetBits];
     return reinterpret_cast<T*>(chunk + (ref & kOffsetMask) * kUnitBytes);
   }
 
-  // All chunks, full or not, and the table of chunks.
+  // Total size of all chunks and the chunk table.
   std::size_t allocated_bytes() const { return allocated_bytes_.load(std::memory_order_relaxed); }
-  // Of these, what the current chunk has left. By the allocating thread.
+  // Unused bytes in the current chunk. Allocating thread only.
   std::size_t idle_bytes() const { return chunk_bytes_ - used_bytes_; }
 
  private:
@@ -172,17 +169,17 @@ class Arena {
 
   const std::size_t alignment_;
   ChunkPool* const pool_;
-  // Read by every thread. Entry i is written before the first reference into chunk i is published,
-  // and a table that was outgrown stays, so that a reader may use whichever it has loaded.
+  // Read by all threads. Entry i is written before any reference into chunk i is published.
+  // Outgrown tables stay alive, so a reader may keep using the one it loaded.
   std::atomic<char**> table_{nullptr};
 
-  // The allocating thread's own.
+  // Owned by the allocating thread.
   char* chunk_ = nullptr;
   std::size_t chunk_index_ = 0;
   std::size_t chunk_bytes_ = 0;
   std::size_t used_bytes_ = 0;
   std::vector<Chunk> chunks_;
-  bool newest_is_zeroed_ = false;  // Of the chunks: it came from the system, in pages.
+  bool newest_is_zeroed_ = false;  // The newest chunk was freshly mapped.
   std::vector<std::unique_ptr<char*[]>> tables_;
   std::size_t table_size_ = 0;
   std::atomic<std::size_t> allocated_bytes_{0};

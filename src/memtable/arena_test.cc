@@ -19,7 +19,7 @@
 namespace firn::arena_test {
 namespace {
 
-TEST(Arena, KeepsEveryByteOfAllocationsOfAllSizes) {
+TEST(Arena, PreservesAllocationsOfAllSizes) {
   Random random(1);
   Arena arena(8);
   std::vector<std::pair<Arena::Space, std::size_t>> spaces;
@@ -40,7 +40,7 @@ TEST(Arena, KeepsEveryByteOfAllocationsOfAllSizes) {
   }
 }
 
-TEST(Arena, AlignsAsItWasAsked) {
+TEST(Arena, RespectsTheRequestedAlignment) {
   Arena arena(64);
   for (std::size_t bytes : {1u, 63u, 64u, 65u, 2000u, 100'000u, 1u, 3'000'000u, 832u}) {
     const Arena::Space space = arena.Allocate(bytes);
@@ -48,14 +48,14 @@ TEST(Arena, AlignsAsItWasAsked) {
   }
 }
 
-TEST(Arena, CostsNothingBeforeItIsUsedAndLittleWhenItIsSmall) {
+TEST(Arena, AllocatesLazilyAndStartsSmall) {
   Arena arena(8);
   EXPECT_EQ(arena.allocated_bytes(), 0u);
   arena.Allocate(100);
   EXPECT_LE(arena.allocated_bytes(), 8192u);
 }
 
-TEST(Arena, StaysWithinAQuarterOfWhatWasAskedOnceItHasGrown) {
+TEST(Arena, OverheadStaysWithinAQuarterOnceGrown) {
   Arena arena(8);
   std::size_t asked = 0;
   while (asked < std::size_t{24} << 20) {
@@ -67,7 +67,7 @@ TEST(Arena, StaysWithinAQuarterOfWhatWasAskedOnceItHasGrown) {
   }
 }
 
-TEST(Arena, GivesALargeAllocationItsOwnChunkAndGoesOnInTheOldOne) {
+TEST(Arena, ALargeAllocationGetsItsOwnChunkAndKeepsTheCurrentOne) {
   Arena arena(8);
   const Arena::Space before = arena.Allocate(16);
   const std::size_t small = arena.allocated_bytes();
@@ -94,7 +94,7 @@ TEST(ChunkPool, HandsTheChunksOfOneMemtableToTheNext) {
   }
   pool.BeginMemtable();
   {
-    Arena arena(8, &pool);  // Nothing is kept while the one before may still grow.
+    Arena arena(8, &pool);  // Reuses the first arena's chunks.
     Fill(arena, 60 * kMebi);
     pool.BeginMemtable();
   }
@@ -111,7 +111,7 @@ TEST(ChunkPool, HandsTheChunksOfOneMemtableToTheNext) {
   Fill(arena, 10 * kMebi);
 }
 
-TEST(ChunkPool, ServesWritersWithTheMemoryOfTwoMemtables) {
+TEST(ChunkPool, NeedsAtMostTwoMemtablesOfMemory) {
   ChunkPool pool(64 * kMebi);
   auto frozen = std::make_unique<Arena>(8, &pool);
   Fill(*frozen, 60 * kMebi);
@@ -128,7 +128,7 @@ TEST(ChunkPool, ServesWritersWithTheMemoryOfTwoMemtables) {
   }
 }
 
-TEST(ChunkPool, HoldsOneMemtableAtMostAndSaysWhatIsForTheNext) {
+TEST(ChunkPool, HoldsAtMostOneMemtableAndReportsItsSurplus) {
   ChunkPool pool(64 * kMebi);
   std::vector<std::unique_ptr<Arena>> full(3);
   for (auto& arena : full) {
@@ -147,19 +147,19 @@ TEST(ChunkPool, HoldsOneMemtableAtMostAndSaysWhatIsForTheNext) {
   EXPECT_EQ(pool.surplus_bytes(), 0u);
 }
 
-TEST(ChunkPool, KeepsNothingOfSmallMemtables) {
+TEST(ChunkPool, IsBypassedBySmallMemtables) {
   ChunkPool pool(ChunkPool::kMemtableBytesMin - 1);
   pool.Prepare();
   EXPECT_EQ(pool.held_bytes(), 0u);
   {
     Arena arena(8, &pool);
-    Fill(arena, 30 * kMebi);  // One that grew beyond its size.
+    Fill(arena, 30 * kMebi);  // A memtable that outgrew its limit.
     pool.BeginMemtable();
   }
   EXPECT_EQ(pool.held_bytes(), 0u);
 }
 
-TEST(ChunkPool, RestsUntilMemoryIsWantedAgain) {
+TEST(ChunkPool, StopsPoolingUntilMemoryIsNeededAgain) {
   ChunkPool pool(64 * kMebi);
   auto frozen = std::make_unique<Arena>(8, &pool);
   Fill(*frozen, 60 * kMebi);
@@ -167,7 +167,7 @@ TEST(ChunkPool, RestsUntilMemoryIsWantedAgain) {
   pool.Prepare();
   pool.ReleaseSpareMemory();
   EXPECT_EQ(pool.held_bytes(), 0u);
-  frozen.reset();  // When its last reader has left.
+  frozen.reset();  // Its last reader has finished.
   EXPECT_EQ(pool.held_bytes(), 0u);
   frozen = std::make_unique<Arena>(8, &pool);
   Fill(*frozen, 60 * kMebi);
@@ -176,7 +176,7 @@ TEST(ChunkPool, RestsUntilMemoryIsWantedAgain) {
   EXPECT_GT(pool.held_bytes(), 40 * kMebi);
 }
 
-TEST(ChunkPool, GivesBackWhatSmallerMemtablesDoNotTake) {
+TEST(ChunkPool, ReleasesChunksWhenMemtablesShrink) {
   ChunkPool pool(64 * kMebi);
   pool.Prepare();
   pool.SetMemtableBytes(32 * kMebi);
@@ -186,7 +186,7 @@ TEST(ChunkPool, GivesBackWhatSmallerMemtablesDoNotTake) {
   EXPECT_EQ(pool.Take(), nullptr);
 }
 
-TEST(ChunkPool, PreparesAChunkForTheMemtableThatFillsOrTheNext) {
+TEST(ChunkPool, PreparesAChunkForTheActiveOrNextMemtable) {
   ChunkPool pool(64 * kMebi);
   Arena arena(8, &pool);
   Fill(arena, 10 * kMebi);
@@ -211,20 +211,20 @@ long FaultsSoFar() {
   return usage.ru_minflt;
 }
 
-TEST(ChunkPool, APreparedChunkIsStoredToWithoutPageFaults) {
+TEST(ChunkPool, WritingToAPreparedChunkCausesNoPageFaults) {
   ChunkPool pool(64 * kMebi);
   std::thread([&pool] { pool.Prepare(); }).join();
   char* const chunk = pool.Take();
   ASSERT_NE(chunk, nullptr);
   const long before = FaultsSoFar();
   std::memset(chunk, 1, ChunkPool::kChunkBytes);
-  // Sanitizers have memory of their own about it.
+  // Sanitizers also fault in shadow memory.
   EXPECT_LE(FaultsSoFar() - before, kIsSanitized ? 100 : 8);
   ChunkPool::Unmap(chunk);
 }
 
-// The filter of a memtable, which a writer begins.
-TEST(Arena, NewPagesThatAreToBeZerosAreNotMade) {
+// A writer allocates each new memtable's filter this way.
+TEST(Arena, AllocateZeroedDoesNotTouchFreshPages) {
   constexpr std::size_t kBytes = 512 << 10;
   ChunkPool pool(64 * kMebi);
   Arena arena(8, &pool);
@@ -236,14 +236,14 @@ TEST(Arena, NewPagesThatAreToBeZerosAreNotMade) {
   }
 }
 
-TEST(Arena, ZerosMemoryThatWasUsed) {
+TEST(Arena, ZeroesReusedMemory) {
   ChunkPool pool(64 * kMebi);
   {
     Arena arena(8, &pool);
     Fill(arena, 30 * kMebi);
   }
   Arena arena(8, &pool);
-  for (int i = 0; i < 8; ++i) {  // Of a new chunk, and of one in use.
+  for (int i = 0; i < 8; ++i) {  // Covers both a new chunk and a partly used one.
     const char* const bytes = arena.AllocateZeroed(256 << 10).bytes;
     ASSERT_EQ(std::count(bytes, bytes + (256 << 10), 0), 256 << 10) << i;
     Fill(arena, 4096);
@@ -251,7 +251,7 @@ TEST(Arena, ZerosMemoryThatWasUsed) {
   EXPECT_GT(pool.held_bytes(), 0u);
 }
 
-// A writer that maps memory waits for every piece that another thread gives back.
+// Each chunk that another thread unmaps would stall a writer that is mapping memory.
 TEST(ChunkPool, KeepsAllChunksOfLargeRecords) {
   ChunkPool pool(64 * kMebi);
   std::size_t bytes = 0;
@@ -267,8 +267,8 @@ TEST(ChunkPool, KeepsAllChunksOfLargeRecords) {
   EXPECT_GE(pool.held_bytes(), bytes - 4096) << "all but the table of chunks";
 }
 
-// Else the first of every twenty records of 100 KB would wait for a huge page, the others for none.
-TEST(Arena, LargeRecordsFindTheirPagesMadeAndNoOthers) {
+// Otherwise, one in twenty 100 KB records would stall on a huge page fault.
+TEST(Arena, PrefaultsOnlyThePagesOfALargeRecord) {
   constexpr std::size_t kRecord = 100'000;
   constexpr long kPages = kRecord / kPageBytes;
   Arena arena(8);
@@ -286,7 +286,7 @@ TEST(Arena, LargeRecordsFindTheirPagesMadeAndNoOthers) {
   }
 }
 
-// Memtables end in any thread.
+// Any thread may destroy a memtable.
 TEST(ChunkPool, IsThreadSafe) {
   ChunkPool pool(20 * kMebi);
   std::vector<std::thread> threads;

@@ -23,7 +23,7 @@ double FalsePositiveRate(const KeyFilter& filter) {
   return static_cast<double>(wrong) / kTries;
 }
 
-TEST(KeyFilter, NeverForgetsAKeyItWasGiven) {
+TEST(KeyFilter, HasNoFalseNegatives) {
   for (const std::size_t expected : {0u, 1u, 5000u, 1u << 20, (1u << 20) + 1}) {
     Arena arena(8);
     KeyFilter filter(arena, expected);
@@ -36,7 +36,7 @@ TEST(KeyFilter, NeverForgetsAKeyItWasGiven) {
   }
 }
 
-TEST(KeyFilter, HoldsNothingAtFirst) {
+TEST(KeyFilter, StartsEmpty) {
   for (const std::size_t expected : {std::size_t{0}, std::size_t{64} << 20}) {
     Arena arena(8);
     const KeyFilter filter(arena, expected);
@@ -44,7 +44,7 @@ TEST(KeyFilter, HoldsNothingAtFirst) {
   }
 }
 
-TEST(KeyFilter, HoldsNothingAtFirstInMemoryThatAnotherLeft) {
+TEST(KeyFilter, StartsEmptyInRecycledMemory) {
   ChunkPool pool(std::size_t{64} << 20);
   char* const left = ChunkPool::Map(ChunkPool::Pages::kHuge);
   std::memset(left, 0xFF, ChunkPool::kChunkBytes);
@@ -55,8 +55,8 @@ TEST(KeyFilter, HoldsNothingAtFirstInMemoryThatAnotherLeft) {
   EXPECT_EQ(FalsePositiveRate(filter), 0.0);
 }
 
-// A memtable of 64 MiB holds some 400,000 entries of 116 bytes.
-TEST(KeyFilter, LetsFewAbsentKeysThrough) {
+// A 64 MiB memtable holds about 400,000 entries of 116 bytes.
+TEST(KeyFilter, HasFewFalsePositives) {
   Arena arena(8);
   KeyFilter filter(arena, std::size_t{64} << 20);
   for (std::uint64_t i = 0; i < 400'000; ++i) {
@@ -65,7 +65,7 @@ TEST(KeyFilter, LetsFewAbsentKeysThrough) {
   EXPECT_LT(FalsePositiveRate(filter), 0.04);
 }
 
-TEST(KeyFilter, TakesItsShareAndNoMore) {
+TEST(KeyFilter, StaysWithinItsMemoryShare) {
   auto bytes_for = [](std::size_t memtable_bytes) {
     Arena arena(8);
     const KeyFilter filter(arena, memtable_bytes);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The kinds of keys that the memtable's tests insert: each stresses another part of the tree,
-// mostly its prefixes. Deterministic in the random numbers given.
+// Key distributions for memtable tests. Each stresses a different part of the tree, mostly prefix
+// handling. Deterministic for a given seed.
 #pragma once
 
 #include <algorithm>
@@ -16,15 +16,15 @@ namespace firn {
 enum class KeyShape {
   kRandom,        // 16 random bytes.
   kAscending,     // user:0000000001 and so on.
-  kDescending,    // The same from the top.
+  kDescending,    // The same keys, counting down.
   kSharedPrefix,  // A prefix of 16 bytes, then random ones.
-  kStreams,       // Four ascending streams under prefixes of their own, interleaved.
+  kStreams,       // Four interleaved ascending streams with distinct prefixes.
   kUrls,          // Long shared prefixes of varying length.
   kOneByte,       // All one-byte keys.
   kZeros,         // Short strings of the bytes 0, 1 and 255: heads tie.
   kNested,        // "a", "aa", "aaa"…: each the prefix of the next.
-  kMixed,         // Anything of the above.
-  kLong,          // Up to 64 KiB, alike but for a few bytes anywhere.
+  kMixed,         // Any of the above.
+  kLong,          // Up to 64 KiB, identical except for a random byte.
 };
 
 inline constexpr std::array kAllKeyShapes{

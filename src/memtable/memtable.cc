@@ -62,18 +62,17 @@ double Memtable::ApproximateFractionBefore(std::string_view key) const {
 }
 void Memtable::CheckInvariants() const { tree_->CheckInvariants(); }
 
-// --- Cursor.
+// --- Cursor and scan.
 //
-// Cursor and Scan walk copies of leaves (node.h) and touch nothing that is being changed but
-// the heads of version chains. Records lie in the order they were written, so walking them in the
-// order of keys is a cache miss each: they are prefetched some slots ahead, and the next leaf as
-// well.
+// Cursor and Scan iterate over copies of leaves (node.h). The only mutable state they read is the
+// head of each version chain. Records are laid out in write order, so in key order each is a cache
+// miss. They are prefetched a few slots ahead, as is the next leaf.
 
 namespace {
 
-// Far enough ahead to hide memory, near enough that the lines are still there when wanted.
+// Far enough to hide memory latency, near enough that the lines are still cached when needed.
 constexpr unsigned kSlotsAhead = 8;
-// Whoever has sought may go no further, and who goes on may not go far.
+// Ramp up gradually: many seeks are followed by few steps or none.
 constexpr unsigned kAskedEachStep = 3;
 constexpr std::size_t kRecordBytesAhead = 128;
 constexpr unsigned kLeavesBeforeJump = 3;
@@ -81,7 +80,7 @@ constexpr std::size_t kValueBytesAhead = 640;
 
 static_assert(VisibleCursor<Memtable::Cursor>);
 
-// Three lines: with small values the whole record, else at least its key.
+// Three cache lines cover a record with a small value, and otherwise at least the key.
 void PrefetchRecord(const MemtableTree& tree, ArenaRef ref) {
   const char* const record = tree.records().At<const char>(ref);
   __builtin_prefetch(record);
@@ -89,8 +88,7 @@ void PrefetchRecord(const MemtableTree& tree, ArenaRef ref) {
   __builtin_prefetch(record + 128);
 }
 
-// The lines of a value that PrefetchRecord leaves out; whoever reads them all has them asked for by
-// the processor from there on.
+// Prefetches value lines that PrefetchRecord omits. The hardware prefetcher handles the rest.
 void PrefetchValue(std::string_view value) {
   for (std::size_t at = kRecordBytesAhead; at < std::min(value.size(), kValueBytesAhead);
        at += 64) {
@@ -170,7 +168,7 @@ void Memtable::Cursor::EnterBack() {
   AskBehind(kSlotsAhead);
 }
 
-// Each asks for up to `more` records that were not asked for yet, from the slot on or before it.
+// AskAhead and AskBehind prefetch up to `more` additional records in their direction.
 void Memtable::Cursor::AskAhead(unsigned more) {
   asked_ = std::max(asked_, slot_);
   const unsigned end = std::min({leaf_.count, slot_ + kSlotsAhead, asked_ + more});
@@ -197,7 +195,7 @@ std::string_view Memtable::Cursor::KeyAt(unsigned slot) const {
   return tree_->Record(leaf_.keys[slot]).key();
 }
 
-// How many keys of the slots from `begin` to `end` are below `limit`, or up to it.
+// Counts the keys in slots [begin, end) that are below `limit`, or equal to it if `inclusive`.
 unsigned Memtable::Cursor::CountUpTo(std::string_view limit, unsigned begin, unsigned end,
                                      bool inclusive) const {
   const unsigned first = begin;
@@ -213,7 +211,7 @@ unsigned Memtable::Cursor::CountUpTo(std::string_view limit, unsigned begin, uns
   return begin - first;
 }
 
-// Some leaves are passed one by one, which is quick; behind them inner nodes tell of many at once.
+// Steps through a few leaves, which is cheap, then uses inner nodes to skip many at once.
 void Memtable::Cursor::NextOverTombstones(const std::optional<std::string_view>& limit) {
   ++slot_;
   for (unsigned leaves = 0;; ++leaves) {
@@ -282,7 +280,7 @@ void Memtable::Cursor::PrevOverTombstones(const std::optional<std::string_view>&
   ShowBeforeHere();
 }
 
-// Shows the first visible key at or after the slot.
+// Moves to the first visible key at or after the slot.
 void Memtable::Cursor::ShowFromHere() {
   while (true) {
     for (; slot_ < leaf_.count; ++slot_, AskAhead(kAskedEachStep)) {
@@ -299,7 +297,7 @@ void Memtable::Cursor::ShowFromHere() {
   }
 }
 
-// Shows the last visible key before the slot.
+// Moves to the last visible key before the slot.
 void Memtable::Cursor::ShowBeforeHere() {
   while (true) {
     while (slot_ > 0) {
@@ -318,7 +316,7 @@ void Memtable::Cursor::ShowBeforeHere() {
   }
 }
 
-// Whether the key at the slot has a version to show.
+// Loads the key at the slot. Returns false if it has no visible version.
 bool Memtable::Cursor::Show() {
   record_ = &tree_->Record(leaf_.keys[slot_]);
   const Found found = VisibleVersion(tree_->records(), *record_, as_of_);
@@ -354,7 +352,7 @@ Memtable::Scan::Scan(const Memtable& memtable) : tree_(memtable.tree_.get()) {
   ShowKey();
 }
 
-// From the newest version of a key to the oldest, which is the key record's own, then the next key.
+// Visits a key's versions from newest to oldest (stored in the key record), then the next key.
 void Memtable::Scan::Next() {
   if (version_ != kNoRef) {
     version_ = tree_->records().At<const VersionRecord>(version_)->older;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The memtable: the newest writes, sorted, in memory. A B+-tree whose nodes hold 64 key heads each;
-// one thread inserts while any number read without locks. Nothing is freed before the memtable is.
-// docs/invariants.md (I-M1…) has the rules that make this safe.
+// The memtable, its cursors and pipelined insertion. The newest writes are kept in a B+-tree with
+// 64 key heads per node. One thread inserts while any number read without locks. Nothing is freed
+// until the memtable is destroyed. See docs/invariants.md (I-M1…) for why this is safe.
 #pragma once
 
 #include <array>
@@ -29,55 +29,53 @@ struct KeyRecord;
 
 class Memtable {
  public:
-  // Takes its memory from the pool, if one is given, and leaves it there. Its filter is made for as
-  // many bytes as are expected; with more it lets more absent keys through.
+  // Takes memory from `pool`, if set, and returns it there. The filter is sized for
+  // `bytes_expected`; beyond that its false positive rate rises.
   explicit Memtable(std::shared_ptr<ChunkPool> pool = nullptr, std::size_t bytes_expected = 0);
   ~Memtable();
   Memtable(const Memtable&) = delete;
   Memtable& operator=(const Memtable&) = delete;
 
-  // Adds one version. One thread at a time; sequences must not fall, and increase for each key.
-  // Keys have up to 64 KiB, values up to 64 MiB. The bytes are copied. A reader may meet the entry
-  // at once and must not use sequences that were not published to it.
+  // Adds a copy of one version. One thread at a time. Sequences must not decrease, and must
+  // increase per key. Keys are limited to 64 KiB, values to 64 MiB. The entry is reachable
+  // immediately, so readers must use only published sequences.
   void Insert(SequenceNumber sequence, Kind kind, std::string_view key, std::string_view value);
 
-  // The same in two steps, with time between them for the memory to come (memtable.h). By the
-  // inserting thread.
+  // Insert in two steps, so that prefetches can complete in between. Inserting thread only.
   InsertionPoint Expect(std::string_view key) const;
   void Insert(const Entry& entry, const InsertionPoint& expected);
 
-  // Deletes all keys of a range that were written before. One thread at a time, as Insert.
+  // Deletes all earlier writes in a key range. One thread at a time, like Insert.
   void DeleteRange(const RangeTombstone& tombstone) { ranges_.Add(tombstone); }
   const RangeHistory& ranges() const { return ranges_; }
 
-  // The newest version at or below the lookup's sequence, or the tombstone of a range that hides
-  // it and all before this memtable. The value holds while the memtable lives.
+  // Returns the newest version at or below the lookup's sequence, or a tombstone if a range delete
+  // hides it and all older data. The value is valid for the memtable's lifetime.
   Found Find(const Lookup& lookup) const;
   // Visits the versions at or below the lookup's sequence, newest first. Ignores range tombstones.
   void VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const;
-  // Asks for the memory that says whether Find has to look any further.
+  // Prefetches the filter word that Find checks first.
   void Prefetch(const Lookup& lookup) const;
 
-  // What the memory budget pays: all that is allocated, arena and nodes together. It grows by
-  // chunks of about an eighth, 2 MiB at most, and must stay below 8 GiB.
+  // Total allocation for records and nodes, as charged to the memory budget. Grows in steps of
+  // about an eighth, at most 2 MiB, and must stay below 8 GiB.
   std::size_t memory_bytes() const;
-  std::size_t filter_bytes() const;  // Of these, what is there before any entry.
-  // Whether memory_bytes() reaches the limit; what the current chunks have left does not count, up
-  // to a sixteenth of the limit. By the inserting thread.
+  std::size_t filter_bytes() const;  // Part of memory_bytes(), allocated up front.
+  // Returns whether memory_bytes() has reached the limit, discounting unused chunk space up to a
+  // sixteenth of the limit. Inserting thread only.
   bool Fills(std::size_t limit_bytes) const;
-  // Keys and values only: about what a flush will write before compression.
+  // Keys and values only: roughly the uncompressed size of a flush.
   std::size_t data_bytes() const;
-  std::size_t entry_count() const;      // Versions.
-  std::size_t tombstone_count() const;  // Versions that delete their key.
+  std::size_t entry_count() const;      // Counts every version.
+  std::size_t tombstone_count() const;  // Point tombstones only.
   bool empty() const { return entry_count() == 0 && ranges_.empty(); }
-  // Whether most memory goes to records that are given small pages (arena.h).
+  // Whether most memory goes to records that use small pages (arena.h).
   bool has_large_records() const;
 
-  // About how many of the keys lie before this one, from 0 to 1.
+  // Estimates the fraction of keys before `key`, from 0 to 1.
   double ApproximateFractionBefore(std::string_view key) const;
 
-  // For tests: walks everything and aborts where it is not as docs/invariants.md says. While nobody
-  // inserts.
+  // For tests: aborts if the tree violates docs/invariants.md. Must not run during inserts.
   void CheckInvariants() const;
 
   class Cursor;
@@ -91,9 +89,9 @@ class Memtable {
   RangeHistory ranges_;
 };
 
-// A VisibleCursor over the memtable: each key once, with its newest version at or below `as_of`, a
-// sequence whose entries are all inserted. May run while more entries are. Requires that the
-// memtable outlives it. Keys and values hold as long as the memtable does.
+// A VisibleCursor over the memtable. Yields each key once, with its newest version at or below
+// `as_of`. All entries up to `as_of` must already be inserted; later ones may be added
+// concurrently. The memtable must outlive the cursor and owns the returned keys and values.
 class Memtable::Cursor {
  public:
   Cursor(const Memtable& memtable, SequenceNumber as_of);
@@ -101,16 +99,16 @@ class Memtable::Cursor {
   void SeekToLast();
   void Seek(std::string_view key);
   void SeekForPrev(std::string_view key);
-  // The first steps of Seek(key), which must follow, if only the second: asks for the leaf; finds
-  // the record in it and asks for that.
+  // The first steps of Seek(key): prefetch the leaf, then locate and prefetch the record.
+  // FindRecord must be followed by Seek(key).
   void PrefetchLeaf(std::string_view key) const;
   void FindRecord(std::string_view key);
-  // Asks for the records that follow the current one.
+  // Prefetches the records after the current one.
   void PrefetchOnward();
   void Next();
   void Prev();
-  // From a tombstone, as Next and Prev, but past tombstones that follow as well, if their keys are
-  // below `limit`, or above it: where a queue is consumed there are thousands. Some may be left.
+  // Like Next and Prev from a tombstone, but also skip further tombstones short of `limit`. Queue
+  // workloads leave thousands of them. Best effort: may still stop on a tombstone.
   void NextOverTombstones(const std::optional<std::string_view>& limit);
   void PrevOverTombstones(const std::optional<std::string_view>& limit);
   bool valid() const { return record_ != nullptr; }
@@ -133,14 +131,14 @@ class Memtable::Cursor {
   bool has_aimed_ = false;
   const KeyRecord* record_ = nullptr;
   unsigned slot_ = 0;
-  unsigned asked_ = 0;  // Records between it and the slot have been asked for.
+  unsigned asked_ = 0;  // Records between slot_ and this slot are prefetched.
   std::string_view key_;
   KeyState state_;
   LeafView leaf_;
 };
 
-// Every version, in entry order, front to back: what a flush writes. Of a memtable that no longer
-// grows, which must outlive it.
+// Yields every version in entry order, for a flush. The memtable must be immutable and outlive the
+// scan.
 class Memtable::Scan {
  public:
   explicit Scan(const Memtable& memtable);
@@ -153,35 +151,34 @@ class Memtable::Scan {
 
   const MemtableTree* tree_;
   const KeyRecord* record_ = nullptr;
-  ArenaRef version_ = kNoRef;  // The one shown, or kNoRef: the key record's own.
+  ArenaRef version_ = kNoRef;  // The current version; kNoRef for the one in the key record.
   unsigned slot_ = 0;
   LeafView leaf_;
 };
 
-// --- Insertion.
+// --- Pipelined insertion.
 //
-// Insertion in two steps: at random most of it is waiting for the leaf, which is in no near cache.
-// The first step finds the leaf and asks for its memory, the second one comes when other work has
-// been done meanwhile. InsertionQueue is for whoever has many entries and no other work.
+// A random insert spends most of its time on a cache miss for the leaf. So the first step finds and
+// prefetches the leaf, and the second inserts after the caller has done other work. InsertionQueue
+// is for callers with many entries and no other work.
 
-// Where a memtable will insert a key: what Expect found. A split after it makes the second step
-// search again.
+// The result of Expect: where a key will be inserted. After a split, Insert searches again.
 struct InsertionPoint {
   std::uint64_t hash = 0;    // Hash64 of the key.
-  ArenaRef leaf = kNoRef;    // Covers the key. kNoRef: not known; not looked for above all keys.
-  ArenaRef parent = kNoRef;  // Of the leaf, if it has one, and which child it is.
+  ArenaRef leaf = kNoRef;    // Covers the key. kNoRef if unknown, as for a new largest key.
+  ArenaRef parent = kNoRef;  // The leaf's parent, if any; `child` is the leaf's slot in it.
   unsigned child = 0;
-  std::uint64_t splits = 0;  // Of the tree until then.
+  std::uint64_t splits = 0;  // The tree's split count at the time.
 };
 
-// Inserts into a memtable, some entries late. For one thread.
+// Delays each insert by a few entries to hide cache misses. Not thread-safe.
 class InsertionQueue {
  public:
-  // The memtable must outlive it, and nobody else insert while entries wait.
+  // The memtable must outlive the queue and receive no other inserts while entries are pending.
   explicit InsertionQueue(Memtable& memtable) : memtable_(memtable) {}
   Memtable& memtable() { return memtable_; }
 
-  // As Memtable::Insert, now or in a later call. Key and value must hold until Drain.
+  // Like Memtable::Insert, but deferred. Key and value must stay valid until Drain.
   void Add(const Entry& entry) {
     if (added_ - inserted_ == kDepth) {
       InsertOldest();
@@ -189,7 +186,7 @@ class InsertionQueue {
     waiting_[added_ % kDepth] = {entry, memtable_.Expect(entry.key)};
     ++added_;
   }
-  // When it returns, all that was added is inserted.
+  // Inserts all pending entries.
   void Drain() {
     while (inserted_ < added_) {
       InsertOldest();
@@ -197,7 +194,7 @@ class InsertionQueue {
   }
 
  private:
-  static constexpr std::size_t kDepth = 8;  // 104 lines: more than a processor awaits at once.
+  static constexpr std::size_t kDepth = 8;  // 104 cache lines: more than a CPU keeps in flight.
   struct Waiting {
     Entry entry;
     InsertionPoint point;

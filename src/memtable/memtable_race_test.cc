@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One thread inserts while others read: what was published is found, in order, each key once, as of
-// the reader's sequence. Run under ThreadSanitizer these tests check the memory ordering as well.
+// One thread inserts while others read. Readers must find each published key once, in order, as of
+// their sequence. Under ThreadSanitizer these tests also check memory ordering.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -97,7 +97,7 @@ void Walk(const Race& race, bool forward, std::uint64_t as_of) {
   ASSERT_EQ(count, DistinctKeys(race, as_of)) << "as of " << as_of;
 }
 
-// Seeks a published key from either side, walks a little, turns round and comes back.
+// Seeks to a published key from either side, takes a few steps, then retraces them.
 void SeekAndTurn(const Race& race, Random& random, std::uint64_t as_of) {
   const std::string& key = race.keys[random.Below(as_of)];
   Memtable::Cursor cursor(race.memtable, {as_of});
@@ -144,7 +144,7 @@ INSTANTIATE_TEST_SUITE_P(Shapes, MemtableRace,
                                          KeyShape::kStreams, KeyShape::kUrls, KeyShape::kZeros,
                                          KeyShape::kNested));
 
-TEST_P(MemtableRace, ReadersFindAllThatWasPublishedInOrder) {
+TEST_P(MemtableRace, ReadersFindAllPublishedKeysInOrder) {
   Race race(GetParam(), kIsSanitized ? 2'000 : 8'000);
   {
     std::vector<std::jthread> threads;
@@ -157,7 +157,7 @@ TEST_P(MemtableRace, ReadersFindAllThatWasPublishedInOrder) {
   race.memtable.CheckInvariants();
 }
 
-TEST(MemtableRace, ReadersOfAHotKeyNeverSeeItGoBack) {
+TEST(MemtableRace, ReadsOfAHotKeyAreMonotonic) {
   Memtable memtable;
   memtable.Insert({1}, Kind::kPut, "hot", "1");
   constexpr std::uint64_t kWrites = 50'000;
@@ -175,9 +175,9 @@ TEST(MemtableRace, ReadersOfAHotKeyNeverSeeItGoBack) {
   }
 }
 
-// A queue: what is put at its end is deleted at its front, now and then put back. Whoever looks
-// finds the front of the moment, however many tombstones lie before it.
-TEST(MemtableRace, TheFrontOfAQueueIsFoundOverItsTombstones) {
+// Simulates a queue: keys are put at the back, deleted at the front and occasionally requeued.
+// Readers must find the front as of their sequence, however many tombstones precede it.
+TEST(MemtableRace, FindsTheFrontOfAQueuePastItsTombstones) {
   struct Step {
     Kind kind;
     std::string key;

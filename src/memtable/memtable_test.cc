@@ -23,7 +23,7 @@
 namespace firn::memtable_test {
 namespace {
 
-// The memtable's promise, written with a map: key to sequence, newest first, to what was written.
+// The reference model: maps each key to its versions, newest first.
 struct Written {
   Kind kind;
   std::string value;
@@ -65,7 +65,7 @@ class Pair {
     bytes += key.size() + value.size();
   }
 
-  // A key that is there, nearly there, or anywhere.
+  // Returns an existing key, a near miss or a random key.
   std::string SomeKey(KeyShape shape) {
     std::string key = MakeKey(shape, random.Below(3000), random);
     if (!model.empty() && random.OneIn(2)) {
@@ -92,14 +92,14 @@ class Pair {
   }
 
   Random random;
-  Memtable memtable{nullptr, std::size_t{1} << 20};  // Whose filter rules most absent keys out.
+  Memtable memtable{nullptr, std::size_t{1} << 20};  // Sized for an effective filter.
   Model model;
   std::uint64_t sequence = 0;
   std::size_t entries = 0;
   std::size_t bytes = 0;
 };
 
-// What the model shows as of one sequence, flattened.
+// The model's visible state at one sequence.
 using Flat = std::map<std::string, std::pair<std::uint64_t, Written>>;
 Flat Flatten(const Model& model, std::uint64_t as_of) {
   Flat flat;
@@ -119,7 +119,7 @@ void ExpectAt(const Memtable::Cursor& cursor, const Flat& flat, Flat::const_iter
   }
 }
 
-// The last at or below `key`, or end.
+// Returns the last entry at or below `key`, or end().
 Flat::const_iterator AtOrBelow(const Flat& flat, const std::string& key) {
   const auto above = flat.upper_bound(key);
   return above == flat.begin() ? flat.end() : std::prev(above);
@@ -187,7 +187,7 @@ void ScanThrough(const Pair& pair) {
   ASSERT_FALSE(scan.valid());
 }
 
-// Walks to the end, over tombstones by the fast step. Returns how often it stood on one.
+// Iterates to the end with tombstone skipping. Returns how often it stopped on a tombstone.
 std::size_t WalkOverTombstones(Pair& pair, const Flat& flat, std::uint64_t as_of, bool forward,
                                bool is_limited) {
   Memtable::Cursor cursor(pair.memtable, {as_of});
@@ -221,13 +221,13 @@ std::size_t WalkOverTombstones(Pair& pair, const Flat& flat, std::uint64_t as_of
       EXPECT_TRUE(!has_limit || at < limit_at);
     }
   }
-  for (; at < all.size(); ++at) {  // It may end beyond tombstones.
+  for (; at < all.size(); ++at) {  // Only tombstones may remain.
     EXPECT_EQ(all[at].second, Kind::kDelete);
   }
   return stops;
 }
 
-TEST(Memtable, PassesOverTombstonesAndNothingElse) {
+TEST(Memtable, SkipsOnlyTombstones) {
   Pair pair(11);
   std::vector<std::string> keys;
   for (int i = 0; i < 4000; ++i) {
@@ -240,7 +240,7 @@ TEST(Memtable, PassesOverTombstonesAndNothingElse) {
     ++runs;
     for (const std::size_t end = i + 1 + pair.random.Below(300); i < end && i < keys.size(); ++i) {
       pair.Write(keys[i], Kind::kDelete);
-      if (pair.random.OneIn(100)) {  // Reborn, and perhaps a neighbour comes between.
+      if (pair.random.OneIn(100)) {  // Reinsert the key, and write an adjacent one.
         pair.Write(keys[i], Kind::kPut);
         pair.Write(keys[i] + "+", pair.random.OneIn(2) ? Kind::kPut : Kind::kDelete);
         runs += 2;
@@ -259,7 +259,7 @@ TEST(Memtable, PassesOverTombstonesAndNothingElse) {
   }
 }
 
-// Jumps from a key over tombstones until none are left, and counts.
+// Counts the jumps over tombstones needed to get from `key` to `end`.
 int JumpsTo(const MemtableTree& tree, std::string key, const std::string& end, bool forward) {
   for (int jumps = 0;; ++jumps) {
     LeafView leaf;
@@ -287,8 +287,8 @@ int JumpsTo(const MemtableTree& tree, std::string key, const std::string& end, b
   }
 }
 
-// What a consumer leaves of jobs that lie in tables, and of jobs that were put here.
-TEST(Memtable, ALongRunOfTombstonesIsPassedInAFewJumps) {
+// A queue consumer deletes jobs that are either in tables or in this memtable.
+TEST(Memtable, SkipsALongRunOfTombstonesInAFewJumps) {
   constexpr std::uint64_t kJobs = 150'000;
   for (const bool are_here : {false, true}) {
     MemtableTree tree(nullptr, std::size_t{1} << 20);
@@ -309,7 +309,7 @@ TEST(Memtable, ALongRunOfTombstonesIsPassedInAFewJumps) {
     tree.CheckInvariants();
     EXPECT_LE(JumpsTo(tree, job(0), job(kJobs), true), 12);
     EXPECT_LE(JumpsTo(tree, job(kJobs - 200), job(0), false), 12);
-    write(kJobs / 2, Kind::kPut);  // A job that is put back ends the run.
+    write(kJobs / 2, Kind::kPut);  // A requeued job ends the run.
     tree.CheckInvariants();
     EXPECT_LE(JumpsTo(tree, job(0), job(kJobs / 2), true), 12);
     const ArenaRef end = tree.EndOfTombstones(job(kJobs / 2 - 100), kSequenceMax);
@@ -321,7 +321,7 @@ TEST(Memtable, ALongRunOfTombstonesIsPassedInAFewJumps) {
 class MemtableModel : public testing::TestWithParam<KeyShape> {};
 INSTANTIATE_TEST_SUITE_P(Shapes, MemtableModel, testing::ValuesIn(kAllKeyShapes));
 
-TEST_P(MemtableModel, AnswersAsAnOrderedMapWould) {
+TEST_P(MemtableModel, MatchesAnOrderedMap) {
   const KeyShape shape = GetParam();
   Pair pair(7 + static_cast<std::uint64_t>(shape));
   const std::uint64_t inserts = shape == KeyShape::kLong ? 500 : kIsSanitized ? 4'000 : 12'000;
@@ -352,8 +352,8 @@ TEST_P(MemtableModel, AnswersAsAnOrderedMapWould) {
   EXPECT_EQ(pair.memtable.data_bytes(), pair.bytes);
 }
 
-// Keys come between, and leaves are split, after a point was found and before it is used.
-TEST_P(MemtableModel, InsertsWhatWasExpectedLongBefore) {
+// Other inserts and splits happen between Expect and Insert.
+TEST_P(MemtableModel, HandlesStaleInsertionPoints) {
   const KeyShape shape = GetParam();
   Pair pair(70 + static_cast<std::uint64_t>(shape));
   const int rounds = shape == KeyShape::kLong ? 10 : 60;
@@ -375,7 +375,7 @@ TEST_P(MemtableModel, InsertsWhatWasExpectedLongBefore) {
   ASSERT_NO_FATAL_FAILURE(ScanThrough(pair));
 }
 
-TEST_P(MemtableModel, HoldsWhatAQueueInsertedWhenItIsDrained) {
+TEST_P(MemtableModel, ContainsAllQueuedEntriesAfterDrain) {
   const KeyShape shape = GetParam();
   Random random(700 + static_cast<std::uint64_t>(shape));
   Memtable memtable;
@@ -399,7 +399,7 @@ TEST_P(MemtableModel, HoldsWhatAQueueInsertedWhenItIsDrained) {
   }
 }
 
-TEST(Memtable, IsEmptyAndSmallAtFirst) {
+TEST(Memtable, StartsEmptyAndSmall) {
   const Memtable memtable;
   EXPECT_TRUE(memtable.empty());
   EXPECT_EQ(memtable.data_bytes(), 0u);
@@ -417,7 +417,7 @@ TEST(Memtable, IsEmptyAndSmallAtFirst) {
   EXPECT_FALSE(Memtable::Scan(memtable).valid());
 }
 
-TEST(Memtable, TellsKeysApartThatDifferInZerosOnly) {
+TEST(Memtable, DistinguishesKeysThatDifferOnlyInZeros) {
   Memtable memtable;
   const std::vector<std::string> keys{"a",
                                       std::string("a\0", 2),
@@ -493,7 +493,7 @@ TEST(Memtable, AscendingInsertionLeavesFullLeaves) {
     ascending.Insert({i + 1}, Kind::kPut, MakeKey(KeyShape::kAscending, i, random), "");
     descending.Insert({i + 1}, Kind::kPut, MakeKey(KeyShape::kDescending, i, random), "");
   }
-  // 40 bytes of record and 13 of a full leaf make 53; of half-full leaves 66.
+  // A 40-byte record plus 13 bytes in a full leaf is 53 per key; half-full leaves would give 66.
   EXPECT_LE(ascending.memory_bytes(), kKeys * 62);
   EXPECT_LE(descending.memory_bytes(), kKeys * 62);
 }
@@ -515,7 +515,7 @@ TEST(Memtable, HoldsTheLargestKeysAndValues) {
   EXPECT_LE(memtable.memory_bytes(), 2 * value.size() + (std::size_t{3} << 20));
 }
 
-TEST(Memtable, IsUsedUpToItsLimitAndNotOnlyAllocated) {
+TEST(Memtable, UnusedChunkSpaceDoesNotCountTowardTheLimit) {
   constexpr std::size_t kLimit = std::size_t{16} << 20;
   Memtable memtable;
   const std::string value(5000, 'v');
@@ -526,8 +526,8 @@ TEST(Memtable, IsUsedUpToItsLimitAndNotOnlyAllocated) {
   EXPECT_LE(memtable.memory_bytes(), kLimit / 16 * 17);
 }
 
-// Chunks that a pool kept are large; they must not be what fills a small memtable.
-TEST(Memtable, OfAnySizeIsFilledByItsEntries) {
+// Pooled chunks are large and must not make a small memtable count as full.
+TEST(Memtable, IsMostlyDataWhenFullAtAnySize) {
   for (const std::size_t limit : {1u, 2u, 3u, 4u, 6u, 8u, 12u, 16u, 32u}) {
     const std::size_t limit_bytes = limit << 20;
     auto pool = std::make_shared<ChunkPool>(limit_bytes);
@@ -544,7 +544,7 @@ TEST(Memtable, OfAnySizeIsFilledByItsEntries) {
   }
 }
 
-TEST(MemtableDeathTest, RefusesWhatBreaksItsContract) {
+TEST(MemtableDeathTest, AbortsOnContractViolations) {
   Memtable memtable;
   memtable.Insert({5}, Kind::kPut, "key", "");
   EXPECT_DEATH(memtable.Insert({4}, Kind::kPut, "other", ""), "sequence");

@@ -1,21 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node of the memtable's B+-tree: up to 64 keys, each as its head and a reference to its record,
-// and the seqlock that lets one thread change the node while others read it.
+// Building blocks of the memtable's B+-tree: nodes, records and leaf copies. A node holds up to 64
+// keys, each as a head and a record reference, and a seqlock for one writer and many readers.
 //
 //   line 0      version, count, prefix, fences, links, tombstones
 //   lines 1-8   heads[64]     first eight bytes of each key after the node's prefix, ascending
-//   lines 9-12  keys[64]      the keys' records (in an inner node: the separators')
+//   lines 9-12  keys[64]      key records (separators in an inner node)
 //   lines 13-16 children[64]  inner nodes only
 //
-// Heads beyond `count` are all ones, so that a search needs no count. In an inner node child i
-// holds the keys from separator i up to separator i + 1; slot 0 stands for everything below
-// separator 1, its head is 0 and its key the node's low fence.
+// Heads beyond `count` are all ones, so a search does not need the count. In an inner node, child i
+// holds the keys from separator i up to separator i + 1. Slot 0 covers everything below separator
+// 1; its head is 0 and its key is the node's low fence.
 //
-// Reading: take the version with StableVersion, load fields (every load is an acquire), and believe
-// nothing, and follow no reference, before IsUnchanged. Writing: inside a WriteWindow (every store
-// is a release). A reader that met any store of a window then meets the odd version too, without
-// fences.
+// Readers call StableVersion, load fields with acquire ordering, and must check IsUnchanged before
+// trusting a value or following a reference. The writer uses release stores inside a WriteWindow. A
+// reader that sees any of those stores also sees the odd version, without memory fences.
 #pragma once
 
 #include <array>
@@ -46,23 +45,23 @@ inline constexpr std::uint64_t kUnusedHead = ~std::uint64_t{0};
 struct alignas(64) Node {
   std::atomic<std::uint32_t> version{0};  // Odd while the node is being changed.
   std::atomic<std::uint32_t> prefix_bytes{0};
-  // A record whose key starts with the prefix, when the fences do not force every key of the node's
-  // range to; then a search compares the prefix first. kNoRef when they do.
+  // A record whose key starts with the prefix, which a search must compare first. kNoRef if the
+  // fences already imply the prefix for every key in the node's range.
   std::atomic<ArenaRef> guard{kNoRef};
-  std::atomic<ArenaRef> next{kNoRef};  // Leaves only, as prev.
+  std::atomic<ArenaRef> next{kNoRef};  // Only leaves use next and prev.
   std::atomic<ArenaRef> prev{kNoRef};
   std::atomic<std::uint16_t> count{0};
-  std::uint16_t level = 0;  // 0: a leaf. Constant.
-  // The node holds keys from `low` up to and without `high`. kNoRef: unbounded. The writer's own.
+  std::uint16_t level = 0;  // 0 for a leaf. Immutable.
+  // The node covers [low, high); kNoRef means unbounded. Writer only.
   ArenaRef low = kNoRef;
   ArenaRef high = kNoRef;
-  // A bit for each slot whose key's newest version is a tombstone; in an inner node for children
-  // that hold such keys alone, as far as is known. And the largest sequence that set one: a reader
-  // from there on may pass these keys by without their records.
+  // One bit per slot whose newest version is a tombstone or, in an inner node, per child known to
+  // hold only such keys. tombstone_sequence is the largest sequence that set a bit. Readers at or
+  // above it may skip these keys without loading their records.
   std::atomic<std::uint64_t> tombstones{0};
   std::atomic<std::uint64_t> tombstone_sequence{0};
-  // The writer's own. Whether the parent has the node's bit set, and how many children of this one
-  // were marked since a mark was taken away.
+  // Writer only: whether this node's bit is set in its parent, and how many of its children have
+  // been marked since a mark was last cleared.
   bool is_marked = false;
   std::uint16_t marks_in_a_row = 0;
 
@@ -79,8 +78,8 @@ static_assert(sizeof(Node) == 13 * 64 && sizeof(InnerNode) == 17 * 64);
 
 inline void PrefetchNode(const Node* node) { PrefetchLines(node, sizeof(Node)); }
 
-// Waits while the version is odd: for some dozens of stores as a rule, for a slice of the scheduler
-// when the writer lost its core in their midst.
+// Spins while the version is odd: usually for a few dozen stores, or for a time slice if the writer
+// was preempted.
 inline std::uint32_t StableVersion(const Node& node) {
   constexpr int kSpinsMax = 128;
   for (int spins = 0;; ++spins) {
@@ -94,7 +93,7 @@ inline std::uint32_t StableVersion(const Node& node) {
   }
 }
 
-// Whether everything loaded since `version` was taken belongs together.
+// Returns whether everything loaded since `version` was read is consistent.
 inline bool IsUnchanged(const Node& node, std::uint32_t version) {
   return node.version.load(std::memory_order_relaxed) == version;
 }
@@ -114,17 +113,17 @@ class WriteWindow {
   const std::uint32_t version_;
 };
 
-// The bits of the slots before `slot`, which is below kSlots.
+// The mask of the slots before `slot`. Requires slot < kSlots.
 inline std::uint64_t BitsBelow(unsigned slot) { return (std::uint64_t{1} << slot) - 1; }
 
-// How many heads are below `head`. Two rounds of eight independent loads, without a branch: first
-// which cache line, then where in it.
+// Counts the heads below `head`, branch-free. Two rounds of eight independent loads find the cache
+// line, then the position in it.
 inline unsigned CountBelow(const Node& node, std::uint64_t head) {
   unsigned full_lines = 0;
   for (unsigned i = 0; i < 8; ++i) {
     full_lines += node.heads[8 * i + 7].load(std::memory_order_acquire) < head;
   }
-  const unsigned line = full_lines - (full_lines >> 3);  // All eight: count in the last again.
+  const unsigned line = full_lines - (full_lines >> 3);  // Clamp to the last line.
   unsigned below = 8 * line;
   for (unsigned i = 0; i < 8; ++i) {
     below += node.heads[8 * line + i].load(std::memory_order_acquire) < head;
@@ -132,18 +131,18 @@ inline unsigned CountBelow(const Node& node, std::uint64_t head) {
   return below;
 }
 
-// --- Record.
+// --- Records.
 //
-// What the memtable's arena holds: for each key a KeyRecord, which contains the key's first
-// version, and for each overwrite a VersionRecord without the key. Everything in them is constant
-// once published, except KeyRecord::newest, which the writer moves forward by release stores. So a
-// slot of the tree never changes for an overwrite, and old versions are reached from new ones.
+// The arena holds one KeyRecord per key, with the key's first version, and one keyless
+// VersionRecord per overwrite. Published records are immutable except for KeyRecord::newest, which
+// the writer advances with release stores. An overwrite therefore never changes a tree slot, and
+// older versions are reached through newer ones.
 //
-//   KeyRecord      tag:8 newest:4 value_bytes:4 key_bytes_less_one:2 key… value…
-//   VersionRecord  tag:8 older:4  value_bytes:4 jump:4 depth:4       value…
+//   KeyRecord      tag:8 newest:4 value_bytes_and_key_bit:4 low_key_bytes:2 key… value…
+//   VersionRecord  tag:8 older:4  value_bytes:4 jump:4 depth:4              value…
 //
-// Versions form a skew-binary list (Myers 1983): `jump` leads far back, so that a reader with an
-// old snapshot finds its version of a key overwritten n times in O(log n) steps.
+// Versions form a skew-binary list (Myers 1983). With `jump`, a reader at an old snapshot finds its
+// version of a key overwritten n times in O(log n) steps.
 
 // A sequence and a kind in one word.
 constexpr std::uint64_t MakeTag(SequenceNumber sequence, Kind kind) {
@@ -156,8 +155,8 @@ struct KeyRecord {
   static constexpr std::size_t kHeaderBytes = 18;
 
   std::uint64_t tag;
-  std::atomic<ArenaRef> newest;  // A VersionRecord, or kNoRef while the first version is alone.
-  // Of the value; the highest bit is that of the key's length, which has 17: keys of 64 KiB exist.
+  std::atomic<ArenaRef> newest;  // A VersionRecord, or kNoRef if never overwritten.
+  // The value length. The top bit is the 17th bit of the key length, needed for 64 KiB keys.
   std::uint32_t value_bytes_and_key_bit;
   std::uint16_t low_key_bytes;
 
@@ -175,9 +174,9 @@ struct VersionRecord {
   static constexpr std::size_t kHeaderBytes = 24;
 
   std::uint64_t tag;
-  ArenaRef older;  // kNoRef: the key record's own version is the next older.
+  ArenaRef older;  // kNoRef means the version in the key record.
   std::uint32_t value_bytes;
-  ArenaRef jump;        // A version further back, or kNoRef: the key record's.
+  ArenaRef jump;        // A version further back; kNoRef as above.
   std::uint32_t depth;  // Number of older versions.
 
   KeyState state() const {
@@ -190,10 +189,10 @@ static_assert(sizeof(VersionRecord) == VersionRecord::kHeaderBytes);
 // Copies an entry into the arena as the first version of its key. Not yet reachable by readers.
 ArenaRef NewKeyRecord(Arena& arena, const Entry& entry);
 
-// Makes `entry` the newest version of the key of `record`, visible to readers at once.
+// Makes `entry` the newest version of `record`, immediately visible to readers.
 void PushVersion(Arena& arena, KeyRecord& record, const Entry& entry);
 
-// The newest version with a sequence at or below `as_of` among those of a key that was overwritten.
+// Returns the newest version at or below `as_of` of a key that has been overwritten.
 Found FindVersion(const Arena& arena, const KeyRecord& record, SequenceNumber as_of,
                   ArenaRef newest);
 
@@ -215,20 +214,20 @@ inline Found VisibleVersion(const Arena& arena, const KeyRecord& record, Sequenc
 
 // --- Leaf view.
 //
-// What a leaf referred to at one moment. Cursors walk such copies instead of live leaves: a cursor
-// sees sequences only that were published before it was made, whose entries were in the tree before
-// any leaf was read, so a copy lacks nothing of what it may show, however the leaf changes later.
+// A point-in-time copy of a leaf's references, which cursors use instead of the live leaf. A cursor
+// sees only sequences published before its creation. Those entries were in the tree before any leaf
+// was copied, so the copy stays complete for that cursor however the leaf changes.
 
 struct LeafView {
   ArenaRef self = kNoRef;
   ArenaRef next = kNoRef;
   ArenaRef prev = kNoRef;
   unsigned count = 0;
-  std::uint64_t tombstones = 0;  // Slots that a reader from tombstone_sequence on sees as such.
+  std::uint64_t tombstones = 0;  // Valid for readers at or above tombstone_sequence.
   std::uint64_t tombstone_sequence = 0;
   std::array<ArenaRef, kSlots> keys;  // Key records; the first `count` are set.
 
-  // How many slots from `slot` on, or before it, are known to hold tombstones for that reader.
+  // Count the consecutive known tombstones at `as_of`, starting at `slot` or ending before it.
   unsigned TombstonesFrom(unsigned slot, SequenceNumber as_of) const {
     return slot == kSlots ? 0
                           : static_cast<unsigned>(std::countr_one(TombstonesFor(as_of) >> slot));
@@ -243,12 +242,11 @@ struct LeafView {
   }
 };
 
-// --- Race point.
+// --- Race testing.
 //
-// Places where another thread's step in between matters. In the library they are nothing. The race
-// test compiles the memtable once more with FIRN_RACE_POINTS: there a thread gives up its core at
-// some of them, so that orders of events which take months to occur on their own occur in every
-// run.
+// Marks a point where thread interleaving matters. A no-op in the library. The race test recompiles
+// the memtable with FIRN_RACE_POINTS, which yields at random points, so that interleavings that
+// would take months to occur show up in every run.
 
 inline void RacePoint() {
 #if defined(FIRN_RACE_POINTS)

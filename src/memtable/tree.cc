@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The reading half: searching one node, descending, copying leaves. Every reference that was loaded
-// from a node is followed only after the node's version was found unchanged (I-M4).
+// The tree's read path, tombstone skipping and invariant checks. Readers follow a reference loaded
+// from a node only after validating the node's version (I-M4).
 #include "memtable/tree.h"
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 
 namespace firn {
 
-// --- Tree.
+// --- Read path.
 
 std::optional<MemtableTree::Slot> MemtableTree::Search(const Node& node, std::uint32_t version,
                                                        std::string_view key) const {
@@ -36,7 +36,7 @@ std::optional<MemtableTree::Slot> MemtableTree::Search(const Node& node, std::ui
   // A key shorter than the prefix cannot be in the range of an unchanged node.
   const std::uint64_t head = KeyHead(key, std::min(prefix_bytes, key.size()));
   const unsigned slot = std::max(CountBelow(node, head), first);
-  if (slot >= count) {  // An append may have stored a head that `count` did not have yet.
+  if (slot >= count) {  // An append may have stored a head not yet included in `count`.
     return Slot{count, nullptr};
   }
   if (node.heads[slot].load(std::memory_order_acquire) != head) {
@@ -92,7 +92,7 @@ std::optional<MemtableTree::Visit> MemtableTree::TryDescend(std::string_view key
   RacePoint();
   Visit visit{root, NodeAt(root), StableVersion(*NodeAt(root))};
   if (root_.load(std::memory_order_relaxed) != root) {
-    return std::nullopt;  // It was split before its version was taken.
+    return std::nullopt;  // The root split before we read its version.
   }
   while (visit.node->level > level) {
     const auto child = TryChild(visit, key);
@@ -104,7 +104,7 @@ std::optional<MemtableTree::Visit> MemtableTree::TryDescend(std::string_view key
     RacePoint();
     const Visit next{*child, node, StableVersion(*node)};
     if (!IsUnchanged(*visit.node,
-                     visit.version)) {  // Until here the child may not have had the key.
+                     visit.version)) {  // The child may no longer cover the key.
       return std::nullopt;
     }
     visit = next;
@@ -134,7 +134,7 @@ std::optional<double> MemtableTree::TryShare(std::string_view key) const {
     if (node->level == 0) {
       return share + width * slot->index;
     }
-    // The key is below the child before the first that begins behind it.
+    // Descend into the last child that starts at or before the key.
     const unsigned child =
         slot->exact != nullptr || slot->index == 0 ? slot->index : slot->index - 1;
     share += width * child;
@@ -147,7 +147,7 @@ std::optional<double> MemtableTree::TryShare(std::string_view key) const {
   }
 }
 
-// Flat, as are the searches of a block: they are most of a point read, and have other callers.
+// Flattened into Find, like the block searches: they dominate point reads but have other callers.
 inline const KeyRecord* MemtableTree::FindRecord(const Lookup& lookup) const {
   if (!filter_.MayContain(lookup.hash)) {
     return nullptr;
@@ -199,12 +199,12 @@ void MemtableTree::ReadLeaf(ArenaRef leaf, LeafView& view) const {
 
 void MemtableTree::ReadLastLeaf(LeafView& view) const {
   ReadLeaf(last_leaf_.load(std::memory_order_acquire), view);
-  while (view.next != kNoRef) {  // A split has linked a leaf and not yet made it the last.
+  while (view.next != kNoRef) {  // A split has linked a leaf but not yet updated last_leaf_.
     ReadLeaf(view.next, view);
   }
 }
 
-// `prev` may be behind: a leaf that was split since then has its new right half to its right.
+// `prev` may be stale: if that leaf has since split, walk right to the true predecessor.
 void MemtableTree::ReadLeafBefore(LeafView& view) const {
   const ArenaRef successor = view.self;
   RacePoint();
@@ -215,7 +215,7 @@ void MemtableTree::ReadLeafBefore(LeafView& view) const {
   }
 }
 
-// The header and the references; the heads are of no use to a cursor.
+// Prefetches the header and the references. Cursors do not need the heads.
 void MemtableTree::PrefetchLeaf(ArenaRef leaf) const {
   if (leaf != kNoRef) {
     const Node* const node = NodeAt(leaf);
@@ -238,7 +238,7 @@ void MemtableTree::PrefetchLeafOf(std::string_view key) const {
 
 MemtableTree::Slot MemtableTree::Locate(std::string_view key, LeafView& view) const {
   while (true) {
-    // The copy first: an append, which leaves the version as it is, may come between the two.
+    // Copy before searching: an append, which does not bump the version, may happen in between.
     const auto leaf = TryDescend(key);
     if (!leaf || !TryView(*leaf, view)) {
       continue;
@@ -251,14 +251,14 @@ MemtableTree::Slot MemtableTree::Locate(std::string_view key, LeafView& view) co
   }
 }
 
-// --- Tombstone runs.
+// --- Tombstone skipping.
 //
-// Runs of tombstones. A leaf has a bit for each key whose newest version is one, and an inner node
-// for each child that holds such keys alone: 64 leaves are passed by one look, 4096 by another.
+// A leaf has a bit for each key whose newest version is a tombstone, and an inner node for each
+// child that holds only such keys. One word skips 64 leaves, or 4096 one level up.
 //
-// Who puts and deletes one key after the other pays little for this. A leaf is marked when the
-// writer turns to another one, by way of the parent that it has just come through; the last leaf,
-// where new keys come, is not. And it takes several marks in a row to climb on from the parent.
+// This stays cheap when puts and deletes alternate. A leaf is marked only when the writer moves to
+// another leaf, using the parent it has just visited. The last leaf, which receives new keys, is
+// not marked. Marks propagate above the parent only after several in a row.
 
 namespace {
 
@@ -266,8 +266,8 @@ constexpr unsigned kMarksBeforeClimbing = 8;
 
 }  // namespace
 
-// A reader who meets the bit meets a sequence that is not below that of the tombstone; one who may
-// see a later put meets no bit, since that was taken away before the put was published (I-M15).
+// A reader that sees the bit also sees a sequence at or above the tombstone's. A reader that can
+// see a later put finds the bit clear, since it is cleared before the put is published (I-M15).
 void MemtableTree::NoteKind(const Path& path, const Entry& entry) {
   Node& leaf = MutableNode(path.nodes[path.depth]);
   const unsigned slot = path.slots[path.depth];
@@ -303,8 +303,7 @@ bool MemtableTree::HoldsTombstonesOnly(const Node& node) {
          node.count.load(std::memory_order_relaxed);
 }
 
-// What comes into the child later is no harm to a reader from the sequence on: it either does not
-// see it or meets no mark.
+// Later inserts into the child are safe: a reader either cannot see them or finds the mark cleared.
 void MemtableTree::Mark(Node& parent, unsigned slot, Node& child) {
   constexpr auto kRelaxed = std::memory_order_relaxed;
   parent.tombstone_sequence.store(
@@ -324,7 +323,7 @@ void MemtableTree::Unmark(Node& parent, unsigned slot, Node& child) {
   parent.marks_in_a_row = 0;
 }
 
-// The inner nodes on the way to a key and its leaf, without a look into that.
+// Returns the path to the leaf of `key` without reading the leaf.
 MemtableTree::Path MemtableTree::AncestorsOf(std::string_view key) const {
   Path path;
   path.depth = 0;
@@ -362,7 +361,7 @@ void MemtableTree::MarkLeaf() {
   }
 }
 
-// A node without a mark stands in one that does not hold marks alone, and so has none either.
+// Stops at the first unmarked node, because its ancestors cannot be marked either.
 void MemtableTree::UnmarkLeaf(const Path& path, std::string_view key) {
   if (path.depth > 0) {
     Node& parent = MutableNode(path.nodes[path.depth - 1]);
@@ -381,7 +380,7 @@ void MemtableTree::UnmarkLeaf(const Path& path, std::string_view key) {
   }
 }
 
-// After the split of a child, whose mark, if it had one, holds for both halves.
+// Called after a child splits. Its mark, if any, applies to both halves.
 void MemtableTree::MarkHalves(Node& parent, unsigned slot, Node& left, Node& right) {
   if (HoldsTombstonesOnly(left)) {
     Mark(parent, slot, left);
@@ -401,7 +400,7 @@ std::optional<MemtableTree::Marks> MemtableTree::TryMarks(std::string_view key, 
   }
   const Node& node = *visit->node;
   if (node.level < level) {
-    return Marks{};  // There is no such level: nothing lies beside the node.
+    return Marks{};  // Above the root, so there are no siblings.
   }
   const auto slot = Search(node, visit->version, key);
   if (!slot) {
@@ -419,8 +418,8 @@ std::optional<MemtableTree::Marks> MemtableTree::TryMarks(std::string_view key, 
                .tombstones = tombstones};
 }
 
-// Climbs while the run goes on to the edge of the node. The nodes may be split meanwhile, but what
-// was hidden from the reader stays so.
+// Climbs while the run extends to the edge of the node. Concurrent splits are harmless: keys that
+// are deleted for this reader stay deleted.
 ArenaRef MemtableTree::EndOfTombstones(std::string_view key, SequenceNumber as_of) const {
   for (unsigned level = 1;;) {
     const auto marks = TryMarks(key, level, as_of);
@@ -470,17 +469,16 @@ ArenaRef MemtableTree::BeginOfTombstones(std::string_view key, SequenceNumber as
   }
 }
 
-// --- Tree check.
+// --- Invariant checks.
 //
-// The invariants of the tree as a walk over all of it: order, fences, prefixes, heads, links,
-// chains.
+// Walks the whole tree to verify order, fences, prefixes, heads, links and version chains.
 
 struct MemtableTree::SubtreeCheck {
   ArenaRef last_leaf = kNoRef;
   std::size_t entries = 0;
-  std::size_t tombstones = 0;    // Those of the entries that delete.
-  std::size_t bytes = 0;         // As data_bytes() counts: the key with every version.
-  std::size_t stored_bytes = 0;  // The key once.
+  std::size_t tombstones = 0;    // Included in `entries`.
+  std::size_t bytes = 0;         // Counts the key once per version, like data_bytes().
+  std::size_t stored_bytes = 0;  // Counts each key once.
 };
 
 void MemtableTree::CheckInvariants() const {
@@ -531,8 +529,8 @@ void MemtableTree::CheckNode(ArenaRef ref, Range range, unsigned level, SubtreeC
   }
 }
 
-// Slots in use are within bounds, the first of an inner node stands for its low fence, and those
-// not in use end every search.
+// Checks that the count is in range, that slot 0 of an inner node is its low fence, and that unused
+// slots hold the sentinel head.
 void MemtableTree::CheckSlots(const Node& node) const {
   const unsigned count = node.count.load(std::memory_order_acquire);
   const std::uint32_t prefix = node.prefix_bytes.load(std::memory_order_acquire);
@@ -549,7 +547,7 @@ void MemtableTree::CheckSlots(const Node& node) const {
   }
 }
 
-// Keys ascend strictly between the fences, share the prefix, and have the heads they should have.
+// Checks that keys strictly ascend between the fences, share the prefix and match their heads.
 void MemtableTree::CheckKeys(const Node& node) const {
   const unsigned count = node.count.load(std::memory_order_acquire);
   const std::uint32_t prefix = node.prefix_bytes.load(std::memory_order_acquire);
@@ -569,7 +567,7 @@ void MemtableTree::CheckKeys(const Node& node) const {
   }
 }
 
-// A bit for each tombstone, and none beyond the count.
+// Checks that exactly the tombstone slots have their bit set.
 void MemtableTree::CheckTombstones(const Node& leaf) const {
   std::uint64_t bits = 0;
   for (unsigned i = 0; i < leaf.count.load(std::memory_order_acquire); ++i) {
@@ -583,7 +581,7 @@ void MemtableTree::CheckTombstones(const Node& leaf) const {
   FIRN_CHECK(bits == leaf.tombstones.load(std::memory_order_acquire), bits);
 }
 
-// A reader at `as_of` finds no key in the subtree.
+// Checks that the subtree has no live key at `as_of`.
 void MemtableTree::CheckHidden(const Node& node, SequenceNumber as_of) const {
   for (unsigned i = 0; i < node.count.load(std::memory_order_acquire); ++i) {
     if (node.level > 0) {
@@ -595,7 +593,7 @@ void MemtableTree::CheckHidden(const Node& node, SequenceNumber as_of) const {
   }
 }
 
-// Sequences fall from the newest version to the oldest; jumps lead to older ones.
+// Checks that sequences decrease along the chain and that jumps lead to older versions.
 void MemtableTree::CheckVersions(const KeyRecord& record, SubtreeCheck& check) const {
   std::uint64_t newer_tag = ~std::uint64_t{0};
   ArenaRef ref = record.newest.load(std::memory_order_acquire);

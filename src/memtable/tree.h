@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The B+-tree behind the memtable: one thread inserts, any number reads without locks. Nodes hold
-// key heads (node.h), leaves refer to key records (node.h), nothing moves or is freed while the
-// tree lives. docs/invariants.md, I-M1 to I-M17, has the rules.
+// The memtable's B+-tree and key filter. One thread inserts while any number read without locks.
+// Nodes hold key heads and leaves refer to key records (node.h). Nothing is moved or freed during
+// the tree's lifetime. See docs/invariants.md, I-M1 to I-M17.
 //
-// A reader descends by optimistic coupling: it takes the child's version before it believes the
-// parent's, so the leaf it reaches covered the key at that version. Ascending insertion takes a
-// path of its own at the right edge, which needs no descent and disturbs no reader.
+// Readers use optimistic lock coupling: they read the child's version before validating the
+// parent's, so the leaf they reach covered the key at that version. Ascending inserts take a fast
+// path at the right edge, which needs no descent and forces no reader to retry.
 #pragma once
 
 #include <algorithm>
@@ -27,28 +27,27 @@ namespace firn {
 
 // --- Key filter.
 //
-// A Bloom filter of the keys of a memtable: a read of a key that was not written lately passes the
-// memtable without a descent. Each key has three bits of one word (Putze, Sanders, Singler 2007),
-// so that a test is one load, which a reader can ask for before it comes here, and adding a key one
-// store. One thread adds, any number tests; it errs on a few keys in a hundred when it holds what
-// it was made for.
+// A Bloom filter that lets reads of absent keys skip the tree descent. Each key sets three bits in
+// one word (Putze, Sanders, Singler 2007), so a query is one prefetchable load and an insert is one
+// store. One thread adds while any number query. The false positive rate is a few percent at the
+// expected size.
 
 class KeyFilter {
  public:
-  // For a memtable that will take about so many bytes: a 128th of them, in its arena. There the
-  // filter has memory that the last memtable left, in pages as large as there are. Pages that are
-  // new are made as keys come to them: all at once kept the writer for up to 2 ms.
+  // Allocates up to 1/128 of `memtable_bytes` from the arena, which reuses the last memtable's
+  // memory, in huge pages where available. Fresh pages fault in lazily, because prefaulting them
+  // all stalled the writer for up to 2 ms.
   KeyFilter(Arena& arena, std::size_t memtable_bytes)
       : bytes_(std::max(std::bit_floor(memtable_bytes / 128), kBytesMin)),
         words_(reinterpret_cast<std::uint64_t*>(arena.AllocateZeroed(bytes_).bytes)),
         shift_(64 - static_cast<unsigned>(std::countr_zero(bytes_ / sizeof(std::uint64_t)))) {}
 
-  // Hashes are Hash64 of keys. Before the key's sequence is published (docs/invariants.md I-M16).
+  // Takes the key's Hash64. Call before publishing its sequence (docs/invariants.md I-M16).
   void Add(std::uint64_t hash) {
     const std::atomic_ref word(WordOf(hash));
     word.store(word.load(std::memory_order_relaxed) | BitsOf(hash), std::memory_order_relaxed);
   }
-  // False only for a key that has not been added, as far as the caller has been told of any.
+  // Never returns false for a key whose insertion has been published to the caller.
   bool MayContain(std::uint64_t hash) const {
     const std::uint64_t bits = BitsOf(hash);
     return (std::atomic_ref(WordOf(hash)).load(std::memory_order_relaxed) & bits) == bits;
@@ -60,7 +59,7 @@ class KeyFilter {
  private:
   static constexpr std::size_t kBytesMin = 2048;
 
-  // The word by the first bits of the hash, the bits in it by the last.
+  // The high bits of the hash select the word, and the low bits select the bits in it.
   std::uint64_t& WordOf(std::uint64_t hash) const { return words_[hash >> shift_]; }
   static std::uint64_t BitsOf(std::uint64_t hash) {
     return std::uint64_t{1} << (hash & 63) | std::uint64_t{1} << ((hash >> 6) & 63) |
@@ -68,7 +67,7 @@ class KeyFilter {
   }
 
   std::size_t bytes_;
-  std::uint64_t* words_;  // Stored to and loaded as atomics.
+  std::uint64_t* words_;  // Accessed atomically.
   unsigned shift_;
 };
 
@@ -80,7 +79,7 @@ class MemtableTree {
   MemtableTree(const MemtableTree&) = delete;
   MemtableTree& operator=(const MemtableTree&) = delete;
 
-  // The contracts are those of Memtable.
+  // See Memtable for the contracts.
   InsertionPoint Expect(std::string_view key) const;
   void Insert(const Entry& entry, const InsertionPoint& expected);
   Found Find(const Lookup& lookup) const;
@@ -93,33 +92,33 @@ class MemtableTree {
   std::size_t entry_count() const { return entry_count_.load(std::memory_order_acquire); }
   std::size_t tombstone_count() const { return tombstone_count_.load(std::memory_order_relaxed); }
 
-  // For cursors. Each copies one leaf as of one moment.
+  // For cursors. Each takes a consistent copy of one leaf.
   void ReadFirstLeaf(LeafView& view) const { ReadLeaf(first_leaf_, view); }
   void ReadLastLeaf(LeafView& view) const;
   void ReadLeaf(ArenaRef leaf, LeafView& view) const;
-  void ReadLeafBefore(LeafView& view) const;        // The one before `view`, which must have one.
-  void PrefetchLeaf(ArenaRef leaf) const;           // If there is one.
-  void PrefetchLeafOf(std::string_view key) const;  // The one that Locate copies.
+  void ReadLeafBefore(LeafView& view) const;        // Requires that `view` has a predecessor.
+  void PrefetchLeaf(ArenaRef leaf) const;           // Ignores kNoRef.
+  void PrefetchLeafOf(std::string_view key) const;  // The leaf that Locate would copy.
 
   // Where a key belongs in one node.
   struct Slot {
-    unsigned index;          // Of the first key that is not below it.
-    const KeyRecord* exact;  // The record of the key itself, or null.
+    unsigned index;          // The first slot at or above the key.
+    const KeyRecord* exact;  // The key's record, or null if absent.
   };
-  // Copies the leaf whose range has `key`.
+  // Copies the leaf that covers `key`.
   Slot Locate(std::string_view key, LeafView& view) const;
-  // Behind the leaf of `key`, or before it, a reader at `as_of` meets tombstones alone up to this
-  // key, or down to it. kNoRef: up to the end, or down to the beginning. There may be none.
+  // Return the key that bounds the run of tombstones at `as_of` after, or before, the leaf of
+  // `key`. The run may be empty. kNoRef means that it extends to the edge of the tree.
   ArenaRef EndOfTombstones(std::string_view key, SequenceNumber as_of) const;
   ArenaRef BeginOfTombstones(std::string_view key, SequenceNumber as_of) const;
 
-  // As Memtable::ApproximateFractionBefore: as if all nodes of a level held as many keys.
+  // See Memtable. Assumes that all nodes of a level hold the same number of keys.
   double ApproximateFractionBefore(std::string_view key) const;
 
   const Arena& records() const { return records_; }
   const KeyRecord& Record(ArenaRef ref) const { return *records_.At<const KeyRecord>(ref); }
 
-  // Walks the whole tree and aborts where it is not as the invariants say. While nobody inserts.
+  // Walks the whole tree and aborts on a violated invariant. Must not run during inserts.
   void CheckInvariants() const;
 
  private:
@@ -136,27 +135,27 @@ class MemtableTree {
     std::uint32_t version;
   };
   struct Path {
-    // From the root to the leaf; or its parent, if it has one, and the leaf; or the leaf alone.
+    // Either the full path from the root, just the parent and the leaf, or just the leaf.
     std::array<ArenaRef, kLevelsMax> nodes;
-    std::array<unsigned, kLevelsMax> slots;  // Which child was taken; of the leaf: where to insert.
-    unsigned depth;                          // Of the leaf; the first has 0.
+    std::array<unsigned, kLevelsMax> slots;  // The child taken; in the leaf, the insert slot.
+    unsigned depth;                          // Index of the leaf in `nodes`.
   };
-  // Which bytes the heads of a node leave out, and the guard (node.h).
+  // The length of the prefix that a node's heads omit, and its guard (node.h).
   struct Prefix {
     std::uint32_t bytes;
     ArenaRef guard;
   };
-  // What a split leaves in the left node, worked out before readers are shut out of it.
+  // The left node's state after a split, computed before readers are locked out.
   struct LeftRemainder {
     Prefix prefix;
-    Heads heads;  // Unset when the prefix stays as it was.
+    Heads heads;  // Unset if the prefix is unchanged.
   };
   struct Range {
     ArenaRef low;
     ArenaRef high;
   };
 
-  // Reading. An empty optional: the node changed meanwhile, start again.
+  // Read path. nullopt means that the node changed and the caller must retry.
   std::optional<Slot> Search(const Node& node, std::uint32_t version, std::string_view key) const;
   std::optional<Slot> SearchTies(const Node& node, std::uint32_t version, std::string_view key,
                                  unsigned first) const;
@@ -164,7 +163,7 @@ class MemtableTree {
   std::optional<double> TryShare(std::string_view key) const;
   std::optional<Visit> TryDescend(std::string_view key, unsigned level = 0) const;
   static bool TryView(const Visit& leaf, LeafView& view);
-  // Which child of an inner node has the key, and the marks of all that count for a reader.
+  // The child of an inner node that covers the key, and the marks that apply to the reader.
   struct Marks {
     const Node* node;
     std::uint32_t version;
@@ -175,7 +174,7 @@ class MemtableTree {
   std::optional<Marks> TryMarks(std::string_view key, unsigned level, SequenceNumber as_of) const;
   const Node* NodeAt(ArenaRef ref) const { return nodes_.At<const Node>(ref); }
 
-  // Writing. Only the inserting thread.
+  // Write path. Inserting thread only.
   bool TryAppend(const Entry& entry);
   bool IsAboveAll(std::string_view key) const;
   bool SearchForInsert(std::string_view key, const InsertionPoint& expected, Path& path) const;
@@ -219,26 +218,26 @@ class MemtableTree {
   // Shared; changes at root splits only.
   alignas(64) std::atomic<ArenaRef> root_{kNoRef};
   std::atomic<ArenaRef> last_leaf_{kNoRef};
-  ArenaRef first_leaf_ = kNoRef;  // Constant: splits keep the left node where it is.
+  ArenaRef first_leaf_ = kNoRef;  // Immutable: a split keeps the left node in place.
   Arena nodes_;
   Arena records_;
   KeyFilter filter_;
 
-  // On lines of their own, so that counting an entry takes no line from readers.
+  // On a separate cache line, to avoid false sharing with readers.
   alignas(64) std::atomic<std::size_t> entry_count_{0};
   std::atomic<std::size_t> data_bytes_{0};
   std::atomic<std::size_t> tombstone_count_{0};
-  // The inserting thread's own.
+  // Owned by the inserting thread.
   SequenceNumber last_sequence_{0};
   const KeyRecord* largest_ = nullptr;
-  std::uint64_t splits_ = 0;  // So many times a node's range became smaller.
-  // A leaf that held tombstones alone when it was changed last, and how to find it.
+  std::uint64_t splits_ = 0;  // Incremented whenever a node's range shrinks.
+  // A leaf that held only tombstones after its last change, and how to find it.
   struct DeadLeaf {
     Node* leaf = nullptr;
     ArenaRef key = kNoRef;  // One of its keys.
     ArenaRef parent = kNoRef;
     unsigned child = 0;
-    std::uint64_t splits = 0;  // Parent and child hold until the next one.
+    std::uint64_t splits = 0;  // `parent` and `child` are valid until the next split.
   };
   DeadLeaf to_mark_;
 };

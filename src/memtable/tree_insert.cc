@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The inserting half. It reads nodes without doubt, being the only one to change them; what readers
-// may see it changes inside a WriteWindow, with two exceptions. Appending to a leaf: a reader that
-// meets the new head before the new count cuts its search off at the count; one that meets the
-// count meets the rest as well (I-M6). And the bit of a tombstone, which is one word (I-M15).
+// The tree's write path: inserts and splits. The single writer reads nodes without validation. It
+// changes reader-visible state inside a WriteWindow, with two exceptions. One is appending to a
+// leaf: a reader that sees the new head but the old count stops at the count, and one that sees the
+// new count sees everything (I-M6). The other is the tombstone bitmap, a single word (I-M15).
 #include <algorithm>
 #include <bit>
 #include <new>
@@ -17,7 +17,7 @@
 
 namespace firn {
 
-// --- Tree insert.
+// --- Inserts.
 
 MemtableTree::MemtableTree(ChunkPool* pool, std::size_t bytes_expected)
     : nodes_(64, pool), records_(8, pool), filter_(records_, bytes_expected) {
@@ -26,7 +26,7 @@ MemtableTree::MemtableTree(ChunkPool* pool, std::size_t bytes_expected)
   root_.store(first_leaf_, std::memory_order_release);
 }
 
-// Does not look into the leaf: that would be waiting for it.
+// Only prefetches the leaf; reading it would stall on the cache miss.
 InsertionPoint MemtableTree::Expect(std::string_view key) const {
   InsertionPoint point = {.hash = Hash64(key), .splits = splits_};
   filter_.PrefetchToAdd(point.hash);
@@ -66,7 +66,7 @@ void MemtableTree::Insert(const Entry& entry, const InsertionPoint& expected) {
   Count(entry);
 }
 
-// Counted when it can be found: a reader of the count never knows of more than it can reach.
+// Called once the entry is reachable, so the count never exceeds what a reader can find.
 void MemtableTree::Count(const Entry& entry) {
   data_bytes_.store(data_bytes() + entry.key.size() + entry.value.size(),
                     std::memory_order_relaxed);
@@ -106,8 +106,8 @@ unsigned MemtableTree::ChildSlot(const Node& inner, std::string_view key) const 
   return slot.exact != nullptr ? slot.index : slot.index - 1;
 }
 
-// Returns whether `key` is there. The path leads to its place in either case, but has the leaf and
-// its parent alone if that was expected.
+// Returns whether `key` exists, and sets `path` to its position either way. If `expected` is still
+// valid, the path holds only the leaf and its parent.
 bool MemtableTree::SearchForInsert(std::string_view key, const InsertionPoint& expected,
                                    Path& path) const {
   if (expected.leaf == kNoRef || expected.splits != splits_) {
@@ -126,7 +126,7 @@ bool MemtableTree::SearchForInsert(std::string_view key, const InsertionPoint& e
   return slot.exact != nullptr;
 }
 
-// The same, with the whole path.
+// Like SearchForInsert, but always records the full path.
 bool MemtableTree::DescendForInsert(std::string_view key, Path& path) const {
   ArenaRef ref = root_.load(std::memory_order_relaxed);
   for (path.depth = 0;; ++path.depth) {
@@ -145,9 +145,8 @@ bool MemtableTree::DescendForInsert(std::string_view key, Path& path) const {
   }
 }
 
-// Full nodes are split one at a time, from the highest that must be down to the leaf, with a new
-// descent after each, and one before, since the path may not be whole: rare, and simpler than
-// keeping it right.
+// Splits full nodes one at a time, top down. Descends again before each split, since the path may
+// be partial, and after it. Splits are rare, and this is simpler than patching the path.
 void MemtableTree::InsertKey(const Entry& entry, Path& path) {
   while (NodeAt(path.nodes[path.depth])->count.load(std::memory_order_relaxed) == kSlots) {
     DescendForInsert(entry.key, path);
@@ -182,7 +181,7 @@ void ShiftUp(std::atomic<T>* slots, unsigned begin, unsigned end, T inserted) {
 
 }  // namespace
 
-// Both require room, and that the key fits the node's prefix.
+// AppendToLeaf and InsertSlot require a free slot and a key that matches the node's prefix.
 void MemtableTree::AppendToLeaf(Node& leaf, ArenaRef key) {
   const unsigned count = leaf.count.load(std::memory_order_relaxed);
   leaf.keys[count].store(key, std::memory_order_release);
@@ -192,7 +191,7 @@ void MemtableTree::AppendToLeaf(Node& leaf, ArenaRef key) {
   leaf.count.store(static_cast<std::uint16_t>(count + 1), std::memory_order_release);
 }
 
-// Inside the node's window.
+// Requires a WriteWindow on `node`.
 void MemtableTree::InsertSlot(Node& node, unsigned slot, ArenaRef key, ArenaRef child) {
   const unsigned count = node.count.load(std::memory_order_relaxed);
   ShiftUp(node.heads, slot, count, HeadIn(node, key));
@@ -218,8 +217,8 @@ bool MemtableTree::FitsPrefix(const Node& node, std::string_view key) const {
   return guard == kNoRef || key.substr(0, bytes) == Record(guard).key().substr(0, bytes);
 }
 
-// Shortens the prefix of a guarded node to what it shares with `key`. The heads are computed before
-// the window opens: records may have to come from memory.
+// Shortens a guarded node's prefix to the part it shares with `key`. Computes the heads before
+// opening the window, because reading the records may miss the cache.
 void MemtableTree::FitPrefix(Node& node, std::string_view key) {
   if (FitsPrefix(node, key)) {
     return;
@@ -238,33 +237,31 @@ void MemtableTree::FitPrefix(Node& node, std::string_view key) {
   }
 }
 
-// --- Tree split.
+// --- Splits.
 //
-// Splitting a full node. The right half is a new node, filled while nobody knows it. Then two
-// windows nest: the parent's, and in it the left half's. So whoever takes the version of the
-// shrunken left node finds the parent changed (I-M5), and no search has to look at fences. Last,
-// the leaf to the right of both learns of its new neighbour, when it can be reached from the left
-// already (I-M8).
+// The right half is a new node, filled before it is published. The left half's write window is then
+// nested inside the parent's, so a reader that sees the shrunken left node's version also sees the
+// parent changed (I-M5), and searches never check fences. The next leaf's `prev` link is updated
+// last, once the new node is reachable from the left (I-M8).
 //
-// Prefixes. All keys between two fences share what the fences share; a node may leave these bytes
-// out of its heads and no search need compare them. Nodes at the edges of the tree have a fence
-// missing, the root both, so they use what their keys happen to share and name a guard to compare
-// with. So do inner nodes, whose guards are in the cache anyway. A prefix grows only here, and only
-// when it gains some bytes of head, since then every record of the node has to be read.
+// All keys between two fences share the fences' common prefix, so heads may omit it and searches
+// need not compare it. Edge nodes lack one fence and the root lacks both, so they use the common
+// prefix of their keys, with a guard record to compare against. So do inner nodes, whose guards are
+// cached anyway. Growing a prefix reads every record of the node, so it happens only in a split,
+// and only if it gains several bytes.
 
 namespace {
 
-// How many bytes two neighbours share after the node's prefix, as far as their heads tell.
+// Returns how many leading bytes the heads at `slot` - 1 and `slot` share.
 int SharedHeadBytes(const Node& node, unsigned slot) {
   const std::uint64_t below = node.heads[slot - 1].load(std::memory_order_relaxed);
   const std::uint64_t above = node.heads[slot].load(std::memory_order_relaxed);
   return std::countl_zero(below ^ above) / 8;
 }
 
-// How many slots of a full node stay on the left. Ascending and descending runs leave full nodes
-// behind. Else the cut is where neighbours share least, and of such places nearest to the middle:
-// then no half's heads have to tell apart what lies on both sides of it, say the pages of two
-// sites.
+// Returns how many slots of a full node stay on the left. Ascending and descending inserts leave
+// full nodes behind. Otherwise, cuts where adjacent keys share the least, preferring the middle, so
+// that neither half spends head bytes on separating two groups, such as the URLs of two sites.
 unsigned ChooseCut(const Node& node, unsigned insert_slot) {
   constexpr unsigned kMiddle = kSlots / 2;
   if (insert_slot == kSlots) {
@@ -319,14 +316,14 @@ std::uint32_t MemtableTree::FencePrefix(Range range) const {
       CommonPrefix(Record(range.low).key(), Record(range.high).key()));
 }
 
-// What the keys of a node from one slot to another, both included, share.
+// Returns the common prefix length of the keys in slots [first, last].
 std::uint32_t MemtableTree::SharedPrefix(const Node& node, unsigned first, unsigned last) const {
   return FencePrefix({node.keys[first].load(std::memory_order_relaxed),
                       node.keys[last].load(std::memory_order_relaxed)});
 }
 
-// The prefix of the half [begin, end) of a full node in its new range. A half of few keys is about
-// to get more: it is given what the keys of the whole node share.
+// Chooses the prefix for the half [begin, end) of a full node, given its new range. A small half is
+// about to receive more keys, so it uses the whole node's common prefix.
 MemtableTree::Prefix MemtableTree::ChoosePrefix(const Node& node, unsigned begin, unsigned end,
                                                 Range range) const {
   const std::uint32_t current = node.prefix_bytes.load(std::memory_order_relaxed);
@@ -343,7 +340,7 @@ MemtableTree::Prefix MemtableTree::ChoosePrefix(const Node& node, unsigned begin
   return {bytes, bytes > implied ? node.keys[end - 1].load(std::memory_order_relaxed) : kNoRef};
 }
 
-// Splits the lowest node of the path's full end whose parent has room.
+// Splits the lowest node on the path whose parent has room, or else the root.
 void MemtableTree::MakeRoom(const Path& path) {
   unsigned depth = path.depth;
   while (depth > 0 &&
@@ -423,7 +420,7 @@ void MemtableTree::FillRight(const Node& left, unsigned cut, Node& right, Prefix
   }
 }
 
-// Inside the window of `left`. References beyond the count stay; nobody follows them.
+// Requires a WriteWindow on `left`. References beyond the count remain but are never followed.
 void MemtableTree::ShrinkLeft(Node& left, unsigned cut, ArenaRef right,
                               const LeftRemainder& remainder) {
   constexpr auto kRelease = std::memory_order_release;
@@ -448,7 +445,7 @@ void MemtableTree::ShrinkLeft(Node& left, unsigned cut, ArenaRef right,
   }
 }
 
-// Not yet published.
+// The caller publishes the new root.
 ArenaRef MemtableTree::NewRoot(const Node& left, ArenaRef left_ref, ArenaRef separator,
                                ArenaRef right) {
   const std::uint32_t prefix_bytes = SharedPrefix(left, left.level == 0 ? 0 : 1, kSlots - 1);
