@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Search and validation of blocks. A search of n heads takes ceil(log2 n) steps without a branch
-// that depends on data; only entries whose heads equal the wanted one are compared in full.
+// Validates, searches and builds blocks. Searching n heads takes ceil(log2 n) steps with no
+// data-dependent branches. Full keys are compared only when heads tie.
 #include "sstable/block.h"
 
 #include <algorithm>
@@ -15,7 +15,7 @@
 
 namespace firn {
 
-// --- Block.
+// --- Validation and search.
 
 namespace format = block_format;
 
@@ -126,7 +126,7 @@ std::string_view Block::TakeHeader(std::string_view bytes) {
   return {};
 }
 
-// Decides where every column starts; sums in 64 bits cannot overflow as each term is below 2^36.
+// Computes the column offsets. The 64-bit sums cannot overflow, as each term is below 2^36.
 std::string_view Block::PlaceColumns(std::size_t bytes) {
   const std::uint64_t n = count_;
   const std::uint64_t lengths_at = format::kHeaderBytes + n * head_width_;
@@ -141,7 +141,7 @@ std::string_view Block::PlaceColumns(std::size_t bytes) {
   if (tails_at > bytes) {
     return "columns beyond its end";
   }
-  if (n > bytes) {  // No two entries are the same, so each takes a byte at least.
+  if (n > bytes) {  // Entries are distinct, so each takes at least one byte.
     return "more entries than bytes";
   }
   head_lengths_at_ = static_cast<std::uint32_t>(lengths_at);
@@ -182,7 +182,7 @@ std::string_view Block::CheckKeys() const {
     if (length > head_width_ || (length < head_width_ && TailEnd(i) != TailEnd(i + 1))) {
       return "a bad length of a head";
     }
-    // What a short head does not use is zero, or its order would not be that of its key.
+    // A short head must be zero-padded, or it would not sort like its key.
     const std::size_t unused_bits = 8 * (head_width_ - length);
     if (unused_bits != 0 && (Head(i) & (~std::uint64_t{0} >> (64 - unused_bits))) != 0) {
       return "a head that is longer than its length";
@@ -245,8 +245,8 @@ int Block::ComparePrefix(std::string_view key) const {
   return order != 0 ? order : (key.size() < prefix_bytes_ ? 1 : 0);
 }
 
-// Of entries whose head equals that of `suffix`: equal heads of different lengths differ by zeros
-// that are key bytes in one and padding in the other, so the shorter is the smaller.
+// Requires that entry i and `suffix` have equal heads. If the head lengths differ, the extra zeros
+// are key bytes in one and padding in the other, so the shorter one sorts first.
 int Block::CompareSuffix(std::uint32_t i, std::string_view suffix) const {
   const std::size_t length = HeadLength(i);
   const std::size_t wanted = std::min<std::size_t>(head_width_, suffix.size());
@@ -281,8 +281,7 @@ std::vector<std::uint64_t> Block::SampleHeads() const {
   return samples;
 }
 
-// The first head that is not below that of the key lies behind the last sample that is, and not
-// behind the next sample.
+// The first head >= the key's comes after the last smaller sample, and no later than the next one.
 Block::Range Block::Narrow(std::string_view key, std::span<const std::uint64_t> samples) const {
   if (samples.empty() || key.size() < prefix_bytes_) {
     return {.first = 0, .last = count_};
@@ -328,7 +327,7 @@ std::uint32_t Block::LowerInRun(Range run, std::string_view suffix, SequenceNumb
   return run.first;
 }
 
-// Flat, as it is most of a point read.
+// Flattened because it dominates point reads.
 [[gnu::flatten]] std::uint32_t Block::LowerBound(std::string_view key, SequenceNumber as_of,
                                                  Range near) const {
   if (const int order = ComparePrefix(key); order != 0) {
@@ -366,18 +365,17 @@ std::uint32_t Block::UpperBound(std::string_view key) const {
 
 // --- Block builder.
 //
-// A block is planned when all its entries are known: the width of every column is the smallest that
-// holds them, and a column that says the same of each entry is left out.
+// The layout is chosen once all entries are known. Each column gets the smallest width that fits,
+// and constant columns are omitted.
 
 namespace format = block_format;
 
 namespace {
 
-// What columns take for an entry besides the bytes of its key and value: a stamp, two ends, the
-// length of a head, and what of the head is not key.
+// Maximum per-entry overhead: a stamp, two end offsets, a head length and head padding.
 constexpr std::size_t kEntryOverheadMax = 8 + 2 * 4 + 1 + 8;
 
-// Buffers that one huge entry has grown are given back.
+// Buffers that a huge entry has grown beyond this size are released.
 constexpr std::size_t kKeepBytes = std::size_t{1} << 20;
 
 // Stores `count` integers of `width` bytes and returns the byte after the last.
@@ -465,7 +463,7 @@ void BlockBuilder::AddColumns(const Entry& entry) {
 }
 
 std::size_t BlockBuilder::estimated_bytes() const {
-  // Ends and stamps take about six bytes an entry; the prefix is there once.
+  // Ends and stamps take about six bytes per entry. The prefix is stored once.
   return format::kHeaderBytes + shape_.key_bytes + shape_.value_bytes + 6 * count() -
          (count() > 1 ? (count() - 1) * shape_.common_bytes : 0);
 }
@@ -485,7 +483,7 @@ BlockBuilder::Layout BlockBuilder::Plan(const Shape& shape) {
   layout.head_width = suffix_max == 0 ? 0 : suffix_max <= 2 ? 2 : suffix_max <= 4 ? 4 : 8;
   layout.prefix_bytes = shape.common_bytes;
   if (shape.key_bytes_min == shape.key_bytes_max && suffix_max < layout.head_width) {
-    // Equally long keys: heads that take the end of the prefix in are full and need no lengths.
+    // For fixed-length keys, shorten the prefix to fill the heads, which avoids a length column.
     layout.prefix_bytes -= std::min(shape.common_bytes, layout.head_width - suffix_max);
   }
   const std::size_t suffix_min = shape.key_bytes_min - layout.prefix_bytes;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads a block in place (block.h). Parse checks everything that later accesses rely on,
-// once, so that they need no bounds checks: no bytes with a right checksum, hostile ones included,
-// make them leave the block, and the entries are in order. Every entry is addressable in O(1).
+// The block format, with its reader and builder. Block reads in place, and addresses any entry in
+// O(1). Parse validates bounds and entry order once, so accessors need no checks: even hostile
+// bytes with a valid checksum cannot cause an out-of-bounds read.
 //
-// A Block is a view: whoever holds the bytes outlives it. Immutable, so thread-safe.
+// A Block is a view, so its bytes must outlive it. It is immutable and thread-safe.
 #pragma once
 
 #include <bit>
@@ -27,63 +27,62 @@ namespace firn::block_format {
 
 // --- Block format.
 //
-// The bytes of one block before compression (docs/format/table.md, "Block"): a header, then one
-// column after the other. Shared by the builder and the reader, by data blocks and by the index.
+// An uncompressed block is a header followed by columns (docs/format/table.md, "Block"). Data
+// blocks and the index use the same format.
 //
 //   header | heads | head lengths | stamps | tail ends | value ends | prefix | tails | values |
 //   zeros
 //
-// A key is the prefix, the bytes of its head, and its tail. Heads are stored as little-endian
-// integers whose order is that of the key bytes: a search compares them as the machine loads them
-// and turns one around only to give the key back.
+// A key is the concatenation of prefix, head and tail. Heads are little-endian integers that sort
+// like the key bytes, so a search compares them directly. Only rebuilding a key needs a byte swap.
 
 inline constexpr std::size_t kHeadWidthAt = 0;      // u8: 0, 2, 4 or 8 bytes of key in a head.
 inline constexpr std::size_t kStampWidthAt = 1;     // u8: 0, 1, 2, 4 or 8.
-inline constexpr std::size_t kTailEndWidthAt = 2;   // u8: 0, 2 or 4; 0: all tails are equally long.
+inline constexpr std::size_t kTailEndWidthAt = 2;   // u8: 0, 2 or 4; 0 for fixed-length tails.
 inline constexpr std::size_t kValueEndWidthAt = 3;  // u8: the same for values.
 inline constexpr std::size_t kCountAt = 4;          // u32
 inline constexpr std::size_t kPrefixBytesAt = 8;    // u32
-inline constexpr std::size_t kTailStrideAt = 12;    // u32: bytes of each tail when it has width 0.
+inline constexpr std::size_t kTailStrideAt = 12;    // u32: tail length, if fixed.
 inline constexpr std::size_t kValueStrideAt = 16;   // u32: the same for values.
 inline constexpr std::size_t kFlagsAt = 20;         // u8
 inline constexpr std::size_t kUniformKindAt = 21;   // u8: kind of all entries if kind bits are 0.
 inline constexpr std::size_t kKindBitsAt = 22;      // u8: 0 or 3 low bits of a stamp.
 inline constexpr std::size_t kReservedAt = 23;      // u8: 0
-inline constexpr std::size_t kSmallestSequenceAt = 24;  // u64: what stamps are relative to.
+inline constexpr std::size_t kSmallestSequenceAt = 24;  // u64: the base for stamps.
 inline constexpr std::size_t kLargestSequenceAt = 32;   // u64
 inline constexpr std::size_t kHeaderBytes = 40;
 
-// Some key of the block has another version, here or in the next block or the one before.
+// Some key has another version in this block or an adjacent one.
 inline constexpr std::uint8_t kMultiVersion = 1;
 inline constexpr std::uint8_t kHasTombstone = 2;
-// Some keys end within their heads: a column tells how many bytes of each head are key.
+// Some keys end within their heads, so a column stores the length of each head.
 inline constexpr std::uint8_t kShortHeads = 4;
 inline constexpr std::uint8_t kKnownFlags = 7;
 
 inline constexpr std::uint8_t kStampKindBits = 3;
 
-// Zeros behind the values: a block in a file may be filled up to the end of its page.
+// A stored block may be zero-padded to the end of its page.
 inline constexpr std::size_t kPaddingBytesMax = 4095;
 
-// Readers load eight bytes at any place of a block: the memory it lies in is longer by this.
+// Readers load eight bytes at any offset, so a block's buffer needs this much extra space.
 inline constexpr std::size_t kSlackBytes = 8;
 
-// The largest block: a value of the largest size with its key, or many small entries.
+// Fits a maximum-size value with its key, or many small entries.
 inline constexpr std::size_t kBlockBytesMax = (std::size_t{64} << 20) + (std::size_t{1} << 20);
 
 }  // namespace firn::block_format
 
 namespace firn {
 
-// --- Block.
+// --- Reading a block.
 
 class Block {
  public:
   // Holds no entries.
   Block() = default;
 
-  // `bytes` must be readable for kSlackBytes beyond their end. kCorruption or kUnsupported with
-  // what is wrong; the caller adds file and offset.
+  // `bytes` must be followed by kSlackBytes of readable memory. Returns kCorruption with the cause;
+  // the caller adds file and offset.
   static Result<Block> Parse(std::string_view bytes);
 
   std::uint32_t count() const { return count_; }
@@ -91,27 +90,27 @@ class Block {
   bool has_tombstone() const { return (flags_ & block_format::kHasTombstone) != 0; }
   SequenceNumber largest_sequence() const { return {largest_sequence_}; }
 
-  // The first entry at or after (key, as_of) in entry order, which is the newest version of `key`
-  // that a reader at `as_of` sees if it is one of `key` at all; count() when all come before.
+  // Returns the first entry at or after (key, as_of), or count() if there is none. If its key
+  // matches, it is the newest version visible at `as_of`.
   std::uint32_t LowerBound(std::string_view key, SequenceNumber as_of) const {
     return LowerBound(key, as_of, {.first = 0, .last = count_});
   }
 
-  // For a block with so many heads that searching them misses caches: first a search in samples of
-  // them. Entries from `first` to before `last`.
+  // Large blocks search a sample of the heads first, to avoid cache misses. That yields a Range of
+  // entries, [first, last).
   static constexpr std::uint32_t kHeadsPerSample = 16;  // Two cache lines.
   struct Range {
     std::uint32_t first;
     std::uint32_t last;
   };
-  // Each kHeadsPerSample-th head, from the first on; none where there are few.
+  // Returns every kHeadsPerSample-th head, starting with the first. Empty for a small block.
   std::vector<std::uint64_t> SampleHeads() const;
-  // Some entries such that LowerBound of the key is one of them or the one behind them, whose heads
-  // are asked for. `samples` is what SampleHeads made.
+  // Returns a range that contains, or ends at, the first head at or above the key's, and prefetches
+  // its heads. `samples` must come from SampleHeads.
   Range Narrow(std::string_view key, std::span<const std::uint64_t> samples) const;
   std::uint32_t LowerBound(std::string_view key, SequenceNumber as_of, Range near) const;
 
-  // The newest version of `key` that a reader at `as_of` sees; count() when there is none.
+  // Returns the newest version of `key` visible at `as_of`, or count() if there is none.
   std::uint32_t Find(std::string_view key, SequenceNumber as_of) const;
   // The first entry whose key is above `key`.
   std::uint32_t UpperBound(std::string_view key) const;
@@ -136,8 +135,8 @@ class Block {
   KeyState state(std::uint32_t i) const { return {sequence(i), kind(i), value(i)}; }
 
   std::string_view prefix() const { return {data_ + prefix_at_, prefix_bytes_}; }
-  // Writes the part of the key after the prefix: KeyBytes(i) - prefix().size() bytes, and up to
-  // eight more. Returns the byte after the key.
+  // Writes the key's suffix, KeyBytes(i) - prefix().size() bytes, and may overrun it by up to eight
+  // bytes. Returns the end of the key.
   char* StoreSuffix(std::uint32_t i, char* out) const {
     const std::uint64_t bytes = __builtin_bswap64(Head(i) << head_shift_);
     std::memcpy(out, &bytes, kHeadBytes);
@@ -149,8 +148,7 @@ class Block {
     return out + tail.size();
   }
 
-  // Asks for the lines that a search of the heads will touch. `bytes` is where the block starts,
-  // which may not have arrived itself.
+  // Prefetches the lines that a head search touches. `bytes` is the block's start and is not read.
   [[gnu::always_inline]] static void PrefetchHeads(const char* bytes) { PrefetchLines(bytes, 640); }
 
  private:
@@ -176,8 +174,7 @@ class Block {
   std::uint64_t Stamp(std::uint32_t i) const {
     return Masked(stamps_at_, i, stamp_width_, MaskOf(stamp_width_));
   }
-  // Where the tail of entry i starts, which is where that of entry i - 1 ends. The columns of ends
-  // hold a zero before the first.
+  // Returns the start of tail i, which is the end of tail i - 1. End columns begin with a zero.
   std::uint64_t TailEnd(std::uint32_t i) const {
     return Masked(tail_ends_at_, i, tail_end_width_, MaskOf(tail_end_width_)) +
            std::uint64_t{tail_stride_} * i;
@@ -197,8 +194,8 @@ class Block {
   std::string_view CheckKeys() const;
   std::string_view CheckStamps() const;
   std::string_view CheckOrder() const;
-  // The entries whose heads equal that of `key`, which starts with the prefix; empty at the place
-  // where they would be. The first of them is in `near`, or behind it.
+  // Returns the entries with the same head as `key`, or an empty range at the insertion point.
+  // `key` must start with the prefix. The result begins within `near` or at its end.
   Range EqualHeads(std::string_view key, Range near) const;
   Range EqualHeads(std::string_view key) const {
     return EqualHeads(key, {.first = 0, .last = count_});
@@ -207,14 +204,14 @@ class Block {
   std::uint32_t LowerInRun(Range run, std::string_view suffix, SequenceNumber as_of) const;
   int ComparePrefix(std::string_view key) const;
   int CompareSuffix(std::uint32_t i, std::string_view suffix) const;
-  // The order of the entries i and i + 1, which have equal heads.
+  // Compares entries i and i + 1, which must have equal heads.
   int CompareToNext(std::uint32_t i) const;
 
   const char* data_ = nullptr;
   std::uint32_t count_ = 0;
   std::uint32_t prefix_bytes_ = 0;
   std::uint8_t head_width_ = 0;
-  std::uint8_t head_shift_ = 0;  // Brings a head to the top of a u64; 0 for width 0.
+  std::uint8_t head_shift_ = 0;  // Left-aligns a head in a u64; 0 for width 0.
   std::uint8_t stamp_width_ = 0;
   std::uint8_t tail_end_width_ = 0;
   std::uint8_t value_end_width_ = 0;
@@ -234,39 +231,39 @@ class Block {
   std::uint64_t largest_sequence_ = 0;
 };
 
-// --- Block builder.
+// --- Building a block.
 //
-// Builds one block after the other (block.h) out of entries in order. Keeps its buffers from
-// block to block, so that a table is written without an allocation for each. Not thread-safe.
+// Builds successive blocks from sorted entries. Reuses its buffers to avoid allocating per block.
+// Not thread-safe.
 
 class BlockBuilder {
  public:
-  // Adds the next entry, which the caller knows to be in order, unless Finish would append more
-  // than `room` bytes then; the first entry always. Returns whether it did. Copies the bytes.
+  // Adds a copy of the entry, which must be in order. Returns false instead if the block would
+  // exceed `room` bytes. The first entry is always accepted.
   bool TryAdd(const Entry& entry, std::size_t room);
   void Add(const Entry& entry) { TryAdd(entry, SIZE_MAX); }
-  // Adds the only entry of a block, whose value Finish leaves out: it belongs behind what Finish
-  // appends. Of entry.value only the size is looked at.
+  // Adds the block's only entry, using just the size of entry.value. The caller must append the
+  // value after the output of Finish.
   void AddWithoutValue(const Entry& entry);
 
-  // Some key of the block has a version outside of it.
+  // Records that some key also has a version in another block.
   void MarkMultiVersion() { multi_version_ = true; }
 
   bool empty() const { return sequences_.empty(); }
   std::size_t count() const { return sequences_.size(); }
-  // About what Finish will append.
+  // Estimates how many bytes Finish will append.
   std::size_t estimated_bytes() const;
 
   // Appends the block to `out` and starts the next one. An empty block is legal.
   void Finish(std::string& out);
 
  private:
-  // What the size of a block depends on.
+  // The statistics that determine a block's size.
   struct Shape {
     std::size_t count = 0;
-    std::size_t key_bytes = 0;  // Of all, as are the values'.
+    std::size_t key_bytes = 0;  // Total over all entries, like value_bytes.
     std::size_t value_bytes = 0;
-    std::size_t common_bytes = 0;  // Prefix of all keys so far.
+    std::size_t common_bytes = 0;  // Common prefix of the keys so far.
     std::size_t key_bytes_min = SIZE_MAX;
     std::size_t key_bytes_max = 0;
     std::size_t first_value_bytes = 0;
@@ -285,12 +282,12 @@ class BlockBuilder {
     std::size_t prefix_bytes = 0;
     unsigned head_width = 0;
     bool short_heads = false;
-    std::size_t tail_bytes = 0;  // Of all; with short heads Plan gives a bound.
+    std::size_t tail_bytes = 0;  // Total; with short heads, Plan gives an upper bound.
     unsigned tail_end_width = 0;
     std::size_t tail_stride = 0;
     unsigned value_end_width = 0;
     std::size_t value_stride = 0;
-    std::size_t value_bytes = 0;  // Of all.
+    std::size_t value_bytes = 0;  // Total.
     bool kinds_uniform = true;
     unsigned stamp_width = 0;
 

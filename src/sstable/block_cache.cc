@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cache holds one reference to every block in a slot and gives it up through the epoch, so that
-// a reader who loaded the slot may still use the block or take a reference of its own. Room is made
-// before a block goes in. Blocks are retired after the shard's lock was given back: destroying
-// other things that wait for the epoch may need it.
+// The cache holds one reference to each block in a slot and drops it through epoch reclamation, so
+// a reader that loaded the slot can still use or pin the block. Eviction precedes insertion. Blocks
+// are retired after the shard lock is released, because other deferred destructors may need it.
 #include "sstable/block_cache.h"
 
 #include <algorithm>
@@ -19,22 +18,22 @@
 namespace firn {
 namespace {
 
-// Blocks that left their slots, of all caches, and that a reader in an old epoch may still see.
+// Evicted blocks, across all caches, that readers in old epochs may still access.
 std::atomic<std::size_t> retired_block_bytes{0};
 
-// A reader that the system has stopped inside its epoch keeps all that is evicted meanwhile. Up to
-// here the cache goes on.
+// A reader preempted inside its epoch keeps every evicted block alive. The cache stops admitting
+// blocks once they exceed this limit.
 constexpr std::size_t kRetiredBytesMin = std::size_t{2} << 20;
 constexpr std::size_t kRetiredShare = 16;
 
-// A cache that has grown as much tells so, from this size on. Smaller ones take page after page.
+// on_growth fires once per step above the minimum size. Smaller caches grow page by page.
 constexpr std::size_t kGrowthStep = std::size_t{1} << 20;
 constexpr std::size_t kGrowthToldMin = std::size_t{16} << 20;
 
-// How many times as long as a block a piece of a filter or an index may lie unused. One of an index
-// leads to some hundred blocks, and is smaller than any of them.
+// Filter and index pieces may stay unused this many times longer than blocks. An index piece covers
+// a hundred or more blocks and is smaller than any of them.
 constexpr std::uint32_t kMetadataWorth = 256;
-// Of those, how many are looked at for each block that has to leave. Blocks wait for it.
+// Metadata entries examined per eviction. Bounded because inserts wait for it.
 constexpr std::size_t kMetadataSteps = 16;
 
 using EntryReference = RefPointer<const CacheEntry>;
@@ -132,13 +131,13 @@ bool BlockCache::Reserve(std::size_t charge) {
     }
     MakeRoom(charge);
   }
-  return false;  // Others took the room each time, or the capacity fell.
+  return false;  // Other threads took the space each time, or the capacity shrank.
 }
 
 void BlockCache::MakeRoom(std::size_t charge) {
   std::vector<const CacheEntry*> victims;
   while (!HasRoom(charge)) {
-    // A block that nobody uses stays while about as many come as there are.
+    // An unused block survives about block_count insertions.
     const std::uint32_t block_count = block_count_.load(std::memory_order_relaxed);
     const std::uint32_t age_min =
         std::min(block_count, UINT32_MAX / kMetadataWorth) * kMetadataWorth;
@@ -150,8 +149,8 @@ void BlockCache::MakeRoom(std::size_t charge) {
   Retire(victims);
 }
 
-// The rings of all shards are one clock, one behind the other. Two rounds find every entry: the
-// first may clear its bit, unless readers keep setting it.
+// The rings of all shards form one clock. Two sweeps suffice: the first clears each entry's bit,
+// unless readers keep setting it.
 bool BlockCache::EvictNext(bool metadata, std::uint32_t age_min, std::size_t steps,
                            std::vector<const CacheEntry*>& victims) {
   std::atomic<std::size_t>& clock_shard = metadata ? metadata_shard_ : blocks_shard_;
@@ -221,7 +220,7 @@ void BlockCache::RemoveEntries(std::span<Slot> slots) {
       }
     }
   }
-  // In the order of their memory, so that whole pieces of it come free one after the other.
+  // Retire in address order, so that whole chunks become free one after another.
   std::sort(removed.begin(), removed.end(), std::less<>());
   Retire(removed);
 }

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which blocks stay in memory. It has no table to look blocks up in: every open table owns
-// an array of slots, one for each of its blocks, and a slot points straight at the cached block.
-// The cache fills slots, counts bytes, and empties slots again by CLOCK (Corbató 1968).
+// The block cache and the table read counters. The cache has no hash table: each open table owns
+// one slot per block, which points directly at the cached block. The cache fills slots, tracks
+// usage and evicts with CLOCK (Corbató 1968).
 //
-// A cached lookup loads the slot under an EpochGuard and sets a bit that is mostly set already: it
-// takes no lock, counts no reference and writes no shared line. Whoever needs a block beyond its
-// epoch takes a reference. A block leaves memory when it left its slot, the epoch passed and no
-// reference is left.
+// A hit loads the slot under an EpochGuard and sets a bit that is usually set already, so it needs
+// no lock, reference count or shared write. Callers that need a block beyond the epoch take a
+// reference. A block is freed once it is evicted, the epoch has passed and no references remain.
 //
-// Thread-safe. Locks are taken to insert and to evict only.
+// Thread-safe. Only insertion and eviction take locks.
 #pragma once
 
 #include <algorithm>
@@ -31,14 +30,13 @@ namespace firn {
 
 // --- Table counters.
 //
-// What reading tables costs, counted where the work happens. One set for each database, held by its
-// block cache.
+// Read statistics for tables. Each database has one set, owned by its block cache.
 
 enum class TableCounter {
   kFilterPassed,          // The filter let the key through.
-  kFilterUseful,          // It ruled the table out.
-  kFilterFalsePositives,  // It did not, and the key was not there, or not for the reader.
-  kBlocksSearched,        // By point reads.
+  kFilterUseful,          // The filter ruled the table out.
+  kFilterFalsePositives,  // The key passed but was absent or not visible to the reader.
+  kBlocksSearched,        // Counts point reads only.
   kCacheHits,
   kCacheMisses,
   kFileReads,
@@ -50,10 +48,10 @@ using TableCounters = StripedCounters<TableCounter>;
 
 // --- Block cache.
 
-// What the cache holds and evicts: a block of a table, or a piece of a filter or of an index.
+// A cacheable item: a data block, or a piece of a filter or index.
 class CacheEntry : public RefCounted {
  public:
-  // What the cache is charged: the memory that the entry takes.
+  // The entry's memory footprint, charged against the capacity.
   virtual std::size_t charge() const = 0;
 
   void MarkUsed() const {
@@ -66,19 +64,19 @@ class CacheEntry : public RefCounted {
   friend class BlockCache;
 
   mutable std::atomic<bool> used_{false};
-  mutable bool is_metadata_ = false;  // This and what follows belong to the cache's shard.
+  mutable bool is_metadata_ = false;  // The shard's mutex guards this and the fields below.
   mutable std::uint32_t ring_position_ = 0;
-  mutable std::uint32_t seen_at_ = 0;  // When it came, or when a hand last found it used.
+  mutable std::uint32_t seen_at_ = 0;  // Time of insertion, or when the hand last saw it used.
   mutable std::atomic<const CacheEntry*>* slot_ = nullptr;
 };
 
-// Where the cache puts a T for those who look for it.
+// Points to a T while it is cached.
 template <typename T>
 class CacheSlot {
  public:
-  // Holds as long as the caller's epoch guard.
+  // The result is valid while the caller holds its epoch guard.
   const T* load(std::memory_order order) const { return static_cast<const T*>(entry_.load(order)); }
-  // To ask for its memory without a guard: what was there may be gone.
+  // For prefetching without a guard. The pointer may dangle.
   const void* address() const { return entry_.load(std::memory_order_relaxed); }
 
  private:
@@ -90,23 +88,23 @@ class CachedBlock;
 using BlockReference = RefPointer<const CachedBlock>;
 using BlockSlot = CacheSlot<CachedBlock>;
 
-// A block with the memory it lies in, in one allocation; inside the cache or not.
+// A block and its bytes in a single allocation. It need not be in the cache.
 class CachedBlock final : public CacheEntry {
  public:
-  // Room for a block of `bytes`; fill room(), then Parse.
+  // Allocates a block of `bytes`. Fill room(), then call Parse.
   static RefPointer<CachedBlock> Make(std::size_t bytes);
   std::span<char> room() { return {bytes(), size_}; }
   std::span<const char> room() const { return {reinterpret_cast<const char*>(this + 1), size_}; }
-  // Reads the block that room() holds now in its first `size` bytes.
+  // Parses the first `size` bytes of room().
   Result<void> Parse(std::size_t size);
 
   const Block& block() const { return block_; }
-  // Of this with its bytes, from its address on.
+  // The size of this object plus its trailing bytes.
   std::size_t memory_bytes() const { return TotalBytes(size_); }
   std::size_t charge() const override;
 
-  // Asks for the memory of a lookup while `block`, if there is one, has not arrived: what is
-  // searched, and the pages that most blocks reach into, in one of which the value lies.
+  // Prefetches for a lookup without reading `block`, which may be null. Covers the heads and the
+  // pages that a typical block spans, one of which holds the value.
   [[gnu::always_inline]] static void Prefetch(const void* block) {
     if (block != nullptr) {
       Block::PrefetchHeads(static_cast<const char*>(block));
@@ -129,45 +127,41 @@ class CachedBlock final : public CacheEntry {
 
 class BlockCache {
  public:
-  // `on_growth` is called now and then while the cache takes more memory than it ever had, by the
-  // threads that insert: somebody may call block_memory::Prepare, so that they need not wait for
-  // it.
+  // Inserting threads call `on_growth` periodically while usage grows past its previous peak. It
+  // can schedule block_memory::Prepare, so that they do not stall on fresh memory.
   explicit BlockCache(std::size_t capacity_bytes, std::function<void()> on_growth = [] {});
-  // No slot may point into the cache any more: all tables are gone.
+  // All tables must be destroyed first, so that no slot points into the cache.
   ~BlockCache();
   BlockCache(const BlockCache&) = delete;
   BlockCache& operator=(const BlockCache&) = delete;
 
-  // Evicts what is too much. Not under an EpochGuard.
+  // Evicts down to the new capacity. Do not call under an EpochGuard.
   void SetCapacity(std::size_t bytes);
-  // What open tables hold besides blocks comes out of the capacity, all but a half of it. The
-  // caller adds and subtracts what was added. Adding evicts: not under an EpochGuard.
+  // Charges the resident memory of open tables against up to half of the capacity. The caller must
+  // remove what it added. Adding may evict, so do not call it under an EpochGuard.
   void AddResident(std::size_t bytes);
   void RemoveResident(std::size_t bytes) {
     resident_bytes_.fetch_sub(bytes, std::memory_order_relaxed);
   }
   std::size_t resident_bytes() const { return resident_bytes_.load(std::memory_order_relaxed); }
   std::size_t capacity() const { return capacity_.load(std::memory_order_relaxed); }
-  // Never above the capacity, except while it is being lowered. Blocks that left the cache and are
-  // still looked at are not in it: see EpochRetiredBytes.
+  // Exceeds the capacity only while that is being lowered. Excludes evicted blocks that readers
+  // still use; see EpochRetiredBytes.
   std::size_t used_bytes() const { return used_bytes_.load(std::memory_order_relaxed); }
 
-  // Blocks of tables that end leave their memory to those that come. This gives it back: there will
-  // be none for now.
+  // Releases the memory kept from closed tables for reuse. Call when no new blocks are expected.
   void ReleaseUnused();
 
-  // Whether blocks of that charge are cached at all: not above an eighth of what there is for
-  // blocks.
+  // Blocks larger than an eighth of the space for blocks are never cached.
   bool Accepts(std::size_t charge) const { return charge <= Room() / 8; }
 
-  // A warm block survives the next round of the clock; one of many read in a row does not unless it
-  // is used again. Pieces of filters and indexes lead to many blocks: they stay until they have not
-  // been used for many times as long as the blocks that are evicted.
+  // A warm block survives the next clock sweep. A cold one, from a sequential read, survives only
+  // if used again. Filter and index pieces serve many blocks, so they may stay unused many times
+  // longer than blocks before they are evicted.
   enum Temperature : std::uint8_t { kCold, kWarm, kMetadata };
 
-  // Puts a loaded entry into its slot. Returns the entry to use: the one that was there if another
-  // thread was faster. An entry for which no room can be made is not cached. Not under an
-  // EpochGuard.
+  // Puts a loaded entry into its slot and returns it, or returns the existing entry if another
+  // thread won the race. Skips caching if no room can be made. Do not call under an EpochGuard.
   template <typename T>
   RefPointer<const T> Insert(CacheSlot<T>& slot, RefPointer<const T> entry,
                              Temperature temperature) {
@@ -183,7 +177,7 @@ class BlockCache {
     return RefPointer<const T>::Share(slot.load(std::memory_order_acquire));
   }
 
-  // Empties the slots of a table that ends. Not under an EpochGuard.
+  // Clears the slots of a table that is being closed. Do not call under an EpochGuard.
   template <typename Slots>
   void Remove(Slots&& slots) {
     const std::span all(slots);
@@ -197,7 +191,7 @@ class BlockCache {
   using Slot = std::atomic<const CacheEntry*>;
   static constexpr std::size_t kShards = 8;
 
-  // Entries of a clock, with holes where some were taken out.
+  // A CLOCK ring. Removed entries leave holes.
   struct Ring {
     std::vector<const CacheEntry*> entries;
     std::vector<std::uint32_t> holes;
@@ -211,7 +205,7 @@ class BlockCache {
     Ring& RingOf(bool is_metadata) FIRN_REQUIRES(mutex) { return is_metadata ? metadata : blocks; }
   };
 
-  // `entry` itself, or another that was in the slot, with a reference for the caller.
+  // Returns `entry`, or the slot's existing entry with a new reference for the caller.
   const CacheEntry* InsertEntry(Slot& slot, const CacheEntry& entry, Temperature temperature);
   void RemoveEntries(std::span<Slot> slots);
   static std::size_t ShardOf(const Slot* slot);
@@ -220,15 +214,15 @@ class BlockCache {
   void KeepMemory(std::size_t bytes_min);
   void LimitKeptMemory(std::size_t bytes_max);
   bool TooMuchIsRetired() const;
-  // For blocks.
+  // The capacity left for blocks.
   std::size_t Room() const {
     const std::size_t all = capacity();
     return all - std::min(resident_bytes(), all / 2);
   }
   bool HasRoom(std::size_t charge) const { return used_bytes() + charge <= Room(); }
   void MakeRoom(std::size_t charge);
-  // Evicts one entry that was not used for a round, if it finds one among the next `steps` that was
-  // seen last `age_min` ago or before. Returns whether it did.
+  // Examines up to `steps` entries for one unused since the last sweep, and evicts it if it has
+  // been idle for at least `age_min`. Returns whether it evicted one.
   bool EvictNext(bool metadata, std::uint32_t age_min, std::size_t steps,
                  std::vector<const CacheEntry*>& victims);
   void Unlink(Shard& shard, const CacheEntry& entry) FIRN_REQUIRES(shard.mutex);
@@ -237,11 +231,11 @@ class BlockCache {
   std::atomic<std::size_t> capacity_;
   std::atomic<std::size_t> used_bytes_{0};
   std::atomic<std::size_t> resident_bytes_{0};
-  std::atomic<std::size_t> kept_bytes_{0};  // What block_memory keeps for it: the most it used.
-  // In whose rings the hands are.
+  std::atomic<std::size_t> kept_bytes_{0};  // Peak usage, which block_memory retains.
+  // The shard that each clock hand is in.
   std::atomic<std::size_t> blocks_shard_{0};
   std::atomic<std::size_t> metadata_shard_{0};
-  std::atomic<std::uint32_t> insertions_{0};  // The time by which entries age.
+  std::atomic<std::uint32_t> insertions_{0};  // Logical clock for entry ages.
   std::atomic<std::uint32_t> block_count_{0};
   TableCounters counters_;
   std::array<Shard, kShards> shards_;

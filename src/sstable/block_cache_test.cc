@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cache under many readers, with room for few blocks: what it holds stays within its capacity,
-// what was evicted stays readable for those who look at it, and memory goes back.
+// Tests a small cache under many readers: usage stays within capacity, evicted blocks stay valid
+// for their readers, and memory is released.
 #include "sstable/block_cache.h"
 
 #include <gtest/gtest.h>
@@ -37,7 +37,7 @@ BlockReference MakeBlock(std::size_t value_bytes) {
   return block;
 }
 
-TEST(BlockCache, EvictsWhatWasNotUsedFirst) {
+TEST(BlockCache, EvictsUnusedBlocksFirst) {
   const std::size_t charge = MakeBlock(1000)->charge();
   BlockCache cache(20 * charge);
   std::vector<BlockSlot> slots(40);
@@ -71,7 +71,7 @@ class FullCache {
   }
   ~FullCache() { cache_.Remove(metadata_); }
 
-  // Blocks that are read once, and metadata that is or is not used between them.
+  // Inserts blocks that are read once, optionally using the metadata in between.
   void PassBlocks(std::size_t count, bool use_metadata) {
     std::vector<BlockSlot> blocks(count);
     for (std::size_t i = 0; i < count; ++i) {
@@ -100,13 +100,13 @@ class FullCache {
   std::vector<BlockSlot> metadata_;
 };
 
-TEST(BlockCache, KeepsMetadataThatIsUsedNowAndThen) {
+TEST(BlockCache, KeepsOccasionallyUsedMetadata) {
   FullCache cache;
   cache.PassBlocks(40'000, true);
   EXPECT_EQ(cache.metadata_left(), 20u);
 }
 
-TEST(BlockCache, GivesUpMetadataThatNobodyUses) {
+TEST(BlockCache, EvictsUnusedMetadata) {
   FullCache cache;
   cache.PassBlocks(1000, false);
   EXPECT_EQ(cache.metadata_left(), 20u);
@@ -133,7 +133,7 @@ TEST(BlockCache, ShrinksAndGrowsWhileInUse) {
   cache.Remove(slots);
 }
 
-TEST(BlockCache, PassesOnBlocksThatWouldFillIt) {
+TEST(BlockCache, DoesNotCacheOversizedBlocks) {
   const std::size_t charge = MakeBlock(8000)->charge();
   BlockCache cache(8 * charge - 1);
   std::vector<BlockSlot> slots(1);
@@ -143,7 +143,7 @@ TEST(BlockCache, PassesOnBlocksThatWouldFillIt) {
   EXPECT_EQ(cache.used_bytes(), 0u);
 }
 
-TEST(BlockCache, GivesTheSecondLoaderTheBlockOfTheFirst) {
+TEST(BlockCache, ADuplicateInsertReturnsTheExistingBlock) {
   BlockCache cache(1 << 20);
   std::vector<BlockSlot> slots(1);
   const BlockReference first = cache.Insert(slots[0], MakeBlock(10), BlockCache::kCold);
@@ -154,7 +154,7 @@ TEST(BlockCache, GivesTheSecondLoaderTheBlockOfTheFirst) {
   cache.Remove(slots);
 }
 
-TEST(BlockCache, FreesWhatLeftItOnceNobodyLooks) {
+TEST(BlockCache, FreesRemovedBlocksOnceUnreferenced) {
   CollectEpochs();
   const std::size_t before = block_memory::CurrentUsage().live_bytes;
   {
@@ -170,8 +170,8 @@ TEST(BlockCache, FreesWhatLeftItOnceNobodyLooks) {
   EXPECT_EQ(block_memory::CurrentUsage().live_bytes, before);
 }
 
-// Sanitizers see every block come and go: there nothing is kept.
-TEST(BlockCache, KeepsTheMemoryOfBlocksThatLeftForThoseThatCome) {
+// Sanitizer builds use malloc and retain nothing.
+TEST(BlockCache, RetainsFreedMemoryForNewBlocks) {
   CollectEpochs();
   constexpr std::size_t kLittle = std::size_t{8} << 20;
   BlockCache cache(std::size_t{64} << 20);
@@ -206,7 +206,7 @@ TEST(BlockCache, KeepsTheMemoryOfBlocksThatLeftForThoseThatCome) {
   EXPECT_LE(block_memory::CurrentUsage().free_bytes, kLittle);
 }
 
-TEST(BlockCache, TellsWhileItTakesMoreThanItEverHad) {
+TEST(BlockCache, ReportsGrowthBeyondItsPreviousPeak) {
   constexpr std::size_t kBlocks = 24;
   int told = 0;
   BlockCache cache(std::size_t{64} << 20, [&told] { ++told; });
@@ -218,7 +218,7 @@ TEST(BlockCache, TellsWhileItTakesMoreThanItEverHad) {
   };
   fill();
   EXPECT_GT(told, 4);
-  EXPECT_LT(told, 12);  // Not while it was small.
+  EXPECT_LT(told, 12);  // No callbacks while the cache was small.
   told = 0;
   cache.Remove(slots);
   fill();
@@ -226,7 +226,7 @@ TEST(BlockCache, TellsWhileItTakesMoreThanItEverHad) {
   cache.Remove(slots);
 }
 
-TEST(BlockMemory, TakesLittleMoreThanWasAskedFor) {
+TEST(BlockMemory, FootprintIsCloseToTheRequestedSize) {
   for (std::size_t bytes = 1; bytes < 600'000; bytes += 1 + bytes / 50) {
     const std::size_t footprint = block_memory::Footprint(bytes);
     EXPECT_GE(footprint, bytes);
@@ -236,7 +236,7 @@ TEST(BlockMemory, TakesLittleMoreThanWasAskedFor) {
 }
 
 // Sizes drift from one end of the range to the other while the total stays the same.
-TEST(BlockMemory, GivesMemoryBackWhenSizesChange) {
+TEST(BlockMemory, ReleasesMemoryWhenSizesChange) {
   Random random(8);
   struct Allocation {
     char* memory = nullptr;
@@ -270,8 +270,8 @@ TEST(BlockMemory, GivesMemoryBackWhenSizesChange) {
   EXPECT_LE(usage.free_bytes, usage.live_bytes / 8 + (std::size_t{8} << 20));
 }
 
-// Nothing is freed while the second size comes: what it takes has to come from what the first left.
-TEST(BlockMemory, WhatOneSizeLeftIsGivenBackWhileAnotherComes) {
+// Nothing is freed while the second size grows, so allocation itself must trim the first.
+TEST(BlockMemory, TrimsOneSizeClassWhileAnotherGrows) {
   constexpr std::size_t kKept = std::size_t{32} << 20;
   constexpr std::size_t kFirst = 8000;
   constexpr std::size_t kSecond = 5000;
@@ -319,7 +319,7 @@ TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {
   block_memory::Keep(kKept);
   std::vector<void*> blocks;
   std::size_t before = 0;
-  do {  // The first chunks come page by page, others whole.
+  do {  // The first chunks fault in page by page, later ones all at once.
     before = held_bytes();
     blocks.push_back(block_memory::Allocate(kBlockBytes));
   } while (held_bytes() < before + kChunkBytes / 2);
@@ -338,7 +338,7 @@ TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {
   }
 }
 
-// Readers, walkers, evictions and table ends at once. Run under TSan and ASan.
+// Runs point reads, cursors, evictions and table closes concurrently. Run under TSan and ASan.
 TEST(BlockCacheConcurrency, ReadersAlwaysSeeWhatWasWritten) {
   Random random(31);
   const Entries entries = RandomEntries(random, {.count = 3000, .versions_max = 2});
@@ -363,7 +363,7 @@ TEST(BlockCacheConcurrency, ReadersAlwaysSeeWhatWasWritten) {
       }
     }
   };
-  // One table all threads share, so that they meet in its slots.
+  // A shared table makes the threads contend for the same slots.
   const auto shared = Table::Open(files, "/t.sst", cache).value();
   auto read_shared = [&](std::uint64_t seed) {
     Random mine(seed);

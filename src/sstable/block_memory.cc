@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sixteen size classes for each doubling. A chunk starts with its header, the stack of its free
-// slots and a map of them:
+// There are sixteen size classes per power of two. A chunk starts with a header, a stack of free
+// slots and a map of free slots:
 //
 //   Chunk | u16 free[slots] | u8 is_free[slots] | slot 0 | slot 1 | …
 //
-// A slot knows its chunk by its address, as chunks are aligned to their size. Nothing is kept in
-// free slots, whose pages may be given back; the chunk knows page by page what it holds. An empty
-// chunk is spare: it serves the next class that needs one, or is unmapped when too much is free.
+// Chunks are aligned to their size, so a slot's address identifies its chunk. Free slots hold no
+// metadata, so their pages can be released; the chunk tracks which pages are resident. An empty
+// chunk becomes a spare that any class can reuse, or is unmapped if too much memory is free.
 #include "sstable/block_memory.h"
 
 #include <sys/mman.h>
@@ -30,7 +30,7 @@
 
 namespace firn::block_memory {
 
-// --- Block memory.
+// --- Allocator.
 
 namespace {
 
@@ -39,19 +39,19 @@ constexpr std::size_t kChunkBytes = std::size_t{2} << 20;
 constexpr std::size_t kPages = kChunkBytes / kPageBytes;
 constexpr std::size_t kSlotBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kSmallSlotBytesMax = 1024;
-// Larger ones have a mapping each, and the system may give them huge pages.
+// Larger allocations get their own mapping, which the OS may back with huge pages.
 constexpr std::size_t kRunBytesMax = kChunkBytes;
 constexpr std::size_t kClasses = 145;
-// A class this large gets huge pages: one that is partly used wastes little of the whole.
+// A class this large uses huge pages, since one partly used chunk then wastes relatively little.
 constexpr std::size_t kChunksBeforeHugePages = 8;
-// Allocations look for what others hold unused each time they have taken as much from the system.
+// Allocation trims the other classes each time it has taken this much from the OS.
 constexpr std::size_t kTakenBytesMax = kChunkBytes / 2;
 
 constexpr std::size_t RoundUp(std::size_t value, std::size_t unit) {
   return (value + unit - 1) / unit * unit;
 }
 
-// Distance of the sizes of slots about as large as `bytes`: a power of two.
+// The spacing of size classes near `bytes`, a power of two.
 std::size_t StepFor(std::size_t bytes) {
   return bytes <= kSmallSlotBytesMax ? kLine : std::bit_ceil(bytes) / 32;
 }
@@ -68,9 +68,9 @@ struct Chunk {
   std::size_t slot_bytes;
   std::uint32_t slots;
   std::uint32_t free_count;
-  std::uint32_t list_position;  // Among the chunks of its class that have free slots.
+  std::uint32_t list_position;  // Index in SizeClass::with_room.
   bool huge_pages;
-  // Pages that hold no memory until touched. The system's are one or several of these.
+  // Pages that are not resident until touched. A system page spans one or more of these.
   std::bitset<kPages> given_back;
 
   std::uint16_t* free() { return reinterpret_cast<std::uint16_t*>(this + 1); }
@@ -96,14 +96,13 @@ std::size_t OffsetOf(const Chunk* chunk, const char* place) {
   return static_cast<std::size_t>(place - reinterpret_cast<const char*>(chunk));
 }
 
-// What the system provides when [begin, end) is touched.
+// The pages that touching [begin, end) faults in.
 PageRange PagesTouchedBy(const Chunk* chunk, const char* begin, const char* end) {
   return {SystemPageDown(OffsetOf(chunk, begin)) / kPageBytes,
           SystemPageUp(OffsetOf(chunk, end)) / kPageBytes};
 }
 
-// What it may take when nobody uses [begin, end). Maybe nothing: then the end is not behind the
-// first.
+// The pages that can be released if [begin, end) is unused. If there are none, end <= first.
 PageRange PagesWithin(const Chunk* chunk, const char* begin, const char* end) {
   return {SystemPageUp(OffsetOf(chunk, begin)) / kPageBytes,
           SystemPageDown(OffsetOf(chunk, end)) / kPageBytes};
@@ -117,22 +116,22 @@ struct alignas(kLine) SizeClass {
   Mutex mutex;
   std::vector<Chunk*> with_room FIRN_GUARDED_BY(mutex);
   std::size_t chunks FIRN_GUARDED_BY(mutex) = 0;
-  std::size_t freed_count FIRN_GUARDED_BY(mutex) = 0;  // Since pages were last given back.
+  std::size_t freed_count FIRN_GUARDED_BY(mutex) = 0;  // Frees since the last trim.
   std::size_t next_to_trim FIRN_GUARDED_BY(mutex) = 0;
 };
 
 struct Arena {
   std::array<SizeClass, kClasses> classes;
   std::atomic<std::size_t> live_bytes{0};
-  std::atomic<std::size_t> held_bytes{0};   // Mapped, except for pages given back.
-  std::atomic<std::size_t> kept_bytes{0};   // Not given back even while nobody uses them.
-  std::atomic<std::size_t> taken_bytes{0};  // By allocations, since one last looked at all chunks.
-  Mutex spares_mutex;                       // Taken with or without the mutex of a class.
-  std::vector<Chunk*> spares FIRN_GUARDED_BY(spares_mutex);  // Empty, of no class.
-  PageRuns runs;                                             // For what is too large for a slot.
+  std::atomic<std::size_t> held_bytes{0};   // Mapped bytes minus released pages.
+  std::atomic<std::size_t> kept_bytes{0};   // Retained even while unused.
+  std::atomic<std::size_t> taken_bytes{0};  // Taken from the OS since TrimIfGrown last trimmed.
+  Mutex spares_mutex;                       // May be taken while holding a class mutex.
+  std::vector<Chunk*> spares FIRN_GUARDED_BY(spares_mutex);  // Empty and unassigned.
+  PageRuns runs;  // For allocations too large for a slot.
 };
 
-// Blocks may be freed after main has ended.
+// Blocks may be freed after main returns.
 constinit OncePerProcess<Arena> the_arena;
 Arena& TheArena() { return the_arena.Get(); }
 
@@ -150,7 +149,7 @@ void* AllocateLarge(Arena& arena, std::size_t bytes) {
   return run != nullptr ? run : Map(bytes);
 }
 
-// What was mapped for itself may be freed to the runs and serve on.
+// A fallback mapping from AllocateLarge may also be freed to the runs and reused.
 void FreeLarge(Arena& arena, void* memory, std::size_t bytes) {
   if (bytes > kRunBytesMax) {
     munmap(memory, bytes);
@@ -162,12 +161,12 @@ void FreeLarge(Arena& arena, void* memory, std::size_t bytes) {
 void* MapChunk(bool huge_pages) {
   char* const chunk = MapAligned(kChunkBytes);
   if (huge_pages) {
-    madvise(chunk, kChunkBytes, MADV_HUGEPAGE);  // Slower where it is refused, no more.
+    madvise(chunk, kChunkBytes, MADV_HUGEPAGE);  // Failure only costs performance.
   }
   return chunk;
 }
 
-// Lays out a chunk of whole memory, of which the pages in `given_back` are not there yet.
+// Lays out a chunk in `memory`. The pages in `given_back` are not resident yet.
 Chunk* FormatChunk(void* memory, std::size_t slot_bytes, bool huge_pages,
                    const std::bitset<kPages>& given_back) {
   std::size_t slots = kChunkBytes / slot_bytes;
@@ -218,7 +217,7 @@ Chunk* MakeChunk(Arena& arena, std::size_t slot_bytes, bool huge_pages) {
     void* memory = MapChunk(huge_pages);
     std::bitset<kPages> given_back;
     if (!huge_pages) {
-      given_back.set();  // A huge page comes as a whole, small ones when they are touched.
+      given_back.set();  // Small pages fault in one by one; a huge page all at once.
     }
     chunk = FormatChunk(memory, slot_bytes, huge_pages, given_back);
   }
@@ -249,14 +248,14 @@ void UnlistChunk(SizeClass& size_class, const Chunk* chunk) FIRN_REQUIRES(size_c
   size_class.with_room.pop_back();
 }
 
-// The next allocation takes the slot that was freed last, whose pages are there.
+// Makes the next allocation reuse the most recently freed slot, whose pages are resident.
 void UseNext(SizeClass& size_class, Chunk* chunk) FIRN_REQUIRES(size_class.mutex) {
   Chunk* last = size_class.with_room.back();
   std::swap(size_class.with_room[chunk->list_position], size_class.with_room.back());
   std::swap(chunk->list_position, last->list_position);
 }
 
-// Gives back the whole pages of a run of free slots. Returns how many had been there.
+// Releases the whole pages in a run of free slots. Returns how many were resident.
 std::size_t GiveBackRun(Chunk* chunk, std::size_t first_slot, std::size_t end_slot) {
   const auto [first, end] = PagesWithin(chunk, chunk->Slot(first_slot), chunk->Slot(end_slot));
   std::size_t pages = 0;
@@ -273,7 +272,7 @@ std::size_t GiveBackRun(Chunk* chunk, std::size_t first_slot, std::size_t end_sl
 
 void GiveBackPages(Arena& arena, Chunk* chunk) {
   if (chunk->huge_pages) {
-    // Else the system might put huge pages together again, with the freed memory in them.
+    // Otherwise the kernel might rebuild the huge page, including the released memory.
     madvise(chunk, kChunkBytes, MADV_NOHUGEPAGE);
     chunk->huge_pages = false;
   }
@@ -288,8 +287,8 @@ void GiveBackPages(Arena& arena, Chunk* chunk) {
   arena.held_bytes.fetch_sub(pages * kPageBytes, std::memory_order_relaxed);
 }
 
-// One chunk after the other, but for the one that the next allocations take from: while a class
-// frees as much as it allocates, no page of it goes back and forth.
+// Trims chunks round-robin, skipping the one that serves the next allocations. A class in steady
+// state thus does not release and refault the same pages.
 void TrimNext(Arena& arena, SizeClass& size_class) FIRN_REQUIRES(size_class.mutex) {
   if (!size_class.with_room.empty()) {
     const std::size_t others = std::max<std::size_t>(1, size_class.with_room.size() - 1);
@@ -297,7 +296,7 @@ void TrimNext(Arena& arena, SizeClass& size_class) FIRN_REQUIRES(size_class.mute
   }
 }
 
-// Slot `i` is about to be used: its pages come back when they are touched.
+// Accounts for the pages that using slot `i` will fault back in.
 void TakePagesBack(Arena& arena, Chunk* chunk, std::uint32_t i) {
   if (chunk->given_back.none()) {
     return;
@@ -311,7 +310,7 @@ void TakePagesBack(Arena& arena, Chunk* chunk, std::uint32_t i) {
   NoteTaken(arena, pages * kPageBytes);
 }
 
-// Whether it does, or would with `more`.
+// `more` is additional memory to count as held.
 bool HoldsTooMuch(const Arena& arena, std::size_t more = 0) {
   const std::size_t due = std::max(arena.live_bytes.load(std::memory_order_relaxed),
                                    arena.kept_bytes.load(std::memory_order_relaxed));
@@ -319,7 +318,7 @@ bool HoldsTooMuch(const Arena& arena, std::size_t more = 0) {
   return held > due + due / 6 + kChunkBytes / 2;
 }
 
-// Gives back what is too much; not of the class that is about to use it.
+// Releases excess memory from every class except `growing`, which is about to use it.
 void TrimAllBut(Arena& arena, const SizeClass* growing) {
   while (HoldsTooMuch(arena) && DropSpare(arena)) {
   }
@@ -337,7 +336,7 @@ void TrimAllBut(Arena& arena, const SizeClass* growing) {
   }
 }
 
-// What one class takes while nothing is freed may lie unused in others.
+// One class may grow, with no frees to trigger a trim, while others hold unused memory.
 void TrimIfGrown(Arena& arena, const SizeClass* growing) {
   if (arena.taken_bytes.load(std::memory_order_relaxed) < kTakenBytesMax) [[likely]] {
     return;
@@ -377,13 +376,13 @@ void FreeSlot(void* memory) {
   } else {
     UseNext(size_class, chunk);
   }
-  // A look at a chunk for each sixteenth of one that comes free.
+  // Consider trimming each time a sixteenth of a chunk has been freed.
   const bool is_time_to_look = ++size_class.freed_count >= chunk->slots / 16;
   if (chunk->free_count == chunk->slots) {
     UnlistChunk(size_class, chunk);
     --size_class.chunks;
     MutexLock spares_lock(arena.spares_mutex);
-    arena.spares.push_back(chunk);  // From here on it may be another's, or gone.
+    arena.spares.push_back(chunk);  // Another thread may now reuse or unmap it.
   }
   if (is_time_to_look && HoldsTooMuch(arena) && !DropSpare(arena)) {
     size_class.freed_count = 0;
@@ -444,7 +443,7 @@ void Prepare() {
   }
   auto* memory = static_cast<char*>(MapChunk(true));
   for (std::size_t page = 0; page < kPages; ++page) {
-    memory[page * kPageBytes] = 0;  // One store does, except where huge pages are refused.
+    memory[page * kPageBytes] = 0;  // With huge pages, the first store would suffice.
   }
   Chunk* chunk = FormatChunk(memory, kSlotBytesMax, true, {});
   NoteTaken(arena, kChunkBytes);
@@ -483,7 +482,7 @@ char* PageRuns::Allocate(std::size_t bytes) {
   if (memory == MAP_FAILED) {
     return nullptr;
   }
-  // A huge page would be there as a whole while one run in it is used.
+  // A single live run would keep a whole huge page resident.
   ::madvise(memory, kMappingBytes, MADV_NOHUGEPAGE);
   auto* const run = static_cast<char*>(memory);
   AddFree(run + bytes, kMappingBytes - bytes);
@@ -508,8 +507,7 @@ void PageRuns::Free(char* run, std::size_t bytes) {
       bytes += size;
     }
   }
-  // Where it cannot be unmapped, because that would part a mapping and there are too many, it
-  // serves on.
+  // munmap fails if splitting a mapping would exceed the mapping limit. Keep the run in that case.
   if (bytes < kMappingBytes || ::munmap(run, bytes) != 0) {
     AddFree(run, bytes);
   }

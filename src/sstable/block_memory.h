@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Memory for cached blocks, and for what is about as large and comes and goes: pieces of tables
-// that are read or written. A cache that fills and empties for months must not take more memory
-// than it accounts for, and its lookups should not wait for page tables. Blocks of about one size
-// share chunks of 2 MiB, which are huge pages where many are in use. While more than a sixth of
-// the memory is free, empty chunks and the pages of freed blocks go back to the system; except for
-// what a cache used and is going to use again, since memory from the system is zeroed first, and a
-// reader would wait for that.
+// The allocator for cached blocks and similarly sized table I/O buffers. A cache that churns for
+// months must not use more memory than it accounts for, and lookups should avoid TLB misses. Blocks
+// of similar size share 2 MiB chunks, which use huge pages in busy size classes. While more than a
+// sixth of the memory is free, empty chunks and free pages are returned to the OS. Memory that a
+// cache will reuse is exempt, because readers would stall while the OS zeroes it again.
 //
-// Measured with block sizes that change every second, a cache of 200 MiB held 1.32 times its
-// capacity with malloc, 1.93 times with chunks alone, 1.14 times with pages given back.
+// With block sizes changing every second, a 200 MiB cache used 1.32 times its capacity with malloc,
+// 1.93 times with chunks alone, and 1.14 times when also releasing pages.
 //
-// One for the process, since blocks may outlive the cache they came from. Thread-safe. Allocating
-// and freeing take the lock of one size class. Under sanitizers it is malloc, so that they see
-// every block.
+// The allocator is process-wide, since blocks may outlive their cache. Thread-safe, with one lock
+// per size class. Sanitizer builds use malloc so that every block is tracked.
 #pragma once
 
 #include <cstddef>
@@ -25,35 +22,35 @@
 
 namespace firn::block_memory {
 
-// --- Block memory.
+// --- Allocator.
 
-// Aligned to 64 bytes; not zeroed. Aborts when the system has none left.
+// Returns uninitialized memory aligned to 64 bytes. Aborts if out of memory.
 void* Allocate(std::size_t bytes);
-// `bytes` as they were asked for.
+// `bytes` must match the size passed to Allocate.
 void Free(void* memory, std::size_t bytes);
 
-// How much caches keep of what they used at most, all together, and how much more or less they do
-// now. Giving back starts with the next Free, when allocations have taken more, or with Trim.
+// Raise or lower the total memory retained for caches, which tracks their peak usage. Any excess is
+// released by a later Free, by allocations that grow the heap, or by Trim.
 void Keep(std::size_t bytes);
 void KeepNoMore(std::size_t bytes);
-// Gives back what is too much.
+// Returns excess free memory to the OS.
 void Trim();
 
-// Has memory ready for allocations to come, 2 MiB in huge pages, unless some is free: for another
-// thread than the one that would wait for the system to zero it. Blocks.
+// Prefaults 2 MiB of huge pages for future allocations, unless memory is already free. Blocks, so
+// call it on a background thread.
 void Prepare();
 
-// What an allocation of `bytes` takes: at most a sixteenth more, or 64 bytes, or a page.
+// The size actually allocated: `bytes` plus at most a sixteenth, 64 bytes or a page.
 std::size_t Footprint(std::size_t bytes);
 
 struct Usage {
-  std::size_t live_bytes = 0;  // Footprints of what is allocated.
-  std::size_t free_bytes = 0;  // Held from the system and not in use, except for pages given back.
+  std::size_t live_bytes = 0;  // Total footprint of live allocations.
+  std::size_t free_bytes = 0;  // Held but unused; excludes pages returned to the OS.
 };
 Usage CurrentUsage();
 
-// For a vector that is long and does not last: what it took goes back at once, while a heap would
-// keep it for the thread that freed it.
+// For large, short-lived vectors. Their memory is released immediately, whereas malloc would cache
+// it for the freeing thread.
 template <typename T>
 struct Allocator {
   using value_type = T;
@@ -69,7 +66,7 @@ struct Allocator {
   friend bool operator==(const Allocator&, const Allocator&) = default;
 };
 
-// Bytes that are filled as a whole, again and again. Not thread-safe.
+// A reusable buffer that is overwritten on each use. Not thread-safe.
 class Buffer {
  public:
   Buffer() = default;
@@ -82,8 +79,7 @@ class Buffer {
     return *this;
   }
 
-  // Room for that many bytes. What was in it before may be lost. One that was made for a huge value
-  // shrinks again.
+  // Returns space for `bytes` and may discard the contents. An oversized buffer shrinks.
   char* MakeRoom(std::size_t bytes) {
     if (bytes > size_ || bytes < size_ / 4) {
       Release();
@@ -113,26 +109,26 @@ namespace firn {
 
 // --- Page runs.
 //
-// Memory in runs of whole pages, carved from few mappings. A process may have some 65,000 mappings
-// (vm.max_map_count on Linux), and a cache of tens of gigabytes in values of some 300 KB would come
-// to as many with one for each. The memory of a freed run goes back to the system at once; its
-// addresses serve the next. Thread-safe.
+// Allocates runs of whole pages from a few large mappings. A process is limited to about 65,000
+// mappings (vm.max_map_count on Linux). With one per value, a cache of tens of gigabytes of 300 KB
+// values would hit that limit. Freeing a run returns its memory to the OS immediately and keeps its
+// addresses for reuse. Thread-safe.
 
 class PageRuns {
  public:
-  // `bytes`: whole pages of the system. Null when it has no memory left.
+  // `bytes` must be a multiple of the system page size. Returns null if out of memory.
   char* Allocate(std::size_t bytes) FIRN_EXCLUDES(mutex_);
   void Free(char* run, std::size_t bytes) FIRN_EXCLUDES(mutex_);
 
  private:
-  // Mapped together, and unmapped when as much is free in one piece.
+  // The size of each mapping. A free run this large is unmapped.
   static constexpr std::size_t kMappingBytes = std::size_t{64} << 20;
 
   void AddFree(char* run, std::size_t bytes) FIRN_REQUIRES(mutex_);
   void RemoveFree(char* run, std::size_t bytes) FIRN_REQUIRES(mutex_);
 
   Mutex mutex_;
-  // Free runs, of which no two touch: by address, and by size.
+  // Free runs by address and by size. Adjacent runs are always coalesced.
   std::map<char*, std::size_t> free_ FIRN_GUARDED_BY(mutex_);
   std::set<std::pair<std::size_t, char*>> free_by_size_ FIRN_GUARDED_BY(mutex_);
 };

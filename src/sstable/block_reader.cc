@@ -77,7 +77,7 @@ Result<BlockReference> BlockReader::Load(const BlockExtent& extent) const {
     FIRN_TRY(Read(extent.offset, {stored, extent.stored_bytes}));
     return Unpack(extent, {stored, extent.stored_bytes});
   }
-  // The trailer arrives behind the block and stays there.
+  // The trailer is read along with the block and stays in the buffer.
   auto block = CachedBlock::Make(extent.stored_bytes);
   FIRN_TRY(Read(extent.offset, block->room()));
   FIRN_TRY(CheckBlock(extent, {block->room().data(), extent.stored_bytes}));
@@ -124,10 +124,10 @@ Result<void> BlockWindow::Fill(const BlockReader& reader, std::uint64_t begin, s
   return {};
 }
 
-// --- Large value.
+// --- Large values.
 //
-// A block is made in memory of its full size, of which only both ends are written to: what is
-// between them, the value, takes no memory from the system.
+// The block is allocated at full size, but only its two ends are written. The value's pages in
+// between are never touched and use no physical memory.
 
 using block_format::kPaddingBytesMax;
 using table_format::BlockExtent;
@@ -135,7 +135,7 @@ using table_format::kTrailerBytes;
 
 namespace {
 
-// Where a value begins at the latest: behind the header and the longest key.
+// The maximum offset of the value: the header plus the longest key.
 constexpr std::size_t kFrontBytes = std::size_t{65} << 10;
 constexpr std::size_t kBackBytes = kPaddingBytesMax + kTrailerBytes;
 constexpr std::size_t kValuePieceBytes = std::size_t{256} << 10;
@@ -224,7 +224,7 @@ Result<void> StoredValue::ReadNext(std::span<char> out) {
   return {};
 }
 
-// Padding and trailer.
+// Reads the padding and verifies the trailer.
 Result<void> StoredValue::CheckRest() {
   std::string rest(extent_.stored_bytes - value_end_, '\0');
   FIRN_TRY(reader_.Read(extent_.offset + value_end_, rest));

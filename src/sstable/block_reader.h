@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Fetches stored blocks of one table file: reads, checks, decompresses, parses. What is damaged is
-// reported with the table's name and the offset. Thread-safe; reads may block on the disk.
+// Reads, verifies, decompresses and parses the blocks of a table file, and loads large values
+// lazily. Corruption errors name the table and offset. BlockReader is thread-safe and may block.
 #pragma once
 
 #include <cstdint>
@@ -28,24 +28,24 @@ class BlockReader {
               TableCounters& counters)
       : name_(std::move(name)), file_(std::move(file)), table_id_(table_id), counters_(counters) {}
 
-  // Fills `out`. A file that ends before is kCorruption.
+  // Fills `out`. A short read is kCorruption.
   Result<void> Read(std::uint64_t offset, std::span<char> out) const;
-  // Says that these bytes come next.
+  // Hints that this range will be read next.
   void WillRead(std::uint64_t offset, std::uint64_t length) const {
     file_->WillRead(offset, length);
   }
 
   // Reads one block from the file.
   Result<BlockReference> Load(const table_format::BlockExtent& extent) const;
-  // Makes a block of bytes read before.
+  // Builds a block from bytes that were already read.
   Result<BlockReference> Unpack(const table_format::BlockExtent& extent,
                                 std::string_view stored) const;
-  // The bytes of the block in `stored`: a part of it, or decompressed into `scratch`. Both must
-  // have kSlackBytes of room behind; `scratch` grows as needed.
+  // Returns the raw block, either as a view of `stored` or decompressed into `scratch`. Both need
+  // kSlackBytes of trailing space; `scratch` grows as needed.
   Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::string_view stored,
                                   std::string& scratch) const;
 
-  // The error with the table's name and the offset put before it.
+  // Prefixes the error with the table name and offset.
   Error At(std::uint64_t offset, const Error& error) const;
 
   std::uint64_t table_id() const { return table_id_; }
@@ -62,17 +62,17 @@ class BlockReader {
   TableCounters& counters_;
 };
 
-// Stored bytes of some blocks in a row, for those who read one after the other. Not thread-safe.
+// Buffers consecutive stored blocks for sequential readers. Not thread-safe.
 class BlockWindow {
  public:
   bool Holds(const table_format::BlockExtent& extent) const {
     return begin_ <= extent.offset && extent.end() <= end_;
   }
-  // Requires Holds. Followed by kSlackBytes of readable memory. Until the next Fill.
+  // Requires Holds. The result is followed by kSlackBytes and is valid until the next Fill.
   std::string_view Stored(const table_format::BlockExtent& extent) const {
     return {bytes_.data() + (extent.offset - begin_), extent.stored_bytes};
   }
-  // Reads the bytes of the file from `begin` to `end` in one go.
+  // Reads the file range [begin, end) in one call.
   Result<void> Fill(const BlockReader& reader, std::uint64_t begin, std::uint64_t end);
 
  private:
@@ -81,32 +81,31 @@ class BlockWindow {
   std::uint64_t end_ = 0;
 };
 
-// --- Large value.
+// --- Large values.
 //
-// A large value has a block of its own. Who walks over many tables at once looks at one value at a
-// time, and needs of the others key, sequence and size: here such a block is checked as a whole and
-// kept without its value, which is read from the file again when it is wanted.
+// A large value has its own block. An iterator over many tables needs only one value at a time, and
+// just the key, sequence and size of the others. Such a block is therefore verified in full but
+// kept without its value, which is reread on demand.
 
 struct BlockWithoutValue {
-  // Of one entry. Its value has the right size and place, but its bytes are anything.
+  // Holds one entry. The value has the right size and offset but undefined contents.
   BlockReference block;
-  // Whether the value is there all the same: the block holds something else than one large value.
+  // True if the block was loaded in full because it is not a single large value.
   bool has_value = false;
 };
 
-// Whether the block is large enough.
 inline bool MayHoldLargeValue(const table_format::BlockExtent& extent) {
   return extent.raw_bytes >= kLargeValueBytes && !extent.compressed();
 }
 
-// Requires MayHoldLargeValue. Reads and checks all of the block.
+// Requires MayHoldLargeValue. Reads and verifies the whole block.
 Result<BlockWithoutValue> LoadWithoutValue(const BlockReader& reader,
                                            const table_format::BlockExtent& extent);
 
-// The value of such a block, read from the file and checked once more.
+// Rereads the omitted value from the file and verifies it again.
 class StoredValue final : public ValueSource {
  public:
-  // `owner` keeps the reader.
+  // `owner` keeps `reader` alive.
   StoredValue(std::shared_ptr<const void> owner, const BlockReader& reader,
               const table_format::BlockExtent& extent, const CachedBlock& block);
 
@@ -122,7 +121,7 @@ class StoredValue final : public ValueSource {
   const std::uint64_t value_begin_;  // Offset in the block, as are the next two.
   const std::uint64_t value_end_;
   std::uint64_t next_ = 0;
-  Hasher64 content_;  // Of what came before.
+  Hasher64 content_;  // Hash of the bytes read so far.
 };
 
 }  // namespace firn

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Blocks against a sorted list, in every shape of columns, and against bytes that no builder made.
+// Checks blocks of every column layout against a sorted list, and tests malformed input.
 #include "sstable/block.h"
 
 #include <gtest/gtest.h>
@@ -19,8 +19,7 @@ using table_testing::RandomBytes;
 using table_testing::RandomEntries;
 using table_testing::Shape;
 
-// A block in an allocation of its exact size, slack included, so that sanitizers see what leaves
-// it.
+// A block in an exact-size allocation, including slack, so that sanitizers catch overruns.
 struct Built {
   explicit Built(const Entries& entries) {
     BlockBuilder builder;
@@ -91,7 +90,7 @@ void ExpectRoundTrip(const Entries& entries, Random& random) {
   }
 }
 
-TEST(Block, GivesBackEveryEntryInEveryShape) {
+TEST(Block, RoundTripsEntriesInEveryLayout) {
   Random random(11);
   const std::vector<Shape> shapes = {
       {},
@@ -117,7 +116,7 @@ TEST(Block, GivesBackEveryEntryInEveryShape) {
   }
 }
 
-TEST(Block, TellsKeysApartThatDifferByTrailingZeros) {
+TEST(Block, DistinguishesKeysThatDifferByTrailingZeros) {
   Entries entries;
   for (std::size_t length = 0; length < 20; ++length) {
     entries.push_back({"a" + std::string(length, '\0'), 5, Kind::kPut, std::to_string(length)});
@@ -136,16 +135,16 @@ TEST(Block, HoldsSequencesAcrossTheirWholeRange) {
   EXPECT_EQ(built.Parse().value().largest_sequence(), kSequenceMax);
 }
 
-TEST(Block, StoresNoColumnThatSaysTheSameOfEveryEntry) {
+TEST(Block, OmitsConstantColumns) {
   Entries entries;
   for (int i = 0; i < 100; ++i) {
     entries.push_back({"key" + std::to_string(1000 + i), 0, Kind::kPut, std::string(10, 'v')});
   }
-  // A header, a head of two bytes each, the prefix "key1" less what heads took in, and the values.
+  // The header, a two-byte head and a value per entry, and the prefix "key10".
   EXPECT_LE(Built(entries).size, block_format::kHeaderBytes + 100 * (2 + 10) + 5);
 }
 
-TEST(Block, MarksWhatItHolds) {
+TEST(Block, FlagsMultipleVersionsAndTombstones) {
   const Built plain(Entries{{"a", 3, Kind::kPut, "x"}, {"b", 2, Kind::kPut, "y"}});
   EXPECT_FALSE(plain.Parse()->multi_version());
   EXPECT_FALSE(plain.Parse()->has_tombstone());
@@ -154,7 +153,7 @@ TEST(Block, MarksWhatItHolds) {
   EXPECT_TRUE(rich.Parse()->has_tombstone());
 }
 
-TEST(Block, MayEndInZerosAndInNothingElse) {
+TEST(Block, AcceptsOnlyZeroPadding) {
   Random random(7);
   const Entries entries = RandomEntries(random, {});
   const std::string bytes = Built(entries).bytes();
@@ -170,8 +169,8 @@ TEST(Block, MayEndInZerosAndInNothingElse) {
   }
 }
 
-// What a block takes is known before an entry is added: exactly, unless keys end in their heads.
-TEST(BlockBuilder, TakesWhatFitsAndNoMore) {
+// The builder predicts the block size exactly, unless keys end within their heads.
+TEST(BlockBuilder, AcceptsOnlyEntriesThatFit) {
   Random random(9);
   std::size_t refused = 0;
   for (int round = 0; round < 300; ++round) {
@@ -215,7 +214,7 @@ std::uint64_t ReadAll(const Block& block) {
   return sum;
 }
 
-TEST(Block, NeverLeavesItsBytesWhateverTheySay) {
+TEST(Block, NeverReadsOutOfBoundsOnCorruptInput) {
   Random random(5);
   std::uint64_t sum = 0;
   int parsed = 0;

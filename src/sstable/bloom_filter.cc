@@ -7,8 +7,8 @@
 
 namespace firn {
 
-// The classic optimum is ln 2 for each bit. Lines that hold more keys than others want fewer, which
-// also makes a test cheaper.
+// The classic optimum is ln 2 probes per bit. Overloaded lines do better with fewer, which also
+// makes queries cheaper.
 unsigned BloomFilter::ProbesFor(unsigned bits_per_key) {
   return std::clamp((bits_per_key * 3 + 2) / 5, 1u, kBloomProbesMax);
 }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A cache-line-blocked Bloom filter (Putze, Sanders, Singler 2007): the hash of a key chooses one
-// line of 512 bits and a few bits in it, so a test costs one cache miss. Keys differ in how many
-// others share their line, which costs a few false positives more than a classic filter has: 1.1 %
-// at 10 bits for each key.
+// A cache-line-blocked Bloom filter (Putze, Sanders, Singler 2007). A key's hash selects one
+// 512-bit line and a few bits in it, so a query costs one cache miss. Lines are unevenly loaded, so
+// the false positive rate is slightly above a classic filter's: 1.1% at 10 bits per key.
 //
-// Stored as its lines (docs/format/table.md, "Filter"). Hashes are Hash64 of the key.
+// Stored as an array of lines (docs/format/table.md, "Filter"). Hashes are Hash64 of the key.
 #pragma once
 
 #include <array>
@@ -29,30 +28,29 @@ class BloomFilter {
  public:
   // Excludes nothing.
   BloomFilter() = default;
-  // The filter of these keys; a hash may come twice. 0 bits make one that excludes nothing.
+  // Builds a filter. Duplicate hashes are allowed. With 0 bits it excludes nothing.
   BloomFilter(std::span<const std::uint64_t> hashes, unsigned bits_per_key);
-  // A stored one. Requires 1 to kBloomProbesMax probes, or no lines.
+  // Loads a stored filter. Requires 1 to kBloomProbesMax probes, or no lines.
   BloomFilter(std::vector<BloomLine> lines, unsigned probes)
       : lines_(std::move(lines)), probes_(probes) {}
 
-  // False only if no key with that hash was given.
+  // Returns false only if no key with this hash was added.
   bool MayContain(std::uint64_t hash) const {
     if (lines_.empty()) {
       return true;
     }
     return MayContain(lines_[LineOf(hash, lines_.size())], hash, probes_);
   }
-  // The same in two steps, for who has no whole filter: which of `lines` lines tells of the key,
-  // and what it says.
+  // MayContain in two steps, for callers that hold part of a filter: find the line, then probe it.
   static std::size_t LineOf(std::uint64_t hash, std::size_t lines) {
     __extension__ using Wide = unsigned __int128;
     return static_cast<std::size_t>((static_cast<Wide>(hash) * lines) >> 64);
   }
   static bool MayContain(const BloomLine& line, std::uint64_t hash, unsigned probes) {
-    // What the default makes is a loop of known length.
+    // Give the default setting a loop of constant length.
     return probes == kUsualProbes ? HasAll(line, hash, kUsualProbes) : HasAll(line, hash, probes);
   }
-  // Asks for the line that MayContain will look at.
+  // Prefetches the line that MayContain reads.
   void Prefetch(std::uint64_t hash) const {
     if (!lines_.empty()) {
       __builtin_prefetch(&lines_[LineOf(hash, lines_.size())]);
@@ -66,14 +64,14 @@ class BloomFilter {
     return {reinterpret_cast<const char*>(lines_.data()), lines_.size() * kBloomLineBytes};
   }
 
-  // How many bits of a line a key sets at that many bits for each key.
+  // Returns how many bits each key sets in its line.
   static unsigned ProbesFor(unsigned bits_per_key);
 
  private:
   static constexpr std::uint64_t kBitMultiplier = 0x9E3779B97F4A7C15;
   static constexpr std::uint64_t kSecondMultiplier = 0xD6E8FEB86659FD93;
 
-  static constexpr unsigned kUsualProbes = 6;  // For 10 bits a key.
+  static constexpr unsigned kUsualProbes = 6;  // For 10 bits per key.
 
   [[gnu::always_inline]] static bool HasAll(const BloomLine& line, std::uint64_t hash,
                                             unsigned probes) {
@@ -84,7 +82,7 @@ class BloomFilter {
     }
     return all != 0;
   }
-  // Nine bits make a probe and a word holds seven of them; then the hash makes another word.
+  // Each probe uses nine bits. When the word runs out, derive another from the hash.
   static std::uint64_t NextBits(std::uint64_t hash, std::uint64_t bits, unsigned probe) {
     return probe == 6 ? hash * kSecondMultiplier : bits << 9;
   }

@@ -29,7 +29,7 @@ double FalsePositiveRate(const BloomFilter& filter) {
   return static_cast<double>(wrong) / kTries;
 }
 
-TEST(Bloom, NeverForgetsAKeyItWasGiven) {
+TEST(Bloom, HasNoFalseNegatives) {
   for (unsigned bits = 0; bits <= kBloomBitsPerKeyMax; ++bits) {
     for (const std::size_t count : {1u, 2u, 63u, 1000u, 20'000u}) {
       const auto hashes = HashesOf(0, count);
@@ -48,9 +48,9 @@ TEST(Bloom, ExcludesNothingWithoutBitsOrKeys) {
   EXPECT_TRUE(BloomFilter(std::span<const std::uint64_t>(), 10).MayContain(Hash64("other")));
 }
 
-// The classic rate with the same bits and probes is a floor. Lines hold unequal numbers of keys,
-// which costs little at few bits and more at many.
-TEST(Bloom, ErrsAboutAsOftenAsTheorySays) {
+// A classic filter with the same bits and probes gives a lower bound. Uneven line load matters more
+// as bits per key increase.
+TEST(Bloom, FalsePositiveRateMatchesTheory) {
   const auto hashes = HashesOf(0, 100'000);
   for (const unsigned bits : {4u, 8u, 10u, 12u, 16u, 20u}) {
     const BloomFilter filter(hashes, bits);
@@ -64,7 +64,7 @@ TEST(Bloom, ErrsAboutAsOftenAsTheorySays) {
   EXPECT_LT(FalsePositiveRate(BloomFilter(hashes, 32)), 0.0002);
 }
 
-TEST(Bloom, ReadsWhatItStored) {
+TEST(Bloom, RoundTripsThroughItsStoredForm) {
   const auto hashes = HashesOf(0, 1000);
   const BloomFilter filter(hashes, 10);
   EXPECT_EQ(filter.bits(), (10'000u + 511) / 512 * 512);

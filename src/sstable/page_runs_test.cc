@@ -19,8 +19,8 @@ std::ptrdiff_t Mappings() {
   return std::count(std::istreambuf_iterator<char>(maps), {}, '\n');
 }
 
-// With a mapping for each, those between freed ones could not be joined.
-TEST(PageRuns, TakeFewMappings) {
+// With one mapping per run, freeing every other run would leave hundreds of separate mappings.
+TEST(PageRuns, UseFewMappings) {
   constexpr std::size_t kRuns = 1000;
   const std::size_t bytes = SystemPageUp(300'000);
   PageRuns runs;
@@ -39,7 +39,7 @@ TEST(PageRuns, TakeFewMappings) {
   }
 }
 
-TEST(PageRuns, NeverShareAByteAndServeAgain) {
+TEST(PageRuns, NeverOverlapWhenReused) {
   struct Run {
     char* memory = nullptr;
     std::size_t bytes = 0;

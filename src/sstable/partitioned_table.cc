@@ -21,14 +21,14 @@ using table_format::kTrailerBytes;
 
 namespace {
 
-// Blocks that a partition names: with their slots it takes about as much memory as a block.
+// Sized so that a partition and its slots use about as much memory as one block.
 constexpr std::uint32_t kPartitionBlocks = 128;
-// What is read and checked at once of filter and index. A piece of the filter has whole lines.
+// The unit for reading and verifying the filter and index. A multiple of the filter line size.
 constexpr std::size_t kPieceBytes = 4096;
 constexpr std::size_t kLinesPerPiece = kPieceBytes / kBloomLineBytes;
-// Of PartitionedTable::recently_found_.
+// Upper limit of PartitionedTable::recently_found_.
 constexpr int kFoundMax = 16;
-// Pieces that are read onto the stack.
+// Reads of up to this many pieces use a stack buffer.
 constexpr std::size_t kPiecesOnStack = 4;
 
 std::string_view PieceOf(std::string_view stored, std::size_t piece) {
@@ -38,7 +38,7 @@ std::string_view PieceOf(std::string_view stored, std::size_t piece) {
 std::string KeyOf(const Block& block, std::uint32_t i) {
   const std::string_view prefix = block.prefix();
   const std::size_t bytes = block.KeyBytes(i);
-  std::string key(bytes + kHeadBytes, '\0');  // StoreSuffix writes a little more.
+  std::string key(bytes + kHeadBytes, '\0');  // StoreSuffix may overrun the key.
   prefix.copy(key.data(), prefix.size());
   block.StoreSuffix(i, key.data() + prefix.size());
   key.resize(bytes);
@@ -78,7 +78,7 @@ PartitionedTable::PartitionedTable(const TableSections& sections)
   for (std::uint32_t first = 0; first < separators.count();) {
     starts_.push_back({.block = first, .offset = sections.index.extent(first).offset});
     std::uint32_t last = std::min(first + kPartitionBlocks, separators.count()) - 1;
-    // A separator has a sequence where versions of its key go on in the next block.
+    // A separator has a sequence if its key's versions continue in the next block.
     while (last + 1 < separators.count() && separators.sequence(last) != SequenceNumber{}) {
       ++last;
     }
@@ -272,7 +272,7 @@ void StoreInteger(char* to, std::uint64_t value, unsigned width) {
   }
 }
 
-// Appends `bytes` bytes that `read` finds at `at`.
+// Reads `bytes` bytes at `at` and appends them to `out`.
 Result<void> AppendFrom(std::uint64_t at, std::uint64_t bytes, const IndexColumns::Reader& read,
                         std::string& out) {
   if (bytes == 0) {
@@ -313,7 +313,7 @@ IndexColumns::IndexColumns(std::string_view index) : head_(index.substr(0, forma
   values_at_ = tails_at_ + tails;
 }
 
-// Ends count from the first entry of the index, those of a block of its own from its first.
+// Rebases the end offsets from the start of the index to the first entry of the slice.
 Result<IndexColumns::Range> IndexColumns::CutEnds(const Ends& ends, Range entries,
                                                   const Reader& read, std::string& out) const {
   if (ends.width == 0) {
@@ -331,7 +331,7 @@ Result<IndexColumns::Range> IndexColumns::CutEnds(const Ends& ends, Range entrie
   return Range{base, end};
 }
 
-// A block says which sequence of its entries is the largest.
+// The header must hold the largest sequence among the block's own entries.
 void IndexColumns::SetLargestSequence(std::string& block, std::string_view stamps) const {
   const auto kind_bits = static_cast<std::uint8_t>(head_[format::kKindBitsAt]);
   std::uint64_t largest = 0;

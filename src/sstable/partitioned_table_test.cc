@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A table that is open in partitions answers as the sorted list does that it was written from,
-// whatever the cache has room for.
+// Checks a partitioned table against the sorted list it was written from, at various cache sizes.
 #include "sstable/partitioned_table.h"
 
 #include <gtest/gtest.h>
@@ -67,7 +66,7 @@ void ForEachCase(Check&& check) {
     PartitionedTables tables(cases[i]);
     const Entries entries = RandomEntries(random, cases[i].shape);
     check(*tables.Make(entries, cases[i].making), entries, random);
-    CollectEpochs();  // With the partitions go the blocks that they name.
+    CollectEpochs();  // Destroying the partitions also evicts their blocks.
     EXPECT_EQ(tables.cache().used_bytes(), 0u);
   }
 }
@@ -79,7 +78,7 @@ std::string AnyKey(const Entries& entries, Random& random) {
   return entries[random.Below(entries.size())].key + (random.OneIn(5) ? "a" : "");
 }
 
-TEST(PartitionedTable, FindsWhatAReaderSeesAtAnySequence) {
+TEST(PartitionedTable, FindsTheVisibleVersionAtAnySequence) {
   ForEachCase([](const PartitionedTable& table, const Entries& entries, Random& random) {
     for (std::size_t i = 0; i < 3000; ++i) {
       const std::string key = AnyKey(entries, random);
@@ -90,8 +89,8 @@ TEST(PartitionedTable, FindsWhatAReaderSeesAtAnySequence) {
   });
 }
 
-// What a reader sees in all, partition by partition.
-TEST(PartitionedTable, PartitionsFollowEachOtherAndShareNoKey) {
+// Collects all visible entries, partition by partition.
+TEST(PartitionedTable, PartitionsAreOrderedAndDisjoint) {
   ForEachCase([](const PartitionedTable& table, const Entries& entries, Random& random) {
     const std::uint64_t as_of = random.OneIn(2) ? kSequenceMax.value : random.Below(1000);
     Entries seen;
@@ -110,7 +109,7 @@ TEST(PartitionedTable, PartitionsFollowEachOtherAndShareNoKey) {
   });
 }
 
-TEST(PartitionedTable, TakesAHundredthOfWhatAWholeOneTakes) {
+TEST(PartitionedTable, UsesUnderATwentiethOfTheMemoryOfAFullTable) {
   Random random(5);
   PartitionedTables tables({.cache_bytes = 1 << 20});
   const Entries entries = RandomEntries(
@@ -120,7 +119,7 @@ TEST(PartitionedTable, TakesAHundredthOfWhatAWholeOneTakes) {
   EXPECT_LT(table->resident_bytes(), whole->resident_bytes() / 20);
 }
 
-TEST(PartitionedTable, ReadsItsFilterForKeysThatAreMissing) {
+TEST(PartitionedTable, ReadsItsFilterWhenLookupsMiss) {
   Random random(3);
   PartitionedTables tables({.cache_bytes = 0});  // Each use of the filter is a read.
   const Entries entries = RandomEntries(
@@ -141,8 +140,8 @@ TEST(PartitionedTable, ReadsItsFilterForKeysThatAreMissing) {
   EXPECT_TRUE(is_filter_asked(entries[40].key));
 }
 
-// The checksum in the file is over the whole section, of which nobody reads all again.
-TEST(PartitionedTable, ReportsWhatChangedSinceItWasOpened) {
+// The file's checksum covers the whole section, which is never reread in full.
+TEST(PartitionedTable, DetectsCorruptionAfterOpen) {
   Random random(7);
   PartitionedTables tables({.cache_bytes = 0});
   const Entries entries = RandomEntries(random, {.count = 20'000});
@@ -161,8 +160,8 @@ TEST(PartitionedTable, ReportsWhatChangedSinceItWasOpened) {
   EXPECT_TRUE(Reading().Find(*table, entries.front().key).value().has_value());
 }
 
-// Partitions leave the cache while others read by them.
-TEST(PartitionedTable, IsReadByThreadsWhileItsPartitionsComeAndGo) {
+// Partitions are evicted while other threads use them.
+TEST(PartitionedTable, ThreadsCanReadWhilePartitionsAreEvicted) {
   Random random(11);
   PartitionedTables tables({.cache_bytes = 40'000});
   const Entries entries = RandomEntries(random, {.count = 5000});

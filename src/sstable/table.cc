@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Point reads.
+// Point reads, opening and verification of tables.
 #include "sstable/table.h"
 
 #include <algorithm>
@@ -14,7 +14,7 @@
 
 namespace firn {
 
-// --- Table.
+// --- Point reads.
 
 Table::Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter)
     : source_(std::move(source)),
@@ -134,10 +134,10 @@ Result<BlockReference> Table::PinBlock(std::uint32_t number, bool fill_cache,
                     : std::move(loaded);
 }
 
-// --- Table sections.
+// --- Opening a table.
 //
-// One read of the file's tail brings footer and properties, a second one filter and index unless
-// that tail already held them.
+// One read of the file's tail fetches the footer and properties. A second fetches the filter and
+// index, unless the first already covered them.
 
 using table_format::Description;
 using table_format::Extent;
@@ -151,19 +151,19 @@ constexpr std::uint64_t kTailBytes = 8 << 10;
 
 Error Corrupt(std::string what) { return {ErrorCode::kCorruption, std::move(what)}; }
 
-// The file from some offset to its end, and what is parsed out of it.
+// Buffers a suffix of the file and parses sections from it.
 class Tail {
  public:
   Tail(std::string name, const ReadableFile& file, std::uint64_t file_bytes)
       : name_(std::move(name)), file_(file), file_bytes_(file_bytes), begin_(file_bytes) {}
 
-  // Makes sure that everything from `offset` on is here.
+  // Extends the buffer back to `offset`.
   Result<void> ReachDownTo(std::uint64_t offset);
   Result<Footer> TakeFooter();
   Result<Description> TakeDescription(const Footer& footer);
   Result<BloomFilter> TakeFilter(const Footer& footer, const Description& description);
   Result<TableIndex> TakeIndex(const Footer& footer, const Description& description);
-  // All from `offset` on, which is here. The last call.
+  // Moves out the bytes from `offset` on, which must be buffered. Must be the last call.
   std::string TakeFrom(std::uint64_t offset) {
     bytes_.erase(0, static_cast<std::size_t>(offset - begin_));
     return std::move(bytes_);
@@ -173,7 +173,7 @@ class Tail {
   Error At(std::uint64_t offset, const Error& error) const {
     return {error.code, "table " + name_ + " @" + std::to_string(offset) + ": " + error.context};
   }
-  // The checked content of a section; sections are never compressed.
+  // Returns a section's verified content. Sections are never compressed.
   Result<std::string_view> Content(const Extent& extent, std::uint64_t table_id) const;
 
   const std::string name_;
@@ -302,17 +302,16 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
   return sections;
 }
 
-// --- Table verify.
+// --- Verification.
 //
-// Table::Verify: what checksums cannot know, that the parts of an intact file agree with each
-// other.
+// Checks what checksums cannot: that the parts of an intact file are consistent with each other.
 
 namespace {
 
-// Adds up properties entry by entry and notes what contradicts the order or the block's flags.
+// Recomputes the table properties, and checks entry order and block flags.
 class Audit {
  public:
-  // Returns what is wrong with the entry, or nothing.
+  // Returns a description of the problem, or an empty string.
   std::string_view Check(const Entry& entry, const Block& block);
   const TableProperties& seen() const { return seen_; }
   void Finish() { seen_.largest_key = last_key_; }

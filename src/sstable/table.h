@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A table (SSTable): an immutable file of sorted entries that needs nothing but itself to be read
-// (docs/format/table.md). Open keeps its index and filter in memory, flat; data blocks come and go
-// through the block cache. Every byte is checked by a checksum when it enters memory.
+// A table (SSTable) is an immutable, self-contained file of sorted entries (docs/format/table.md).
+// An open table keeps its index and filter in flat arrays and reads data blocks through the block
+// cache. Every byte is verified by a checksum when loaded.
 //
-// Point reads are Table::Find, ordered ones Table::Cursor (table_cursor.h), compactions read with
-// Table::Scan (table_cursor.h). A table is thread-safe.
+// Point reads use Table::Find, iterators use Table::Cursor, and compactions use Table::Scan (both
+// in table_cursor.h). A table is thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -29,12 +29,12 @@
 
 namespace firn {
 
-// --- Table sections.
+// --- Opening a table.
 //
-// The first step of opening a table: footer, properties, filter and index, read and checked. What
-// of them stays in memory is decided after it: all (table.h), or a summary (partitioned_table.h).
+// Opening first reads and verifies the footer, properties, filter and index. The caller then keeps
+// either all of them in memory (Table) or only a summary (partitioned_table.h).
 
-// What all readers of one open table share. Immutable, so thread-safe.
+// State shared by all readers of an open table. Immutable and thread-safe.
 struct TableSource {
   TableSource(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
               table_format::Description what, std::shared_ptr<BlockCache> where)
@@ -51,27 +51,27 @@ struct TableSections {
   std::shared_ptr<const TableSource> source;
   BloomFilter filter;
   TableIndex index;
-  std::string tail;  // Of the file, from the filter on.
+  std::string tail;  // The file contents from the filter onward.
 
-  // Of filter and index with the slots of its blocks, about.
+  // Approximate size of the filter, index and block slots.
   std::size_t memory_bytes() const {
     return filter.bytes().size() + index.memory_bytes() + index.block_count() * sizeof(BlockSlot);
   }
-  // Filter and index as they stand in the file, trailers included.
+  // The filter and index as stored, including trailers.
   std::string_view stored() const {
     const table_format::Description& description = source->description;
     return std::string_view(tail).substr(0, description.index.end() - description.filter.offset);
   }
 };
 
-// The last part of `path` is the table's name in messages. kCorruption names the file and the
-// offset, kUnsupported the version or feature that is unknown.
+// Errors name the table by the last component of `path`. kCorruption includes the offset, and
+// kUnsupported names the unknown version or feature.
 Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
                                         std::shared_ptr<BlockCache> cache);
 
 // --- Table.
 
-// How one point read went, for replies. Adds up over the tables of a read.
+// Statistics of one point read, for replies. Accumulated across tables.
 struct TableReadTrace {
   bool filter_checked = false;
   bool filter_excluded = false;  // The last table was ruled out.
@@ -81,30 +81,27 @@ struct TableReadTrace {
 
 class Table : public std::enable_shared_from_this<Table> {
  public:
-  // The last part of `path` is the table's name in messages. Reads footer, properties, index and
-  // filter: kCorruption names the file and the offset, kUnsupported the version or feature that is
-  // unknown.
+  // Reads the footer, properties, index and filter. Errors as for ReadTableSections.
   static Result<std::shared_ptr<const Table>> Open(FileSystem& files, const std::string& path,
                                                    std::shared_ptr<BlockCache> cache);
   static std::shared_ptr<const Table> Make(TableSections sections);
-  // A table, or the part of one that `index` is of.
+  // `index` may cover a whole table or one partition.
   Table(std::shared_ptr<const TableSource> source, TableIndex index, BloomFilter filter);
-  ~Table();  // Takes its blocks out of the cache. Not under an EpochGuard.
+  ~Table();  // Evicts its blocks. Do not call under an EpochGuard.
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
-  // The newest version at or below the lookup's sequence. Runs under the reader's epoch guard for
-  // as long as blocks are cached and leaves it for a disk read (see ReadContext). The value holds
-  // while the scope does and no other is found through it.
+  // Returns the newest version at or below the lookup's sequence. Stays in the reader's epoch on
+  // cache hits and leaves it for disk reads (see ReadContext). The value is valid until `scope` is
+  // destroyed or used to find another.
   Result<Found> Find(const Lookup& lookup, ReadContext& scope, TableReadTrace& trace) const;
-  // The same in three steps, for a key between the smallest and the largest. The first asks for the
-  // memory that the others look at, in filter, index and slots, so that a read waits for all of it
-  // at once, and for that of several tables.
+  // Find in three steps, for a key within the table's range. Step 1 prefetches the filter, index
+  // and slots, so that their cache misses overlap, even across tables.
   Block::Range PrefetchIndex(const Lookup& lookup) const {
     filter_.Prefetch(lookup.hash);
     return PrefetchIndex(lookup.key);
   }
-  // Asks the filter, which answers most reads of keys that are not here.
+  // Step 2 checks the filter, which rejects most absent keys.
   bool MayContain(const Lookup& lookup) const {
     if (filter_.MayContain(lookup.hash)) {
       return true;
@@ -112,16 +109,16 @@ class Table : public std::enable_shared_from_this<Table> {
     cache_->counters().Add(TableCounter::kFilterUseful);
     return false;
   }
-  // For a key that the filter lets through. Who asked for the filter alone has no range to give.
+  // Step 3, for a key that passed the filter. `near` is nullopt if only the filter was prefetched.
   Result<Found> Search(const Lookup& lookup, std::optional<Block::Range> near, ReadContext& scope,
                        TableReadTrace& trace) const;
-  // Before the second: asks for the block, if the filter lets the key through and it is cached.
-  // Returns whether the filter does.
+  // Optional before step 2. Returns whether the key passes the filter, and if so prefetches its
+  // block if cached.
   bool PrefetchBlock(const Lookup& lookup, std::optional<Block::Range> near) const;
-  // The least of it, for a table that will hardly have the key.
+  // A cheaper step 1 for a table that is unlikely to hold the key.
   void PrefetchFilter(const Lookup& lookup) const { filter_.Prefetch(lookup.hash); }
 
-  // About how much of it lies before the key, from 0 to 1.
+  // Estimates the fraction of the table before `key`, from 0 to 1.
   double ApproximateFractionBefore(std::string_view key) const {
     return index_.block_count() == 0 ? 0
                                      : static_cast<double>(index_.Find(key, kSequenceMax)) /
@@ -139,18 +136,18 @@ class Table : public std::enable_shared_from_this<Table> {
   std::uint64_t creation() const { return source_->description.creation; }
   // Index, filter and slots, charged to the memory budget.
   std::size_t resident_bytes() const;
-  // Of that, index and slots.
+  // The index and slots alone.
   std::size_t index_bytes() const { return index_.memory_bytes() + slots().size_bytes(); }
 
   class Cursor;
   class Scan;
 
  private:
-  // Narrows a search of the index and asks for what it will touch there, slots included.
+  // Narrows the index search and prefetches the heads and slots it will touch.
   Block::Range PrefetchIndex(std::string_view key) const;
   Result<Found> FindInBlock(const Lookup& lookup, std::uint32_t number, ReadContext& scope,
                             TableReadTrace& trace) const;
-  // From the cache or the file. Not under an EpochGuard.
+  // Loads from the cache or the file. Do not call under an EpochGuard.
   Result<BlockReference> PinBlock(std::uint32_t number, bool fill_cache,
                                   TableReadTrace& trace) const;
   std::span<BlockSlot> slots() const { return slots_; }
@@ -161,7 +158,7 @@ class Table : public std::enable_shared_from_this<Table> {
   const SequenceNumber smallest_sequence_;
   const TableIndex index_;
   const BloomFilter filter_;
-  // One for each block; the cache fills and empties them.
+  // One per block, managed by the cache.
   mutable std::vector<BlockSlot, block_memory::Allocator<BlockSlot>> slots_;
 };
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The slow half of the cursor: crossing blocks, and blocks in which keys have several versions or
-// versions that the reader must not see. There a key is left by searching for its end, and a key's
-// visible version is found by a search for (key, as_of), so that many versions cost no more than
-// few.
+// The table scan and the cursor's slow paths: crossing blocks, and blocks with multiple or
+// invisible versions. In those, the cursor skips a key by searching for its upper bound, and finds
+// the visible version by searching for (key, as_of), so many versions cost no more than few.
 #include "sstable/table_cursor.h"
 
 #include <algorithm>
@@ -20,15 +19,15 @@ using table_format::BlockExtent;
 
 namespace {
 
-// Of a block of large values the processor asks for the rest while they are read; more would leave
-// the near caches before it is wanted.
+// The hardware prefetcher handles the rest of a larger block. Anything more would be evicted from
+// the CPU caches before use.
 constexpr std::size_t kBytesExpectedMax = std::size_t{16} << 10;
-// Who has sought most often goes no further, so first about as much as this is read.
+// Most seeks are not followed by a scan, so prefetch only after about this much has been read.
 constexpr std::size_t kBytesBeforeExpecting = 1536;
 constexpr std::uint32_t kMissesBeforeReadahead = 2;
 constexpr std::uint64_t kReadaheadBytesMin = std::uint64_t{16} << 10;
 constexpr std::uint64_t kReadaheadBytesMax = std::uint64_t{256} << 10;
-// A scan over many tables reads ahead in each of them, and several scans do so at once.
+// Limits readahead memory, since concurrent scans each read ahead in many tables.
 constexpr std::uint64_t kReadaheadShareOfCache = 512;
 
 }  // namespace
@@ -41,8 +40,8 @@ void Table::Cursor::Leave() {
   holder_ = {};
 }
 
-// Makes block `number` the current one; the caller sets the position. False if that failed or there
-// is no such block; then the cursor is nowhere.
+// Makes block `number` current; the caller sets the position. On error, or if there is no such
+// block, invalidates the cursor and returns false.
 bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
   status_ = {};
   if (number >= table_->index_.block_count()) {
@@ -50,7 +49,7 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
     return false;
   }
   if (block_ == nullptr || number_ != number) {
-    holder_ = {};  // A large value is not kept while the next one comes.
+    holder_ = {};  // Avoid holding two large values at once.
     auto fetched = Fetch(number, move);
     if (!fetched) {
       Leave();
@@ -78,7 +77,7 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
 bool Table::Cursor::EnterNextBlock() { return EnterBlock(number_ + 1, Move::kForward); }
 
 bool Table::Cursor::EnterPreviousBlock() {
-  if (!EnterBlock(number_ - 1, Move::kBackward)) {  // Wraps before the first, which is no block.
+  if (!EnterBlock(number_ - 1, Move::kBackward)) {  // Block 0 wraps to an invalid number.
     return false;
   }
   position_ = block_->count() - 1;
@@ -94,7 +93,7 @@ void Table::Cursor::MakeKey() const {
   key_position_ = position_;
 }
 
-// From an entry that is no later version of a key left behind: on to one that the reader sees.
+// Advances to the first visible entry. Must not start on an older version of a key already yielded.
 void Table::Cursor::SettleForward() {
   while (block_ != nullptr) {
     if (position_ >= block_->count()) {
@@ -107,7 +106,7 @@ void Table::Cursor::SettleForward() {
   }
 }
 
-// From the oldest version of a key: to the version of it that the reader sees, or on backwards.
+// Moves from a key's oldest version to its visible one, or to earlier keys if it has none.
 void Table::Cursor::SettleBackward() {
   while (block_ != nullptr && !simple_) {
     passed_key_.assign(key());
@@ -123,7 +122,7 @@ void Table::Cursor::SettleBackward() {
   }
 }
 
-// The version of passed_key_ that the reader sees may lie in a block before this one.
+// The visible version of passed_key_ may be in an earlier block.
 void Table::Cursor::EnterBlockOfVersion() {
   const std::uint32_t number = table_->index_.Find(passed_key_, as_of_);
   if (number >= number_ || !EnterBlock(number, Move::kBackward)) {
@@ -138,7 +137,7 @@ void Table::Cursor::EnterBlockOfVersion() {
   }
 }
 
-// To the last entry whose key is below `key`, which the current entry has.
+// Moves to the last entry before `key`, which must be the current key.
 void Table::Cursor::StepBefore(std::string_view key) {
   do {
     const std::uint32_t first = block_->LowerBound(key, kSequenceMax);
@@ -224,14 +223,13 @@ void Table::Cursor::PrevSlowly() {
   SettleBackward();
 }
 
-// Where the block lies if it is cached. It may be gone the next moment.
+// Returns the block's address if it is cached. The pointer may dangle at any time.
 const void* Table::Cursor::CachedAt(std::uint32_t number) const {
   return number < table_->index_.block_count() ? table_->slots_[number].address() : nullptr;
 }
 
-// The memory of the cached block that comes next, which is about as large as this one, is asked for
-// while so many values of this one are read. Where it lies beside this one as well: the processor
-// reads ahead within a page at most.
+// Prefetches the next cached block, assumed to be of similar size, spread over `values` reads. This
+// helps even if it is adjacent in memory, since hardware prefetching stops at page boundaries.
 void Table::Cursor::Expect(Move move, std::size_t values) const {
   const bool forward = move == Move::kForward;
   const void* next = CachedAt(forward ? number_ + 1 : number_ - 1);
@@ -319,7 +317,7 @@ Result<void> Table::Cursor::ReadAhead(std::uint32_t number, Move move) {
     }
   }
   FIRN_TRY(window_.Fill(table_->reader_, begin, end));
-  if (readahead_bytes_ == bytes_max) {  // It has been going on for long, and so it will.
+  if (readahead_bytes_ == bytes_max) {  // A long scan is likely to continue.
     const std::uint64_t next =
         move == Move::kForward ? end : begin - std::min(begin, readahead_bytes_);
     table_->reader_.WillRead(next, readahead_bytes_);

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Walks a table as one reader sees it, in both directions, at the same cost. The cursor holds a
-// reference to the block it is in. Most blocks are simple: each key has one
-// version and the reader sees all of them; there a step is one addition, and the key is put
-// together only when it is asked for.
+// Table iteration: Cursor for reads and Scan for compactions. A cursor yields one reader's view, at
+// the same cost in both directions, and pins its current block. Most blocks are "simple": each key
+// has one version, and all are visible. There, a step is one addition and keys are built lazily.
 //
-// A merge that knows how far it may go takes the Steps… functions: so many steps by NextInBlock or
-// PrevInBlock need no comparison. Blocks that come from the file one after the other are read
-// ahead.
+// A merging iterator can use the Steps… functions to learn how many NextInBlock or PrevInBlock
+// calls need no key comparison. Sequential file reads trigger readahead.
 #pragma once
 
 #include <algorithm>
@@ -28,12 +26,11 @@ namespace firn {
 
 // --- Table cursor.
 
-// A VisibleCursor. Moving may read from disk. Not under an EpochGuard, not thread-safe.
+// A VisibleCursor. Moving may read from disk. Not thread-safe. Do not use under an EpochGuard.
 class Table::Cursor {
  public:
-  // How a cursor comes to the values of kLargeValueBytes or more that are not cached: they are in
-  // memory, or it waits for LoadValue. For one of several cursors, most of whose values are looked
-  // at later or not at all.
+  // Whether uncached values of kLargeValueBytes or more are loaded eagerly or only by LoadValue.
+  // kLeftOut suits one cursor among many, whose values are mostly read later or never.
   enum class LargeValues { kLoaded, kLeftOut };
 
   Cursor(std::shared_ptr<const Table> table, SequenceNumber as_of, bool fill_cache = true)
@@ -52,9 +49,9 @@ class Table::Cursor {
   void SeekToLast();
   void Seek(std::string_view key);
   void SeekForPrev(std::string_view key);
-  // The first steps of Seek(key), which must follow. Each asks for the memory that the next one
-  // looks at: part of the index, the slot of the block that it names, the block. Who seeks in
-  // several tables takes each step in all of them, so that their cache misses overlap.
+  // The first steps of Seek(key), which must follow. They prefetch what the next step reads: part
+  // of the index, the block's slot and the block. To seek in several tables, run each step on all
+  // of them so that their cache misses overlap.
   void PrefetchIndex(std::string_view key) { near_ = table_->PrefetchIndex(key); }
   void FindBlock(std::string_view key) { next_block_ = table_->index_.Find(key, as_of_, near_); }
   void PrefetchBlock() const;
@@ -83,11 +80,11 @@ class Table::Cursor {
   }
   KeyState state() const { return block_->state(position_); }
   bool is_tombstone() const { return block_->kind(position_) == Kind::kDelete; }
-  // Whether the bytes of the value are anything until LoadValue has brought them. Requires valid().
+  // True if the value's bytes are undefined until LoadValue is called. Requires valid().
   bool value_is_left_out() const { return value_is_left_out_; }
-  // After an error the cursor is nowhere and shows it as its status.
+  // On error, invalidates the cursor and sets status().
   void LoadValue();
-  // The same value, for a consumer that reads it, and so probably the next ones.
+  // Like state().value, but also prefetches, since the caller is likely to read the next values.
   std::string_view value() const {
     if (values_before_expecting_ > 0 && --values_before_expecting_ == 0) [[unlikely]] {
       Expect(Move::kForward, block_->count() - position_);
@@ -96,30 +93,29 @@ class Table::Cursor {
     return block_->value(position_);
   }
 
-  // Ok, or why the last move ended nowhere: kCorruption, kIo.
+  // Ok, or the error that invalidated the cursor: kCorruption, kIo.
   const Result<void>& status() const { return status_; }
 
-  // How many steps can be taken within the block; 0 where stepping needs care. Each requires
-  // valid().
+  // The number of steps left in the block, or 0 if it is not simple. Each requires valid().
   std::uint32_t StepsForward() const { return simple_ ? block_->count() - 1 - position_ : 0; }
   std::uint32_t StepsBackward() const { return simple_ ? position_ : 0; }
-  // How many of the steps forward lead to keys below `key`.
+  // The number of forward steps that land on keys below `key`.
   std::uint32_t StepsBefore(std::string_view key) const {
     return simple_ ? std::max(block_->LowerBound(key, kSequenceMax), position_ + 1) - position_ - 1
                    : 0;
   }
-  // How many of the steps backward lead to keys above `key`, and how many to keys not below it.
+  // The number of backward steps that land on keys > `key` and >= `key`, respectively.
   std::uint32_t StepsAfter(std::string_view key) const {
     return simple_ ? position_ - std::min(block_->UpperBound(key), position_) : 0;
   }
   std::uint32_t StepsDownTo(std::string_view key) const {
     return simple_ ? position_ - std::min(block_->LowerBound(key, kSequenceMax), position_) : 0;
   }
-  // One of those steps.
+  // Take one of the steps counted above.
   void NextInBlock() { ++position_; }
   void PrevInBlock() { --position_; }
 
-  // A reference to the block that key and value lie in, for a value that outlives the position.
+  // Pins the current block, so that the value stays valid after the cursor moves.
   BlockReference block() const { return holder_; }
 
  private:
@@ -144,23 +140,23 @@ class Table::Cursor {
   Result<BlockReference> Load(std::uint32_t number, Move move);
   Result<void> ReadAhead(std::uint32_t number, Move move);
 
-  std::shared_ptr<const Table> owner_;  // Null where somebody else keeps the table.
+  std::shared_ptr<const Table> owner_;  // Null if the caller keeps the table alive.
   const Table* table_;
   SequenceNumber as_of_;
   bool fill_cache_;
   bool leaves_values_out_ = false;
   bool value_is_left_out_ = false;
   bool simple_ = false;
-  Block::Range near_;                              // The part of the index where that is.
-  std::uint32_t next_block_ = kNowhere;            // The block that the next Seek goes to.
-  std::uint32_t number_ = 0;                       // Of the block.
-  std::uint32_t position_ = 0;                     // In the block.
-  const Block* block_ = nullptr;                   // Null: not valid.
-  BlockReference holder_;                          // Keeps block_.
-  mutable std::uint32_t key_position_ = kNowhere;  // What key_ was made for.
+  Block::Range near_;                              // The index range from PrefetchIndex.
+  std::uint32_t next_block_ = kNowhere;            // Target of the next Seek.
+  std::uint32_t number_ = 0;                       // Current block number.
+  std::uint32_t position_ = 0;                     // Entry index within the block.
+  const Block* block_ = nullptr;                   // Null if the cursor is invalid.
+  BlockReference holder_;                          // Keeps block_ alive.
+  mutable std::uint32_t key_position_ = kNowhere;  // The position that key_ was built for.
   mutable std::size_t key_bytes_ = 0;
   mutable KeyBuffer key_;             // Starts with the prefix of the block.
-  mutable PiecewisePrefetch beyond_;  // The block that comes next.
+  mutable PiecewisePrefetch beyond_;  // Prefetches the next block.
   mutable std::size_t values_before_expecting_ = 0;
   std::string passed_key_;
   Result<void> status_;
@@ -171,28 +167,27 @@ class Table::Cursor {
 
 // --- Table scan.
 //
-// Reads every version of a table in entry order, for compactions. Takes cached blocks where it
-// meets them but leaves the cache as it was: what it reads from the file, in large pieces, is
-// neither kept nor counted as use. Not under an EpochGuard, not thread-safe.
+// Reads every version of a table in entry order, for compactions. Uses cached blocks without
+// marking them used. Reads the rest from the file in large pieces, without filling the cache. Not
+// thread-safe. Do not use under an EpochGuard.
 
 class Table::Scan {
  public:
-  // Whether blocks in the cache spare a read. Table::Verify wants the file.
+  // Whether to use cached blocks. Table::Verify must read the file.
   enum class Cached { kUse, kIgnore };
-  // Whether large values are in memory when the scan comes to them.
+  // Whether large values are loaded eagerly.
   enum class LargeValues { kLoaded, kLeftOut };
 
   static constexpr std::uint64_t kReadBytes = std::uint64_t{512} << 10;
 
-  // Starts at the first entry. Reads about `read_bytes` at once, a block at least, and holds as
-  // much.
+  // Starts at the first entry. Reads and buffers about `read_bytes` at a time, at least one block.
   explicit Scan(std::shared_ptr<const Table> table, Cached cached = Cached::kUse,
                 std::uint64_t read_bytes = kReadBytes,
                 LargeValues large_values = LargeValues::kLoaded);
   Scan(const Scan&) = delete;
   Scan& operator=(const Scan&) = delete;
 
-  // To the newest version of the first key >= `key`.
+  // Moves to the newest version of the first key >= `key`.
   void Seek(std::string_view key);
   // Requires valid().
   void Next() {
@@ -204,20 +199,20 @@ class Table::Scan {
   }
 
   bool valid() const { return valid_; }
-  // Holds until the next move.
+  // Valid until the next move.
   const Entry& entry() const { return entry_; }
-  // Whether the bytes of its value are anything. Then OpenValue gives what reads them, also after
-  // the next move.
+  // True if the value's bytes are undefined. OpenValue then returns a reader for them, which stays
+  // valid after the scan moves.
   bool value_is_left_out() const { return value_is_left_out_; }
   std::unique_ptr<ValueSource> OpenValue() const;
-  // Ok at the end of the table, or why the last move ended nowhere: kCorruption, kIo.
+  // Ok at the end of the table, or the error that invalidated the scan: kCorruption, kIo.
   const Result<void>& status() const { return status_; }
 
-  // The block that the entry is in, and whether it is the first one there.
+  // The current block, and whether the scan is at its first entry.
   const Block& block() const { return block_; }
   std::uint32_t block_number() const { return number_; }
   bool at_block_start() const { return position_ == 0; }
-  // From the file so far.
+  // Counts file reads only.
   std::uint64_t bytes_read() const { return bytes_read_; }
 
  private:
@@ -241,7 +236,7 @@ class Table::Scan {
   Result<void> LoadWithoutValue(const table_format::BlockExtent& extent);
   Result<std::string_view> Stored(std::uint32_t number);
 
-  std::shared_ptr<const Table> owner_;  // Null when a member of the table itself scans.
+  std::shared_ptr<const Table> owner_;  // Null when the table scans itself.
   const Table* table_;
   Cached cached_;
   std::uint64_t read_bytes_;
@@ -250,8 +245,8 @@ class Table::Scan {
   bool value_is_left_out_ = false;
   std::uint32_t number_ = 0;
   std::uint32_t position_ = 0;
-  Block block_;            // In holder_, window_ or scratch_.
-  BlockReference holder_;  // Of a cached block, or one without its value.
+  Block block_;            // Points into holder_, window_ or scratch_.
+  BlockReference holder_;  // Pins a cached block, or one loaded without its value.
   BlockWindow window_;
   std::string scratch_;
   std::string key_;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whatever happens to the file of a table, a reader gets the right answer or an error that names
-// the file. Damage that a checksum cannot see, such as a block in the wrong place, counts too.
+// However a table file is corrupted, a reader gets the right answer or an error that names the
+// file. This includes corruption that a plain checksum would miss, such as a misplaced block.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -21,7 +21,7 @@ using namespace table_testing;
 
 const std::string kPath = "/L1_042.sst";
 
-// Where no read may go wrong unnoticed. Returns whether some read noticed damage.
+// Checks that no read silently returns wrong data. Returns whether any read detected corruption.
 bool ExpectRightOrCorruption(FileSystem& files, const Entries& entries) {
   bool noticed = false;
   auto expect_named = [&noticed](const Error& error) {
@@ -83,9 +83,9 @@ class Damage : public testing::TestWithParam<Compression> {
   std::string intact_;
 };
 
-TEST_P(Damage, IsNotSeenWhereThereIsNone) { EXPECT_FALSE(Plant(intact_)); }
+TEST_P(Damage, IsNotReportedForAnIntactFile) { EXPECT_FALSE(Plant(intact_)); }
 
-TEST_P(Damage, OfAnyByteIsNoticed) {
+TEST_P(Damage, IsDetectedInAnyByte) {
   for (std::size_t i = 0; i < intact_.size(); ++i) {
     for (const int mask : {1, 0x80, 0xFF}) {
       std::string damaged = intact_;
@@ -95,13 +95,13 @@ TEST_P(Damage, OfAnyByteIsNoticed) {
   }
 }
 
-TEST_P(Damage, ByTruncationIsNoticedAtAnyLength) {
+TEST_P(Damage, TruncationIsDetectedAtAnyLength) {
   for (std::size_t length = 0; length < intact_.size(); ++length) {
     EXPECT_TRUE(Plant(intact_.substr(0, length))) << "length " << length;
   }
 }
 
-TEST_P(Damage, ByBytesAddedAtEitherEndIsNoticed) {
+TEST_P(Damage, ExtraBytesAreDetectedAtEitherEnd) {
   EXPECT_TRUE(Plant(intact_ + std::string(1, '\0')));
   EXPECT_TRUE(Plant(std::string(1, '\0') + intact_));
   EXPECT_TRUE(Plant(intact_ + intact_));
@@ -118,7 +118,7 @@ INSTANTIATE_TEST_SUITE_P(Codecs, Damage,
                          testing::Values(Compression::kNone, Compression::kLz4, Compression::kZstd),
                          CodecName);
 
-// Entries whose blocks are all of one size, so that they can change places.
+// Returns entries that produce equal-size blocks, which can be swapped.
 Entries UniformEntries(char fill) {
   Entries entries;
   for (int i = 0; i < 64; ++i) {
@@ -132,7 +132,7 @@ struct Uniform {
     properties =
         WriteTable(files, entries, {.path = kPath, .table_id = table_id, .block_bytes = 512});
     content = ReadFile(files, kPath);
-    // The first block: find the second by its trailer's place, the same for every block.
+    // Find the block size by searching for the first valid trailer.
     block_bytes = 0;
     for (std::size_t length = table_format::kTrailerBytes; length < content.size(); ++length) {
       if (table_format::CheckTrailer(std::string_view(content).substr(0, length), table_id, 0)) {
@@ -148,7 +148,7 @@ struct Uniform {
   std::size_t block_bytes;
 };
 
-TEST(MisplacedBlock, IsRefusedWhenTwoBlocksChangePlaces) {
+TEST(MisplacedBlock, IsRejectedWhenTwoBlocksAreSwapped) {
   Uniform table(1, 'v');
   ASSERT_GT(table.block_bytes, 100u);
   ASSERT_GT(table.properties.block_count, 3u);
@@ -161,7 +161,7 @@ TEST(MisplacedBlock, IsRefusedWhenTwoBlocksChangePlaces) {
   EXPECT_TRUE(ExpectRightOrCorruption(table.files, table.entries));
 }
 
-TEST(MisplacedBlock, IsRefusedWhenItIsTheSamePlaceOfAnotherTable) {
+TEST(MisplacedBlock, IsRejectedWhenCopiedFromAnotherTable) {
   Uniform mine(1, 'v');
   const Uniform other(2, 'w');
   ASSERT_EQ(mine.block_bytes, other.block_bytes);
@@ -176,7 +176,7 @@ TEST(MisplacedBlock, IsRefusedWhenItIsTheSamePlaceOfAnotherTable) {
       << found.error().context;
 }
 
-// The file with another footer that is intact in itself.
+// Opens a table whose footer is modified but has a valid checksum.
 Error OpenWithFooter(std::uint32_t version, std::uint32_t features) {
   Uniform table(1, 'v');
   const std::uint64_t offset = table.content.size() - table_format::kFooterBytes;
@@ -192,21 +192,21 @@ Error OpenWithFooter(std::uint32_t version, std::uint32_t features) {
   return opened.error();
 }
 
-TEST(TableFormat, RefusesAnUnknownVersionByName) {
+TEST(TableFormat, RejectsAnUnknownVersionByName) {
   const Error error = OpenWithFooter(2, 0);
   EXPECT_EQ(error.code, ErrorCode::kUnsupported);
   EXPECT_NE(error.context.find("L1_042.sst"), std::string::npos);
   EXPECT_NE(error.context.find("table format version 2, this version reads 1"), std::string::npos);
 }
 
-TEST(TableFormat, RefusesUnknownFeaturesByName) {
+TEST(TableFormat, RejectsUnknownFeaturesByName) {
   EXPECT_NE(OpenWithFooter(1, 1).context.find("feature bit 0 (range tombstones)"),
             std::string::npos);
   EXPECT_NE(OpenWithFooter(1, 1u << 30).context.find("feature bit 30,"), std::string::npos);
   EXPECT_EQ(OpenWithFooter(1, 8).code, ErrorCode::kUnsupported);
 }
 
-TEST(TableFormat, RefusesFilesThatAreNoTables) {
+TEST(TableFormat, RejectsFilesThatAreNotTables) {
   MemoryFileSystem files;
   for (const std::string content :
        {"", "short", "a text that is longer than a footer would be, much longer"}) {
@@ -219,8 +219,8 @@ TEST(TableFormat, RefusesFilesThatAreNoTables) {
             ErrorCode::kNotFound);
 }
 
-// Every section intact in itself, with properties nobody wrote.
-TEST(TableFormat, RefusesPropertiesThatNoWriterMakes) {
+// Parses properties that no writer would produce.
+TEST(TableFormat, RejectsMalformedProperties) {
   Random random(4);
   table_format::Description description;
   description.properties.entry_count = 3;
@@ -231,7 +231,7 @@ TEST(TableFormat, RefusesPropertiesThatNoWriterMakes) {
   table_format::PutDescription(bytes, description);
   EXPECT_TRUE(table_format::ParseDescription(bytes));
   for (std::size_t length = 1; length < bytes.size(); ++length) {
-    // A prefix may end between two fields; then it lacks some and is refused by what needs them.
+    // A prefix that ends between two fields parses; later checks catch the missing fields.
     static_cast<void>(table_format::ParseDescription(bytes.substr(0, length)));
   }
   for (int i = 0; i < 20'000; ++i) {
@@ -249,7 +249,7 @@ TEST(TableFormat, RefusesPropertiesThatNoWriterMakes) {
   EXPECT_TRUE(table_format::ParseDescription(unknown_tag));
 }
 
-// Takes a table apart, changes what its parts say, and puts it together with right checksums.
+// Splits a table into parts, modifies them, and reassembles it with valid checksums.
 class Forgery {
  public:
   Forgery(FileSystem& files, std::uint64_t table_id) : table_id_(table_id) {
@@ -268,7 +268,7 @@ class Forgery {
     }
   }
 
-  // Changes some bytes of one part, its length never.
+  // Changes a few bytes of one part, preserving its length.
   void Change(Random& random) {
     const std::uint64_t part = random.Below(blocks_.size() + 2);
     std::string& bytes = part < blocks_.size()    ? blocks_[part]
@@ -317,8 +317,8 @@ class Forgery {
   std::string index_;
 };
 
-// The value is read twice: when one comes to it, and when it is wanted.
-TEST(DamagedTable, ALargeValueThatIsLeftOutIsCheckedEachTime) {
+// The value is read twice: when the iterator reaches it, and when it is requested.
+TEST(DamagedTable, ALazilyLoadedValueIsVerifiedOnEveryRead) {
   MemoryFileSystem files;
   Random random(78);
   const Entries entries = {{"k", 1, Kind::kPut, RandomBytes(random, 2 * kLargeValueBytes, 256)}};
@@ -362,7 +362,7 @@ TEST(DamagedTable, ALargeValueThatIsLeftOutIsCheckedEachTime) {
   EXPECT_TRUE(cursor.value() == entries[0].value);
 }
 
-// What a forged table says is of no interest: no read may crash, hang or leave its memory.
+// The results do not matter, but no read may crash, hang or go out of bounds.
 std::size_t ReadEverything(const Table& table, const Entries& entries, Random& random) {
   std::size_t bytes = 0;
   const std::size_t steps = 4 * entries.size();
@@ -393,7 +393,7 @@ std::size_t ReadEverything(const Table& table, const Entries& entries, Random& r
   return bytes;
 }
 
-TEST(ForgedTable, NeverMakesAReaderLeaveItsMemory) {
+TEST(ForgedTable, NeverCausesAnOutOfBoundsRead) {
   MemoryFileSystem files;
   Random random(77);
   constexpr std::uint64_t kId = 99;

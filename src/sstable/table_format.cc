@@ -16,11 +16,11 @@
 
 namespace firn::table_format {
 
-// --- Table format.
+// --- File layout.
 
 namespace {
 
-// Tags of properties. Unknown ones are skipped: what a reader must not skip gets a feature bit.
+// Property tags. Readers skip unknown tags, so a mandatory one also needs a feature bit.
 enum class Tag : std::uint8_t {
   kEntryCount = 1,
   kTombstoneCount = 2,
@@ -52,7 +52,7 @@ std::uint64_t Checksum(std::string_view bytes, std::uint64_t table_id, std::uint
 
 Error Bad(std::string what) { return {ErrorCode::kCorruption, std::move(what)}; }
 
-// What the trailer names, if it has this checksum.
+// Returns the trailer's codec if its checksum equals `got`.
 Result<Codec> CodecIfChecked(std::uint64_t got, std::string_view trailer) {
   const auto want = LoadLittle<std::uint64_t>(trailer.data() + 1);
   if (got != want) {
@@ -106,7 +106,7 @@ Result<void> TakeSection(std::string_view field, Description& description) {
   return {};
 }
 
-// Where the number of a tag belongs; null for tags that are not numbers or not known.
+// Returns the field for a numeric tag, or null for any other tag.
 std::uint64_t* NumberOf(std::uint64_t tag, Description& description, std::uint64_t& probes) {
   TableProperties& properties = description.properties;
   switch (static_cast<Tag>(tag)) {
@@ -252,16 +252,16 @@ Result<Description> ParseDescription(std::string_view bytes) {
 
 namespace firn {
 
-// --- Codec.
+// --- Compression.
 //
-// LZ4 and Zstd behind one face. Both refuse to write beyond the room they are given, which is how a
-// block that does not shrink enough is found out early, and both check hostile input themselves.
+// Wraps LZ4 and Zstd. Both fail rather than overrun the output buffer, which detects poorly
+// compressible blocks early, and both validate untrusted input.
 
 namespace {
 
 constexpr int kLz4Acceleration = 1;
 constexpr int kZstdLevel = 1;
-// Of why a block is lost.
+// Maximum length of the reason reported for a kLost block.
 constexpr std::size_t kReasonBytesMax = 300;
 
 struct FreeZstd {

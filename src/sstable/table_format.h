@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of a table file around its blocks (docs/format/table.md): sections, their trailers, the
-// properties and the footer. The footer has the same place and shape in every version of the
-// format, so that any reader can tell damage from a version it does not know.
+// The table file format (docs/format/table.md): codecs, sections, trailers, properties and footer.
+// The footer's position and layout are the same in every format version, so any reader can tell
+// corruption from an unknown version.
 //
 //   block … block | filter | index | properties | footer
 #pragma once
@@ -22,18 +22,18 @@
 
 namespace firn {
 
-// --- Codec.
+// --- Compression.
 //
-// The codecs of blocks. A Compressor keeps one working memory for all the blocks of a table; not
-// thread-safe. Decompress is.
+// A Compressor reuses one context for all blocks of a table and is not thread-safe. Decompress is
+// thread-safe.
 
-// Stored in block trailers: numbers are for ever.
+// Stored in block trailers. Never change these values.
 enum class Codec : std::uint8_t {
   kNone = 0,
   kLz4 = 1,
   kZstd = 2,
-  // What is left of a block that was damaged when its table was rewritten: why, a zero, and perhaps
-  // its bytes. Nobody can unpack it.
+  // Placeholder for a block that was corrupt when its table was rewritten. Holds the reason, a zero
+  // byte and optionally the original bytes. Decompressing it always fails.
   kLost = 3,
 };
 
@@ -56,12 +56,12 @@ class Compressor {
   std::unique_ptr<Contexts> contexts_;
 };
 
-// Fills exactly `raw`. kCorruption when the bytes are anything else than a block of that size.
+// Returns kCorruption unless `stored` decompresses to exactly raw.size() bytes.
 Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw);
 
 // --- Table properties.
 //
-// What a table says of itself; also all that planning needs, so a copy stands in the manifest.
+// A table's summary. Compaction planning needs nothing else, so the manifest keeps a copy.
 
 struct TableProperties {
   std::uint64_t entry_count = 0;
@@ -83,7 +83,7 @@ struct TableProperties {
 
 namespace firn::table_format {
 
-// --- Table format.
+// --- File layout.
 
 inline constexpr std::uint64_t kMagic = 0x656C6261746E7266;  // "frntable" in the file.
 inline constexpr std::uint32_t kVersion = 1;
@@ -91,23 +91,23 @@ inline constexpr std::size_t kFooterBytes = 48;
 inline constexpr std::size_t kTrailerBytes = 9;
 inline constexpr std::size_t kIndexValueBytes = 16;
 
-// Where a block or section stands: a table, and the offset in its file.
+// The location of a block or section.
 struct Place {
   std::uint64_t table_id;
   std::uint64_t offset;
 };
 
-// Every block and section ends with its codec and a checksum over its bytes and the codec, which
-// holds in one place of one table only.
+// Every block and section ends with its codec and a checksum of content and codec. The checksum is
+// bound to the table and offset.
 void PutTrailer(std::string& out, std::size_t section_start, Codec codec, Place place);
-// The same of a block that is not compressed and came piece by piece: `content` has seen all of it.
+// Overload for a streamed, uncompressed block. `content` must have hashed all of it.
 void PutTrailer(std::string& out, Hasher64& content, Place place);
-// Checks the trailer at the end of `stored`. kCorruption with both checksums.
+// Verifies the trailer at the end of `stored`. kCorruption reports both checksums.
 Result<Codec> CheckTrailer(std::string_view stored, std::uint64_t table_id, std::uint64_t offset);
-// The same of a block that came piece by piece: `content` has seen all before the trailer.
+// Overload for a streamed block. `content` must have hashed everything before the trailer.
 Result<Codec> CheckTrailer(Hasher64& content, std::string_view trailer, Place place);
 
-// Where a block or a section lies, and how large it is in the file, trailer included.
+// The file range of a block or section, including its trailer.
 struct Extent {
   std::uint64_t offset = 0;
   std::uint64_t stored_bytes = 0;
@@ -115,7 +115,7 @@ struct Extent {
   std::uint64_t end() const { return offset + stored_bytes; }
 };
 
-// A block as the index knows it.
+// A block's entry in the index.
 struct BlockExtent {
   std::uint64_t offset = 0;
   std::uint32_t stored_bytes = 0;
@@ -125,7 +125,7 @@ struct BlockExtent {
   bool compressed() const { return raw_bytes + kTrailerBytes != stored_bytes; }
 };
 
-// Numbers are for ever; a reader refuses those that it does not know.
+// Never change these values. Readers reject unknown kinds.
 enum class SectionKind : std::uint8_t {
   kFilter = 1,
   kIndex = 2,
@@ -135,21 +135,21 @@ enum class SectionKind : std::uint8_t {
 };
 
 // Bits of Footer::features that this version knows.
-inline constexpr std::uint32_t kMergeOperands = 2;  // Some have times (db/format/operand.h).
+inline constexpr std::uint32_t kMergeOperands = 2;  // Timestamped operands (db/format/operand.h).
 
 struct Footer {
   std::uint64_t table_id = 0;
   std::uint32_t version = kVersion;
-  std::uint32_t features = 0;  // Bits a reader must know (FeatureName).
+  std::uint32_t features = 0;  // Bits a reader must support (FeatureName).
   Extent properties;           // Ends where the footer starts.
 };
 
 void PutFooter(std::string& out, const Footer& footer, std::uint64_t offset);
-// `bytes` are the last kFooterBytes of a file. kCorruption, or kUnsupported for an intact footer of
-// a version or with a feature that is unknown here.
+// `bytes` are the last kFooterBytes of a file. Returns kCorruption, or kUnsupported for an intact
+// footer with an unknown version or feature.
 Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset);
 
-// The properties section: what a reader must know to use the others.
+// The properties section, which a reader needs to locate and use the other sections.
 struct Description {
   TableProperties properties;  // Without file_bytes.
   std::uint64_t creation = 0;  // Orders tables for a repair that has no manifest.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the worked example of docs/format/table.md: writes the table it lists and prints its bytes
-// with what they mean.
+// Runs the worked example in docs/format/table.md: writes the table and prints an annotated dump.
 #include "sstable/table_format.h"
 
 #include <gtest/gtest.h>
@@ -161,7 +160,7 @@ std::string DumpTable(const golden::Command& command) {
   return dump.out();
 }
 
-TEST(TableFormat, IsWhatItsSpecificationShows) {
+TEST(TableFormat, MatchesTheSpecification) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/table.md", [](const golden::Command& command) {
     EXPECT_EQ(command.name, "table") << command.place;
     return DumpTable(command);

@@ -51,7 +51,7 @@ Result<TableIndex> TableIndex::Parse(std::string_view bytes, std::uint64_t data_
 
 namespace {
 
-// A value of a compacted index says where its block ends, and its size in memory unless none is
+// In the compact form, a value holds the block's end offset, plus its raw size if any block is
 // compressed.
 constexpr std::size_t kEndBytes = sizeof(std::uint32_t);
 constexpr std::size_t kEndAndSizeBytes = 2 * sizeof(std::uint32_t);
@@ -93,7 +93,7 @@ TableIndex TableIndex::Compacted() && {
   std::string key(separators_.prefix());
   for (std::uint32_t i = 0; i < block_count(); ++i) {
     const std::size_t bytes = separators_.KeyBytes(i);
-    key.resize(bytes + kHeadBytes);  // StoreSuffix writes a little more.
+    key.resize(bytes + kHeadBytes);  // StoreSuffix may overrun the key.
     separators_.StoreSuffix(i, key.data() + separators_.prefix().size());
     char value[kEndAndSizeBytes];
     StoreLittle(value, static_cast<std::uint32_t>(blocks[i].end() - begin));
@@ -142,12 +142,12 @@ void ShortestSeparator(std::string_view last, std::string_view next, std::string
     out.assign(last);
     return;
   }
-  // One byte of `next` more than both share is above `last`, and below `next` if that goes on.
+  // The common prefix plus one byte of `next` is above `last`, and below `next` if that is longer.
   if (next.size() > common + 1) {
     out.assign(next.substr(0, common + 1));
     return;
   }
-  // Else the first byte of `last` that can be raised without reaching `next` ends the separator.
+  // Otherwise, increment the first byte of `last` that keeps it below `next`, and truncate there.
   out.assign(last);
   for (std::size_t i = common; i < last.size(); ++i) {
     const auto byte = static_cast<std::uint8_t>(last[i]);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The index of a table: for each block where it lies and a separator, an entry at or after its last
-// one and before the first of the next block. It is stored as a block itself, with separators for
-// keys, so it is searched the same way: flat heads first, whole keys on a tie. Separators are as
-// short as the keys allow. Only where two blocks split the versions of one key does a separator
-// carry a sequence, and so a search always ends in the one block that can hold the answer.
+// A table's index holds each block's extent and a separator, which sorts at or after the block's
+// last entry and before the next block's first. The index is itself a block keyed by separators, so
+// a search compares heads first and full keys on a tie. Separators are as short as possible. One
+// carries a sequence only if a key's versions span two blocks, so a search always finds the one
+// block that can hold the answer.
 //
-// Kept in memory as it is stored, or compacted, with samples of the heads: all heads of a table do
-// not stay in a processor's nearer caches, the samples do. Immutable, so thread-safe.
+// The index is kept in its stored or a compact form, plus a sample of the heads that is small
+// enough to stay in the CPU caches. Immutable and thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -27,22 +27,22 @@ class TableIndex {
  public:
   // Holds no blocks.
   TableIndex() = default;
-  // Takes the bytes of an index section without its trailer, or of a partition of it. kCorruption
-  // unless its blocks lie one behind the other and fill the file from `data_begin` to `data_end`.
+  // Parses an index section without its trailer, or one partition. Returns kCorruption unless the
+  // blocks are contiguous and exactly cover [data_begin, data_end).
   static Result<TableIndex> Parse(std::string_view bytes, std::uint64_t data_end,
                                   std::uint64_t data_begin = 0);
-  // The same in half the memory, for an index that is cached: shorter prefixes of fewer keys, and
-  // extents that count from the first block on. Itself if those are too large for it.
+  // Roughly halves the memory of an index for caching, by recomputing the key prefix and storing
+  // extents relative to the first block. Returns it unchanged if the offsets exceed 32 bits.
   TableIndex Compacted() &&;
 
   std::uint32_t block_count() const { return separators_.count(); }
-  // The only block that can hold the first entry at or after (key, as_of); block_count() when that
-  // would lie behind all.
+  // Returns the only block that can hold the first entry at or after (key, as_of), or block_count()
+  // if that is past the end.
   std::uint32_t Find(std::string_view key, SequenceNumber as_of) const {
     return Find(key, as_of, Narrow(key));
   }
-  // The same in two steps, so that what the first asks for can arrive before the second. The block
-  // is in the range or the one behind it, except where separators begin with the same eight bytes.
+  // Find in two steps, so that Narrow's prefetches can complete in between. The block is in the
+  // range or just after it, unless separators share their first eight bytes.
   Block::Range Narrow(std::string_view key) const { return separators_.Narrow(key, samples_); }
   std::uint32_t Find(std::string_view key, SequenceNumber as_of, Block::Range near) const {
     return separators_.LowerBound(key, as_of, near);
@@ -60,19 +60,19 @@ class TableIndex {
  private:
   Result<void> Hold(std::string_view bytes);
 
-  // Its bytes stay where they are when it is moved.
+  // Moving a vector keeps pointers into it valid.
   std::vector<char, block_memory::Allocator<char>> bytes_;
   Block separators_;
-  std::uint64_t begin_ = 0;             // Of the first block, if extents count from there.
-  std::vector<std::uint64_t> samples_;  // Of the separators' heads.
+  std::uint64_t begin_ = 0;             // Base offset for relative extents.
+  std::vector<std::uint64_t> samples_;  // Sampled separator heads.
 };
 
 // Collects the index while a table is written. Not thread-safe.
 class TableIndexBuilder {
  public:
-  // The next block. `last` is its last entry, `next_key` the first key of the block after it.
+  // Adds a block. `last` is its last entry, and `next_key` is the next block's first key.
   void Add(const table_format::BlockExtent& block, const Entry& last, std::string_view next_key);
-  // The last block of the table.
+  // Adds the table's last block.
   void AddLast(const table_format::BlockExtent& block, std::string_view last_key);
 
   std::size_t estimated_bytes() const { return builder_.estimated_bytes(); }
@@ -87,7 +87,7 @@ class TableIndexBuilder {
   std::string separator_;
 };
 
-// A shortest key that is not below `last` and below `next`; requires last < next.
+// Sets `out` to a shortest key in [last, next). Requires last < next.
 void ShortestSeparator(std::string_view last, std::string_view next, std::string& out);
 
 }  // namespace firn

@@ -46,7 +46,7 @@ TEST(Separator, LiesBetweenAnyTwoKeys) {
   }
 }
 
-TEST(TableIndex, RefusesBlocksThatDoNotFollowEachOther) {
+TEST(TableIndex, RejectsNonContiguousBlocks) {
   TableIndexBuilder builder;
   builder.Add({.offset = 0, .stored_bytes = 100, .raw_bytes = 91}, {"a", {1}, Kind::kPut, ""}, "b");
   builder.AddLast({.offset = 101, .stored_bytes = 100, .raw_bytes = 91}, "c");
@@ -57,7 +57,7 @@ TEST(TableIndex, RefusesBlocksThatDoNotFollowEachOther) {
   EXPECT_EQ(index.error().Describe(), "corruption: index with block 1 @101 of 100 bytes want @100");
 }
 
-TEST(TableIndex, RefusesABlockTooLargeToBeOne) {
+TEST(TableIndex, RejectsAnOversizedBlock) {
   TableIndexBuilder builder;
   builder.AddLast({.offset = 0, .stored_bytes = 100, .raw_bytes = UINT32_MAX}, "c");
   std::string bytes;
@@ -76,8 +76,8 @@ INSTANTIATE_TEST_SUITE_P(Sizes, CompactedIndex,
                          testing::Values(Sizes{8000, false}, Sizes{8000, true},
                                          Sizes{60'000'000, false}));
 
-// The last ones fill more than 4 GiB.
-TEST_P(CompactedIndex, SaysTheSame) {
+// With the last parameter, the blocks span more than 4 GiB.
+TEST_P(CompactedIndex, MatchesTheOriginal) {
   Random random(1);
   const std::uint64_t begin = std::uint64_t{5} << 32;
   table_format::BlockExtent block{.offset = begin};
@@ -114,7 +114,7 @@ TEST_P(CompactedIndex, SaysTheSame) {
   }
 }
 
-TEST(TableIndex, LeadsEachVersionOfASplitKeyToItsBlock) {
+TEST(TableIndex, MapsEachVersionOfASplitKeyToItsBlock) {
   TableIndexBuilder builder;
   builder.Add({.offset = 0, .stored_bytes = 10, .raw_bytes = 1}, {"k", {9}, Kind::kPut, ""}, "k");
   builder.Add({.offset = 10, .stored_bytes = 10, .raw_bytes = 1}, {"k", {5}, Kind::kPut, ""}, "k");

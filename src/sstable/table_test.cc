@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tables against a sorted list: what was written comes back through Find, Cursor and Scan, for any
-// shape of entries, block size, codec and filter, with and without a cache.
+// Checks Find, Cursor and Scan against a sorted list, across entry shapes, block sizes, codecs and
+// filters, with and without a cache.
 #include "sstable/table.h"
 
 #include <gtest/gtest.h>
@@ -89,7 +89,7 @@ void ForEachCase(Check&& check) {
   }
 }
 
-TEST(Table, FindsWhatAReaderSeesAtAnySequence) {
+TEST(Table, FindsTheVisibleVersionAtAnySequence) {
   ForEachCase([](const Table& table, const Entries& entries, Random& random) {
     for (std::size_t i = 0; i < 3000; ++i) {
       std::string key = RandomBytes(random, random.Below(8), 4);
@@ -112,7 +112,7 @@ OwnedEntry At(const Table::Cursor& cursor) {
   return {std::string(cursor.key()), state.sequence.value, state.kind, std::string(state.value)};
 }
 
-TEST(TableCursor, WalksBothWaysOverWhatAReaderSees) {
+TEST(TableCursor, IteratesVisibleEntriesInBothDirections) {
   ForEachCase([](const Table& table, const Entries& entries, Random& random) {
     for (const std::uint64_t as_of : {kSequenceMax.value, random.Below(1000), std::uint64_t{0}}) {
       const Entries visible = Visible(entries, as_of);
@@ -136,7 +136,7 @@ TEST(TableCursor, WalksBothWaysOverWhatAReaderSees) {
   });
 }
 
-// A cursor beside an index into the list, moved at random.
+// Moves a cursor and an index into the list in lockstep.
 class Walk {
  public:
   Walk(const Table& table, const Entries& visible, std::uint64_t as_of)
@@ -197,10 +197,10 @@ class Walk {
 
   Table::Cursor cursor_;
   const Entries& visible_;
-  std::size_t at_;  // Beyond the end: nowhere.
+  std::size_t at_;  // Out of range means invalid.
 };
 
-TEST(TableCursor, SeeksAndTurnsAnywhere) {
+TEST(TableCursor, SeeksAndReversesAnywhere) {
   ForEachCase([](const Table& table, const Entries& entries, Random& random) {
     for (int reader = 0; reader < 3; ++reader) {
       const std::uint64_t as_of = reader == 0 ? kSequenceMax.value : random.Below(1000);
@@ -225,7 +225,7 @@ TEST(TableCursor, SeeksAndTurnsAnywhere) {
   });
 }
 
-TEST(TableScan, GivesEveryVersionInOrder) {
+TEST(TableScan, YieldsEveryVersionInOrder) {
   ForEachCase([](const Table& table, const Entries& entries, Random& random) {
     Table::Scan scan(table.shared_from_this());
     for (const OwnedEntry& want : entries) {
@@ -250,7 +250,7 @@ TEST(TableScan, GivesEveryVersionInOrder) {
   });
 }
 
-TEST(Table, VerifiesWhatTheWriterWrote) {
+TEST(Table, PassesVerificationAfterWriting) {
   ForEachCase([](const Table& table, const Entries& entries, Random&) {
     const auto bytes = table.Verify();
     ASSERT_TRUE(bytes) << bytes.error().Describe();
@@ -258,7 +258,7 @@ TEST(Table, VerifiesWhatTheWriterWrote) {
   });
 }
 
-TEST(Table, DescribesItself) {
+TEST(Table, ReportsItsProperties) {
   Tables tables(1 << 20);
   const Entries entries = {{"apple", 9, Kind::kPut, "red"},
                            {"apple", 4, Kind::kDelete, ""},
@@ -314,7 +314,7 @@ TEST(Table, ReadsABlockOnceAndThenFromTheCache) {
   EXPECT_EQ(counters.Sum(TableCounter::kFilterPassed), 2u);
 }
 
-TEST(Table, KeepsWhatItReadOutOfTheCacheWhenToldTo) {
+TEST(Table, DoesNotCacheBlocksWhenFillCacheIsOff) {
   Tables tables(1 << 20);
   Random random(3);
   const Entries entries = RandomEntries(random, {});
@@ -330,7 +330,7 @@ TEST(Table, KeepsWhatItReadOutOfTheCacheWhenToldTo) {
   EXPECT_EQ(tables.cache()->used_bytes(), 0u);
 }
 
-TEST(Table, LeavesAValueReadableAfterItIsGoneFromTheCache) {
+TEST(Table, APinnedValueSurvivesEviction) {
   Tables tables(1 << 20);
   Random random(3);
   const Entries entries = RandomEntries(random, {.tombstone_one_in = 0});
@@ -351,7 +351,7 @@ TEST(Table, LeavesAValueReadableAfterItIsGoneFromTheCache) {
 }
 
 TEST(TableCursor, ReadsAheadInBothDirections) {
-  Tables tables(std::size_t{256} << 20);  // How far ahead follows from the size of the cache.
+  Tables tables(std::size_t{256} << 20);  // Readahead scales with the cache size.
   Random random(3);
   const auto table = tables.Make(RandomEntries(random, {.count = 20'000, .key_bytes_max = 30}));
   const std::uint64_t blocks = table->properties().block_count;
@@ -370,7 +370,7 @@ TEST(TableCursor, ReadsAheadInBothDirections) {
   EXPECT_LT(backward, 5 + blocks / 20);
 }
 
-// Large values, and small ones beside them; the first large one has several versions.
+// A mix of large and small values. The first key with a large value has several versions.
 Entries LargeEntries(Random& random) {
   const auto value = [&random](std::size_t bytes) { return RandomBytes(random, bytes, 256); };
   return {{"a", 1, Kind::kPut, value(10)},
@@ -382,7 +382,7 @@ Entries LargeEntries(Random& random) {
           {"e", 4, Kind::kPut, value(kLargeValueBytes * 2)}};
 }
 
-TEST(TableWriter, StoresALargeValueLikeAnyOtherThatStandsAlone) {
+TEST(TableWriter, StoresALargeValueAsAnOrdinarySingleEntryBlock) {
   Random random(5);
   const Entries entries = LargeEntries(random);
   const Making making{.compression = Compression::kLz4};
@@ -402,7 +402,7 @@ TEST(TableWriter, StoresALargeValueLikeAnyOtherThatStandsAlone) {
   }
 }
 
-TEST(TableScan, ReadsALargeValueThatItHasLeftOutWhenItIsWanted) {
+TEST(TableScan, ReadsLargeValuesOnDemand) {
   Random random(6);
   const Entries entries = LargeEntries(random);
   Tables tables(1 << 20);
@@ -462,7 +462,6 @@ TEST(TableWriter, EstimatesTheSizeOfTheFile) {
   EXPECT_NEAR(estimated / actual, 1.0, 0.1);
 }
 
-// Where the blocks of a file lie.
 std::vector<table_format::BlockExtent> BlocksOf(const std::string& file) {
   const std::uint64_t footer_at = file.size() - table_format::kFooterBytes;
   const auto footer =
@@ -488,14 +487,14 @@ struct ValuesCase {
   bool aligned;
 };
 
-TEST(TableWriter, EndsBlocksWithPagesUnlessTheyShrinkOrThatWastesSpace) {
+TEST(TableWriter, PageAlignsUncompressedBlocksUnlessThatWastesSpace) {
   for (const auto& [value_bytes, compressible, compression, aligned] :
        std::vector<ValuesCase>{{400, false, Compression::kNone, true},
                                {100, true, Compression::kNone, true},
                                {400, false, Compression::kLz4, true},
                                {400, true, Compression::kLz4, false},
-                               {3000, false, Compression::kNone, false},     // Every other one.
-                               {9000, false, Compression::kNone, false}}) {  // Each stands alone.
+                               {3000, false, Compression::kNone, false},     // Half are aligned.
+                               {9000, false, Compression::kNone, false}}) {  // One per block.
     SCOPED_TRACE(testing::Message() << value_bytes << " " << compressible << " " << aligned);
     Random random(value_bytes);
     Tables tables(1 << 20);
@@ -525,7 +524,7 @@ TEST(TableWriter, EndsBlocksWithPagesUnlessTheyShrinkOrThatWastesSpace) {
   }
 }
 
-TEST(TableWriterDeathTest, RefusesEntriesOutOfOrder) {
+TEST(TableWriterDeathTest, AbortsOnOutOfOrderEntries) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   MemoryFileSystem files;
   auto writer = TableWriter::Create({.files = files, .path = "/t.sst"}).value();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// For the tests of this folder: random entries, tables made of them in memory, and what a reader
-// must see according to a plain search of the list.
+// Helpers for table tests: random entries, in-memory tables, and expected results from a plain
+// search of the entry list.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -37,7 +37,7 @@ struct Shape {
   std::size_t count = 500;
   std::size_t key_bytes_min = 1;
   std::size_t key_bytes_max = 20;
-  std::size_t alphabet = 4;  // Small: many shared prefixes and equal heads. Zero is in it.
+  std::size_t alphabet = 4;  // Includes zero. Small alphabets give many shared prefixes and heads.
   std::string prefix = {};
   std::size_t value_bytes_max = 40;
   std::size_t huge_one_in = 0;  // 0: no value is larger than a block.
@@ -55,7 +55,7 @@ inline std::string RandomBytes(Random& random, std::size_t length, std::size_t a
   return bytes;
 }
 
-// Entries in order, each sequence used once unless all are zero.
+// Returns sorted entries. Sequences are unique within each key.
 inline Entries RandomEntries(Random& random, const Shape& shape) {
   std::map<std::string, std::size_t> keys;
   for (std::size_t i = 0; i < shape.count; ++i) {
@@ -88,7 +88,7 @@ inline Entries RandomEntries(Random& random, const Shape& shape) {
   return entries;
 }
 
-// The newest version at or below `as_of`, as a Find must answer.
+// The expected result of Find: the newest version at or below `as_of`.
 inline std::optional<OwnedEntry> Expected(const Entries& entries, std::string_view key,
                                           std::uint64_t as_of) {
   auto at = std::partition_point(entries.begin(), entries.end(), [&](const OwnedEntry& entry) {
@@ -97,7 +97,7 @@ inline std::optional<OwnedEntry> Expected(const Entries& entries, std::string_vi
   return at != entries.end() && at->key == key ? std::optional(*at) : std::nullopt;
 }
 
-// What a reader at `as_of` sees in all, in key order.
+// Returns all entries visible at `as_of`, in key order.
 inline Entries Visible(const Entries& entries, std::uint64_t as_of) {
   Entries visible;
   for (const OwnedEntry& entry : entries) {
@@ -134,7 +134,7 @@ inline TableProperties WriteTable(FileSystem& files, const Entries& entries,
 
 class Owner : public ReadOwner {};
 
-// One point read in a scope of its own.
+// One point read with its own ReadContext.
 class Reading {
  public:
   Reading() { scope_.SetOwner(owner_.get()); }

@@ -86,14 +86,13 @@ Result<void> TableWriter::AddLarge(const Entry& entry, std::unique_ptr<ValueSour
   large_value_ = std::move(value);
   large_value_bytes_ = entry.value.size();
   large_value_expires_ = entry.kind == Kind::kPutWithExpiry;
-  holds_operands_ = holds_operands_ || entry.kind == Kind::kMerge;  // Which may have times.
+  holds_operands_ = holds_operands_ || entry.kind == Kind::kMerge;  // It may be timestamped.
   last_stands_alone_ = true;
   Count(entry, new_key);
   return {};
 }
 
-// A block that will lie in the file as it is ends where a page ends: a read of it touches as few
-// pages as can be.
+// Ends uncompressed blocks on a page boundary, so that reads touch as few pages as possible.
 std::size_t TableWriter::RoomForBlock() const {
   const std::uint64_t aim = offset() + options_.block_bytes;
   const std::uint64_t page_end = (aim + kPageBytes / 2) / kPageBytes * kPageBytes;
@@ -102,7 +101,7 @@ std::size_t TableWriter::RoomForBlock() const {
   return static_cast<std::size_t>((aligns ? page_end : aim) - offset()) - kTrailerBytes;
 }
 
-// Fills the block that ends the buffer up to the end of its page, if little is missing there.
+// Pads the last buffered block to the page boundary if the gap is small.
 void TableWriter::PadBlock() {
   const std::uint64_t end = offset() + kTrailerBytes;
   const std::size_t missing = -end & (kPageBytes - 1);
@@ -136,7 +135,7 @@ Result<void> TableWriter::FinishBlock(const Entry& next) {
     block_.MarkMultiVersion();
   }
   if (buffer_.size() + block_.estimated_bytes() + kPageBytes > buffer_.capacity()) {
-    FIRN_TRY(FlushBuffer());  // Rather than let one value double the buffer.
+    FIRN_TRY(FlushBuffer());  // Keeps one value from doubling the buffer.
   }
   FIRN_TRY_ASSIGN(const BlockExtent extent, StoreBlock());
   index_.Add(extent, {.key = last_key_, .sequence = last_sequence_, .value = {}}, next.key);
@@ -150,7 +149,7 @@ Result<BlockExtent> TableWriter::StoreBlock() {
   return large_value_ == nullptr ? StoreSmallBlock() : StoreLargeValue();
 }
 
-// The block of a large value is in memory a piece at a time.
+// Streams the block, holding one piece in memory at a time.
 Result<BlockExtent> TableWriter::StoreLargeValue() {
   const std::unique_ptr<ValueSource> value = std::move(large_value_);
   const std::uint64_t start = offset();
@@ -177,7 +176,7 @@ Result<BlockExtent> TableWriter::StoreLargeValue() {
                      .raw_bytes = raw_bytes};
 }
 
-// Appends the block to the buffer. One that does not shrink by an eighth is stored as it is.
+// Appends the block to the buffer, uncompressed unless it shrinks by an eighth.
 BlockExtent TableWriter::StoreSmallBlock() {
   const std::size_t start = buffer_.size();
   BlockExtent extent{.offset = offset()};
@@ -203,7 +202,7 @@ BlockExtent TableWriter::StoreSmallBlock() {
   return extent;
 }
 
-// A block may end with another keyspace than it began with: the last one counts.
+// If a block spans keyspaces, the last one determines the codec.
 Compressor& TableWriter::CompressorFor(std::string_view key) {
   const Compression compression = options_.codecs == nullptr
                                       ? options_.compression
@@ -240,10 +239,9 @@ Extent TableWriter::StoreSection(std::string_view bytes) {
   return {.offset = at, .stored_bytes = buffer_.size() - start};
 }
 
-// Appends what the buffer holds, up to the middle of a page. Where all appends end with pages, the
-// kernel keeps the file in larger pieces of memory; freed with the table, they go back to the host
-// of a virtual machine, and have to be fetched from it again: merging everything took 1.6 times as
-// long.
+// Writes the buffer out up to the middle of a page. With page-aligned appends, the kernel caches
+// the file in large folios. When the table is deleted, a virtual machine returns those to its host
+// and must fetch them again, which made a full compaction take 1.6 times as long.
 Result<void> TableWriter::FlushBuffer() {
   const auto kept = static_cast<std::size_t>((offset() + kPageBytes / 2) % kPageBytes);
   return kept < buffer_.size() ? Append(buffer_.size() - kept) : Result<void>{};
