@@ -117,7 +117,7 @@ Level0Load LoadOfLevel0(const Version& version) {
       ++load.tables;
     }
   }
-  // What is held can be merged into one table wherever several of a layer lie above each other.
+  // Overlapping held tables in the same layer can be compacted into one.
   std::size_t deepest = 1;
   for (const auto& table : held) {
     const KeyRange range = RangeOf(*table);

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How merges go around damaged tables. A damaged table stays where it is: for the keys in its range
-// nobody knows which of them it holds, so what is newer than it must go on hiding it, and what is
-// older must go on being hidden. A merge of a level into the next therefore leaves out the damaged
-// tables of both, and what would pass one of them stays in the upper level, in tables that lie
-// within the range of the damage (job.cc). Everything else goes down. So that the range is
-// small, damaged tables are first rewritten without what can be read of them (salvage.h).
+// How compactions skip damaged tables. A damaged table stays in place: it may hold any key in its
+// range, so newer data must stay above it and older data below it. A compaction therefore excludes
+// the damaged tables of both levels. Entries that would move past one stay in the upper level, in
+// tables within the damaged range (job.cc). Everything else moves down. To keep that range small,
+// the readable blocks of a damaged table are salvaged first (salvage.h).
 //
-// Nothing here reads a file or keeps state: a damaged table is known by its object, or by what the
-// manifest says of it.
+// Nothing here reads files or keeps state: a damaged table is identified by its TableFile or by its
+// manifest entry.
 #pragma once
 
 #include <cstddef>
@@ -20,38 +19,37 @@
 
 namespace firn {
 
-// Whether a table consists of nothing but blocks that could not be read when it was written. Its
-// keys are not known, so it has entries without any key bytes; and more tombstones than entries
-// where the empty key would explain that.
+// Whether salvage wrote this table to hold unreadable blocks. Its keys are unknown, so it has
+// entries but no key bytes. If the empty key could explain that, it also has more tombstones than
+// entries.
 bool HoldsLostBlocks(const TableProperties& table);
 
-// Whether merges have to leave the table where it is.
+// Whether compactions must leave the table in place.
 bool IsDamaged(const TableFile& table);
-// How many of those there are.
 std::size_t CountDamagedTables(const Version& version);
 TableList WithoutDamaged(TableList tables);
-// Whether one overlaps the range, in a level down to this one.
+// Whether a damaged table in levels 0 to `deepest_level` overlaps the range.
 bool MeetsDamage(const Version& version, int deepest_level, const KeyRange& range);
 
-// What a merge has to respect because of one damaged table: versions newer than `newest`, of keys
-// in `range`, stay above it.
+// The constraint that a damaged table puts on a compaction: for keys in `range`, versions newer
+// than `newest` stay above it.
 struct Hold {
   KeyRange range;
   SequenceNumber newest;  // 0 for a table of the target level, which nothing may pass.
 };
 
-// The damaged tables that a merge of `level` into the next meets.
+// The damaged tables that affect a compaction of `level` into the next.
 class Obstacles {
  public:
   Obstacles(const Version& version, int level);
 
   bool empty() const { return tables_.empty(); }
-  // Whether all that `table`, of the upper level, holds has to stay there.
+  // Whether all entries of `table` must stay in the upper level.
   bool Keeps(const TableFile& table) const { return HolderOf(table) != nullptr; }
-  // In the order of their first keys.
+  // Sorted by smallest key.
   std::vector<Hold> Holds(const KeyRange& range) const;
-  // How many damaged tables of level 0 are older. Only what has the same number of them below it
-  // can be merged into one table there.
+  // Counts the older damaged tables in level 0. Only tables with the same count can be compacted
+  // into one level-0 table.
   std::size_t LayerOf(const TableFile& table) const;
 
  private:
@@ -65,7 +63,7 @@ class Obstacles {
   std::vector<Damaged> tables_;
 };
 
-// What a merge can take out of level 0: bytes that can go down, and tables that would become fewer.
+// The bytes and tables that a compaction can remove from level 0.
 struct Level0Load {
   std::uint64_t bytes = 0;
   std::size_t tables = 0;

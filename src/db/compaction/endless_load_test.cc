@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pickers and write controller in a loop, without files: a writer faster than merges, which obeys
-// the pauses it is given, puts keys at random for ever. What it leaves to be merged must not grow
-// for ever.
+// Simulates the picker and write controller without files. A writer that is faster than compaction,
+// but obeys throttling, puts random keys indefinitely. The compaction debt must stay bounded.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -27,7 +26,7 @@ constexpr std::uint64_t kMebi = std::uint64_t{1} << 20;
 constexpr std::uint64_t kTableBytes = 64 * kMebi;
 constexpr std::uint64_t kWriteBytes = kMebi;
 constexpr double kWriterBytesPerSecond = 400e6;
-constexpr double kMergeBytesPerSecond = 200e6;  // Of each lane.
+constexpr double kMergeBytesPerSecond = 200e6;  // Per lane.
 constexpr std::uint64_t kKeySpace = 100'000'000;
 
 nanoseconds TimeFor(std::uint64_t bytes, double bytes_per_second) {
@@ -125,7 +124,7 @@ class EndlessLoad {
     return busy;
   }
 
-  // No key is put twice, so nothing becomes less. Outputs share the range of the inputs.
+  // Keys are unique, so no data is dropped. The outputs split the input range evenly.
   void Finish(const Job& job, Lane lane) {
     VersionEdit edit;
     for (const CompactionInput& input : job.plan.inputs) {
@@ -183,7 +182,7 @@ class EndlessLoad {
   Extremes extremes_;
 };
 
-TEST(EndlessLoad, LeavesTheTreeBoundedAndTheWriterMoving) {
+TEST(EndlessLoad, KeepsDebtBoundedWithoutStallingWriter) {
   EndlessLoad load;
   load.WriteUntil(std::uint64_t{30} << 30);
   const EndlessLoad::Extremes burst = load.TakeExtremes();
@@ -192,7 +191,7 @@ TEST(EndlessLoad, LeavesTheTreeBoundedAndTheWriterMoving) {
   EXPECT_LE(burst.level1_fullness_max, 8);
   EXPECT_GE(burst.bytes_in_slowest_second, 5'000'000);
 
-  // Once the levels are full it goes as fast as they pass on what comes.
+  // Once the levels are full, throughput matches their drain rate.
   load.WriteUntil(std::uint64_t{60} << 30);
   const EndlessLoad::Extremes later = load.TakeExtremes();
   EXPECT_LE(later.level0_bytes_max, 14 * load.limits().level0_bytes_max);

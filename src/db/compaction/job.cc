@@ -25,13 +25,12 @@
 
 namespace firn {
 
-// --- Merge.
+// --- Input stream.
 //
-// Merges the inputs of a compaction into one stream in entry order. A table of level 0 is a source
-// of its own; the tables of a sorted level follow each other in one, and each is let go of when it
-// has been read. Inputs share no entry, since a sequence number belongs to one write; except where
-// a merge of level 0 ended half-way, whose outputs stay (job.h). Large values are left out: a merge
-// would hold one for each source. Forward only, one thread.
+// Combines the inputs of a compaction into one stream in entry order. Each level-0 table is one
+// source, as is each sorted level. Tables are released once read. Sequences are unique, so inputs
+// share no entry unless an earlier compaction was partly installed (job.h). Large values are not
+// loaded, because every source would hold one. Forward only; not thread-safe.
 
 // Walks tables that follow each other in key order as if they were one.
 class RunScan {
@@ -45,7 +44,7 @@ class RunScan {
   Result<void> Next();
   bool valid() const { return scan_ != nullptr; }
   const Entry& entry() const { return entry_; }
-  // As those of Table::Scan.
+  // See Table::Scan.
   bool value_is_left_out() const { return scan_->value_is_left_out(); }
   std::unique_ptr<ValueSource> OpenValue() const;
   std::uint64_t head() const { return head_; }
@@ -69,14 +68,14 @@ class RunScan {
 
 class CompactionMerge {
  public:
-  // The sources share about `memory_bytes` for what they read.
+  // The sources share about `memory_bytes` of read buffers.
   CompactionMerge(const CompactionPlan& plan, std::size_t memory_bytes);
 
-  // Before anything else.
+  // Must be called first.
   Result<void> Start();
   bool valid() const { return !sources_.empty() && sources_[tree_.winner()].valid(); }
   const Entry& entry() const { return sources_[tree_.winner()].entry(); }
-  // As those of Table::Scan.
+  // See Table::Scan.
   bool value_is_left_out() const { return sources_[tree_.winner()].value_is_left_out(); }
   std::unique_ptr<ValueSource> OpenValue() const { return sources_[tree_.winner()].OpenValue(); }
   Result<void> Next();
@@ -97,8 +96,8 @@ namespace {
 // Smaller reads would cost more in system calls than they save.
 constexpr std::uint64_t kReadBytesMin = std::uint64_t{16} << 10;
 
-// Notes which table a failure came from. For a merge a disk that refuses to read is damage like any
-// other: kIo would be taken for a failure to write. Want of descriptors passes.
+// Marks the table that failed. A read error becomes kCorruption, because kIo would be mistaken for
+// a write failure. Running out of file descriptors is transient and is not damage.
 Result<void> MarkIfDamaged(const TableFile& table, Result<void> result) {
   if (result || result.error().code == ErrorCode::kNoSpace) {
     return result;
@@ -107,7 +106,7 @@ Result<void> MarkIfDamaged(const TableFile& table, Result<void> result) {
   return Error{ErrorCode::kCorruption, result.error().context};
 }
 
-// A value of a table, which is marked as damaged if it cannot be read.
+// Marks the table as damaged if the value cannot be read.
 class ValueOfTable final : public ValueSource {
  public:
   ValueOfTable(std::shared_ptr<const TableFile> table, std::unique_ptr<ValueSource> value)
@@ -140,7 +139,7 @@ std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_by
   for (TableList& run : runs) {
     sources.emplace_back(std::move(run), read_bytes);
   }
-  // All keys lie between these two, so what they share, all share.
+  // All keys share the common prefix of the bounds.
   const KeyRange range = plan.range();
   const std::size_t shared = CommonPrefix(range.smallest, range.largest);
   for (RunScan& source : sources) {
@@ -156,7 +155,7 @@ Result<void> RunScan::OpenNext() {
     if (scan_ != nullptr) {
       bytes_read_ += scan_->bytes_read();
       scan_.reset();
-      tables_[next_table_ - 1].reset();  // Its file may go as soon as an edit has removed it.
+      tables_[next_table_ - 1].reset();  // Lets the file be deleted once an edit removes it.
     }
     if (next_table_ == tables_.size()) {
       return {};
@@ -235,41 +234,41 @@ std::uint64_t CompactionMerge::bytes_read() const {
 
 // --- Held outputs.
 //
-// What a merge leaves in the level that it comes from, since it may not pass a damaged table
-// (damage.h): tables that lie within the range of the damage. In level 0 there is one for each
-// layer between damaged tables that overlap, so that none holds both newer and older keys than one
-// of them. One thread.
+// Writes the entries that stay in the source level because they must not pass a damaged table
+// (damage.h). The outputs lie within the damaged range. Level 0 gets one per layer between
+// overlapping damaged tables, so that no output holds entries both newer and older than a damaged
+// table. Not thread-safe.
 
 class HeldOutputs {
  public:
-  // `holds` in the order of their first keys; the outputs belong to `level`.
+  // `holds` is sorted by smallest key. The outputs belong to `level`.
   HeldOutputs(std::vector<Hold> holds, const TableOutput::Setup& setup, int level);
 
-  // Whether a merge meets no damage, and nothing else need be asked.
+  // True if no damaged table affects the compaction.
   bool empty() const { return holds_.empty(); }
 
-  // The key of the next entry; keys ascend.
+  // Advances to the key of the next entry. Keys must ascend.
   void Enter(std::string_view key);
-  // Whether a damaged table may hold the key. Then a tombstone of it has to stay.
+  // Whether a damaged table may hold the key. If so, its tombstones must be kept.
   bool MayBeInDamaged() const { return !active_.empty(); }
   // Whether this version of the key has to stay above a damaged table.
   bool Holds(SequenceNumber sequence) const;
-  // Whether the keys since the last one that returned true have passed a damaged table of the
-  // target level: no table of that level may lie around it.
+  // Whether the keys passed a damaged table of the target level since the last call. No output in
+  // that level may span such a table.
   bool TakePassedTarget() { return std::exchange(passed_target_, false); }
 
-  // Where the entry, the next in order, is to be added. Requires Holds. kNoSpace, kIo.
+  // Returns the output for the next entry. Requires Holds. kNoSpace, kIo.
   Result<TableOutput*> OutputFor(const Entry& entry);
   Result<void> Finish();
-  // Those that are finished.
+  // The finished tables.
   const std::vector<VersionEdit::Added>& added() const { return added_; }
 
  private:
   struct Layer {
     explicit Layer(const TableOutput::Setup& setup) : output(setup) {}
     TableOutput output;
-    std::size_t stretch = 0;  // That it was begun in.
-    std::size_t key = 0;      // That it holds last.
+    std::size_t stretch = 0;  // stretch_ when the output was started.
+    std::size_t key = 0;      // keys_ at the last entry added.
   };
   std::size_t LayerOf(SequenceNumber sequence) const;
   Result<void> FinishLayer(Layer& layer);
@@ -279,9 +278,9 @@ class HeldOutputs {
   const int level_;
   std::vector<SequenceNumber> bounds_;  // Newest sequences of the damaged tables of level 0.
   std::vector<std::unique_ptr<Layer>> layers_;
-  std::vector<const Hold*> active_;  // Those whose range the key is in.
+  std::vector<const Hold*> active_;  // Holds that cover the current key.
   std::size_t next_ = 0;
-  std::size_t stretch_ = 0;  // Counts stretches of keys that are in the same ranges.
+  std::size_t stretch_ = 0;  // Incremented whenever active_ changes.
   bool passed_target_ = false;
   std::size_t keys_ = 0;
   std::string key_;
@@ -337,7 +336,7 @@ Result<TableOutput*> HeldOutputs::OutputFor(const Entry& entry) {
   if (layer == nullptr) {
     layer = std::make_unique<Layer>(setup_);
   }
-  // A stretch begins with a key, so no key's versions are parted but by a damaged table.
+  // Stretches start at key boundaries, so only a damaged table splits a key's versions.
   if (layer->output.begun() && layer->key != keys_ &&
       (layer->stretch != stretch_ || layer->output.bytes() >= setup_.options.table_bytes)) {
     FIRN_TRY(FinishLayer(*layer));
@@ -370,14 +369,14 @@ Result<void> HeldOutputs::Finish() {
 namespace {
 
 constexpr std::uint64_t kEntriesBetweenPauses = 1024;
-// An output may overlap this many outputs' worth of the level below it, so that the compaction that
-// will move it on stays bounded.
+// Limits an output's overlap with the next level, in table sizes, to bound the cost of compacting
+// it later.
 constexpr std::uint64_t kGrandparentTablesMax = 10;
-// Outputs may end beside inputs for long, if they are about as large. Then a small one makes ends
-// meet.
+// If outputs and inputs have similar sizes, their boundaries may rarely align. After this many
+// outputs, one is cut short to align them.
 constexpr std::size_t kOutputsBetweenParts = 3;
 
-// Of a table: its keys and bytes without the table, whose file may go meanwhile.
+// A table's key range and size. Does not keep the file alive.
 struct Extent {
   TableName name;
   KeyRange range;
@@ -394,12 +393,12 @@ std::vector<Extent> ExtentsOf(const TableList& tables) {
   return extents;
 }
 
-// Extents in key order beside keys in order.
+// Advances through sorted extents as keys ascend.
 class ExtentCursor {
  public:
   explicit ExtentCursor(std::vector<Extent> extents) : extents_(std::move(extents)) {}
 
-  // Passes what ends before `key`; returns its bytes, or nothing where nothing does.
+  // Skips the extents that end before `key`. Returns their size, or nullopt if there are none.
   std::optional<std::uint64_t> PassUntil(std::string_view key) {
     std::optional<std::uint64_t> bytes;
     for (; next_ < extents_.size() && extents_[next_].range.largest < key; ++next_) {
@@ -407,7 +406,7 @@ class ExtentCursor {
     }
     return bytes;
   }
-  // Of those not passed: whether the first one begins at or before `key`.
+  // Whether the next extent begins at or before `key`.
   bool NextBeginsBy(std::string_view key) const {
     return next_ < extents_.size() && extents_[next_].range.smallest <= key;
   }
@@ -444,16 +443,16 @@ class DeeperTables {
   std::vector<ExtentCursor> levels_;
 };
 
-// Decides where one output ends and the next begins: at a size, and preferably where a table of the
-// level below begins, so that later compactions find their inputs already aligned, or where an
-// input of the target level ends, so that what came before can be put into effect.
+// Decides where to cut outputs: by size, and preferably at a table boundary. A boundary in the
+// level below aligns the inputs of later compactions; one in the target level lets a part be
+// installed.
 class OutputCutter {
  public:
   OutputCutter(std::vector<Extent> grandparents, std::uint64_t table_bytes)
       : grandparents_(std::move(grandparents)), table_bytes_(table_bytes) {}
 
-  // Whether to start a new output at `key`, the first entry of a key. `input_ended`: one of the
-  // target level, with the key before.
+  // Whether to start a new output at the first entry of `key`. `input_ended`: an input of the
+  // target level ended with the previous key.
   bool CutBefore(std::string_view key, std::uint64_t output_bytes, bool input_ended) {
     const std::optional<std::uint64_t> below = grandparents_.PassUntil(key);
     overlapped_ += below.value_or(0);
@@ -473,9 +472,9 @@ class OutputCutter {
   std::uint64_t overlapped_ = 0;
 };
 
-// What the edits of a job remove.
+// The tables that a job removes.
 struct Inputs {
-  std::vector<Extent> replaced;  // Of level 1, part by part while level 0 is merged into it.
+  std::vector<Extent> replaced;  // Inputs in the target level, replaced part by part.
   std::vector<VersionEdit::Removed> others;
   std::vector<VersionEdit::Removed> empty;
 };
@@ -498,7 +497,7 @@ Inputs InputsOf(const CompactionPlan& plan) {
   return inputs;
 }
 
-// Of an output that becomes as large as it may. Too many cost address space alone.
+// Estimates the entries in a full output. An overestimate costs only address space.
 std::uint64_t ExpectedEntries(const CompactionPlan& plan, const CompactionSetup& setup) {
   std::uint64_t entries = 0;
   for (const CompactionInput& input : plan.inputs) {
@@ -514,7 +513,7 @@ std::uint64_t ExpectedEntries(const CompactionPlan& plan, const CompactionSetup&
 
 class Job {
  public:
-  // Plan and version end here, so that the merge alone keeps the inputs.
+  // Retains neither plan nor version, so that only merge_ keeps the inputs alive.
   Job(const CompactionPlan& plan, CompactionSetup setup)
       : setup_(std::move(setup)),
         target_level_(plan.target_level),
@@ -584,7 +583,7 @@ class Job {
     bool is_over = false;
     FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_over));
     is_left_out = is_left_out && !is_over;
-    // Under an operand the value is about to be another.
+    // Do not filter a value that pending operands are about to change.
     if (setup_.filter && !is_over && !fold_.has_pending()) {
       FIRN_TRY_ASSIGN(entry, Filtered(entry, is_left_out));
     }
@@ -607,8 +606,8 @@ class Job {
 
   Result<void> EndFold() { return fold_.FinishKey(NoneBelow(fold_.key())); }
 
-  // What the program makes of a value that every reader sees. A large one is read for that, and
-  // once more if it stays.
+  // Applies the compaction filter to a value that every reader sees. A large value is read here,
+  // and again if it is kept.
   Result<Entry> Filtered(const Entry& entry, bool& is_left_out) {
     const bool expires = entry.kind == Kind::kPutWithExpiry;
     if ((entry.kind != Kind::kPut && !expires) || entry.sequence > seen_by_all_) {
@@ -636,8 +635,8 @@ class Job {
     return filtered;
   }
 
-  // An entry whose time is over is a tombstone. Where an operand may change it that was written
-  // before that, its value goes alone.
+  // Turns an expired entry into a tombstone. If an operand written before the expiry may apply to
+  // it, only the value is dropped.
   Result<Entry> Unexpired(const Entry& entry, bool& is_over) {
     if (entry.kind != Kind::kPutWithExpiry) [[likely]] {
       return entry;
@@ -659,13 +658,13 @@ class Job {
                  .value = is_changed ? std::string_view(expiry_) : std::string_view()};
   }
 
-  // `is_left_out`: its value is the one that the merge has left out.
+  // `is_left_out`: the value is not loaded and must be streamed from the input.
   Result<void> Write(const Entry& entry, bool is_left_out) {
     if (held_.Holds(entry.sequence)) {
       FIRN_TRY_ASSIGN(TableOutput* const output, held_.OutputFor(entry));
       return AddTo(*output, entry, is_left_out);
     }
-    // A key's versions stay together in one table, and no table lies around a damaged one.
+    // A key's versions stay in one table, and no table spans a damaged one.
     const bool passed_damage = held_.TakePassedTarget();
     if (output_.begun() && entry.key != last_key_ && (EndsBefore(entry.key) || passed_damage)) {
       FIRN_TRY(FinishOutput());
@@ -687,7 +686,7 @@ class Job {
                : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
   }
 
-  // Whether the output does.
+  // Whether to cut the output before `key`.
   bool EndsBefore(std::string_view key) {
     const bool input_ended = replaced_.PassUntil(key).has_value();
     const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts;
@@ -715,9 +714,9 @@ class Job {
     return {};
   }
 
-  // When an output has ended: if inputs of the target level ended with it, they are replaced. Not
-  // behind an operand: the upper level still has it, and would apply it again, or not find the
-  // value that a later merge makes of the one below.
+  // After an output ends, replaces the target-level inputs that are fully consumed. Stops doing so
+  // after the first operand: the upper level still holds it, so a read would apply it twice, or
+  // miss the value that a later compaction folds it into.
   Result<void> InstallPart() {
     if (has_met_operand_ || replaced_.passed().size() == replaced_count_ ||
         replaced_.NextBeginsBy(last_key_)) {
@@ -728,7 +727,7 @@ class Job {
     return setup_.install(std::exchange(outcome_.edit, {}));
   }
 
-  // `inputs`: from the first on, so some may be replaced already.
+  // `inputs` starts at the first input, so some may already be replaced.
   void Replace(std::span<const Extent> inputs) {
     for (const Extent& input : inputs.subspan(replaced_count_)) {
       outcome_.edit.removed.push_back({.level = target_level_, .table = input.name});
@@ -737,8 +736,7 @@ class Job {
     replaced_count_ = inputs.size();
   }
 
-  // The failure that led here matters more than one met in clearing up; files left behind are
-  // removed at the next open.
+  // Ignores cleanup errors in favor of the original failure. The next open removes leftover files.
   void DeleteOutputs() {
     std::vector<VersionEdit::Added> outputs = outcome_.edit.added;
     outputs.insert(outputs.end(), held_.added().begin(), held_.added().end());
@@ -758,9 +756,9 @@ class Job {
   const SequenceNumber seen_by_all_;
   MergeHelper fold_;
   bool has_met_operand_ = false;
-  std::string operand_key_;     // Of the last operand.
-  std::string expiry_;          // Of the last entry that has one.
-  std::string replaced_value_;  // By the program.
+  std::string operand_key_;     // Key of the last operand.
+  std::string expiry_;          // Encoded expiry of the last expiring entry.
+  std::string replaced_value_;  // Set by the compaction filter.
   DeeperTables deeper_;
   OutputCutter cutter_;
   TableOutput output_;

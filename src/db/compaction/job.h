@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Carries out one plan: merges the inputs in entry order, drops what no reader can need, and writes
-// the rest as tables of the target level. Reads past the block cache. The result is an edit that
-// the caller puts into effect; until then nothing of the database has changed, and a failed job
-// takes its outputs away.
+// Runs one compaction plan: reads the inputs in entry order, drops entries that no reader needs,
+// and writes the rest to the target level. Does not fill the block cache. Returns an edit for the
+// caller to install. The database is unchanged until then, and a failed job deletes its outputs.
 //
-// A merge of level 0 into level 1, and a deeper one where space is short, is put into effect part
-// by part: whenever an output ends between two tables of the lower level, those before that point
-// are replaced by the outputs so far. So it needs no second copy of that level, and what it has
-// written may go further down while it works. The upper level keeps its tables to the end, and
-// readers ask it first, so they find what they found before. If the job fails its parts stay, and
-// the next one meets entries that are in both (docs/invariants.md I-C5).
+// A level-0 compaction, or a deeper one when space is short, is installed in parts: whenever an
+// output ends between two tables of the lower level, the outputs so far replace the tables before
+// that point. This avoids a second copy of that level and lets outputs move further down while the
+// job runs. Reads are unaffected, because they search the upper level first and it keeps its tables
+// until the end. If the job fails, its installed parts remain, and the next job sees entries that
+// are in both levels (docs/invariants.md I-C5).
 //
-// What may not pass a damaged table stays in the upper level (damage.h).
+// Entries that must not pass a damaged table stay in the upper level (damage.h).
 #pragma once
 
 #include <cstdint>
@@ -32,40 +31,36 @@
 
 namespace firn {
 
-// --- Entry filter.
-
 // Callbacks::filter, for keys as they are stored.
 using StoredFilter = std::function<FilterVerdict(std::string_view key, std::string_view value)>;
-
-// --- Job.
 
 struct CompactionSetup {
   TableOutput::Setup output;
   std::string directory;
-  std::shared_ptr<const Version> version;  // That the plan was made from.
+  std::shared_ptr<const Version> version;  // The version that the plan is based on.
   LiveSnapshots readers;
-  // Shared by all inputs for what is read ahead of them.
+  // Readahead budget, shared by all inputs.
   std::size_t read_memory_bytes = 0;
-  // An output ends when its filter to be has taken as much.
+  // An output is cut when its filter builder uses this much memory.
   std::size_t filter_memory_bytes = SIZE_MAX;
   const MergeRegistry* merges = nullptr;
-  UnixTime now{0};  // Entries that have expired by then are dropped,
-  // but for those that an operand above the inputs may change (docs/invariants.md I-C10).
+  UnixTime now{0};  // Entries that have expired by this time are dropped.
+  // Keeps expired entries that an operand above the inputs may change (docs/invariants.md I-C10).
   std::function<bool(std::string_view key)> has_operand_above{};
-  StoredFilter filter{};  // Null: all is kept.
-  // Called every few thousand entries with the bytes written so far; an error ends the job with it.
+  StoredFilter filter{};  // Null keeps everything.
+  // Called about every thousand entries with the bytes written so far. An error aborts the job.
   std::function<Result<void>(std::uint64_t written)> pause;
-  // Puts a part into effect. Its outputs are the caller's then, also when it fails.
+  // Installs a part. The caller takes ownership of its outputs, even on failure.
   std::function<Result<void>(VersionEdit part)> install;
 };
 
 struct CompactionOutcome {
-  VersionEdit edit;  // What no part has put into effect.
+  VersionEdit edit;  // Excludes the parts already installed.
   CompactionResult result;
 };
 
-// Blocks for as long as it takes. kCorruption names the damaged input, which is marked so that it
-// is not picked again; kNoSpace, kIo.
+// Blocks until done. kCorruption names the damaged input, which is marked so that it is not picked
+// again. Also fails with kNoSpace or kIo.
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup);
 
 }  // namespace firn

@@ -26,7 +26,7 @@ std::string KeyOf(int number) {
   return "key" + std::string(6 - digits.size(), '0') + digits;
 }
 
-// Tables in memory; what compactions make of them is put into effect here.
+// Runs compactions on in-memory tables and installs the results.
 class JobTest : public testing::Test {
  protected:
   struct Stretch {
@@ -43,7 +43,7 @@ class JobTest : public testing::Test {
     versions_->StartManifest().value();
   }
 
-  // A table of level 0 with newer versions of these keys.
+  // Adds a level-0 table with newer versions of these keys.
   void Flush(const Stretch& keys) {
     const std::string value = keys.kind == Kind::kPut     ? std::string(20, 'v')
                               : keys.kind == Kind::kMerge ? EncodeOperand(OperandKind::kAppend, "w")
@@ -74,7 +74,7 @@ class JobTest : public testing::Test {
     return {};
   }
 
-  // Parts from `failing` on cannot be put into effect.
+  // Installation fails from part number `failing` on.
   Result<void> MergeLevel0(int failing = INT_MAX) { return MergeInParts(0, failing); }
   Result<void> MergeInParts(int level, int failing = INT_MAX) {
     std::optional<CompactionPlan> plan = PlanLevel(*versions_->version(), level);
@@ -102,7 +102,7 @@ class JobTest : public testing::Test {
     return {};
   }
 
-  // Whoever reads from the newest table on finds what was put last. Notes how many files there are.
+  // Checks that a newest-first search finds the latest writes, and tracks the peak file count.
   void Check() {
     tables_->DeleteNoted().value();
     files_max_ = std::max(files_max_, TableFiles());
@@ -142,20 +142,20 @@ class JobTest : public testing::Test {
   Options options_;
   const TableOutput::Setup setup_{
       .files = *files_, .tables = *tables_, .versions = *versions_, .options = options_};
-  std::map<std::string, std::uint64_t> newest_;  // Sequences, 0 for what was deleted.
+  std::map<std::string, std::uint64_t> newest_;  // Sequence per key; 0 if deleted.
   std::uint64_t last_sequence_ = 0;
   int parts_ = 0;
   std::size_t files_max_ = 0;
 };
 
-TEST_F(JobTest, WithoutALevelOneNothingIsReplaced) {
+TEST_F(JobTest, InstallsNoPartsWhenLevelOneIsEmpty) {
   Flush({});
   MergeLevel0().value();
   EXPECT_EQ(parts_, 0);
   EXPECT_GE(versions_->version()->tables(1).size(), 14u);
 }
 
-TEST_F(JobTest, LevelOneIsReplacedPartByPartAndItsFilesGo) {
+TEST_F(JobTest, ReplacesAndDeletesLevelOneIncrementally) {
   Flush({});
   MergeLevel0().value();
   const std::size_t before = versions_->version()->tables(1).size();
@@ -169,7 +169,7 @@ TEST_F(JobTest, LevelOneIsReplacedPartByPartAndItsFilesGo) {
   EXPECT_LE(files_max_, 2 + before + 5);
 }
 
-TEST_F(JobTest, LevelZeroHidesWhatIsDeletedUntilTheEnd) {
+TEST_F(JobTest, DeletedKeysStayHiddenBetweenParts) {
   Flush({});
   MergeLevel0().value();
   Flush({.first = 1000, .end = 7000, .kind = Kind::kDelete});
@@ -179,7 +179,7 @@ TEST_F(JobTest, LevelZeroHidesWhatIsDeletedUntilTheEnd) {
   EXPECT_EQ(EntriesOfLevel1(), 2000u + 1000u);
 }
 
-TEST_F(JobTest, WhatAFailedMergeHasDoneStaysAndTheNextOneEndsIt) {
+TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
   Flush({});
   MergeLevel0().value();
   Flush({.step = 3});
@@ -198,8 +198,8 @@ TEST_F(JobTest, WhatAFailedMergeHasDoneStaysAndTheNextOneEndsIt) {
   EXPECT_EQ(EntriesOfLevel1(), static_cast<std::uint64_t>(live));
 }
 
-// Else a merge of the levels below could make a value of the copy there, which readers who find the
-// operand in the upper one take for older, and pass over.
+// Otherwise a deeper compaction could fold the lower copy into a value, which readers that find the
+// upper copy would skip.
 TEST_F(JobTest, NoOperandIsInTwoLevels) {
   Flush({});
   MergeLevel0().value();
@@ -215,7 +215,7 @@ TEST_F(JobTest, NoOperandIsInTwoLevels) {
   EXPECT_EQ(parts_with_operand_at(0), 0);
 }
 
-TEST_F(JobTest, DeeperLevelsAreReplacedPartByPartToo) {
+TEST_F(JobTest, ReplacesDeeperLevelsIncrementally) {
   Flush({});
   MergeLevel0().value();
   MergeInParts(1).value();

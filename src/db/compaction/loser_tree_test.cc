@@ -12,7 +12,7 @@ namespace firn::loser_tree_test {
 namespace {
 
 // Merges random sorted lists of every count and checks winner and runner-up at each step.
-TEST(LoserTree, AlwaysNamesTheSmallestAndTheNext) {
+TEST(LoserTree, ReportsWinnerAndRunnerUp) {
   Random random(3);
   for (std::size_t count = 1; count <= 17; ++count) {
     std::vector<std::vector<int>> sources(count);

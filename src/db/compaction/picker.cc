@@ -10,26 +10,26 @@
 
 namespace firn {
 
-// --- Picker.
+// --- Leveled compaction.
 
 namespace {
 
-// Bytes that a merge for which there is no need may have read for each that it brings: of level 0,
-// what goes further down because of it included, and of a deeper level.
+// Maximum bytes that an optional compaction may read per byte gained. The cost for level 0 includes
+// the deeper compactions that it triggers.
 constexpr std::uint64_t kIdleLevel0CostMax = 10;
 constexpr std::uint64_t kIdleDeepCostMax = 8;
 constexpr std::uint64_t kIdleDeletedBytesMin = std::uint64_t{1} << 20;
-// So many tombstones are worth a merge for the reads that pass them, however few bytes they free.
+// This many tombstones slow reads enough to justify a compaction, however few bytes they free.
 constexpr std::uint64_t kManyTombstones = 16'384;
-// Fewer than these no read notices.
+// Fewer tombstones than this do not slow reads noticeably.
 constexpr std::uint64_t kDeletionsMin = 4'096;
-// Of so many entries one has to be a tombstone, while nobody writes and while somebody does.
+// Maximum entries per tombstone to trigger a compaction, when idle and under write load.
 constexpr std::uint64_t kIdleEntriesPerTombstone = 8;
 constexpr std::uint64_t kBusyEntriesPerTombstone = 2;
-// One in so many versions has to be hidden from all readers.
+// At least one in this many versions must be hidden from all readers.
 constexpr std::uint64_t kVersionsPerHidden = 3;
 
-// As a multiple of its share: above it level 0 waits.
+// Level 0 waits while level 1 exceeds this multiple of its target size.
 constexpr double kLevel1FullnessMax = 4;
 
 std::uint64_t BytesOf(const TableList& tables) {
@@ -84,7 +84,7 @@ CompactionPlan Finish(const Version& version, std::vector<CompactionInput> input
   return plan;
 }
 
-// The tables of level 0 that overlap neither each other nor level 1: sequential fills make them.
+// Moves level-0 tables that overlap neither each other nor level 1, as after a sequential fill.
 std::optional<CompactionPlan> MoveIsolated(const Version& version, const BusyTables& busy) {
   const TableList& level0 = version.level0_newest_first();
   TableList isolated;
@@ -102,8 +102,8 @@ std::optional<CompactionPlan> MoveIsolated(const Version& version, const BusyTab
   return plan;
 }
 
-// All of level 0 at once: leaving an old table behind would put newer data below it. Of level 1
-// only what meets tables that can go down. Nothing where a merge would change nothing.
+// Takes all of level 0, because leaving an old table behind would put newer data below it. Adds the
+// level-1 tables that overlap the movable ones. Returns nullopt if nothing would change.
 std::optional<CompactionPlan> MergeLevel0(const Version& version) {
   const TableList& level0 = version.level0_newest_first();
   if (LoadOfLevel0(version).tables == 0) {
@@ -122,7 +122,7 @@ std::optional<CompactionPlan> UnlessBlocked(std::optional<CompactionPlan> plan,
   return plan && !IsBlocked(*plan, busy) ? std::move(plan) : std::nullopt;
 }
 
-// One table of a sorted level with what it overlaps in the next. Requires one that can go down.
+// Plans one movable table of a sorted level with the tables that it overlaps in the next.
 CompactionPlan PlanTable(const Version& version, int level,
                          const std::shared_ptr<const TableFile>& table) {
   KeyRange range;
@@ -137,7 +137,7 @@ CompactionPlan PlanTable(const Version& version, int level,
   return plan;
 }
 
-// What tombstones may meet.
+// The data that tombstones may delete.
 struct Contents {
   std::uint64_t bytes = 0;
   std::uint64_t entries = 0;
@@ -146,7 +146,7 @@ struct Contents {
     bytes += table.meta().bytes();
     entries += table.meta().properties.entry_count;
   }
-  // About how many bytes so many tombstones delete, if each meets an entry.
+  // Estimates the bytes deleted, assuming that each tombstone matches an entry.
   std::uint64_t BytesDeletedBy(std::uint64_t tombstones) const {
     const double each =
         static_cast<double>(bytes) / static_cast<double>(std::max<std::uint64_t>(entries, 1));
@@ -154,7 +154,7 @@ struct Contents {
   }
 };
 
-// Of the target level, by the tombstones above it.
+// Estimates the bytes that the upper inputs' tombstones delete in the target level.
 std::uint64_t BytesDeletedBy(const CompactionPlan& plan) {
   std::uint64_t tombstones = 0;
   Contents target;
@@ -170,8 +170,7 @@ std::uint64_t BytesDeletedBy(const CompactionPlan& plan) {
   return target.BytesDeletedBy(tombstones);
 }
 
-// Bytes that have to be compacted before no level from `level` on, at least 1, is too full, when
-// `arriving` bytes have come into it.
+// The compaction debt of `level` (at least 1) and below after it receives `arriving` bytes.
 std::uint64_t DebtFrom(const Version& version, int level, std::uint64_t arriving,
                        const LevelLimits& limits) {
   std::uint64_t debt = 0;
@@ -189,8 +188,7 @@ std::uint64_t DebtFrom(const Version& version, int level, std::uint64_t arriving
   return debt;
 }
 
-// The table whose move costs the fewest bytes rewritten below for each byte moved; among equals the
-// first in key order.
+// Picks the table with the lowest write amplification. Ties go to the first in key order.
 std::optional<CompactionPlan> PickTable(const Version& version, int level, const BusyTables& busy) {
   const Obstacles obstacles(version, level);
   std::optional<CompactionPlan> best;
@@ -213,7 +211,7 @@ std::optional<CompactionPlan> PickTable(const Version& version, int level, const
   return best;
 }
 
-// Whether enough entries of a table delete: fewer while nobody writes.
+// Whether the table has enough tombstones. The threshold is lower when idle.
 bool Deletes(const TableFile& table, bool somebody_writes) {
   const TableProperties& about = table.meta().properties;
   return somebody_writes
@@ -223,8 +221,8 @@ bool Deletes(const TableFile& table, bool somebody_writes) {
                    about.tombstone_count * kIdleEntriesPerTombstone >= about.entry_count;
 }
 
-// Whether tombstones with keys in `range` may delete an eighth of what the levels below hold there.
-// Those spread over much delete little in any one place, and can wait until their level is due.
+// Whether the tombstones may delete an eighth of the deeper entries in `range`. Sparse tombstones
+// can wait until their level is due.
 bool DeletesMuchBelow(const Version& version, int level, const KeyRange& range,
                       std::uint64_t tombstones) {
   Contents below;
@@ -236,14 +234,14 @@ bool DeletesMuchBelow(const Version& version, int level, const KeyRange& range,
   return below.entries <= kIdleDeepCostMax * tombstones;
 }
 
-// The first table below level 0 that deletes as much and is worth its merge for that alone.
+// Picks the first table below level 0 whose tombstones alone justify a compaction.
 std::optional<CompactionPlan> PickDeleting(const Version& version, bool somebody_writes,
                                            const BusyTables& busy) {
   for (int level = 1; level < version.deepest_level(); ++level) {
-    std::optional<Obstacles> obstacles;  // Of a level that has such a table.
+    std::optional<Obstacles> obstacles;  // Built lazily.
     for (const auto& table : version.tables(level)) {
       if (!Deletes(*table, somebody_writes) || IsDamaged(*table)) {
-        continue;  // Spares an idle process from looking at what lies below every table.
+        continue;  // Keeps an idle process from computing the overlap of every table.
       }
       if (!obstacles) {
         obstacles.emplace(version, level);
@@ -368,7 +366,7 @@ bool IsFlushWorthwhile(const Version& version, std::uint64_t tombstones) {
     for (const auto& table : version.tables(level)) {
       all.Add(*table);
       if (all.entries > kIdleDeepCostMax * tombstones) {
-        return false;  // However many more there are.
+        return false;  // The remaining tables cannot change the result.
       }
     }
   }
@@ -390,7 +388,7 @@ std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const 
         Obstacles(version, 0).Keeps(*level0[i])) {
       continue;
     }
-    // What is older and shares keys may not stay above it.
+    // Older overlapping tables must not stay above it.
     TableList tables = {level0[i]};
     Contents below;
     for (std::size_t older = i + 1; older < level0.size(); ++older) {
@@ -541,8 +539,8 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
     if (tables.empty()) {
       continue;
     }
-    // What is moved below a table must not be newer than what the table keeps: everything deeper
-    // that meets the widened range comes along.
+    // Newer data must not move below older data, so include every deeper table that overlaps the
+    // widened range.
     if (hull) {
       for (const auto& table : tables) {
         hull->Extend(table->meta());
@@ -562,8 +560,8 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   if (!holds_intact_table) {
     return std::nullopt;
   }
-  // Also damage that only the widened range meets: what a merge of several levels holds above it
-  // would come to lie above newer versions in the levels between.
+  // Check the widened range: entries that a multi-level compaction holds above a damaged table
+  // would end up above newer versions in the levels between.
   const bool meets_damage = MeetsDamage(version, target_level, all);
   CompactionPlan plan = Finish(version, std::move(inputs), target_level);
   plan.meets_damage = meets_damage;
@@ -601,11 +599,11 @@ std::string Describe(const CompactionPlan& plan) {
   return text;
 }
 
-// --- Forgotten.
+// --- Reclaiming obsolete data.
 
 namespace {
 
-// Whether range tombstones up to `seen_by_all` hide all that the table may hold.
+// Whether range tombstones up to `seen_by_all` hide the entire table.
 bool IsHidden(const TableMeta& table, const RangeSet& range_tombstones,
               SequenceNumber seen_by_all) {
   for (std::string_view key = table.smallest_key();;) {
@@ -620,7 +618,7 @@ bool IsHidden(const TableMeta& table, const RangeSet& range_tombstones,
   }
 }
 
-// The first table below level 0 that is free and of which `is_worth_it` says yes.
+// Picks the first table below level 0 that is not busy and satisfies `is_worth_it`.
 template <typename IsWorthIt>
 std::optional<CompactionPlan> PickRewriteOf(const Version& version, const BusyTables& busy,
                                             IsWorthIt&& is_worth_it) {
@@ -636,11 +634,11 @@ std::optional<CompactionPlan> PickRewriteOf(const Version& version, const BusyTa
   return std::nullopt;
 }
 
-// Of a table that is written again for them alone.
+// Thresholds for rewriting a table only because of range tombstones.
 constexpr double kHiddenShareMin = 0.25;
 constexpr int kTombstonesMax = 64;
 
-// The share counts what is hidden for certain, and needs a table that somebody has read.
+// The hidden fraction is a lower bound, and can only be estimated for an open table.
 bool IsMuchHidden(const TableFile& file, const RangeSet& range_tombstones,
                   SequenceNumber seen_by_all) {
   const TableMeta& table = file.meta();

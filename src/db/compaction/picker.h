@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides what to compact. Everything here is a pure function of a Version and the limits of the
-// levels: no clock, no I/O, no state kept between calls, so that every decision is a line in a
-// golden test. Leveled compaction after LevelDB and RocksDB: level 0 is merged when it has too many
-// tables or bytes, a deeper level when it holds more than its share, one table of it at a time.
+// Decides what to compact. Every function is pure, given a Version and the level limits: no clock,
+// I/O or state, so golden tests can record every decision. Uses leveled compaction as in LevelDB
+// and RocksDB: level 0 is compacted when it has too many tables or bytes, and a deeper level one
+// table at a time when it exceeds its target size. Other picks reclaim deleted and expired data.
 #pragma once
 
 #include <cstdint>
@@ -19,13 +19,13 @@
 
 namespace firn {
 
-// --- Picker.
+// --- Leveled compaction.
 
 struct LevelLimits {
   unsigned level0_tables_max = 12;
   std::uint64_t level0_bytes_max = 0;
   std::uint64_t level1_bytes_max = 0;
-  unsigned ratio = 10;  // Of level 2 to level 1, and so on down.
+  unsigned ratio = 10;  // Size ratio of adjacent levels, from level 1 down.
 
   // Bytes above which `level` is compacted.
   std::uint64_t MaxBytes(int level) const;
@@ -41,17 +41,16 @@ struct CompactionPlan {
   int target_level = 0;
   // No input overlaps another or anything in the target: the tables change level unread.
   bool trivial_move = false;
-  // What of the target level is done with goes before the end, so that little room is needed
-  // (job.h).
+  // Replaces inputs of the target level as the job proceeds, to save space (job.h).
   bool in_parts = false;
-  // Its one table is damaged, and is to be rewritten in its place (salvage.h).
+  // The only input is damaged and is rewritten in its level (salvage.h).
   bool salvages = false;
-  // All keys of its tables are forgotten (version_filter.h): they go unread.
+  // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
   bool forgets = false;
-  TableList grandparents;   // Of the level below the target, in key order: where outputs are cut.
-  TableList empty_tables;   // Listed tables without entries, which go away with the inputs.
-  std::vector<Hold> holds;  // Because of damaged tables, which are in no plan.
-  // Of several levels, among which there is a damaged table: they have to be merged one by one.
+  TableList grandparents;   // The level below the target, in key order; guides output cuts.
+  TableList empty_tables;   // Tables without entries, removed along with the inputs.
+  std::vector<Hold> holds;  // Constraints from the damaged tables that the plan skips.
+  // The plan overlaps a damaged table, so its levels must be compacted one at a time.
   bool meets_damage = false;
 
   std::uint64_t input_bytes() const;
@@ -59,79 +58,75 @@ struct CompactionPlan {
   KeyRange range() const;
 };
 
-// Tables that a running job reads: no other job may have them.
+// Inputs of running jobs, which no other job may pick.
 using BusyTables = std::unordered_set<TableNumber>;
 
-// How full a level is: at 1 it is due. Level 0 counts tables and bytes, whichever is worse.
+// A level's compaction score; it is due at 1. Level 0 uses the worse of table count and bytes.
 double Fullness(const Version& version, int level, const LevelLimits& limits);
 
-// Bytes that have to be compacted before no level is too full; a measure of how far behind
-// compaction is.
+// Bytes to compact until every level is within its limit. Measures how far compaction is behind.
 std::uint64_t CompactionDebt(const Version& version, const LevelLimits& limits);
 
-// Whether level 1 is so full that it has to go down before level 0 is merged into it: a merge would
-// read all of it, and nothing could go down meanwhile.
+// Whether level 1 is so full that it must be compacted first. A level-0 compaction would read all
+// of it and block it from draining.
 bool Level0Waits(const Version& version, const LevelLimits& limits);
 
-// The next job from level 0 into level 1, or nothing: not due, its tables are busy, or it waits.
+// Picks a level-0 compaction, unless none is due, its tables are busy, or Level0Waits.
 std::optional<CompactionPlan> PickLevel0(const Version& version, const LevelLimits& limits,
                                          const BusyTables& busy);
 
-// What is worth doing while nobody writes. From level 0 into level 1 before it is full, so that
-// reads find one sorted run instead of many tables; from a deeper level what deletes much below.
-// Nothing where that would rewrite too much for what it brings.
+// Picks for an idle database. Level 0 is compacted early, so that reads search one sorted run
+// instead of many tables. A deeper table is compacted if it deletes much of the data below. Returns
+// nullopt if the cost outweighs the gain.
 std::optional<CompactionPlan> PickIdleLevel0(const Version& version, const LevelLimits& limits,
                                              const BusyTables& busy);
 std::optional<CompactionPlan> PickIdleDeep(const Version& version, const BusyTables& busy);
 
-// What is due for what it deletes alone, also while somebody writes: reads pass every tombstone,
-// and the front of a queue would lie behind all that were ever taken out of it. A table at least
-// half of which are tombstones, if they free an eighth of what has to be read; of level 0 with the
-// older tables that it overlaps.
+// Tombstone-triggered compactions, which also run under write load. Reads must skip tombstones, so
+// reaching the head of a queue would mean skipping everything ever dequeued. Picks a table of at
+// least half tombstones if they free an eighth of the input. In level 0, includes the older tables
+// that it overlaps.
 std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const BusyTables& busy);
 std::optional<CompactionPlan> PickDeepDeletions(const Version& version, const BusyTables& busy);
 
-// What tells how many versions of a table nobody can see any more.
+// Inputs for estimating how many versions in a table are obsolete.
 struct VersionCensus {
-  SequenceNumber oldest_reader;  // Of the open snapshots and the latest state.
+  SequenceNumber oldest_reader;  // The oldest snapshot, or else the latest sequence.
   Retention retention{};
-  unsigned bloom_bits_per_key = 10;  // A filter has so many for each key, however many versions.
+  unsigned bloom_bits_per_key = 10;  // Per distinct key, so the filter size gives the key count.
 };
-// A table to be written again for what it holds beside the newest versions: it was kept for
-// snapshots that are gone.
+// Picks a table to rewrite because it holds old versions for snapshots that have been released.
 std::optional<CompactionPlan> PickIdleVersions(const Version& version, const VersionCensus& census,
                                                const BusyTables& busy);
 
-// Whether as much is deleted as comes in, as by who takes things out of a queue, and so much that
-// reads notice.
+// Whether the workload resembles a queue: about as many deletes as puts, and enough to slow reads.
 bool IsOfQueue(std::uint64_t tombstones, std::uint64_t entries);
 
-// Whether a memtable with so many tombstones should be flushed for what they delete in tables: an
-// eighth of it, and a MiB or very many entries at least.
+// Whether a memtable's tombstones justify a flush. They must delete an eighth of the entries in
+// tables, and either free a MiB or be very numerous.
 bool IsFlushWorthwhile(const Version& version, std::uint64_t tombstones);
 
-// The next job from the deeper level that is fullest, or nothing.
+// Picks a compaction from the fullest level below level 0, if one is due.
 std::optional<CompactionPlan> PickDeep(const Version& version, const LevelLimits& limits,
                                        const BusyTables& busy);
 
-// The same plan with the oldest of its tables of level 0 alone, as many as have `bytes_max` bytes
-// together, and one at least.
+// Shrinks the plan to the oldest level-0 tables that fit in `bytes_max`, keeping at least one.
 CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
                         std::uint64_t bytes_max);
 
-// The next step in taking what meets `range` out of `level` into the next: of level 0 all, else one
-// table. Nothing when nothing more can go down.
+// Picks the next step of moving `range` down from `level`: all of level 0, or one deeper table.
+// Returns nullopt when nothing more can move.
 std::optional<CompactionPlan> PickStep(const Version& version, int level, const KeyRange& range);
 
-// A table of `level` by itself, to be written again without what no reader needs. Nothing when it
-// is not there, or damaged.
+// Plans to rewrite one table without its obsolete entries. Returns nullopt if it is missing or
+// damaged.
 std::optional<CompactionPlan> PickRewrite(const Version& version, int level, TableNumber number);
 
-// All of one level into the next; nothing when nothing of the level can go down.
+// Plans to compact a whole level into the next. Returns nullopt if nothing can move.
 std::optional<CompactionPlan> PlanLevel(const Version& version, int level);
 
-// Everything that meets `range`, through all levels, into the deepest level that holds any of it
-// (level 1 at least); without a range, everything. Nothing when there is nothing to merge.
+// Plans to compact all tables that overlap `range` (default: all keys) into the deepest of their
+// levels, at least level 1. Returns nullopt if there is nothing to compact.
 std::optional<CompactionPlan> PlanRange(const Version& version,
                                         const std::optional<KeyRange>& range);
 
@@ -142,23 +137,23 @@ bool IsBlocked(const CompactionPlan& plan, const BusyTables& busy);
 // "L0: 3 4 -> L1, around damage in [d .. f]"
 std::string Describe(const CompactionPlan& plan);
 
-// --- Forgotten.
+// --- Reclaiming obsolete data.
 
-// Tables of one level below level 0 that hold forgotten keys alone.
+// Picks tables of one level below level 0 that hold only forgotten keys.
 std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
                                                        const Retention& retention,
                                                        const BusyTables& busy);
 
-// Tables of one level of which range tombstones hide all from everybody.
+// Picks tables of one level that range tombstones hide entirely from all readers.
 std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
                                          const BusyTables& busy);
 
-// A table below level 0 to be written again, since at least half of it has expired.
+// Picks a table below level 0 to rewrite because at least half of it has expired.
 std::optional<CompactionPlan> PickExpired(const Version& version, UnixTime now,
                                           const BusyTables& busy);
 
-// One to be written again while nobody writes: range tombstones hide much of it, or are so many
-// that they take memory and time.
+// Picks a table to rewrite when idle, because range tombstones hide much of it or are numerous
+// enough to cost memory and time.
 std::optional<CompactionPlan> PickPartlyHidden(const Version& version, const LiveSnapshots& readers,
                                                const BusyTables& busy);
 

@@ -14,11 +14,11 @@
 namespace firn::picker_test {
 namespace {
 
-// A tree made of text, and the questions one can ask of it:
-//   layout            lines "L1: 4:[a..c]=100 …" (number, bounds, bytes); "=100/20/5" says that of
-//                     20 entries 5 are tombstones, else it is one entry; damaged tables end in '!'.
-//                     Tables with a larger number hold newer writes; filters have 10 bits for each
-//                     entry, or for the keys told by a fourth number
+// Builds a tree from text and queries it:
+//   layout            lines "L1: 4:[a..c]=100 …" (number, bounds, bytes). "=100/20/5" means 20
+//                     entries with 5 tombstones; the default is one entry. '!' marks damage.
+//                     Higher numbers hold newer writes. Filters have 10 bits per entry, or per
+//                     key if a fourth number gives the key count.
 //   pick-level0, pick-deep, pick-idle, pick-idle-deep, pick-level0-deletions, pick-deep-deletions
 //   [busy=4,…], pick-idle-versions oldest-reader=N, oldest-of-level0 BYTES, plan-level N,
 //   plan-range [from..to], debt, pressure [merges=off], flush-worthwhile TOMBSTONES
@@ -158,7 +158,7 @@ class Shape {
   std::shared_ptr<const Version> version_ = std::make_shared<Version>();
 };
 
-TEST(Picker, DecidesAsTheDocumentSays) {
+TEST(Picker, MatchesGoldenFile) {
   Shape shape;
   golden::RunFile(FIRN_TEST_SOURCE_DIR "/db/compaction/testdata/picker.golden",
                   [&shape](const golden::Command& command) { return shape.Run(command); });

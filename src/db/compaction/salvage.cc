@@ -29,14 +29,14 @@ using table_format::kTrailerBytes;
 namespace {
 
 constexpr std::size_t kBlocksBetweenPauses = 64;
-// Each becomes a table that stays. Where there are more, what lies between them stays with them.
+// Each stretch becomes a permanent table. Beyond this limit, the closest stretches are joined.
 constexpr std::size_t kStretchesMax = 8;
 
 struct BlockPlace {
   BlockExtent extent;
   // At or after the last entry, and before the first of the next block.
   std::string separator;
-  SequenceNumber sequence;  // Not 0: versions of the key `separator` go on in the next block.
+  SequenceNumber sequence;  // Nonzero if versions of `separator` continue in the next block.
   std::uint64_t entries = 0;
   std::string damage;  // Empty for an intact block.
 };
@@ -48,7 +48,7 @@ class DamagedTable {
                                    const TableMeta& meta);
 
   const std::string& name() const { return name_; }
-  // The last failure to read, if there was one.
+  // The last read error, if any.
   const std::optional<Error>& refusal() const { return refusal_; }
   std::vector<BlockPlace>& blocks() { return blocks_; }
   const std::vector<BlockPlace>& blocks() const { return blocks_; }
@@ -58,12 +58,12 @@ class DamagedTable {
 
   // Fills `bytes` with the block as it is stored. kIo.
   Result<void> ReadStored(const BlockPlace& place, std::string& bytes) const;
-  // The block in `stored`, unpacked into `scratch`. kCorruption.
+  // Decompresses `stored` into `scratch`. kCorruption.
   Result<Block> Unpack(const BlockPlace& place, std::string_view stored,
                        std::string& scratch) const;
 
  private:
-  // Zeros stand for what the file does not have.
+  // Pads a short read with zeros.
   Result<void> ReadAt(std::uint64_t offset, std::uint64_t length, std::string& bytes) const;
   Result<std::string> ReadSection(const table_format::Extent& extent) const;
   Result<void> CheckIdentity(const TableMeta& meta) const;
@@ -73,7 +73,7 @@ class DamagedTable {
   std::unique_ptr<ReadableFile> file_;
   Footer footer_;
   Description description_;
-  std::string filter_;  // Empty if it is damaged, which excludes nothing.
+  std::string filter_;  // Empty if damaged; an empty filter matches every key.
   std::vector<BlockPlace> blocks_;
   mutable std::optional<Error> refusal_;
 };
@@ -126,7 +126,7 @@ Result<DamagedTable> DamagedTable::Open(FileSystem& files, const std::string& pa
   return table;
 }
 
-// What comes under the name of another table passes every checksum.
+// Checksums do not detect a table stored under another table's name.
 Result<void> DamagedTable::CheckIdentity(const TableMeta& meta) const {
   TableProperties found = description_.properties;
   found.filter_bits = meta.properties.filter_bits;
@@ -139,7 +139,7 @@ Result<void> DamagedTable::CheckIdentity(const TableMeta& meta) const {
 
 Result<void> DamagedTable::TakeIndex() {
   FIRN_TRY_ASSIGN(std::string bytes, ReadSection(description_.index));
-  FIRN_TRY(TableIndex::Parse(bytes, description_.filter.offset));  // That the extents fit.
+  FIRN_TRY(TableIndex::Parse(bytes, description_.filter.offset));  // Validates the extents.
   const std::size_t size = bytes.size();
   bytes.resize(size + kSlackBytes);
   FIRN_TRY_ASSIGN(const Block index, Block::Parse(std::string_view(bytes).substr(0, size)));
@@ -183,13 +183,13 @@ Result<Block> DamagedTable::Unpack(const BlockPlace& place, std::string_view sto
   return block;
 }
 
-// Blocks from `first` to before `end`.
+// Blocks in [first, end).
 struct Stretch {
   std::size_t first;
   std::size_t end;
 };
 
-// Those that hold all damaged blocks and part no key. At most kStretchesMax.
+// Returns at most kStretchesMax stretches that cover all damaged blocks without splitting a key.
 std::vector<Stretch> DamagedStretches(const std::vector<BlockPlace>& blocks) {
   const auto key_goes_on = [&blocks](std::size_t i) { return blocks[i].sequence.value != 0; };
   std::vector<Stretch> stretches;
@@ -319,7 +319,7 @@ class Salvage {
     return {};
   }
 
-  // A table of the blocks of `stretch` as they are, with damaged ones marked as such.
+  // Copies the blocks of `stretch` into a new table and marks the damaged ones.
   Result<void> WriteLost(const Stretch& stretch) {
     const TableName name{.birth_level = level_, .number = setup_.output.versions.NewTableNumber()};
     const std::string path = setup_.output.tables.PathOf(name);
@@ -360,7 +360,7 @@ class Salvage {
     return {};
   }
 
-  // Appends the block in stored_. A damaged one is stored behind what is wrong with it.
+  // Appends the block in stored_. A damaged block is prefixed with its error message.
   BlockExtent StoreBlock(const BlockPlace& place, std::uint64_t id, std::string& bytes) const {
     const std::size_t start = bytes.size();
     BlockExtent extent{.offset = start, .stored_bytes = 0, .raw_bytes = place.extent.raw_bytes};
@@ -375,7 +375,7 @@ class Salvage {
       if (stored_.size() <= block_format::kBlockBytesMax / 2) {
         bytes.append(stored_);
       }
-      // One that were not larger unpacked would be taken for a block that is not packed.
+      // raw_bytes must exceed the stored size, or the block would be treated as uncompressed.
       extent.raw_bytes = static_cast<std::uint32_t>(bytes.size() - start + 1);
     }
     table_format::PutTrailer(bytes, start, codec, {id, start});
@@ -391,7 +391,7 @@ class Salvage {
     return {.offset = start, .stored_bytes = bytes.size() - start};
   }
 
-  // Such a table is known by these: HoldsLostBlocks in damage.h.
+  // HoldsLostBlocks (damage.h) recognizes the table by these properties.
   TableProperties PropertiesOf(const Stretch& stretch) const {
     const std::vector<BlockPlace>& blocks = table_.blocks();
     TableProperties properties{.block_count = stretch.end - stretch.first,
@@ -404,7 +404,7 @@ class Salvage {
       properties.entry_count += blocks[i].entries;
     }
     if (stretch.first > 0) {
-      // The first key that can come after all of the block before.
+      // The smallest key after the previous block.
       properties.smallest_key = blocks[stretch.first - 1].separator + '\0';
     }
     if (properties.largest_key.empty()) {

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rewrites a damaged table in its place, so that merges can go on with all that can be read of it.
-// Its intact blocks become ordinary tables. Each stretch of blocks that cannot be read is left as a
-// table of its own, with the filter of the old one: for the keys that may have been in those blocks
-// it answers kCorruption, as the damaged table did, names where the damage was found, and keeps the
-// damaged bytes. Merges leave such tables alone (damage.h).
+// Rewrites a damaged table in its level, so that compactions can proceed with the readable data.
+// Intact blocks become ordinary tables. Each stretch of unreadable blocks becomes a separate table
+// with the original filter and the damaged bytes. For keys that it may hold, it still returns
+// kCorruption with the original location. Compactions skip such tables (damage.h).
 //
 //   damaged   [a ........ XX .......... X ....... z]
 //   becomes   [a ......][XX][..........][X][..... z]
 //
-// A damaged filter costs nothing, since blocks and index tell all. A table whose index, properties
-// or footer cannot be read, or that is another than the manifest means, cannot be rewritten.
+// A damaged filter loses no data. A table cannot be salvaged if its index, properties or footer are
+// unreadable, or if it does not match the manifest.
 #pragma once
 
 #include <functional>
@@ -27,19 +26,18 @@ namespace firn {
 struct SalvageSetup {
   TableOutput::Setup output;
   std::string directory;
-  // Called every few blocks; an error ends the work with it.
+  // Called every few blocks. An error aborts the salvage.
   std::function<Result<void>()> pause;
 };
 
 struct SalvageOutcome {
-  // Puts the new tables in the place of the old one; until it is in effect nothing has changed.
+  // Replaces the old table with the new ones. Nothing changes until it is installed.
   std::optional<VersionEdit> edit;
-  // Without an edit, why the table cannot be rewritten. kIo, as from a disk that refuses to read:
-  // it may go better another time.
+  // If there is no edit, why the table cannot be rewritten. After kIo a retry may succeed.
   std::optional<Error> unreadable;
 };
 
-// Of a table of `level`. Fails with kNoSpace, kIo where it cannot write; then no file is left.
+// Fails with kNoSpace or kIo if it cannot write, and then leaves no files behind.
 Result<SalvageOutcome> SalvageTable(const TableMeta& table, int level, const SalvageSetup& setup);
 
 }  // namespace firn

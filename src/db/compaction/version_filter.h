@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which versions of a key a flush or compaction has to keep. A version is needed while some
-// reader can see it: an open snapshot, or the latest state. Between two neighbouring readers only
-// the newest version counts. Keys with a past are read at every sequence of it (version_filter.h).
-// A tombstone that every reader sees may go when nothing older of its key can lie below
-// (docs/invariants.md I-C1, I-C2). What a range tombstone hides from all who could see it goes too.
+// Decides which versions of a key a flush or compaction keeps, and folds merge operands. A version
+// is needed while an open snapshot or the latest state can see it. Between two adjacent readers
+// only the newest version matters. Keys with history (Retention) stay readable at every retained
+// sequence. A tombstone that every reader sees is dropped when no older version can lie below
+// (docs/invariants.md I-C1, I-C2). So is an entry that a range tombstone hides from all its
+// readers.
 #pragma once
 
 #include <algorithm>
@@ -26,16 +27,14 @@
 
 namespace firn {
 
-// --- Retention.
-//
-// What merges keep of the past for keys that have one: those with a prefix. Other keys have no past
-// but what open snapshots see.
+// The history that compactions retain for keys with a given prefix. Other keys keep only the
+// versions that open snapshots see.
 
 struct Retention {
-  std::string prefix;    // Empty: no key has a past.
+  std::string prefix;    // Empty: no key has history.
   SequenceNumber since;  // Every state from this one on stays readable.
-  // Keys from the first up to the second, which begin with the prefix, are gone without a
-  // tombstone. Each was written once, and nobody reads it any more.
+  // Keys in [forgotten_from, forgotten_to) are dropped without a tombstone. They start with the
+  // prefix, were written once, and are no longer read.
   std::string forgotten_from;
   std::string forgotten_to;
 
@@ -47,22 +46,22 @@ struct Retention {
   bool Forgets(std::string_view key) const { return forgotten_from <= key && key < forgotten_to; }
 };
 
-// Who may still read what.
+// The sequences that readers may still use.
 struct LiveSnapshots {
   // All open snapshots and, last, the latest published write; ascending.
   std::vector<SequenceNumber> sequences;
   Retention retention;
 
   SequenceNumber latest() const { return sequences.back(); }
-  // Of range tombstones, which may hide keys with a past too.
+  // The read sequences for range tombstones, which may also hide keys with history.
   std::vector<SequenceNumber> SequencesOfRanges() const {
     return retention.prefix.empty() ? sequences : SequencesOfPast();
   }
-  // The newest range tombstone up to this one that nobody reads before.
+  // Clamps the sequence to that of the oldest reader.
   SequenceNumber SeenByAll(SequenceNumber range_tombstone) const {
     return std::min(range_tombstone, SequencesOfRanges().front());
   }
-  // Of keys with a past: what is above the last is kept, as it is above the latest for others.
+  // The read sequences for keys with history. All versions above the last one are kept.
   std::vector<SequenceNumber> SequencesOfPast() const {
     const SequenceNumber since = std::min(retention.since, latest());
     std::vector<SequenceNumber> past(sequences.begin(), std::ranges::lower_bound(sequences, since));
@@ -75,8 +74,8 @@ struct LiveSnapshots {
 
 class VersionFilter {
  public:
-  // Versions above the last of the sequences are too new to judge and always kept. The range
-  // tombstones stay for as long as they are needed elsewhere.
+  // Versions above the last sequence are too new to judge and are always kept. The range tombstones
+  // themselves are retained elsewhere for as long as needed.
   explicit VersionFilter(LiveSnapshots readers, RangeSet range_tombstones = {})
       : readers_(std::move(readers)),
         past_(readers_.SequencesOfPast()),
@@ -98,16 +97,16 @@ class VersionFilter {
       return false;
     }
     if (same_key && entry.sequence == last_sequence_) {
-      return false;  // The same entry again (I-C5).
+      return false;  // Duplicate entry (I-C5).
     }
     last_sequence_ = entry.sequence;
     const std::size_t reader = OldestReaderOf(entry.sequence);
     if (same_key && reader == last_reader_ && entry.sequence >= hides_from_ &&
         reader < sequences_->size()) {
-      return false;  // The version before hides this one from every reader that could see it.
+      return false;  // The previous version hides this one from all its readers.
     }
     last_reader_ = reader;
-    // An operand changes what is older, but for those whose work it does.
+    // An operand hides only the operands that were combined into it.
     hides_from_ =
         entry.kind == Kind::kMerge ? FirstOf(entry.value, entry.sequence) : SequenceNumber{};
     if (!range_tombstones_.empty() && reader < sequences_->size() &&
@@ -124,7 +123,7 @@ class VersionFilter {
   }
 
  private:
-  // Index of the first reader of the key that sees `sequence`; their number when none does yet.
+  // Index of the oldest reader that sees `sequence`, or the reader count if none does yet.
   std::size_t OldestReaderOf(SequenceNumber sequence) const {
     if (sequences_->size() == 1) {
       return sequence <= sequences_->front() ? 0 : 1;
@@ -136,13 +135,13 @@ class VersionFilter {
   const LiveSnapshots readers_;
   const std::vector<SequenceNumber> past_;
   const RangeSet range_tombstones_;
-  const std::vector<SequenceNumber>* sequences_ = nullptr;  // Of the key's readers.
+  const std::vector<SequenceNumber>* sequences_ = nullptr;  // Readers of the current key.
   bool is_forgotten_ = false;
   std::string key_;
   bool has_key_ = false;
   SequenceNumber last_sequence_;
   std::size_t last_reader_ = 0;
-  SequenceNumber hides_from_;  // The last entry does those from this one on.
+  SequenceNumber hides_from_;  // The last entry hides versions from this sequence on.
 };
 
 // --- Merge helper.

@@ -11,8 +11,8 @@ namespace firn::version_filter_test {
 namespace {
 
 // filter readers=10,20 [below=k,…] [past=PREFIX since=SEQUENCE] [forgotten=FROM..TO]
-// key#sequence or key#sequence,DEL, one a line, in entry order
-// gives the kept ones.
+// Input: key#sequence or key#sequence,DEL, one per line, in entry order.
+// Output: the entries kept.
 std::string Filter(const golden::Command& command) {
   std::vector<SequenceNumber> readers;
   std::istringstream list(command.Get("readers"));
@@ -47,7 +47,7 @@ std::string Filter(const golden::Command& command) {
   return kept.empty() ? "nothing" : kept;
 }
 
-TEST(VersionFilter, KeepsWhatSomeReaderNeeds) {
+TEST(VersionFilter, KeepsVersionsThatReadersNeed) {
   golden::RunFile(FIRN_TEST_SOURCE_DIR "/db/compaction/testdata/version_filter.golden", Filter);
 }
 

@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::uint64_t kReadBytes = std::uint64_t{64} << 10;
 
-// The sorted runs of a version in the order in which reads ask them.
+// Returns the sorted runs in lookup order.
 std::vector<const SortedRun*> RunsOf(const Version& version) {
   std::vector<const SortedRun*> runs;
   for (const SortedRun& run : version.level0_runs()) {
@@ -59,7 +59,7 @@ std::vector<std::vector<bool>> FindSuspects(const std::vector<const SortedRun*>&
   return suspects;
 }
 
-// The suspects of one run, read one after the other.
+// Reads the suspect tables of one run in order.
 class RunReader {
  public:
   RunReader(const VersionOrderCheck& check, TableList tables)
@@ -73,7 +73,7 @@ class RunReader {
   bool valid() const { return scan_ != nullptr && scan_->valid(); }
   const Entry& entry() const { return scan_->entry(); }
   const TableName& table() const { return tables_[next_ - 1]->meta().name; }
-  // Whether it may have a version of the key that cannot be read.
+  // Whether an unreadable table of this run may hold the key.
   bool MayLack(std::string_view key) const {
     return std::ranges::any_of(damaged_, [key](const TableMeta* table) {
       return table->smallest_key() <= key && key <= table->largest_key();
@@ -119,7 +119,7 @@ class RunReader {
   std::vector<const TableMeta*> damaged_;
 };
 
-// By key, then newest first, then as reads ask them.
+// Orders by key, then newest first, then lookup order.
 struct ReadBefore {
   const std::vector<RunReader>* readers;
 
@@ -166,8 +166,8 @@ Result<void> CheckVersionOrder(const VersionOrderCheck& check) {
   LoserTree<ReadBefore> merge(readers.size(), ReadBefore{&readers});
   merge.Rebuild();
 
-  // Of the current key: the version just read, and the deepest of the newer ones. A version that is
-  // in two runs (I-C5) counts where it is read.
+  // Tracks the last version read of the current key, and the deepest newer one. A version in two
+  // runs (I-C5) counts in the upper run.
   std::string key;
   SequenceNumber sequence;
   std::size_t deepest = 0;

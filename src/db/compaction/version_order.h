@@ -17,8 +17,8 @@ namespace firn {
 struct VersionOrderCheck {
   const Version& version;
   std::function<Result<std::shared_ptr<const Table>>(const TableFile&)> open;
-  const KeyRange* range = nullptr;  // Of the keys to check; null: all.
-  // Passes over what cannot be read, and over keys that it may hold, instead of failing.
+  const KeyRange* range = nullptr;  // The keys to check; null means all.
+  // Skips unreadable tables, and keys that they may hold, instead of failing.
   bool tolerates_damage = false;
 };
 

@@ -12,32 +12,32 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
-// Where a pressure starts and where it is full.
+// Pressure rises from 0 at `soft` to 1 at `hard`.
 struct Ramp {
   double soft;
   double hard;
 };
-// As multiples of what makes level 0 due, in bytes and in tables, and of what level 1 may hold.
+// Multiples of the level-0 triggers (bytes and tables) and of the level-1 target size.
 constexpr Ramp kPaceLevel0Bytes = {.soft = 1.25, .hard = 2};
 constexpr Ramp kPaceLevel0Tables = {.soft = 2, .hard = 4};
 constexpr Ramp kPaceDebt = {.soft = 5, .hard = 15};
-// A burst is better gathered and merged at once than merged many times.
+// Absorbing a burst and compacting it once is cheaper than compacting it repeatedly.
 constexpr Ramp kLevel0Bytes = {.soft = 4, .hard = 8};
 constexpr Ramp kLevel0Tables = {.soft = 2.5, .hard = 5.5};
 constexpr Ramp kDebt = {.soft = 20, .hard = 60};
 
-// Of the drain, what writers get when a pressure is full. What is far behind has to become less
-// while a merge of all of it still runs.
+// The fraction of the drain rate that writers get at full pressure. A large backlog must shrink
+// even while one long compaction works through it.
 constexpr double kLeastShareOfPace = 0.75;
 constexpr double kLeastShareOfLevel = 0.25;
 
 constexpr double kSmoothingSeconds = 5;
 constexpr double kRateMin = 1e6;
-// Many short pauses are felt by more writes than few long ones, at the same rate: of records of 420
-// bytes one in a thousand paused for 1 ms, of 1 KB one in fifty for 0.25. So a pause is as long as
-// makes it rare. Records so large that this would take too long pause shortly and often instead.
-// Longer ones than the longest are taken in pieces; but a record that costs more by itself pays for
-// that, since all might be as large.
+// At the same rate, many short pauses affect more writes than a few long ones: 1 in 1,000 writes of
+// 420 bytes paused for 1 ms, but 1 in 50 writes of 1 KB for 0.25 ms. Pauses are therefore long
+// enough to be rare. If records are too large for that, they pause briefly and often instead.
+// Delays above kLongestPause are split, unless a single record costs more, because all records
+// might be that large.
 constexpr int kWritesForAPause = 1500;
 constexpr nanoseconds kRarePauseMin = milliseconds(4);
 constexpr nanoseconds kFrequentPause = microseconds(250);
@@ -58,14 +58,14 @@ void Smooth(double& rate, std::uint64_t bytes, nanoseconds took) {
   rate = std::max(rate + weight * (static_cast<double>(bytes) / seconds - rate), kRateMin);
 }
 
-// A merge of level 0 reads all of level 1 with it.
+// A level-0 compaction also reads all of level 1.
 double ShareOfLevel0(const Version& version) {
   const auto level0 = static_cast<double>(version.bytes(0));
   return level0 > 0 ? level0 / (level0 + static_cast<double>(version.bytes(1))) : 1;
 }
 
-// A byte that has come into level 1 goes down through every level that is too full, and takes its
-// part of the next one along each time.
+// A byte that enters level 1 moves down through every overfull level, each time rewriting its share
+// of the next.
 double ShareOfDebt(const Version& version, const LevelLimits& limits) {
   double read = 0;
   for (int level = 1; level + 1 < kLevelCount && Fullness(version, level, limits) > 1; ++level) {
@@ -90,7 +90,7 @@ WritePressure PressureOf(const Version& version, const LevelLimits& limits, bool
       .pace_cause = level0_pace >= debt_pace ? DelayCause::kLevel0 : DelayCause::kDebt};
   if (merges_run) {
     const double level0 = std::max(Climb(kLevel0Bytes, bytes), Climb(kLevel0Tables, tables));
-    // While level 0 waits, what leaves level 1 is what it waits for.
+    // A waiting level 0 depends on how fast level 1 drains.
     const double waiting = Level0Waits(version, limits) ? level0 : 0;
     pressure.level0 = {.value = level0, .share = ShareOfLevel0(version)};
     pressure.debt = {.value = std::max(Climb(kDebt, debt), waiting),

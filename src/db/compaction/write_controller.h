@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How much writers are slowed while compaction is behind. A pressure grows from 0 to 1 between two
-// sizes, and writers get a rate that falls smoothly from unlimited to a part of a drain. There are
-// three, and the slowest counts:
-//   pace    As soon as level 0 or the debt is above what is due. The drain is what flushes and
-//           merges write, so that flushes keep up and memory need not stop anybody.
-//   level0  When level 0 has become many times as large as what makes it due. The drain is what
-//   debt    merges take out of it, or out of level 1: what they read, times the share of it that
-//           leaves the level, as the rest lay below. So neither grows for ever, however fast the
-//           writer.
-// There is no step and no stop: what stops writers is memory alone, and that is decided elsewhere.
+// Throttles writers while compaction is behind. As a pressure rises from 0 to 1 between two
+// thresholds, the write rate falls smoothly from unlimited to a fraction of a drain rate. The
+// strictest of three pressures applies:
+//   pace    Level 0 or the debt exceeds its trigger. The drain rate is the write throughput of
+//           flushes and compactions, so that flushes keep up and writers do not stall on memory.
+//   level0  Level 0 or the debt is many times its trigger. The drain rate is that of level 0 or
+//   debt    level 1: compaction read throughput times the fraction of the input that leaves the
+//           level. This bounds both, however fast the writer.
+// Writes never stop here. Only a lack of memory stalls them, and that is decided elsewhere.
 #pragma once
 
 #include <array>
@@ -26,10 +25,10 @@ namespace firn {
 enum class DelayCause : std::uint8_t { kLevel0, kDebt };
 
 struct WritePressure {
-  // A value of 0 is none, 1 is as slow as it gets.
+  // `value` ranges from 0 (no throttling) to 1 (maximum).
   struct Part {
     double value = 0;
-    double share = 1;  // Of the bytes that merges read, those that leave the level.
+    double share = 1;  // Fraction of the compaction input that leaves the level.
   };
   double pace = 0;
   DelayCause pace_cause = DelayCause::kLevel0;
@@ -37,11 +36,11 @@ struct WritePressure {
   Part debt{};
 };
 
-// Pure: what the shape of the tree asks for. Where nothing is merged in the background nothing
-// leaves a level, and only the pace counts.
+// A pure function of the tree's shape. Without background compaction no level drains, so only the
+// pace applies.
 WritePressure PressureOf(const Version& version, const LevelLimits& limits, bool merges_run);
 
-// Bytes per second that writers may add under a pressure above 0; at 1 `least_share` of the drain.
+// Allowed bytes per second for a pressure above 0. At 1, this is `least_share` of the drain rate.
 double AllowedRate(double pressure, double drain_bytes_per_second, double least_share);
 
 // Thread-safe.
@@ -52,14 +51,14 @@ class WriteController {
     DelayCause cause;
   };
 
-  // After every change of the tree.
+  // Call after every change to the tree.
   void SetPressure(WritePressure pressure);
   struct Work {
     std::uint64_t bytes_read = 0;
     std::uint64_t bytes_written = 0;
     std::chrono::nanoseconds took{0};
   };
-  // After every flush, and every merge of level 0 or of a deeper one. Smoothed over about 5 s.
+  // Call after every flush or compaction. Rates are smoothed over about 5 s.
   void NoteFlushed(const Work& work);
   void NoteMerged(DelayCause part, const Work& work);
 
@@ -77,7 +76,7 @@ class WriteController {
   std::atomic<bool> under_pressure_{false};
   Mutex mutex_;
   WritePressure pressure_ FIRN_GUARDED_BY(mutex_);
-  // Bytes in a second; before anything has ended a careful guess.
+  // Bytes per second. Starts with a conservative guess.
   double written_rate_ FIRN_GUARDED_BY(mutex_) = 64e6;
   std::array<double, 2> read_rates_ FIRN_GUARDED_BY(mutex_) = {64e6, 64e6};  // By DelayCause.
   std::chrono::nanoseconds next_free_ FIRN_GUARDED_BY(mutex_){0};

@@ -10,7 +10,7 @@ using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-TEST(WriteController, AsksNothingWithoutPressure) {
+TEST(WriteController, DoesNotThrottleWithoutPressure) {
   WriteController controller;
   EXPECT_FALSE(controller.under_pressure());
   controller.SetPressure({.pace = 0.5});
@@ -19,7 +19,7 @@ TEST(WriteController, AsksNothingWithoutPressure) {
   EXPECT_FALSE(controller.under_pressure());
 }
 
-TEST(WriteController, TheRateFallsSmoothlyFromUnlimitedToBelowTheDrain) {
+TEST(WriteController, RateFallsSmoothlyToBelowDrainRate) {
   double last = 1e18;
   for (double pressure = 0.01; pressure <= 1.0; pressure += 0.01) {
     const double rate = AllowedRate(pressure, 100e6, 0.75);
@@ -31,7 +31,7 @@ TEST(WriteController, TheRateFallsSmoothlyFromUnlimitedToBelowTheDrain) {
 }
 
 // A writer that obeys the delays gets the allowed rate, in steps of at most 20 ms.
-TEST(WriteController, AnObedientWriterGetsTheAllowedRate) {
+TEST(WriteController, ThrottledWriterGetsAllowedRate) {
   WriteController controller;
   controller.SetPressure({.pace = 1});
   nanoseconds now = seconds(1);
@@ -79,7 +79,7 @@ TEST(WriteController, PausesAreRareOrShort) {
   }
 }
 
-TEST(WriteController, OneRecordInAThousandPausesWhereThatTakesMillisecondsOnly) {
+TEST(WriteController, SmallRecordsPauseAtMostOncePerThousand) {
   for (const std::uint64_t drain : {50'000'000u, 100'000'000u, 300'000'000u}) {
     for (const std::uint64_t bytes : {100u, 400u, 1'000u}) {
       const Pauses pauses = PausesOf(bytes, drain);
@@ -90,7 +90,7 @@ TEST(WriteController, OneRecordInAThousandPausesWhereThatTakesMillisecondsOnly) 
   }
 }
 
-TEST(WriteController, LargeRecordsPauseShortly) {
+TEST(WriteController, LargeRecordsPauseBriefly) {
   for (const std::uint64_t bytes : {10'000u, 100'000u}) {
     const Pauses pauses = PausesOf(bytes, 300'000'000);
     EXPECT_GT(pauses.count, kWrites / 1000);
@@ -98,7 +98,7 @@ TEST(WriteController, LargeRecordsPauseShortly) {
   }
 }
 
-TEST(WriteController, ARecordThatCostsMoreThanTheLongestPausePaysForItself) {
+TEST(WriteController, HugeRecordCanExceedLongestPause) {
   WriteController controller;
   controller.SetPressure({.pace = 1});
   nanoseconds now{0};
@@ -111,7 +111,7 @@ TEST(WriteController, ARecordThatCostsMoreThanTheLongestPausePaysForItself) {
   EXPECT_NEAR(static_cast<double>(now.count()), records * 100e6, 1e6);
 }
 
-TEST(WriteController, ThePaceIsThatOfFlushesAndMerges) {
+TEST(WriteController, PaceFollowsFlushAndCompactionThroughput) {
   WriteController controller;
   controller.SetPressure({.pace = 1, .pace_cause = DelayCause::kDebt});
   for (int i = 0; i < 100; ++i) {
@@ -124,7 +124,7 @@ TEST(WriteController, ThePaceIsThatOfFlushesAndMerges) {
   EXPECT_EQ(delay->cause, DelayCause::kDebt);
 }
 
-TEST(WriteController, WhatLeavesALevelIsItsShareOfWhatMergesRead) {
+TEST(WriteController, DrainRateIsShareOfCompactionReadRate) {
   WriteController controller;
   controller.SetPressure(
       {.pace = 0.01, .level0 = {.value = 1, .share = 0.5}, .debt = {.value = 1, .share = 0.1}});
