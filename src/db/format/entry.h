@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the engine stores: versions of keys. Every write makes one, ordered by a sequence number. A
-// key's newest version at or below a reader's sequence is what the reader sees; a tombstone there
-// means absent. Everywhere in the engine entries are ordered by key ascending, then sequence
-// descending, so that the first entry found for a key is its newest.
+// Entries, lookups and streamed values. The engine stores versions of keys: every write creates
+// one, with a sequence number. A reader sees the newest version at or below its sequence; a
+// tombstone means that the key is absent. Entries are always ordered by key ascending, then
+// sequence descending, so the first entry found for a key is its newest.
 #pragma once
 
 #include <concepts>
@@ -23,18 +23,16 @@
 
 namespace firn {
 
-// --- Entry.
-
-// Stored in the log, in tables and in memtables. Numbers are for ever; the reserved ones are
-// refused by name until a version gives them meaning.
+// Stored in the log, tables and memtables. Never renumber. Reserved kinds are rejected by name
+// until a release defines them.
 enum class Kind : std::uint8_t {
   kDelete = 0,
   kPut = 1,
-  kRangeDelete = 2,    // In the log alone: of [key, value). See db/format/range_tombstone.h.
+  kRangeDelete = 2,    // Log only. Deletes [key, value); see db/format/range_tombstone.h.
   kMerge = 3,          // Its value is an operand: db/format/operand.h.
   kPutWithExpiry = 4,  // db/format/expiry.h
   kReservedBlobReference = 5,
-  kMergeWithTimes = 6,  // In the log alone: kMerge whose operand has times, for earlier versions.
+  kMergeWithTimes = 6,  // Log only. A kMerge with timestamps; older releases reject this kind.
 };
 
 // Whether a memtable or table can hold such an entry.
@@ -42,10 +40,10 @@ constexpr bool IsOfEntries(Kind kind) {
   return kind <= Kind::kPutWithExpiry && kind != Kind::kRangeDelete;
 }
 
-// A value with what the engine puts before it: when it ends, or the operation that wrote it.
+// Includes the prefix that the engine may add: an expiry time or an operation header.
 inline constexpr std::size_t kStoredValueBytesMax = kValueBytesMax + kKeyBytesMax + 64;
 
-// One version of a key. The views belong to whoever gave the entry.
+// One version of a key. Does not own the key or value.
 struct Entry {
   std::string_view key;
   SequenceNumber sequence;
@@ -57,14 +55,14 @@ struct Entry {
 struct Lookup {
   Lookup(std::string_view user_key, SequenceNumber as_of)
       : key(user_key), sequence(as_of), reader(as_of), hash(Hash64(user_key)) {}
-  // Of the same reader, for versions that are older than this one.
+  // The same lookup, restricted to versions older than `version`.
   Lookup Before(SequenceNumber version) const {
     Lookup older = *this;
     older.sequence = {version.value - 1};
     return older;
   }
 
-  // With versions up to this one alone.
+  // The same lookup, restricted to versions up to `newest`.
   Lookup Within(SequenceNumber newest) const {
     Lookup within = *this;
     within.sequence = sequence < newest ? sequence : newest;
@@ -73,11 +71,11 @@ struct Lookup {
 
   std::string_view key;
   SequenceNumber sequence;
-  SequenceNumber reader;  // What range tombstones are seen by.
+  SequenceNumber reader;  // Determines which range tombstones are visible.
   std::uint64_t hash;
 };
 
-// What one source knows of a key: the newest version it holds for the lookup, or nothing.
+// The newest version that one source holds for a lookup.
 struct KeyState {
   SequenceNumber sequence;
   Kind kind = Kind::kPut;
@@ -108,8 +106,7 @@ concept VisibleCursor = requires(C cursor, const C& constant, std::string_view k
 
 // --- Value source.
 //
-// A large value on its way into a table, which takes it piece by piece: a flush or a merge needs no
-// memory for the whole of it.
+// Streams a large value into a table, so that a flush or compaction need not hold it in memory.
 
 // Values from this size on are large. More than half of any block, so that each has a block of its
 // own.
@@ -119,8 +116,8 @@ inline constexpr std::size_t kLargeValueBytes = std::size_t{1} << 20;
 class ValueSource {
  public:
   virtual ~ValueSource() = default;
-  // Fills `out` with the next bytes of the value, which has as many. All of them were right when
-  // the last ones came without an error.
+  // Fills `out` with the next bytes; must not read past the end. The data is only verified once the
+  // last read succeeds.
   virtual Result<void> Read(std::span<char> out) = 0;
 };
 

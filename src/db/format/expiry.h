@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Entries that end by themselves: kPutWithExpiry. Their values begin with the moment, in
-// milliseconds since 1970, eight bytes little-endian. From then on nobody sees them, snapshots
-// included, and merges drop them.
+// Expiring entries (kPutWithExpiry). The value starts with the expiry time in milliseconds since
+// 1970, as eight little-endian bytes. From then on no reader sees the entry, even through a
+// snapshot, and compactions drop it.
 #pragma once
 
 #include <algorithm>
@@ -23,7 +23,7 @@ inline constexpr std::size_t kExpiryBytes = 8;
 // Milliseconds since 1970.
 using UnixTime = std::chrono::milliseconds;
 
-// The end of what is written now and lives so long. What ends after all time never does.
+// Returns now + lifetime. Saturates at the maximum, which never expires.
 inline UnixTime EndAfter(UnixTime now, std::chrono::milliseconds lifetime) {
   return lifetime > UnixTime::max() - now ? UnixTime::max() : now + lifetime;
 }
@@ -36,7 +36,7 @@ inline std::string WithExpiry(UnixTime expires, std::string_view value) {
   return stored;
 }
 
-// All of the value of a kPutWithExpiry.
+// These take the stored value of a kPutWithExpiry.
 inline UnixTime ExpiryOf(std::string_view stored) {
   return UnixTime(LoadLittle<std::uint64_t>(stored.data()));
 }

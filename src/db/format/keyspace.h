@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the keys of keyspaces lie. All are in one tree with the other keys of the database, behind
-// a mark of eight bytes that no other key begins with, and the number of their keyspace:
+// Key layout and shared state of keyspaces. All keyspaces share the database's tree. Their keys
+// start with a reserved eight-byte mark and the keyspace number:
 //
 //   mark  number:u32 big-endian  key
 //
-// Number 0 is the list of keyspaces itself: a row for each name.
+// Keyspace 0 lists the keyspaces, with one row per name.
 #pragma once
 
 #include <algorithm>
@@ -22,21 +22,18 @@
 
 namespace firn {
 
-// --- Keyspace.
-
 inline constexpr std::string_view kKeyspaceMark("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE4", 8);
 inline constexpr std::string_view kKeyspacesEnd("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE5", 8);
 inline constexpr std::size_t kKeyspacePrefixBytes = 12;
 
 inline bool IsOfKeyspaces(std::string_view key) { return key.starts_with(kKeyspaceMark); }
 
-// The key as the program knows it.
+// Strips the keyspace prefix, if any.
 inline std::string_view UserKeyOf(std::string_view stored) {
   return IsOfKeyspaces(stored) ? stored.substr(std::min(stored.size(), kKeyspacePrefixBytes))
                                : stored;
 }
 
-// What the keys of a keyspace begin with.
 inline std::string KeyspacePrefix(std::uint32_t number) {
   std::string prefix(kKeyspaceMark);
   for (int shift = 24; shift >= 0; shift -= 8) {
@@ -45,7 +42,7 @@ inline std::string KeyspacePrefix(std::uint32_t number) {
   return prefix;
 }
 
-// Of a key of a keyspace.
+// Returns the keyspace number. Requires IsOfKeyspaces(key).
 inline std::uint32_t NumberOf(std::string_view key) {
   std::uint32_t number = 0;
   for (std::size_t i = kKeyspaceMark.size(); i < kKeyspacePrefixBytes && i < key.size(); ++i) {
@@ -56,7 +53,7 @@ inline std::uint32_t NumberOf(std::string_view key) {
 
 namespace internal {
 
-// What all handles of a keyspace share.
+// State shared by all handles of a keyspace.
 struct Keyspace {
   Keyspace(std::string keyspace_name, std::uint32_t keyspace_number)
       : name(std::move(keyspace_name)),
@@ -67,17 +64,15 @@ struct Keyspace {
   const std::string name;
   const std::uint32_t number;
   const std::string prefix;
-  const std::string end;  // The first key behind it.
-  // Set before the write that deletes its keys: none comes into it after that one.
+  const std::string end;  // Exclusive upper bound.
+  // Set before the write that deletes its keys, so that no key is added afterwards.
   std::atomic<bool> is_dropped{false};
-  std::atomic<std::int64_t> expire_after_ms{0};  // Of puts that do not say it; 0: they stay.
+  std::atomic<std::int64_t> expire_after_ms{0};  // Default TTL of puts; 0 means none.
 };
 
 }  // namespace internal
-// --- Codecs.
-//
-// Which codec the blocks of a keyspace have, where that is another than the database's.
-// Thread-safe; to ask costs one load where no keyspace has one.
+// Per-keyspace overrides of the database's compression. Thread-safe. Without overrides a lookup
+// costs one load.
 
 class KeyspaceCodecs {
  public:

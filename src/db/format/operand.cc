@@ -12,15 +12,14 @@
 namespace firn {
 namespace {
 
-// One that does the work of several has this bit in its first byte, and the sequence of the oldest
-// after it.
+// Flags a combined operand. The sequence of its oldest part follows the first byte.
 constexpr std::uint8_t kCombined = 0x80;
 constexpr std::size_t kCombinedHeadBytes = 1 + sizeof(std::uint64_t);
-// One that has times has this bit. They follow, and in a combined one parts of it after them.
+// Flags an operand with timestamps. They come next, followed by the parts if it is combined.
 constexpr std::uint8_t kHasTimes = 0x40;
 constexpr std::size_t kTimesBytesMax = 18;
 
-// Text that is no number counts as 0.
+// Non-numeric text counts as 0.
 std::int64_t NumberIn(std::string_view text) {
   std::int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -46,7 +45,7 @@ struct Operand {
   bool has_times = false;
   bool is_combined = false;
   UnixTime written{0};
-  std::uint64_t lifetime = 0;  // One more than it is; 0: none.
+  std::uint64_t lifetime = 0;  // The lifetime plus one; 0 means none.
   std::string_view body;
 };
 
@@ -81,8 +80,8 @@ std::string Encode(const Operand& operand) {
   return out.append(operand.body);
 }
 
-// Calls `visit(written, bytes)` for what was written at one time, the oldest first, until it
-// returns false. Returns whether it never did.
+// Calls `visit(written, bytes)` for each part, oldest first. Stops and returns false if `visit`
+// does, or if a part is malformed.
 template <typename Visit>
 bool VisitParts(const Operand& operand, UnixTime now, Visit&& visit) {
   if (!operand.has_times || !operand.is_combined) {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What Database::Merge, Add and Append write: a change of a value that is not read first. An entry
-// of kind kMerge holds an operand; a read applies all that stand before the value, the oldest
-// first. Flushes and merges do it for good, and a write does it at once where the memtable has the
-// value, so that few are left.
+// Merge operands and operators. Database::Merge, Add and Append change a value without reading it,
+// by writing an operand in a kMerge entry. A read applies all operands above the value, oldest
+// first. Few remain, because flushes and compactions fold them, and a write folds its operand
+// immediately if the memtable has the value.
 //
-// An operand says when it was written (docs/format/operands.md). So it changes a value that expires
-// if it was written before that, and begins anew if not, whenever it is applied.
+// An operand records its write time (docs/format/operands.md). Whenever it is applied, it changes
+// an expiring value if it was written before the expiry, and starts a new value otherwise.
 #pragma once
 
 #include <cstdint>
@@ -29,40 +29,38 @@
 
 namespace firn {
 
-// --- Operand.
-
-// The low bits of the first byte of an operand. Numbers are for ever.
+// The low bits of an operand's first byte. Never renumber.
 enum class OperandKind : std::uint8_t {
   kFunction = 0,  // For Callbacks::merge.
   kAdd = 1,       // A number as text.
   kAppend = 2,
 };
 
-// As a WriteBatch has it: without times.
+// Encodes an operand without timestamps, as in a WriteBatch.
 std::string EncodeOperand(OperandKind kind, std::string_view operand);
-// The same operand, written at that time. One that has times keeps its lifetime.
+// Sets the write time, and preserves any lifetime.
 std::string WithWritingTime(std::string_view operand, UnixTime written);
-// The same operand: a value that it creates expires so long after it was written.
+// Sets the lifetime of a value that the operand creates, counted from the write time.
 std::string WithLifetime(std::string_view operand, std::chrono::milliseconds lifetime);
 bool HasTimes(std::string_view operand);
 
-// What the program gave, of an operand that no other was combined with.
+// The user's original operand. Not valid for combined operands.
 struct PlainOperand {
   OperandKind kind;
   std::string_view bytes;
 };
 PlainOperand WithoutTimes(std::string_view operand);
 
-// Of an operand that has the sequence `own`: the first one whose work it does. What it changes is
+// Returns the oldest sequence combined into the operand at `own`. The operand applies to versions
 // older than that.
 SequenceNumber FirstOf(std::string_view operand, SequenceNumber own);
 
 // A value while operands are applied to it.
 struct ChangingValue {
-  std::optional<std::string> bytes{};  // Nothing: there is none.
+  std::optional<std::string> bytes{};  // nullopt if absent.
   std::optional<UnixTime> expires{};
 
-  // Of an entry that is no operand.
+  // `kind` must not be kMerge.
   static ChangingValue Of(Kind kind, std::string_view stored);
   bool IsExpired(UnixTime now) const { return expires && *expires <= now; }
   bool IsLive(UnixTime now) const { return bytes && !IsExpired(now); }
@@ -72,7 +70,7 @@ struct ChangingValue {
   std::string Encode() && { return expires ? WithExpiry(*expires, *bytes) : *std::move(bytes); }
 };
 
-// What the operands of one key are applied with.
+// Context for applying the operands of one key.
 struct MergeContext {
   std::string_view key{};  // As stored; the operator receives the user's key.
   const MergeOperator* merge_operator = nullptr;

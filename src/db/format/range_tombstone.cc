@@ -17,7 +17,7 @@ void RangeLayer::Add(std::string_view from, SequenceNumber sequence) {
   newest_ = std::max(newest_, sequence);
 }
 
-// Halves are merged, so that many tombstones take no longer than sorting them.
+// Divide and conquer, so the cost is that of a sort.
 RangeLayer RangeLayer::Of(std::span<const RangeTombstone> tombstones) {
   if (tombstones.size() > 1) {
     const std::size_t half = tombstones.size() / 2;
@@ -177,13 +177,13 @@ std::span<const RangeTombstone> RangeHistory::NewerThan(SequenceNumber sequence)
 
 namespace {
 
-// Whether every reader, of now or later, that sees a write at `older` sees one at `newer` too.
+// Whether every current or future reader that sees `older` also sees `newer`.
 bool AreSeenTogether(SequenceNumber older, SequenceNumber newer, RangeSet::LiveSnapshots readers) {
   const auto first = std::ranges::lower_bound(readers, older);
   return first != readers.end() && *first >= newer;
 }
 
-// Halves are merged, so that each step is copied a few times only.
+// Divide and conquer, so each step is copied only a few times.
 RangeLayer MergeAll(std::span<const std::shared_ptr<const RangeLayer>> layers) {
   if (layers.size() == 2) {
     return RangeLayer::Merge(*layers[1], *layers[0]);

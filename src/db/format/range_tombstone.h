@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A range tombstone deletes all keys of a range with one write: it hides every older entry in the
-// range from the readers that see it. Where several lie over each other, of those that a reader
-// sees the newest counts.
+// Range tombstones and their containers: RangeHistory for memtables and RangeSet for versions, both
+// built on RangeLayer. A range tombstone hides every older entry in its range from the readers that
+// see it. Where several overlap, the newest visible one applies.
 #pragma once
 
 #include <algorithm>
@@ -20,27 +20,25 @@
 
 namespace firn {
 
-// --- Range tombstone.
-
-// The keys belong to whoever gave it.
+// Does not own its keys.
 struct RangeTombstone {
-  std::string_view lower;                 // Included.
-  std::optional<std::string_view> upper;  // Excluded. None: up to the last key of all.
+  std::string_view lower;                 // Inclusive.
+  std::optional<std::string_view> upper;  // Exclusive; nullopt means unbounded.
   SequenceNumber sequence;
 
   bool IsEmpty() const { return upper && *upper <= lower; }
   friend bool operator==(const RangeTombstone&, const RangeTombstone&) = default;
 };
 
-// What range tombstones say to one reader about a key, and how far around it they say the same.
+// The newest visible range tombstone at a key, and the surrounding range with the same result.
 struct RangeCover {
   SequenceNumber sequence;                // Older entries are hidden; 0: none is.
-  std::string_view lower;                 // Included.
-  std::optional<std::string_view> upper;  // Excluded.
+  std::string_view lower;                 // Inclusive.
+  std::optional<std::string_view> upper;  // Exclusive.
 
   bool Holds(std::string_view key) const { return lower <= key && (!upper || key < *upper); }
 
-  // What both say together, where both hold.
+  // Intersects the ranges and keeps the newer sequence.
   void Join(const RangeCover& other) {
     sequence = std::max(sequence, other.sequence);
     lower = std::max(lower, other.lower);
@@ -52,24 +50,24 @@ struct RangeCover {
 
 // --- Range layer.
 //
-// Range tombstones between which no reader can tell: whoever sees one sees all. So of each key only
-// the newest one counts, and a sorted list of steps holds them all, however often they overlap.
+// Range tombstones of which every reader sees all or none. Only the newest matters for each key, so
+// a sorted list of steps represents them however much they overlap.
 
 // Immutable. Its keys are views that must outlive it, unless it was made WithOwnKeys.
 class RangeLayer {
  public:
-  // From this key up to the next step, the newest tombstone is this one; 0: there is none.
+  // `sequence` is the newest tombstone between `from` and the next step, or 0 if there is none.
   struct Step {
     std::string_view from;
     SequenceNumber sequence;
   };
 
-  // Oldest first; of those with the same sequence none overlap. May be empty.
+  // Takes tombstones oldest first. Those with equal sequences must not overlap. May be empty.
   static RangeLayer Of(std::span<const RangeTombstone> tombstones);
   // Every sequence in `newer` is above those in `older`, or their ranges do not overlap.
   static RangeLayer Merge(const RangeLayer& newer, const RangeLayer& older);
   RangeLayer WithOwnKeys() const;
-  // Without the stretches of which `keep(RangeTombstone)` says no. Has keys of its own.
+  // Returns the fragments that satisfy `keep(RangeTombstone)`. The result owns its keys.
   template <typename Keep>
   RangeLayer Only(Keep&& keep) const {
     RangeLayer kept;
@@ -88,10 +86,10 @@ class RangeLayer {
   std::span<const Step> steps() const { return steps_; }
   std::size_t memory_bytes() const { return steps_.capacity() * sizeof(Step) + key_bytes_; }
 
-  // For a reader that sees all of it.
+  // The reader must see the whole layer.
   RangeCover At(std::string_view key) const;
 
-  // Calls `visit(RangeTombstone)` for each stretch that is deleted, in key order.
+  // Calls `visit(RangeTombstone)` for each deleted fragment, in key order.
   template <typename Visit>
   void ForEach(Visit&& visit) const {
     for (std::size_t i = 0; i < steps_.size(); ++i) {
@@ -111,19 +109,18 @@ class RangeLayer {
   std::vector<Step> steps_;  // Neighbours differ in their sequences.
   SequenceNumber newest_;
   std::size_t key_bytes_ = 0;
-  std::unique_ptr<const char[]> keys_;  // What the steps point into, if they are its own.
+  std::unique_ptr<const char[]> keys_;  // Backs the steps' keys, if owned.
 };
 
 // --- Range history.
 //
-// The range tombstones of a memtable, as they are written: a reader sees those up to its sequence,
-// whichever that is. One thread adds while any number read without locks; nothing is freed before
-// the history is.
+// A memtable's range tombstones, readable at any sequence. One thread adds while any number read
+// without locks. Nothing is freed until the history is destroyed.
 //
-// They are kept as a tree over time: tombstones in the order of their sequences are its leaves, and
-// a node holds the layer of all below it. A reader asks the few nodes that it sees whole; where its
-// sequence falls within one, it goes down. So adding and reading both take steps that grow with the
-// logarithm of their number, though any range may overlap any other.
+// The tombstones are the leaves of a tree, in sequence order, and each node holds the layer of its
+// subtree. A reader queries the few nodes that it sees entirely, and descends into a node that
+// spans its sequence. Adding and reading therefore take logarithmically many steps, however the
+// ranges overlap.
 
 class RangeHistory {
  public:
@@ -137,10 +134,10 @@ class RangeHistory {
   bool empty() const { return roots_.load(std::memory_order_acquire) == nullptr; }
   // The newest tombstone up to `as_of` that covers the key; 0: none does.
   SequenceNumber Newest(std::string_view key, SequenceNumber as_of) const;
-  // The same, and how far around the key it is so.
+  // Like Newest, but also returns the surrounding range with the same result.
   RangeCover At(std::string_view key, SequenceNumber as_of) const;
 
-  // Oldest first. The keys hold as long as the history.
+  // Oldest first. The keys live as long as the history.
   std::vector<RangeTombstone> All() const;
   // The tail of All(), without a copy. Valid until the next Add.
   std::span<const RangeTombstone> NewerThan(SequenceNumber sequence) const;
@@ -149,7 +146,7 @@ class RangeHistory {
  private:
   struct Node {
     RangeLayer layer;
-    SequenceNumber oldest;  // Of all below it; newer ones may hide it in the layer.
+    SequenceNumber oldest;  // Oldest in the subtree; newer ones may hide it in `layer`.
     std::size_t leaves;
     const Node* older = nullptr;  // Both are null in a leaf.
     const Node* newer = nullptr;
@@ -162,7 +159,7 @@ class RangeHistory {
 
   std::atomic<const Roots*> roots_{nullptr};
   std::atomic<std::size_t> memory_bytes_{0};
-  // Of the adding thread.
+  // Used only by the writer.
   std::deque<std::string> keys_;
   std::deque<Node> nodes_;
   std::deque<Roots> all_roots_;
@@ -171,31 +168,31 @@ class RangeHistory {
 
 // --- Range set.
 //
-// The range tombstones of memtables that have become tables: some layers, mostly one. Neighbouring
-// layers become one as soon as no reader is left that sees only the older of them.
+// The range tombstones of flushed memtables, usually in a single layer. Adjacent layers are
+// combined once no reader sees only the older one.
 
-// Immutable but for Append. Copies share their layers.
+// Immutable except for Append. Copies share their layers.
 class RangeSet {
  public:
-  // Who may still read: ascending sequences, and everybody at or above the last one. With none,
-  // nobody is known, and all layers stay apart.
+  // Ascending read sequences; readers may also use any sequence above the last. If empty, the
+  // readers are unknown and no layers are combined.
   using LiveSnapshots = std::span<const SequenceNumber>;
 
   RangeSet() = default;
-  // In any order; of those with the same sequence none overlap. Copies the keys.
+  // Accepts any order. Tombstones with equal sequences must not overlap. Copies the keys.
   static RangeSet Of(std::vector<RangeTombstone> tombstones, LiveSnapshots readers);
 
-  // All of `newer` are.
+  // Every tombstone in `newer` must be newer than all in this set.
   void Append(const RangeSet& newer);
   RangeSet Merged(LiveSnapshots readers) const;
 
   bool empty() const { return layers_.empty(); }
   // The newest tombstone up to `as_of` that covers the key; 0: none does.
   SequenceNumber Newest(std::string_view key, SequenceNumber as_of) const;
-  // The same, and how far around the key it is so.
+  // Like Newest, but also returns the surrounding range with the same result.
   RangeCover At(std::string_view key, SequenceNumber as_of) const;
 
-  // Those of which `keep(RangeTombstone)` says yes.
+  // Returns the fragments that satisfy `keep(RangeTombstone)`.
   template <typename Keep>
   RangeSet Only(Keep&& keep) const {
     RangeSet kept;
@@ -208,7 +205,7 @@ class RangeSet {
     return kept;
   }
 
-  // Calls `visit(RangeTombstone)` for each stretch of each layer, the oldest layer first.
+  // Calls `visit(RangeTombstone)` for each fragment of each layer, oldest layer first.
   template <typename Visit>
   void ForEach(Visit&& visit) const {
     for (const auto& layer : layers_) {

@@ -20,7 +20,7 @@ std::string KeyOf(std::uint64_t number) {
   return "k" + std::string(3 - digits.size(), '0') + digits;
 }
 
-// Ranges with keys of their own, as a model that looks at each of them.
+// A brute-force reference model that owns its keys.
 struct Model {
   struct Range {
     std::string lower;
@@ -54,7 +54,7 @@ struct Model {
   }
 };
 
-// The answer for each key is right, and so is the stretch for which it is said to hold.
+// Checks the result for each key, and the range that it claims to cover.
 template <typename Ranges>
 void ExpectLike(const Model& model, const Ranges& ranges, SequenceNumber as_of) {
   for (int i = 0; i < kKeys; ++i) {
@@ -73,7 +73,7 @@ void ExpectLike(const Model& model, const Ranges& ranges, SequenceNumber as_of) 
   }
 }
 
-TEST(RangeHistory, AnswersEveryReaderAsAModelDoes) {
+TEST(RangeHistory, MatchesModelForEveryReader) {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     Random random(seed);
     Model model;
@@ -89,9 +89,9 @@ TEST(RangeHistory, AnswersEveryReaderAsAModelDoes) {
   }
 }
 
-TEST(RangeHistory, TakesStepsThatGrowWithTheLogarithm) {
+TEST(RangeHistory, ScalesToManyNestedRanges) {
   RangeHistory history;
-  // The front of a queue: each range holds all before it.
+  // Like the head of a queue: each range contains all earlier ones.
   for (std::uint64_t i = 1; i <= 10'000; ++i) {
     const std::string upper = std::to_string(1'000'000 + i);
     history.Add({.lower = "", .upper = upper, .sequence = {i}});
@@ -102,7 +102,7 @@ TEST(RangeHistory, TakesStepsThatGrowWithTheLogarithm) {
   EXPECT_EQ(history.Newest("1000500", {500}), SequenceNumber{0});
 }
 
-TEST(RangeHistory, IsReadWhileItGrows) {
+TEST(RangeHistory, SupportsConcurrentReadsWhileGrowing) {
   RangeHistory history;
   std::atomic<std::uint64_t> published{0};
   std::thread writer([&] {
@@ -120,7 +120,7 @@ TEST(RangeHistory, IsReadWhileItGrows) {
   writer.join();
 }
 
-TEST(RangeSet, AnswersReadersThatItWasMadeForThroughEveryChange) {
+TEST(RangeSet, MatchesModelForLiveReadersAfterEveryChange) {
   for (std::uint64_t seed = 0; seed < 40; ++seed) {
     Random random(seed);
     Model model;
@@ -153,7 +153,7 @@ TEST(RangeSet, AnswersReadersThatItWasMadeForThroughEveryChange) {
   }
 }
 
-TEST(RangeSet, GivesUpWhatIsNotNeeded) {
+TEST(RangeSet, DropsUnneededTombstones) {
   const SequenceNumber reader{9};
   const RangeSet all = RangeSet::Of({{.lower = "a", .upper = "d", .sequence = {5}},
                                      {.lower = "c", .upper = "f", .sequence = {7}}},
@@ -165,7 +165,7 @@ TEST(RangeSet, GivesUpWhatIsNotNeeded) {
   EXPECT_TRUE(rest.Only([](const RangeTombstone&) { return false; }).empty());
 }
 
-TEST(RangeLayer, LeavesOutEmptyRanges) {
+TEST(RangeLayer, IgnoresEmptyRanges) {
   const std::vector<RangeTombstone> nothing = {{.lower = "b", .upper = "b", .sequence = {1}},
                                                {.lower = "c", .upper = "a", .sequence = {2}}};
   EXPECT_TRUE(RangeLayer::Of(nothing).empty());
