@@ -54,7 +54,7 @@ Result<void> CheckHeader(Decoder& in, std::string_view bytes, ManifestNumber num
   return {};
 }
 
-// The next whole frame's edit, or nothing at the end or at a frame that is not whole.
+// Returns the next frame's edit, or nullopt at the end or at an invalid frame.
 std::optional<std::string_view> TakeFrame(Decoder& in, ManifestNumber number,
                                           std::uint64_t offset) {
   const auto length = in.Little<std::uint32_t>();
@@ -177,7 +177,7 @@ constexpr SlotFormat kFormat{
 constexpr std::size_t kCleanEndOffset = 48;
 constexpr std::size_t kCleanEndFieldBytes = 8 + 8;
 
-// Its checksum continues that of the slot: one that another generation left behind is not valid.
+// The checksum extends the slot's, which invalidates a record left by another generation.
 void StoreCleanEnd(char* out, const CleanEnd& end, std::uint32_t slot_checksum) {
   StoreLittle(out, end.segment.value);
   StoreLittle(out + 8, end.last_sequence.value);
@@ -193,7 +193,7 @@ std::optional<CleanEnd> LoadCleanEnd(std::string_view slot, std::uint32_t slot_c
   }
   const CleanEnd end{.segment = {LoadLittle<std::uint64_t>(fields.data())},
                      .last_sequence = {LoadLittle<std::uint64_t>(fields.data() + 8)}};
-  return end.segment.value == 0 ? std::nullopt : std::optional(end);  // Zeros are none.
+  return end.segment.value == 0 ? std::nullopt : std::optional(end);  // Zero means absent.
 }
 
 }  // namespace

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The manifest is the log of version edits (docs/format/manifest.md): a header, then frames, each
-// with a checksum that covers the manifest's number and the frame's offset. The first frames say
-// all that was known before; each later one is synced before anything that it makes unneeded is
-// deleted.
+// The manifest, and the SUPER file that points to it (docs/format/manifest.md). The manifest is a
+// log of version edits: a header, then frames whose checksums cover the manifest number and frame
+// offset. The first frames hold all earlier state. Each later frame is synced before the files that
+// it makes obsolete are deleted.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ namespace firn {
 
 // "MANIFEST-000003"
 std::string ManifestFileName(ManifestNumber number);
-// The number in such a name; nothing for any other.
+// Returns nullopt if this is not a manifest name.
 std::optional<ManifestNumber> ParseManifestName(std::string_view file_name);
 
 // The bytes of a manifest's header, and of a frame that starts at `offset`.
@@ -39,9 +39,9 @@ struct ManifestContent {
   std::uint64_t valid_bytes = 0;  // Header and whole frames; what follows is a torn tail.
 };
 
-// Takes a manifest file apart. Stops at the first frame that is not whole: whether that is a torn
-// tail or damage is for the caller, who knows how many edits were durable. kCorruption for a bad
-// header, kUnsupported for a version or field that is unknown.
+// Parses up to the first invalid frame. The caller knows how many edits were durable, and decides
+// whether that is a torn tail or corruption. kCorruption for a bad header, kUnsupported for an
+// unknown version or field.
 Result<ManifestContent> ParseManifest(std::string_view bytes, ManifestNumber number);
 
 // Reads the file of `durable.manifest`. kCorruption, naming file and offset, when it holds fewer
@@ -51,7 +51,7 @@ Result<ManifestContent> ReadManifest(FileSystem& files, const std::string& direc
 
 class ManifestWriter {
  public:
-  // Makes the file with its first edits, encoded, and syncs it and its directory.
+  // Creates the file with the encoded initial edits, and syncs it and its directory.
   static Result<std::unique_ptr<ManifestWriter>> Create(FileSystem& files,
                                                         const std::string& directory,
                                                         ManifestNumber number,
@@ -65,13 +65,13 @@ class ManifestWriter {
 
   ManifestPosition position() const { return position_; }
   std::uint64_t bytes() const { return bytes_; }
-  std::uint64_t first_bytes() const { return first_bytes_; }  // With the first edits.
+  std::uint64_t first_bytes() const { return first_bytes_; }  // Size after the initial edits.
 
  private:
   ManifestWriter(std::unique_ptr<AppendableFile> file, ManifestNumber number)
       : file_(std::move(file)), position_{.manifest = number, .edit = 0} {}
 
-  // Synced together.
+  // Syncs once for all edits.
   Result<void> AppendEncoded(std::span<const std::string> edits);
 
   const std::unique_ptr<AppendableFile> file_;
@@ -82,13 +82,13 @@ class ManifestWriter {
 
 // --- Superblock.
 //
-// SUPER names the current manifest and says how many of its edits are durable, in a file of two
-// slots (env/file_system.h, docs/format/manifest.md). Closing notes there where the log ended, so
-// that a copy without its last segment is known for what it is.
+// SUPER is a two-slot file (env/file_system.h, docs/format/manifest.md) that names the current
+// manifest and its number of durable edits. Close also records where the log ended, so that a copy
+// missing its last segment is detected.
 
 inline constexpr std::string_view kSuperFileName = "SUPER";
 
-// What the log held when the database was closed. The next opening for writing takes it away.
+// The end of the log at a clean close. The next writable open clears it.
 struct CleanEnd {
   WalNumber segment;  // The last one, never 0.
   SequenceNumber last_sequence;
@@ -98,15 +98,15 @@ struct CleanEnd {
 
 struct SuperSlot {
   std::uint64_t generation = 0;
-  ManifestPosition durable;  // The manifest must hold at least so many edits.
+  ManifestPosition durable;  // The manifest must hold at least this many edits.
   std::optional<CleanEnd> clean_end{};
 
   friend bool operator==(const SuperSlot&, const SuperSlot&) = default;
 };
 
-// One slot as it stands on disk, kSlotBytes long.
+// Returns the on-disk form of a slot, kSlotBytes long.
 std::string Encode(const SuperSlot& slot, std::size_t slot_index);
-// Nothing when the checksum is wrong; kUnsupported when a newer version wrote it.
+// Returns nullopt on a checksum mismatch, and kUnsupported if a newer release wrote the slot.
 Result<std::optional<SuperSlot>> DecodeSuperSlot(std::string_view bytes, std::size_t slot_index);
 
 class Superblock {
@@ -114,12 +114,12 @@ class Superblock {
   // Reads both slots. kNotFound when there is no SUPER, kCorruption when no slot is good.
   static Result<SuperSlot> Read(FileSystem& files, const std::string& directory);
 
-  // Opens SUPER for writing, making it if there is none; `last` is the newest slot read, if any.
+  // Opens or creates SUPER for writing. `last` is the newest slot read, if any.
   static Result<std::unique_ptr<Superblock>> Open(FileSystem& files, const std::string& directory,
                                                   const SuperSlot& last);
 
-  // Makes `durable` the position that counts. Blocks on the disk. kIo; kNoSpace, after which either
-  // this position or the one before counts until a later call succeeds. One thread at a time.
+  // Persists `durable`. Blocks on disk I/O. Fails with kIo or kNoSpace; after kNoSpace either the
+  // old or the new position applies until a later call succeeds. Not thread-safe.
   Result<void> Write(ManifestPosition durable, std::optional<CleanEnd> clean_end = std::nullopt);
 
  private:

@@ -61,7 +61,7 @@ void Replace(MemoryFileSystem& files, const std::string& path, const std::string
   files.SetContent(path, bytes);
 }
 
-TEST(VersionEdit, EveryFieldComesBack) {
+TEST(VersionEdit, RoundTripsEveryField) {
   VersionEdit edit = EditFor(3);
   edit.removed.push_back({.level = 2, .table = {.birth_level = 1, .number = {77}}});
   edit.next_table = TableNumber{78};
@@ -84,7 +84,7 @@ TEST(VersionEdit, EveryFieldComesBack) {
   EXPECT_EQ(back.range_tombstones.Newest("z", reader), SequenceNumber{31});
 }
 
-TEST(VersionEdit, AnyPrefixOfAnEditIsRefusedOrAWholeFieldShorter) {
+TEST(VersionEdit, RejectsTruncationInsideField) {
   const std::string whole = Encode(EditFor(3));
   for (std::size_t length = 0; length < whole.size(); ++length) {
     const Result<VersionEdit> edit = DecodeVersionEdit(std::string_view(whole).substr(0, length));
@@ -93,7 +93,7 @@ TEST(VersionEdit, AnyPrefixOfAnEditIsRefusedOrAWholeFieldShorter) {
   EXPECT_EQ(DecodeVersionEdit("\x63").error().code, ErrorCode::kUnsupported);
 }
 
-TEST(VersionSet, RecoversWhatWasLogged) {
+TEST(VersionSet, RecoversLoggedEdits) {
   const auto files = Logged(5);
   const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
   EXPECT_EQ(versions->version()->table_count(), 5u);
@@ -103,7 +103,7 @@ TEST(VersionSet, RecoversWhatWasLogged) {
   EXPECT_EQ(versions->NewTableNumber(), TableNumber{6});
 }
 
-TEST(VersionSet, KnowsWhenTheLogSawAnEditThatItLacks) {
+TEST(VersionSet, DetectsMissingEditThatLogReferences) {
   const auto files = Logged(2);
   const auto versions = VersionSet::Recover(files, "/db", Tables(files)).value();
   EXPECT_TRUE(versions->RequireDurable({.manifest = {1}, .edit = 3}));
@@ -112,8 +112,8 @@ TEST(VersionSet, KnowsWhenTheLogSawAnEditThatItLacks) {
             "MANIFEST-000001");
 }
 
-// Every byte of both files: a recovered state is the right one, or the damage is named.
-TEST(VersionSet, EveryFlippedByteIsFoundOrHarmless) {
+// Corrupts each byte of both files. Recovery must return the right state or name the file.
+TEST(VersionSet, EveryFlippedByteIsDetectedOrHarmless) {
   const auto reference = Logged(4);
   const std::string want =
       Describe(*VersionSet::Recover(reference, "/db", Tables(reference)).value()->version());
@@ -139,7 +139,7 @@ TEST(VersionSet, EveryFlippedByteIsFoundOrHarmless) {
   EXPECT_GT(refused, 100);
 }
 
-TEST(VersionSet, EveryCutOfTheManifestIsFound) {
+TEST(VersionSet, DetectsEveryManifestTruncation) {
   const auto files = Logged(4);
   const std::string path = "/db/MANIFEST-000001";
   const std::string original = Read(*files, path);
@@ -151,7 +151,7 @@ TEST(VersionSet, EveryCutOfTheManifestIsFound) {
   }
 }
 
-TEST(VersionSet, ATornTailBeyondTheDurableEditsIsLeftOut) {
+TEST(VersionSet, IgnoresTornTailAfterDurableEdits) {
   const auto files = Logged(4);
   const std::string path = "/db/MANIFEST-000001";
   const std::string original = Read(*files, path);
@@ -181,7 +181,7 @@ TEST(VersionSet, SurvivesPowerLossAtEverySync) {
     ASSERT_TRUE(versions->StartManifest());
     for (std::uint64_t i = 1; i <= 10; ++i) {
       if (i % 4 == 0) {
-        ASSERT_TRUE(versions->StartManifest());  // As a roll-over does.
+        ASSERT_TRUE(versions->StartManifest());  // Simulates a rollover.
       }
       ASSERT_TRUE(versions->Log(EditFor(i)));
       acknowledged = i;
@@ -195,9 +195,9 @@ std::size_t ManifestsIn(FileSystem& files) {
       names, [](const std::string& name) { return ParseManifestName(name).has_value(); }));
 }
 
-// Some file systems need room to write over what is there. With a manifest for each edit, the want
-// of it also meets the change from one manifest to the next.
-TEST(VersionSet, GoesOnWhereThereIsNoRoomForSuper) {
+// Some file systems need space to overwrite data. Frequent rollovers make kNoSpace also hit the
+// switch between manifests.
+TEST(VersionSet, SurvivesNoSpaceWhileWritingSuper) {
   for (const std::uint64_t roll_over_bytes : {std::uint64_t{1}, VersionSet::kRollOverBytes}) {
     for (const bool half_done : {false, true}) {
       for (std::uint64_t nth = 1; nth <= 6; ++nth) {
@@ -240,7 +240,7 @@ TEST(VersionSet, GoesOnWhereThereIsNoRoomForSuper) {
   }
 }
 
-TEST(VersionSet, RememberedEndOfTheLogLastsUntilTheNextManifest) {
+TEST(VersionSet, KeepsCleanEndUntilNextManifest) {
   const auto files = Logged(2);
   const CleanEnd end{.segment = {7}, .last_sequence = {100}};
   {
@@ -264,8 +264,8 @@ std::vector<std::string> EditsOf(FileSystem& files, const VersionSet& versions) 
   return encoded;
 }
 
-// So that `firn levels` shows how the tree grew, whenever the database was opened since.
-TEST(VersionSet, ShortHistoryGoesOnInTheNextManifest) {
+// This lets `firn levels` show how the tree grew, even after reopening.
+TEST(VersionSet, CarriesShortHistoryIntoNextManifest) {
   const auto files = Logged(3);
   std::vector<std::string> before;
   for (int openings = 0; openings < 3; ++openings) {
@@ -291,8 +291,8 @@ TEST(VersionSet, ShortHistoryGoesOnInTheNextManifest) {
   EXPECT_EQ(versions->version()->table_count(), 3u);
 }
 
-// Opening applies them all at once, thousands of them to thousands of tables.
-TEST(VersionEdit, ManyTogetherDoWhatEachInTurnDoes) {
+// Open combines the edits, because there may be thousands of edits and of tables.
+TEST(VersionEdit, CombinedEditEqualsSequentialEdits) {
   Random random(3);
   std::vector<VersionEdit> edits;
   auto version = std::make_shared<const Version>();
@@ -323,9 +323,8 @@ TEST(VersionEdit, ManyTogetherDoWhatEachInTurnDoes) {
             "edit 200: removes L0_999.sst, which is not in level 0");
 }
 
-// A terabyte has so many tables, and a manifest many edits before it is replaced. A version for
-// each edit would take longer than the test may.
-TEST(VersionSet, TakesAllEditsInOneStep) {
+// Models a terabyte of tables and a long manifest. Building a version per edit would time out.
+TEST(VersionSet, RecoversAllEditsInOneStep) {
   constexpr std::uint64_t kTables = 16'000;
   constexpr std::uint64_t kFlushes = 150'000;
   VersionEdit everything;
@@ -365,7 +364,7 @@ TEST(Super, FallsBackToTheOtherSlot) {
             "/db/SUPER: neither slot has a right checksum");
 }
 
-TEST(ManifestFormat, TheWorkedExamplesOfTheSpecificationHold) {
+TEST(ManifestFormat, MatchesSpecificationExamples) {
   VersionEdit edit;
   edit.removed.push_back({.level = 0, .table = {.birth_level = 0, .number = {1}}});
   edit.added.push_back({.level = 1, .table = Meta(2)});

@@ -8,7 +8,7 @@
 namespace firn {
 namespace {
 
-// Who opens a table has it from a version, so the file has to be there.
+// A version lists the table, so its file must exist.
 template <typename T>
 Result<T> MissingIsDamage(Result<T> opened, const std::string& path) {
   if (!opened && opened.error().code == ErrorCode::kNotFound) {
@@ -24,7 +24,7 @@ Result<std::shared_ptr<const Table>> TableDirectory::Open(const TableName& name)
 }
 
 Result<OpenTable> TableDirectory::OpenForReads(const TableName& name) const {
-  // Levels from here on hold most of a large database, and each of their tables few of its reads.
+  // These levels hold most of a large database, but each of their tables serves few reads.
   constexpr int kDeepLevel = 3;
   FIRN_TRY_ASSIGN(TableSections sections,
                   MissingIsDamage(ReadTableSections(*files_, PathOf(name), cache_), PathOf(name)));
@@ -89,7 +89,7 @@ TableFile::~TableFile() {
   }
 }
 
-// A table that came under the name of another passes every checksum of its own.
+// Checksums do not detect a table stored under another table's name.
 Result<void> TableFile::CheckIdentity(std::uint64_t creation,
                                       const TableProperties& properties) const {
   if (creation == meta_.name.number.value && properties == meta_.properties) {

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A live table: its entry in the manifest and, once something has read it, the open table. It is
-// shared by every Version that lists it; when the last of them is gone and an edit has removed the
-// table, the file is deleted, never before.
+// A live table: its manifest entry and, after the first read, the open table. Every Version that
+// lists it shares it. The file is deleted only after an edit has removed the table and the last
+// such Version is gone.
 //
-// A table is open whole, with filter and index in memory, while there is memory for it, and else in
-// partitions, which come and go through the cache (partitioned_table.h). Which of the two is
-// decided when it is opened and stays so: merges replace the tables of the upper levels, where most
-// reads look first, all the time, and those of the deepest levels may only take half of that
-// memory.
+// If memory allows, a table is opened whole, with filter and index resident. Otherwise it loads
+// them in partitions through the cache (partitioned_table.h). The choice is fixed at open. That
+// suffices because compactions constantly replace the upper levels, which reads search first, and
+// the deepest levels may use only half of that memory.
 #pragma once
 
 #include <atomic>
@@ -24,7 +23,7 @@
 
 namespace firn {
 
-// A table that is open in one of the two ways.
+// Exactly one of the two is set.
 struct OpenTable {
   std::shared_ptr<const Table> whole;
   std::shared_ptr<const PartitionedTable> partitioned;
@@ -34,11 +33,11 @@ struct OpenTable {
   }
 };
 
-// Where the tables of a database are, and the list of those waiting for deletion. Thread-safe.
+// Locates and opens a database's tables, and queues them for deletion. Thread-safe.
 class TableDirectory {
  public:
-  // A sixth of what the cache has at the beginning is for tables that are open whole. Without a
-  // cache no table can be opened.
+  // Tables opened whole may use a sixth of the cache's initial capacity. Opening a table requires a
+  // cache.
   TableDirectory(std::shared_ptr<FileSystem> files, std::string directory,
                  std::shared_ptr<BlockCache> cache)
       : files_(std::move(files)),
@@ -47,20 +46,20 @@ class TableDirectory {
         whole_bytes_max_(cache_ == nullptr ? 0 : cache_->capacity() / 6) {}
 
   std::string PathOf(const TableName& name) const { return JoinPath(directory_, Describe(name)); }
-  // Whole, for one reader.
+  // Opens the table whole, for one reader.
   Result<std::shared_ptr<const Table>> Open(const TableName& name) const;
-  // For reads to come, whole if there is memory for it.
+  // Opens the table for future reads, whole if memory allows.
   Result<OpenTable> OpenForReads(const TableName& name) const;
 
-  // Notes a file for deletion: it may happen on any thread and under an epoch, so no I/O yet.
+  // Queues a file for deletion. Does no I/O, because it may run on any thread and under an epoch.
   void DeleteLater(const TableName& name);
-  // Deletes what was noted. Returns the first error; the rest is tried all the same. What the
-  // system refuses to delete yet is kept for DeleteRefused.
+  // Tries to delete every queued file and returns the first error. DeleteRefused retries the
+  // failures.
   Result<void> DeleteNoted();
   Result<void> DeleteRefused();
   std::size_t refused() const;
 
-  // Charges index and filter of an open table. Not under an EpochGuard.
+  // Charges an open table's index and filter to the cache. Do not call under an EpochGuard.
   void AddResident(std::size_t bytes) { cache_->AddResident(bytes); }
   void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }
 
@@ -84,21 +83,19 @@ class TableFile {
 
   const TableMeta& meta() const { return meta_; }
 
-  // The open table, or null when nobody has opened it yet or it is open in partitions. Free of
-  // waiting.
+  // Returns null if the table is not open yet or is partitioned. Wait-free.
   const Table* opened() const { return opened_.load(std::memory_order_acquire); }
-  // The same for one that is open in partitions.
+  // Like opened(), for a partitioned table.
   const PartitionedTable* partitioned() const {
     return partitioned_.load(std::memory_order_acquire);
   }
-  // Opens it for reads to come, so that one of those two is there: blocks on the disk. It stays
-  // open as long as this object. kCorruption also when the file is intact, but another table than
-  // the manifest means.
+  // Makes opened() or partitioned() non-null for the life of this object. Blocks on disk I/O. Also
+  // returns kCorruption if the file is intact but does not match the manifest.
   Result<void> OpenForReads() const;
-  // The same with the table opened already, by the directory. Drops it if somebody was faster.
-  // Evicts: not under an EpochGuard.
+  // Like OpenForReads, with a table that the directory opened. Drops it if another thread won the
+  // race. May evict, so do not call under an EpochGuard.
   Result<void> Adopt(OpenTable table) const;
-  // The whole table, for one who reads all of it: the one that is open, or one of the caller's own.
+  // Returns the whole table for a full scan: the shared one if open, otherwise a private one.
   Result<std::shared_ptr<const Table>> Open() const;
 
   // An edit that removed the table is durable: delete the file after the last reader.

@@ -11,7 +11,7 @@ namespace {
 
 class TableFileTest : public testing::Test {
  protected:
-  // A table of one entry under its name.
+  // Writes a table with one entry.
   TableMeta Write(std::uint64_t number, const std::string& key) {
     const TableName name{.birth_level = 0, .number = {number}};
     auto writer = TableWriter::Create({.files = *files_,
@@ -33,15 +33,15 @@ class TableFileTest : public testing::Test {
       std::make_shared<TableDirectory>(files_, "/", std::make_shared<BlockCache>(1 << 20));
 };
 
-TEST_F(TableFileTest, OpensTheTableThatTheManifestMeans) {
+TEST_F(TableFileTest, OpensTableThatMatchesManifest) {
   const TableFile file(Write(1, "a"), directory_);
   ASSERT_TRUE(file.OpenForReads().has_value()) << file.OpenForReads().error().Describe();
   EXPECT_EQ(file.opened()->properties().smallest_key, "a");
 }
 
-// Found by the tests of damage: two tables of level 0 were exchanged, and reads gave the older
-// value of a key that is in both.
-TEST_F(TableFileTest, RefusesAnIntactTableUnderTheNameOfAnother) {
+// Regression from the corruption tests: after two level-0 tables were swapped, reads returned the
+// older value of a shared key.
+TEST_F(TableFileTest, RejectsIntactTableUnderWrongName) {
   const TableMeta older = Write(1, "a");
   const TableMeta newer = Write(2, "a");
   PutInPlaceOf(newer, older);
@@ -55,7 +55,7 @@ TEST_F(TableFileTest, RefusesAnIntactTableUnderTheNameOfAnother) {
   EXPECT_EQ(file.opened(), nullptr);
 }
 
-TEST_F(TableFileTest, RefusesATableOfAnotherDatabaseThatHasTheSameNumber) {
+TEST_F(TableFileTest, RejectsForeignTableWithSameNumber) {
   TableMeta meta = Write(1, "a");
   meta.properties.largest_key = "b";
   EXPECT_FALSE(TableFile(meta, directory_).Open().has_value());

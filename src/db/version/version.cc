@@ -22,8 +22,8 @@ bool ByKey(const std::shared_ptr<const TableFile>& a, const std::shared_ptr<cons
   return a->meta().smallest_key() < b->meta().smallest_key();
 }
 
-// Tables of level 0 that share a key share no stretch of sequences. Numbers tell nothing where a
-// merge has written a table of level 0 anew.
+// Level-0 tables that share a key have disjoint sequence ranges. Table numbers do not reflect age,
+// because compactions may rewrite level-0 tables.
 bool NewestFirst(const std::shared_ptr<const TableFile>& a,
                  const std::shared_ptr<const TableFile>& b) {
   const TableMeta& left = a->meta();
@@ -33,7 +33,7 @@ bool NewestFirst(const std::shared_ptr<const TableFile>& a,
              : left.name.number > right.name.number;
 }
 
-// Takes the named table out of the list; null when it is not in it.
+// Removes and returns the named table, or null if it is absent.
 std::shared_ptr<const TableFile> Take(TableList& tables, const TableName& name) {
   const auto found = std::ranges::find_if(
       tables, [&name](const auto& table) { return table->meta().name == name; });
@@ -66,14 +66,14 @@ SortedRun::SortedRun(TableList tables_in_key_order) : tables_(std::move(tables_i
   if (tables_.empty()) {
     return;
   }
-  // Sorted keys share what the first and the last share.
+  // Sorted keys share the common prefix of the first and last.
   const std::string_view first = tables_.front()->meta().largest_key();
   prefix_ = first.substr(0, CommonPrefix(first, tables_.back()->meta().largest_key()));
   largest_heads_.reserve(tables_.size());
   smallest_heads_.reserve(tables_.size());
   for (const auto& table : tables_) {
     largest_heads_.push_back(KeyHead(table->meta().largest_key(), prefix_.size()));
-    // The smallest key of all may come before those with the prefix.
+    // The first table's smallest key may sort before the prefix.
     const std::string_view smallest = table->meta().smallest_key();
     smallest_heads_.push_back(smallest.starts_with(prefix_) ? KeyHead(smallest, prefix_.size())
                                                             : 0);
@@ -98,7 +98,7 @@ const TableFile* SortedRun::TableFor(std::string_view key) const {
   if (place.at == tables_.size()) {
     return nullptr;
   }
-  // Heads spare a read all but one of the keys in memory that is far away.
+  // Comparing heads avoids most cache misses on the full keys.
   const TableFile* table = tables_[place.at].get();
   return place.head > smallest_heads_[place.at] || key >= table->meta().smallest_key() ? table
                                                                                        : nullptr;
@@ -145,10 +145,10 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     next->level0_runs_.emplace_back(TableList{table});
   }
   for (std::size_t level = 1; level < kLevelCount; ++level) {
-    if (!std::ranges::is_sorted(lists[level], ByKey)) {  // Mostly little has changed, or nothing.
+    if (!std::ranges::is_sorted(lists[level], ByKey)) {  // Usually still sorted.
       std::ranges::sort(lists[level], ByKey);
     }
-    // A run is built of tables in order alone: an edit from a file may hold any.
+    // SortedRun requires ordered tables, and an edit read from disk is untrusted.
     FIRN_TRY(CheckSortedLevel(static_cast<int>(level), lists[level]));
     next->sorted_[level - 1] = SortedRun(std::move(lists[level]));
   }
@@ -185,7 +185,7 @@ bool Version::HasTableWithin(const RangeTombstone& range) const {
     return true;
   }
   return std::ranges::any_of(sorted_, [&](const SortedRun& run) {
-    // Only the first that ends in the range may begin before it.
+    // Only the first table that ends in the range can begin before it.
     const std::size_t first = run.LowerBound(range.lower);
     return std::ranges::any_of(
         std::span(run.tables())
@@ -255,7 +255,7 @@ Result<void> Version::CheckInvariants() const {
   return CheckNumbers();
 }
 
-// No two tables have the same.
+// Checks that table numbers are unique.
 Result<void> Version::CheckNumbers() const {
   struct Place {
     TableNumber number;

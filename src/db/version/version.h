@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A Version is the set of live tables at one moment, arranged in levels. It never changes: a flush
-// or compaction makes the next one by applying an edit. Level 0 holds flushed memtables that may
-// overlap; each deeper level is one sorted run, in which at most one table can hold a key.
+// A Version is a set of live tables, arranged in levels. A flush or compaction creates the next one
+// by applying an edit. Level 0 holds flushed memtables that may overlap. Each deeper level is one
+// sorted run, in which at most one table can hold a key.
 //
-// Invariants (docs/invariants.md I-V1…): above level 0 the ranges in a level are disjoint and in
-// key order; a table is in one level only; for any key, what a level holds is newer than what any
-// deeper one holds, or the same. Immutable, so free to share between threads.
+// Invariants (docs/invariants.md I-V1…): from level 1 on, a level's ranges are disjoint and sorted;
+// a table is in only one level; a key's versions in a level are at least as new as those in deeper
+// levels. Immutable, and therefore thread-safe.
 #pragma once
 
 #include <array>
@@ -38,7 +38,7 @@ class SortedRun {
   const TableFile* TableFor(std::string_view key) const;
 
  private:
-  // What LowerBound says, and the head of the key; 0 for one without the prefix.
+  // The result of LowerBound, and the key's head (0 if it lacks the prefix).
   struct Place {
     std::size_t at;
     std::uint64_t head;
@@ -46,7 +46,7 @@ class SortedRun {
   Place Locate(std::string_view key) const;
 
   TableList tables_;
-  std::string prefix_;  // What all largest keys share, which their heads leave out.
+  std::string prefix_;  // Common prefix of the largest keys; omitted from the heads.
   std::vector<std::uint64_t> largest_heads_;
   std::vector<std::uint64_t> smallest_heads_;
 };
@@ -55,8 +55,8 @@ class Version {
  public:
   Version() = default;
 
-  // The version after `edit`. kCorruption when the edit does not fit: a table added twice, one
-  // removed that is not there, ranges that overlap in a sorted level.
+  // Returns the version after `edit`. kCorruption if the edit adds a table twice, removes a missing
+  // one, or creates an overlap in a sorted level.
   Result<std::shared_ptr<const Version>> Apply(
       VersionEdit edit, const std::shared_ptr<TableDirectory>& directory) const;
 
@@ -71,18 +71,18 @@ class Version {
   const TableList& tables(int level) const {
     return level == 0 ? level0_ : sorted_level(level).tables();
   }
-  // Tables without entries, which an explicit flush of nothing makes: listed, never searched.
+  // Tables from explicit flushes of an empty memtable. They are listed but never searched.
   const TableList& empty_tables() const { return empty_; }
 
-  // Whether a range holds all keys of a table.
+  // Whether the range covers any table entirely.
   bool HasTableWithin(const RangeTombstone& range) const;
 
-  // Those that may hide something in a table.
+  // The range tombstones that may still hide table entries.
   const RangeSet& range_tombstones() const { return range_tombstones_; }
-  // Up to which none is missing there but for those that hide nothing any more.
+  // range_tombstones() is complete up to this sequence, except for obsolete tombstones.
   SequenceNumber newest_range_tombstone() const { return newest_range_tombstone_; }
 
-  // Exactly what the tables reflect.
+  // The exact log position that the tables reflect.
   const AppliedPoint& applied() const { return applied_; }
 
   std::uint64_t bytes(int level) const { return bytes_[static_cast<std::size_t>(level)]; }
@@ -90,7 +90,7 @@ class Version {
   int deepest_level() const { return deepest_; }
   std::uint64_t table_count() const;
 
-  // Calls `visit(level, meta)` for each table, those without entries first, as if of level 0.
+  // Calls `visit(level, meta)` for each table. Empty tables come first, as level 0.
   template <typename Visit>
   void ForEachTable(Visit&& visit) const {
     for (const auto& table : empty_) {
@@ -103,10 +103,10 @@ class Version {
     }
   }
 
-  // Tables of a level that meet the range, in the level's order.
+  // Returns the tables that overlap the range, in the level's order.
   TableList Overlapping(int level, const KeyRange& range) const;
 
-  // What would rebuild this version from nothing.
+  // Returns an edit that rebuilds this version from an empty one.
   VersionEdit Snapshot() const;
   // Ok, or the first broken invariant. Reads no file.
   Result<void> CheckInvariants() const;

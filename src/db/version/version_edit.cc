@@ -16,7 +16,7 @@ namespace firn {
 
 namespace {
 
-// docs/format/manifest.md, "fields". Numbers are for ever.
+// docs/format/manifest.md, "fields". Never renumber.
 enum class Field : std::uint8_t {
   kRemoved = 1,
   kAdded = 2,
@@ -91,7 +91,7 @@ Result<TableProperties> TakeProperties(Decoder& in) {
   return table;
 }
 
-// As the log has it (wal.md), but for the kind. The keys are in the edit's bytes.
+// Encoded as in the log (wal.md), without the kind. The keys point into the edit's bytes.
 Result<RangeTombstone> TakeRangeTombstone(Decoder& in) {
   RangeTombstone tombstone{.lower = {}, .upper = {}, .sequence = {in.Varint()}};
   tombstone.lower = in.String();
@@ -169,11 +169,11 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
                "edit: field " + std::to_string(field) + " is unknown to this version"};
 }
 
-// The tables that are live after some edits, in the order in which they came.
+// The live tables after a series of edits, in insertion order.
 class LiveTables {
  public:
   void ExpectMore(std::size_t count) {
-    if (added_.empty()) {  // Mostly all but a few come with the first edit.
+    if (added_.empty()) {  // The first edit usually adds almost all tables.
       added_.reserve(count);
       places_.reserve(count);
     }
@@ -193,7 +193,7 @@ class LiveTables {
   }
 
   Result<void> Add(VersionEdit::Added added) {
-    added.level = added.table.empty() ? 0 : added.level;  // As a Version has it.
+    added.level = added.table.empty() ? 0 : added.level;  // Matches Version.
     if (!places_.emplace(added.table.name.number, added_.size()).second) {
       return Error{ErrorCode::kCorruption,
                    "adds " + Describe(added.table.name) + ", whose number is in use"};
@@ -309,7 +309,7 @@ std::string Encode(const VersionEdit& edit) {
 }
 
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
-  constexpr std::size_t kBytesOfTable = 64;  // About, with short keys.
+  constexpr std::size_t kBytesOfTable = 64;  // An estimate for short keys.
   VersionEdit edit;
   edit.added.reserve(bytes.size() / kBytesOfTable);
   std::vector<RangeTombstone> ranges;
@@ -325,7 +325,7 @@ Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
   return edit;
 }
 
-// --- Table meta.
+// --- Table metadata.
 
 namespace {
 
@@ -369,7 +369,7 @@ std::optional<TableName> ParseTableName(std::string_view file_name) {
     return std::nullopt;
   }
   const TableName name{.birth_level = level, .number = {*number}};
-  // "L0_0001.sst" is not how the number 1 is written, so it is nobody's name.
+  // Reject non-canonical names such as "L0_0001.sst".
   const bool is_padded = digits.size() > kDigitsMin && digits.front() == '0';
   return digits.size() < kDigitsMin || is_padded ? std::nullopt : std::optional(name);
 }

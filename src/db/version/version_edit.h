@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A change to the set of live tables and to the numbers that recovery needs: one record of the
-// manifest (docs/format/manifest.md).
+// Table metadata and version edits. An edit is one manifest record (docs/format/manifest.md): a
+// change to the set of live tables and to the counters that recovery needs.
 #pragma once
 
 #include <chrono>
@@ -20,15 +20,15 @@
 
 namespace firn {
 
-// --- Table meta.
+// --- Table metadata.
 //
-// What the manifest says of a table: its name and all that planning a read or a compaction needs,
-// so that opening a database opens no table.
+// The manifest stores everything needed to plan reads and compactions, so opening a database opens
+// no table.
 
 inline constexpr int kLevelCount = 7;
 
-// The name of a table file: the level it was written for, which it keeps when it is moved down
-// unread, and a number that no other table of the database ever has.
+// Names a table file by its original level, which a trivial move does not change, and a number that
+// the database never reuses.
 struct TableName {
   int birth_level = 0;
   TableNumber number;
@@ -38,20 +38,20 @@ struct TableName {
 
 // "L0_001.sst"
 std::string Describe(const TableName& name);
-// The name in such a file name; nothing for any other.
+// Returns nullopt if this is not a table name.
 std::optional<TableName> ParseTableName(std::string_view file_name);
 
 struct TableMeta {
   TableName name;
   TableProperties properties;
-  // No range tombstone up to this one hides anything that the table holds.
+  // Range tombstones up to this sequence hide nothing in the table.
   SequenceNumber range_deletes_applied_to{};
   // When at least half of its bytes have expired; 0: never.
   UnixTime half_expired_at{0};
-  // Whether it may hold operands that have times; earlier versions must not read it.
+  // Whether it may hold timestamped operands, which older releases must not read.
   bool holds_operands = false;
 
-  // Whether the tombstone, which overlaps the table, may hide something of it.
+  // Whether an overlapping range tombstone may hide any of its entries.
   bool MayBeHiddenBy(SequenceNumber range_tombstone) const {
     return properties.smallest_sequence < range_tombstone &&
            range_deletes_applied_to < range_tombstone;
@@ -66,7 +66,7 @@ struct TableMeta {
 struct KeyRange {
   std::string smallest;
   std::string largest;
-  bool is_extended = false;  // Else it may hold nothing yet.
+  bool is_extended = false;  // If false, the range may still be unset.
 
   bool Overlaps(const TableMeta& table) const {
     return !(table.largest_key() < smallest || largest < table.smallest_key());
@@ -76,10 +76,10 @@ struct KeyRange {
 
 // --- Version edit.
 
-// How much of the log that stands in for the WAL the tables hold.
+// How far the tables reflect the external log that replaces the WAL.
 struct AppliedPoint {
   std::uint64_t index = 0;
-  std::string state;  // Of the replica at that index; opaque to the engine.
+  std::string state;  // Replica state at that index; opaque to the engine.
 
   friend bool operator==(const AppliedPoint&, const AppliedPoint&) = default;
 };
@@ -92,37 +92,37 @@ struct VersionEdit {
   struct Removed {
     int level = 0;
     TableName table;
-    // In memory only: it has no entries, so nobody keeps others from removing it first.
+    // Not persisted. Empty tables are never marked busy, so another job may remove one first.
     bool may_be_gone = false;
   };
 
   std::vector<Removed> removed;
   std::vector<Added> added;  // After the removals: a table moved down is in both lists.
 
-  // Newer than all before. They go by themselves as soon as they hide nothing that is in a table.
+  // Newer than all earlier ones. Each is dropped automatically once it hides no table entry.
   RangeSet range_tombstones;
-  // In memory only: who may read what was before them (RangeSet::Readers).
+  // Not persisted. The readers that may predate these tombstones (RangeSet::LiveSnapshots).
   std::vector<SequenceNumber> readers;
 
   // Absent fields keep their value.
-  std::optional<TableNumber> next_table;  // Every number below has been given out.
-  std::optional<WalNumber> min_wal;       // Log segments below hold nothing that is not in tables.
-  std::optional<SequenceNumber> last_sequence;  // Of all writes in tables.
+  std::optional<TableNumber> next_table;        // All lower numbers are allocated.
+  std::optional<WalNumber> min_wal;             // Older log segments are fully flushed.
+  std::optional<SequenceNumber> last_sequence;  // The newest write in any table.
   // Options::keep_changes_for of the process that wrote the log.
   std::optional<std::chrono::seconds> change_retention;
-  std::optional<std::uint64_t> applied_index;  // Of the log that stands in for the WAL.
+  std::optional<std::uint64_t> applied_index;  // Index in the log that replaces the WAL.
   std::optional<std::string> replica_state;    // Opaque to the engine; stored with applied_index.
 };
 
 std::string Encode(const VersionEdit& edit);
-// Appends what Encode makes of one of VersionEdit::added.
+// Appends the encoding of one element of VersionEdit::added.
 void PutAddedTable(std::string& out, int level, const TableMeta& table);
-// kCorruption without a place (the caller knows it), or kUnsupported for an unknown field.
+// Fails with kCorruption (the caller adds the location), or kUnsupported for an unknown field.
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes);
 
-// One edit that makes of an empty version what these, one after the other, make of it: a manifest
-// has thousands, and a version has thousands of tables. kCorruption, naming the edit, when one
-// removes a table that is not there or adds one that is.
+// Collapses edits that start from an empty version into one. Applying thousands of edits to
+// thousands of tables one by one would be slow. kCorruption names an edit that removes a missing
+// table or adds a duplicate.
 Result<VersionEdit> Combine(std::vector<VersionEdit> edits);
 
 }  // namespace firn

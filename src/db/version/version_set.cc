@@ -13,8 +13,8 @@ namespace firn {
 
 namespace {
 
-// A manifest up to this size goes on in the next one, so that a database of modest age can be
-// looked at from its first table on.
+// A manifest up to this size is carried over into the next, so that a young database's full history
+// can be inspected.
 constexpr std::uint64_t kHistoryBytesMax = std::uint64_t{256} << 10;
 
 }  // namespace
@@ -80,7 +80,7 @@ void VersionSet::NoteExisting(ManifestNumber manifest) {
 
 Result<void> VersionSet::StartManifest() {
   if (super_ == nullptr) {
-    // A new file's name becomes durable with that of the manifest.
+    // The manifest's directory sync also covers a newly created SUPER.
     FIRN_TRY_ASSIGN(super_, Superblock::Open(*files_, directory_, last_super_));
   }
   if (other_manifest_) {
@@ -94,7 +94,7 @@ Result<void> VersionSet::StartManifest() {
   }
   std::unique_ptr<ManifestWriter> old = std::exchange(manifest_, *std::move(next));
   if (Result<void> named = WriteSuper(); !named) {
-    if (old != nullptr) {  // Which of the two counts is open; so far they say the same.
+    if (old != nullptr) {  // SUPER may name either manifest; so far they are equivalent.
       other_manifest_ = number;
       manifest_ = std::move(old);
     }
@@ -104,8 +104,8 @@ Result<void> VersionSet::StartManifest() {
   if (old == nullptr) {
     return WriteSuper();
   }
-  // Both slots: while one still names the old manifest, that file can't be deleted. Where there is
-  // no room for it, the next edit does it.
+  // Write both slots, because the old manifest cannot be deleted while one names it. If the disk is
+  // full, the next edit retries.
   other_manifest_ = old->position().manifest;
   Result<void> both = WriteSuper();
   return !both && both.error().code != ErrorCode::kNoSpace ? both : Result<void>();
@@ -138,15 +138,15 @@ Result<void> VersionSet::Log(const VersionEdit& edit) {
     return appended;
   }
   state_ = std::move(next);
-  // The edit counts from here on: recovery takes every whole one. What SUPER adds is how many there
-  // must be, and where there is no room to say that (file systems that copy on write need some),
-  // the next edit says it too.
+  // The edit is now committed, because recovery applies every complete edit. SUPER only adds a
+  // minimum count. If updating it runs out of space, as it can on copy-on-write file systems, the
+  // next edit catches up.
   if (Result<void> written = WriteSuper();
       !written && written.error().code != ErrorCode::kNoSpace) {
     return Error{ErrorCode::kIo, written.error().context};
   }
   if (manifest_->bytes() > std::max(roll_over_bytes_, 2 * manifest_->first_bytes())) {
-    // The old one goes on for as long as there is no room for a new one.
+    // Keep using the old manifest until there is space for a new one.
     if (Result<void> rolled = StartManifest();
         !rolled && rolled.error().code != ErrorCode::kNoSpace) {
       return rolled;
@@ -187,7 +187,7 @@ Result<void> VersionSet::NoteCleanEnd(const CleanEnd& end) {
 Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   const ManifestPosition position = manifest_->position();
   FIRN_TRY(super_->Write(position, clean_end));
-  if (other_manifest_) {  // Both slots name the present one now.
+  if (other_manifest_) {  // Both slots now name the current manifest.
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(*other_manifest_))));
     other_manifest_.reset();
   }
@@ -207,7 +207,7 @@ std::vector<std::string> VersionSet::FirstEdits() {
   return edits;
 }
 
-// As an edit with a copy of what is known of each table would be, of which there may be thousands.
+// Encodes tables directly, to avoid copying thousands of TableMeta into an edit.
 std::string VersionSet::SnapshotOfEverything() const {
   std::string snapshot;
   state_.version->ForEachTable(
@@ -252,8 +252,7 @@ Result<TableMeta> TableOutput::Finish() {
 }
 
 Result<UnsyncedTable> TableOutput::Complete() {
-  // Whatever becomes of it, this writer has done its work: its memory goes before the disk is
-  // waited for.
+  // Frees the writer's memory on every path, before the caller waits for the sync.
   const std::unique_ptr<TableWriter> writer = std::move(writer_);
   FIRN_TRY_ASSIGN(TableProperties properties, writer->Complete());
   return UnsyncedTable{.meta = {.name = name_,

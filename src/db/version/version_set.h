@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The catalog keeps the current Version and makes the next one durable: it owns the manifest and
-// SUPER and hands out table numbers. The order of every change is: files synced, directory synced,
-// edit synced, SUPER synced, and only then is anything that the edit made unneeded deleted.
+// VersionSet holds the current Version and makes the next one durable. It owns the manifest and
+// SUPER, and allocates the numbers of the tables that TableOutput writes. Every change syncs the
+// files, the directory, the edit and SUPER, in that order, before any obsolete file is deleted.
 #pragma once
 
 #include <atomic>
@@ -29,7 +29,7 @@ namespace firn {
 
 class VersionSet {
  public:
-  // A catalog for a directory without one. Writes nothing until StartManifest.
+  // Creates an empty version set. Writes nothing until StartManifest.
   static std::unique_ptr<VersionSet> Fresh(std::shared_ptr<FileSystem> files, std::string directory,
                                            std::shared_ptr<TableDirectory> tables);
 
@@ -42,47 +42,47 @@ class VersionSet {
   // kCorruption when the manifest lacks edits that a log segment knows to be durable.
   Result<void> RequireDurable(ManifestPosition position) const;
 
-  // Numbers of files that exist must not be given out again, whatever the manifest says.
+  // Prevents reuse of an existing file's number, whatever the manifest says.
   void NoteExisting(TableNumber table);
   void NoteExisting(ManifestNumber manifest);
 
-  // Begins a new manifest with everything known, and makes SUPER name it. Before the first Log. Of
-  // a recovered catalog it begins with the edits of the manifest before, while they are short.
-  // A failure is final: the object must not log any more.
+  // Starts a new manifest with the current state and points SUPER to it. Call before the first Log.
+  // After recovery, carries over the previous manifest's edits if they are small. A failure is
+  // fatal: do not call Log afterwards.
   Result<void> StartManifest();
-  // The same for one that is to hold what `edit` says besides.
+  // Applies `edit`, then calls StartManifest.
   Result<void> StartManifestFrom(const VersionEdit& edit);
 
-  // A manifest longer than this, and twice as long as its beginning, is replaced by a new one.
-  // Before the first Log.
+  // The manifest rolls over once it exceeds both this size and twice its initial size. Set before
+  // the first Log.
   static constexpr std::uint64_t kRollOverBytes = std::uint64_t{1} << 20;
   void set_roll_over_bytes(std::uint64_t bytes) { roll_over_bytes_ = bytes; }
 
-  // Makes `edit` durable and its result current. Blocks on the disk; one thread at a time. After
-  // kNoSpace the edit is certain not to count, and a later one may succeed. Any other failure is
-  // final: the edit may count or not, so neither its inputs nor its outputs may be deleted.
+  // Makes `edit` durable and its result current. Blocks on disk I/O; not thread-safe. After
+  // kNoSpace the edit is not committed, and a later one may succeed. Any other failure is fatal and
+  // leaves the outcome unknown, so neither inputs nor outputs may be deleted.
   Result<void> Log(const VersionEdit& edit);
 
-  // The last call: notes in SUPER what the log holds, now that it is synced. kIo; where there is no
-  // space nothing is noted.
+  // Records the end of the synced log in SUPER. Must be the last call. Fails with kIo; records
+  // nothing if the disk is full.
   Result<void> NoteCleanEnd(const CleanEnd& end);
-  // What the last run noted. Of a recovered catalog, before StartManifest.
+  // Recorded by the previous run. Valid between Recover and StartManifest.
   const std::optional<CleanEnd>& clean_end() const { return last_super_.clean_end; }
 
-  // The state after the last successful Log. To be read by the thread that logs.
+  // The state after the last successful Log. Only the logging thread may read it.
   const std::shared_ptr<const Version>& version() const { return state_.version; }
   WalNumber min_wal() const { return state_.min_wal; }
   SequenceNumber last_sequence() const { return state_.last_sequence; }
   std::chrono::seconds change_retention() const { return state_.change_retention; }
 
-  // Any thread.
+  // Thread-safe.
   TableNumber NewTableNumber() { return {next_table_.fetch_add(1, std::memory_order_relaxed)}; }
   ManifestPosition durable_position() const;
 
  private:
   VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
              std::shared_ptr<TableDirectory> tables);
-  // All that edits change.
+  // The state that edits modify.
   struct State {
     std::shared_ptr<const Version> version = std::make_shared<Version>();
     WalNumber min_wal;
@@ -92,7 +92,7 @@ class VersionSet {
   Result<State> After(VersionEdit edit) const;
   Result<void> ApplyInMemory(VersionEdit edit);
   Result<void> WriteSuper(const std::optional<CleanEnd>& clean_end = std::nullopt);
-  // What a manifest begins with, encoded.
+  // Returns the encoded initial edits of a new manifest.
   std::vector<std::string> FirstEdits();
   std::string SnapshotOfEverything() const;
 
@@ -102,31 +102,31 @@ class VersionSet {
   const std::shared_ptr<TableDirectory> tables_;
   std::uint64_t roll_over_bytes_ = kRollOverBytes;
 
-  // Synchronise themselves.
+  // Thread-safe.
   std::atomic<std::uint64_t> next_table_{1};
   mutable Mutex mutex_;
   ManifestPosition durable_ FIRN_GUARDED_BY(mutex_);
 
-  // Of the logging thread.
+  // Used only by the logging thread.
   State state_;
-  // The edits that made it, encoded, for as long as they are known and short.
+  // The encoded edits that produced state_, if known and small.
   std::vector<std::string> history_;
   ManifestNumber next_manifest_{1};
   SuperSlot last_super_;
   std::unique_ptr<Superblock> super_;
   std::unique_ptr<ManifestWriter> manifest_;
-  bool manifest_is_torn_ = false;  // Ends in part of an edit that found no space.
-  // A slot of SUPER may name this one too: its file stays until SUPER is written again, and before
-  // that no edit is logged.
+  bool manifest_is_torn_ = false;  // Ends in a partial edit after kNoSpace.
+  // A SUPER slot may still name this manifest. Until SUPER is rewritten, its file is kept and no
+  // edit is logged.
   std::optional<ManifestNumber> other_manifest_;
 };
 
 // --- Table output.
 //
-// One new table of the database: named, written, and either finished or taken away again. Of a
-// flush or compaction; one thread.
+// Names and writes a new table for a flush or compaction, and deletes it if unfinished. Not
+// thread-safe.
 
-// A table whose file is complete; it is there for good when the file is kept.
+// A fully written table. It becomes durable with file.Keep().
 struct UnsyncedTable {
   TableMeta meta;
   ProvisionalFile file;
@@ -134,17 +134,17 @@ struct UnsyncedTable {
 
 class TableOutput {
  public:
-  // What every output of a database has in common. Outlives the outputs.
+  // Shared by all outputs of a database. Must outlive them.
   struct Setup {
     FileSystem& files;
     const TableDirectory& tables;
-    VersionSet& versions;  // For numbers alone.
+    VersionSet& versions;  // Only allocates table numbers.
     const Options& options;
-    const KeyspaceCodecs* codecs = nullptr;  // Null: all blocks have the codec of the options.
+    const KeyspaceCodecs* codecs = nullptr;  // If null, all blocks use options.compression.
     std::uint64_t seed = 0;
-    SequenceNumber range_deletes_applied_to{};  // TableMeta
+    SequenceNumber range_deletes_applied_to{};  // See TableMeta.
     UnixTime now{0};
-    bool needs_expired_entries = false;  // TableWriterOptions
+    bool needs_expired_entries = false;  // See TableWriterOptions.
   };
 
   // Destruction deletes the file of a table that was begun and not finished.
@@ -152,8 +152,8 @@ class TableOutput {
   TableOutput(const TableOutput&) = delete;
   TableOutput& operator=(const TableOutput&) = delete;
 
-  // Creates the file, named for `level`. Room is set aside at once for as many entries as are
-  // expected. kNoSpace, kIo.
+  // Creates the file, named for `level`, and reserves memory for the expected entries. kNoSpace,
+  // kIo.
   Result<void> Begin(int level, std::uint64_t expected_entries);
   bool begun() const { return writer_ != nullptr; }
   Result<void> Add(const Entry& entry) { return writer_->Add(entry); }
@@ -161,11 +161,11 @@ class TableOutput {
     return writer_->AddLarge(entry, std::move(value));
   }
   std::uint64_t bytes() const { return writer_->estimated_file_bytes(); }
-  // What is held until Finish can make the filter: eight bytes for each key.
+  // Memory held until Finish builds the filter: eight bytes per key.
   std::size_t filter_memory_bytes() const { return writer_->filter_memory_bytes(); }
   // Syncs the file; the caller syncs the directory. The object can begin another table then.
   Result<TableMeta> Finish();
-  // The same without the sync.
+  // Like Finish, without the sync.
   Result<UnsyncedTable> Complete();
 
  private:

@@ -35,12 +35,12 @@ std::shared_ptr<const Version> MustApply(const Version& version, const VersionEd
   return *next;
 }
 
-TEST(TableName, IsWrittenWithThreeDigitsOrMore) {
+TEST(TableName, HasAtLeastThreeDigits) {
   EXPECT_EQ(Describe(TableName{.birth_level = 0, .number = {1}}), "L0_001.sst");
   EXPECT_EQ(Describe(TableName{.birth_level = 6, .number = {12345}}), "L6_12345.sst");
 }
 
-TEST(TableName, IsReadBackAndNothingElseIs) {
+TEST(TableName, ParsesOnlyCanonicalNames) {
   for (std::uint64_t number : {1u, 99u, 1000u, 4000000000u}) {
     const TableName name{.birth_level = 2, .number = {number}};
     EXPECT_EQ(ParseTableName(Describe(name)), name);
@@ -72,8 +72,8 @@ TEST(Version, FindsTheOnlyTableThatCanHoldAKey) {
   EXPECT_EQ(number("z"), 0u);
 }
 
-// Bounds of two letters and up to 12 bytes: heads tie, end early and lie before the common prefix.
-TEST(Version, FindsTheTableThatASearchOfAllBoundsFinds) {
+// Keys use two letters and up to 12 bytes, so heads tie, end early or precede the common prefix.
+TEST(Version, TableLookupMatchesLinearSearch) {
   Random random(11);
   const auto any_key = [&random] {
     std::string key(1 + random.Below(12), 'a');
@@ -109,7 +109,7 @@ TEST(Version, FindsTheTableThatASearchOfAllBoundsFinds) {
   }
 }
 
-TEST(Version, RefusesEditsThatDoNotFit) {
+TEST(Version, RejectsInconsistentEdits) {
   auto version = std::make_shared<const Version>();
   version = MustApply(*version, Add(1, Meta(1, "b", "d")));
   EXPECT_EQ(version->Apply(Add(1, Meta(2, "d", "f")), nullptr).error().context,
@@ -122,8 +122,8 @@ TEST(Version, RefusesEditsThatDoNotFit) {
             "version: L1 L1_009.sst is removed but not there");
 }
 
-// What first and last share, a table between them need not when they overlap.
-TEST(Version, RefusesOverlappingTablesBeforeItSearchesThem) {
+// If tables overlap, a middle one may lack the common prefix of the first and last.
+TEST(Version, RejectsOverlappingTablesBeforeIndexingThem) {
   const std::string shared(40, 's');
   VersionEdit edit = Add(1, Meta(1, "a", shared + "1"));
   edit.added.push_back(Add(1, Meta(2, "b", std::string(20, 'b'))).added.front());
@@ -132,7 +132,7 @@ TEST(Version, RefusesOverlappingTablesBeforeItSearchesThem) {
             "version: L1 L1_002.sst overlaps L1_001.sst");
 }
 
-TEST(Version, ATableMovedDownKeepsItsObject) {
+TEST(Version, TrivialMoveKeepsTableObject) {
   auto before = MustApply(Version(), Add(0, Meta(1, "a", "b")));
   VersionEdit move;
   move.removed.push_back({.level = 0, .table = {.birth_level = 1, .number = {1}}});
