@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether the database may write. The first failed write or sync ends writing with its error for as
-// long as the database is open: after a failed fsync Linux marks the pages clean, so nothing that
-// is tried again can be believed. A full disk is another thing: background work that met it is
-// tried again, and writes that need that work fail with kNoSpace until it succeeds. Thread-safe.
+// Tracks write failures and schedules retries. The first failed write or sync makes the database
+// read-only until it is reopened: Linux marks pages clean after a failed fsync, so a retry cannot
+// be trusted. A full disk is different: background work is retried, and writes that depend on it
+// fail with kNoSpace until it succeeds. Thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -17,12 +17,10 @@
 
 namespace firn {
 
-// --- Health.
-
 class BackgroundError {
  public:
-  // Notes a failure of writing. kNoSpace and kCorruption do not end writing: the one passes, the
-  // other was met while reading.
+  // Records a failure. kNoSpace is transient and kCorruption comes from reads, so neither stops
+  // writes.
   void NoteFailure(const Error& error) {
     if (error.code == ErrorCode::kNoSpace) {
       MutexLock lock(mutex_);
@@ -33,7 +31,7 @@ class BackgroundError {
     }
   }
 
-  // Background work that had failed for want of space succeeded.
+  // Call when background work succeeds after kNoSpace.
   void NoteSpace() {
     if (has_no_space_.load(std::memory_order_acquire)) {
       MutexLock lock(mutex_);
@@ -42,7 +40,7 @@ class BackgroundError {
     }
   }
 
-  // Ends writing for good.
+  // Stops writes permanently.
   void Stop(const Error& error) {
     MutexLock lock(mutex_);
     if (!fatal_) {
@@ -62,7 +60,7 @@ class BackgroundError {
     return Error{ErrorCode::kReadOnly, "writing ended with " + fatal_->Describe()};
   }
 
-  // The failure that made background work wait for space, while it lasts.
+  // The error, while background work is waiting for space.
   std::optional<Error> no_space() const {
     if (!has_no_space_.load(std::memory_order_acquire)) {
       return std::nullopt;
@@ -79,12 +77,10 @@ class BackgroundError {
   std::optional<Error> no_space_ FIRN_GUARDED_BY(mutex_);
 };
 
-// --- Backoff.
-//
-// When to try again what found no space: after a tenth of a second, then twice as long each time,
-// up to a few seconds, so that a full disk is not written to and cleared again all the time; and at
-// once when the file system has more free bytes than when it failed. Where space comes back unseen,
-// as with quotas, the time alone decides. Thread-safe; asking costs one load while nothing failed.
+// Schedules retries after kNoSpace. The delay starts at 100 ms and doubles up to a few seconds, so
+// that a full disk is not constantly filled and cleared. A retry is due immediately when free space
+// grows. If that is not observable, as with quotas, only the delay applies. Thread-safe; without a
+// failure, a check costs one load.
 
 class Backoff {
  public:
@@ -118,7 +114,7 @@ class Backoff {
     return now >= due_;
   }
 
-  // What is free now. Small changes are the traffic of others.
+  // Reports the current free space. Small changes are noise from other processes.
   void NoteFree(std::chrono::nanoseconds now, std::uint64_t free_bytes) {
     constexpr std::uint64_t kWorthATry = std::uint64_t{1} << 20;
     MutexLock lock(mutex_);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Backups in a folder on any file system: each is a database that can be opened, and shares with
-// the one before, by hard links, the tables that have not changed.
+// Whole-database operations: backup, restore, checkpoint, verify and destroy. A backup can be on
+// any file system. It is a complete database, and hard-links unchanged tables from the previous
+// backup.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -21,11 +22,11 @@
 
 namespace firn {
 
-// --- Backup.
+// --- Backup and restore.
 
 namespace {
 
-// Names of backups are numbers of six digits.
+// Backup names are numbers of at least six digits.
 std::optional<std::uint64_t> NumberIn(const std::string& name) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
@@ -39,7 +40,7 @@ std::string NameOf(std::uint64_t number) {
   return std::string(6 - std::min<std::size_t>(6, digits.size()), '0') + digits;
 }
 
-// The end of a table has its identity and the checksums of all that says where the rest is.
+// A table's tail identifies it: it holds the table ID and the metadata checksums.
 std::optional<std::string> EndOf(FileSystem& files, const std::string& path) {
   constexpr std::uint64_t kEndBytes = 4096;
   const auto file = files.OpenReadable(path);
@@ -52,7 +53,7 @@ std::optional<std::string> EndOf(FileSystem& files, const std::string& path) {
   return got ? std::optional(std::to_string(*size) + end) : std::nullopt;
 }
 
-// Links where both are on one file system: a table never changes.
+// Tables are immutable, so a hard link suffices within one file system.
 Result<void> LinkOrCopy(FileSystem& files, const std::string& from, const std::string& to) {
   if (files.Link(from, to)) {
     return {};
@@ -137,7 +138,7 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
   }
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(whole_name));
   std::uint64_t last = 0;
-  std::string previous;  // The last that is whole.
+  std::string previous;  // The latest complete backup.
   for (const std::string& name : names) {
     if (const auto number = NumberIn(name); number && *number > last) {
       last = *number;
@@ -194,9 +195,7 @@ Result<void> Database::Restore(const std::string& backup, const std::string& dir
   return copied;
 }
 
-// --- Checkpoint.
-//
-// Looking over the whole of a database: copying it by hard links, and verifying it.
+// --- Checkpoint and verify.
 
 namespace {
 
@@ -211,12 +210,11 @@ TableList AllTables(const Version& version) {
 
 }  // namespace
 
-// The flush puts everything acknowledged before the call into tables, so that no log has to be
-// copied: a live segment must never be linked, for its bytes go on changing. The version that is
-// held keeps the files from being deleted meanwhile.
+// Flushes all acknowledged writes, so that no log has to be copied. A live segment keeps changing
+// and must never be linked. The returned version pins its files.
 Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
   FIRN_TRY(CheckOpen());
-  // Also what was applied without a write, such as a change of membership, has to be in an edit.
+  // Entries applied without a write, such as membership changes, must also reach the manifest.
   FIRN_TRY_ASSIGN(const std::uint64_t applied, write_path_.AppliedIndex());
   if (const auto view = CurrentViewReference(); !view->active->empty() ||
                                                 !view->frozen_newest_first.empty() ||
@@ -249,7 +247,7 @@ Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
   return version->applied();
 }
 
-// SUPER comes last: without it the copy is no database.
+// Writes SUPER last, so that a partial copy is not a database.
 Result<void> Engine::CopyTo(const std::string& directory, const Version& version,
                             const TableCopier& copy) const {
   const std::shared_ptr<FileSystem>& files = setup_.copies();
@@ -259,7 +257,7 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
     edit.change_retention = setup_.options.keep_changes_for;
   }
   for (const auto& table : AllTables(version)) {
-    FIRN_TRY(CheckOpen());  // Closing ends what copies the database.
+    FIRN_TRY(CheckOpen());  // Close aborts the copy.
     const TableMeta& meta = table->meta();
     FIRN_TRY(copy(tree_.PathOf(meta.name), JoinPath(directory, Describe(meta.name))));
     // A new range tombstone below `range_deletes_applied_to` would count as already applied.
@@ -313,10 +311,8 @@ Result<void> Engine::CheckInvariants() const {
 }
 
 // --- Destroy.
-//
-// Deletes a database, and nothing that is not of it.
 
-// SUPER goes last: until then the rest can be deleted by another call.
+// Deletes only the database's own files. SUPER goes last, so that a failed call can be retried.
 Result<void> Database::Destroy(const std::string& directory) {
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   const std::string path = files->WholeName(directory);

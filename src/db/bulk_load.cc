@@ -16,11 +16,11 @@ namespace {
 
 constexpr std::size_t kBatchBytes = std::size_t{64} << 20;
 
-// Where tables of this range belong whose entries all have `sequence`: as deep as there is nothing
-// in the way. Nothing: newer entries lie too deep for that.
+// Returns the deepest level above any overlap for tables whose entries all have `sequence`, or
+// nullopt if newer entries lie too deep.
 std::optional<int> LevelFor(const Version& version, const KeyRange& range,
                             SequenceNumber sequence) {
-  int first = -1;  // Level that has something in the range.
+  int first = -1;  // The first level that overlaps the range.
   for (int level = 0; level <= version.deepest_level(); ++level) {
     for (const auto& table : version.Overlapping(level, range)) {
       first = first < 0 ? level : first;
@@ -34,7 +34,7 @@ std::optional<int> LevelFor(const Version& version, const KeyRange& range,
 
 }  // namespace
 
-// No memtable, and so no table of level 0, has both older and newer entries than the load.
+// Switches memtables, so that no level-0 table has entries both older and newer than the load.
 Result<SequenceNumber> Engine::ReserveSequence() {
   SequenceNumber reserved;
   const std::function<Result<void>()> note = [&]() -> Result<void> {
@@ -50,9 +50,8 @@ Result<SequenceNumber> Engine::ReserveSequence() {
   return reserved;
 }
 
-// Memtables are flushed first: what they hold is older, and would lie above. A snapshot that was
-// taken since the load began would see it from one moment to the next: with one that is open when
-// the load is to be shown, it is not.
+// Flushes first, because older memtable entries would shadow the load. Returns false if a snapshot
+// taken since the load began is still open, because it would see the entries appear.
 Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
                                    const Keyspaces::Reference& keyspace) {
   FIRN_TRY(CheckOpen());
@@ -75,7 +74,7 @@ Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumbe
       change.edit.added.push_back({.level = *level, .table = table});
     }
     FIRN_TRY(setup_.files().SyncDirectory(setup_.directory));
-    if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Nobody could delete its keys.
+    if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Its keys would leak.
       return DroppedKeyspace(*keyspace);
     }
     change.show_if = [&](const std::function<void()>& show) {
@@ -154,7 +153,7 @@ Result<void> OpenBulkLoad::Finish() {
   return is_installed ? Result<void>() : WriteAgain();
 }
 
-// In one batch, or in several that are shown together.
+// Writes the load as one batch, or as several that become visible together.
 Result<void> OpenBulkLoad::WriteAgain() {
   std::uint64_t bytes = 0;
   for (const TableMeta& table : tables_) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What stands behind firn::BulkLoad. All entries have one sequence, given out when the load begins,
-// so that tables can be written as it goes. They are put into the tree where what is newer lies
-// above and what is older below. Where that can't be, where a snapshot was taken meanwhile that
-// would see them appear, and where changes are kept, they go the way of every other write.
+// Implements firn::BulkLoad. All entries share a sequence reserved at the start, so tables can be
+// written incrementally. They are ingested below newer data and above older data. The load falls
+// back to the normal write path if no such level exists, if a snapshot taken meanwhile would see
+// the entries appear, or if the change log is enabled.
 #pragma once
 
 #include <memory>
@@ -22,7 +22,7 @@ class OpenBulkLoad {
  public:
   OpenBulkLoad(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
                SequenceNumber sequence);
-  ~OpenBulkLoad();  // Deletes what was not finished.
+  ~OpenBulkLoad();  // Deletes tables that were not installed.
 
   Result<void> Put(std::string_view key, std::string_view value);
   Result<void> Finish();
@@ -36,9 +36,9 @@ class OpenBulkLoad {
   const Keyspaces::Reference keyspace_;
   const SequenceNumber sequence_;
   TableOutput output_;
-  std::string key_;  // The last one.
+  std::string key_;  // The last key added.
   bool has_key_ = false;
-  std::vector<TableMeta> tables_;  // Whose files are this object's.
+  std::vector<TableMeta> tables_;  // This object owns their files.
   bool has_ended_ = false;
 };
 

@@ -24,7 +24,7 @@ struct RowEnd {
   std::uint64_t operations;
 };
 
-// Where the first row of these operations ends: with all that fits, but at least one.
+// Finds the end of the first row: as many operations as fit, but at least one.
 RowEnd EndOfRow(std::string_view operations) {
   constexpr std::size_t kRowBytesSoft = std::size_t{1} << 20;
   if (operations.size() <= kRowBytesSoft) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The changes that Options::keep_changes_for asks for: a row for each batch, in a keyspace of its
-// own that no name leads to, with the sequence of its first operation as key and that of its last
-// one as its own. A large batch has several rows, each of whole operations. They come into the
-// memtable with their batch, on replay as well, so that the log holds nothing twice. They expire.
+// The change log (Options::keep_changes_for). Each batch has an expiring row in an unnamed
+// keyspace. The row's key is the batch's first sequence, and its own sequence is the batch's last.
+// A large batch is split into rows between operations. Rows enter the memtable with their batch,
+// also on replay, so the WAL stores nothing twice.
 #pragma once
 
 #include <cstdint>
@@ -20,16 +20,16 @@
 
 namespace firn {
 
-inline constexpr std::uint32_t kChangesNumber = 0xFFFFFFF0;  // As a keyspace.
+inline constexpr std::uint32_t kChangesNumber = 0xFFFFFFF0;  // The keyspace number.
 
-// The operations of a batch and the sequences of the first and the last of them.
+// A batch's operations and their sequence range.
 struct WrittenBatch {
   SequenceNumber first;
   SequenceNumber last;
   std::string_view operations;
 };
 
-// Comes behind the operations themselves.
+// Call after inserting the operations themselves.
 void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
                   std::chrono::seconds retention);
 
@@ -39,7 +39,7 @@ SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTi
 
 namespace internal {
 
-// What stands behind firn::ChangeStream.
+// Implements firn::ChangeStream.
 class ChangeReader {
  public:
   ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen)
@@ -48,7 +48,7 @@ class ChangeReader {
   Result<std::optional<Change>> Next();
 
  private:
-  // Takes the row with the operation after `seen_`. False: there is none yet.
+  // Loads the row with the operation after `seen_`. Returns false if there is none yet.
   [[gnu::visibility("hidden")]] Result<bool> TakeRow();
   [[gnu::visibility("hidden")]] Result<bool> SkipHiddenOperations();
   [[gnu::visibility("hidden")]] bool IsHidden(const BatchOperation& operation) const;
@@ -60,7 +60,7 @@ class ChangeReader {
   std::shared_ptr<const std::string> row_;
   std::string_view rest_;
   SequenceNumber batch_end_;
-  // What the last entry points into.
+  // Backing storage for the last entry returned.
   std::shared_ptr<const std::string> entry_row_;
   std::string keyspace_;
 };

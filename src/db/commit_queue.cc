@@ -75,7 +75,7 @@ bool CommitQueue::AwaitDone(CommitRequest& own) {
     state = own.state_.load(std::memory_order_acquire);
   }
   if (state == CommitRequest::kMayLead) {
-    std::this_thread::yield();  // The old leader is about to give up the right: do not sleep.
+    std::this_thread::yield();  // The old leader is about to step down, so do not sleep.
   }
   return state == CommitRequest::kDone;
 }

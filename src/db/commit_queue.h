@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The right to commit, held by one thread at a time. A writer that finds it free takes it with one
-// atomic operation and commits alone; one that finds it taken leaves its request in a list and lets
-// the holder, the leader, commit it together with whatever else has gathered (flat combining,
-// Hendler et al. 2010). Nobody hands anything over while there is no contention.
+// Group commit, and publishing commits to readers. Only one thread, the leader, commits at a time.
+// An uncontended writer becomes leader with one atomic operation and commits without any handoff.
+// Other writers queue their requests, and the leader commits them as a group (flat combining,
+// Hendler et al. 2010).
 //
-// The request lives on its writer's stack: the leader touches it no more once it is marked done.
+// A request lives on its writer's stack, so the leader must not touch it after marking it done.
 #pragma once
 
 #include <algorithm>
@@ -29,10 +29,10 @@ namespace firn {
 
 // --- Commit queue.
 
-// What a replica says with a write, which it alone makes.
+// Extra fields for a write by a replica, which is the only writer.
 struct ReplicaWrite {
-  SequenceNumber first_sequence;  // Of the first operation; above all before it.
-  std::string_view state;         // Of the replica after it: AppliedPoint::state.
+  SequenceNumber first_sequence;  // Must exceed all earlier sequences.
+  std::string_view state;         // Replica state after the write (AppliedPoint::state).
 };
 
 // One request for the leader: a single operation, an encoded batch, or something to run while
@@ -48,26 +48,25 @@ struct CommitRequest {
   std::optional<std::uint64_t> applied_index;
   const ReplicaWrite* replica = nullptr;
   bool may_wait =
-      true;  // For memory, and to be slowed. Else memtables may grow beyond their limit.
-  bool is_for_disk = false;     // Nobody sees it before the log is synced.
-  bool returns_unseen = false;  // Its writer holds back what readers see (WritePath::HoldBack).
+      true;  // Allows stalls and throttling. If false, memtables may exceed their limit.
+  bool is_for_disk = false;     // Invisible until the log is synced.
+  bool returns_unseen = false;  // The writer defers visibility (WritePath::HoldBack).
   const std::function<Result<void>()>* exclusive = nullptr;
 
-  bool deletes_ranges = false;  // One of its operations does.
+  bool deletes_ranges = false;
   bool has_operands = false;
-  // That the operations write to. When one of them was dropped, nothing is written.
+  // The keyspaces written to. If any was dropped, nothing is written.
   std::span<const std::shared_ptr<internal::Keyspace>> keyspaces{};
 
-  // Asked by the leader when all before it is written: an error, and the write is not.
+  // The leader calls this after all earlier writes. An error rejects the write.
   const std::function<Result<void>()>* precondition = nullptr;
 
   // Set by the leader.
   Result<void> result;
-  std::uint64_t visible_sequence =
-      0;                       // When readers see this sequence they see the write; 0: they do.
-  bool memtable_full = false;  // Nothing was done: it is to wait for memory and to come again.
+  std::uint64_t visible_sequence = 0;  // The write is visible from this sequence; 0: already is.
+  bool memtable_full = false;          // Not written: the writer must wait for memory and retry.
 
-  // Null: none was.
+  // Returns null if no keyspace was dropped.
   const internal::Keyspace* FindDropped() const {
     for (const auto& keyspace : keyspaces) {
       if (keyspace->is_dropped.load(std::memory_order_relaxed)) {
@@ -79,7 +78,7 @@ struct CommitRequest {
   std::size_t user_bytes() const {
     return operations.empty() ? key.size() + value.size() : operations.size();
   }
-  // Before a request that was done comes again.
+  // Call before resubmitting a completed request.
   void Renew() {
     memtable_full = false;
     state_.store(kWaiting, std::memory_order_relaxed);
@@ -119,8 +118,8 @@ class CommitQueue {
   }
 
  private:
-  // After so many groups a leader makes one of the waiting writers the next one: its own request
-  // was done in the first.
+  // A leader hands over to a waiting writer after this many groups. Its own request completed in
+  // the first.
   static constexpr int kGroupsPerLeader = 16;
 
   bool TryLead() {
@@ -128,8 +127,8 @@ class CommitQueue {
     return leading_.compare_exchange_strong(free, 1, std::memory_order_seq_cst);
   }
 
-  // Commits what has gathered until nothing is left, then gives the right up. A writer that pushes
-  // after the last look finds the right free, because its push and its try come in this order.
+  // Drains the queue, then releases leadership. A writer pushes before it tries to lead, so one
+  // that arrives after the last check can become leader.
   template <typename CommitGroup>
   void Lead(CommitGroup&& commit) {
     for (int groups = 0;; ++groups) {
@@ -154,32 +153,31 @@ class CommitQueue {
   void Push(CommitRequest& own);
   void TakeInOrder(CommitRequest* newest);
   void MarkDone(CommitRequest& request);
-  // Gives the right up and tells the oldest waiting writer to take it. False when nobody waits.
+  // Releases leadership and wakes the oldest waiter to take it. False if there is no waiter.
   bool PassOn();
   // True when `own` is done; false when its thread should try to lead.
   bool AwaitDone(CommitRequest& own);
 
   alignas(64) std::atomic<std::uint32_t> leading_{0};
   alignas(64) std::atomic<CommitRequest*> waiting_{nullptr};
-  Group group_;  // Of the leader.
+  Group group_;  // Used only by the leader.
 };
 
 // --- Publisher.
 //
-// Moves on the sequence up to which readers see. A write that is to survive power loss is seen once
-// it does, and never when its sync has failed. Sequences are seen in their order, so what is
-// committed behind such a write is seen with it, and its writer waits for that. While none is under
-// way, publishing is one store.
+// Advances the visible sequence. A write that must survive power loss becomes visible once it is
+// synced, and never if the sync fails. Sequences become visible in order, so later writes and their
+// writers wait for it. With no such write in flight, publishing is one store.
 //
-// The sequence is stored by the thread that commits while nothing is held back, else by whoever
-// holds the mutex.
+// The commit leader stores the sequence while nothing is held back. Otherwise storing it requires
+// the mutex.
 
 class Publisher {
  public:
   explicit Publisher(std::atomic<std::uint64_t>& visible) : visible_(visible) {}
 
-  // Everything up to `last` is in the memtable. False when readers do not see all of it yet. With
-  // the right to commit.
+  // Call once all writes up to `last` are in the memtable. Returns false if some are not visible
+  // yet. Leader only.
   bool Publish(std::uint64_t last) FIRN_EXCLUDES(mutex_) {
     if (!is_holding_back_.load(std::memory_order_acquire)) [[likely]] {
       visible_.store(last, std::memory_order_release);
@@ -187,13 +185,13 @@ class Publisher {
     }
     MutexLock lock(mutex_);
     committed_ = last;
-    if (unsynced_.empty()) {  // The sync has ended meanwhile.
+    if (unsynced_.empty()) {  // The sync finished in the meantime.
       visible_.store(last, std::memory_order_release);
     }
     return unsynced_.empty();
   }
 
-  // The same for what readers see only when the log is synced up to `log_position`.
+  // Like Publish, but takes effect once the log is synced up to `log_position`.
   void PublishWhenSynced(std::uint64_t last, std::uint64_t log_position) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     const std::uint64_t before =
@@ -203,8 +201,8 @@ class Publisher {
     is_holding_back_.store(true, std::memory_order_relaxed);
   }
 
-  // Readers see nothing that is committed from now on before Release is called with what this
-  // returns. With the right to commit.
+  // Hides all later commits from readers until the returned token is passed to Release. Leader
+  // only.
   std::uint64_t HoldBack() FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     if (unsynced_.empty()) {
@@ -215,7 +213,7 @@ class Publisher {
     is_holding_back_.store(true, std::memory_order_relaxed);
     return hold;
   }
-  // `log_position`: up to there the log is synced.
+  // The log is synced up to `log_position`.
   void Release(std::uint64_t hold, std::uint64_t log_position) FIRN_EXCLUDES(mutex_) {
     {
       MutexLock lock(mutex_);
@@ -227,7 +225,7 @@ class Publisher {
     return visible_.load(std::memory_order_acquire) >= sequence;
   }
 
-  // The log is synced up to there. Any thread.
+  // Reports that the log is synced up to `log_position`. Thread-safe.
   void NoteSynced(std::uint64_t log_position) FIRN_EXCLUDES(mutex_) {
     if (!is_holding_back_.load(std::memory_order_acquire)) {
       return;
@@ -247,14 +245,14 @@ class Publisher {
     }
   }
 
-  // No sync of the log will end well any more: what is held back stays so.
+  // Reports that no further sync can succeed. Pending writes stay invisible.
   void NoteFailure(const Error& error) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     failure_ = failure_.value_or(error);
     changed_.NotifyAll();
   }
 
-  // Returns when readers see `sequence`, or with the failure for which they never will.
+  // Waits until `sequence` is visible, or returns the error that prevents it.
   Result<void> Await(std::uint64_t sequence) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     ++awaiting_;
@@ -267,21 +265,21 @@ class Publisher {
   }
 
  private:
-  // Writes whose record ends there in the log; readers see what came before them.
+  // Writes that stay invisible until the log is synced up to `log_position`.
   struct Unsynced {
     std::uint64_t log_position = 0;
-    std::uint64_t before = 0;  // Sequence.
-    std::uint64_t hold = 0;    // Of HoldBack; 0: of a sync.
+    std::uint64_t before = 0;  // The last sequence before them.
+    std::uint64_t hold = 0;    // HoldBack token; 0 for a sync.
   };
   static constexpr std::uint64_t kHeld = UINT64_MAX;
 
   std::atomic<std::uint64_t>& visible_;
-  std::atomic<bool> is_holding_back_{false};  // Set with the right to commit.
+  std::atomic<bool> is_holding_back_{false};  // Set by the commit leader.
 
   Mutex mutex_;
   ConditionVariable changed_;
-  std::deque<Unsynced> unsynced_ FIRN_GUARDED_BY(mutex_);  // In the order of the log.
-  std::uint64_t committed_ FIRN_GUARDED_BY(mutex_) = 0;    // While there are any.
+  std::deque<Unsynced> unsynced_ FIRN_GUARDED_BY(mutex_);  // In log order.
+  std::uint64_t committed_ FIRN_GUARDED_BY(mutex_) = 0;    // Valid while unsynced_ is not empty.
   std::uint64_t last_hold_ FIRN_GUARDED_BY(mutex_) = 0;
   int awaiting_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);

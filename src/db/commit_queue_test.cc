@@ -15,7 +15,7 @@ TEST(CommitQueue, CommitsEveryRequestOnceAndOneGroupAtATime) {
   constexpr int kThreads = 6;
   constexpr std::uint64_t kEach = 100'000;
   CommitQueue queue;
-  std::uint64_t committed = 0;  // Unprotected on purpose: ThreadSanitizer looks on.
+  std::uint64_t committed = 0;  // Deliberately unsynchronized, for ThreadSanitizer to check.
   std::vector<std::uint64_t> last_of_thread(kThreads, 0);
   std::uint64_t largest_group = 0;
   auto commit = [&](const CommitQueue::Group& group) {

@@ -16,16 +16,16 @@
 
 namespace firn {
 
-// --- Operands above.
+// --- Finding operands above a compaction.
 
-// Whether an operand of the key may lie above what a merge of `inputs` into `target_level` writes:
-// in a memtable, or in another table of an upper level. Reads no file. `inputs` ascend.
+// Whether a memtable, or a non-input table above `target_level`, may hold an operand for the key.
+// Reads no file. `inputs` must be sorted.
 bool HasOperandAbove(const View& view, std::string_view key, int target_level,
                      const std::vector<TableNumber>& inputs);
 
 namespace {
 
-// Of a key with more versions than this there may be one.
+// A key with more versions than this is assumed to have an operand.
 constexpr int kVersionsMax = 8;
 
 bool MayHoldOperand(const Memtable& memtable, const Lookup& newest) {
@@ -83,11 +83,10 @@ bool HasOperandAbove(const View& view, std::string_view key, int target_level,
 
 namespace {
 
-// After so long a damaged table is looked at again that the disk refused to read, or that found no
-// room.
+// Retry delay for a salvage that failed to read or ran out of space.
 constexpr std::chrono::minutes kTryAgainAfter{1};
 
-// A merge that is put into effect in parts holds so many outputs more than its inputs at a time.
+// Extra outputs that a compaction installed in parts keeps on disk at any time.
 constexpr std::uint64_t kOutputsAhead = 2;
 
 std::vector<TableNumber> NumbersOf(const CompactionPlan& plan) {
@@ -176,13 +175,13 @@ bool Compactor::MayStart(Lane lane) const {
   return StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane);
 }
 
-// One job. Whatever is due then is scheduled after it.
+// Runs one job, then schedules the next.
 void Compactor::RunLane(Lane lane) {
   if (std::optional<CompactionPlan> plan = TakePlan(lane)) {
     const std::vector<TableNumber> inputs = NumbersOf(*plan);
     const Result<CompactionResult> result = RunPlan(*std::exchange(plan, std::nullopt), lane);
-    // Damage found in an input is got round at once, and want of space passes: only kIo, which is a
-    // failure to write, ends writing.
+    // Damaged inputs are skipped immediately, and kNoSpace is transient. Only kIo, a write failure,
+    // stops writes.
     const bool succeeded =
         result.has_value() || (result.error().code == ErrorCode::kCorruption && NoteDamage(inputs));
     if (succeeded) {
@@ -220,7 +219,7 @@ void Compactor::PutBack(const std::vector<TableNumber>& inputs) {
   }
 }
 
-// Notes which of the tables a merge has found to be damaged. Returns whether there is one.
+// Records the inputs found damaged. Returns whether any of them is new.
 bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
   const std::shared_ptr<const Version> version = tree_.version();
   MutexLock lock(mutex_);
@@ -264,8 +263,7 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
   return std::nullopt;
 }
 
-// Rewrites a damaged table. One that cannot be, or for which there is no room yet, is left alone,
-// and merges go around all of it.
+// If the table cannot be rewritten, or space is short, it stays and compactions skip all of it.
 Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lane) {
   const CompactionInput& input = plan.inputs.front();
   const TableMeta& table = input.tables.front()->meta();
@@ -322,8 +320,8 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
   return result;
 }
 
-// The plan has let go of them, and the View before as soon as no read is in it. Whoever reads on
-// notes them later, for the next compaction or the next tick.
+// The plan has released the inputs, and the previous View does so when its last read ends. Inputs
+// still in use are deleted by a later compaction or tick.
 void Compactor::DeleteInputs() {
   CollectEpochs();
   tree_.DeleteRemoved();
@@ -332,14 +330,14 @@ void Compactor::DeleteInputs() {
 void Compactor::WatchSpace() {
   const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
   if (!free || !setup_.options.wal || !setup_.live->auto_compaction) {
-    return;  // Without a log writes repeat another one's, which has taken them already.
+    return;  // Without a WAL, writes replay an external log that has already accepted them.
   }
   const std::shared_ptr<const Version> version = tree_.version();
   std::uint64_t table_bytes = 0;
   for (int level = 0; level < kLevelCount; ++level) {
     table_bytes += version->bytes(level);
   }
-  // For a log segment, the table of a memtable, and what a merge is ahead.
+  // Enough for a log segment, a flush, and a compaction's extra outputs.
   space_reserve_.Note(
       *free, table_bytes,
       2 * setup_.options.memtable_bytes + kOutputsAhead * setup_.options.table_bytes);
@@ -353,7 +351,7 @@ void Compactor::LookForSpace() {
   }
 }
 
-// While somebody writes, it is for the reads that pass what is deleted, as in a queue.
+// Under write load, flushes only for queue workloads, whose reads must skip the tombstones.
 bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
   const std::uint64_t tombstones = view.active->tombstone_count();
   const bool is_queue = IsOfQueue(tombstones, view.active->entry_count());
@@ -407,8 +405,8 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
   const bool is_early = lane == Lane::kFlush && !IsLevel0Full();
-  // Not the View: it would keep the memtables of now for as long as the merge takes. Nor the
-  // version beside the job, which lets go of it: tables that a part has replaced would stay.
+  // Do not hold the View, which would pin the current memtables for the whole compaction. Move the
+  // version into the job, or it would pin the tables that parts replace.
   CompactionSetup setup{
       .output = output,
       .directory = setup_.directory,
@@ -443,7 +441,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   return outcome.result;
 }
 
-// Its inputs may go, and its outputs further down.
+// Lets the part's inputs be deleted and its outputs be compacted further.
 Result<void> Compactor::InstallPart(VersionEdit part, const LiveSnapshots& readers) {
   part.readers = readers.SequencesOfRanges();
   FIRN_TRY(tree_.Install({.edit = std::move(part),
@@ -453,8 +451,8 @@ Result<void> Compactor::InstallPart(VersionEdit part, const LiveSnapshots& reade
   return {};
 }
 
-// What the merge needs on top of what it reads. One in parts gives back what it replaces in the
-// target level as it goes: it needs room for the upper level and a few outputs.
+// Returns the extra disk space needed. A compaction in parts frees target-level inputs as it goes,
+// so it needs space only for the upper level and a few outputs.
 std::uint64_t Compactor::RoomFor(const CompactionPlan& plan) const {
   if (!plan.in_parts) {
     return plan.input_bytes();
@@ -466,9 +464,9 @@ std::uint64_t Compactor::RoomFor(const CompactionPlan& plan) const {
   return std::min(bytes, plan.input_bytes());
 }
 
-// Makes the plan smaller where there is no room for it: of level 0 the oldest tables can go first.
-// The smallest is tried even if its outputs might not all fit: they often take less than what they
-// replace, and if not, nothing is lost.
+// Shrinks the plan if space is short; in level 0 the oldest tables can go first. The smallest plan
+// runs even if it might not fit, because outputs are often smaller than inputs and a failure is
+// harmless.
 Result<CompactionPlan> Compactor::FitToRoom(CompactionPlan plan) const {
   FIRN_TRY_ASSIGN(const std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
   const int level = plan.inputs.front().level;
@@ -491,7 +489,7 @@ Result<CompactionPlan> Compactor::FitToRoom(CompactionPlan plan) const {
 Result<CompactionResult> Compactor::Run(const Planner& plan) {
   {
     MutexLock lock(mutex_);
-    ++manual_;  // From here on no background job begins.
+    ++manual_;  // Prevents new background jobs.
   }
   level0_.task.Await();
   deep_.task.Await();
@@ -506,7 +504,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
     manual_runs_ = true;
   }
   Result<CompactionResult> result = CompactionResult{};
-  // On the caller's thread, and as the compaction lane: the flush lane stays free for flushes.
+  // Runs on the caller's thread as the compaction lane, so the flush lane stays free.
   if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
@@ -523,8 +521,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
   return result;
 }
 
-// Somebody waits for the result. Where there is no room to merge all of it at once, or a damaged
-// table in it, it goes down step by step.
+// Runs a manual compaction. Proceeds in steps if space is short or a table is damaged.
 Result<CompactionResult> Compactor::RunAsked(CompactionPlan plan) {
   const KeyRange range = plan.range();
   const int level = plan.inputs.front().level;
@@ -536,18 +533,18 @@ Result<CompactionResult> Compactor::RunAsked(CompactionPlan plan) {
       return result;
     }
   }
-  plan = {};  // It would keep the files of its inputs.
+  plan = {};  // Unpin the input files.
   return RunInSteps(range, level, target_level);
 }
 
 Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level, int target_level) {
   FIRN_TRY(RewriteDamaged());
   CompactionResult sum;
-  // Of the target level what no step rewrites comes last.
+  // Tables of the target level that no step touches are rewritten last.
   const std::vector<TableNumber> last = NumbersIn(*tree_.version(), target_level, range);
   for (; level < target_level; ++level) {
-    // A step takes a table down, or finds one to be damaged. Level 0 may grow meanwhile: what comes
-    // later was not asked for.
+    // Each step moves a table down or finds it damaged. Bound the steps in level 0, because tables
+    // flushed later are not part of the request.
     std::size_t steps_left = level == 0 ? 2 * tree_.version()->tables(0).size() + 1 : SIZE_MAX;
     for (; steps_left > 0; --steps_left) {
       auto plan = PickStep(*tree_.version(), level, range);
@@ -565,7 +562,7 @@ Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level,
   return sum;
 }
 
-// One step, and the rewriting of tables that it finds to be damaged.
+// Runs one step and salvages any damaged tables that it finds.
 Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
   const std::vector<TableNumber> inputs = NumbersOf(plan);
   Result<CompactionResult> result = RunPlan(std::move(plan), Lane::kCompaction);
@@ -584,7 +581,7 @@ Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
   return RewriteDamaged();
 }
 
-// The caller has the tree to itself.
+// Requires exclusive access to the tree.
 Result<void> Compactor::RewriteDamaged() {
   for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
     const auto pick = [this, lane] {
@@ -619,17 +616,17 @@ void Compactor::Stop() {
                           [this]() FIRN_REQUIRES(mutex_) { return !manual_runs_; });
 }
 
-// --- Compactor pace.
+// --- Pacing.
 //
-// How fast merges go: they let flushes through, rest where they are early, and keep to the limit
-// that the user has set.
+// Compactions yield to flushes, throttle themselves when they run early, and obey the user's rate
+// limit.
 
 namespace {
 
-// A merge before its time works for so long at least, and then rests as many times as long.
+// An early compaction works for at least kStretch, then sleeps kRestsPerStretch times as long.
 constexpr std::chrono::milliseconds kStretch{10};
 constexpr int kRestsPerStretch = 4;
-// Flushes, and whoever ends the rest, wait for so long at most.
+// Sleep granularity. Bounds the delay of flushes and cancellation.
 constexpr std::chrono::milliseconds kNap{2};
 
 }  // namespace
@@ -647,7 +644,7 @@ Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
   return background_error_.CheckWritable();
 }
 
-// Flushes go on meanwhile, and whoever ends the merge waits for a nap at most.
+// Runs flushes and checks for cancellation after every nap.
 void Compactor::HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanoseconds since) {
   const std::uint64_t rate = setup_.live->background_bytes_per_second;
   if (rate == 0) {
@@ -664,7 +661,7 @@ void Compactor::HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanose
   }
 }
 
-// Who writes again has a better use for the processors than a merge that nobody needs yet.
+// When writes resume, they need the CPU more than an optional compaction does.
 void Compactor::Throttle(IdleThrottle& throttle) {
   const auto now = setup_.Now();
   const auto worked = now - throttle.works_since;
@@ -679,7 +676,7 @@ void Compactor::Throttle(IdleThrottle& throttle) {
   throttle.rested += throttle.works_since - now;
 }
 
-// Whether somebody waits for the merge of level 0 that runs, or nobody for the processors.
+// Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
   return idle_ || stopped_ || manual_ > 0 || ends_soon_.load(std::memory_order_relaxed) ||

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs compactions: picks jobs after every flush and every compaction, one at a time on each lane
-// (level 0 with the flushes, deeper levels at low priority), and runs those that a caller asks for.
+// Runs background and manual compactions. Picks jobs after every flush and compaction, one at a
+// time per lane: level 0 shares the flush lane, and deeper levels run at low priority.
 //
-// A table that a merge cannot read is rewritten at once without what is damaged (salvage.h), and
-// merges go on around what is left of it (damage.h). Where space is short, merges take less at a
-// time; one for which there is none is tried again ever less often.
+// An unreadable table is salvaged immediately (salvage.h), and compactions skip its damaged
+// remainder (damage.h). When space is short, compactions take smaller inputs. One that does not fit
+// is retried with backoff.
 #pragma once
 
 #include <atomic>
@@ -49,30 +49,29 @@ class Compactor {
 
   using Planner = std::function<Result<std::optional<CompactionPlan>>()>;
 
-  // Before anything runs.
+  // Call before any job runs.
   void SetFilter(StoredFilter filter) { filter_ = std::move(filter); }
 
-  // The tree has changed: start what is due in the background.
+  // Starts the background jobs that are due. Call after the tree changes.
   void Schedule();
 
-  // Whether anybody writes at the moment. While nobody does, more is due.
+  // Optional compactions become due while there are no writes.
   void SetIdle(bool idle);
 
-  // Waits until no background job runs, then calls `plan`, which may flush, and runs what it makes,
-  // all on this thread; no other job begins meanwhile. What `plan` fails with, kCorruption of an
-  // input, kNoSpace, kIo, kReadOnly, kClosed.
+  // Waits for background jobs, calls `plan` (which may flush), and runs the result exclusively on
+  // this thread. Fails with the error of `plan`, kCorruption for an input, kNoSpace, kIo, kReadOnly
+  // or kClosed.
   Result<CompactionResult> Run(const Planner& plan);
 
-  // Whether the active memtable is worth a flush for what it deletes, which takes its space until
-  // merges find the deletes. Where the merges of level 0 wait for space, it waits too.
+  // Whether to flush the active memtable so that compactions can reclaim the space that it deletes.
+  // False while level-0 compactions wait for space.
   bool IsFlushOfDeletesDue(const View& view, bool idle) const;
-  // There was no space for it.
+  // Reports that such a flush ran out of space.
   void NoteNoSpaceForFlush();
 
-  // Sees how much space is free, and whether puts have to leave what there is to deletes and
-  // merges.
+  // Checks free space, and decides whether to reserve the rest for deletes and compactions.
   void WatchSpace();
-  // After a merge for which there was no space: sees whether there is some now.
+  // Rechecks free space after a compaction ran out of it.
   void LookForSpace();
 
   // Jobs that run, wait for their lane, or are due.
@@ -80,10 +79,10 @@ class Compactor {
 
   // Makes running jobs end at their next pause, so that flushes need not wait for them.
   void EndSoon() { ends_soon_.store(true, std::memory_order_relaxed); }
-  // Waits for running jobs; starts no more. After EndSoon.
+  // Waits for running jobs and starts no more. Call after EndSoon.
   void Stop();
 
-  // Of the jobs that have ended well.
+  // Totals for successful jobs.
   struct Counters {
     Counter compactions{0};
     Counter bytes_read{0};
@@ -109,7 +108,7 @@ class Compactor {
   Result<CompactionResult> Forget(const CompactionPlan& plan);
   Result<CompactionResult> Merge(CompactionPlan plan, Lane lane);
   Result<void> InstallPart(VersionEdit part, const LiveSnapshots& readers);
-  // How a merge of level 0 goes that began before level 0 was full.
+  // Paces a level-0 compaction that started before the level was full.
   struct IdleThrottle {
     std::chrono::nanoseconds works_since;
     std::chrono::nanoseconds rested{0};
@@ -123,14 +122,13 @@ class Compactor {
   Result<CompactionPlan> FitToRoom(CompactionPlan plan) const;
   std::optional<CompactionPlan> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
-  bool MayStart(Lane lane) const FIRN_REQUIRES(mutex_);  // It is due, and did not fail lately.
-  // Of the two lanes that merge.
+  bool MayStart(Lane lane) const FIRN_REQUIRES(mutex_);  // Due and not backing off.
+  // State of each of the two compaction lanes.
   struct LaneState {
     LaneState(Scheduler& scheduler, Lane lane, std::function<void()> run)
         : task(scheduler, lane, std::move(run), RepeatingTask::Again::kBehindOthers) {}
-    RepeatingTask
-        task;         // One job; what is due after it comes behind the flushes that have gathered.
-    Backoff backoff;  // Of jobs that failed.
+    RepeatingTask task;  // Runs one job, then requeues behind pending flushes.
+    Backoff backoff;     // For failed jobs.
   };
   LaneState& StateOf(Lane lane) { return lane == Lane::kFlush ? level0_ : deep_; }
   const LaneState& StateOf(Lane lane) const { return lane == Lane::kFlush ? level0_ : deep_; }
@@ -152,9 +150,9 @@ class Compactor {
   mutable Mutex mutex_;
   ConditionVariable changed_;
   BusyTables busy_ FIRN_GUARDED_BY(mutex_);
-  // Damaged tables that have not been rewritten, and when that may be tried.
+  // Damaged tables awaiting salvage, with the earliest time to try.
   std::map<TableNumber, std::chrono::nanoseconds> damaged_ FIRN_GUARDED_BY(mutex_);
-  int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Callers that want or have the tree to themselves.
+  int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
   bool idle_ FIRN_GUARDED_BY(mutex_) = false;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The public face: every member function checks nothing and decides nothing, it hands over to
-// Engine, by way of DatabaseHandle where there are keys in it.
+// The public Database API. It forwards to Engine, through DatabaseHandle when user keys must be
+// translated to stored keys.
 #include "db/database.h"
 
 #include <algorithm>
@@ -300,16 +300,16 @@ Error OtherDatabase() {
 
 namespace {
 
-// Puts the keys of operations where they are stored.
+// Rewrites operations to use stored keys.
 class Placement {
  public:
-  // With a lifetime, values that are written expire after it, whatever their keyspace says.
+  // `lifetime`, if set, overrides the keyspace's default TTL.
   Placement(std::size_t bytes, UnixTime now, std::optional<std::chrono::milliseconds> lifetime)
       : now_(now), lifetime_(lifetime) {
     operations_.reserve(bytes + bytes / 4);
   }
 
-  // Null: they are keys of the database itself.
+  // A null `keyspace` means the database's own keys.
   Result<void> Add(std::string_view operations, const Keyspace* keyspace) {
     return VisitOperations(operations, [&](const BatchOperation& operation) {
       return keyspace != nullptr ? AddTo(*keyspace, operation) : AddPlain(operation);
@@ -353,14 +353,14 @@ class Placement {
     return lifetime_ || after.count() <= 0 ? lifetime_ : after;
   }
 
-  // One that says itself when it expires keeps to that.
+  // An entry with an explicit expiry keeps it.
   void AddValue(std::string_view key, const BatchOperation& operation,
                 std::optional<std::chrono::milliseconds> lifetime) {
     if (lifetime && operation.kind == Kind::kPut) {
       EncodePut(operations_, key, WithExpiry(EndAfter(now_, *lifetime), operation.value),
                 Kind::kPutWithExpiry);
     } else if (lifetime && operation.kind == Kind::kMerge) {
-      // A transaction reads it before the engine notes when it is written.
+      // A transaction may read the operand before the engine stamps its write time.
       const std::string operand = WithLifetime(operation.value, *lifetime);
       EncodePut(operations_, key, WithWritingTime(operand, now_), Kind::kMerge);
     } else {
@@ -368,7 +368,7 @@ class Placement {
     }
   }
 
-  // The parts before and behind the keys of keyspaces.
+  // Splits the range to exclude the keys of keyspaces.
   void AddAroundKeyspaces(const RangeTombstone& range) {
     if (range.lower < kKeyspaceMark) {
       EncodeRangeDelete(operations_, range.lower,

@@ -14,12 +14,12 @@
 
 namespace firn::internal {
 
-// Of a key of the database itself that looks like one of a keyspace.
+// The error for a plain key that starts with the keyspace mark.
 Error ReservedKey();
-// Of a keyspace, or the whole, of another database than that which is written to or read.
+// The error for a handle that belongs to a different database.
 Error OtherDatabase();
 
-// Operations as they are stored, and the keyspaces that they are for.
+// Operations with stored keys, and the keyspaces that they write to.
 struct PlacedBatch {
   std::string operations;
   std::vector<Keyspaces::Reference> keyspaces;
@@ -27,10 +27,10 @@ struct PlacedBatch {
 
 class DatabaseHandle {
  public:
-  // What becomes of the engine when the handle ends.
+  // Whether destroying the handle closes the engine.
   enum class OnDestruction { kCloses, kLeavesOpen };
 
-  // Of the whole database, which it closes when it ends.
+  // A handle for the whole database. Closes it on destruction.
   explicit DatabaseHandle(std::shared_ptr<Engine> engine)
       : DatabaseHandle(std::move(engine), nullptr, OnDestruction::kCloses) {}
   DatabaseHandle(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
@@ -49,7 +49,7 @@ class DatabaseHandle {
   const std::shared_ptr<Engine>& engine_reference() const { return engine_; }
   const Keyspaces::Reference& keyspace() const { return keyspace_; }  // Null: the whole database.
 
-  // `use(key)` with the key as it is stored. kInvalidArgument for one that only keyspaces may have.
+  // Calls `use` with the stored form of the key. kInvalidArgument for a reserved key.
   template <typename Use>
   auto WithKey(std::string_view key, Use&& use) const -> decltype(use(key)) {
     if (keyspace_ == nullptr) [[likely]] {
@@ -67,7 +67,7 @@ class DatabaseHandle {
     return use(stored);
   }
 
-  // A single operation, whose key and value are set.
+  // Writes the single operation in request.key and request.value.
   Result<void> Write(CommitRequest& request, const WriteOptions& options) const;
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
@@ -79,10 +79,10 @@ class DatabaseHandle {
   ScanScope scope() const {
     return keyspace_ == nullptr ? ScanScope::kAllButKeyspaces : ScanScope::kOneKeyspace;
   }
-  // The same keys as they are stored.
+  // Translates the bounds to stored keys.
   [[gnu::visibility("hidden")]] ScanOptions Stored(const ScanOptions& options) const;
 
-  // Of the whole database; that of a keyspace only syncs.
+  // Closes the database. A keyspace handle only syncs.
   Result<void> Close() const;
 
   // Fails with kNotFound if the keyspace was dropped.

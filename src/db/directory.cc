@@ -50,8 +50,8 @@ void NoteHeld(const FileSystem& files, const std::string& directory,
   registry.locks[{&files, directory}] = lock;
 }
 
-// A lock of LOCK alone would be gone for others as soon as somebody deletes or replaces that file,
-// which looks like a leftover. Nobody takes SUPER for one.
+// Locks SUPER as well. LOCK looks like a leftover, and deleting or replacing it would defeat the
+// lock.
 class DirectoryLock final : public FileLock {
  public:
   DirectoryLock(std::unique_ptr<FileLock> lock, std::unique_ptr<FileLock> super)
@@ -62,17 +62,17 @@ class DirectoryLock final : public FileLock {
   const std::unique_ptr<FileLock> super_;
 };
 
-// Whether a database stands here, or is about to be made: then SUPER may be.
+// SUPER may be locked if a database exists here or is about to be created.
 Result<bool> MayLockSuper(FileSystem& files, const std::string& directory, const Options& options) {
   if (files.OpenReadable(JoinPath(directory, kSuperFileName))) {
-    return true;  // Without a look at all the tables.
+    return true;  // Avoids listing all tables.
   }
   FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(files, directory));
   return listing.has_super ||
          (options.create_if_missing && listing.tables.empty() && listing.segments.empty());
 }
 
-// Makes it if that is wanted.
+// Creates the directory if the options allow it.
 Result<void> RequireDirectory(FileSystem& files, const std::string& directory,
                               const Options& options) {
   const Result<std::vector<std::string>> names = files.List(directory);
@@ -115,7 +115,7 @@ Result<bool> IsBeingWritten(FileSystem& files, const std::string& directory) {
 Result<std::shared_ptr<const FileLock>> LockDirectory(FileSystem& files,
                                                       const std::string& directory,
                                                       const Options& options) {
-  // Where there is a SUPER, there is a directory: all of its names take long to list.
+  // If SUPER exists, so does the directory. This avoids a slow listing.
   if (!files.OpenReadable(JoinPath(directory, kSuperFileName))) {
     FIRN_TRY(RequireDirectory(files, directory, options));
   }
@@ -180,7 +180,7 @@ void DeleteCopy(FileSystem& files, const std::string& directory) {
 
 namespace {
 
-// What devices refuse comes in sectors of this size at least.
+// Device read errors affect whole sectors of at least this size.
 constexpr std::uint64_t kRetriedPieceBytes = 4096;
 
 class ZeroFillingFile final : public ReadableFile {

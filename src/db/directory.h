@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The locks on database directories. Those of this process are noted, so that an opening which one
-// of them refuses can say that this process holds it. Thread-safe.
+// Helpers for database directories: locking, listing, copying, and read-only access for repair.
 #pragma once
 
 #include <cstdint>
@@ -18,53 +17,54 @@
 namespace firn {
 
 // --- Directory lock.
+//
+// The process tracks its own locks, so that a failed open can name the holder. Thread-safe.
 
-// Makes the directory where that is wanted, and locks it for this opening. Null for a read-only
-// one, which takes no lock. kNotFound; kBusy says whether this process holds the lock or another
-// one; kIo, kNoSpace.
+// Creates the directory if requested, and locks it. Returns null for a read-only open, which takes
+// no lock. Fails with kNotFound, kIo, kNoSpace, or kBusy, which says whether this process holds the
+// lock.
 Result<std::shared_ptr<const FileLock>> LockDirectory(FileSystem& files,
                                                       const std::string& directory,
                                                       const Options& options);
 
-// Whether anybody has locked the directory for writing. Changes nothing.
+// Whether a writer has locked the directory. Has no side effects.
 Result<bool> IsBeingWritten(FileSystem& files, const std::string& directory);
 
-// Who has locked the directory: "another process", or handles of this one.
+// Describes the lock holder: "another process", or handles of this one.
 std::string DescribeHolder(const FileSystem* files, const std::string& directory);
 
 // --- Directory listing.
 
-// In a directory without SUPER: what an interrupted repair left.
+// Marks a directory without SUPER as left by an interrupted repair.
 inline constexpr std::string_view kUnfinishedRepairFileName = "UNFINISHED-REPAIR";
 
 inline constexpr std::string_view kLockFileName = "LOCK";
-// What happened, for people: the second one came before the first.
+// The current and previous human-readable event logs.
 inline constexpr std::string_view kEventsFileName = "EVENTS.log";
 inline constexpr std::string_view kOlderEventsFileName = "EVENTS.old.log";
 
-// What the files in a database directory are, by their names.
+// The files in a database directory, classified by name.
 struct DirectoryListing {
   std::vector<TableName> tables;
   std::vector<WalNumber> segments;
   std::vector<ManifestNumber> manifests;
   bool has_super = false;
-  bool has_repair_mark = false;    // Says nothing beside a good SUPER.
-  std::vector<std::string> notes;  // LOCK and what tells of the past: nothing depends on them.
+  bool has_repair_mark = false;    // Ignored if SUPER is valid.
+  std::vector<std::string> notes;  // LOCK and event logs; no data depends on them.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
 
-// Copies a file and syncs it; returns its bytes. Its name is the caller's to sync.
+// Copies and syncs a file, and returns its size. The caller syncs the directory.
 Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
                                FileSystem& to_files, const std::string& to);
 
-// Of a copy of a database that failed. What cannot be deleted stays, and is in the way of the next.
+// Cleans up after a failed database copy. Files that cannot be deleted will block a retry.
 void DeleteCopy(FileSystem& files, const std::string& directory);
 
 // --- Original files.
 //
-// The files of a damaged database as a repair sees them: through this seam they can be read and
-// nothing else, so nothing of them can change. Where the device refuses some bytes, those read as
-// zeros and the rest as it is: the checksums tell which is which.
+// Read-only access to a damaged database, so that repair cannot modify it. Unreadable sectors read
+// as zeros, which checksums then detect.
 
 class OriginalFiles final : public FileSystem {
  public:

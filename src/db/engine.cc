@@ -20,10 +20,10 @@
 
 namespace firn {
 
-// --- Estimate.
+// --- Size estimates.
 
-// About how much lies within the bounds: as many as their share of the blocks of a table, or of the
-// nodes of a memtable. Reads the index of tables that lie across a bound, if they are not open.
+// Estimates the data within the bounds from their share of table blocks or memtable nodes. May read
+// the index of tables that straddle a bound.
 Result<RangeEstimate> EstimateOf(const View& view, const ScanBounds& bounds);
 
 namespace {
@@ -33,7 +33,7 @@ void Add(RangeEstimate& sum, std::uint64_t bytes, std::uint64_t entries, double 
   sum.entries += static_cast<std::uint64_t>(static_cast<double>(entries) * share);
 }
 
-// `below(key)` is how much of the source lies before a key.
+// `below(key)` returns the fraction of the source before the key.
 template <typename Below>
 double ShareOf(const ScanBounds& bounds, Below&& below) {
   const double end = bounds.upper ? below(*bounds.upper) : 1;
@@ -87,18 +87,18 @@ Result<RangeEstimate> EstimateOf(const View& view, const ScanBounds& bounds) {
 namespace {
 
 constexpr std::chrono::milliseconds kTickWithoutSyncs{100};
-// Longer than a writer in a loop is ever held up, shorter than a user looks away.
+// Longer than any pause of a busy writer, but shorter than a user's break.
 constexpr std::chrono::milliseconds kIdleAfter{250};
-// What Close leaves in the log, in bytes of memtable: the next open replays it in a millisecond.
+// Memtable bytes that Close may leave unflushed. The next open replays them in a millisecond.
 constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
 
-// Bounds of a ScanOptions that was used to name a range of keys.
+// Converts scan bounds to a key range; nullopt means all keys.
 Result<std::optional<KeyRange>> RangeOf(const ScanOptions& options) {
   FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(options));
   if (bounds.lower.empty() && !bounds.upper) {
     return std::optional<KeyRange>();
   }
-  // A range without an upper bound ends where no key can be larger.
+  // Without an upper bound, use the largest possible key.
   return std::optional(
       KeyRange{.smallest = bounds.lower,
                .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))});
@@ -129,7 +129,7 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
                                              const Options& options) {
   FIRN_TRY(CheckOptions(options));
   const std::string whole_name = environment.files->WholeName(directory);
-  // Writers wait for the work of these.
+  // Writers depend on these lanes.
   constexpr std::array kLanes = {Lane::kFlush, Lane::kSync, Lane::kCompaction, Lane::kPrepare};
   FIRN_TRY(environment.scheduler->Start(kLanes));
   if (options.read_only) {
@@ -174,7 +174,7 @@ void Engine::AfterInstall(const TreeChange& change) {
   controller_.SetPressure(
       PressureOf(*tree_.version(), setup_.limits, setup_.live->auto_compaction));
   if (change.edit.min_wal && log_ != nullptr) {
-    // What was flushed is in tables. A failure to clear up shows at the next opening.
+    // These segments are flushed. A cleanup failure surfaces at the next open.
     if (Result<void> released = log_->Release(*change.edit.min_wal); !released) {
       background_error_.NoteFailure(released.error());
     }
@@ -185,13 +185,13 @@ void Engine::AfterInstall(const TreeChange& change) {
   compactor_.Schedule();
 }
 
-// A replica that was killed goes on from its tables and may read there what it had given up since.
-// So the past goes only when the state that gives it up is in tables itself.
+// After a crash, a replica resumes from its tables and may read history that it had since
+// discarded. So history is dropped only once the state that discards it is flushed.
 void Engine::FollowReplica(const AppliedPoint& applied) {
   Result<Retention> retention = setup_.environment.retention(applied);
   if (!retention) {
     background_error_.NoteFailure(retention.error());
-  } else if (!retention->prefix.empty()) {  // One may have begun after this state.
+  } else if (!retention->prefix.empty()) {  // Retention may have been enabled after this state.
     snapshots_.SetRetention(*std::move(retention));
   }
 }
@@ -213,7 +213,7 @@ void Engine::Tick() {
   }
   memory_->SizeCache();
   const bool idle = IsIdle();
-  compactor_.SetIdle(idle);  // Schedules: one that found no space may find some now.
+  compactor_.SetIdle(idle);  // Also retries compactions that ran out of space.
   if (idle && !was_idle_) {
     memory_->ReleaseSpareMemory();
     if (log_ != nullptr) {
@@ -225,7 +225,7 @@ void Engine::Tick() {
   tree_.DeleteRemoved();
 }
 
-// What no single piece of work tells of.
+// Reports conditions that no single job reports.
 void Engine::ReportChanges() {
   const auto no_space = background_error_.no_space();
   const bool lacks_space = no_space || space_reserve_.is_short();
@@ -283,8 +283,8 @@ void Engine::PrepareMemory() {
     log_->Prepare();
   }
   const std::shared_ptr<const View> view = CurrentViewReference();
-  // Large records come to their memory a page at a time. To make it up at once, in another thread,
-  // would take their writer's processor for longer than any of them waits.
+  // Large records fault their memory in page by page. Prefaulting it all on another thread would
+  // take the writer's CPU for longer than any one write waits.
   if (!view->active->has_large_records()) {
     memory_->PrepareChunk();
   }
@@ -315,7 +315,7 @@ Result<void> Engine::Close() {
     events_.Report({.kind = Event::Kind::kClosed,
                     .text = closed ? setup_.directory : closed.error().Describe()});
   }
-  tree_.Unlock();  // Handles that are left keep the directory locked.
+  tree_.Unlock();  // Remaining handles keep the directory locked.
   return result ? std::move(closed) : std::move(result);
 }
 
@@ -328,9 +328,8 @@ std::size_t Engine::UnflushedBytes() const {
   return bytes;
 }
 
-// Without a log everything has to go into tables, with one what would take the next open long to
-// replay; failing at that loses nothing. A flush that has begun, or is about to, is waited for,
-// since its log segments stay until then.
+// Without a WAL, flushes everything. With one, flushes only to avoid a slow replay, and a failure
+// loses nothing. Waits for running and scheduled flushes, which release their log segments.
 Result<void> Engine::FlushBeforeClosing() {
   const bool wal = setup_.options.wal;
   const bool is_worth_it = !wal || UnflushedBytes() > kLeftInLogMax;
@@ -409,8 +408,8 @@ Result<void> Engine::CheckOperations(CommitRequest& request) {
   return sound ? sound : Error{ErrorCode::kInvalidArgument, sound.error().context};
 }
 
-// Tables that lie within what was deleted go as soon as it is in the manifest, and their space with
-// them.
+// Flushes early if a deleted range covers a whole table. The table can be dropped once the
+// tombstone is in the manifest.
 void Engine::FreeDeletedRanges(std::string_view operations) {
   const std::shared_ptr<const Version> version = tree_.version();
   bool frees_table = false;
@@ -420,11 +419,11 @@ void Engine::FreeDeletedRanges(std::string_view operations) {
     return Result<void>();
   }));
   if (frees_table) {
-    static_cast<void>(write_path_.FlushSoon());  // Without space for it the next one does it.
+    static_cast<void>(write_path_.FlushSoon());  // If the disk is full, a later flush does it.
   }
 }
 
-// Operands say when they were written, for values that expire.
+// Stamps operands with their write time, which expiring values need.
 [[gnu::noinline]] Result<void> Engine::WriteOperands(CommitRequest& request,
                                                      Durability durability) {
   const std::string_view given = request.operations;
@@ -533,7 +532,7 @@ std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
 
 void Engine::SetRetention(Retention retention) {
   snapshots_.SetRetention(std::move(retention));
-  compactor_.Schedule();  // What is forgotten may go.
+  compactor_.Schedule();  // Forgotten keys can now be dropped.
 }
 
 Result<Keyspaces::Reference> Engine::OpenKeyspace(std::string_view name) {

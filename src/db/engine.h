@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One open database: its parts, wired together. Each part is given by its constructor what it uses:
+// One open database. Engine wires these components together through their constructors:
 //
-//   WritePath   commits writes to the log and the active memtable
-//   Flusher     writes frozen memtables as tables of level 0
-//   Compactor   merges tables, and moves them down
-//   ReadPath    looks for keys and scans
-//   Tree        holds the memtables and tables that readers see; flushes and merges change it
-//   MemoryBudget  divides memory among memtables, cache and merges
+//   WritePath     commits writes to the log and the active memtable
+//   Flusher       writes frozen memtables to level 0
+//   Compactor     compacts tables into deeper levels
+//   ReadPath      serves point reads and scans
+//   Tree          holds the visible memtables and tables; flushes and compactions change it
+//   MemoryBudget  divides memory among memtables, cache and compactions
 //
-// What follows a change of the tree is in AfterInstall, what happens from time to time in Tick.
+// AfterInstall reacts to changes of the tree, and Tick does periodic work.
 //
-// Everything public (firn::Database and its handles) is a thin face over this class; handles share
-// ownership of it, so that a closed database stays readable for the iterators, snapshots and pinned
-// values that are still around, and its LOCK is held until the last of them is gone. Thread-safe.
+// firn::Database and its handles, such as SnapshotHandle, are thin wrappers with shared ownership.
+// A closed database therefore stays readable for remaining iterators, snapshots and pinned values,
+// and its LOCK is held until the last of them is gone. Thread-safe.
 #pragma once
 
 #include <array>
@@ -48,13 +48,13 @@ namespace firn {
 
 class Engine : public std::enable_shared_from_this<Engine> {
  public:
-  // Ends an engine, but not in a forked child: there its threads are missing, its mutexes may be
-  // locked for ever, and its files are the parent's.
+  // Deletes the engine, except in a forked child, where its threads are missing, its mutexes may be
+  // locked forever, and its files belong to the parent.
   struct EngineDeleter {
     void operator()(Engine* engine) const;
   };
 
-  // As Database::Open, on the given seams.
+  // Like Database::Open, in the given environment.
   static Result<std::shared_ptr<Engine>> Open(Environment environment, const std::string& directory,
                                               const Options& options);
   ~Engine();
@@ -65,11 +65,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
   Result<void> Sync();
-  // As Database::SetOptions.
+  // See Database::SetOptions.
   Result<void> SetOptions(const ChangedOptions& changed);
 
   Result<TracedRead> Get(std::string_view key, const ReadOptions& options) const;
-  // As Get, where memory holds all that it needs. Nothing: the disk is needed.
+  // Like Get, but returns nullopt if the read needs disk I/O.
   Result<std::optional<TracedRead>> GetInMemory(std::string_view key,
                                                 const Snapshot* snapshot = nullptr) const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
@@ -77,40 +77,39 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options) const;
   Iterator NewIterator(const ScanOptions& options) const;
-  // The same, and tells of each row the sequence of the write that made it.
+  // Like NewIterator, but also exposes each row's sequence.
   std::unique_ptr<internal::DatabaseIterator> NewSequencedIterator(
       const ScanOptions& options) const;
   Snapshot TakeSnapshot() const;
-  // A state of the past, in which the keys that have one are as they were then (version_filter.h);
-  // of others versions may be missing. Nothing when it is no longer kept, or not there yet.
+  // Returns a historical snapshot, which is exact only for keys with history (version_filter.h).
+  // Returns nullopt if the sequence is no longer retained or not yet reached.
   std::optional<Snapshot> SnapshotAt(SequenceNumber sequence) const;
-  // Before the first write that has a past. From then on, what is kept follows the state of the
-  // replica that is in tables (Environment::retention).
+  // Call before the first write with history. Afterwards, retention follows the flushed replica
+  // state (Environment::retention).
   void SetRetention(Retention retention);
-  // The replica's state keeps less of the past than before: it comes to tables soon, so that the
-  // space is given back also when nobody writes any more.
+  // Reports that the replica now retains less history. Flushes its state soon, so that space is
+  // reclaimed even without further writes.
   void NotePastGivenUp() { gives_up_past_.store(true); }
 
-  // As those of Database.
+  // See Database.
   void LookForKeyspaces() { keyspaces_.LookFor(*this); }
   Result<Keyspaces::Reference> OpenKeyspace(std::string_view name);
   Result<void> SetKeyspaceOptions(std::string_view name, const KeyspaceOptions& options);
   Result<void> DropKeyspace(std::string_view name);
-  // Empty when there is none of this number.
+  // Returns an empty string for an unknown number.
   std::string KeyspaceName(std::uint32_t number) { return keyspaces_.NameOf(*this, number); }
-  // Of a handle of the database, or of a keyspace.
+  // Creates an iterator for a database or keyspace handle.
   std::unique_ptr<internal::DatabaseIterator> NewScopedIterator(const ScanOptions& options,
                                                                 ScanScope scope,
                                                                 Result<void> usable) const;
 
-  // For a bulk load: the sequence of all its entries, and what puts its tables into the tree where
-  // they belong. False: they can be nowhere, and have to be written like others. `tables` is
-  // emptied when the tree has them, or may have them after an error: then their files are not the
-  // caller's.
+  // Bulk load: reserves the sequence for all entries, and ingests the tables. InstallLoaded returns
+  // false if the entries must use the normal write path. It clears `tables` once the tree owns
+  // their files, or may own them after an error.
   Result<SequenceNumber> ReserveSequence();
   Result<bool> InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
                              const Keyspaces::Reference& keyspace);
-  // As those of WritePath.
+  // See WritePath.
   Result<std::uint64_t> HoldBack() { return write_path_.HoldBack(); }
   Result<void> Show(std::uint64_t hold) { return write_path_.Show(hold); }
   TableOutput::Setup output_setup() const { return tree_.output_setup(); }
@@ -119,8 +118,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
     return tree_.OpenTable(table);
   }
 
-  // In a view that a transaction has made; its snapshot is in the options. With an error in
-  // `usable` the iterator stays empty and shows that.
+  // Reads in a transaction's view, at its snapshot. If `usable` is an error, the iterator is empty
+  // and reports it.
   Result<std::optional<std::string>> GetIn(const std::shared_ptr<const View>& view,
                                            std::string_view key, const Snapshot& snapshot,
                                            ReadSet& reads) const;
@@ -132,9 +131,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<FlushResult> Flush();
   Result<CompactionResult> CompactRange(const ScanOptions& range);
   Result<CompactionResult> CompactLevel(int level);
-  // As Database::Checkpoint; tells up to where the copy holds the log that stands in for the WAL.
+  // Like Database::Checkpoint, and returns the applied point of the copy.
   Result<AppliedPoint> Checkpoint(const std::string& directory);
-  // As Database::Backup.
+  // See Database::Backup.
   Result<BackupInfo> Backup(const std::string& folder);
   Result<std::uint64_t> Verify() const;
 
@@ -142,13 +141,13 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   std::vector<LevelInfo> Levels() const;
   Statistics GetStatistics() const;
-  // How much of the log that stands in for the WAL is in tables.
+  // How far the tables reflect the external log that replaces the WAL.
   AppliedPoint Applied() const;
   std::uint64_t AppliedIndex() const { return Applied().index; }
-  // For a replica, whose writes come from one thread. Entries of its log that write nothing move
-  // the point too.
+  // Advances the applied point for log entries that write nothing. For replicas, which write from
+  // one thread.
   Result<void> NoteApplied(AppliedPoint applied);
-  // Whether a write that must not wait finds room in memory.
+  // Whether a non-blocking write would fit in memory.
   bool HasRoom() const { return write_path_.HasRoom(); }
   // Freezes memtables of this size from now on; at most a quarter of the budget.
   void SetMemtableBytes(std::size_t bytes) { memory_->SetMemtableBytes(bytes); }
@@ -156,13 +155,13 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Whether this process was forked from the one that opened the database.
   bool is_inherited() const { return mark_.is_inherited(); }
   std::shared_ptr<const View> CurrentViewReference() const { return tree_.view().Get(); }
-  // What a handle holds so that nobody else opens the directory under it.
+  // Handles hold this to keep the directory locked.
   std::shared_ptr<const FileLock> LockReference() const { return tree_.view().Hold().lock; }
   std::chrono::milliseconds UnixNow() const { return setup_.UnixNow(); }
   const Clock& clock() const { return setup_.scheduler().clock(); }
-  // Of the latest write that readers see.
+  // The latest visible sequence.
   SequenceNumber LatestSequence() const { return snapshots_.latest(); }
-  // Whether background work has met a full disk and not succeeded since.
+  // Whether background work hit a full disk and has not succeeded since.
   bool lacks_space() const { return background_error_.no_space().has_value(); }
   const Options& options() const { return setup_.options; }
   const std::shared_ptr<FileSystem>& files() const { return setup_.environment.files; }
@@ -173,25 +172,25 @@ class Engine : public std::enable_shared_from_this<Engine> {
  private:
   friend class Opener;
 
-  // All members are made, and nothing runs yet.
+  // Constructs the components without starting them.
   Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree);
-  // The last step of opening: writing and background work may start.
+  // Begin is the last step of opening. It enables writes and background work.
   struct Start {
     std::unique_ptr<Log> log;  // Null without a WAL.
     WritePath::Start writing;
   };
   void Begin(Start start);
 
-  // Follows every change of the tree, on the thread that made it and before the next change.
+  // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
   void FollowReplica(const AppliedPoint& applied);
-  // Every few milliseconds, on the thread of timers.
+  // Runs periodically on the timer thread.
   void Tick();
   void ReportChanges();
   bool IsIdle();
   void FlushDeletes(bool idle);
-  // What writers and the log come to next, on a lane of its own: who comes to unprepared memory
-  // waits for the kernel to zero it and to book it on the file, which takes as long as ten writes.
+  // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
+  // zero each page and allocate it in the file, which takes as long as ten writes.
   void PrepareMemory();
 
   std::size_t UnflushedBytes() const;
@@ -230,11 +229,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::atomic<bool> is_open_{false};
   std::atomic<bool> gives_up_past_{false};
   std::optional<TimerId> timer_;
-  // Of the timer: writes as of the tick that saw the last one, and when that was.
+  // Timer thread only: the last write count, and the tick at which it changed.
   std::uint64_t writes_seen_ = 0;
   bool was_idle_ = false;
   std::chrono::nanoseconds last_write_seen_{0};
-  // Of the timer too: what was reported.
+  // Timer thread only: the state last reported.
   bool had_no_space_ = false;
   bool had_stopped_ = false;
   std::chrono::nanoseconds delays_seen_at_{0};
@@ -247,9 +246,8 @@ namespace firn::internal {
 
 // --- Snapshot handle.
 //
-// What a firn::Snapshot holds. As an iterator, it shares ownership of what it reads and of the
-// directory's lock, so that it may outlive the Database it came from, and nobody changes the files
-// under it.
+// Implements firn::Snapshot. Like an iterator, it shares ownership of its data and the directory
+// lock, so it may outlive its Database without the files changing.
 
 class SnapshotHandle {
  public:
@@ -258,7 +256,7 @@ class SnapshotHandle {
         lock_(engine_->LockReference()),
         list_(list),
         sequence_(list.Take()) {}
-  // Of a sequence that the list has taken.
+  // Adopts a sequence that is already registered in the list.
   SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken)
       : engine_(std::move(engine)),
         lock_(engine_->LockReference()),

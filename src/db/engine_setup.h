@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a database is opened with. Constant while it is open.
+// The configuration and counters that the engine's components share. EngineSetup is constant while
+// the database is open; LiveOptions may change.
 #pragma once
 
 #include <atomic>
@@ -25,18 +26,18 @@ namespace firn {
 
 // --- Engine setup.
 
-// The seams a database runs on.
+// The dependencies injected into a database.
 struct Environment {
   std::shared_ptr<FileSystem> files;
   std::shared_ptr<Scheduler> scheduler;
-  std::uint64_t seed = 0;  // Of everything random: table ids.
-  std::uint64_t manifest_bytes_max = VersionSet::kRollOverBytes;  // See there; tests make it small.
-  // What is kept of the past, by the state of the replica whose store it is. Asked when it is
-  // opened, before any merge, and for each state that comes to tables: `since` and what is
-  // forgotten never go back, nor does the prefix change. Null: nothing is kept.
+  std::uint64_t seed = 0;  // Seeds all randomness: table IDs.
+  std::uint64_t manifest_bytes_max = VersionSet::kRollOverBytes;  // Tests lower this.
+  // Derives the history retention from the replica state. Called at open, before any compaction,
+  // and for each flushed state. `since` and the forgotten range never move back, and the prefix
+  // never changes. If null, no history is retained.
   std::function<Result<Retention>(const AppliedPoint& applied)> retention{};
-  bool logs_events = false;  // In the directory, for people.
-  // Where checkpoints and backups go. Null: to `files`.
+  bool logs_events = false;  // Writes EVENTS.log.
+  // Destination of checkpoints and backups. Defaults to `files`.
   std::shared_ptr<FileSystem> copies{};
   // Called after every change of the tree, before the next one. Tests check the tree in it.
   std::function<void(const Version& version, const VersionEdit& change)> after_change{};
@@ -61,7 +62,7 @@ struct EngineSetup {
   Environment environment;
   std::string directory;
   Options options;
-  LevelLimits limits;  // Of the options.
+  LevelLimits limits;  // Derived from the options.
   std::shared_ptr<KeyspaceCodecs> codecs = std::make_shared<KeyspaceCodecs>();
   std::shared_ptr<LiveOptions> live = std::make_shared<LiveOptions>(options);
   // Null if the program has no merge function.
@@ -75,14 +76,14 @@ struct EngineSetup {
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
   std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }
-  // For a Backoff; 0 where the file system does not tell.
+  // For Backoff. Returns 0 if the file system cannot report it.
   std::uint64_t FreeBytes() const { return files().FreeBytes(directory).value_or(0); }
 };
 
 // --- Counters.
 //
-// What the engine counts while it works. Counters of the read path are striped, so that a read
-// writes no line that another thread writes; the rest are plain relaxed atomics.
+// Read counters are striped, so that threads do not write to the same cache line. The rest are
+// relaxed atomics.
 
 using Counter = std::atomic<std::uint64_t>;
 
@@ -90,7 +91,7 @@ inline void Add(Counter& counter, std::uint64_t amount) {
   counter.fetch_add(amount, std::memory_order_relaxed);
 }
 
-// For counters that one thread at a time adds to: no locked instruction.
+// For single-writer counters. Avoids a locked instruction.
 inline void AddAlone(Counter& counter, std::uint64_t amount) {
   counter.store(counter.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
 }

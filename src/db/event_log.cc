@@ -24,7 +24,7 @@ std::string TimeOf(std::chrono::milliseconds since_1970) {
   return std::string(text.data(), length) + rest.data();
 }
 
-// Each event is a line, whatever is in a name.
+// Keeps each event on one line, even if a name contains a newline.
 std::string AsLine(const Event& event, std::chrono::milliseconds now) {
   std::string line = TimeOf(now) + " " + std::string(Name(event.kind)) + ": " + event.text;
   for (char& byte : line) {

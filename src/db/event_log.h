@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells the program and the log of the database what happens (firn/event.h). A log that cannot be
-// written is nobody's concern. Thread-safe.
+// Reports events (firn/event.h) to the user's callback and the event log. Errors writing the log
+// are ignored. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ class EventLog {
   void Report(const Event& event);
 
  private:
-  // The next line goes behind what is there, or to the start of a new file.
+  // Appends the line, rotating the file if it is full.
   Result<void> Write(const std::string& line) FIRN_REQUIRES(mutex_);
 
   static constexpr std::uint64_t kFileBytesMax = std::uint64_t{1} << 20;

@@ -21,8 +21,7 @@ std::string Key(std::uint64_t number) {
   return text;
 }
 
-// The sequence numbers of entries in key order, each of a key of its own; those before which the
-// flush is cut.
+// Takes the sequences of distinct keys in key order, and returns those that start a new table.
 std::vector<std::uint64_t> CutsIn(const std::vector<std::uint64_t>& sequences) {
   FlushCut cut(sequences.size());
   std::vector<std::string> keys;
@@ -38,7 +37,7 @@ std::vector<std::uint64_t> CutsIn(const std::vector<std::uint64_t>& sequences) {
   return cuts;
 }
 
-// What `loads` writers leave that take turns.
+// Returns the sequences that `loads` interleaved writers produce.
 std::vector<std::uint64_t> SequencesOf(std::uint64_t loads, std::uint64_t entries) {
   std::vector<std::uint64_t> sequences;
   for (std::uint64_t load = 0; load < loads; ++load) {
@@ -49,17 +48,17 @@ std::vector<std::uint64_t> SequencesOf(std::uint64_t loads, std::uint64_t entrie
   return sequences;
 }
 
-TEST(FlushCut, IsBetweenAscendingLoads) {
+TEST(FlushCut, CutsBetweenAscendingLoads) {
   EXPECT_TRUE(CutsIn(SequencesOf(1, 1'200)).empty());
   EXPECT_EQ(CutsIn(SequencesOf(2, 1'200)), std::vector<std::uint64_t>{1'001});
   EXPECT_EQ(CutsIn(SequencesOf(3, 1'200)), (std::vector<std::uint64_t>{1'001, 1'002}));
 }
 
-TEST(FlushCut, MakesFourTablesAtMost) {
+TEST(FlushCut, ProducesAtMostFourTables) {
   EXPECT_EQ(CutsIn(SequencesOf(6, 1'200)), (std::vector<std::uint64_t>{1'001, 1'002, 1'003}));
 }
 
-TEST(FlushCut, IsNowhereInKeysAtRandomOrBackwards) {
+TEST(FlushCut, DoesNotCutRandomOrDescendingKeys) {
   std::vector<std::uint64_t> sequences = SequencesOf(1, 1'000);
   std::ranges::reverse(sequences);
   EXPECT_TRUE(CutsIn(sequences).empty());
@@ -70,13 +69,13 @@ TEST(FlushCut, IsNowhereInKeysAtRandomOrBackwards) {
   EXPECT_TRUE(CutsIn(sequences).empty());
 }
 
-TEST(FlushCut, IsBehindAnAscendingLoadHoweverLittleFollows) {
+TEST(FlushCut, CutsAfterAscendingLoadEvenIfLittleFollows) {
   std::vector<std::uint64_t> sequences = SequencesOf(1, 1'000);
   sequences.push_back(1);
   EXPECT_EQ(CutsIn(sequences), std::vector<std::uint64_t>{1});
 }
 
-TEST(FlushCut, IsNotBehindAFewEntriesThatHappenToAscend) {
+TEST(FlushCut, DoesNotCutAfterShortAscendingRun) {
   std::vector<std::uint64_t> sequences{5, 6, 7, 8, 9, 10, 11};
   sequences.push_back(1);
   EXPECT_TRUE(CutsIn(sequences).empty());
@@ -97,8 +96,8 @@ TEST(FlushCut, KeepsTheVersionsOfAKeyTogether) {
   EXPECT_FALSE(cut.Before(keys.back(), SequenceNumber{1}));
 }
 
-// What two ascending loads put is written to the log and to level 0 and never again.
-TEST(FlushCut, LeavesNothingToMergeOfTwoAscendingLoads) {
+// The data is written to the log and to level 0, and never rewritten.
+TEST(FlushCut, TwoAscendingLoadsNeedOnlyTrivialMoves) {
   TestEngine engine;
   engine.Open(SmallOptions()).value();
   constexpr std::uint64_t kEach = 2'000;
@@ -119,7 +118,7 @@ TEST(FlushCut, LeavesNothingToMergeOfTwoAscendingLoads) {
 }
 
 // A flush that fails in its second table leaves neither behind; the next one makes both.
-TEST(FlushCut, LeavesNoTableOfAFlushThatFails) {
+TEST(FlushCut, FailedFlushLeavesNoTables) {
   TestEngine engine;
   engine.Open(SmallOptions()).value();
   auto tables = [&engine] {

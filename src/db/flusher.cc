@@ -63,15 +63,15 @@ void Flusher::WritePending() {
       GiveUp(ticket, written.error());
       continue;
     }
-    // Tasks can be copied, what is written cannot.
+    // Tasks must be copyable, but Written is move-only.
     auto shared = std::make_shared<Written>(*std::move(written));
     setup_.scheduler().Submit(
         Lane::kSync, [this, shared = std::move(shared)] { SyncAndShow(std::move(*shared)); });
   }
 }
 
-// The references of this thread may still be to the View before the memtable was frozen, in which
-// there may be none.
+// Uses Peek, because Get may still return the View from before the freeze, which may have no frozen
+// memtable.
 bool Flusher::IsOldest(std::uint64_t ticket) const {
   const EpochGuard guard;
   return tree_.view().Peek()->frozen_newest_first.back().ticket == ticket;
@@ -79,7 +79,7 @@ bool Flusher::IsOldest(std::uint64_t ticket) const {
 
 void Flusher::SyncAndShow(Written written) {
   const std::uint64_t ticket = written.frozen.ticket;
-  if (!IsOldest(ticket)) {  // The one before has failed.
+  if (!IsOldest(ticket)) {  // An earlier flush failed.
     written.tables.clear();
     MutexLock lock(mutex_);
     --begun_;
@@ -89,7 +89,7 @@ void Flusher::SyncAndShow(Written written) {
   const std::uint64_t writes_before = WritesSoFar();
   Result<FlushResult> flushed = Install(std::move(written));
   if (NobodyWritesSince(writes_before)) {
-    memory_.ReleaseSpareChunks();  // While there is work going on anyway.
+    memory_.ReleaseSpareChunks();  // Piggybacks on this background work.
   }
   if (!flushed) {
     GiveUp(ticket, flushed.error());
@@ -98,7 +98,7 @@ void Flusher::SyncAndShow(Written written) {
   background_error_.NoteSpace();
   if (backoff_.waiting()) {
     backoff_.NoteSuccess();
-    Schedule();  // What found no space meanwhile; ticks do it only while health knows of that.
+    Schedule();  // Retry failed flushes; Tick does so only while no_space() is set.
   }
   MutexLock lock(mutex_);
   if (auto found = expected_.find(ticket); found != expected_.end()) {
@@ -108,18 +108,17 @@ void Flusher::SyncAndShow(Written written) {
   changed_.NotifyAll();
 }
 
-// The memtable is to be begun again, and with it those after it.
+// Marks this memtable and all later ones for retry.
 void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
   backoff_.NoteFailure(setup_.Now(), setup_.FreeBytes());
   MutexLock lock(mutex_);
   begun_ticket_ = std::min(begun_ticket_, ticket - 1);
-  NoteFailure(
-      error);  // Last: a flush that succeeds after this finds the rest, and begins it again.
+  NoteFailure(error);  // Last, so that a later successful flush sees the state above and retries.
   --begun_;
   changed_.NotifyAll();
 }
 
-// Whoever writes as fast as possible does while a table is synced, or waits for merges or for us.
+// A busy writer either writes during the sync, is throttled, or is stalled on this flush.
 bool Flusher::NobodyWritesSince(std::uint64_t writes) const {
   MutexLock lock(mutex_);
   return WritesSoFar() == writes && !controller_.under_pressure() && writers_waiting_ == 0;
@@ -127,8 +126,8 @@ bool Flusher::NobodyWritesSince(std::uint64_t writes) const {
 
 std::uint64_t Flusher::WritesSoFar() const { return writes_.load(std::memory_order_relaxed); }
 
-// A flush reads memory alone: what fails is writing, whatever the error, as when the directory is
-// gone. Nobody may wait for a flush that only an error of another kind would end.
+// A flush reads only memory, so any error is a write failure, such as a missing directory. Stop on
+// all but kNoSpace, or waiters would hang.
 void Flusher::NoteFailure(const Error& error) {
   if (error.code == ErrorCode::kNoSpace) {
     background_error_.NoteFailure(error);
@@ -187,7 +186,7 @@ Result<FlushResult> Flusher::Install(Written written) {
   return result;
 }
 
-// All or none.
+// Keeps either all files or none.
 Result<void> Flusher::KeepFiles(std::vector<UnsyncedTable>& tables) const {
   Result<void> result;
   for (UnsyncedTable& table : tables) {
@@ -200,7 +199,7 @@ Result<void> Flusher::KeepFiles(std::vector<UnsyncedTable>& tables) const {
     result = setup_.files().SyncDirectory(setup_.directory);
   }
   if (!result) {
-    // The failure matters more than one met in clearing up. What is open goes by itself.
+    // Ignore cleanup errors in favor of the original failure. Open files delete themselves.
     for (const UnsyncedTable& table : tables) {
       if (!table.file.is_open()) {
         static_cast<void>(setup_.files().Delete(tree_.PathOf(table.meta.name)));
@@ -210,7 +209,7 @@ Result<void> Flusher::KeepFiles(std::vector<UnsyncedTable>& tables) const {
   return result;
 }
 
-// Tables without entries are there to be looked at; only the last few are.
+// Empty tables exist only for inspection, so keep just the last few.
 void Flusher::DropOldEmptyTables(VersionEdit& edit) const {
   constexpr std::size_t kEmptyTablesMax = 8;
   const std::shared_ptr<const View> view = tree_.view().Get();
@@ -310,7 +309,7 @@ void Flusher::AwaitRunning() {
   setup_.scheduler().Wait(mutex_, changed_, [this]() FIRN_REQUIRES(mutex_) { return begun_ == 0; });
 }
 
-// Whoever flushes by hand is told of one table.
+// A manual flush reports exactly one table.
 bool Flusher::IsExpected(std::uint64_t ticket) const {
   MutexLock lock(mutex_);
   return expected_.contains(ticket);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes frozen memtables as tables of level 0, oldest first, as background tasks, in two steps on
-// two lanes: while the disk syncs the tables of one memtable, those of the next are written. They
-// are shown in order: where a flush fails, those begun after it start again.
+// Flushes frozen memtables to level 0 in the background, oldest first; FlushCut decides where to
+// split the output. Two lanes form a pipeline: one memtable's tables are synced while the next
+// one's are written. Flushes are installed in order, so if one fails, later ones restart.
 //
-// A flush that finds the disk full is tried again, ever less often (background_error.h); any other
-// failure ends writing.
+// A flush that hits a full disk is retried with backoff (background_error.h). Any other failure
+// stops writes.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +35,7 @@ namespace firn {
 
 class Flusher {
  public:
-  // `writes` says whether somebody writes.
+  // `writes` is used to detect write activity.
   Flusher(const EngineSetup& setup, MemoryBudget& memory, Tree& tree,
           BackgroundError& background_error, const SnapshotList& snapshots,
           WriteController& controller, const Counter& writes, EventLog& events)
@@ -48,16 +48,16 @@ class Flusher {
         writes_(writes),
         events_(events) {}
 
-  // A memtable was frozen, or space may have come back: flush in the background, unless that failed
-  // a moment ago.
+  // Starts a background flush unless backing off. Call after freezing a memtable, or when space may
+  // be available again.
   void Schedule();
 
-  // Writes on this thread what is frozen and not begun. Only on the flush lane: how a long task
-  // there lets flushes through.
+  // Writes the waiting memtables on this thread. Flush lane only; long tasks call it to yield to
+  // flushes.
   void WritePending();
 
-  // Waits until the memtable of `ticket` is in tables. The result is the table it became; only for
-  // tickets announced by Expect. kNoSpace when the disk is full, kReadOnly when writing has ended.
+  // Waits until the memtable of `ticket` is flushed, and returns its table. Requires
+  // Expect(ticket). kNoSpace if the disk is full, kReadOnly if writes have stopped.
   Result<FlushResult> Await(std::uint64_t ticket);
   void Expect(std::uint64_t ticket);
   void Forget(std::uint64_t ticket);
@@ -65,16 +65,16 @@ class Flusher {
   // Waits until fewer than `count` memtables are frozen, or that cannot happen.
   Result<void> AwaitFewerThan(std::size_t count);
 
-  // Waits for flushes that run or are about to, however they end.
+  // Waits for running and scheduled flushes to succeed or fail.
   void AwaitRunning();
 
-  // After a flush for which there was no space: sees whether there is some now.
+  // Rechecks free space after a flush ran out of it.
   void LookForSpace();
 
   // Waits for running tasks and starts no more.
   void Stop();
 
-  // Of the flushes that have ended well.
+  // Totals for successful flushes.
   struct Counters {
     Counter flushes{0};
     Counter bytes_written{0};
@@ -82,7 +82,7 @@ class Flusher {
   const Counters& counters() const { return counters_; }
 
  private:
-  // Between the steps.
+  // A flush that is written but not yet synced.
   struct Written {
     FrozenMemtable frozen;  // Without the memtable, which the View keeps.
     std::vector<UnsyncedTable> tables;
@@ -91,11 +91,11 @@ class Flusher {
     std::chrono::nanoseconds start;
   };
 
-  // The oldest memtable not begun, if it may be.
+  // Returns the oldest waiting memtable, if a flush may start.
   std::optional<FrozenMemtable> Next() const FIRN_REQUIRES(mutex_);
   std::optional<FrozenMemtable> TakeNext();
   Result<Written> Write(FrozenMemtable frozen) const;
-  // One, or a few with keys apart from each other (flusher.h).
+  // Writes one table, or a few with disjoint ranges (FlushCut).
   Result<std::vector<UnsyncedTable>> WriteTables(const FrozenMemtable& frozen,
                                                  const LiveSnapshots& readers,
                                                  const RangeSet& range_tombstones) const;
@@ -127,10 +127,10 @@ class Flusher {
   mutable Mutex mutex_;
   ConditionVariable changed_;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;
-  int writers_waiting_ FIRN_GUARDED_BY(mutex_) = 0;         // For a memtable to be flushed.
-  std::uint64_t begun_ticket_ FIRN_GUARDED_BY(mutex_) = 0;  // Later ones are not begun.
-  int begun_ FIRN_GUARDED_BY(mutex_) = 0;                   // Flushes that have not ended.
-  // By ticket, what somebody waits for; set once it is flushed.
+  int writers_waiting_ FIRN_GUARDED_BY(mutex_) = 0;         // Stalled on a flush.
+  std::uint64_t begun_ticket_ FIRN_GUARDED_BY(mutex_) = 0;  // The last ticket started.
+  int begun_ FIRN_GUARDED_BY(mutex_) = 0;                   // Flushes in flight.
+  // Awaited results by ticket, set once flushed.
   std::map<std::uint64_t, std::optional<FlushResult>> expected_ FIRN_GUARDED_BY(mutex_);
 };
 
@@ -138,19 +138,17 @@ TableInfo InfoOf(const TableMeta& table);
 
 // --- Flush cut.
 //
-// Where a flush ends one table and begins the next: between the parts of a memtable that writers
-// filled beside each other, each with keys in ascending order. Within a part sequence numbers
-// ascend with the keys, and where the next one begins they fall back. One table over all parts
-// would overlap whatever was loaded between them before, and merges would rewrite that again and
-// again; tables of single parts overlap nothing and change level unread.
+// Splits a flush between key ranges that concurrent writers each filled in ascending order.
+// Sequences rise with the keys within a range, and drop where the next one starts. A single table
+// would overlap the data loaded earlier between the ranges, and compactions would rewrite that
+// repeatedly. Separate tables overlap nothing and allow trivial moves.
 
 class FlushCut {
  public:
-  // Of a memtable with so many entries.
+  // `entries` is the memtable's entry count.
   explicit FlushCut(std::uint64_t entries) : run_min_(std::max(entries / kRunShare, kRunMin)) {}
 
-  // Whether the next entry in order, with this key, begins a table. The key must hold until the one
-  // after it.
+  // Whether to start a new table at this entry. The key must stay valid through the next call.
   bool Before(std::string_view key, SequenceNumber sequence) {
     const bool falls = sequence < last_sequence_;
     const bool cut = falls && run_ >= run_min_ && tables_ < kTablesMax && key != last_key_;
@@ -162,14 +160,14 @@ class FlushCut {
   }
 
  private:
-  // Keys that come at random ascend for a few entries, never for so many.
+  // Random keys produce only much shorter ascending runs.
   static constexpr std::uint64_t kRunShare = 64;
   static constexpr std::uint64_t kRunMin = 8;
-  // Level 0 is merged when it has too many.
+  // Too many tables would trigger a level-0 compaction.
   static constexpr unsigned kTablesMax = 4;
 
   const std::uint64_t run_min_;
-  std::uint64_t run_ = 0;  // Entries whose sequence numbers ascend, up to the last.
+  std::uint64_t run_ = 0;  // Length of the current run of ascending sequences.
   unsigned tables_ = 1;
   SequenceNumber last_sequence_;
   std::string_view last_key_;

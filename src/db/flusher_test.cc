@@ -16,8 +16,7 @@
 namespace firn::flusher_test {
 namespace {
 
-// Of memtables so large that most of their chunks are of the size that is kept, and of records for
-// which nothing is prepared.
+// Uses memtables large enough that most chunks are pooled, and records too large for prefaulting.
 class FlushOfLargeRecords : public testing::Test {
  protected:
   static constexpr std::size_t kMemtableBytes = std::size_t{40} << 20;
@@ -30,7 +29,7 @@ class FlushOfLargeRecords : public testing::Test {
   }
 
   void Put() { engine_.Put(std::to_string(++last_), value_).value(); }
-  // Until a memtable waits for its flush.
+  // Writes until a memtable is frozen.
   void Fill() {
     for (std::size_t written = 0; written < kMemtableBytes + value_.size();
          written += value_.size()) {
@@ -46,14 +45,14 @@ class FlushOfLargeRecords : public testing::Test {
   int last_ = 0;
 };
 
-TEST_F(FlushOfLargeRecords, GivesTheirMemoryBackWhenNobodyWrites) {
+TEST_F(FlushOfLargeRecords, ReleasesMemoryWhenIdle) {
   Fill();
   engine_.scheduler().RunUntilIdle();
   EXPECT_EQ(engine_.engine().GetStatistics().flushes, 1u);
   EXPECT_EQ(held_bytes(), 0u);
 }
 
-TEST_F(FlushOfLargeRecords, KeepsTheirMemoryForWhoeverWritesMeanwhile) {
+TEST_F(FlushOfLargeRecords, KeepsMemoryWhileWritesContinue) {
   Fill();
   engine_.files().SetHook([this](const Operation& operation) {
     if (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst")) {
@@ -69,7 +68,7 @@ TEST_F(FlushOfLargeRecords, KeepsTheirMemoryForWhoeverWritesMeanwhile) {
 // Two memtables that wait to be flushed.
 class FlushOfTwo : public testing::Test {
  protected:
-  static constexpr int kFirst = 1'000;  // All keys are as long, so that each flush makes one table.
+  static constexpr int kFirst = 1'000;  // Equal-length keys ascend, so each flush makes one table.
 
   FlushOfTwo() {
     Options options = SmallOptions();
@@ -81,7 +80,7 @@ class FlushOfTwo : public testing::Test {
   }
   ~FlushOfTwo() override { engine_.files().SetHook(nullptr); }
 
-  // Does so once, as the first table is about to be synced.
+  // Runs `action` once, just before the first table is synced.
   void AsTheFirstIsSynced(std::function<void()> action) {
     engine_.files().SetHook([this, action = std::move(action)](const Operation& operation) {
       if (operation.kind == OperationKind::kSync && operation.path.ends_with(".sst") &&
@@ -127,7 +126,7 @@ TEST_F(FlushOfTwo, WritesTheSecondWhileTheFirstIsSynced) {
   ExpectBothFlushed();
 }
 
-TEST_F(FlushOfTwo, BeginsBothAgainWhereTheFirstFindsNoSpace) {
+TEST_F(FlushOfTwo, RetriesBothWhenFirstRunsOutOfSpace) {
   engine_.files().Plant(
       {.kind = OperationKind::kSync, .name_part = ".sst", .code = ErrorCode::kNoSpace});
   AsTheFirstIsSynced([&] { engine_.scheduler().RunUntilIdle(); });
@@ -140,18 +139,18 @@ TEST_F(FlushOfTwo, BeginsBothAgainWhereTheFirstFindsNoSpace) {
   ExpectBothFlushed();
 }
 
-TEST_F(FlushOfTwo, BeginsTheSecondAgainOnceTheFirstFoundSpace) {
+TEST_F(FlushOfTwo, RetriesSecondOnceFirstSucceeds) {
   engine_.files().Plant(
       {.kind = OperationKind::kCreate, .name_part = ".sst", .nth = 2, .code = ErrorCode::kNoSpace});
   AsTheFirstIsSynced([&] {
     engine_.scheduler().RunUntilIdle();
     EXPECT_EQ(engine_.files().faults_hit(), 1u);
   });
-  engine_.scheduler().RunUntilIdle();  // Without a tick of any timer.
+  engine_.scheduler().RunUntilIdle();  // No timer fires.
   ExpectBothFlushed();
 }
 
-TEST_F(FlushOfTwo, ShowsNeitherWhereTheFirstCannotBeSynced) {
+TEST_F(FlushOfTwo, InstallsNeitherWhenFirstSyncFails) {
   engine_.files().Plant({.kind = OperationKind::kSync, .name_part = ".sst"});
   AsTheFirstIsSynced([&] { engine_.scheduler().RunUntilIdle(); });
   engine_.scheduler().RunUntilIdle();
@@ -161,9 +160,9 @@ TEST_F(FlushOfTwo, ShowsNeitherWhereTheFirstCannotBeSynced) {
   EXPECT_TRUE(engine_.Get(std::to_string(kFirst)).value());
 }
 
-// Both remove tables without entries, which explicit flushes of nothing leave; no flush and no
-// merge keeps the other from them.
-TEST(Flusher, AndAMergeMayRemoveTheSameEmptyTables) {
+// Flushes and compactions both remove the empty tables that explicit flushes leave, without
+// coordinating.
+TEST(Flusher, MayRemoveSameEmptyTablesAsCompaction) {
   TestEngine engine;
   Options options;
   options.auto_compaction = false;

@@ -15,9 +15,9 @@ namespace firn::internal {
 
 namespace {
 
-// What a walk of so many steps finds is worth remembering. Until then all who come walk so far.
+// Walks of at least this many steps are cached. Every reader repeats shorter ones.
 constexpr std::uint64_t kLongWalk = 64;
-// With fewer pairs of a tombstone and what it hides in a row it is not worth to look for them.
+// Shorter runs of tombstones paired with hidden entries are not worth looking for.
 constexpr std::uint64_t kManyPairs = 8;
 
 }  // namespace
@@ -39,7 +39,7 @@ void DatabaseIterator::ExtendReadRange(bool forward) {
   }
 }
 
-// From an entry that is hidden towards the next that is not. May stop before it.
+// Advances from a hidden entry toward the next visible one. May stop short of it.
 void DatabaseIterator::Pass(bool forward) {
   if (AtTombstone()) {
     forward ? merge_->NextOverTombstones() : merge_->PrevOverTombstones();
@@ -48,7 +48,7 @@ void DatabaseIterator::Pass(bool forward) {
   }
 }
 
-// Of an entry that may have expired, or that changes an older one. False: there is no value.
+// Resolves an expiring entry or merge operand. Returns false if there is no live value.
 bool DatabaseIterator::TakeOwnValue() {
   const KeyState state = merge_->state();
   std::optional<UnixTime> expires;
@@ -84,8 +84,8 @@ bool DatabaseIterator::TakeOwnValue() {
   return true;
 }
 
-// To seek takes as long as some steps, and brings nothing where what hides the range and what it
-// hides are in one memtable: tried after 4 steps, and then ever less often.
+// A seek costs several steps, and is useless if the tombstone and the hidden entries share a
+// memtable. So try after 4 steps, then back off exponentially.
 bool DatabaseIterator::LeaveDeletedRange() {
   constexpr std::uint64_t kStepsMin = 4;
   if (++passed_in_range_ < kStepsMin || !std::has_single_bit(passed_in_range_)) {
@@ -101,8 +101,8 @@ bool DatabaseIterator::LeaveDeletedRange() {
   return helps;
 }
 
-// From a tombstone to a key that lives, or to the end. Asks for a range that is known to be empty,
-// again after twice as many steps, and anew behind each that has helped.
+// Advances to the next live key or the end. Queries the skip cache at doubling intervals, and again
+// right after each hit.
 void DatabaseIterator::PassManyTombstones(bool forward) {
   TombstoneSkipCache& ranges = *setup_->hold.view->skip_cache;
   std::string from(merge_->key());
@@ -115,7 +115,7 @@ void DatabaseIterator::PassManyTombstones(bool forward) {
       const std::optional<EmptyRange> range = ranges.Find(merge_->key(), horizon_);
       const bool helps = range && merge_->PassEmptyRange(*range, range->HidesUpTo(horizon_));
       is_outdated = is_outdated || (helps && IsOutdated(*range));
-      if (helps) {  // Another may begin where it ends.
+      if (helps) {  // Another range may begin where this one ends.
         interval = kShortWalk;
         continue;
       }
@@ -139,16 +139,16 @@ void DatabaseIterator::PassManyTombstones(bool forward) {
   }
 }
 
-// Whether a memtable that is about to become a table holds entries for which the range does not
-// speak. Now they are passed quickly, in a table they would not be.
+// Whether a frozen memtable holds entries that the range does not cover. They are cheap to skip
+// now, but will not be once flushed.
 bool DatabaseIterator::IsOutdated(const EmptyRange& range) const {
   const std::vector<FrozenMemtable>& frozen = setup_->hold.view->frozen_newest_first;
   return !frozen.empty() &&
          range.seen.complete < std::min(frozen.front().last_sequence, horizon_.complete);
 }
 
-// All keys between `from` and where the cursor stands now are absent, unless they are of keyspaces,
-// which this reader does not see.
+// Caches the range between `from` and the cursor as empty, unless it spans keyspaces that this
+// reader does not see.
 void DatabaseIterator::Remember(std::string from, bool forward) {
   EmptyRange range{.lower = {}, .upper = {}, .seen = horizon_};
   if (forward) {
@@ -169,7 +169,7 @@ void DatabaseIterator::Remember(std::string from, bool forward) {
 
 namespace firn {
 
-// --- Iterator.
+// --- Public Iterator and ScanRange.
 
 Iterator::Iterator(std::unique_ptr<internal::DatabaseIterator> implementation)
     : implementation_(std::move(implementation)) {}

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What stands behind firn::Iterator: a merging cursor over one View, without the tombstones. Holds
-// the View, the directory's lock and, if one was given, the snapshot. In a forked child it can be
-// moved no more, since a memtable may be as another thread left it in the midst of a change.
+// Implements firn::Iterator: a merging cursor over one View that skips point and range deletions.
+// Holds the View, the directory lock and any snapshot. It cannot move in a forked child, because
+// another thread may have been modifying a memtable.
 //
-// A walk over many tombstones first asks whether somebody has found their keys absent before, and
-// leaves word of what it finds itself (view.h). What a range tombstone hides is
-// passed in one step.
+// A long walk over tombstones consults and updates the TombstoneSkipCache (view.h). A deleted range
+// is skipped in one step.
 #pragma once
 
 #include <algorithm>
@@ -30,12 +29,12 @@ namespace firn {
 
 // --- Range deletions.
 //
-// What range tombstones hide from one reader of a View, for keys that come near each other: the
-// answer for one holds for those around it. One thread; the View must outlive it.
+// Checks keys against the range tombstones that one reader sees, and reuses the last result for
+// nearby keys. Not thread-safe. The View must outlive it.
 
 class RangeDeletions {
  public:
-  // Keys of keyspaces can be hidden like a range that was deleted.
+  // `hides_keyspaces` treats all keyspace keys as a deleted range.
   RangeDeletions(const View& view, SequenceNumber as_of, bool hides_keyspaces)
       : as_of_(as_of),
         of_tables_(view.version->range_tombstones()),
@@ -52,14 +51,14 @@ class RangeDeletions {
   }
 
   bool empty() const { return is_empty_; }
-  // Whether an entry of the key is hidden that has this sequence.
+  // Whether the key's entry with this sequence is hidden.
   bool Hide(std::string_view key, SequenceNumber entry) {
     if (!cover_ || !cover_->Holds(key)) {
       cover_ = At(key);
     }
     return entry < cover_->sequence;
   }
-  // Of the key that was asked for last.
+  // The cover of the last key passed to Hide.
   const RangeCover& cover() const { return *cover_; }
 
  private:
@@ -97,7 +96,7 @@ class RangeDeletions {
   const RangeSet& of_tables_;
   const bool hides_keyspaces_;
   std::vector<const RangeHistory*> of_memtables_;
-  const RangeHistory* own_ = nullptr;  // Of a transaction.
+  const RangeHistory* own_ = nullptr;  // A transaction's own range deletions.
   SequenceNumber last_own_;
   bool is_empty_;
   std::optional<RangeCover> cover_;
@@ -114,7 +113,8 @@ class DatabaseIterator {
   struct Setup {
     ViewHold hold;
     SequenceNumber sequence;
-    SequenceNumber complete;  // Published before the View was taken: it holds all up to this one.
+    // The View holds all writes up to this; published before it was taken.
+    SequenceNumber complete;
     ScanBounds bounds;
     std::optional<Snapshot> snapshot;
     bool fill_cache = true;
@@ -122,7 +122,7 @@ class DatabaseIterator {
     ValueContext values{};
   };
 
-  // With an error in `usable` it stays empty and shows that as its status.
+  // If `usable` is an error, the iterator is empty and reports it as its status.
   DatabaseIterator(Setup setup, Result<void> usable)
       : setup_(std::move(setup)),
         usable_(std::move(usable)),
@@ -175,7 +175,7 @@ class DatabaseIterator {
   }
   std::string_view value() const { return has_own_value_ ? own_value_ : merge_->value(); }
   SequenceNumber sequence() const { return merge_->state().sequence; }
-  // At its end a scan has shown all there is, unless newer writes are known to be lost.
+  // A finished scan is complete, unless newer writes are known to be lost.
   Result<void> status() const {
     if (!usable_) {
       return usable_;
@@ -184,11 +184,11 @@ class DatabaseIterator {
     const auto& unrecovered_writes = setup_->hold.view->unrecovered_writes;
     return status && !valid() && unrecovered_writes != nullptr ? unrecovered_writes->error : status;
   }
-  // Steps over tombstones beyond the first ones of each walk: what tests count instead of time.
+  // Tombstone steps beyond kShortWalk. Tests measure this instead of time.
   std::uint64_t long_walk_steps() const { return long_walk_steps_; }
 
  private:
-  // Longer walks are rare, and worth to ask and to remember.
+  // Longer walks are rare, and justify using the skip cache.
   static constexpr unsigned kShortWalk = 32;
 
   bool MayMove() {
@@ -256,7 +256,7 @@ class DatabaseIterator {
       }
     }
   }
-  // Hidden, like all that is defined in a source: the public headers name this class.
+  // Out-of-line members are hidden explicitly, because public headers name this class.
   [[gnu::visibility("hidden")]] void PassManyTombstones(bool forward);
   [[gnu::visibility("hidden")]] void Pass(bool forward);
   [[gnu::visibility("hidden")]] bool LeaveDeletedRange();
@@ -272,12 +272,12 @@ class DatabaseIterator {
   const ReadHorizon horizon_;
   ForkSafe<MergingCursor> merge_;
   ForkSafe<RangeDeletions> ranges_;
-  const std::size_t prefix_bytes_;  // Of the keyspace, which users do not see.
+  const std::size_t prefix_bytes_;  // Keyspace prefix, stripped from returned keys.
   std::string target_;
-  std::string own_value_;  // Of an entry that does not hold its value as it is.
+  std::string own_value_;  // The decoded or merged value.
   bool has_own_value_ = false;
-  bool lacks_value_ = false;           // Why is in usable_, until the next move.
-  std::uint64_t passed_in_range_ = 0;  // Entries that range tombstones hide, one by one.
+  bool lacks_value_ = false;           // usable_ holds the reason until the next move.
+  std::uint64_t passed_in_range_ = 0;  // Range-deleted entries skipped one by one.
   std::uint64_t long_walk_steps_ = 0;
   std::shared_ptr<ReadSet> reads_;  // Null outside transactions.
   std::size_t read_range_ = 0;

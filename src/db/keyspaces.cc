@@ -14,12 +14,12 @@
 namespace firn {
 namespace {
 
-// Of the row with the next number, which has the empty name.
+// The row with the empty name stores the next number, starting from this one.
 constexpr std::uint32_t kFirstNumber = 1;
 
 std::string RowKey(std::string_view name) { return KeyspacePrefix(0).append(name); }
 
-// What a row says of a keyspace (docs/format/keyspaces.md).
+// A keyspace's stored metadata (docs/format/keyspaces.md).
 struct Row {
   std::uint32_t number = 0;
   std::int64_t expire_after_ms = 0;
@@ -200,7 +200,7 @@ Result<void> Keyspaces::Drop(Engine& engine, std::string_view name) {
   return {};
 }
 
-// Of a keyspace that was dropped nothing is left to ask about, as soon as merges know of it.
+// Keys of a dropped keyspace need no filtering: its range tombstone removes them.
 FilterVerdict Keyspaces::Filter(const Engine& engine, std::string_view key,
                                 std::string_view value) {
   const EntryFilter& filter = engine.options().callbacks.filter;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keyspaces of a database by name. A keyspace costs a row in their list and, once it was
-// opened, some bytes of memory: there may be thousands. Numbers are never given out twice, so
-// nothing of a keyspace that was dropped comes back in another. Thread-safe.
+// Maps names to keyspaces. Each costs one row and, once opened, a little memory, so there may be
+// thousands. Numbers are never reused, so a dropped keyspace's data cannot reappear in another.
+// Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -29,21 +29,21 @@ class Keyspaces {
 
   using Reference = std::shared_ptr<internal::Keyspace>;
 
-  // The one with this name, made if it is not there. kInvalidArgument for an empty name; kNotFound
-  // where it is missing and the database read-only; what reading or writing fails with.
+  // Opens or creates the keyspace. Fails with kInvalidArgument for an empty name, kNotFound if it
+  // is missing from a read-only database, or any read or write error.
   Result<Reference> Open(Engine& engine, std::string_view name);
   Result<void> SetOptions(Engine& engine, std::string_view name, const KeyspaceOptions& options);
-  // Deletes it with all its keys. kNotFound. Its handles answer kNotFound from then on.
+  // Deletes the keyspace and its keys, or fails with kNotFound. Its handles then return kNotFound.
   Result<void> Drop(Engine& engine, std::string_view name);
-  // Whether there may be rows of keyspaces among the keys. To be asked for once at opening, before
-  // any handle is given out.
+  // Whether the tree may contain keyspace rows. Call LookFor once at open, before creating any
+  // handle.
   const std::atomic<bool>& exist() const { return exist_; }
   void LookFor(const Engine& engine);
-  // Empty when there is none of this number.
+  // Returns an empty string for an unknown number.
   std::string NameOf(const Engine& engine, std::uint32_t number);
-  // Asks Callbacks::filter about a key as it is stored.
+  // Applies Callbacks::filter to a stored key.
   FilterVerdict Filter(const Engine& engine, std::string_view key, std::string_view value);
-  // In order.
+  // Returns the names in sorted order.
   static Result<std::vector<std::string>> Names(const Engine& engine);
 
  private:

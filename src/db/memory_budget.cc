@@ -10,14 +10,13 @@ namespace {
 
 constexpr std::size_t kMergeShare = 32;
 constexpr std::size_t kMergesMax = 2;
-// What does not shrink with the budget: buffers of tables that are written, the parts of the log
-// that are mapped, and what the heaps of half a dozen threads keep. Of a budget below 36 MiB it is
-// set at a half, which is less than it is.
+// Fixed overhead: table write buffers, mapped parts of the log, and the heaps of half a dozen
+// threads. Budgets below 36 MiB reserve half for it, which is an underestimate.
 constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
-// A memtable takes 9 KiB for its first entry, so smaller limits are held against its data.
+// A memtable uses 9 KiB for its first entry, so smaller limits apply to its data size.
 constexpr std::size_t kMemtableMemoryMin = std::size_t{16} << 10;
 
-// What neither memtables nor the cache may have.
+// Memory unavailable to memtables and the cache.
 std::size_t SetAside(std::size_t budget) {
   return std::min(kFixedBytes, budget / 2) + kMergesMax * (budget / kMergeShare);
 }
@@ -60,12 +59,12 @@ bool MemoryBudget::IsFull(const Memtable& active) const {
   if (limit >= kMemtableMemoryMin) {
     return active.Fills(limit);
   }
-  // The filter may still be that of a higher limit.
+  // The filter may still be sized for a higher limit.
   return active.data_bytes() >= limit ||
          active.memory_bytes() - active.filter_bytes() >= kMemtableMemoryMin;
 }
 
-// What the active memtable will have taken when it is full.
+// The memory use of a full memtable.
 std::size_t MemoryBudget::MemtableMemory() const {
   return std::max(memtable_bytes(), kMemtableMemoryMin);
 }
@@ -84,7 +83,7 @@ void MemoryBudget::SizeCacheAhead(const Memtable& active) {
 }
 
 void MemoryBudget::SizeCacheBeside(std::size_t next_memtable_bytes) {
-  // The active memtable counts as full: it will be. What is kept for the next is part of that one.
+  // Count the active memtable as full, and spare chunks as part of the next one.
   const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
   const std::size_t taken = MemtableMemory() + next + frozen_.Bytes() + SetAside(budget());
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));

@@ -12,7 +12,7 @@ MergingCursor::MergingCursor(const View& view, const ScanBounds& bounds,
                              const RunCursor::Setup& setup)
     : bounds_(bounds), sources_(SourcesOf(view, setup)), tree_(sources_.size(), Before{this}) {}
 
-// The reader's sequence was taken before this looks: a memtable found empty holds nothing for it.
+// The reader's sequence is already chosen, so an empty memtable can hold nothing visible.
 std::vector<MergeSource> MergingCursor::SourcesOf(const View& view, RunCursor::Setup setup) {
   const Version& version = *view.version;
   const int deepest = version.deepest_level();
@@ -90,8 +90,8 @@ void MergingCursor::MoveSource(std::size_t source, Move&& move) {
   }
 }
 
-// Positions every source anew and finds the winner. Memtables, which come first and are found fast,
-// last: what Seek asked for has arrived then.
+// Repositions every source and finds the winner. Memtables are fast and go last, which gives their
+// prefetches time to complete.
 template <typename Move>
 void MergingCursor::MoveAll(Direction direction, Move&& move) {
   direction_ = direction;
@@ -161,8 +161,7 @@ void MergingCursor::PrefetchFor(std::string_view key) {
   memtables([key](Memtable::Cursor& memtable) { memtable.FindRecord(key); });
 }
 
-// A scan goes on from where it has sought: it comes to the next records of memtables soon, which
-// lie anywhere.
+// Prefetches the next memtable records, which a scan needs soon and which are scattered in memory.
 void MergingCursor::PrefetchOnward() {
   for (MergeSource& source : sources_) {
     if (Memtable::Cursor* memtable = source.memtable(); memtable != nullptr && source.valid()) {
@@ -211,7 +210,7 @@ void MergingCursor::Prev() {
   }
 }
 
-// Moves on every source that stands on the current key.
+// Advances every source that is at the current key.
 template <typename Move>
 void MergingCursor::Advance(Move&& move) {
   if (!std::exchange(has_moved_on_, true) && direction_ == Direction::kForward) {
@@ -234,8 +233,7 @@ void MergingCursor::Advance(Move&& move) {
   ShowWinner();
 }
 
-// Sources behind the current one stand on its far side or on the key itself: all are positioned
-// anew, next to the key in the other direction.
+// The other sources are at or beyond the current key, so reseek all of them to its other side.
 void MergingCursor::TurnAround(Direction direction) {
   last_key_.assign(key());
   if (direction == Direction::kForward) {
@@ -293,7 +291,7 @@ const MergeSource* MergingCursor::RunnerUp() {
   return tree_.runner_up() == tree_.winner() || !candidate.valid() ? nullptr : &candidate;
 }
 
-// Where the table's cursor may run ahead anyway, its tombstones are passed without another look.
+// Skips tombstones without comparisons while the table's cursor may run ahead.
 bool MergingCursor::RunOverTombstones(Direction direction) {
   if (run_left_ == 0 || direction_ != direction) {
     return false;
@@ -345,7 +343,7 @@ void MergingCursor::PrevOverTombstones() {
   });
 }
 
-// The next key of the sources that are not on top of the tournament, or the bound.
+// Returns the nearest key outside the winner and runner-up, or the bound.
 std::optional<std::string_view> MergingCursor::NearestBeyondPair() const {
   std::optional<std::string_view> nearest;
   if (direction_ == Direction::kForward) {
@@ -392,8 +390,8 @@ std::uint64_t MergingCursor::PassHiddenPairs(std::uint64_t pairs_max) {
   return pairs;
 }
 
-// A source is led out of the range only if all older ones are as well. Else its tombstones would be
-// missing where an older source is still read.
+// A source may skip the range only if all older ones do. Otherwise entries hidden by its tombstones
+// would reappear.
 bool MergingCursor::PassEmptyRange(const EmptyRange& range, SequenceNumber hidden_up_to) {
   const bool has_moved = direction_ == Direction::kForward ? JumpAhead(range.upper, hidden_up_to)
                                                            : JumpBack(range.lower, hidden_up_to);
@@ -458,8 +456,7 @@ bool MergingCursor::IsBeyondBound(std::string_view key) const {
                                            : key < bounds_.lower;
 }
 
-// How many steps the table's cursor can take within its block before it comes to the runner-up's
-// key or to the bound.
+// Counts the steps within the current block before the runner-up's key or the bound.
 std::uint32_t MergingCursor::RunLength(Table::Cursor& table, const MergeSource* runner_up) const {
   if (direction_ == Direction::kForward) {
     std::uint32_t steps =
@@ -567,7 +564,7 @@ void RunCursor::SeekForPrev(std::string_view key) {
   std::size_t index = run_->LowerBound(key);
   const TableList& tables = run_->tables();
   if (index == tables.size() || key < tables[index]->meta().smallest_key()) {
-    --index;  // From 0 it wraps to beyond the end, where there is no table.
+    --index;  // Index 0 wraps around, which EnterTable rejects.
   }
   if (EnterTable(index) && EnterPartition(PartitionFor(key))) {
     cursor_->SeekForPrev(key);
@@ -575,7 +572,7 @@ void RunCursor::SeekForPrev(std::string_view key) {
   }
 }
 
-// A table or a partition of one may hold nothing that the reader sees from the position on.
+// The rest of a table or partition may hold no visible entry.
 void RunCursor::SkipForward() {
   while (!cursor_->valid() && cursor_->status().has_value()) {
     const bool is_last = partition_ + 1 >= PartitionCount();

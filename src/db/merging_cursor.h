@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Merges what a View holds into one stream of keys in either direction: each key once, as its
-// newest source has it. Sources stand newest first, so of equal keys the one in the first source
-// counts; that needs no look at sequences (docs/invariants.md I-V3).
+// MergingCursor combines a View's memtables and sorted runs (RunCursor) into one bidirectional
+// stream that yields each key once. Sources are ordered newest first, so the first source wins a
+// tie without comparing sequences (docs/invariants.md I-V3).
 //
-// Heads are taken after the prefix that the current keys of all sources share, so that they tell
-// neighbours apart however long that is; when a source leaves the prefix, it is found anew.
+// Key heads start after the common prefix of all current keys, so they distinguish neighbours
+// however long it is. The prefix is recomputed when a source leaves it.
 //
-// Running ahead: when the winner of the tournament is a table and wins for the second time, the
-// cursor finds by one binary search how many entries of the table's current block lie before the
-// runner-up's key, and steps through those without another comparison.
+// Running ahead: when a table wins the tournament twice in a row, one binary search counts the
+// entries in its block before the runner-up's key. The cursor steps through those without
+// comparisons.
 //
-// Only the winner has its value in memory if that is large.
+// Large values are loaded only for the winner.
 #pragma once
 
 #include <cstddef>
@@ -35,9 +35,8 @@ namespace firn {
 
 // --- Run cursor.
 //
-// A cursor over tables that follow each other in key order, as one reader sees them: a sorted
-// level, or a single table of level 0. Tables are opened when the cursor comes to them. Moving may
-// read from disk; not thread-safe. Costs nothing over Table::Cursor within a table.
+// One reader's cursor over a sorted level or a single level-0 table. Opens tables lazily, so moving
+// may read from disk. Adds no overhead to Table::Cursor within a table. Not thread-safe.
 
 class RunCursor {
  public:
@@ -50,12 +49,12 @@ class RunCursor {
   // `run` must outlive the cursor.
   RunCursor(const SortedRun& run, const Setup& setup) : run_(&run), setup_(setup) {}
 
-  // As VisibleCursor.
+  // See VisibleCursor.
   void SeekToFirst();
   void SeekToLast();
   void Seek(std::string_view key);
   void SeekForPrev(std::string_view key);
-  // As those of Table::Cursor.
+  // See Table::Cursor.
   void PrefetchIndex(std::string_view key);
   void FindBlock(std::string_view key) {
     if (cursor_) {
@@ -83,16 +82,16 @@ class RunCursor {
   std::string_view key() const { return cursor_->key(); }
   KeyState state() const { return cursor_->state(); }
   std::string_view value() const { return cursor_->value(); }
-  // Ok, or why the last move ended nowhere.
+  // Ok, or the error from the last move.
   Result<void> status() const;
 
-  // The first table from the current one on, or the last one up to it, that has an entry above
-  // `sequence`, and keys in front of `end` or from there on; null if none has. Requires valid().
+  // Returns the nearest table with an entry above `sequence`, searching from the current table
+  // forward or backward to `end`. Null if there is none. Requires valid().
   const TableMeta* NewerAhead(SequenceNumber sequence, const std::optional<std::string>& end) const;
   const TableMeta* NewerBehind(SequenceNumber sequence, std::string_view end) const;
   bool IsIn(const TableMeta& table) const { return &run_->tables()[table_]->meta() == &table; }
 
-  // As those of Table::Cursor.
+  // See Table::Cursor.
   bool value_is_left_out() const { return cursor_->value_is_left_out(); }
   void LoadValue() { cursor_->LoadValue(); }
 
@@ -111,19 +110,19 @@ class RunCursor {
   const SortedRun* run_;
   Setup setup_;
   std::size_t table_ = 0;      // Index of the table that cursor_ is in.
-  std::size_t partition_ = 0;  // Of that table.
+  std::size_t partition_ = 0;  // Partition index within that table.
   bool has_aimed_ = false;
-  PartitionReference loaded_;  // What cursor_ is in, if its table is open in partitions.
+  PartitionReference loaded_;  // Pins the current partition of a partitioned table.
   std::optional<Table::Cursor> cursor_;
   std::optional<Error> open_error_;
 };
 
 // --- Merging cursor.
 
-// One source with its current key where the tournament can compare it.
+// One input of the tournament, with the head of its current key cached.
 class MergeSource {
  public:
-  // `newest` is not below the sequence of any entry.
+  // `newest` is an upper bound on the entries' sequences.
   MergeSource(Memtable::Cursor cursor, SequenceNumber newest)
       : cursor_(std::move(cursor)), newest_(newest) {}
   explicit MergeSource(RunCursor cursor) : cursor_(std::move(cursor)) {}
@@ -168,8 +167,8 @@ class MergeSource {
     const auto* run = std::get_if<RunCursor>(&cursor_);
     return run != nullptr ? run->status() : Result<void>();
   }
-  // Shortens a jump over keys in front of `end` (none: over all), or from `end` on, so that it
-  // leaves out no table with entries above `sequence`. False: it would begin in such a source.
+  // Shortens a jump to `end` (nullopt: unbounded) so that it skips no table with entries above
+  // `sequence`. Returns false if the current table or memtable has such entries.
   bool ShortenJumpAhead(SequenceNumber sequence, std::optional<std::string>& end) const;
   bool ShortenJumpBack(SequenceNumber sequence, std::string& end) const;
   // One of them is null.
@@ -178,7 +177,7 @@ class MergeSource {
 
  private:
   std::variant<Memtable::Cursor, RunCursor> cursor_;
-  SequenceNumber newest_;  // Of a memtable.
+  SequenceNumber newest_;  // Memtables only.
   bool valid_ = false;
   bool has_prefix_ = false;
   std::uint64_t head_ = 0;
@@ -186,26 +185,26 @@ class MergeSource {
 
 class MergingCursor {
  public:
-  // Shows keys within `bounds` only. `view` and `bounds` must outlive the cursor.
+  // Yields only keys within `bounds`. `view` and `bounds` must outlive the cursor.
   MergingCursor(const View& view, const ScanBounds& bounds, const RunCursor::Setup& setup);
   MergingCursor(const MergingCursor&) = delete;
   MergingCursor& operator=(const MergingCursor&) = delete;
 
-  // As VisibleCursor; tombstones are shown. Seeks beyond a bound end at the bound.
+  // See VisibleCursor. Yields tombstones. Seeks are clamped to the bounds.
   void SeekToFirst();
   void SeekToLast();
   void Seek(std::string_view key);
   void SeekForPrev(std::string_view key);
   void Next();
   void Prev();
-  // The same from a tombstone; many at a time where no other source has anything to say to them.
+  // Like Next and Prev from a tombstone, but skips a whole run if no other source interleaves.
   void NextOverTombstones();
   void PrevOverTombstones();
-  // From a tombstone that hides an entry of one other source: past both, and those that follow
-  // them, up to `pairs_max`, without the others. Returns how many; 0 where there is no such pair.
+  // Skips up to `pairs_max` consecutive pairs of a tombstone and the entry that it hides in one
+  // other source. Moves only those two sources. Returns the number skipped.
   std::uint64_t PassHiddenPairs(std::uint64_t pairs_max);
-  // From a key in a range in which the reader sees nothing: leads all sources out of it that hold
-  // no entry above `hidden_up_to`, in the direction of the last move. Returns whether any was.
+  // Moves all sources without entries above `hidden_up_to` past an empty range that contains the
+  // current key, in the current direction. Returns whether any moved.
   bool PassEmptyRange(const EmptyRange& range, SequenceNumber hidden_up_to);
   bool valid() const { return current_ != nullptr; }
   std::string_view key() const { return current_->key(); }
@@ -248,13 +247,13 @@ class MergingCursor {
   std::vector<MergeSource> sources_;  // Newest first.
   Direction direction_ = Direction::kForward;
   LoserTree<Before> tree_;
-  std::string prefix_;  // Of the current keys of all sources, where there are several.
+  std::string prefix_;  // Common prefix of the current keys, if there are several sources.
   MergeSource* current_ = nullptr;
   MergeSource* last_winner_ = nullptr;
-  bool runner_up_is_equal_ = false;  // Another source stands on the current key.
-  bool has_moved_on_ = false;        // Since all sources were positioned.
+  bool runner_up_is_equal_ = false;  // Another source is at the current key.
+  bool has_moved_on_ = false;        // Has advanced since the last seek.
   std::uint32_t run_left_ = 0;       // Steps in the direction that need no comparison.
-  std::string last_key_;             // Where a move needs the key it leaves.
+  std::string last_key_;             // Copy of the key that a move leaves.
   std::optional<Error> error_;
 };
 

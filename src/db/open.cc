@@ -23,7 +23,7 @@ namespace firn {
 
 // --- Open.
 
-// One opening, step by step.
+// Runs the steps of one open.
 class Opener {
  public:
   Opener(Environment environment, const std::string& directory, const Options& options)
@@ -81,7 +81,7 @@ class Opener {
     return engine;
   }
 
-  // Changes in the log are retained as their writer asked, even if this opening does not ask.
+  // Replayed changes keep their writer's retention, even if this open requests less.
   std::chrono::seconds ChangeRetention() const {
     return std::max(setup_.options.keep_changes_for, versions_->change_retention());
   }
@@ -103,8 +103,8 @@ class Opener {
 
   FileSystem& files() { return setup_.files(); }
 
-  // A SUPER without one good slot, where there is neither table nor log, is what a crash left of
-  // making the database: its first slot is durable before the first of those files is made.
+  // A SUPER with no valid slot and no tables or logs means that creation crashed: the first slot is
+  // durable before any such file is created.
   bool WasNeverMade() {
     if (!listing_.has_super) {
       return true;
@@ -138,8 +138,8 @@ class Opener {
     return {};
   }
 
-  // SUPER is durable before the first log or table is made, so that without it there was never any
-  // data: a manifest alone is what a crash left of an earlier attempt.
+  // SUPER is durable before the first log or table is created, so without it there was never any
+  // data. A lone manifest is left over from a crashed attempt.
   Result<void> CreateVersionSet() {
     if (listing_.has_repair_mark) {
       return Error{ErrorCode::kCorruption,
@@ -161,8 +161,8 @@ class Opener {
     return {};
   }
 
-  // Those that are there with those that are live: none of these may be missing, and others are
-  // what a crash has left.
+  // Compares the files on disk with the live tables. A missing table is corruption; an extra one is
+  // an orphan from a crash.
   Result<void> CompareTables() {
     std::vector<TableName> live;
     live.reserve(listing_.tables.size());
@@ -216,8 +216,8 @@ class Opener {
     last_sequence_ = versions_->last_sequence();
   }
 
-  // A state that the database was in: what came after the damage is newer, but not all of it is
-  // there. The keys that it names are noted.
+  // Recovers a consistent state by stopping at the damage, because later writes are incomplete.
+  // Records the keys that those writes touch.
   Result<void> ReplayUpToDamage() {
     BeginReplay();
     OriginalFiles originals(setup_.environment.files);
@@ -226,7 +226,7 @@ class Opener {
         .apply = [this](const LogRecord& record) { return Replay(record.first, record.payload); },
         .behind_gap =
             [&unrecovered_writes](std::string_view payload) {
-              // Of a damaged record as many as make sense.
+              // Decode as much of a damaged record as possible.
               static_cast<void>(VisitOperations(payload, [&](const BatchOperation& operation) {
                 if (operation.kind == Kind::kRangeDelete) {
                   const RangeTombstone range = operation.Tombstone(kSequenceMax);
@@ -252,8 +252,8 @@ class Opener {
     return {};
   }
 
-  // Closing noted what the log held: a copy may lack its newest segment, of which nothing else
-  // tells.
+  // Checks the log against the end recorded by Close. Nothing else detects a copy that lacks its
+  // newest segment.
   Result<void> CheckCleanEnd() {
     const std::optional<CleanEnd>& end = versions_->clean_end();
     if (!end || end->last_sequence <= last_sequence_ || unrecovered_writes_ != nullptr) {
@@ -289,8 +289,8 @@ class Opener {
     const SequenceNumber before = last_sequence_;
     FIRN_TRY(
         VisitOperations(operations, [this, &next](const BatchOperation& operation) -> Result<void> {
-          // What tables hold already is met again when a crash came between a flush and the release
-          // of its log segment.
+          // Skip flushed writes. They remain in the log after a crash between a flush and the
+          // release of its segment.
           if (next > last_sequence_) {
             InsertOperation(operation, next, *insertions_, {.clock = setup_.scheduler().clock()});
             last_sequence_ = next;
@@ -309,7 +309,7 @@ class Opener {
     return {};
   }
 
-  // A copy of a record that holds until what comes of it is inserted, as a record itself does not.
+  // Copies a transient record, so that it stays valid until its operations are inserted.
   std::string_view KeepReplayed(std::string_view operations) {
     if (replayed_.size() + operations.size() > kReplayedBytes) {
       DrainReplayed();
@@ -325,16 +325,15 @@ class Opener {
     replayed_.clear();
   }
 
-  // Every opening begins a segment, and one that nothing fills would stay for ever. So those that
-  // hold nothing go at once, and those that hold little when a few have come together, or take
-  // much.
+  // Every open starts a segment, and segments that never fill would accumulate. So release empty
+  // ones immediately, and flush once several small ones have piled up.
   Result<void> StartManifest() {
     constexpr std::size_t kSegmentsMax = 8;
     const std::size_t segments = NeededSegments().size();
     if (active_->empty() && frozen_.empty() && (SkipAppliedRangeDeletes() || segments > 0)) {
       VersionEdit edit;
       edit.min_wal = first_new_segment_;
-      edit.last_sequence = last_sequence_;  // Also of writes that have changed nothing.
+      edit.last_sequence = last_sequence_;  // Includes writes that had no effect.
       return versions_->StartManifestFrom(edit);
     }
     if (segments >= kSegmentsMax && !active_->empty()) {
@@ -391,7 +390,7 @@ class Opener {
     LogSetup log = SetupOfLog();
     const std::vector<std::string> orphans = Orphans();
     const std::shared_ptr<Engine> engine = MakeEngine();
-    Engine::Start start;  // Goes before the engine, of which the log asks things.
+    Engine::Start start;  // Destroyed before the engine, which the log calls into.
     start.writing.last_sequence = last_sequence_;
     start.writing.applied = applied;
     start.writing.next_ticket = next_ticket_;
@@ -416,7 +415,7 @@ class Opener {
   }
 
   LogSetup SetupOfLog() {
-    constexpr std::uint64_t kFirstSegment = std::uint64_t{64} << 10;  // Many databases hold little.
+    constexpr std::uint64_t kFirstSegment = std::uint64_t{64} << 10;  // Many databases are small.
     constexpr std::uint64_t kSegmentMin = std::uint64_t{1} << 20;
     constexpr std::uint64_t kSegmentMax = std::uint64_t{64} << 20;
     return {.files = files(),
@@ -432,7 +431,7 @@ class Opener {
             .durable_manifest = {}};
   }
 
-  // Files of ours that nothing names any more.
+  // Returns the database files that are no longer referenced.
   std::vector<std::string> Orphans() const {
     std::vector<std::string> paths;
     paths.reserve(orphans_.size());
@@ -460,11 +459,11 @@ class Opener {
   std::shared_ptr<const FileLock> lock_;
   DirectoryListing listing_;
   bool is_new_ = false;
-  std::vector<TableName> orphans_;  // Tables that are there and not live.
+  std::vector<TableName> orphans_;  // Tables on disk that are not live.
   ReplayReport replay_;
   WalNumber first_new_segment_;
   std::shared_ptr<Memtable> active_;
-  std::optional<InsertionQueue> insertions_;  // Operations on their way into active_.
+  std::optional<InsertionQueue> insertions_;  // Pending insertions into active_.
   std::string replayed_;                      // The records that insertions_ points into.
   std::vector<FrozenMemtable> frozen_;
   std::shared_ptr<const UnrecoveredWrites> unrecovered_writes_;
@@ -481,15 +480,14 @@ std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
   return Opener(std::move(environment), "", {}).MakeClosed();
 }
 
-// --- Read only.
+// --- Read-only open.
 //
-// A writer locks the directory before it changes anything, and its opening always writes SUPER. So
-// nothing was changed up to a moment at which nobody holds the lock and SUPER is as it was: what
-// has been read until then is one state of the database.
+// A writer locks the directory before changing anything, and always rewrites SUPER on open. So if
+// the lock is free and SUPER is unchanged, everything read so far is consistent.
 
 namespace {
 
-// Whether a database is as it was when this was made. Thread-safe.
+// Detects changes to a database since construction. Thread-safe.
 class Unchanged {
  public:
   Unchanged(std::shared_ptr<FileSystem> files, std::string directory)
@@ -497,7 +495,7 @@ class Unchanged {
 
   FileSystem& files() const { return *files_; }
 
-  // kBusy when it is not, or is about to change.
+  // Returns kBusy if it has changed or is about to.
   Result<void> Check() const {
     FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(*files_, directory_));
     if (has_writer) {
@@ -512,7 +510,7 @@ class Unchanged {
     return {};
   }
 
-  // What to say of a failure: files that are missing are nobody's fault if there was a writer.
+  // Reports a missing file as kBusy if a writer may have deleted it.
   Error Explain(Error error) const {
     if (error.code == ErrorCode::kNotFound) {
       if (Result<void> unchanged = Check(); !unchanged) {
@@ -523,7 +521,7 @@ class Unchanged {
   }
 
  private:
-  // Nothing when it cannot be read.
+  // Returns nullopt if SUPER is unreadable.
   std::optional<std::string> Super() const {
     Result<std::string> content = ReadWholeFile(*files_, JoinPath(directory_, kSuperFileName));
     return content ? std::optional(*std::move(content)) : std::nullopt;
@@ -556,7 +554,7 @@ class ExplainedFile final : public ReadableFile {
   const std::shared_ptr<ReadableFile> base_;
 };
 
-// The files of a database that somebody else may begin to write.
+// The files of a database that a writer may open at any time.
 class FilesToRead final : public FileSystem {
  public:
   // Opens the tables at once, so that they stay readable after a writer has deleted them.
@@ -594,7 +592,7 @@ class FilesToRead final : public FileSystem {
     return base().FreeBytes(path);
   }
 
-  // A checkpoint of what is read may be written elsewhere.
+  // Writes pass through, so that a checkpoint can be created elsewhere.
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
     return base().CreateAppendable(path);
   }
@@ -641,19 +639,19 @@ Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std:
   FIRN_TRY(state->Check());
   environment.files = std::make_shared<FilesToRead>(state, directory);
   Result<std::shared_ptr<Engine>> engine = Recover(std::move(environment), directory, options);
-  FIRN_TRY(state->Check());  // Before any error: it may be the writer's doing.
+  FIRN_TRY(state->Check());  // Check first, because a writer may have caused any error.
   return engine;
 }
 
-// --- Options check.
+// --- Option validation.
 
 namespace {
 
 constexpr std::uint64_t kMebi = std::uint64_t{1} << 20;
 
 constexpr std::uint64_t kLevel0Memtables = 8;
-// Level 1 is rewritten whole, deeper ones where the least is in the way, which costs about half as
-// much for the same ratio: so this one is smaller.
+// Level 1 is rewritten whole. Deeper compactions pick the least overlap, which costs about half as
+// much at the same ratio, so this ratio is smaller.
 constexpr std::uint64_t kLevel1Ratio = 2;
 
 Error Bad(std::string_view option, const std::string& why) {

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opening: from a directory to a running engine. The steps, each safe to be cut short by a crash
-// and repeated:
-//   1. LOCK (not read-only).
-//   2. SUPER and the manifest it names, or the making of both where no file of ours is.
-//   3. Every live table is there.
-//   4. The log is replayed into memtables. Nothing is written so far.
-//   5. A new manifest; it never continues one that a crash may have torn.
-//   6. A new log segment, which records where its predecessor was found to end.
-//   7. Files that nothing names are deleted.
-// A read-only open stops after step 4, and goes past damage: a table that is missing fails the
-// reads that need it, and of a damaged log it shows the state before the damage. Scans that come to
-// their end, and Verify, then tell what is not shown.
+// Validates options and opens a database. Each step can safely be repeated after a crash:
+//   1. Take LOCK, unless read-only.
+//   2. Read SUPER and its manifest, or create both if the directory has no database files.
+//   3. Check that every live table exists.
+//   4. Replay the log into memtables. Nothing has been written yet.
+//   5. Start a new manifest, because a crash may have torn the old one.
+//   6. Start a new log segment, which records where its predecessor ended.
+//   7. Delete unreferenced files.
+// A read-only open stops after step 4 and tolerates damage: a missing table fails only the reads
+// that need it, and a damaged log is replayed up to the damage. Verify, and scans that reach their
+// end, then report the missing data.
 #pragma once
 
 #include <memory>
@@ -24,33 +23,30 @@
 
 namespace firn {
 
-// --- Open.
-
-// The steps above, with options that have been checked.
+// Runs the steps above. The options must already be validated.
 Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
                                         const Options& options);
 
 // An engine that never starts: it has no files or threads, and fails every call with kClosed.
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
 
-// --- Read only.
+// --- Read-only open.
 //
-// Opening a database to read it only, which takes no lock and writes nothing. Whoever writes to the
-// database deletes files and changes others while they are read here, so the two exclude each
-// other: what has a writer is not opened, and what gets one later is served from the files that are
-// still there or still open, or not at all.
+// Takes no lock and writes nothing. A writer deletes and modifies files, so the open fails if one
+// is active. If a writer starts later, reads succeed only for files that still exist or are still
+// open.
 
-// As Engine::Open, for options that say read_only. kBusy while a writer has the database, and when
-// one came meanwhile. A later read of a deleted table that was not kept open is kBusy too.
+// Engine::Open for read_only. Fails with kBusy if a writer is active or starts during the open. A
+// later read of a deleted table that was not kept open also returns kBusy.
 Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std::string& directory,
                                              const Options& options);
 
-// --- Options check.
+// --- Option validation.
 
 // kInvalidArgument that names the first option which is out of range or contradicts another.
 Result<void> CheckOptions(const Options& options);
 
-// The sizes of the levels that the options ask for.
+// Derives the level sizes from the options.
 LevelLimits LimitsOf(const Options& options);
 
 }  // namespace firn

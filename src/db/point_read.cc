@@ -22,8 +22,8 @@ bool MayHold(const TableMeta& table, std::string_view key) {
   return table.smallest_key() <= key && key <= table.largest_key();
 }
 
-// Whether this thread last read a key that no table has. It will probably read another: then the
-// index, which is a quarter of such a read, is looked at only when a filter lets the key through.
+// Whether this thread's last read missed all tables. The next probably will too, so it touches the
+// index, a quarter of such a read's cost, only if the filter matches.
 constinit thread_local bool last_was_absent = false;
 
 }  // namespace
@@ -93,7 +93,7 @@ Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
   return found;
 }
 
-// Range tombstones hide what is in tables and older than they are.
+// Turns a table entry into a tombstone if a newer range tombstone covers it.
 [[gnu::cold, gnu::noinline]] void PointRead::HideUnderRanges(KeyState& found) const {
   const SequenceNumber deleted = version_.range_tombstones().Newest(lookup_.key, lookup_.reader);
   if (found.sequence < deleted) {
@@ -101,7 +101,7 @@ Result<Found> PointRead::Find(ReadContext& scope, ReadTrace& trace) const {
   }
 }
 
-// An error settles a read as firmly as an answer: an older source must not mask it.
+// An error ends the search, because an older source must not mask it.
 Result<Found> PointRead::FindInTables(ReadContext& scope, ReadTrace& trace) const {
   last_was_absent = false;
   trace.source = 0;
@@ -212,7 +212,7 @@ Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
   const auto& [lookup, newest] = operand;
   OperandChain chain;
   chain.AddCopy(newest);
-  scope.LeaveEpoch();  // Each of the reads below has one of its own.
+  scope.LeaveEpoch();  // Each read below enters its own epoch.
   ChangingValue value;
   for (;;) {
     chain.AddFromMemtables(view, lookup);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A point read: from the newest source to the oldest, until one of them knows the key.
+// Point reads: search the sources from newest to oldest for a key, and resolve its merge operands.
 #pragma once
 
 #include <algorithm>
@@ -25,39 +25,38 @@ namespace firn {
 
 // --- Point read.
 
-// Where a read ended. What its tables cost is in their counters.
+// Records where a read ended. Table costs are in the table counters.
 struct ReadTrace {
   static constexpr int kNowhere = -2;
   static constexpr int kMemtable = -1;
 
   int source = kNowhere;   // A level, or one of the above.
-  int levels_checked = 0;  // From level 0 down, levels without a table on the way included.
+  int levels_checked = 0;  // Counted from level 0, including levels without a candidate table.
 };
 
-// One point read, in steps that ask for memory and one that looks at it, so that several reads can
-// wait together. `view` must outlive it, and so must the bytes of the key.
+// One point read, split into prefetch steps and a lookup so that several reads can overlap their
+// cache misses. `view` and the key must outlive it.
 class PointRead {
  public:
-  // Asks for what the memtable and the sorted levels need to say whether they have the key.
+  // Prefetches the filters and indexes of the memtable and the sorted levels.
   PointRead(const View& view, const Lookup& lookup);
 
   const Lookup& lookup() const { return lookup_; }
 
-  // Asks for the cached block that probably has the key, too. Worth it where other reads come
-  // first.
+  // Also prefetches the cached block that probably has the key. Useful if other reads run first.
   void PrefetchBlocks() const;
 
-  // The newest version of the key at or below the lookup's sequence, a tombstone included. `scope`
-  // belongs to a reader of the view and keeps the value. May read from disk, and then leaves the
-  // epoch. kCorruption or kIo of the one table that stood in the way.
+  // Returns the newest version at or below the lookup's sequence, which may be a tombstone. `scope`
+  // belongs to a reader of the view and pins the value. Leaves the epoch if it reads from disk.
+  // Fails with kCorruption or kIo at the first unreadable table.
   Result<Found> Find(ReadContext& scope, ReadTrace& trace) const;
 
  private:
-  // A table on the way to the key, and where in it the key is.
+  // A candidate table, and the key's approximate position in it.
   struct Place {
-    const TableFile* file;             // Null where a level has none for the key.
-    const Table* table;                // Null until somebody opens it.
-    std::optional<Block::Range> near;  // Unset where the filter will probably do.
+    const TableFile* file;             // Null if the level has no candidate.
+    const Table* table;                // Null unless open whole.
+    std::optional<Block::Range> near;  // Unset if the filter will probably reject the key.
 
     bool MayHold(const Lookup& lookup) const {
       return table != nullptr ? table->MayContain(lookup) : file != nullptr;
@@ -76,25 +75,25 @@ class PointRead {
   const Version& version_;
   const Lookup lookup_;
   const bool expects_absence_;
-  std::array<Place, kLevelCount - 1> levels_;  // From level 1 on; set are as many as there are.
+  std::array<Place, kLevelCount - 1> levels_;  // Set for level 1 through the deepest.
 };
 
-// One of them from beginning to end.
+// Runs all steps of one PointRead.
 [[gnu::noinline]] Result<Found> FindNewest(const View& view, const Lookup& lookup,
                                            ReadContext& scope, ReadTrace& trace);
-// The same in a view that may be a transaction's, whose own writes come first.
+// Like FindNewest, but searches a transaction's own writes first.
 Result<Found> FindWithOwnWrites(const View& view, const Lookup& lookup, ReadContext& scope,
                                 ReadTrace& trace);
 
 // --- Merged value.
 
-// What the program and the time say about values.
+// The merge operators and time needed to resolve values.
 struct ValueContext {
   std::shared_ptr<const MergeRegistry> merges{};  // May be null.
   UnixTime now{0};
 };
 
-// An operand that a lookup has found in a view as the newest version of its key.
+// An operand that a lookup found as its key's newest version.
 struct FoundOperand {
   const Lookup& lookup;
   const KeyState& newest;

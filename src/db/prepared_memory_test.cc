@@ -9,9 +9,9 @@
 namespace firn::prepared_memory_test {
 namespace {
 
-// A small database gets nothing prepared; one that goes on writing does, part after part of the
+// A small database prefaults nothing. Sustained writes trigger prefaulting for each part of the
 // log.
-TEST(PreparedMemory, IsWantedByAnEngineThatGoesOnWriting) {
+TEST(PreparedMemory, IsRequestedUnderSustainedWrites) {
   TestEngine engine;
   Options options;
   options.memtable_bytes = 16 << 20;
@@ -37,7 +37,7 @@ TEST(PreparedMemory, IsWantedByAnEngineThatGoesOnWriting) {
   engine.Close().value();
 }
 
-TEST(PreparedMemory, IsNotForLargeRecords) {
+TEST(PreparedMemory, IsSkippedForLargeRecords) {
   TestEngine engine;
   Options options;
   options.memtable_bytes = 16 << 20;
@@ -52,8 +52,8 @@ TEST(PreparedMemory, IsNotForLargeRecords) {
   engine.Close().value();
 }
 
-// Else its writer would evict as many blocks as a memtable is large before it freezes this one.
-TEST(PreparedMemory, OfTheNextMemtableIsTakenFromTheCacheWhileThisOneFills) {
+// Otherwise the writer would have to evict a memtable's worth of blocks before freezing.
+TEST(PreparedMemory, CacheShrinksAheadOfNextMemtable) {
   TestEngine engine;
   Options options;
   options.memtable_bytes = 32 << 20;
@@ -71,8 +71,8 @@ TEST(PreparedMemory, OfTheNextMemtableIsTakenFromTheCacheWhileThisOneFills) {
   engine.Close().value();
 }
 
-// Also when an iterator outlives the database and goes on filling it.
-TEST(PreparedMemory, IsWantedByACacheThatGrowsUntilTheDatabaseIsClosed) {
+// Prefaulting stops even if an iterator outlives the database and keeps filling the cache.
+TEST(PreparedMemory, IsRequestedByGrowingCacheUntilClose) {
   TestEngine engine;
   Options options;
   options.memtable_bytes = 64 << 20;

@@ -8,7 +8,7 @@
 namespace firn::publisher_test {
 namespace {
 
-TEST(Publisher, ShowsWhatWaitsForTheLogInOrder) {
+TEST(Publisher, PublishesInOrderAsLogIsSynced) {
   std::atomic<std::uint64_t> visible{10};
   Publisher publisher(visible);
   EXPECT_TRUE(publisher.Publish(11));
@@ -30,7 +30,7 @@ TEST(Publisher, ShowsWhatWaitsForTheLogInOrder) {
   EXPECT_EQ(visible, 16u);
 }
 
-TEST(Publisher, ShowsNothingMoreAfterAFailedSync) {
+TEST(Publisher, StopsPublishingAfterFailedSync) {
   std::atomic<std::uint64_t> visible{1};
   Publisher publisher(visible);
   publisher.PublishWhenSynced(2, 100);
@@ -59,9 +59,9 @@ TEST(Publisher, HoldsBackUntilEachHoldIsReleased) {
   EXPECT_TRUE(publisher.Publish(5));
 }
 
-// One thread commits, another syncs behind it: each sequence is awaited, and none is shown before
-// the log is synced.
-TEST(Publisher, LosesNobodyWhoWaits) {
+// One thread commits while another syncs. Every wait must return, and no durable write may be
+// visible before its sync.
+TEST(Publisher, WakesEveryWaiter) {
   constexpr std::uint64_t kWrites = 20'000;
   std::atomic<std::uint64_t> visible{0};
   std::atomic<std::uint64_t> committed{0};

@@ -11,13 +11,11 @@
 namespace firn {
 namespace {
 
-// How many of the reads of a MultiGet wait for memory together: more than a processor asks for at
-// once.
+// MultiGet prefetches this many reads together, more than a CPU's outstanding cache misses.
 constexpr std::size_t kReadsAtOnce = 16;
 
-// Keeps what a read has found beyond its scope: a value made for it, the block, which needs neither
-// cache nor table, or the view whose memtable it is in, and whose end a forked child leaves to its
-// parent.
+// Keeps a value alive beyond its ReadContext. Pins a computed value, a block (independent of cache
+// and table), or the view that owns the memtable. A forked child never releases that view.
 internal::Pin PinOf(ReadContext& scope) {
   using Block = ReadContext::BlockReference;
   using Owner = ForkSafe<std::shared_ptr<const ReadOwner>>;
@@ -40,8 +38,8 @@ internal::Pin PinOf(ReadContext& scope) {
 
 }  // namespace
 
-// Merges may drop versions that readers at the latest sequence do not see (docs/invariants.md
-// I-E2): the View must not be newer than the sequence in that sense, or another sequence is chosen.
+// Compactions may drop versions that the latest sequence does not see (docs/invariants.md I-E2).
+// Retries if the View may already lack versions for the chosen sequence.
 ReadPath::ReadPoint ReadPath::Choose(const Snapshot* snapshot) const {
   for (;;) {
     const SequenceNumber sequence =
@@ -53,7 +51,7 @@ ReadPath::ReadPoint ReadPath::Choose(const Snapshot* snapshot) const {
   }
 }
 
-// The View first: then the sequence is not below its oldest_readable.
+// Takes the View first, so that the sequence is at least its oldest_readable.
 ReadPath::HeldReadPoint ReadPath::ChooseAndHold(const Snapshot* snapshot) const {
   const SequenceNumber complete = snapshots_.latest();
   ViewHold hold = view_.Hold();
@@ -157,7 +155,7 @@ Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
 
 Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
-  // One reference serves all keys: a read that met the disk would have left the epoch anyway.
+  // One reference serves all keys, since a disk read would leave the epoch anyway.
   const HeldReadPoint point = ChooseAndHold(options.snapshot);
   const View& view = *point.hold.view;
   std::vector<std::optional<std::string>> values;
@@ -230,7 +228,7 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::MakeIterator(HeldReadPoint
                                                                    const ScanOptions& options,
                                                                    Result<void> usable,
                                                                    ScanScope scope) const {
-  // After the sequence: of a keyspace made since it sees nothing.
+  // Checked after choosing the sequence, so a keyspace created later is invisible anyway.
   if (scope == ScanScope::kAllButKeyspaces && !has_keyspaces_.load(std::memory_order_acquire)) {
     scope = ScanScope::kAll;
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The way of a read: it chooses the state that it sees, a View and a sequence, and then looks for
-// one key (point_read.h) or scans (db/iterator.h). Thread-safe.
+// The read path chooses a View and a sequence, then runs a point read (point_read.h) or a scan
+// (db/iterator.h). Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -21,10 +21,10 @@
 
 namespace firn {
 
-// A point read with the way it took.
+// The result of a point read, with its trace.
 struct TracedRead {
   std::optional<std::string> value;
-  SequenceNumber sequence;  // Of the write that made the value.
+  SequenceNumber sequence;  // The write that produced the value.
   ReadTrace trace;
 };
 
@@ -34,22 +34,21 @@ class ReadPath {
            const std::atomic<bool>& has_keyspaces)
       : setup_(setup), view_(view), snapshots_(snapshots), has_keyspaces_(has_keyspaces) {}
 
-  // As those of firn::Database. Whether the database is open and the snapshot is of it has been
-  // checked.
+  // See firn::Database. The caller checks that the database is open and owns the snapshot.
   Result<TracedRead> Get(std::string_view key, const ReadOptions& options) const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options) const;
-  // As Get, where memory holds all that it needs. Nothing: the disk is needed.
+  // Like Get, but returns nullopt if the read needs disk I/O.
   Result<std::optional<TracedRead>> GetInMemory(std::string_view key,
                                                 const Snapshot* snapshot) const;
-  // With an error in `usable` it stays empty and shows that.
+  // If `usable` is an error, the iterator is empty and reports it.
   std::unique_ptr<internal::DatabaseIterator> NewIterator(const ScanOptions& options,
                                                           Result<void> usable,
                                                           ScanScope scope = ScanScope::kAll) const;
 
-  // The same in a view that a transaction has made, as of its snapshot.
+  // Reads in a transaction's view, at its snapshot.
   Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
                                            SequenceNumber as_of, ReadSet& reads) const;
   std::unique_ptr<internal::DatabaseIterator> NewIteratorIn(ViewHold hold,
@@ -60,16 +59,17 @@ class ReadPath {
   const ReadCounters& counters() const { return counters_; }
 
  private:
-  // A state that a read sees, for as long as it is in its epoch.
+  // The state that a read sees. Valid within its epoch.
   struct ReadPoint {
     const View* view;
     SequenceNumber sequence;
   };
-  // The same for as long as it is held.
+  // A ReadPoint that keeps its View alive.
   struct HeldReadPoint {
     ViewHold hold;
     SequenceNumber sequence;
-    SequenceNumber complete;  // Published before the View was taken: it holds all up to this one.
+    // The View holds all writes up to this; published before it was taken.
+    SequenceNumber complete;
   };
   std::unique_ptr<internal::DatabaseIterator> MakeIterator(HeldReadPoint point,
                                                            const ScanOptions& options,
@@ -80,7 +80,7 @@ class ReadPath {
 
   Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
                      ReadTrace& trace) const;
-  // From the newest version to the value; nothing where there is none.
+  // Resolves the newest version to a value, or nullopt if it is deleted or expired.
   Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
                         ReadContext& scope) const;
   void Count(const ReadTrace& trace, bool found) const;

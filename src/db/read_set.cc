@@ -181,7 +181,7 @@ Result<void> ReadSet::Validate(const View& view, SequenceNumber snapshot, UnixTi
 
 namespace {
 
-// The first key after all those that start with `prefix`; nothing when there is none.
+// Returns the first key after all that start with `prefix`, or nullopt if there is none.
 std::optional<std::string> EndOfPrefix(std::string prefix) {
   while (!prefix.empty() && prefix.back() == '\xFF') {
     prefix.pop_back();

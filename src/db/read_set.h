@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a transaction has read, and the check at commit that it is unchanged (docs/invariants.md
-// I-E20). A scan contributes only the keys that its iterator has passed. Thread-safe, because an
-// iterator may outlive its transaction or move on another thread.
+// Scan bounds, and a transaction's read set, which is validated at commit (docs/invariants.md
+// I-E20). A scan contributes only the keys that its iterator has passed. ReadSet is thread-safe,
+// because an iterator may outlive its transaction or move on another thread.
 #pragma once
 
 #include <cstddef>
@@ -22,20 +22,20 @@ namespace firn {
 
 // --- Scan bounds.
 
-// Keys in [lower, upper); without an upper bound all from `lower` on.
+// Keys in [lower, upper). A missing `upper` means unbounded.
 struct ScanBounds {
   std::string lower;
   std::optional<std::string> upper;
 };
 
-// Which keys a scan is over, whatever its bounds are.
+// Which keys a scan covers, regardless of its bounds.
 enum class ScanScope : std::uint8_t {
-  kAll,              // As they are stored.
-  kAllButKeyspaces,  // Those of the database itself.
-  kOneKeyspace,  // The bounds are within it, and its prefix is taken off (db/format/keyspace.h).
+  kAll,              // All keys, in stored form.
+  kAllButKeyspaces,  // Only the database's own keys.
+  kOneKeyspace,      // Bounded to one keyspace, with its prefix stripped (db/format/keyspace.h).
 };
 
-// What the options ask for. kInvalidArgument when a prefix is given together with a bound.
+// Fails with kInvalidArgument if a prefix is combined with a bound.
 Result<ScanBounds> BoundsOf(const ScanOptions& options);
 
 // --- Read set.
@@ -54,7 +54,7 @@ class ReadSet {
   void ExtendToBound(std::size_t range, const ScanBounds& bounds, bool forward);
 
   // Fails with kConflict if anything that was read has expired or was written after `snapshot`. The
-  // caller holds the right to commit. Reads tables only if one is newer than the snapshot.
+  // caller must be the commit leader. Reads tables only if one is newer than the snapshot.
   Result<void> Validate(const View& view, SequenceNumber snapshot, UnixTime now) const;
 
  private:

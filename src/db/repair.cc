@@ -29,21 +29,21 @@
 
 namespace firn {
 
-// --- Known tables.
+// --- Finding the live tables.
 //
-// Which tables of a damaged database count, as far as SUPER, the manifests, the log and the names
-// of the files tell together.
+// Infers the live tables of a damaged database from SUPER, the manifests, the log and the file
+// names.
 
 struct KnownTables {
-  // All that counts, where that is certain. Else as of some earlier moment, or nothing.
+  // The live state if is_certain. Otherwise an earlier state, or empty.
   VersionEdit live;
   bool is_certain = false;
-  std::string damage;  // Of SUPER or the manifest; empty when both are whole.
+  std::string damage;  // Empty if SUPER and the manifest are intact.
   std::optional<CleanEnd> clean_end;
-  std::unordered_set<TableNumber> removed;  // By an edit that is known.
+  std::unordered_set<TableNumber> removed;  // Removed by a recovered edit.
 };
 
-// kUnsupported, kIo. Damage is no error.
+// Fails with kUnsupported or kIo. Corruption is not an error.
 Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& directory,
                                     const DirectoryListing& listing);
 
@@ -70,7 +70,7 @@ struct FoundManifest {
   std::vector<VersionEdit> edits;
 };
 
-// The newest one that begins whole.
+// Returns the newest manifest with at least one intact edit.
 Result<std::optional<FoundManifest>> NewestManifest(FileSystem& files, const std::string& directory,
                                                     std::vector<ManifestNumber> numbers) {
   std::ranges::sort(numbers, std::greater());
@@ -89,7 +89,7 @@ Result<std::optional<FoundManifest>> NewestManifest(FileSystem& files, const std
   return std::optional<FoundManifest>();
 }
 
-// Numbers of the tables that the edits name; those that they removed for good are put apart.
+// Returns the numbers of all tables that the edits add, and collects the deleted ones in `removed`.
 std::unordered_set<TableNumber> Mentioned(const std::vector<VersionEdit>& edits,
                                           std::unordered_set<TableNumber>& removed) {
   std::unordered_set<TableNumber> mentioned;
@@ -105,8 +105,8 @@ std::unordered_set<TableNumber> Mentioned(const std::vector<VersionEdit>& edits,
   return mentioned;
 }
 
-// Whether the files in the directory are what the edits leave. Without SUPER nothing else tells
-// that the last edits are not missing.
+// Whether the files match the result of the edits. Without SUPER, this is the only evidence that no
+// trailing edits are missing.
 bool Agrees(const VersionEdit& live, const std::unordered_set<TableNumber>& mentioned,
             const std::vector<TableName>& files) {
   std::unordered_set<TableNumber> present;
@@ -168,11 +168,10 @@ Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& direct
   return known;
 }
 
-// --- Repair log.
+// --- Converting the log to tables.
 //
-// Makes tables of what the log of a damaged database holds. Writes gather in memory and are sorted
-// when they are many; of a key the newest value is kept, and all operands that change it. One
-// thread.
+// Buffers replayed writes, and sorts them into a table when the buffer fills. Keeps each key's
+// newest value and the operands above it. Not thread-safe.
 
 class LogTables {
  public:
@@ -181,12 +180,12 @@ class LogTables {
       : output_(output), next_(next), last_sequence_(in_tables) {}
 
   Result<void> Add(const LogRecord& record);
-  // The tables, oldest first, each newer than the one before it.
+  // Returns the tables, oldest first, with disjoint sequence ranges.
   Result<std::vector<TableMeta>> Finish();
 
   const RangeHistory& ranges() const { return ranges_; }
 
-  // Of all writes added, or in tables before.
+  // Includes writes that were already in tables.
   SequenceNumber last_sequence() const { return last_sequence_; }
 
  private:
@@ -252,7 +251,7 @@ Result<void> LogTables::WriteTable() {
   });
   const TableName name{.birth_level = 0, .number = std::exchange(next_, next_.Next())};
   FIRN_TRY_ASSIGN(const auto writer, output_.BeginTable(name));
-  std::optional<std::string_view> complete_key;  // Its older versions do not count any more.
+  std::optional<std::string_view> complete_key;  // Older versions of this key are obsolete.
   for (const Write& write : writes_) {
     const std::string_view key = KeyOf(write);
     if (key == complete_key) {
@@ -289,8 +288,8 @@ namespace {
 constexpr std::size_t kLossesListedMax = 1000;
 constexpr std::size_t kCopyBytes = std::size_t{1} << 20;
 
-// Nobody may change the original meanwhile. A LOCK that cannot be locked for another reason is on a
-// medium that nobody writes to.
+// Keeps writers out of the original. A lock failure other than kBusy is taken to mean a read-only
+// medium.
 Result<std::shared_ptr<const FileLock>> LockOriginal(FileSystem& files, const std::string& from) {
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(from));
   FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(files, from));
@@ -370,8 +369,7 @@ class Repairer {
                : request_.on_progress(std::min(bytes_read_, bytes_in_all_), bytes_in_all_);
   }
 
-  // How much there is to read, and whether there is room for it: hours may pass before the disk is
-  // full.
+  // Totals the input and checks free space up front, rather than failing hours later.
   Result<void> SumUp() {
     largest_number_ = known_.live.next_table.value_or(TableNumber{1});
     for (const TableName& table : listing_.tables) {
@@ -394,7 +392,7 @@ class Repairer {
     return {};
   }
 
-  // The manifest says what counts.
+  // Recovers the tables that the manifest lists.
   Result<void> TakeKnownTables() {
     if (!known_.damage.empty()) {
       report_.notes.push_back(known_.damage + "; the manifest and the files agree all the same");
@@ -448,7 +446,7 @@ class Repairer {
     return to->Close();
   }
 
-  // The blocks of a damaged table that are whole, as a table in its place.
+  // Replaces a damaged table with one built from its intact blocks.
   Result<void> TakeRemains(const VersionEdit::Added& added, const std::string& damage) {
     const TableMeta& meta = added.table;
     Result<std::unique_ptr<TableRemains>> opened =
@@ -489,7 +487,7 @@ class Repairer {
     return {};
   }
 
-  // A table under the name of this one.
+  // Whether the file holds a different table than its name says.
   static bool IsAnother(const TableRemains& remains, const TableMeta& meta) {
     const auto& description = remains.description();
     return description && description->creation != meta.name.number.value;
@@ -523,7 +521,7 @@ class Repairer {
     }
   }
 
-  // Where an older table has keys between those that are left, it shows what was hidden.
+  // Warns if an older table overlaps the gap, because hidden entries may reappear.
   std::string Consequence(const VersionEdit::Added& added, const TableGap& gap) const {
     const bool shows_older =
         std::ranges::any_of(known_.live.added, [&](const VersionEdit::Added& other) {
@@ -538,7 +536,7 @@ class Repairer {
                        : "";
   }
 
-  // Nobody knows which of the tables count: sequences decide between their entries.
+  // The live set is unknown, so uses all tables and resolves conflicts by sequence.
   Result<void> TakeAllTables() {
     report_.notes.push_back(
         known_.damage +
@@ -612,7 +610,7 @@ class Repairer {
     }
   }
 
-  // That holds so much with default options.
+  // Returns the first level that can hold `bytes` with default options.
   static int LevelFor(std::uint64_t bytes) {
     const LevelLimits limits = LimitsOf(Options{});
     int level = 1;
@@ -622,7 +620,7 @@ class Repairer {
     return level;
   }
 
-  // What a crash has torn has nothing behind it, damage to what was not known to be synced has.
+  // No records follow a torn tail, but they may follow corruption in the unsynced part of the log.
   bool HasRecordsBehindTheEnd(WalNumber min_live) const {
     const Result<SalvagedLog> log =
         SalvageLog(*original_, request_.from, {.min_live = min_live, .in_tables = {}},
@@ -631,10 +629,10 @@ class Repairer {
                                       [](const LogGap& gap) { return gap.writes.value_or(0) > 0; });
   }
 
-  // Tables of what only the log holds, oldest first.
+  // Converts the unflushed writes in the log to tables, oldest first.
   Result<std::vector<TableMeta>> TakeLog() {
     const SequenceNumber in_tables = known_.is_certain ? *edit_.last_sequence : SequenceNumber{};
-    // Without a manifest, older segments than those that are there were not needed any more.
+    // Without a manifest, assume that missing older segments were obsolete.
     WalNumber min_live = known_.live.min_wal.value_or(WalNumber{});
     if (!known_.is_certain && !listing_.segments.empty()) {
       min_live = std::max(min_live, *std::ranges::min_element(listing_.segments));
@@ -681,7 +679,7 @@ class Repairer {
       }
       gaps.back().writes = known_.clean_end->last_sequence.value - last;
     } else if (known_.clean_end && known_.is_certain && !gaps.empty() && !gaps.back().writes) {
-      gaps.pop_back();  // Closing noted no later write, so there was none.
+      gaps.pop_back();  // Close recorded no later write, so nothing was lost.
     }
     for (const LogGap& gap : gaps) {
       Lose(Describe(gap) + "; of which keys is not known, and these may have an older value",
@@ -698,7 +696,7 @@ class Repairer {
   std::uint64_t bytes_in_all_ = 0;
   std::uint64_t bytes_read_ = 0;
   std::unique_ptr<RepairOutput> output_;
-  VersionEdit edit_;  // That makes the new database.
+  VersionEdit edit_;  // Describes the new database.
   RepairReport report_;
 };
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Repair: makes a new database of what can be read of a damaged one, which it only reads.
+// Repair builds a new database from the readable parts of a damaged one, without modifying it.
 //
-// Where SUPER and its manifest are whole, they say which tables count and in what order. Tables
-// that pass every check are copied as they are; of the others each block that can be read is kept.
-// Where that is lost, every table file that is there counts, and the newest version of each key
-// wins by its sequence. Then comes the log, also behind damage (wal/log_salvage.h). The new
-// database gets its SUPER last, and until then a file that says what it is.
+// If SUPER and its manifest are intact, they define the live tables and their order. Tables that
+// verify are copied; the others contribute their readable blocks. Without a manifest, all table
+// files are used and each key's highest sequence wins. The log is replayed next, even past damage
+// (wal/log_salvage.h). The new SUPER is written last; until then a marker file flags the directory
+// as unfinished.
 #pragma once
 
 #include <cstdint>
@@ -24,28 +24,27 @@ struct RepairRequest {
   std::shared_ptr<FileSystem> files;
   std::string from;
   std::string to;          // Must not exist, or be empty.
-  std::uint64_t seed = 0;  // Of table ids: random.
-  // Called every few MiB with the bytes of tables that were read and that there are. An error ends
-  // the repair with it.
+  std::uint64_t seed = 0;  // Random seed for table IDs.
+  // Called every few MiB with the table bytes read and the total. An error aborts the repair.
   std::function<Result<void>(std::uint64_t read, std::uint64_t all)> on_progress = nullptr;
 };
 
 struct RepairReport {
-  // What is missing in the new database, a sentence each: the file, where in it, which keys.
+  // One sentence per loss, naming the file, offset and keys.
   std::vector<std::string> losses;
   std::uint64_t losses_not_listed = 0;  // Beyond the first thousand.
-  // What was damaged and cost nothing, and what can't be known.
+  // Damage that lost no data, and remaining uncertainties.
   std::vector<std::string> notes;
   std::uint64_t tables = 0;        // In the new database.
-  std::uint64_t entries = 0;       // In them: versions of keys, tombstones included.
-  std::uint64_t entries_lost = 0;  // Of those whose number is known.
+  std::uint64_t entries = 0;       // Versions in those tables, including tombstones.
+  std::uint64_t entries_lost = 0;  // Counts only losses of known size.
 
   bool is_whole() const { return losses.empty(); }
 };
 
-// Blocks for as long as it takes to read everything once. Memory: tens of MiB. kNotFound: there is
-// no database; kBusy: somebody has it open; kAlreadyExists: `to` holds something; kCorruption:
-// nothing could be read; kUnsupported; kNoSpace, kIo. After an error nothing of `to` is left.
+// Blocks while it reads everything once, using tens of MiB. kNotFound: no database; kBusy: it is
+// open; kAlreadyExists: `to` is not empty; kCorruption: nothing is readable; kUnsupported,
+// kNoSpace, kIo. A failed repair deletes its output.
 Result<RepairReport> Repair(const RepairRequest& request);
 
 }  // namespace firn

@@ -17,7 +17,7 @@
 
 namespace firn {
 
-// --- Table remains.
+// --- Reading damaged tables.
 
 using block_format::kSlackBytes;
 using table_format::BlockExtent;
@@ -44,14 +44,14 @@ BlockExtent ExtentAt(const char* value) {
           .raw_bytes = LoadLittle<std::uint32_t>(value + 12)};
 }
 
-// Blocks touch, so each extent vouches for the one before it. Where one does not fit, it is damaged
-// itself, and what lies between its neighbours is its block.
+// Blocks are contiguous, so each extent validates the previous one. An extent that does not fit is
+// damaged, and is reconstructed from its neighbours.
 class ExtentWalk {
  public:
   // `data_end`: where the last block ends; 0 when that is not known.
   explicit ExtentWalk(std::uint64_t data_end) : begin_(data_end) {}
 
-  // The extent before those taken so far. Returns whether to go on.
+  // Adds the next extent, walking backward. Returns whether to continue.
   bool Take(const BlockExtent& extent) {
     const bool fits =
         is_damaged_ ? begin_ == 0 || extent.end() < begin_ : begin_ == 0 || extent.end() == begin_;
@@ -71,7 +71,7 @@ class ExtentWalk {
     return !came_to_start_;
   }
 
-  // In the order of the file; none unless the walk came to its start.
+  // Returns the extents in file order, or none if the walk did not reach offset 0.
   std::vector<BlockExtent> Finish() && {
     if (!came_to_start_) {
       return {};
@@ -82,9 +82,9 @@ class ExtentWalk {
 
  private:
   std::vector<BlockExtent> extents_;
-  std::uint64_t begin_;  // Of the last one taken, where the one before it ends; 0: not known.
+  std::uint64_t begin_;  // Offset of the last extent accepted; 0 if unknown.
   bool came_to_start_ = false;
-  bool is_damaged_ = false;  // The one taken last.
+  bool is_damaged_ = false;  // The last extent did not fit.
   std::uint32_t damaged_raw_bytes_ = 0;
 };
 
@@ -241,12 +241,12 @@ Result<void> TableRemains::Next() {
   return EnterNextBlock();
 }
 
-// --- Repair merge.
+// --- Combining tables.
 
 namespace {
 
 constexpr std::uint64_t kTableBytes = std::uint64_t{64} << 20;
-constexpr std::uint64_t kReadMemoryBytes = std::uint64_t{32} << 20;  // Of all runs together.
+constexpr std::uint64_t kReadMemoryBytes = std::uint64_t{32} << 20;  // Shared by all runs.
 constexpr std::uint64_t kReadBytesMin = std::uint64_t{16} << 10;
 constexpr std::uint64_t kEntriesBetweenCalls = 4096;
 
@@ -310,13 +310,13 @@ std::vector<std::unique_ptr<Run>> RunsOf(std::vector<MergeInput> inputs) {
   return runs;
 }
 
-// The oldest write whose work the entry does; a value does the work of all before it.
+// Returns the oldest sequence that the entry subsumes. A value subsumes all earlier ones.
 SequenceNumber FirstIn(const Entry& entry) {
   return entry.kind == Kind::kMerge ? FirstOf(entry.value, entry.sequence) : SequenceNumber{};
 }
 
-// For a heap whose front comes first in entry order. The same write may be there as an operand and,
-// in a table that was made later, as what the operand has made of older versions: that comes first.
+// Heap comparator for entry order. A write may appear both as an operand and, in a later table,
+// folded with older versions. The folded entry sorts first.
 bool ComesLater(const std::unique_ptr<Run>& a, const std::unique_ptr<Run>& b) {
   const Entry& left = a->entry();
   const Entry& right = b->entry();
@@ -369,7 +369,7 @@ class Outputs {
 
 }  // namespace
 
-// Everything there is takes part, so a tombstone has done its work once its key has passed.
+// All data is included, so tombstones are applied and then dropped.
 Result<std::vector<TableMeta>> MergeRemains(std::vector<MergeInput> inputs,
                                             const MergeSetup& setup) {
   std::vector<std::unique_ptr<Run>> runs = RunsOf(std::move(inputs));
@@ -383,7 +383,7 @@ Result<std::vector<TableMeta>> MergeRemains(std::vector<MergeInput> inputs,
   std::ranges::make_heap(runs, ComesLater);
   Outputs outputs(setup);
   std::optional<std::string> last_key;
-  SequenceNumber first_done;  // What was taken of the key does the work of all from here on.
+  SequenceNumber first_done;  // The key's entries so far subsume versions from here on.
   std::uint64_t bytes = 0;
   for (std::uint64_t count = 1; !runs.empty(); ++count) {
     std::ranges::pop_heap(runs, ComesLater);
@@ -418,7 +418,7 @@ Result<std::vector<TableMeta>> MergeRemains(std::vector<MergeInput> inputs,
 
 namespace {
 
-// Nothing is read twice: the cache is there because an open table wants one.
+// Nothing is read twice, but an open table requires a cache.
 constexpr std::size_t kOutputCacheBytes = std::size_t{1} << 20;
 
 constexpr std::string_view kMark =
@@ -461,7 +461,7 @@ Result<std::unique_ptr<RepairOutput>> RepairOutput::Create(std::shared_ptr<FileS
   return output;
 }
 
-// The directory was empty, so all that is in it came from here. The mark goes last.
+// The directory started empty, so all its files are ours. Deletes the marker last.
 RepairOutput::~RepairOutput() {
   if (finished_) {
     return;
@@ -498,7 +498,7 @@ Result<void> RepairOutput::Finish(const VersionEdit& edit) {
   const auto versions = VersionSet::Fresh(files_, directory_, tables_);
   FIRN_TRY(versions->StartManifestFrom(edit));
   finished_ = true;
-  static_cast<void>(files_->Delete(MarkPath()));  // With a SUPER beside it nobody reads it.
+  static_cast<void>(files_->Delete(MarkPath()));  // The marker is ignored once SUPER exists.
   return files_->SyncDirectory(directory_);
 }
 

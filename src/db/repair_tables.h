@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What can still be read of a table file: every block whose checksum holds, in entry order, without
-// what else an open table needs. Blocks are found by the footer and the extents at the end of the
-// index; filter, properties and the keys of the index may be damaged. Not thread-safe.
+// Table I/O for repair: reads damaged tables, combines them, and writes the new database.
 #pragma once
 
 #include <cstdint>
@@ -25,37 +23,40 @@
 
 namespace firn {
 
-// --- Table remains.
+// --- Reading damaged tables.
+//
+// Reads every block with a valid checksum, in entry order. Needs only the footer and the extents at
+// the end of the index; the filter, properties and index keys may be damaged. Not thread-safe.
 
-// Blocks in a row that cannot be read.
+// A run of unreadable blocks.
 struct TableGap {
   std::uint64_t offset = 0;
   std::uint64_t end = 0;
   std::string reason;
-  std::string after;   // The last key before them; empty when there is none.
-  std::string before;  // The first key behind them; empty when there is none.
+  std::string after;   // The last key before the gap, or empty.
+  std::string before;  // The first key after the gap, or empty.
 };
 
 class TableRemains {
  public:
   static constexpr std::uint64_t kReadBytes = std::uint64_t{512} << 10;
 
-  // Stands at the first entry that can be read, if there is any. Reads about `read_bytes` at once.
-  // kCorruption when no block can be found; kUnsupported, kNotFound, kIo.
+  // Positions on the first readable entry, if any. Reads about `read_bytes` at a time. kCorruption
+  // if no block can be found; kUnsupported, kNotFound, kIo.
   static Result<std::unique_ptr<TableRemains>> Open(FileSystem& files, const std::string& path,
                                                     std::uint64_t read_bytes = kReadBytes);
 
   bool valid() const { return position_ < block_.count(); }
-  // Holds until the next move.
+  // Valid until the next move.
   const Entry& entry() const { return entry_; }
   Result<void> Next();
 
-  // What the file says of itself; nothing when that is damaged.
+  // The table's own properties, or nullopt if they are damaged.
   const std::optional<table_format::Description>& description() const { return description_; }
 
   // Complete once valid() is false.
   const std::vector<TableGap>& gaps() const { return gaps_; }
-  // Of the file, read and passed over so far.
+  // File bytes read or skipped so far.
   std::uint64_t bytes_passed() const {
     return next_block_ == 0 ? 0 : extents_[next_block_ - 1].end();
   }
@@ -77,29 +78,29 @@ class TableRemains {
   const std::uint64_t table_id_;
   const std::uint64_t read_bytes_;
   std::optional<table_format::Description> description_;
-  std::vector<table_format::BlockExtent> extents_;  // In the order of the file.
+  std::vector<table_format::BlockExtent> extents_;  // In file order.
   std::size_t next_block_ = 0;
-  std::string window_;  // Bytes of the file from window_at_ on, and some more.
+  std::string window_;  // File contents from window_at_, plus slack.
   std::uint64_t window_at_ = 0;
   std::uint64_t window_end_ = 0;
-  std::string scratch_;  // Of a block that was compressed.
+  std::string scratch_;  // Decompression buffer.
   Block block_;
   std::uint32_t position_ = 0;
   std::string key_;
   Entry entry_;
-  std::string last_key_;  // Of the last block that could be read.
+  std::string last_key_;  // Last key of the last readable block.
   std::vector<TableGap> gaps_;
   bool in_gap_ = false;
 };
 
 // --- Repair output.
 //
-// The database that a repair makes. Until Finish it has no SUPER, and a file that tells why; what
-// is not finished goes away with this object. One thread.
+// The new database. Until Finish it has a marker file instead of SUPER, and the destructor deletes
+// it. Not thread-safe.
 
 class RepairOutput {
  public:
-  // Makes the directory, or takes an empty one. kAlreadyExists when it holds anything.
+  // Creates the directory or uses an empty one. Otherwise fails with kAlreadyExists.
   static Result<std::unique_ptr<RepairOutput>> Create(std::shared_ptr<FileSystem> files,
                                                       std::string directory, std::uint64_t seed);
   ~RepairOutput();
@@ -110,10 +111,10 @@ class RepairOutput {
   std::string PathOf(const TableName& name) const { return tables_->PathOf(name); }
 
   Result<std::unique_ptr<TableWriter>> BeginTable(const TableName& name);
-  // Reads the whole table, which stands here, and checks it against what the manifest says of it.
+  // Reads a whole table in the output directory and checks it against its manifest entry.
   Result<void> Verify(const TableMeta& meta) const;
 
-  // Makes a database of the tables that `edit` adds. Nothing can be done afterwards.
+  // Creates the database from the tables that `edit` adds. Must be the last call.
   Result<void> Finish(const VersionEdit& edit);
 
  private:
@@ -128,27 +129,26 @@ class RepairOutput {
   bool finished_ = false;
 };
 
-// --- Repair merge.
+// --- Combining tables.
 //
-// Merges tables of which nobody knows how they lay: of all that can be read of them, the newest
-// value of each key and the operands that change it become one sorted level. Tables that follow
-// each other in key order are read one after the other, so memory is that of a few.
+// Compacts tables whose levels are unknown into one sorted level, keeping each key's newest value
+// and the operands above it. Disjoint tables are read in turn, so only a few use memory at once.
 
 // A table that can be opened.
 struct MergeInput {
   FileSystem* files = nullptr;
   std::string path;
   std::string smallest_key;
-  std::string largest_key;  // Nothing larger is in it; empty when that is not known.
+  std::string largest_key;  // Upper bound, or empty if unknown.
 };
 
 struct MergeSetup {
   RepairOutput& output;
-  TableNumber next;  // Free, and all above.
-  int level = 1;     // That the outputs are named for.
-  // Told of each table once it was read.
+  TableNumber next;  // The first free number.
+  int level = 1;     // Used in output names.
+  // Called after each table is read.
   std::function<void(const std::string& path, const TableRemains& remains)> on_read;
-  std::function<Result<void>(std::uint64_t bytes)> on_progress;  // Written since the last call.
+  std::function<Result<void>(std::uint64_t bytes)> on_progress;  // Bytes read since the last call.
 };
 
 Result<std::vector<TableMeta>> MergeRemains(std::vector<MergeInput> inputs,

@@ -21,7 +21,7 @@ namespace internal {
 namespace {
 
 constexpr std::chrono::seconds kBetweenBalances{1};
-// Of what a database that is used gets, one that is not gets this part.
+// An active database gets this many times the memory of an idle one.
 constexpr std::size_t kUnusedShare = 16;
 constexpr std::size_t kBudgetMin = std::size_t{64} << 10;
 
@@ -57,7 +57,7 @@ void SharedResources::Balance(std::chrono::nanoseconds now) {
   }
 }
 
-// Those that get less first, so that there is never more than the budget for long.
+// Shrinks before growing, so that the total does not stay above the budget.
 void SharedResources::Divide() {
   std::size_t shares = 0;
   for (const auto& [database, state] : members_) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Divides one memory budget among the databases that share it, and has threads for all of them.
-// Now and then it looks who has been used since: the others keep a little. Thread-safe.
+// Shares one memory budget and thread pool among several databases. Periodically shifts memory from
+// idle databases to active ones. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -24,13 +24,13 @@ class SharedResources {
   std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
 
   struct Member {
-    std::function<std::uint64_t()> operations;  // So far: whoever has more than before is used.
+    std::function<std::uint64_t()> operations;  // Running total; growth means active.
     std::function<void(std::size_t budget_bytes)> resize;
   };
-  // Until Leave, which waits for a call of the member's functions that runs.
+  // Registers the member until Leave, which waits for its running callbacks.
   void Join(const void* database, Member member) FIRN_EXCLUDES(mutex_);
   void Leave(const void* database) FIRN_EXCLUDES(mutex_);
-  // Of a database's timer. Does something once in a while.
+  // Called from each database's timer. Rate-limited.
   void Balance(std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
 
  private:

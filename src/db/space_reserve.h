@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a nearly full disk still allows. Deleting needs space first: for the log, for the
-// tombstones' table, for the merge that frees what they delete. So before the last of it is gone
-// puts are refused with kNoSpace, and deletes go on; when merges, or somebody else, have made room,
-// puts do too. The reserve grows with the database, since a small one must be able to begin on a
-// small disk. Thread-safe; asking costs one load.
+// Reserves disk space for deletes, which need room for the log, a flush and a compaction before
+// they free any. On a nearly full disk, puts fail with kNoSpace until space is freed, while deletes
+// continue. The reserve grows with the database, so that a small one can start on a small disk.
+// Thread-safe; a check costs one load.
 #pragma once
 
 #include <algorithm>
@@ -20,12 +19,12 @@ namespace firn {
 
 class SpaceReserve {
  public:
-  // Of the bytes in tables one in so many is kept free, up to a limit.
+  // The reserve is the table size divided by this, up to a limit.
   static constexpr std::uint64_t kShare = 8;
 
   void Note(std::uint64_t free_bytes, std::uint64_t table_bytes, std::uint64_t reserve_max) {
     const std::uint64_t reserve = std::min(table_bytes / kShare, reserve_max);
-    // Some more has to come free than was missing, or every put would turn it round.
+    // Hysteresis keeps each put from flipping the state.
     const std::uint64_t enough = is_short() ? reserve + reserve / 4 : reserve;
     free_bytes_.store(free_bytes, std::memory_order_relaxed);
     is_short_.store(free_bytes < enough, std::memory_order_relaxed);

@@ -20,7 +20,7 @@ EmptyRange Range(std::string lower, std::optional<std::string> upper, std::uint6
   return {.lower = std::move(lower), .upper = std::move(upper), .seen = At(sequence)};
 }
 
-TEST(TombstoneSkipCache, ServeReadersFromTheirMomentOn) {
+TEST(TombstoneSkipCache, ServesOnlyReadersAtOrAfterItsSequence) {
   TombstoneSkipCache ranges;
   EXPECT_FALSE(ranges.Find("m", At(9)));
   ranges.Add({.lower = "b", .upper = "t", .seen = {.complete = {10}, .as_of = {12}}});
@@ -34,12 +34,12 @@ TEST(TombstoneSkipCache, ServeReadersFromTheirMomentOn) {
   EXPECT_EQ(found->HidesUpTo(At(12)), SequenceNumber{10});
 }
 
-TEST(TombstoneSkipCache, HideEverythingFromWhoSeesTheSameState) {
+TEST(TombstoneSkipCache, HidesEverythingFromReaderOfSameState) {
   EXPECT_EQ(Range("a", {}, 7).HidesUpTo(At(7)), kSequenceMax);
   EXPECT_EQ(Range("a", {}, 7).HidesUpTo(At(8)), SequenceNumber{7});
 }
 
-TEST(TombstoneSkipCache, OfOldReadersStayBesideNewerOnes) {
+TEST(TombstoneSkipCache, KeepsRangesOfOldReadersAlongsideNewerOnes) {
   TombstoneSkipCache ranges;
   ranges.Add(Range("a", "m", 20));
   ranges.Add(Range("a", "f", 10));  // An old snapshot, which sees more.
@@ -53,9 +53,9 @@ TEST(TombstoneSkipCache, OfOldReadersStayBesideNewerOnes) {
   EXPECT_EQ(ranges.count(), 2u);
 }
 
-// Whatever comes in whatever order: an answer is part of a range that was added, and of the newest
-// ranges each key keeps one.
-TEST(TombstoneSkipCache, AreOnlyCutAndNeverMadeUp) {
+// In any insertion order, each result is part of an added range, and the range just added can be
+// found.
+TEST(TombstoneSkipCache, TrimsRangesButNeverInventsThem) {
   Random random(3);
   TombstoneSkipCache ranges;
   std::vector<EmptyRange> all;
@@ -83,7 +83,7 @@ TEST(TombstoneSkipCache, AreOnlyCutAndNeverMadeUp) {
   }
 }
 
-TEST(TombstoneSkipCache, AreForgottenWhereNobodyAsksForThem) {
+TEST(TombstoneSkipCache, EvictsUnusedRanges) {
   TombstoneSkipCache ranges;
   ranges.Add(Range("hot", "hot;", 1));
   for (std::uint64_t i = 1; i < 20'000; ++i) {

@@ -10,14 +10,12 @@
 
 namespace firn::internal {
 
-// --- Open transaction.
-
 OpenTransaction::OpenTransaction(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace)
     : engine_(std::move(engine)),
       snapshot_(engine_->TakeSnapshot()),
       keyspace_(std::move(keyspace)) {}
 
-// The View changes while others write; the snapshot decides what is seen of it.
+// The View changes with other writes, but the snapshot fixes what is visible.
 std::shared_ptr<const View> OpenTransaction::ViewWithOwnWrites() {
   std::shared_ptr<const View> view = engine_->CurrentViewReference();
   return own_writes_ == nullptr ? view : WithOwnWrites(*view, own_writes_, last_own_);
@@ -77,7 +75,7 @@ Result<void> OpenTransaction::Commit(const WriteOptions& options) {
   }
   FIRN_TRY(failure_);
   if (operations_.empty()) {
-    return {};  // What it has read was so at one moment.
+    return {};  // Read-only: all reads came from one snapshot.
   }
   const std::function<Result<void>()> check = [this] {
     return reads_->Validate(*engine_->CurrentViewReference(), {snapshot_.sequence()},
@@ -97,9 +95,7 @@ Result<void> OpenTransaction::Commit(const WriteOptions& options) {
 
 namespace firn {
 
-// --- Transaction.
-//
-// The public face of transactions: OpenTransaction does the work.
+// --- Public Transaction.
 
 namespace {
 

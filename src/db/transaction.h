@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What stands behind firn::Transaction. Its writes are a batch to be, and besides a memtable of its
-// own that lies above all others in the View that it reads: so every kind of read and write works
-// as it does in the database (db/view.h). What it reads is noted, and looked at again when it
-// commits (db/read_set.h).
+// Implements firn::Transaction. Writes go to a pending batch and to a private memtable on top of
+// the View (db/view.h), so all reads and writes behave as in the database. Reads are recorded and
+// validated at commit (db/read_set.h).
 #pragma once
 
 #include <memory>
@@ -25,11 +24,11 @@ class OpenTransaction {
  public:
   OpenTransaction(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace);
 
-  // One of another database fails what comes after it.
+  // A keyspace of another database makes later calls fail.
   void SetKeyspace(const DatabaseHandle& keyspace);
   Result<std::optional<std::string>> Get(std::string_view key);
   Iterator NewIterator(const ScanOptions& options);
-  // Operations as a batch has them; their keys are of the keyspace.
+  // Adds the batch's operations to the current keyspace.
   void Write(const WriteBatch& batch);
   Result<void> Commit(const WriteOptions& options);
 
@@ -40,12 +39,12 @@ class OpenTransaction {
   const Snapshot snapshot_;
   Keyspaces::Reference keyspace_;
 
-  std::string operations_;                       // As they are stored.
-  std::vector<Keyspaces::Reference> keyspaces_;  // That they are for.
-  std::shared_ptr<Memtable> own_writes_;         // Null before the first.
+  std::string operations_;                       // With stored keys.
+  std::vector<Keyspaces::Reference> keyspaces_;  // The keyspaces written to.
+  std::shared_ptr<Memtable> own_writes_;         // Null before the first write.
   SequenceNumber last_own_ = kFirstOwnSequence;
   const std::shared_ptr<ReadSet> reads_ = std::make_shared<ReadSet>();
-  Result<void> failure_;  // The first of a write.
+  Result<void> failure_;  // The first error.
   bool has_ended_ = false;
 };
 

@@ -16,7 +16,7 @@ namespace {
 
 using OpenTables = std::unordered_map<TableNumber, OpenTable>;
 
-// Of the tables without entries a flush and a merge may both have planned to remove one.
+// A flush and a compaction may both plan to remove the same empty table.
 VersionEdit WithoutWhatIsGone(VersionEdit edit, const Version& version) {
   std::erase_if(edit.removed, [&version](const VersionEdit::Removed& removed) {
     return removed.may_be_gone &&
@@ -27,7 +27,7 @@ VersionEdit WithoutWhatIsGone(VersionEdit edit, const Version& version) {
   return edit;
 }
 
-// Numbers of the tables that an edit takes from where they were; those it adds as well are moved.
+// Returns the tables that the edit removes. Those that it also adds are moves.
 std::unordered_set<TableNumber> Removed(const VersionEdit& edit) {
   std::unordered_set<TableNumber> numbers;
   for (const VersionEdit::Removed& removed : edit.removed) {
@@ -36,9 +36,8 @@ std::unordered_set<TableNumber> Removed(const VersionEdit& edit) {
   return numbers;
 }
 
-// Opens the tables that the edit makes live. Else the first read of each table would wait until its
-// index and filter are read, ten times as long as for a block. A table that can't be opened now is
-// opened by its first reader, which reports the error.
+// Opens new tables eagerly. Otherwise the first read would wait for index and filter, ten times the
+// latency of a block. On failure, the first reader retries and reports the error.
 OpenTables OpenAhead(const TableDirectory& tables, const VersionEdit& edit) {
   const std::unordered_set<TableNumber> moved = Removed(edit);
   OpenTables opened;
@@ -87,7 +86,7 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
 }
 
 Result<bool> Tree::Install(const TreeChange& change) {
-  OpenTables opened = OpenAhead(*tables_, change.edit);  // Before others have to wait for this.
+  OpenTables opened = OpenAhead(*tables_, change.edit);  // Before blocking other installs.
   {
     MutexLock lock(mutex_);
     setup_.scheduler().Wait(mutex_, free_, [this]() FIRN_REQUIRES(mutex_) { return !installing_; });
@@ -132,7 +131,7 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
       reverse.removed.push_back({.level = added.level, .table = added.table.name});
     }
     if (Result<void> logged = versions_->Log(reverse); !logged) {
-      background_error_.Stop(logged.error());  // The next change would show it.
+      background_error_.Stop(logged.error());  // The next change would publish the edit.
       return std::move(logged).error();
     }
     return false;
@@ -166,7 +165,7 @@ void Tree::MarkRemoved(const Version& before, const VersionEdit& edit) {
   }
 }
 
-// The edit is in no manifest, so nothing will ever name these files.
+// The edit was not committed, so these files are unreferenced.
 void Tree::DeleteOutputs(const VersionEdit& edit) {
   const std::unordered_set<TableNumber> moved = Removed(edit);
   for (const VersionEdit::Added& added : edit.added) {
@@ -198,7 +197,7 @@ TableOutput::Setup Tree::output_setup() const {
           .now = setup_.UnixNow()};
 }
 
-// What cannot be deleted now, the next opening deletes.
+// The next open deletes any files that remain.
 void Tree::Unlock() {
   static_cast<void>(tables_->DeleteRefused());
   view_->Unlock();

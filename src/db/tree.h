@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The tables and memtables of an open database: what readers see of them (view.h), and every change
-// of it. A flush or a merge installs its result: its edit becomes durable, then visible, and then
-// what it replaced is deleted as soon as nobody reads it. Thread-safe.
+// Tree owns the tables and memtables of an open database and publishes them as Views (view.h);
+// SnapshotList tracks the sequences being read. Installing a flush or compaction makes its edit
+// durable, then visible. The replaced tables are deleted after their last reader. Thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -30,21 +30,21 @@ namespace firn {
 
 // --- Tree.
 
-// What a flush or a merge installs.
+// The result of a flush or compaction.
 struct TreeChange {
   VersionEdit edit;
-  // The oldest frozen memtable is in tables now.
+  // The oldest frozen memtable has been flushed.
   bool drops_oldest_frozen = false;
   // Versions that readers at or above this sequence cannot see may be missing from now on.
   SequenceNumber oldest_readable;
-  // Called once the edit is durable: shows the change to readers by calling `show`, or returns
-  // false and the edit is taken back. Null: it is shown.
+  // Called once the edit is durable. Either publishes the change by calling `show`, or returns
+  // false to roll it back. If null, the change is always published.
   std::function<bool(const std::function<void()>& show)> show_if = nullptr;
 };
 
 class Tree {
  public:
-  // What opening has made of the directory.
+  // The state recovered at open.
   struct Start {
     std::shared_ptr<TableDirectory> tables;
     std::unique_ptr<VersionSet> versions;
@@ -55,45 +55,44 @@ class Tree {
   // before the next.
   Tree(const EngineSetup& setup, Start start, BackgroundError& background_error,
        std::function<void(const TreeChange&)> after_install);
-  // Frees what nobody reads any more.
+  // Frees retired Views.
   ~Tree();
 
   const CurrentView& view() const { return *view_; }
   std::shared_ptr<const Version> version() const { return view_->Get()->version; }
 
-  // The active memtable becomes `frozen`, and `active` takes its place. With the right to commit.
+  // Freezes the active memtable and replaces it with `active`. Commit leader only.
   void Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active);
 
-  // One at a time; blocks on the disk. After an error nothing has changed in memory. kNoSpace: the
-  // new tables are deleted, and a later change may succeed. Anything else: the database is
-  // read-only, and all files are left where they are. False: TreeChange::show_if has refused, and
-  // the new tables are the caller's again.
+  // Serialized; blocks on disk I/O. An error leaves memory unchanged. After kNoSpace the new tables
+  // are deleted and a later change may succeed. Any other error makes the database read-only and
+  // keeps all files. Returns false if TreeChange::show_if declined; the caller then owns the new
+  // tables again.
   Result<bool> Install(const TreeChange& change);
 
-  // Deletes tables that edits have removed and nobody reads any more. One that cannot be deleted
-  // yet is tried again later, ever less often: it takes space, and nothing depends on it.
+  // Deletes removed tables that have no readers. A failure only wastes space, and is retried with
+  // backoff.
   void DeleteRemoved();
-  // How many the system refused to delete.
+  // The number of tables whose deletion failed.
   std::size_t tables_to_delete() const { return tables_->refused(); }
 
-  // For new tables.
   TableOutput::Setup output_setup() const;
   std::string PathOf(const TableName& table) const { return tables_->PathOf(table); }
 
-  // One that is in no Version.
+  // Opens a table that is not in any Version.
   Result<std::shared_ptr<const Table>> OpenTable(const TableName& table) const {
     return tables_->Open(table);
   }
 
   // Which manifest edits are durable.
   ManifestPosition durable_position() const { return versions_->durable_position(); }
-  // Notes what the log holds, now that it is synced and closed. No change comes after it.
+  // Records the end of the synced and closed log. No change may follow.
   Result<void> NoteCleanEnd(const CleanEnd& end) { return versions_->NoteCleanEnd(end); }
   // The directory may be opened again once the last reader is gone.
   void Unlock();
 
  private:
-  // What is logged already. Returns whether readers see it.
+  // Publishes a logged edit. Returns false if it was rolled back.
   Result<bool> Show(const TreeChange& change, const VersionEdit& edit, const Version& before);
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
@@ -104,7 +103,7 @@ class Tree {
   std::unique_ptr<CurrentView> view_;
   BackgroundError& background_error_;
   const std::function<void(const TreeChange&)> after_install_;
-  Backoff deletion_backoff_;  // Of tables that the system refused to delete.
+  Backoff deletion_backoff_;
 
   Mutex mutex_;
   ConditionVariable free_;
@@ -113,15 +112,14 @@ class Tree {
 
 // --- Snapshot list.
 //
-// Which writes readers see: the latest published one, and for each open snapshot the one that was
-// the latest when it was taken. Thread-safe. In a forked child nothing is kept for its snapshots,
-// and those of its parent stay.
+// Tracks the latest published sequence and those of all open snapshots. Thread-safe. A forked child
+// neither registers its own snapshots nor releases its parent's.
 
 class SnapshotList {
  public:
   // The sequence of the latest published write.
   SequenceNumber latest() const { return SequenceNumber{latest_.load(std::memory_order_acquire)}; }
-  // For the Publisher, which moves it on.
+  // Advanced by the Publisher.
   std::atomic<std::uint64_t>& latest_sequence() { return latest_; }
 
   SequenceNumber Take() {
@@ -142,12 +140,12 @@ class SnapshotList {
     open_.erase(open_.find(sequence));
   }
 
-  // Whether a snapshot is open that was taken at this sequence or later.
+  // Whether any open snapshot is at or above this sequence.
   bool HasAnySince(SequenceNumber sequence) const {
     MutexLock lock(mutex_);
     return HasSince(sequence);
   }
-  // Calls `show` unless there is one; none is taken meanwhile. Returns whether it did.
+  // Atomically calls `show` unless HasAnySince(sequence). Returns whether it did.
   template <typename Show>
   bool ShowUnlessAnySince(SequenceNumber sequence, Show&& show) {
     MutexLock lock(mutex_);
@@ -158,8 +156,8 @@ class SnapshotList {
     return true;
   }
 
-  // A state of the past, for keys that have one. Nothing when it is no longer kept, or not there
-  // yet.
+  // Takes a historical snapshot for keys with history. Returns nullopt if the sequence is no longer
+  // retained or not yet reached.
   std::optional<SequenceNumber> TakePast(SequenceNumber sequence) {
     MutexLock lock(mutex_);
     if (retention_.prefix.empty() || sequence < Since() || sequence > latest()) {
@@ -171,14 +169,14 @@ class SnapshotList {
     return sequence;
   }
 
-  // What is kept of the past from now on. `since` and what is forgotten never go back.
+  // `since` and the forgotten range must never move back.
   void SetRetention(Retention retention) {
     MutexLock lock(mutex_);
     retention_ = std::move(retention);
   }
 
-  // Whom old versions must be kept for: each open snapshot once, and the latest published write. A
-  // snapshot taken later is not below that, unless it is of a past that is kept.
+  // Returns the distinct sequences of open snapshots and the latest published one. Later snapshots
+  // are never older than that, except within retained history.
   LiveSnapshots CurrentSnapshots() const {
     MutexLock lock(mutex_);
     std::vector<SequenceNumber> readers;
@@ -200,9 +198,9 @@ class SnapshotList {
   bool HasSince(SequenceNumber sequence) const FIRN_REQUIRES(mutex_) {
     return !open_.empty() && *open_.rbegin() >= sequence;
   }
-  // An open snapshot keeps the past after it too: who waits for an answer takes one before he asks,
-  // and finds the states that the answer speaks of. It never goes back, since no snapshot is taken
-  // below it.
+  // An open snapshot also pins all later history, so a caller that takes one before a request can
+  // read any state that the response refers to. The result never decreases, because no snapshot is
+  // taken below it.
   SequenceNumber Since() const FIRN_REQUIRES(mutex_) {
     return open_.empty() ? retention_.since : std::min(retention_.since, *open_.begin());
   }

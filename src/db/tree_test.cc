@@ -12,7 +12,7 @@
 namespace firn::tree_test {
 namespace {
 
-// A tree of several levels, and how many of its tables are open.
+// Builds a tree of several levels and counts its open tables.
 class OpeningAhead : public testing::Test {
  protected:
   void Fill(const Options& options, int entries) {
@@ -46,13 +46,13 @@ class OpeningAhead : public testing::Test {
   std::shared_ptr<const Version> version_;
 };
 
-TEST_F(OpeningAhead, SparesTheFirstReadOfEachTableItsIndex) {
+TEST_F(OpeningAhead, OpensEveryTableBeforeFirstRead) {
   Fill(SmallOptions(), 20'000);
   EXPECT_EQ(open_tables(), version().table_count());
 }
 
-// A third of the cache is for tables that are open whole. The others are open in partitions.
-TEST_F(OpeningAhead, KeepsWholeOnlyWhatThereIsMemoryFor) {
+// Tables opened whole may use a sixth of the cache. The others are partitioned.
+TEST_F(OpeningAhead, KeepsWholeOnlyTablesThatFitInMemory) {
   Options options = SmallOptions();
   options.bloom_bits_per_key = 32;
   Fill(options, 100'000);

@@ -14,7 +14,7 @@ namespace firn {
 
 namespace {
 
-// A pointer to what `object` points to, with a count of its own in a cache line of its own.
+// Returns an alias of `object` with a separate reference count in its own cache line.
 template <typename T>
 std::shared_ptr<T> WithOwnCount(std::shared_ptr<T> object) {
   struct alignas(64) Owner {
@@ -63,7 +63,7 @@ CurrentView::CurrentView(std::shared_ptr<const View> first,
 }
 
 CurrentView::~CurrentView() {
-  // Nobody reads any more, but views retired before may still wait for a collection.
+  // No readers remain, but retired views may still await collection.
   CollectEpochs();
 }
 
@@ -152,8 +152,8 @@ std::optional<EmptyRange> TombstoneSkipCache::Find(std::string_view key,
   return std::nullopt;
 }
 
-// What a reader has found replaces what others found before it. One that is older than they leaves
-// that alone, and remembers for itself.
+// A range replaces older overlapping ones. If a newer one overlaps it, it is stored only for its
+// own reader's sequence.
 void TombstoneSkipCache::Add(EmptyRange range) {
   MutexLock lock(mutex_);
   const auto [first, last] = Overlapping({}, range);
@@ -180,8 +180,7 @@ TombstoneSkipCache::Overlapping(SequenceNumber reader, const EmptyRange& range) 
                              : ranges_.lower_bound({.reader = reader.Next(), .lower = {}})};
 }
 
-// Takes away what the range overlaps, and leaves what others have on its sides. Returns the newest
-// that was there.
+// Trims existing ranges so that none overlaps `range`. Returns the newest one that did.
 std::optional<EmptyRange> TombstoneSkipCache::CutOut(SequenceNumber reader,
                                                      const EmptyRange& range) {
   std::optional<EmptyRange> newest;
@@ -213,7 +212,7 @@ TombstoneSkipCache::Ranges::iterator TombstoneSkipCache::Erase(Ranges::iterator 
   return ranges_.erase(at);
 }
 
-// The hand of a clock passes those that were used since it came by last, and takes the others away.
+// CLOCK eviction: evicts the ranges not used since the hand last passed.
 void TombstoneSkipCache::MakeRoom() {
   while (ranges_.size() > kRangesMax || bytes_ > kRangeBytesMax) {
     auto at = ranges_.lower_bound(hand_);

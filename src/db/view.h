@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a read looks at: the active memtable, the frozen ones that wait to be flushed, and the
-// tables. A View never changes (its active memtable grows); the current one is replaced as a whole.
-// Readers find it under an epoch guard without a lock; one that lasts longer holds a reference, of
-// which each thread copies its own.
+// A View is the state that a read sees: the active memtable, the frozen memtables, the tables, and
+// a cache of empty ranges. It is immutable, although its active memtable grows, and is replaced as
+// a whole. Short reads access it lock-free under an epoch guard. Longer ones copy a per-thread
+// reference.
 #pragma once
 
 #include <array>
@@ -33,33 +33,31 @@ namespace firn {
 
 // --- Tombstone skip cache.
 //
-// Remembers ranges of keys that readers found empty after a long walk over tombstones and what
-// these hide, so that the walk is paid for once. Whoever looks for the first job of a queue comes
-// to the same deleted jobs as everybody before.
+// Caches key ranges that readers found empty after a long walk over tombstones, so that the walk is
+// paid for once. For example, every seek to the head of a queue passes the same deleted jobs.
 //
-// What is remembered never becomes wrong, and no write looks here. An entry that was hidden stays
-// hidden from all later readers, since the newer version that hides it stays newer. A put into the
-// range is an entry of its own that the reader did not see: it lies in a source with sequences that
-// the range does not speak for, and such sources are still read (MergingCursor::PassEmptyRange).
+// Writes never need to invalidate the cache. A hidden entry stays hidden from all later readers. A
+// later put into the range lands in a source with newer sequences than the range covers, and such
+// sources are still read (MergingCursor::PassEmptyRange).
 //
-// Thread-safe. Free of cost until the first range is added.
+// Thread-safe. Costs nothing until the first range is added.
 
-// How far a reader sees. Its View may be a little older than its sequence, which is taken later: it
-// sees all writes up to `complete`, and of those after it up to `as_of` the first ones.
+// A reader takes its sequence after its View, so the View may be slightly older. It sees all writes
+// up to `complete`, and a prefix of those up to `as_of`.
 struct ReadHorizon {
   SequenceNumber complete;
   SequenceNumber as_of;
 };
 
-// Such a reader found no key from `lower` on up to and without `upper`, which may be missing.
+// A reader at `seen` found no key in [lower, upper). A missing `upper` means unbounded.
 struct EmptyRange {
   std::string lower;
   std::optional<std::string> upper;
   ReadHorizon seen;
 
   bool Contains(std::string_view key) const { return lower <= key && (!upper || key < *upper); }
-  // No entry in the range up to this sequence is of any use to a reader that may rely on the range;
-  // none at all where both see the very same state.
+  // A reader that may use the range can skip its entries up to the returned sequence, or all of
+  // them if it sees exactly the same state.
   SequenceNumber HidesUpTo(const ReadHorizon& reader) const {
     return reader.as_of <= seen.complete ? kSequenceMax : seen.complete;
   }
@@ -67,15 +65,15 @@ struct EmptyRange {
 
 class TombstoneSkipCache {
  public:
-  // A range with `key` that the reader may rely on.
+  // Returns a range that contains `key` and is valid for the reader.
   std::optional<EmptyRange> Find(std::string_view key, const ReadHorizon& reader);
   void Add(EmptyRange range);
 
   std::size_t count() const { return count_.load(std::memory_order_relaxed); }
 
  private:
-  // Whom a range is for: all readers from some time on, or those at one sequence alone, which have
-  // an old snapshot. For each of them ranges do not overlap.
+  // A range serves either all sufficiently new readers or one old snapshot. Ranges with the same
+  // `reader` do not overlap.
   struct Place {
     SequenceNumber reader;  // 0: all.
     std::string lower;
@@ -83,8 +81,8 @@ class TombstoneSkipCache {
   };
   struct Remembered {
     EmptyRange range;
-    std::optional<EmptyRange> before;  // What it replaced, for readers that began a moment ago.
-    bool is_used = true;               // Since room was made last.
+    std::optional<EmptyRange> before;  // The range it replaced, for slightly older readers.
+    bool is_used = true;               // CLOCK reference bit.
 
     std::size_t bytes() const;
   };
@@ -102,27 +100,27 @@ class TombstoneSkipCache {
   Mutex mutex_;
   Ranges ranges_ FIRN_GUARDED_BY(mutex_);
   std::size_t bytes_ FIRN_GUARDED_BY(mutex_) = 0;
-  Place hand_ FIRN_GUARDED_BY(mutex_);  // Where MakeRoom goes on.
+  Place hand_ FIRN_GUARDED_BY(mutex_);  // Where MakeRoom resumes.
   std::atomic<std::size_t> count_{0};
 };
 
 // --- View.
 
-// A full memtable on its way to level 0.
+// A memtable waiting to be flushed.
 struct FrozenMemtable {
   std::shared_ptr<const Memtable> memtable;
-  std::uint64_t ticket = 0;      // Counts memtables; flushed in this order.
+  std::uint64_t ticket = 0;      // Serial number; gives the flush order.
   WalNumber next_wal;            // Once it is flushed, segments below are not needed for it.
   SequenceNumber last_sequence;  // The newest write in it or before it.
-  AppliedPoint applied;          // How far the replica's log is in it and before it.
+  AppliedPoint applied;          // The replica's applied point when it was frozen.
 };
 
-// What a View lacks of a database whose log is damaged, opened read-only: writes that are newer
-// than all it has. Reads of keys that are known to be among them fail with the error.
+// Writes that a read-only open could not recover from a damaged log. They are newer than the View,
+// so reads of the keys known to be affected fail with `error`.
 struct UnrecoveredWrites {
   Error error;
-  std::unordered_set<std::uint64_t> keys{};  // Their hashes.
-  RangeSet ranges{};                         // Of keys that were deleted together.
+  std::unordered_set<std::uint64_t> keys{};  // Key hashes.
+  RangeSet ranges{};                         // Range deletions.
 
   bool Has(const Lookup& lookup) const;
 };
@@ -134,32 +132,32 @@ struct View final : ReadOwner {
   // Versions hidden from readers at or above this sequence may be gone. A reader without a snapshot
   // that chose an older sequence chooses again (docs/invariants.md I-E2).
   SequenceNumber oldest_readable;
-  std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Mostly null.
-  // What scans have learnt; shared by all Views between two bulk loads.
+  std::shared_ptr<const UnrecoveredWrites> unrecovered_writes;  // Usually null.
+  // Shared by all Views between two bulk loads.
   std::shared_ptr<TombstoneSkipCache> skip_cache = std::make_shared<TombstoneSkipCache>();
 
-  // Of a transaction, which alone sees it, above all else: its writes, with sequences that no other
-  // write has. Mostly null.
+  // A transaction's private writes. They use reserved sequences and shadow all other sources.
+  // Usually null.
   std::shared_ptr<const Memtable> own_writes;
   SequenceNumber last_own;
 };
 
-// Above those of all writes to the database, whichever are to come.
+// Above every sequence that the database will ever assign.
 inline constexpr SequenceNumber kFirstOwnSequence{std::uint64_t{1} << 55};
 
-// What a transaction sees of the view, with its own writes up to `last_own`.
+// Returns the view overlaid with a transaction's writes up to `last_own`.
 std::shared_ptr<const View> WithOwnWrites(const View& view,
                                           std::shared_ptr<const Memtable> own_writes,
                                           SequenceNumber last_own);
 
-// What a reader holds that may outlive the database: nobody else opens the directory under it. The
-// lock goes last: with the last View of a table its file goes.
+// Keeps the View alive and the directory locked for a reader that may outlive the database. The
+// lock is released last, because releasing the View may delete tables.
 struct ViewHold {
   std::shared_ptr<const FileLock> lock;  // Null when read-only, and once the database is closed.
   std::shared_ptr<const View> view;      // Never null.
 };
 
-// What whoever uses a database, or an iterator of it, in a forked child is told.
+// The error for using a database or iterator in a forked child.
 Error BelongsToParent();
 
 // Holds the current View and makes the next one from it. Thread-safe.
@@ -168,23 +166,23 @@ class CurrentView {
   CurrentView(std::shared_ptr<const View> first, const std::shared_ptr<const FileLock>& lock);
   ~CurrentView();
 
-  // The View as of now; holds as long as the caller's epoch guard.
+  // Returns the current View, valid while the caller holds its epoch guard.
   const View* Peek() const { return current_.load(std::memory_order_acquire); }
-  // References to it. While Change runs they may be to the one before. In a forked child to the one
-  // at the fork, without the lock.
+  // Return owning references. During Change they may return the previous View. A forked child gets
+  // the View from the time of the fork, without the lock.
   std::shared_ptr<const View> Get() const { return Hold().view; }
   ViewHold Hold() const;
 
   // Publishes a copy of the current View that `change` has edited. Short: runs under a mutex.
   void Change(const std::function<void(View&)>& change);
-  // The directory stays locked for as long as somebody holds it.
+  // The directory stays locked until the last ViewHold is released.
   void Unlock();
 
  private:
   static constexpr std::size_t kStripes = 16;
 
-  // Threads that copied one pointer would wait for each other's counting. Here each has a line of
-  // its own, and pointers whose counts have lines of their own.
+  // Copying one shared_ptr from many threads contends on its count. Each stripe and each of its
+  // counts has its own cache line.
   struct alignas(64) Stripe {
     Mutex mutex;
     ViewHold hold FIRN_GUARDED_BY(mutex);

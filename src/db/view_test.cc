@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// References to the current View, from many threads while it changes: never an older one than the
-// last change that had returned, and none left once the last holder is gone.
+// Tests references to the current View under concurrent changes. A reference is never older than
+// the last completed change, and a View is freed with its last holder.
 #include "db/view.h"
 
 #include <gtest/gtest.h>
@@ -28,7 +28,7 @@ std::shared_ptr<View> MakeView() {
   return view;
 }
 
-TEST(CurrentView, ShowsEveryThreadWhatChangedBefore) {
+TEST(CurrentView, EveryThreadSeesCompletedChanges) {
   constexpr std::uint64_t kChanges = 500;
   CurrentView current(MakeView(), std::make_shared<Lock>());
   std::atomic<std::uint64_t> changed{0};
@@ -56,7 +56,7 @@ TEST(CurrentView, ShowsEveryThreadWhatChangedBefore) {
   }
 }
 
-TEST(CurrentView, KeepsTheLockForThoseWhoHoldItAlone) {
+TEST(CurrentView, KeepsLockOnlyForExistingHolders) {
   auto lock = std::make_shared<Lock>();
   const std::weak_ptr<Lock> watched = lock;
   CurrentView current(MakeView(), std::move(lock));
@@ -68,7 +68,7 @@ TEST(CurrentView, KeepsTheLockForThoseWhoHoldItAlone) {
   EXPECT_TRUE(watched.expired());
 }
 
-TEST(CurrentView, TheLastHolderLeavesTheViewBeforeTheLock) {
+TEST(CurrentView, LastHolderReleasesViewBeforeLock) {
   struct LockThatLooks final : FileLock {
     explicit LockThatLooks(std::weak_ptr<View> watched) : view(std::move(watched)) {}
     ~LockThatLooks() override { EXPECT_TRUE(view.expired()); }
@@ -88,7 +88,7 @@ TEST(CurrentView, TheLastHolderLeavesTheViewBeforeTheLock) {
   EXPECT_TRUE(watched.expired());
 }
 
-TEST(CurrentView, KeepsNoViewThatNobodyHolds) {
+TEST(CurrentView, FreesUnreferencedViews) {
   auto first = MakeView();
   const std::weak_ptr<View> watched = first;
   CurrentView current(std::move(first), nullptr);

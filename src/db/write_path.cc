@@ -23,7 +23,7 @@ namespace {
 // Requests are appended as one record up to this size, and more follow in the next.
 constexpr std::size_t kRecordBytesSoft = std::size_t{1} << 20;
 
-// Else the request says why not, and nothing of it is written.
+// On failure, stores the error in the request, which is then not written.
 bool MeetsPrecondition(CommitRequest& request) {
   if (request.precondition != nullptr) {
     request.result = (*request.precondition)();
@@ -63,7 +63,7 @@ Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
   return {};
 }
 
-// Where several large writes have waited for the same room, one gets it and the others wait again.
+// Loops, because several large writes may wait for memory that only one of them gets.
 Result<void> WritePath::CommitWithRoom(CommitRequest& request) {
   const bool is_large = request.user_bytes() > kRecordBytesSoft;
   do {
@@ -99,14 +99,14 @@ void WritePath::CommitGroup(Requests requests) {
   }
 }
 
-// How many of the requests, from the first on, go into one record of the log.
+// Returns how many leading requests share one log record.
 std::size_t WritePath::CountForOneRecord(Requests requests) {
   const bool is_for_disk = requests.front()->is_for_disk;
   std::size_t count = 0;
   std::size_t bytes = 0;
   for (const CommitRequest* request : requests) {
-    // What is not for the disk readers see at once, the rest not before it is synced.
-    const bool has_asked = count == 0;  // Of the first one all is known.
+    // Non-durable writes are visible immediately, durable ones only after the sync.
+    const bool has_asked = count == 0;  // The first precondition is already checked.
     if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
         (request->precondition != nullptr && !has_asked) ||
         (request->is_for_disk && !is_for_disk) ||
@@ -123,7 +123,7 @@ std::size_t WritePath::CountForOneRecord(Requests requests) {
 Result<void> WritePath::CommitRecord(Requests requests) {
   FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
   if (!has_room) [[unlikely]] {
-    requests.front()->memtable_full = true;  // It is large, and so alone in its record.
+    requests.front()->memtable_full = true;  // A large request is alone in its record.
     return {};
   }
   PrefetchInsertions(requests);
@@ -136,8 +136,8 @@ Result<void> WritePath::CommitRecord(Requests requests) {
   return {};
 }
 
-// A full memtable makes room for the next, while not too many wait to be flushed; else it may grow
-// beyond its limit. False: the only request would make it grow too far, and has to wait.
+// Switches a full memtable, or lets it exceed its limit if too many await a flush. Returns false if
+// a single large request would overshoot too far and must wait.
 Result<bool> WritePath::MakeRoom(Requests requests) {
   const bool would_overflow = requests.size() == 1 && WouldOverflow(requests.front()->user_bytes());
   if (!would_overflow && !memory_.IsFull(*active_)) [[likely]] {
@@ -150,7 +150,7 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
   return true;
 }
 
-// The memory that the memtable will touch comes while the log is written.
+// Overlaps the memtable's cache misses with the log write.
 void WritePath::PrefetchInsertions(Requests requests) {
   insertion_points_.clear();
   for (const CommitRequest* request : requests) {
@@ -199,8 +199,7 @@ Result<void> WritePath::AppendToLog(Requests requests) {
   return {};
 }
 
-// `expected` is where the memtable has room for the key of a request with one operation; requests
-// with several find the place of each key themselves.
+// `expected` is the insertion hint for a single operation. Batches ignore it.
 void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expected) {
   if (request.applied_index) {
     applied_.index = std::max(applied_.index, *request.applied_index);
@@ -236,7 +235,7 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
         return {};
       });
   insertions.Drain();
-  FIRN_CHECK(decoded.has_value());  // It was checked before it was let in.
+  FIRN_CHECK(decoded.has_value());  // Validated before it was queued.
   if (setup_.options.keep_changes_for.count() > 0) [[unlikely]] {
     KeepChange(first, request.operations);
   }
@@ -247,7 +246,7 @@ void WritePath::KeepChange(SequenceNumber first, std::string_view operations) {
                setup_.options.keep_changes_for);
 }
 
-// A log that found no space has lost nothing and may find some the next time.
+// kNoSpace leaves the log intact, and a retry may succeed.
 void WritePath::StopUnlessFull(const Error& error) {
   if (error.code != ErrorCode::kNoSpace) {
     background_error_.Stop(error);
@@ -296,9 +295,9 @@ Result<SequenceNumber> WritePath::BeginMemtable() {
 Result<void> WritePath::AwaitMemory() {
   const auto start = setup_.Now();
   if (MayFreeze()) {
-    // Little is left of it to do where the engine has prepared memory in time.
+    // Cheap if Engine::PrepareMemory has kept up.
     memory_.SizeCacheAhead(*tree_.view().Get()->active);
-    return {};  // The next commit freezes the memtable and goes on.
+    return {};  // The next commit freezes the memtable.
   }
   flusher_.Schedule();
   Result<void> room = flusher_.AwaitFewerThan(memory_.MemtablesMax() - 1);
@@ -417,7 +416,7 @@ void WritePath::SyncSometimes() {
   if (appended_.load(std::memory_order_acquire) == synced_.load(std::memory_order_relaxed)) {
     static_cast<void>(RunExclusively([this] { return log_->MarkSynced(); }));
   } else if (setup_.options.sync_interval.count() > 0) {
-    static_cast<void>(SyncLog());  // A failure has ended writing and is told to the next writer.
+    static_cast<void>(SyncLog());  // A failure stops writes and is reported to the next writer.
   }
 }
 
@@ -427,7 +426,7 @@ Result<void> WritePath::Close() {
     if (setup_.options.read_only) {
       return {};
     }
-    // Where writing has ended, what was acknowledged last may not be on disk: the caller must know.
+    // If writes have stopped, the last acknowledged ones may not be durable, so report the error.
     FIRN_TRY(background_error_.CheckWritable());
     if (log_ == nullptr) {
       return {};
@@ -440,7 +439,7 @@ Result<void> WritePath::Close() {
   });
 }
 
-// --- Insert operation.
+// --- Memtable insertion.
 
 namespace {
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The way of a write. Its writer first waits for memory, if there is none. Then whichever thread
-// holds the right to commit (commit_queue.h) commits it together with others: CommitRecord tells
-// the steps. Who asked for that waits for the disk, outside of that right, so that the next group
-// fills meanwhile; only after that do readers see the write. At last the writer is slowed down
-// where merges are behind. Thread-safe.
+// The write path, from request to memtable. A writer first stalls if memory is full. The commit
+// leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
+// outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
+// the writer is throttled if compaction is behind. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -46,7 +45,7 @@ class WritePath {
         flusher_(flusher),
         publisher_(snapshots.latest_sequence()) {}
 
-  // Before the first write: where recovery left off. `log` is null without a WAL.
+  // The recovered state, passed to Begin before the first write. `log` is null without a WAL.
   struct Start {
     Log* log = nullptr;
     SequenceNumber last_sequence;
@@ -58,32 +57,32 @@ class WritePath {
   // Sizes are checked by the caller.
   Result<void> Write(CommitRequest& request, Durability durability);
 
-  // Everything acknowledged so far survives power loss.
+  // Makes all acknowledged writes survive power loss.
   Result<void> Sync();
-  // Called now and then: syncs what was written since the last time, and marks an idle log.
+  // Called periodically. Syncs new writes, or marks an idle log as synced.
   void SyncSometimes();
 
-  // The next write begins a memtable. Returns its sequence. With the right to commit.
+  // Makes the next write start a new memtable, and returns its sequence. Commit leader only.
   Result<SequenceNumber> BeginMemtable();
 
-  // Readers see nothing that is committed from now on before Show. Other writers wait meanwhile:
-  // for writes that have to be seen together and are too large for one batch.
+  // Hides all later commits until Show, which blocks other writers. For atomic writes that are too
+  // large for one batch.
   Result<std::uint64_t> HoldBack();
-  // Returns once readers see all that was committed before.
+  // Returns once all earlier commits are visible.
   Result<void> Show(std::uint64_t hold);
 
   // Whether a write would find room in memory without waiting for a flush.
   bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
-  // Without a WAL: the log that stands in for it was applied up to there, with or without writes.
+  // Without a WAL: records how far the external log is applied, with or without writes.
   Result<void> NoteApplied(AppliedPoint applied);
-  // The last applied index that was written or noted, also where no table says so yet.
+  // The latest applied index, even if not yet flushed.
   Result<std::uint64_t> AppliedIndex();
 
-  // Freezes the active memtable, an empty one too, and returns its ticket.
+  // Freezes the active memtable, even if empty, and returns its ticket.
   Result<std::uint64_t> Freeze();
 
-  // Freezes the active memtable, unless others wait to be flushed, and waits for nothing. kNoSpace
-  // has changed nothing.
+  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
+  // unchanged.
   Result<void> FlushSoon();
 
   // Syncs and marks the log, and refuses every later write.
@@ -99,7 +98,7 @@ class WritePath {
   Result<void> RunExclusively(const std::function<Result<void>()>& action);
   void StopUnlessFull(const Error& error);
 
-  // All of these run with the right to commit.
+  // Commit leader only.
   void CommitGroup(Requests requests);
   static std::size_t CountForOneRecord(Requests requests);
   Result<void> CommitRecord(Requests requests);
@@ -111,7 +110,7 @@ class WritePath {
   void Publish(Requests requests);
   Result<std::uint64_t> SwitchMemtable();
   bool WouldOverflow(std::size_t bytes) const;
-  bool MayFreeze() const;  // Or too many memtables wait to be flushed.
+  bool MayFreeze() const;  // False if too many memtables await a flush.
 
   const EngineSetup& setup_;
   MemoryBudget& memory_;
@@ -124,7 +123,7 @@ class WritePath {
   CommitQueue queue_;
   Publisher publisher_;
 
-  // Touched only by the thread that has the right to commit.
+  // Accessed only by the commit leader.
   std::shared_ptr<Memtable> active_;
   std::uint64_t active_ticket_ = 1;
   std::uint64_t last_sequence_ = 0;
@@ -132,15 +131,15 @@ class WritePath {
   bool closed_ = false;
   std::vector<std::string_view> append_parts_;
   std::vector<char> append_heads_;
-  std::vector<InsertionPoint> insertion_points_;  // Of the requests of a record.
+  std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
 
   // Read by writers before they commit.
   std::atomic<bool> active_is_full_{false};
-  std::atomic<std::uint64_t> appended_{0};  // Records, ever.
-  std::atomic<std::uint64_t> synced_{0};    // appended_ as of the last sync begun and ended well.
+  std::atomic<std::uint64_t> appended_{0};  // Total records appended.
+  std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
 };
 
-// --- Insert operation.
+// --- Memtable insertion.
 
 struct InsertContext {
   const Clock& clock;
@@ -148,9 +147,9 @@ struct InsertContext {
   const CurrentView* view = nullptr;
 };
 
-// Puts an operation into the memtable of the queue, now or when that is drained: until then its
-// bytes must hold. What an operand changes is changed at once where the memtable has it and it is
-// small, so that a counter is one entry however often it was added to.
+// Inserts the operation now or when the queue is drained; its bytes must stay valid until then.
+// Applies an operand immediately if the memtable has the value and it is small, so that reading a
+// counter takes one entry however often it was incremented.
 void InsertOperation(const BatchOperation& operation, SequenceNumber sequence,
                      InsertionQueue& queue, const InsertContext& context);
 
