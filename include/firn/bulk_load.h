@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Puts many keys that are in order into tables at once, past log, memtable and merges:
+// Loads sorted keys directly into tables, bypassing the WAL, the memtable and compaction:
 //
 //   firn::BulkLoad load = database.BeginBulkLoad().value();
 //   for (…) load.Put(key, value).value();
 //   load.Finish().value();
 //
-// Nobody sees any of it before Finish, and then all of it; it replaces what the keys had before.
-// Destroying a load before Finish discards it. One thread; others may read and write meanwhile. Of
-// a key that somebody else writes meanwhile either value may stay.
+// Finish makes the whole load visible atomically, replacing existing values. Destroying a load
+// before Finish discards it. A load is not thread-safe, but other threads may keep using the
+// database. If another writer updates a loaded key during the load, either value may win.
 //
-// With Options::keep_changes_for, or if a snapshot or transaction that began after the load is
-// still open, Finish writes the keys like all others, which is slower. Beyond 64 MiB other writers
-// then wait until all of it is written, so that readers still see all or nothing; if the process is
-// killed or the disk is full before that, a part of the load stays.
+// Finish falls back to the slower, normal write path if Options::keep_changes_for is set, or if a
+// snapshot or transaction newer than the load is still open. A load over 64 MiB then blocks other
+// writers until it completes, so that readers still see all or nothing. If the process is killed or
+// the disk fills up before then, part of the load remains.
 #pragma once
 
 #include <memory>
@@ -35,9 +35,9 @@ class BulkLoad {
   BulkLoad& operator=(BulkLoad&&) noexcept;
   ~BulkLoad();
 
-  // Keys ascend; kInvalidArgument for one that does not.
+  // Keys must be in ascending order; otherwise returns kInvalidArgument.
   Result<void> Put(std::string_view key, std::string_view value);
-  // Flushes memtables first. The last call, whatever it returns.
+  // Flushes the memtables and commits the load. Must be the last call, even if it fails.
   Result<void> Finish();
 
  private:

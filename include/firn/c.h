@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Firn for C, and for every language that can call it: the whole engine of firn/database.h, whose
- * words hold here too.
+ * The C API, also intended for bindings to other languages. It covers all of firn/database.h, whose
+ * documentation applies here too.
  *
  *   firn_database* database = NULL;
  *   firn_error* error = firn_open("app.db", NULL, &database);
@@ -12,13 +12,13 @@
  *   }
  *   error = firn_put(database, "user:1", 6, "Alice", 5, NULL);
  *
- * Functions that can fail return NULL, or an error that the caller frees. Keys and values are bytes
- * with their length, any byte in them. What a function gives out the caller frees with the function
- * of its type; NULL is freed without harm. A function whose name is that of a member function of
- * C++ does the same, and may be called by the same threads.
+ * Functions that can fail return NULL on success, or an error that the caller must free. Keys and
+ * values are arbitrary bytes with a length. Free each returned object with its type's free
+ * function, which accepts NULL. A function named after a C++ method has the same behavior and
+ * thread safety.
  *
- * Functions are added, and none changes: a program that was linked with one version runs with every
- * later one. */
+ * The ABI is stable: functions are added but never changed, so a program linked against one version
+ * runs with every later one. */
 #ifndef FIRN_C_H_
 #define FIRN_C_H_
 
@@ -37,34 +37,34 @@ enum {
   FIRN_INVALID_ARGUMENT = 1, /* The request can never succeed as it stands. */
   FIRN_NOT_FOUND = 2,
   FIRN_ALREADY_EXISTS = 3,
-  FIRN_BUSY = 4,       /* Somebody else has the database open. */
-  FIRN_CORRUPTION = 5, /* Other data is served. */
+  FIRN_BUSY = 4,       /* Another handle or process has the database open. */
+  FIRN_CORRUPTION = 5, /* Other data stays readable. */
   FIRN_IO = 6,
-  FIRN_NO_SPACE = 7,  /* Free some and go on: no reopening. */
+  FIRN_NO_SPACE = 7,  /* Free space and retry; no need to reopen. */
   FIRN_READ_ONLY = 8, /* Reopen the database. */
   FIRN_UNSUPPORTED = 9,
   FIRN_CLOSED = 10,
-  FIRN_CONFLICT = 11 /* Begin the transaction again. */
+  FIRN_CONFLICT = 11 /* Retry the transaction. */
 };
 
 typedef struct firn_error firn_error;
 FIRN_API int firn_error_code(const firn_error* error);
-FIRN_API const char* firn_error_text(const firn_error* error); /* What, where and why. */
+FIRN_API const char* firn_error_text(const firn_error* error); /* The full error message. */
 FIRN_API void firn_error_free(firn_error* error);
 
-/* "0.2.0": of the library that runs. */
+/* Returns the version of the loaded library, such as "0.2.0". */
 FIRN_API const char* firn_version(void);
 
-/* Bytes that are held until they are freed. */
+/* A byte string that stays valid until it is freed. */
 
 typedef struct firn_value firn_value;
 FIRN_API const char* firn_value_data(const firn_value* value);
 FIRN_API size_t firn_value_size(const firn_value* value);
 FIRN_API void firn_value_free(firn_value* value);
 
-/* Options, by the names that they have in firn/options.h. Numbers and truth values are numbers;
- * durability is 0 for the process and 1 for the disk, compression 0 none, 1 LZ4, 2 Zstd; times are
- * in milliseconds. FIRN_INVALID_ARGUMENT for a name that this version does not know. */
+/* Options are set by their names in firn/options.h, with numeric values. Booleans are 0 or 1;
+ * durability is 0 (process) or 1 (disk); compression is 0 (none), 1 (LZ4) or 2 (Zstd); durations
+ * are in milliseconds. An unknown name returns FIRN_INVALID_ARGUMENT. */
 
 typedef struct firn_options firn_options;
 FIRN_API firn_options* firn_options_new(void);
@@ -77,10 +77,10 @@ FIRN_API firn_resources* firn_resources_new(size_t memory_budget_bytes);
 FIRN_API void firn_options_set_resources(firn_options* options, const firn_resources* resources);
 FIRN_API void firn_resources_free(firn_resources* resources);
 
-/* Functions of the program, which any thread may call and which must not call the database. What
- * they return in `result` they have allocated with malloc; the library frees it. */
+/* Callbacks may run on any thread and must not call the database. They must allocate `result` with
+ * malloc; the library frees it. */
 
-/* `value` is NULL where there is none. Puts what becomes of it into `result`. */
+/* Stores the merged value in `result`. `value` is NULL if the key has no value. */
 typedef void (*firn_merge_function)(void* context, const char* key, size_t key_size,
                                     const char* value, size_t value_size, const char* operand,
                                     size_t operand_size, char** result, size_t* result_size);
@@ -92,8 +92,8 @@ FIRN_API void firn_options_set_merge_operator(firn_options* options, const char*
                                               firn_merge_function function, void* context,
                                               int associative);
 enum { FIRN_KEEP = 0, FIRN_DELETE = 1, FIRN_REPLACE = 2 };
-/* `keyspace` is empty for the database itself. Returns one of the above; with the last, `result`.
- */
+/* Returns one of the constants above, and sets `result` for FIRN_REPLACE. `keyspace` is empty for
+ * the database itself. */
 typedef int (*firn_filter_function)(void* context, const char* keyspace, const char* key,
                                     size_t key_size, const char* value, size_t value_size,
                                     char** result, size_t* result_size);
@@ -117,23 +117,23 @@ typedef struct firn_change_stream firn_change_stream;
 FIRN_API firn_error* firn_open(const char* directory, const firn_options* options,
                                firn_database** database);
 FIRN_API firn_error* firn_close(firn_database* database);
-FIRN_API void firn_database_free(firn_database* database); /* Closes it too. */
+FIRN_API void firn_database_free(firn_database* database); /* Also closes the database. */
 FIRN_API firn_error* firn_destroy(const char* directory);
 FIRN_API firn_error* firn_restore(const char* backup, const char* directory);
 
-/* A database of its own to use; `options` may be NULL, and knows compression and expire_after. */
+/* Opens a keyspace handle. `options` may be NULL; only compression and expire_after apply. */
 FIRN_API firn_error* firn_keyspace(const firn_database* database, const char* name,
                                    size_t name_size, const firn_options* options,
                                    firn_database** keyspace);
 FIRN_API firn_error* firn_drop_keyspace(firn_database* database, const char* name,
                                         size_t name_size);
-/* Each name followed by a zero byte. */
+/* Returns the names concatenated, each terminated by a zero byte. */
 FIRN_API firn_error* firn_keyspaces(const firn_database* database, firn_value** names);
 
-/* For writes; NULL is what the database's options say. */
+/* Per-write options. Passing NULL to a write uses the database's defaults. */
 typedef struct firn_write_options firn_write_options;
 FIRN_API firn_write_options* firn_write_options_new(void);
-/* durability, expire_after, applied_index. */
+/* Accepts durability, expire_after and applied_index. */
 FIRN_API firn_error* firn_write_options_set(firn_write_options* options, const char* name,
                                             uint64_t value);
 FIRN_API void firn_write_options_free(firn_write_options* options);
@@ -143,7 +143,7 @@ FIRN_API firn_error* firn_put(firn_database* database, const char* key, size_t k
                               const firn_write_options* options);
 FIRN_API firn_error* firn_delete(firn_database* database, const char* key, size_t key_size,
                                  const firn_write_options* options);
-/* Ranges end before `upper`; NULL there is the end of all. */
+/* In all ranges, `upper` is exclusive, and NULL means no upper bound. */
 FIRN_API firn_error* firn_delete_range(firn_database* database, const char* lower,
                                        size_t lower_size, const char* upper, size_t upper_size,
                                        const firn_write_options* options);
@@ -157,14 +157,14 @@ FIRN_API firn_error* firn_append(firn_database* database, const char* key, size_
 FIRN_API firn_error* firn_write(firn_database* database, const firn_batch* batch,
                                 const firn_write_options* options);
 FIRN_API firn_error* firn_sync(firn_database* database);
-/* memory_budget_bytes, memtable_bytes, durability, auto_compaction, compact_when_idle,
+/* Accepts memory_budget_bytes, memtable_bytes, durability, auto_compaction, compact_when_idle and
  * background_bytes_per_second. */
 FIRN_API firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value);
 
-/* Reads. `snapshot` may be NULL. An absent key gives NULL. */
+/* Reads. `snapshot` may be NULL. The value of a missing key is NULL. */
 FIRN_API firn_error* firn_get(const firn_database* database, const char* key, size_t key_size,
                               const firn_snapshot* snapshot, firn_value** value);
-/* Fills `values`, which has room for `count`. */
+/* `values` must have room for `count` pointers. */
 FIRN_API firn_error* firn_multi_get(const firn_database* database, size_t count,
                                     const char* const* keys, const size_t* key_sizes,
                                     const firn_snapshot* snapshot, firn_value** values);
@@ -182,7 +182,7 @@ FIRN_API size_t firn_batch_count(const firn_batch* batch);
 FIRN_API void firn_batch_for(firn_batch* batch, const firn_database* keyspace);
 FIRN_API void firn_batch_put(firn_batch* batch, const char* key, size_t key_size, const char* value,
                              size_t value_size);
-/* Milliseconds since 1970. */
+/* `expires` is Unix time in milliseconds. */
 FIRN_API void firn_batch_put_until(firn_batch* batch, const char* key, size_t key_size,
                                    const char* value, size_t value_size, uint64_t expires);
 FIRN_API void firn_batch_delete(firn_batch* batch, const char* key, size_t key_size);
@@ -208,19 +208,19 @@ typedef struct firn_entry {
   int kind;
   const char* key;
   size_t key_size;
-  const char* value; /* Of a range its end, or NULL. */
+  const char* value; /* For a range delete, the upper bound or NULL. */
   size_t value_size;
-  const char* keyspace; /* NULL: of whoever writes the batch. Empty: the database itself. */
+  const char* keyspace; /* NULL: the handle that writes the batch. Empty: the database itself. */
   size_t keyspace_size;
-  uint64_t expires;  /* Milliseconds since 1970; 0: it stays. */
-  uint64_t sequence; /* Of a change. */
+  uint64_t expires;  /* Unix time in milliseconds; 0 means no expiry. */
+  uint64_t sequence; /* Set only by change streams. */
 } firn_entry;
 FIRN_API void firn_batch_for_each(const firn_batch* batch,
                                   void (*visit)(void* context, const firn_entry* entry),
                                   void* context);
 
-/* Iterators: over the keys from `lower` on before `upper`, either of which may be NULL. One begins
- * nowhere: seek first. Keys and values hold until the next move. */
+/* Iterators cover [lower, upper); either bound may be NULL. A new iterator is not positioned, so
+ * seek first. Keys and values are valid until the next move. */
 
 FIRN_API firn_iterator* firn_iterator_new(const firn_database* database, const char* lower,
                                           size_t lower_size, const char* upper, size_t upper_size,
@@ -238,7 +238,7 @@ FIRN_API const char* firn_iterator_key(const firn_iterator* iterator, size_t* si
 FIRN_API const char* firn_iterator_value(const firn_iterator* iterator, size_t* size);
 FIRN_API firn_error* firn_iterator_status(const firn_iterator* iterator);
 
-/* Transactions: see firn/transaction.h. Freeing one that was not committed forgets it. */
+/* Transactions: see firn/transaction.h. Freeing an uncommitted transaction discards it. */
 
 FIRN_API firn_transaction* firn_begin(const firn_database* database);
 FIRN_API void firn_transaction_free(firn_transaction* transaction);
@@ -263,8 +263,8 @@ FIRN_API void firn_transaction_append(firn_transaction* transaction, const char*
                                       size_t key_size, const char* bytes, size_t size);
 FIRN_API firn_error* firn_transaction_commit(firn_transaction* transaction,
                                              const firn_write_options* options);
-/* Begins, calls `body` and commits, until nobody else has changed what was read. Ends without a
- * write when `body` returns an error. */
+/* Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error,
+ * nothing is written. */
 FIRN_API firn_error* firn_transact(const firn_database* database,
                                    firn_error* (*body)(void* context, firn_transaction*),
                                    void* context, const firn_write_options* options);
@@ -281,29 +281,29 @@ FIRN_API void firn_bulk_load_free(firn_bulk_load* load);
 
 FIRN_API firn_error* firn_changes_since(const firn_database* database, uint64_t sequence,
                                         firn_change_stream** stream);
-/* Sets `has_entry` to 0 where there is none yet; `entry` holds until the next call. */
+/* Sets `has_entry` to 0 if there is no new change. `entry` is valid until the next call. */
 FIRN_API firn_error* firn_change_stream_next(firn_change_stream* stream, firn_entry* entry,
                                              int* has_entry);
 FIRN_API void firn_change_stream_free(firn_change_stream* stream);
 
-/* The tree. */
+/* Maintenance and inspection. */
 
 FIRN_API firn_error* firn_flush(firn_database* database);
 FIRN_API firn_error* firn_compact_range(firn_database* database, const char* lower,
                                         size_t lower_size, const char* upper, size_t upper_size);
 FIRN_API firn_error* firn_compact_level(firn_database* database, int level);
 FIRN_API firn_error* firn_checkpoint(firn_database* database, const char* directory);
-/* `directory` is that of the new backup. */
+/* Sets `directory` to the path of the new backup. */
 FIRN_API firn_error* firn_backup(firn_database* database, const char* folder,
                                  firn_value** directory);
 FIRN_API firn_error* firn_verify(const firn_database* database, uint64_t* bytes_read);
 FIRN_API firn_error* firn_estimate(const firn_database* database, const char* lower,
                                    size_t lower_size, const char* upper, size_t upper_size,
                                    uint64_t* bytes, uint64_t* entries);
-/* A line for each table: level, name, bytes, entries, smallest and largest key, parted by tabs; in
- * keys what is not printable is \xNN. */
+/* Returns one tab-separated line per table: level, name, bytes, entries, smallest and largest key.
+ * Unprintable bytes in keys are escaped as \xNN, and keys over 64 bytes are truncated. */
 FIRN_API firn_value* firn_levels(const firn_database* database);
-/* A line for each counter: "name: value". */
+/* Returns one "name: value" line per counter. */
 FIRN_API firn_value* firn_statistics(const firn_database* database);
 FIRN_API uint64_t firn_applied_index(const firn_database* database);
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What was written since a moment, in order: for copies, indexes and caches elsewhere. The database
-// keeps it for as long as Options::keep_changes_for says.
+// An ordered stream of the writes after a given sequence, for feeding external replicas, indexes
+// and caches. Options::keep_changes_for sets how long the database retains changes.
 //
 //   firn::ChangeStream changes = database.ChangesSince(last_seen).value();
 //   while (const auto change = changes.Next().value()) {
 //     …                                  // change->entry: a put, a delete, …
-//     last_seen = change->sequence;      // To go on from, in this process or another.
-//   }                                    // No more for now: ask again later.
+//     last_seen = change->sequence;      // The resume point, also for another process.
+//   }                                    // Caught up: poll again later.
 #pragma once
 
 #include <cstdint>
@@ -25,9 +25,9 @@ class ChangeReader;
 }  // namespace internal
 
 struct Change {
-  std::uint64_t sequence = 0;  // Of this operation; they ascend, with gaps.
-  BatchEntry entry{};          // Holds until the next call. A dropped keyspace is a range delete.
-  bool ends_batch = false;  // What came before it since the last one took effect together with it.
+  std::uint64_t sequence = 0;  // Increases with each operation, possibly with gaps.
+  BatchEntry entry{};          // Valid until the next call. A dropped keyspace is a range delete.
+  bool ends_batch = false;     // True for the last operation of an atomic batch.
 };
 
 // Not thread-safe.
@@ -38,9 +38,9 @@ class ChangeStream {
   ChangeStream& operator=(ChangeStream&&) noexcept;
   ~ChangeStream();
 
-  // Nothing when there is none yet. kNotFound when some since then are no longer kept, or were not
-  // kept at all, or when the follower has seen writes that a restore or a power loss took back. It
-  // then has to copy all keys again.
+  // Returns the next change, or nullopt if there is none yet. Returns kNotFound if the required
+  // changes have expired or were never retained, or if the consumer has seen writes that a restore
+  // or power loss rolled back. The consumer must then copy all keys again.
   Result<std::optional<Change>> Next();
 
  private:

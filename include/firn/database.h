@@ -1,36 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Firn's front door: an ordered key-value store in a directory.
+// Firn's main API: an ordered key-value store in a directory.
 //
 //   firn::Result<firn::Database> database = firn::Database::Open("/var/lib/app");
 //   if (!database) {
-//     return database.error();  // Describe() says what, where and why.
+//     return database.error();  // Describe() returns the full message.
 //   }
 //   if (firn::Result<void> written = database->Put("user:1", "Alice"); !written) {
-//     return written.error();  // A full disk among others: kNoSpace, which passes.
+//     return written.error();  // For example kNoSpace, which is transient.
 //   }
 //   firn::ScanRange users = database->Scan({.prefix = "user:"});
 //   for (auto [key, value] : users) { … }
-//   return users.status();  // Tells an error from the end.
+//   return users.status();  // Distinguishes an error from the end of the range.
 //
-// value() of a failed result ends the program with the error's text: for tests and tools.
+// Calling value() on a failed result aborts with the error message, which suits tests and tools.
 //
-// Keys are 0 bytes to 64 KiB, values 0 to 64 MiB, any bytes in both; keys are ordered bytewise.
-// Every member function may be called from any thread at any time, except that moving or destroying
-// the Database must not race with other calls on it. Iterators, snapshots and pinned values keep
-// what they need alive: they may outlive the Database, and until the last iterator and snapshot is
-// gone the directory stays locked.
+// Keys (0 to 64 KiB) and values (0 to 64 MiB) are arbitrary bytes; keys are ordered bytewise. All
+// member functions are thread-safe, except that moving or destroying the Database must not race
+// with other calls on it. Iterators, snapshots and pinned values may outlive the Database. The
+// directory stays locked until the last iterator and snapshot are destroyed.
 //
-// After the first failed write or sync of a file the database answers reads only and every write
-// with that error (kReadOnly names it), until it is opened again. A full disk is milder: writes
-// fail with kNoSpace and go on by themselves when there is space. Before the last of it is gone
-// only puts fail; deletes go on and free it.
+// If a file write or sync fails, the database becomes read-only until reopened: later writes return
+// kReadOnly, naming the original error. A full disk is recoverable: writes fail with kNoSpace and
+// succeed again once space is available. On a nearly full disk only puts fail, so that deletes can
+// still free space.
 //
-// A write with Durability::kDisk is seen by readers once it is on disk, and not while the database
-// stays open if its sync failed. Other writes that come behind it return when it is there.
+// A Durability::kDisk write becomes visible to readers once it is synced. If the sync fails, it
+// stays invisible while the database remains open. Writes queued behind it wait for that sync.
 //
-// In a forked child the database stays its parent's: calls answer kClosed, iterators move no more,
-// and whatever the child does with the handles harms nobody. It may open databases of its own.
+// A forked child cannot use its parent's database: calls return kClosed and iterators stop moving.
+// Nothing it does with the inherited handles affects the parent. It may open its own databases.
 #pragma once
 
 #include <cstdint>
@@ -60,7 +59,7 @@ namespace internal {
 class DatabaseHandle;
 class SnapshotHandle;
 
-// One reference to what holds the bytes of a value.
+// Owns one reference to the storage behind a value.
 class Pin {
  public:
   using GiveBack = void (*)(const void* holder);
@@ -85,9 +84,9 @@ class Pin {
 };
 }  // namespace internal
 
-// A point in the history of a database. Reads through it see exactly the writes acknowledged before
-// it was taken. Holding one keeps old versions from being compacted away. Cheap to copy; copies
-// share the point, which is released with the last of them.
+// A point-in-time view of a database. Reads through it see exactly the writes acknowledged before
+// it was taken. Holding one keeps old versions from being compacted away. Cheap to copy; the
+// snapshot is released when its last copy is destroyed.
 class Snapshot {
  public:
   explicit Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle);
@@ -99,8 +98,8 @@ class Snapshot {
   std::shared_ptr<const internal::SnapshotHandle> handle_;
 };
 
-// A value without a copy: it pins the block or memtable that holds the bytes, and nothing else; it
-// may outlive the Database. Keep it briefly.
+// A zero-copy value. It pins only the block or memtable that holds its bytes, and may outlive the
+// Database. Release it promptly.
 class PinnedValue {
  public:
   PinnedValue(std::string_view value, internal::Pin pin) : value_(value), pin_(std::move(pin)) {}
@@ -113,18 +112,20 @@ class PinnedValue {
 
 class Database {
  public:
-  // Opens the database in `directory`, recovering what a crash left in its log. Blocks for the
-  // length of that log. `directory` may be relative: it means the same when the working directory
-  // changes. Errors: kInvalidArgument names the option; kNotFound, kAlreadyExists; kBusy when
-  // another handle or process writes to it, also for a read-only opening; kCorruption names file
-  // and offset; kIo, also when the system refuses a thread; kNoSpace.
+  // Opens the database in `directory`. After a crash, blocks while replaying the WAL. A relative
+  // path is resolved once, so later changes of the working directory have no effect. Errors:
+  //   kInvalidArgument  names the invalid option
+  //   kBusy             another handle or process has it open for writing (even with read_only)
+  //   kCorruption       names the file and offset
+  //   kIo               includes failure to start a thread
+  //   kNotFound, kAlreadyExists, kNoSpace
   static Result<Database> Open(const std::string& directory, const Options& options = {});
-  // The same, with a merge operator for each keyspace. The keyspaces need not exist yet.
+  // As above, with a merge operator per keyspace. The keyspaces need not exist yet.
   static Result<Database> Open(const std::string& directory, const Options& options,
                                const MergeOperators& merge_operators);
 
-  // Deletes the database in `directory`, and the directory if nothing else is in it. kNotFound
-  // where there is none; kBusy while somebody has it open.
+  // Deletes the database in `directory`, and the directory itself if it is then empty. Returns
+  // kNotFound if there is no database, or kBusy if it is open.
   static Result<void> Destroy(const std::string& directory);
 
   // An empty handle, to be assigned later. Like a moved-from one, it behaves as a closed database.
@@ -132,38 +133,38 @@ class Database {
   explicit Database(std::unique_ptr<internal::DatabaseHandle> handle);
   Database(Database&&) noexcept;
   Database& operator=(Database&&) noexcept;
-  ~Database();  // Closes; an error of closing is lost, so call Close to see it.
+  ~Database();  // Closes the database and ignores errors; call Close to check them.
 
   bool is_open() const;
 
-  // A keyspace of the database: all of this class, with keys of its own, which no other sees. It is
-  // made if it is not there; there may be thousands. Batches and snapshots span them. Flushes,
-  // merges of levels, checkpoints, Verify, Levels and statistics are of the whole database, which
-  // must stay open; closing a keyspace syncs it. Keys are 12 bytes shorter at most. kNotFound where
-  // the database is read-only and has none of the name.
+  // Opens a keyspace, creating it if needed: an isolated set of keys with the full Database API. A
+  // database can have thousands, and batches and snapshots span them. Flushes, level compactions,
+  // checkpoints, Verify, Levels and statistics apply to the whole database, which must stay open.
+  // Closing a keyspace syncs it. The key size limit is up to 12 bytes lower. Returns kNotFound if
+  // the keyspace does not exist and the database is read-only.
   Result<Database> Keyspace(std::string_view name) const;
   Result<Database> Keyspace(std::string_view name, const KeyspaceOptions& options) const;
-  // Deletes a keyspace with all that is in it; whatever still uses it is told so with kNotFound.
+  // Deletes a keyspace and its contents. Handles that still refer to it return kNotFound.
   Result<void> DropKeyspace(std::string_view name);
   Result<std::vector<std::string>> Keyspaces() const;
 
-  // Syncs the log, ends background work and refuses later calls with kClosed. Flushes first what
-  // the next open would take long to replay, and without a log everything. Blocks until running
-  // compactions have stopped at their next block.
+  // Syncs the WAL and stops background work; later calls return kClosed. Flushes first if the WAL
+  // is disabled or would take long to replay. Blocks until running compactions have stopped at
+  // their next block.
   Result<void> Close();
 
-  // Writes. May be slowed while flushes or compactions are behind; Statistics say why. A write that
-  // failed with kIo may or may not be there after reopening.
+  // Writes. They may stall while flushes or compactions are behind; Statistics gives the reason. A
+  // write that failed with kIo may or may not be present after reopening.
   Result<void> Put(std::string_view key, std::string_view value, const WriteOptions& options = {});
   Result<void> Delete(std::string_view key, const WriteOptions& options = {});
-  // Deletes all keys from `lower` on that are below `upper`, or all from there on without one, with
-  // one write, however many there are. kInvalidArgument where `upper` is below `lower`.
+  // Deletes all keys in [lower, upper) with a single write, regardless of their number. Without
+  // `upper`, the range is unbounded above. Returns kInvalidArgument if upper < lower.
   Result<void> DeleteRange(std::string_view lower, std::optional<std::string_view> upper,
                            const WriteOptions& options = {});
-  // Changes of a value that is not read first, so that they cost what a put does. Add counts: the
-  // value is a number as text, and what is no number counts as 0. Append puts bytes behind it.
-  // Merge calls the keyspace's merge operator. The 64 MiB limit applies to each write: a value that
-  // grows beyond it is kept in pieces and still read whole.
+  // These update a value without reading it, so they cost the same as a put. Add increments a
+  // number stored as text; a non-numeric value counts as 0. Append adds bytes to the end. Merge
+  // calls the keyspace's merge operator. The 64 MiB limit applies to each write: a value that grows
+  // beyond it is stored in pieces and still read whole.
   Result<void> Merge(std::string_view key, std::string_view operand,
                      const WriteOptions& options = {});
   Result<void> Add(std::string_view key, std::int64_t number, const WriteOptions& options = {});
@@ -171,71 +172,71 @@ class Database {
                       const WriteOptions& options = {});
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options = {});
 
-  // Changes some options from now on, for the whole database.
+  // Changes options at run time, for the whole database.
   Result<void> SetOptions(const ChangedOptions& changed);
 
-  // Puts many keys that are in order into tables at once (firn/bulk_load.h).
+  // Starts loading sorted keys directly into tables (firn/bulk_load.h).
   Result<BulkLoad> BeginBulkLoad();
 
   // Makes every acknowledged write survive power loss.
   Result<void> Sync();
 
-  // Reads. Never wait for writers.
+  // Reads. They never wait for writers.
   Result<std::optional<std::string>> Get(std::string_view key,
                                          const ReadOptions& options = {}) const;
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options = {}) const;
-  // All keys as of one moment, answers in the order of the keys.
+  // Reads all keys from one consistent state. Results are in the same order as `keys`.
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options = {}) const;
 
-  // Reads and writes that happen together or not at all (firn/transaction.h).
+  // Begins an optimistic transaction (firn/transaction.h).
   Transaction Begin() const;
-  // Begins one for `body` and commits it, again and again until nobody else has changed what it has
-  // read. An error of `body` ends it without a write.
+  // Runs `body` in a transaction and commits it, retrying on conflict. If `body` returns an error,
+  // nothing is written.
   Result<void> Transact(const std::function<Result<void>(Transaction&)>& body,
                         const WriteOptions& options = {}) const;
 
-  // What was written after this sequence: that of a snapshot, or of the last change seen.
+  // Streams the writes after `sequence`, taken from a snapshot or from the last change seen.
   Result<ChangeStream> ChangesSince(std::uint64_t sequence) const;
 
   Snapshot TakeSnapshot() const;
-  // Bad options (prefix together with bounds) show as the iterator's status.
+  // Invalid options (a prefix combined with bounds) are reported through the iterator's status.
   Iterator NewIterator(const ScanOptions& options = {}) const;
   ScanRange Scan(const ScanOptions& options = {}) const;
 
-  // Writes the memtable as a table, an empty one too, and waits for it.
+  // Writes the memtable to a table, even if it is empty. Blocks until done.
   Result<FlushResult> Flush();
-  // Merges every table that meets [lower, upper) down to the deepest level that holds any. Without
-  // bounds: everything. Flushes first. Blocks; may take minutes.
+  // Flushes, then compacts all tables that overlap [lower, upper) into the deepest level that holds
+  // any of them. Without bounds, compacts everything. Blocks; may take minutes.
   Result<CompactionResult> CompactRange(const ScanOptions& range = {});
-  // The same for keys from `lower` on below `upper`.
+  // As above, with explicit bounds.
   Result<CompactionResult> CompactRange(std::string_view lower,
                                         std::optional<std::string_view> upper);
-  // Merges all of one level into the next. Blocks.
+  // Compacts a whole level into the next. Blocks.
   Result<CompactionResult> CompactLevel(int level);
 
-  // A copy that shares the table files by hard link: cheap, consistent, openable on its own.
-  // `directory` must not exist and lie on the same file system. One that fails leaves nothing.
+  // Creates a cheap, consistent copy that hard-links the tables and can be opened on its own.
+  // `directory` must be a new path on the same file system. A failure leaves nothing behind.
   Result<void> Checkpoint(const std::string& directory);
-  // A backup in `folder`, which may be on another file system: a new directory in it, with a number
-  // for a name, that shares with the one before what has not changed. Each can be opened, restored,
-  // and destroyed by itself. Backups may run concurrently; each deletes what killed ones left.
+  // Creates a backup in a new numbered directory under `folder`, which may be on another file
+  // system. It shares unchanged files with the previous backup, but can be opened, restored and
+  // destroyed independently. Backups may run concurrently; each cleans up after killed ones.
   Result<BackupInfo> Backup(const std::string& folder);
-  // Makes a database of a backup in a new directory.
+  // Restores a backup into a new directory.
   static Result<void> Restore(const std::string& backup, const std::string& directory);
   // Reads every block of every live table and checks every checksum. Returns the bytes read, or
   // the first kCorruption.
   Result<std::uint64_t> Verify() const;
 
-  // About how much the keys from `lower` on below `upper` take, without reading them. What was
-  // overwritten or deleted counts until merges have dropped it.
+  // Estimates the size of [lower, upper) without reading the data. Overwritten and deleted entries
+  // count until compaction drops them.
   Result<RangeEstimate> Estimate(std::string_view lower,
                                  std::optional<std::string_view> upper) const;
 
   std::vector<LevelInfo> Levels() const;
   Statistics GetStatistics() const;
-  // The largest applied_index whose write is in tables (see WriteOptions); 0 before the first.
+  // Returns the largest WriteOptions::applied_index that has been flushed to tables, or 0 if none.
   std::uint64_t AppliedIndex() const;
 
  private:

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What happens in a database without being asked for: for the program through Callbacks::event, and
-// for people as lines of EVENTS.log in its directory, which begins anew at a mebibyte and keeps the
-// one before as EVENTS.old.log.
+// Database events. They are passed to Callbacks::event and logged to EVENTS.log in the database
+// directory, which is rotated to EVENTS.old.log at 1 MiB.
 #pragma once
 
 #include <chrono>
@@ -19,22 +18,22 @@ struct Event {
   enum class Kind : std::uint8_t {
     kOpened,
     kClosed,
-    kFlushed,     // A memtable has become a table.
-    kMerged,      // Tables were merged, moved or given up.
-    kHeldUp,      // Writers had to wait, and for what.
-    kDamaged,     // A table is damaged: what is whole in it is served.
+    kFlushed,     // A memtable was written to a table.
+    kMerged,      // A compaction rewrote, moved or dropped tables.
+    kHeldUp,      // A write stall; the text gives the cause.
+    kDamaged,     // A table is corrupt; its intact parts are still served.
     kNoSpace,     // The disk is full: puts fail until there is space.
-    kSpaceAgain,  // They go on.
-    kReadOnly,    // A write or sync has failed: nothing is written until the database is reopened.
+    kSpaceAgain,  // Space is available and puts succeed again.
+    kReadOnly,    // A write or sync failed: the database is read-only until reopened.
   };
 
   Kind kind = Kind::kOpened;
-  std::string text{};                // What, where and why.
-  std::uint64_t bytes = 0;           // Written by a flush or merge.
-  std::chrono::nanoseconds took{0};  // By a flush or merge, or for how long writers waited.
+  std::string text{};                // Human-readable details.
+  std::uint64_t bytes = 0;           // Bytes written by the flush or compaction.
+  std::chrono::nanoseconds took{0};  // Duration of the flush, compaction or write stall.
 };
 
-// "flushed", as in the log.
+// Returns the name used in EVENTS.log, such as "flushed".
 std::string_view Name(Event::Kind kind);
 
 }  // namespace firn

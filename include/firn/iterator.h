@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ordered reads. An Iterator moves both ways at the same cost, sees one consistent state of the
-// database (the snapshot it was given, else the moment it was made), and keeps that state alive
-// even when the database is closed under it. A ScanRange is the same as a C++ range.
+// Ordered reads. An Iterator moves in both directions at the same cost. It sees one consistent
+// state (the given snapshot, or else the state at its creation) and keeps that state alive even
+// after the database is closed. ScanRange wraps an Iterator as a C++ range.
 //
-// Neither is thread-safe; different ones may be used by different threads at once. Moving may read
-// from disk. Keys and values are views that hold until the next move.
+// Neither is thread-safe, but separate instances may be used concurrently. Moving may read from
+// disk. Keys and values are views that remain valid until the next move.
 #pragma once
 
 #include <iterator>
@@ -29,8 +29,8 @@ class Iterator {
   Iterator& operator=(Iterator&&) noexcept;
   ~Iterator();
 
-  // Every move ends on a key within the bounds, or nowhere: then valid() is false, and status()
-  // says whether the end was reached or an error was met.
+  // Each move either lands on a key within the bounds or makes valid() false. In that case,
+  // status() distinguishes the end of the range from an error.
   void SeekToFirst();
   void SeekToLast();
   void Seek(std::string_view target);         // First key >= target.
@@ -42,7 +42,7 @@ class Iterator {
   std::string_view key() const;    // Requires valid().
   std::string_view value() const;  // Requires valid().
 
-  // Ok, or what stopped the iterator: kCorruption or kIo. Sticky until the next seek.
+  // Returns the error that stopped the iterator (kCorruption or kIo), if any. A seek clears it.
   Result<void> status() const;
 
  private:
@@ -51,9 +51,8 @@ class Iterator {
 
 // for (auto [key, value] : database.Scan({.prefix = "user:"})) { … }
 //
-// An error ends the loop early. Ask status() after the loop to tell that from the end of the data;
-// a ScanRange that met an error and was never asked aborts the process with it when it is
-// destroyed, so that no scan is cut short in silence.
+// An error ends the loop early, so check status() afterwards. Destroying a ScanRange with an
+// unchecked error aborts the process, so that a scan is never silently truncated.
 class ScanRange {
  public:
   using Entry = std::pair<std::string_view, std::string_view>;
@@ -79,7 +78,7 @@ class ScanRange {
   ScanRange& operator=(ScanRange&&) = delete;
   ~ScanRange();
 
-  Cursor begin();  // Starts, or starts again, at the first entry.
+  Cursor begin();  // Starts or restarts at the first entry.
   std::default_sentinel_t end() const { return {}; }
 
   Result<void> status();

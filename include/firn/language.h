@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Every public header begins with this one: a compiler for an older C++ says what is wrong, and
-// nothing else.
+// Public headers include this first, so that an older C++ standard produces one clear error.
 #pragma once
 
 #if __cplusplus < 202002L

@@ -7,7 +7,7 @@
 
 namespace firn {
 
-// Bytes of the largest key, value and batch.
+// Maximum sizes of a key, a value and a batch.
 inline constexpr std::size_t kKeyBytesMax = std::size_t{64} << 10;
 inline constexpr std::size_t kValueBytesMax = std::size_t{64} << 20;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{128} << 20;

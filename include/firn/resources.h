@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Memory and threads that several databases of a process share:
+// Memory and threads shared by several databases in one process:
 //
 //   const auto resources = firn::Resources::Make(std::size_t{1} << 30);
 //   firn::Database::Open("tenant1", {.resources = resources});
@@ -19,11 +19,11 @@ namespace internal {
 class SharedResources;
 }  // namespace internal
 
-// Thread-safe. Lives as long as a database that uses it.
+// Thread-safe. Each database that uses it keeps it alive.
 class Resources {
  public:
-  // The budget is of all databases together; those that are used get most of it. What they say of
-  // their own budgets does not count then.
+  // The budget covers all the databases together, and the active ones get most of it. Their own
+  // Options::memory_budget_bytes is ignored.
   static std::shared_ptr<Resources> Make(std::size_t memory_budget_bytes);
   ~Resources();
 

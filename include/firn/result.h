@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How Firn reports what went wrong. Absence is not an error: a key that is not there is an empty
-// std::optional. An Error is something the world did (a full disk, a damaged file, a bad argument)
-// and carries the evidence in its context: which file, which offset, what was expected, what came.
-// Bugs in Firn itself abort the process instead, in release builds too.
+// Error reporting. A missing key is an empty optional, not an error. An Error has an external cause
+// (a full disk, a corrupt file, a bad argument), and its context gives the details: file, offset,
+// expected and actual value. Bugs in Firn itself abort the process, even in release builds.
 //
 // Result<T> has the member names of C++23's std::expected and may become an alias of it. Discarding
 // one is a compiler warning.
@@ -20,26 +19,26 @@
 #pragma GCC visibility push(default)
 namespace firn {
 
-// What the caller should do about each code is part of its meaning.
+// Each code implies what the caller should do next.
 enum class ErrorCode : std::uint8_t {
   kInvalidArgument,  // The request can never succeed as it stands. Change it.
-  kNotFound,         // A file, directory or table that was named does not exist. Check the name.
-  kAlreadyExists,  // A database or file stands where a new one was asked for. Choose another place.
-  kBusy,           // Another handle or process holds the database. Close it, then try again.
-  kCorruption,   // A checksum or structure is wrong. Other data is served. Write anew what is lost,
-                 // restore the named file, or keep the rest with `firn repair`.
-  kIo,           // The system refused an operation. The database may be read-only until reopened.
-  kNoSpace,      // The disk is full, or no descriptor is left. Free some and go on: no reopening.
-  kReadOnly,     // A write met a database opened, or made by a failure, read-only. Reopen it.
-  kUnsupported,  // The file or option needs a version or a system feature that is not here.
-  kClosed,       // The database was closed, or belongs to the parent of a forked process.
-  kConflict,     // Somebody has changed what a transaction has read. Begin it again.
+  kNotFound,         // The named file, directory or table does not exist. Check the name.
+  kAlreadyExists,    // The database or file to be created already exists. Choose another path.
+  kBusy,             // Another handle or process has the database open. Close it and retry.
+  kCorruption,       // Bad checksum or structure. Other data stays readable. Rewrite the lost keys,
+                     // restore the named file, or salvage the rest with `firn repair`.
+  kIo,               // A system call failed. The database may be read-only until reopened.
+  kNoSpace,          // Out of disk space or descriptors. Free some and retry; no need to reopen.
+  kReadOnly,         // The database was opened read-only, or became so after a failure. Reopen it.
+  kUnsupported,      // The file or option needs another version or a missing system feature.
+  kClosed,           // The database was closed, or belongs to the parent of a forked process.
+  kConflict,  // Another writer changed data that the transaction read. Retry the transaction.
 };
 
 // The name of a code as it appears in messages, such as "corruption".
 std::string_view Name(ErrorCode code);
 
-// One thing that went wrong. `context` is lower case, without a final period, and names the thing.
+// `context` names what failed. It is lower case and has no final period.
 struct Error {
   ErrorCode code;
   std::string context{};
@@ -67,10 +66,10 @@ class [[nodiscard]] Result {
   bool has_value() const noexcept { return state_.index() == 0; }
   explicit operator bool() const noexcept { return has_value(); }
 
-  // The value. Aborts with the error's text when there is none.
+  // Returns the value, or aborts with the error message.
   T& value() & { return Checked(); }
   const T& value() const& { return const_cast<Result*>(this)->Checked(); }
-  // By value, so that a loop over the value of a temporary result does not dangle.
+  // Returns by value, so that a range-for over a temporary result does not dangle.
   T value() && { return std::move(Checked()); }
   T& operator*() & { return Checked(); }
   const T& operator*() const& { return const_cast<Result*>(this)->Checked(); }
@@ -78,7 +77,7 @@ class [[nodiscard]] Result {
   T* operator->() { return &Checked(); }
   const T* operator->() const { return &const_cast<Result*>(this)->Checked(); }
 
-  // The error. Requires !has_value().
+  // Requires !has_value().
   const Error& error() const& { return std::get<1>(state_); }
   Error&& error() && { return std::get<1>(std::move(state_)); }
 
@@ -110,7 +109,7 @@ class [[nodiscard]] Result<void> {
   bool has_value() const noexcept { return state_.index() == 0; }
   explicit operator bool() const noexcept { return has_value(); }
 
-  // Aborts with the error's text when there is one.
+  // Aborts with the error message if the result is an error.
   void value() const {
     if (!has_value()) {
       internal::AbortOnBadResultAccess(std::get<1>(state_));

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads and writes that happen together or not at all. A transaction sees the database as it was
-// when it began, and its own writes; its commit succeeds if nobody has changed since what it has
-// read, keys that were absent and ranges included. So transactions that succeed might as well have
-// run one after the other. Nothing is locked: who conflicts is told so with kConflict, and begins
-// again, which Database::Transact does by itself.
+// Optimistic, serializable transactions. A transaction sees the database as of its start, plus its
+// own writes. It commits atomically, provided that nothing it read has changed, including absent
+// keys and scanned ranges. It takes no locks: on a conflict, Commit returns kConflict and the
+// caller must start over. Database::Transact retries automatically.
 //
 //   database.Transact([&](firn::Transaction& transaction) -> firn::Result<void> {
 //     const auto seats = transaction.Get("seats");  // …
@@ -12,7 +11,8 @@
 //     return {};
 //   });
 //
-// Not thread-safe; any number may run at once. Keep it short: it holds a snapshot.
+// A transaction is not thread-safe, but any number may run concurrently. Keep them short, because
+// each holds a snapshot.
 #pragma once
 
 #include <cstdint>
@@ -39,20 +39,20 @@ class Transaction {
   explicit Transaction(std::unique_ptr<internal::OpenTransaction> implementation);
   Transaction(Transaction&&) noexcept;
   Transaction& operator=(Transaction&&) noexcept;
-  ~Transaction();  // What was not committed has never been.
+  ~Transaction();  // Discards uncommitted writes.
 
-  // What follows is for this keyspace: transaction.For(users).Get("k"). Before the first call it is
-  // for whatever the transaction was begun on.
+  // Selects the keyspace for subsequent operations: transaction.For(users).Get("k"). The default is
+  // the database or keyspace on which the transaction began.
   Transaction& For(const Database& keyspace);
 
-  // As those of Database, with the transaction's own writes. An iterator shows those that were
-  // there when it was made. A scan conflicts only with writes to the part that it has passed. A
-  // value that expires before the commit counts as changed.
+  // Like the Database reads, but these also see the transaction's own writes; an iterator sees
+  // those made before its creation. A scan conflicts only with writes to the range it has visited.
+  // A value that expires before the commit counts as changed.
   Result<std::optional<std::string>> Get(std::string_view key);
   Iterator NewIterator(const ScanOptions& options = {});
   ScanRange Scan(const ScanOptions& options = {});
 
-  // As those of WriteBatch: what is wrong with one shows at the commit.
+  // Like the WriteBatch operations. Commit reports any invalid arguments.
   void Put(std::string_view key, std::string_view value);
   void Delete(std::string_view key);
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper);
@@ -60,7 +60,7 @@ class Transaction {
   void Add(std::string_view key, std::int64_t number);
   void Append(std::string_view key, std::string_view bytes);
 
-  // kConflict: nothing was written. The last call, whatever it returns.
+  // Must be the last call, even if it fails. On kConflict, nothing was written.
   Result<void> Commit(const WriteOptions& options = {});
 
  private:

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keys made of several parts that sort as the parts do, so that nobody needs a comparator:
+// Composite keys that sort by their parts, so that no custom comparator is needed:
 //
 //   database.Put(firn::TupleKey("order", customer, -3.5), …);
 //   database.Scan(firn::TupleRange("order", customer));
 //   auto [kind, id, price] = *firn::ParseTupleKey<std::string, std::int64_t, double>(key);
 //
-// The encoding is that of FoundationDB's tuple layer, for which most languages have a library.
-// Parts are text or bytes (std::string and views), integers of 64 bits, doubles, bools, and nothing
-// (std::nullopt), which comes first. Numbers sort among each other by value, integers before
-// doubles.
+// Uses FoundationDB's tuple encoding, for which most languages have a library. A part can be text
+// or bytes (std::string and views), a 64-bit integer, a double, a bool, or std::nullopt, which
+// sorts first. Integers and doubles each sort by value, with all integers before all doubles.
 #pragma once
 
 #include <bit>
@@ -32,7 +31,7 @@ enum class TupleCode : std::uint8_t {
   kNothing = 0x00,
   kBytes = 0x01,
   kText = 0x02,
-  kIntegerZero = 0x14,  // One more or less for each byte of a number above or below.
+  kIntegerZero = 0x14,  // Plus the byte length if positive, minus it if negative.
   kDouble = 0x21,
   kFalse = 0x26,
   kTrue = 0x27,
@@ -46,7 +45,7 @@ inline void PutBigEndian(std::string& out, std::uint64_t value, int bytes) {
   }
 }
 
-// A zero byte within the text is followed by FF, the end is a zero alone.
+// An embedded zero byte is escaped as 00 FF; a lone zero terminates the text.
 inline void PutPart(std::string& out, std::string_view text) {
   PutCode(out, TupleCode::kText);
   for (const char byte : text) {
@@ -78,7 +77,7 @@ void PutPart(std::string& out, Integer value) {
   PutBigEndian(out, is_negative ? ~size : size, bytes);
 }
 
-// Negative numbers have all bits turned, others the first.
+// Flips all bits of a negative number, and only the sign bit otherwise.
 inline void PutPart(std::string& out, double value) {
   const auto bits = std::bit_cast<std::uint64_t>(value);
   constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
@@ -178,7 +177,7 @@ class TupleReader {
 
 }  // namespace internal
 
-// The key of these parts.
+// Encodes `parts` as a key.
 template <typename... Parts>
 std::string TupleKey(const Parts&... parts) {
   std::string key;
@@ -186,17 +185,17 @@ std::string TupleKey(const Parts&... parts) {
   return key;
 }
 
-// All keys that begin with these parts, the one that has no others included.
+// Returns the range of keys that begin with `parts`, including TupleKey(parts...) itself.
 template <typename... Parts>
 ScanOptions TupleRange(const Parts&... parts) {
   ScanOptions range;
   range.lower = TupleKey(parts...);
-  range.upper = range.lower + '\xFF';  // No part begins so; the rest of a text may.
+  range.upper = range.lower + '\xFF';  // FF never starts a part, but can continue a longer string.
   return range;
 }
 
-// The parts of such a key; nothing where it has others, or more or less of them. One that may be
-// missing is a std::optional.
+// Decodes a tuple key. Returns nullopt if the number or types of its parts do not match. Use
+// std::optional for a part that may be null.
 template <typename... Parts>
 std::optional<std::tuple<Parts...>> ParseTupleKey(std::string_view key) {
   std::tuple<Parts...> parts;

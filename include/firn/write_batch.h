@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A list of writes that take effect together or not at all, in memory as after a crash.
-// Later operations on a key win over earlier ones. Not thread-safe.
+// A list of writes that is applied atomically, even across a crash. Later operations on a key
+// override earlier ones. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -31,35 +31,36 @@ struct BatchEntry {
   enum class Kind : std::uint8_t { kPut, kDelete, kDeleteRange, kMerge, kAdd, kAppend };
 
   Kind kind = Kind::kPut;
-  std::string_view key;    // Of a range the first that is deleted.
-  std::string_view value;  // Of a put, or what is merged, added (as text) or appended.
-  std::optional<std::string_view> upper{};                         // Of a range.
-  std::optional<std::chrono::system_clock::time_point> expires{};  // Of a put.
-  std::optional<std::string_view> keyspace{};  // For whom: none, for whoever writes the batch.
+  std::string_view key;    // For kDeleteRange, the inclusive lower bound.
+  std::string_view value;  // The value of a put, or the operand (as text for kAdd).
+  std::optional<std::string_view> upper{};                         // For kDeleteRange.
+  std::optional<std::chrono::system_clock::time_point> expires{};  // For kPut.
+  std::optional<std::string_view> keyspace{};  // Unset: the keyspace the batch is written to.
                                                // Empty: the database itself.
 };
 
 class WriteBatch {
  public:
-  // Limits of a key and value are checked when the batch is written, not here.
+  // Key and value size limits are checked when the batch is written, not here.
   void Put(std::string_view key, std::string_view value);
-  // Nobody sees it any more from then on.
+  // Puts a value that becomes invisible at `expires`.
   void Put(std::string_view key, std::string_view value,
            std::chrono::system_clock::time_point expires);
   void Delete(std::string_view key);
-  // All keys from `lower` on that are below `upper`; without one, to the last key of all. Later
-  // operations of the batch put into the range again.
+  // Deletes all keys in [lower, upper); without `upper`, the range is unbounded above. Does not
+  // affect later operations in the batch.
   void DeleteRange(std::string_view lower, std::optional<std::string_view> upper);
-  // Changes of a value that is not read first: see Database.
+  // These update a value without reading it; see Database::Merge.
   void Merge(std::string_view key, std::string_view operand);
   void Add(std::string_view key, std::int64_t number);
   void Append(std::string_view key, std::string_view bytes);
 
-  // What follows is for this keyspace, or for the database itself, wherever the batch is written:
-  // batch.For(users).Put(…). Before the first call all is for whoever writes the batch.
+  // Directs subsequent operations to `keyspace`, which may be the database itself:
+  // batch.For(users).Put(…). Operations before the first call go to the handle that writes the
+  // batch.
   WriteBatch& For(const Database& keyspace);
 
-  // All operations of another one behind those of this one.
+  // Appends all operations of `other` to this batch.
   void Append(const WriteBatch& other);
   // Calls `visit` for each operation, in order.
   void ForEach(const std::function<void(const BatchEntry&)>& visit) const;
@@ -68,7 +69,7 @@ class WriteBatch {
   bool empty() const { return count_ == 0; }
   std::size_t count() const { return count_; }
 
-  // Bytes of the encoded batch, about what it adds to the log.
+  // Size of the encoded batch, which is roughly what it adds to the WAL.
   std::size_t bytes() const { return operations_.size(); }
 
   // The operations as the log stores them (docs/format/wal.md, "operation").
@@ -76,20 +77,20 @@ class WriteBatch {
 
  private:
   friend class internal::DatabaseHandle;
-  // For whom the operations are from this byte on.
+  // The target keyspace of the operations from byte offset `begin` onwards.
   struct Section {
     std::size_t begin;
     bool is_for_writer;
     std::shared_ptr<internal::Keyspace> keyspace;  // Null: the database itself.
-    const void* engine = nullptr;                  // Of the database, if it is not for the writer.
+    const void* engine = nullptr;                  // The target's engine, unless is_for_writer.
   };
 
   void NoteKey(std::string_view key);
 
   std::string operations_;
   std::size_t count_ = 0;
-  std::vector<Section> sections_;  // What comes before the first is for whoever writes the batch.
-  bool meets_keyspaces_ = false;   // A key or range is one that the database leaves to them.
+  std::vector<Section> sections_;  // Operations before the first go to the writing handle.
+  bool meets_keyspaces_ = false;   // A key or range overlaps the keys reserved for keyspaces.
 };
 
 }  // namespace firn
