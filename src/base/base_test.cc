@@ -35,7 +35,7 @@ TEST(Crc32c, MatchesThePublishedVectors) {
 TEST(Crc32c, InstructionAndTableAgreeAtEveryLengthAndSeed) {
   Random random(1);
   std::string bytes;
-  for (int length = 0; length < 2500; ++length) {  // Some are summed up in stripes.
+  for (int length = 0; length < 2500; ++length) {  // Long enough to reach the striped path.
     const auto seed = static_cast<std::uint32_t>(random.Next());
     ASSERT_EQ(Crc32c(bytes, seed), Crc32cPortable(bytes, seed)) << length;
     bytes.push_back(static_cast<char>(random.Next()));
@@ -46,7 +46,7 @@ TEST(Crc32c, ContinuesFromASeed) {
   EXPECT_EQ(Crc32c("456789", Crc32c("123")), Crc32c("123456789"));
 }
 
-TEST(Coding, VarintsOfEveryWidthComeBack) {
+TEST(Coding, VarintsOfEveryWidthRoundTrip) {
   for (int bit = 0; bit < 64; ++bit) {
     for (std::uint64_t value : {(std::uint64_t{1} << bit) - 1, std::uint64_t{1} << bit}) {
       std::string bytes;
@@ -59,7 +59,7 @@ TEST(Coding, VarintsOfEveryWidthComeBack) {
   }
 }
 
-TEST(Coding, ADecoderRefusesWhatDoesNotFit) {
+TEST(Coding, DecoderRejectsMalformedInput) {
   for (std::string_view bytes : {std::string_view("\x80"),
                                  std::string_view("\x05"
                                                   "abc"),
@@ -71,7 +71,7 @@ TEST(Coding, ADecoderRefusesWhatDoesNotFit) {
   }
 }
 
-TEST(KeyHead, OrdersAsKeysDoUntilATie) {
+TEST(KeyHead, PreservesKeyOrderExceptForTies) {
   EXPECT_EQ(KeyHead("a"), KeyHead(std::string_view("a\0", 2)));
   EXPECT_LT(KeyHead("a"), KeyHead("b"));
   EXPECT_LT(KeyHead("\x7F"), KeyHead("\x80"));
@@ -80,7 +80,7 @@ TEST(KeyHead, OrdersAsKeysDoUntilATie) {
   EXPECT_EQ(CommonPrefix("abc", "abc"), 3u);
 }
 
-TEST(KeyHead, SearchOfHeadsAgreesWithTheStandardOneAtEveryLength) {
+TEST(KeyHead, SearchMatchesLowerBoundAtEveryLength) {
   Random random(1);
   std::vector<std::uint64_t> heads;
   while (heads.size() < 70) {
@@ -111,7 +111,7 @@ TEST(Result, CarriesEitherAValueOrAnError) {
   EXPECT_DEATH(bad.value(), "disk on fire");
 }
 
-TEST(Epoch, NothingIsDestroyedUnderAGuardThatMayHaveSeenIt) {
+TEST(Epoch, GuardDelaysReclamation) {
   bool destroyed = false;
   {
     EpochGuard guard;
@@ -125,9 +125,9 @@ TEST(Epoch, NothingIsDestroyedUnderAGuardThatMayHaveSeenIt) {
   EXPECT_TRUE(destroyed);
 }
 
-// Readers follow a pointer that a writer keeps replacing; a freed object would show as a wrong
-// number, and under the sanitizers as a report.
-TEST(Epoch, ReadersNeverSeeAnObjectAfterItsEnd) {
+// Readers follow a pointer that a writer keeps replacing. A use after free shows up as a wrong
+// number or a sanitizer report.
+TEST(Epoch, ReadersNeverSeeADestroyedObject) {
   struct Object {
     explicit Object(std::uint64_t n) : a(n), b(n) {}
     ~Object() { a = 0; }
@@ -159,7 +159,7 @@ TEST(Epoch, ReadersNeverSeeAnObjectAfterItsEnd) {
   EXPECT_EQ(EpochRetiredBytes(), 0u);
 }
 
-TEST(Epoch, AForkedChildWaitsForNoReaderOfItsParent) {
+TEST(Epoch, ForkedChildDoesNotWaitForParentReaders) {
   std::atomic<bool> reads{false};
   std::atomic<bool> stop{false};
   std::thread reader([&] {
@@ -173,7 +173,7 @@ TEST(Epoch, AForkedChildWaitsForNoReaderOfItsParent) {
     std::this_thread::yield();
   }
   int ended = 0;
-  RetireInEpoch(1, [&] { ++ended; });  // The reader may see it, and the child has no part in it.
+  RetireInEpoch(1, [&] { ++ended; });  // Protected by the reader; the child must ignore it.
   EXPECT_EQ(RunInChild([&] {
               RetireInEpoch(1, [&] { ended += 10; });
               CollectEpochs();
@@ -188,7 +188,7 @@ TEST(Epoch, AForkedChildWaitsForNoReaderOfItsParent) {
   EXPECT_EQ(ended, 1);
 }
 
-// Has the system refuse membarrier(2) to this process, as a sandbox may that begins late.
+// Makes membarrier(2) fail in this process, like a sandbox entered after startup.
 void ForbidMembarrier() {
   sock_filter filter[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
@@ -201,7 +201,7 @@ void ForbidMembarrier() {
   FIRN_CHECK(::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0);
 }
 
-TEST(Epoch, NothingIsDestroyedWhileReadersCannotBeSeen) {
+TEST(Epoch, ReclaimsNothingIfMembarrierFails) {
   if (!internal::has_membarrier) {
     GTEST_SKIP() << "readers do without membarrier here";
   }

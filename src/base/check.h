@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FIRN_CHECK(condition, values…) states what the code itself guarantees. A false one is a bug: it
-// prints the condition with the values and aborts, in release builds too. Never for bytes that come
-// from disk, network or a caller: those are errors.
+// Assertions, error propagation macros and sanitizer detection.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +13,11 @@
 
 namespace firn::internal {
 
-// --- Check.
+// --- Assertions.
+//
+// FIRN_CHECK(condition, values…) asserts an internal invariant. On failure it prints the condition
+// and values and aborts, even in release builds. Never use it to validate input from the disk, the
+// network or a caller; return an error instead.
 
 [[noreturn]] void CheckFailed(const char* file, int line, const char* condition,
                               const std::string& values);
@@ -46,11 +48,10 @@ std::string DescribeValues(const Values&... values) {
        : ::firn::internal::CheckFailed(__FILE__, __LINE__, #condition, \
                                        ::firn::internal::DescribeValues(__VA_ARGS__)))
 
-// --- Propagate.
+// --- Error propagation.
 //
-// Passing errors up. FIRN_TRY(expression) returns from the enclosing function when the Result<void>
-// of the expression failed; FIRN_TRY_ASSIGN(declaration, expression) also takes the value of a
-// Result<T> that did not.
+// FIRN_TRY(expression) returns the error from the enclosing function if the expression fails.
+// FIRN_TRY_ASSIGN(declaration, expression) also assigns the value of a successful Result<T>.
 
 #define FIRN_TRY_CONCAT_(a, b) a##b
 #define FIRN_TRY_CONCAT(a, b) FIRN_TRY_CONCAT_(a, b)
@@ -74,10 +75,9 @@ std::string DescribeValues(const Values&... values) {
 
 namespace firn {
 
-// --- Sanitized.
+// --- Sanitizer detection.
 
-// Whether AddressSanitizer or ThreadSanitizer runs this: several times slower, and with memory of
-// its own.
+// True under AddressSanitizer or ThreadSanitizer, which are much slower and use extra memory.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 inline constexpr bool kIsSanitized = true;
 #elif defined(__has_feature)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs a part of a test in a forked child, for what concerns a whole process: its descriptors, its
-// working directory, its end. A child has no assertions of GoogleTest: it says what went wrong on
-// standard error and ends with a code. One that hangs is ended by a signal.
+// Runs part of a test in a forked child, to test process-wide behavior: descriptors, the working
+// directory, exit. The child cannot use GoogleTest assertions, so it reports failures through
+// stderr and its exit code. A signal kills it if it hangs.
 #pragma once
 
 #include <sys/wait.h>
@@ -21,7 +21,7 @@ namespace firn {
 inline constexpr int kRight = 0;
 inline constexpr int kWrong = 1;
 
-// For children: `what` is printed when `is_right` is not.
+// An assertion for child processes: prints `what` if `is_right` is false.
 inline bool Expect(bool is_right, const std::string& what) {
   if (!is_right) {
     std::fprintf(stderr, "in process %d: %s\n", static_cast<int>(::getpid()), what.c_str());
@@ -36,7 +36,7 @@ bool ExpectValue(const T& result, const std::string& what) {
 
 class ForkedChild {
  public:
-  // `run` returns the code with which the child ends, without any destructor.
+  // The child exits with the code that `run` returns, without running destructors.
   explicit ForkedChild(const std::function<int()>& run) {
     constexpr unsigned kPatienceSeconds = 100;
     std::fflush(nullptr);
@@ -56,7 +56,7 @@ class ForkedChild {
   ForkedChild(const ForkedChild&) = delete;
   ForkedChild& operator=(const ForkedChild&) = delete;
 
-  // The code; that of a signal is negative.
+  // Returns the exit code, or the negated signal number.
   int Wait() {
     int status = 0;
     FIRN_CHECK(::waitpid(std::exchange(pid_, 0), &status, 0) > 0);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The only source of time. Now is monotonic: it orders moments within a process. What lasts longer
-// goes by UnixNow, which somebody may set back. Tests step a ManualClock.
+// The only source of time. Now is monotonic and meaningful only within a process. Persistent
+// timestamps use UnixNow, which can jump backwards. Tests step a ManualClock.
 #pragma once
 
 #include <atomic>
@@ -15,7 +15,7 @@ class Clock {
   virtual ~Clock() = default;
   // Time since an arbitrary start. Thread-safe.
   virtual std::chrono::nanoseconds Now() const = 0;
-  // Since 1970, to some milliseconds. Thread-safe.
+  // Time since the Unix epoch, accurate to a few milliseconds. Thread-safe.
   virtual std::chrono::milliseconds UnixNow() const = 0;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bytes on disk. Integers are little-endian unless a name says otherwise; varints are LEB128. The
-// Put* functions append to a string; Decoder takes a span of untrusted bytes apart and remembers
-// the first thing that did not fit, so that a parser checks once at its end.
+// On-disk encoding. Integers are little-endian unless a name says otherwise; varints are LEB128.
+// The Put* functions append to a string. Decoder parses untrusted bytes; its errors are sticky, so
+// a parser needs to check only once, at the end.
 #pragma once
 
 #include <bit>
@@ -55,7 +55,7 @@ inline std::size_t VarintBytes(std::uint64_t value) {
   return (static_cast<std::size_t>(std::bit_width(value | 1)) + 6) / 7;
 }
 
-// A length and the bytes.
+// Appends a length-prefixed string.
 inline void PutString(std::string& out, std::string_view bytes) {
   PutVarint(out, bytes.size());
   out.append(bytes);
@@ -65,7 +65,7 @@ class Decoder {
  public:
   explicit Decoder(std::string_view bytes) : bytes_(bytes) {}
 
-  // Each returns zero or empty once something did not fit; ok() tells.
+  // After a decoding error, these return zero or empty and ok() is false.
   template <typename Integer>
   Integer Little() {
     if (bytes_.size() < sizeof(Integer)) {

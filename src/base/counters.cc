@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Hands stripe numbers to threads and takes them back when they end. A number is reused only after
-// its last owner's additions happened before, which the mutex sees to: a plain store of the new
-// owner never loses one of the old.
+// Assigns stripe numbers to threads and reclaims them on thread exit. The mutex orders the previous
+// owner's additions before any reuse, so the new owner's plain stores cannot lose counts.
 #include "base/counters.h"
 
 #include <pthread.h>
@@ -21,14 +20,14 @@ struct Registry {
   std::size_t next FIRN_GUARDED_BY(mutex) = 0;
 };
 
-// Threads may end after main has.
+// Threads may exit after main returns.
 constinit OncePerProcess<Registry> the_registry;
 
 struct StripeOwner {
   std::size_t stripe = kNoStripe;
   ~StripeOwner() {
     const bool is_held = this_thread_stripe == stripe && stripe < kOwnStripes;
-    // Destructors that still run on this thread count in the shared stripe.
+    // Later destructors on this thread use the shared stripe.
     this_thread_stripe = kSharedStripe;
     if (is_held) {
       Registry& registry = the_registry.Get();
@@ -44,7 +43,7 @@ constinit thread_local std::size_t this_thread_stripe = kNoStripe;
 
 namespace {
 
-// A child hands out all numbers anew, so the one that its thread had may be another's.
+// A forked child starts with a new registry, which may reassign this thread's old number.
 [[maybe_unused]] const int stripes_registered =
     pthread_atfork(nullptr, nullptr, [] { this_thread_stripe = kNoStripe; });
 

@@ -1,15 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counters for hot paths. Each thread adds to cache lines of its own, so that an Add is a plain
-// load and store that no other core waits for; Sum adds the stripes up. Stripes of ended threads
-// keep their counts and are used again. Threads beyond kOwnStripes share one stripe and pay for
-// atomic additions.
-//
-//   enum class Event { kHit, kMiss, kCount };
-//   StripedCounters<Event> events;
-//   events.Add(Event::kHit);
-//
-// Thread-safe. A Sum that runs beside an Add may or may not include it.
+// Thread-safe metrics for hot paths: striped counters and histograms.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +13,15 @@
 
 namespace firn {
 
-// --- Striped counter.
+// --- Striped counters.
+//
+// Each thread adds to its own cache lines, so Add is an uncontended load and store. Sum totals the
+// stripes and may miss a concurrent Add. The stripe of an exited thread keeps its counts and is
+// reused. Threads beyond kOwnStripes share one stripe and use atomic additions.
+//
+//   enum class Event { kHit, kMiss, kCount };
+//   StripedCounters<Event> events;
+//   events.Add(Event::kHit);
 
 namespace internal {
 
@@ -80,14 +79,14 @@ class StripedCounters {
     std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(Name::kCount)> counts{};
   };
 
-  // Of a thread that has no stripe here so far, or shares one.
+  // Slow path for a thread that has no stripe here yet, or uses the shared one.
   [[gnu::noinline]] void AddFirst(Name name, std::uint64_t amount) {
     const std::size_t number = internal::ThreadStripe();
     if (number == internal::kSharedStripe) {
       shared_.counts[static_cast<std::size_t>(name)].fetch_add(amount, std::memory_order_relaxed);
       return;
     }
-    // Nobody else has that number, so nobody else puts a stripe there.
+    // Only this thread owns the number, so the store cannot race.
     if (stripes_[number].load(std::memory_order_relaxed) == nullptr) {
       stripes_[number].store(std::make_unique<Stripe>().release(), std::memory_order_release);
     }
@@ -95,23 +94,22 @@ class StripedCounters {
   }
 
   Stripe shared_;
-  // By the number of a thread. Those that stand for no stripe of its own stay null.
+  // Indexed by stripe number. The entries for kSharedStripe and kNoStripe stay null.
   std::array<std::atomic<Stripe*>, internal::kNoStripe + 1> stripes_{};
 };
 
 // --- Histogram.
 //
-// How a quantity is distributed, in buckets with fixed upper bounds, as Prometheus has them. An Add
-// is three relaxed atomic additions at most. Thread-safe.
+// A Prometheus-style histogram with fixed bucket bounds. Add costs two relaxed atomic additions.
 
 class Histogram {
  public:
   static constexpr std::size_t kBoundsMax = 20;
 
-  // Values of one moment, or of the time between two.
+  // A snapshot, or the difference between two snapshots.
   struct Values {
     std::span<const std::uint64_t> bounds{};
-    std::array<std::uint64_t, kBoundsMax + 1> counts{};  // The last: above all bounds.
+    std::array<std::uint64_t, kBoundsMax + 1> counts{};  // Ends with the overflow bucket.
     std::uint64_t sum = 0;
 
     std::uint64_t count() const {
@@ -121,7 +119,7 @@ class Histogram {
       }
       return all;
     }
-    // What so large a part of the values does not exceed, guessed within its bucket. 0: no values.
+    // Estimates a quantile by interpolating within its bucket. Returns 0 if there are no values.
     std::uint64_t Quantile(double part) const {
       const double wanted = part * static_cast<double>(count());
       double below = 0;
@@ -147,7 +145,7 @@ class Histogram {
     }
   };
 
-  // `bounds` ascend, are kBoundsMax at most, and outlive the histogram.
+  // `bounds` must be ascending, have at most kBoundsMax elements, and outlive the histogram.
   explicit Histogram(std::span<const std::uint64_t> bounds) : bounds_(bounds) {}
 
   void Add(std::uint64_t value) {

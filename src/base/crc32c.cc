@@ -15,7 +15,7 @@ namespace {
 
 using Table = std::array<std::uint32_t, 256>;
 
-constexpr std::uint32_t kCastagnoliPolynomial = 0x82F63B78;  // Reflected, as all values here.
+constexpr std::uint32_t kCastagnoliPolynomial = 0x82F63B78;  // Bit-reflected, like all values here.
 
 constexpr Table MakeTable(std::uint32_t reflected_polynomial) {
   Table table{};
@@ -41,12 +41,12 @@ std::uint32_t ByTable(const Table& table, std::string_view bytes, std::uint32_t 
 }
 
 #if defined(__x86_64__)
-// The instruction gives its result after three cycles and could begin one in each, so long inputs
-// are three stripes at a time, joined by a multiplication (Gopal et al., Fast CRC Computation for
-// iSCSI Polynomial Using CRC32 Instruction, 2011).
+// The instruction has a latency of three cycles and a throughput of one per cycle, so long inputs
+// are processed three stripes at a time and combined by multiplication (Gopal et al., Fast CRC
+// Computation for iSCSI Polynomial Using CRC32 Instruction, 2011).
 constexpr std::size_t kStripeBytes = 256;
 
-// x to that power modulo the polynomial.
+// Returns x^exponent modulo the polynomial.
 constexpr std::uint32_t PowerOfX(std::size_t exponent) {
   std::uint32_t power = 0x80000000;
   for (; exponent > 0; --exponent) {
@@ -55,8 +55,8 @@ constexpr std::uint32_t PowerOfX(std::size_t exponent) {
   return power;
 }
 
-// The state `crc` after so many stripes of zeros. The product of two reflected values lacks a
-// factor of x, and reducing it by the instruction brings 32 more.
+// Advances `crc` over `Stripes` stripes of zeros. The product of two reflected values is off by a
+// factor of x, and the reduction by the CRC instruction contributes another x^32.
 template <std::size_t Stripes>
 __attribute__((target("sse4.2,pclmul"))) std::uint64_t AfterZeros(std::uint64_t crc) {
   constexpr std::uint32_t kFactor = PowerOfX(Stripes * kStripeBytes * 8 - 33);
@@ -65,7 +65,7 @@ __attribute__((target("sse4.2,pclmul"))) std::uint64_t AfterZeros(std::uint64_t 
   return _mm_crc32_u64(0, static_cast<std::uint64_t>(_mm_cvtsi128_si64(product)));
 }
 
-// Of a whole number of three stripes.
+// The length must be a multiple of three stripes.
 __attribute__((target("sse4.2,pclmul"), noinline)) std::uint64_t ByStripes(std::uint64_t crc,
                                                                            std::string_view bytes) {
   for (; !bytes.empty(); bytes.remove_prefix(3 * kStripeBytes)) {
@@ -82,7 +82,7 @@ __attribute__((target("sse4.2,pclmul"), noinline)) std::uint64_t ByStripes(std::
   return crc;
 }
 
-// Some virtual processors have the one instruction and not the other.
+// Some virtual CPUs support only one of the two instructions.
 const bool kHasInstruction = __builtin_cpu_supports("sse4.2") != 0;
 const bool kHasMultiplication = __builtin_cpu_supports("pclmul") != 0;
 

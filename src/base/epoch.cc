@@ -30,7 +30,7 @@ struct RetiredList {
   std::atomic<std::size_t> bytes{0};
 };
 
-// Threads may still end after main has.
+// Threads may exit after main returns.
 constinit OncePerProcess<RetiredList> the_retired_list;
 
 std::atomic<internal::EpochSlot*> all_slots{nullptr};
@@ -39,7 +39,7 @@ bool RegisterMembarrier() {
   return syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) == 0;
 }
 
-// Slots of threads that are not here hold no epoch back and are free for others.
+// Runs in a forked child: frees the slots of the parent's other threads, so they pin no epoch.
 void KeepOwnSlotOnly() {
   for (auto* slot = all_slots.load(std::memory_order_acquire); slot != nullptr; slot = slot->next) {
     if (slot != internal::this_thread_slot) {
@@ -48,12 +48,12 @@ void KeepOwnSlotOnly() {
       slot->taken.store(false, std::memory_order_relaxed);
     }
   }
-  RegisterMembarrier();  // Whether a child inherits it no manual says.
+  RegisterMembarrier();  // Whether a child inherits the registration is undocumented.
 }
 
 [[maybe_unused]] const int registered_for_fork = pthread_atfork(nullptr, nullptr, KeepOwnSlotOnly);
 
-// The smallest epoch that a reader is in, or the maximum when nobody reads.
+// Returns the oldest epoch of any active reader, or UINT64_MAX if there is none.
 std::uint64_t OldestReader() {
   std::uint64_t oldest = UINT64_MAX;
   for (auto* slot = all_slots.load(std::memory_order_acquire); slot != nullptr; slot = slot->next) {
@@ -65,7 +65,7 @@ std::uint64_t OldestReader() {
   return oldest;
 }
 
-// Gives the slot back when its thread ends.
+// Releases the slot on thread exit.
 struct SlotOwner {
   internal::EpochSlot* slot = nullptr;
   ~SlotOwner() {
@@ -135,8 +135,8 @@ void CollectEpochs() {
     // Readers that enter from here on announce an epoch above every candidate's.
     internal::global_epoch.fetch_add(1, std::memory_order_seq_cst);
   }
-  // A reader whose announcement is not visible below starts reading after this call, so it cannot
-  // find what was unlinked before it. Where the call fails a reader may be anywhere: all is kept.
+  // A reader whose epoch is not visible below starts reading after this barrier, so it cannot reach
+  // objects unlinked before it. If the barrier fails, nothing is safe to free.
   const bool is_ordered = !internal::has_membarrier ||
                           syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) == 0;
   const std::uint64_t oldest = is_ordered ? OldestReader() : 0;

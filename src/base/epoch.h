@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Epoch-based reclamation (Fraser 2004): readers announce that they are looking at shared objects;
-// whoever unlinks an object retires it, and it is destroyed when every reader that may have seen it
-// has left. Entering costs two plain stores to a cache line of the thread's own: the order against
-// reclaimers comes from membarrier(2) on their side, or from a fence where that is missing.
+// Epoch-based reclamation (Fraser 2004). Readers announce that they are accessing shared objects. A
+// writer unlinks an object and retires it; it is destroyed once all readers that may have seen it
+// have left. Entering costs two plain stores to a thread-local cache line. Reclaimers provide the
+// ordering with membarrier(2); if that is unavailable, readers use a fence.
 //
-// One domain for the process. An EpochGuard must be short: no I/O, no waiting, no lock under it.
-// Guards nest. Slots of ended threads are used again. A forked child waits for none of its parent's
-// readers, and destroys nothing that the parent retired.
+// There is one domain per process. An EpochGuard must be brief: no I/O, waiting or locking under
+// it. Guards nest. Slots of exited threads are reused. A forked child does not wait for its
+// parent's readers, and destroys nothing that the parent retired.
 #pragma once
 
 #include <atomic>
@@ -47,7 +47,7 @@ class EpochGuard {
   EpochGuard(const EpochGuard&) = delete;
   EpochGuard& operator=(const EpochGuard&) = delete;
 
-  // Ends the guard before its destruction, ahead of I/O. Harmless when repeated.
+  // Releases the guard early, for example before I/O. Idempotent.
   void Leave() {
     if (slot_ != nullptr && --slot_->depth == 0) {
       slot_->epoch.store(0, std::memory_order_release);
@@ -56,7 +56,7 @@ class EpochGuard {
   }
 
  private:
-  // Whoever sees an epoch sees what was unlinked before it began: hence the acquire.
+  // The acquire ensures that a reader sees every unlink that preceded its epoch.
   void Enter() {
     slot_->epoch.store(internal::global_epoch.load(std::memory_order_acquire),
                        std::memory_order_release);
@@ -71,11 +71,11 @@ class EpochGuard {
   internal::EpochSlot* slot_;
 };
 
-// Runs `destroy` once no reader can see the object, which must be unlinked already. `bytes` is what
-// it holds: past a limit the caller collects on the spot. Thread-safe; not under an EpochGuard.
+// Runs `destroy` once no reader can see the object, which must already be unlinked. `bytes` is its
+// size; past a threshold, this call collects inline. Thread-safe. Do not call under an EpochGuard.
 void RetireInEpoch(std::size_t bytes, std::function<void()> destroy);
 
-// Destroys what can be destroyed now. Thread-safe; not under an EpochGuard.
+// Destroys the retired objects that no reader can see. Thread-safe; not under an EpochGuard.
 void CollectEpochs();
 
 // Bytes retired and not yet destroyed.

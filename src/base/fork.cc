@@ -12,7 +12,7 @@ constinit std::atomic<std::uint32_t> fork_generation{0};
 
 namespace {
 
-// In the child one thread runs, and a store is all that is done: any other is not safe there.
+// The child is single-threaded. The handler only does a store, since little else is safe there.
 [[maybe_unused]] const int registered = pthread_atfork(nullptr, nullptr, [] {
   internal::fork_generation.store(ForkGeneration() + 1, std::memory_order_relaxed);
 });

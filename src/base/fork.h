@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a process inherits from the one that forked it. Only the thread that called fork goes on in
-// the child: a mutex that another thread held stays locked there for ever, and what that thread was
-// changing stays half changed. So the child neither uses nor destroys what its parent made, and
-// makes anew what it needs. Memory that is left so is shared with the parent until either writes to
-// it, and goes when the child ends or executes a program.
+// Fork safety. Only the thread that called fork exists in the child, so mutexes held by other
+// threads stay locked and their updates stay incomplete. The child therefore neither uses nor
+// destroys its parent's objects, and creates its own. The abandoned memory is shared copy-on-write
+// and is freed when the child exits or calls exec.
 //
-//   ProcessMark      whether an object is of this process
-//   ForkSafe<T>  a member that a child does not destroy
-//   OncePerProcess<T>  what static objects hold, new in each child
+//   ProcessMark        detects whether an object was inherited
+//   ForkSafe<T>        a member that a child does not destroy
+//   OncePerProcess<T>  a singleton that each child recreates
 //
-// All of them know of children made by fork(3), which calls the handlers of pthread_atfork(3).
-// Thread-safe, but for ForkSafe, which is as its T.
+// These rely on pthread_atfork(3) handlers, so they detect only children of fork(3). All are
+// thread-safe, except that ForkSafe is only as thread-safe as T.
 #pragma once
 
 #include <atomic>
@@ -25,15 +24,15 @@ namespace internal {
 extern std::atomic<std::uint32_t> fork_generation;
 }  // namespace internal
 
-// How many forks lie between this process and the one that started the program.
+// Returns the number of forks between the original process and this one.
 inline std::uint32_t ForkGeneration() {
   return internal::fork_generation.load(std::memory_order_relaxed);
 }
 
 class ProcessMark {
  public:
-  ProcessMark() {}  // Not defaulted: before clang 16 a constant member needs one that is written.
-  // Whether the mark was made by a process that this one was forked from.
+  ProcessMark() {}  // Not defaulted: before clang 16, const members need a user-provided one.
+  // Returns true if an ancestor process created the mark.
   bool is_inherited() const { return generation_ != ForkGeneration(); }
 
  private:
@@ -62,13 +61,13 @@ class ForkSafe {
  private:
   const ProcessMark mark_;
   union {
-    // The check takes members of a union for public ones.
+    // clang-tidy treats union members as public.
     T value_;  // NOLINT(readability-identifier-naming): it is private.
   };
 };
 
-// For static objects, also before their constructors run and after main has ended: made when first
-// asked for, never destroyed.
+// A singleton that is created on first use and never destroyed, so it is usable during static
+// initialization and after main returns.
 template <typename T>
 class OncePerProcess {
  public:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// 64-bit hashes that may be written to disk: XXH3 with its default secret, stable for ever.
+// 64-bit hashes that are stable enough to persist: XXH3 with its default secret.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@ namespace firn {
 
 std::uint64_t Hash64(std::string_view bytes);
 
-// Hash64 of bytes that come piece by piece. Not thread-safe.
+// Computes Hash64 incrementally. Not thread-safe.
 class Hasher64 {
  public:
   Hasher64();
@@ -20,7 +20,7 @@ class Hasher64 {
   Hasher64& operator=(const Hasher64&) = delete;
 
   void Add(std::string_view bytes);
-  // Of all bytes so far.
+  // Returns the hash of all bytes added so far.
   std::uint64_t value() const;
 
  private:

@@ -48,7 +48,7 @@ std::string_view Digits(Number value, char (&room)[32]) {
 
 }  // namespace
 
-// Nothing that ends a value is an opening bracket, and strings end in a quote.
+// The last character is enough to decide: no value ends in an opening bracket, not even a string.
 void JsonWriter::Separate() {
   if (!out_.empty() && out_.back() != '{' && out_.back() != '[' && out_.back() != '\n') {
     out_ += ", ";

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes JSON the way the protocol prints it: ", " and ": " between the parts, everything outside
-// ASCII as \uXXXX, surrogate pairs above U+FFFF. Members come out in the order of the calls. Bytes
-// that are not UTF-8, which other programs may have stored, come out as U+FFFD.
+// Writes JSON in the protocol's format: ", " and ": " as separators, and non-ASCII characters as
+// \uXXXX, with surrogate pairs above U+FFFF. Members appear in call order. Invalid UTF-8, which
+// other programs may have stored, becomes U+FFFD.
 //
-// Inside an object the calls with a name are used, inside an array those without. Not thread-safe.
+// Use the calls that take a name inside objects, and the others inside arrays. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -28,12 +28,12 @@ class JsonWriter {
   void Text(std::string_view name, std::string_view value);
   void Integer(std::string_view name, std::uint64_t value);
   void SignedInteger(std::string_view name, std::int64_t value);
-  // The shortest digits that give the same number; always with a point or an exponent.
+  // Writes the shortest form that round-trips, always with a decimal point or an exponent.
   void Real(std::string_view name, double value);
   void Boolean(std::string_view name, bool value);
   void Null(std::string_view name);
 
-  // Of everything written to `out` so far.
+  // The total size of `out`.
   std::size_t bytes() const { return out_.size(); }
 
  private:

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A key head is the first eight bytes of a key, after a prefix that all keys of a node or block
-// share, as a big-endian integer padded with zeros. Comparing heads compares keys, except that
-// equal heads decide nothing: "a" and "a\0" have the same one, and so have keys that differ later.
-// Every ordered structure of Firn searches an array of heads first and looks at whole keys only on
-// a tie.
+// Helpers for comparing, searching and assembling keys.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +18,12 @@
 
 namespace firn {
 
-// --- Key head.
+// --- Key heads.
+//
+// A head is the first eight bytes of a key after the common prefix of its node or block, as a
+// zero-padded big-endian integer. Heads order like their keys, but equal heads are inconclusive:
+// "a" and "a\0" tie, as do keys that differ later. Firn's ordered structures search an array of
+// heads first and compare whole keys only on a tie.
 
 inline constexpr std::size_t kHeadBytes = 8;
 
@@ -34,7 +35,7 @@ inline std::uint64_t KeyHead(std::string_view key, std::size_t skip = 0) {
     std::memcpy(&head, key.data() + skip, kHeadBytes);
     return __builtin_bswap64(head);
   }
-  if (key.size() >= kHeadBytes) {  // The last eight bytes without those that come before `skip`.
+  if (key.size() >= kHeadBytes) {  // Load the last eight bytes and shift out those before `skip`.
     std::memcpy(&head, key.data() + key.size() - kHeadBytes, kHeadBytes);
     return __builtin_bswap64(head) << 8 << 8 * (kHeadBytes - 1 - left);
   }
@@ -44,15 +45,15 @@ inline std::uint64_t KeyHead(std::string_view key, std::size_t skip = 0) {
   return head;
 }
 
-// Head i of an array that may hold heads cut to fewer bytes.
+// Loads element i from an array of possibly truncated heads.
 template <typename Head>
 std::uint64_t LoadHead(const char* heads, std::size_t i) {
   return LoadLittle<Head>(heads + i * sizeof(Head));
 }
 
-// The first of n ascending heads that is not below `wanted`, or n. Halves the range without a
-// branch that depends on data; each step waits for the one before it, so the last eight heads, a
-// cache line at most, are not halved but counted.
+// Returns the index of the first of n sorted heads that is >= `wanted`, or n. Uses a branchless
+// binary search. Because each step depends on the previous one, the last eight heads (at most a
+// cache line) are counted linearly.
 template <typename Head>
 std::uint32_t LowerHead(const char* heads, std::size_t n, std::uint64_t wanted) {
   constexpr std::size_t kCounted = 8;
@@ -70,7 +71,7 @@ std::uint32_t LowerHead(const char* heads, std::size_t n, std::uint64_t wanted) 
     }
     return below;
   }
-  // Always as many, which are all there: those before the range are below `wanted` as well.
+  // Count a fixed, in-bounds window. Any heads before the range are also below `wanted`.
   base = base < n - kCounted ? base : n - kCounted;
   for (std::size_t i = 0; i < kCounted; ++i) {
     below += LoadHead<Head>(heads, base + i) < wanted ? 1 : 0;
@@ -102,15 +103,14 @@ inline std::size_t CommonPrefix(std::string_view a, std::string_view b) {
 
 // --- Key buffer.
 //
-// Room for the bytes of one key that is put together again and again: keys of usual length need no
-// allocation. Not thread-safe.
+// A reusable buffer for assembling a key. Typical keys need no allocation. Not thread-safe.
 
 class KeyBuffer {
  public:
   const char* data() const { return heap_ != nullptr ? heap_.get() : inline_.data(); }
   char* data() { return heap_ != nullptr ? heap_.get() : inline_.data(); }
 
-  // Makes room for `bytes` in all and keeps the first `kept`, which are there already.
+  // Ensures a capacity of `bytes`, preserving the first `kept` bytes.
   void Reserve(std::size_t bytes, std::size_t kept) {
     if (bytes > capacity()) [[unlikely]] {
       Grow(bytes, kept);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A loser tree (Knuth, TAOCP vol. 3, 5.4.1): finds the smallest of k sources and, after that source
-// moved on, the next smallest with one comparison for each level of the tree, always against the
-// loser of a match, never between siblings as a heap has to.
+// A loser tree (Knuth, TAOCP vol. 3, 5.4.1) finds the smallest of k sources. After that source
+// advances, it finds the next smallest with one comparison per level. Unlike a heap, it never
+// compares siblings.
 #pragma once
 
 #include <cstddef>
@@ -18,14 +18,14 @@ class LoserTree {
   LoserTree(std::size_t count, Before before)
       : count_(count), before_(before), losers_(count > 1 ? count : 0) {}
 
-  // After any number of sources changed.
+  // Call after any number of sources changed.
   void Rebuild() {
     if (count_ > 1) {
       winner_ = Play(1);
     }
   }
 
-  // After only the winner changed.
+  // Call after only the winner changed.
   void Replay() {
     std::size_t winner = winner_;
     for (std::size_t node = (winner + count_) / 2; node > 0; node /= 2) {
@@ -38,8 +38,8 @@ class LoserTree {
 
   std::size_t winner() const { return winner_; }
 
-  // The best of the losers; the winner itself when it is alone. It is one of those that lost to the
-  // winner directly, on its way up.
+  // Returns the second smallest source, or the winner if it is the only one. The runner-up must
+  // have lost directly to the winner.
   std::size_t runner_up() const {
     std::size_t best = winner_;
     for (std::size_t node = (winner_ + count_) / 2; node > 0; node /= 2) {
@@ -51,7 +51,7 @@ class LoserTree {
   }
 
  private:
-  // The winner of the matches below `node`; leaves are the nodes from count_ on.
+  // Returns the winner of the subtree at `node`. Nodes >= count_ are leaves.
   std::size_t Play(std::size_t node) {
     if (node >= count_) {
       return node - count_;
@@ -69,7 +69,7 @@ class LoserTree {
   Before before_;
   std::size_t winner_ = 0;
   std::vector<std::size_t>
-      losers_;  // Of each inner node; [0] is none. One source needs no matches.
+      losers_;  // One per inner node; [0] is unused. Empty for a single source.
 };
 
 }  // namespace firn

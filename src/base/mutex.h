@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The mutex of the whole project: std::mutex with the annotations that let clang prove which lock
-// guards which member. No I/O and no callback happens under one.
+// Mutex and condition variable wrappers, annotated for clang's thread-safety analysis. Never
+// perform I/O or run a callback while holding a Mutex.
 #pragma once
 
 #include <chrono>
@@ -10,7 +10,7 @@
 
 // --- Thread annotations.
 //
-// Names for clang's thread-safety analysis; other compilers see nothing.
+// These expand to nothing on compilers other than clang.
 
 #if defined(__clang__)
 #define FIRN_THREAD_ATTRIBUTE(x) __attribute__((x))
@@ -33,7 +33,7 @@
 
 namespace firn {
 
-// --- Mutex.
+// --- Mutex and condition variable.
 
 class FIRN_CAPABILITY("mutex") Mutex {
  public:
@@ -61,7 +61,7 @@ class FIRN_SCOPED_CAPABILITY MutexLock {
   Mutex& mutex_;
 };
 
-// Waits may end without a reason: always wait in a loop over the condition.
+// Wakeups may be spurious: always wait in a loop that checks the condition.
 class ConditionVariable {
  public:
   void Wait(Mutex& mutex) FIRN_REQUIRES(mutex) {
@@ -70,7 +70,6 @@ class ConditionVariable {
     lock.release();
   }
 
-  // Until notified or until `timeout` has passed.
   void WaitFor(Mutex& mutex, std::chrono::nanoseconds timeout) FIRN_REQUIRES(mutex) {
     std::unique_lock lock(mutex.mutex_, std::adopt_lock);
     condition_.wait_for(lock, timeout);

@@ -13,7 +13,7 @@ std::size_t SystemPageBytes() {
   return bytes;
 }
 
-// Maps twice as much and gives back what lies outside the aligned half.
+// Maps twice the size, then unmaps everything outside the aligned part.
 char* MapAligned(std::size_t bytes) {
   void* const place =
       ::mmap(nullptr, 2 * bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

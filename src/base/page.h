@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two units that are the same on most machines and must not be taken for each other.
+// Page sizes, aligned mappings and CPU prefetching.
 #pragma once
 
 #include <cstddef>
@@ -8,18 +8,19 @@
 
 namespace firn {
 
-// --- Page.
+// --- Pages.
+//
+// kPageBytes and SystemPageBytes() are equal on most machines, but are not interchangeable.
 
-// The unit in which files are laid out, on every machine. No system has smaller pages.
+// The unit of file layout on every machine. No system has smaller pages.
 inline constexpr std::size_t kPageBytes = 4096;
 
-// The unit in which this system maps memory: 16 or 64 KiB on some arm64 and ppc64. It refuses to
-// give back or populate memory that does not start with a page, and what ends within a page it
-// takes as a whole, with whatever else is there.
+// The virtual memory page size: 16 or 64 KiB on some arm64 and ppc64 systems. To release or
+// populate a range, the kernel requires an aligned start and rounds the end up, which affects any
+// other data in the last page.
 std::size_t SystemPageBytes();
 
-// The bound of a system's page at or before `place`, which is an address or an offset in what
-// starts with a page; or at or behind it.
+// These round an address, or an offset from a page-aligned base, to a system page boundary.
 inline std::uintptr_t SystemPageDown(std::uintptr_t place) {
   return place & ~(SystemPageBytes() - 1);
 }
@@ -27,19 +28,18 @@ inline std::uintptr_t SystemPageUp(std::uintptr_t place) {
   return SystemPageDown(place + SystemPageBytes() - 1);
 }
 
-// Fresh memory that starts at a multiple of its size, a power of two; none of it is there yet. For
-// munmap. Aborts when the system has none left.
+// Maps unpopulated memory aligned to its size, which must be a power of two. Free it with munmap.
+// Aborts if out of memory.
 char* MapAligned(std::size_t bytes);
 
-// --- Prefetch.
+// --- Prefetching.
 //
-// Asking for memory before it is needed, so that several cache misses are waited for at once. For
-// GCC a function that does only this has no effect, and a call that it has not inlined may go: so
-// the larger ones are always inlined.
+// Prefetching overlaps cache misses. GCC considers a function that only prefetches to have no side
+// effects and may drop calls that are not inlined, so the larger functions are always inlined.
 
 inline constexpr std::size_t kCacheLineBytes = 64;
 
-// Every line that holds one of `bytes` from `begin` on. The memory need not be mapped.
+// Prefetches every cache line in [begin, begin + bytes). The memory need not be mapped.
 [[gnu::always_inline]] inline void PrefetchLines(const void* begin, std::size_t bytes) {
   const auto first = reinterpret_cast<std::uintptr_t>(begin) & ~(kCacheLineBytes - 1);
   const auto end = reinterpret_cast<std::uintptr_t>(begin) + bytes;
@@ -48,8 +48,8 @@ inline constexpr std::size_t kCacheLineBytes = 64;
   }
 }
 
-// A line of every page that starts behind `begin` within `bytes`. Who then reads another line there
-// waits for that alone, and not for the translation of its address before it.
+// Prefetches one line of every page that starts in (begin, begin + bytes], so that later reads of
+// those pages avoid a TLB miss.
 [[gnu::always_inline]] inline void PrefetchPages(const void* begin, std::size_t bytes) {
   const auto first = reinterpret_cast<std::uintptr_t>(begin);
   for (std::uintptr_t page = (first | (kPageBytes - 1)) + 1; page <= first + bytes;
@@ -58,13 +58,13 @@ inline constexpr std::size_t kCacheLineBytes = 64;
   }
 }
 
-// A range that is asked for in pieces, beside work on other memory: all lines at once would wait
-// for each other, since a processor has few of them under way.
+// Prefetches a range in pieces, interleaved with other work. Prefetching it all at once would
+// stall, because a CPU can have only a few misses in flight.
 class PiecewisePrefetch {
  public:
   enum class From : bool { kFront, kBack };
 
-  // In as many pieces, from that end on.
+  // Splits the range into `pieces` parts, to be fetched starting at the given end.
   void Start(const void* begin, std::size_t bytes, std::size_t pieces, From from) {
     begin_ = reinterpret_cast<std::uintptr_t>(begin) & ~(kCacheLineBytes - 1);
     end_ = reinterpret_cast<std::uintptr_t>(begin) + bytes + kCacheLineBytes - 1;
@@ -73,7 +73,7 @@ class PiecewisePrefetch {
     from_ = from;
   }
   void Stop() { begin_ = end_ = 0; }
-  // Asks for the next piece, if one is left.
+  // Prefetches the next piece, if any.
   void Ask() {
     if (begin_ == end_) {
       return;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Defects that the simulation of a cluster has to find, so that its silence means something. A test
-// sets DriverConfig::defect or WatchHub::Setup::defect. Only builds that have tests are compiled
-// with FIRN_PLANTED_DEFECTS: in a release nothing of them is left.
+// Deliberate bugs that the cluster simulation must detect, to show that its checks work. A test
+// sets DriverConfig::defect or WatchHub::Setup::defect. Only builds with tests define
+// FIRN_PLANTED_DEFECTS; releases compile the defects out.
 #pragma once
 
 #include <cstdint>
@@ -11,45 +11,45 @@ namespace firn {
 
 enum class PlantedDefect : std::uint8_t {
   kNone,
-  kReplyBeforeSync,           // Messages do not wait for the write they speak of.
+  kReplyBeforeSync,           // Messages are sent before the write they depend on is synced.
   kVoteNotWritten,            // Term and vote stay in memory.
-  kReadWithoutQuorum,         // A read asks nobody.
-  kReadContextReused,         // All rounds have one context.
-  kMembershipNotFlushed,      // The flushed state keeps the membership of the start.
-  kSnapshotOlderThanLearner,  // A checkpoint is given that does not list who gets it.
+  kReadWithoutQuorum,         // A read skips the quorum check.
+  kReadContextReused,         // All read rounds share one context.
+  kMembershipNotFlushed,      // The flushed state keeps the initial membership.
+  kSnapshotOlderThanLearner,  // A checkpoint's membership omits its recipient.
   kLocalRevisions,            // Revisions depend on how often the node was started.
-  kSessionRecreated,          // A session that is not known is taken for a new one.
-  kSessionsNotInSnapshot,     // A store that has come from another node has forgotten sessions.
+  kSessionRecreated,          // An unknown session is treated as a new one.
+  kSessionsNotInSnapshot,     // A store received from another node loses its sessions.
   kAppliedTwice,              // The first entry after a restart is applied twice.
   kCommittedTruncated,        // The last entry of the log is dropped by a restart.
-  kTrimmedUnderTransfer,      // The log is trimmed while a peer gets the checkpoint before it.
-  kAuthorIgnored,             // A command is applied at any revision of users and roles.
+  kTrimmedUnderTransfer,      // The log is trimmed while a peer receives an older checkpoint.
+  kAuthorIgnored,             // A command is applied without checking the auth revision.
   // Inside the Raft core.
   kVoteNotPersisted,             // A write has the term but not the vote.
   kVotesTwice,                   // An earlier vote of the term is ignored.
-  kVoteRequestBeforeSync,        // A candidate asks before its own vote is durable.
+  kVoteRequestBeforeSync,        // A candidate requests votes before its own is durable.
   kLongerLogWins,                // Voters compare the lengths of logs, not their terms.
   kOlderTermCounted,             // An entry of an older term is committed by counting.
   kOwnEntryCountedBeforeSync,    // The leader does not wait for its own disk.
   kPreviousTermIgnored,          // A follower checks only the index before new entries.
-  kRepeatedAppendTruncates,      // A delayed append cuts off what followed it.
+  kRepeatedAppendTruncates,      // A delayed append truncates later entries.
   kCommitBeyondMatch,            // A heartbeat commits more than the follower has acknowledged.
-  kReadBeforeOwnCommit,          // A new leader gives out its stale commit index.
+  kReadBeforeOwnCommit,          // A new leader serves reads at its stale commit index.
   kOldHeartbeatConfirmsRead,     // Any reply counts for the newest read.
   kJointQuorumCountedAsOne,      // A majority of old and new voters together decides.
   kLearnersCounted,              // Learners count towards a quorum.
   kOverlappingChanges,           // A change is proposed before the last one is applied.
-  kCampaignWithUnappliedChange,  // A candidate counts by an outdated membership.
+  kCampaignWithUnappliedChange,  // A candidate counts votes using a stale membership.
   kChangesForgottenAtStart,      // A restart trusts the commit index on disk alone.
-  // Of etcd's API.
-  kWatchSkipsRevision,    // Who had no room goes on behind what he had no room for.
-  kWatchRepeatsRevision,  // Who had no room is told the revision before once more.
-  kProgressOfStore,       // Progress is what the store has, not what the watcher was told.
-  kCompactionNotTold,     // Who misses what was compacted goes on after it.
-  kRetentionForgotten,    // After a restart the past of keys is not kept.
-  kLeasesForgotten,       // After a restart no lease ends.
-  kLeasesNotExtended,     // A new leader takes leases to end as they were granted.
-  kRenewalWithoutQuorum,  // A leader renews leases without asking whether it still leads.
+  // In the etcd API.
+  kWatchSkipsRevision,    // A blocked watcher skips the revision that did not fit.
+  kWatchRepeatsRevision,  // A blocked watcher receives the previous revision again.
+  kProgressOfStore,       // Progress reports the store's revision, not the last one delivered.
+  kCompactionNotTold,     // A watcher silently skips compacted revisions.
+  kRetentionForgotten,    // Key history is not retained after a restart.
+  kLeasesForgotten,       // Leases never expire after a restart.
+  kLeasesNotExtended,     // A new leader keeps the original lease deadlines.
+  kRenewalWithoutQuorum,  // A leader renews leases without confirming its leadership.
 };
 
 // Whether the test has planted `defect`.

@@ -49,7 +49,7 @@ class Random {
   std::uint64_t state_[4];
 };
 
-// A seed that differs from one process to the next, from the operating system.
+// Returns a random seed from the operating system.
 std::uint64_t EntropySeed();
 
 }  // namespace firn

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps what one read looks at alive. A read starts under an epoch guard, which costs nothing
-// shared and must not outlast anything slow. Before the first disk read it trades the guard for
-// references: to the owner of all the tables it may look at, to the part of an index that it goes
-// by, and to the block it reads.
+// Keeps the data used by a read alive, with epochs and intrusive reference counts. A read starts
+// under an epoch guard, which is contention-free but must not span slow operations. Before its
+// first disk read, it trades the guard for references to the owner of its tables, the index
+// partition in use and the current block.
 #pragma once
 
 #include <atomic>
@@ -19,14 +19,14 @@
 
 namespace firn {
 
-// --- Counted.
+// --- Reference counting.
 //
-// Objects that count their references themselves, for blocks of the cache: a pointer to one is a
-// single word that an atomic slot can hold, and a reader inside an epoch may turn the bare pointer
-// it found there into a reference. Counting is thread-safe; one RefPointer is not.
+// Intrusive reference counting for cache blocks. A pointer is a single word, so it fits in an
+// atomic slot, and a reader inside an epoch can upgrade the raw pointer to a reference. The count
+// is thread-safe; an individual RefPointer is not.
 
-// Born with one reference, which RefPointer::Adopt takes over. A forked child does not end what
-// its parent made: the memory was taken from the parent's stock.
+// Starts with one reference, which RefPointer::Adopt takes over. A forked child does not destroy
+// inherited objects, because their memory belongs to the parent's allocator.
 class RefCounted {
  public:
   RefCounted(const RefCounted&) = delete;
@@ -40,7 +40,7 @@ class RefCounted {
   template <typename T>
   friend class RefPointer;
 
-  // Ends the object and frees its memory.
+  // Destroys the object and frees its memory.
   virtual void Destroy() const noexcept = 0;
   void End() const noexcept {
     if (!mark_.is_inherited()) {
@@ -57,7 +57,7 @@ class RefPointer {
  public:
   RefPointer() = default;
   static RefPointer Adopt(T* object) { return RefPointer(object); }
-  // Adds a reference. Something else must hold one meanwhile, or an epoch protect the object.
+  // Adds a reference. Another reference or an epoch must keep the object alive during the call.
   static RefPointer Share(T* object) {
     if (object != nullptr) {
       static_cast<const RefCounted*>(object)->references_.fetch_add(1, std::memory_order_relaxed);
@@ -95,7 +95,7 @@ class RefPointer {
 
 // --- Read context.
 
-// What owns the memtables and tables of a read: the engine's View. Always held by shared_ptr.
+// Owns the memtables and tables of a read: the engine's View. Always held by shared_ptr.
 class ReadOwner : public std::enable_shared_from_this<ReadOwner> {
  public:
   virtual ~ReadOwner() = default;
@@ -107,21 +107,21 @@ class ReadContext {
 
   ReadContext() = default;
 
-  // Says what LeaveEpoch has to keep. Before any table is read.
+  // Sets the owner that LeaveEpoch must keep alive. Call before reading any table.
   void SetOwner(const ReadOwner* owner) { owner_ = owner; }
 
-  // Whether blocks that this read fetches are worth caching. They are unless told otherwise.
+  // Sets whether to cache the blocks that this read fetches. Defaults to true.
   void SetFillCache(bool fill) { fill_cache_ = fill; }
   bool fill_cache() const { return fill_cache_; }
 
-  // The read is to give up rather than wait for a disk.
+  // Makes the read fail instead of blocking on disk I/O.
   void StayInMemory() { stays_in_memory_ = true; }
   bool stays_in_memory() const { return stays_in_memory_; }
   bool has_given_up() const { return has_given_up_; }
 
   bool in_epoch() const { return in_epoch_; }
 
-  // From here on only references protect the read. Call before I/O; harmless when repeated.
+  // Replaces the epoch guard with references. Call before I/O. Idempotent.
   void LeaveEpoch() {
     if (in_epoch_) {
       owner_reference_ = owner_->shared_from_this();
@@ -133,8 +133,8 @@ class ReadContext {
     }
   }
 
-  // To be called before every read of the disk: leaves the epoch, since a read takes long. Fails
-  // when this scope may only look at memory; the error's code means nothing.
+  // Leaves the epoch; call before every disk read. After StayInMemory, fails with an arbitrary
+  // error code instead.
   Result<void> PrepareForDisk() {
     if (stays_in_memory_) {
       has_given_up_ = true;
@@ -144,31 +144,31 @@ class ReadContext {
     return {};
   }
 
-  // The read goes by `index`, which may leave the cache meanwhile and which the epoch protects so
-  // far. Requires in_epoch().
+  // Keeps the epoch-protected `index` alive past LeaveEpoch, even if the cache evicts it. Requires
+  // in_epoch().
   void Protect(const RefCounted& index) { index_in_use_ = &index; }
 
-  // The answer lies in `block`, which the epoch protects so far. Requires in_epoch().
+  // Records that the result is in the epoch-protected `block`. Requires in_epoch().
   void LookAt(const RefCounted& block) { looked_at_ = &block; }
-  // The answer lies in `block`, which is kept until the scope ends or another is.
+  // Pins `block`, which holds the result, until the context is destroyed or pins another block.
   void KeepBlock(BlockReference block) {
     looked_at_ = nullptr;
     block_ = std::move(block);
   }
 
-  // The answer is a value that no block holds.
+  // Stores a result that is not backed by a block.
   std::string_view KeepValue(std::string value) {
     value_ = std::make_unique<const std::string>(std::move(value));
     return *value_;
   }
-  // Null: it is not.
+  // Returns the value stored by KeepValue, or null.
   std::unique_ptr<const std::string> TakeValue() { return std::move(value_); }
 
-  // For an answer that outlives the scope: a reference to the block it lies in, if it does.
+  // Returns a reference to the result's block, if any, so that the result can outlive the context.
   BlockReference block() const {
     return looked_at_ != nullptr ? BlockReference::Share(looked_at_) : block_;
   }
-  // The owner of the memtables and tables of the read, once the epoch was left.
+  // Null until LeaveEpoch is called.
   const std::shared_ptr<const ReadOwner>& owner_reference() const { return owner_reference_; }
 
  private:

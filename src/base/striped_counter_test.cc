@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Striped counters: nothing is lost when threads come, go and outnumber the stripes.
+// Tests that striped counters lose no counts when threads start, exit or outnumber the stripes.
 #include "base/counters.h"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@ namespace {
 
 enum class Event { kOne, kTwo, kCount };
 
-TEST(StripedCounters, SumUpWhatThreadsThatEndedAdded) {
+TEST(StripedCounters, KeepCountsOfExitedThreads) {
   StripedCounters<Event> counters;
   for (int round = 0; round < 20; ++round) {
     std::vector<std::thread> threads;
@@ -34,7 +34,7 @@ TEST(StripedCounters, SumUpWhatThreadsThatEndedAdded) {
   EXPECT_EQ(counters.Sum(Event::kTwo), 240'000u);
 }
 
-TEST(StripedCounters, LoseNothingWhenMoreThreadsLiveThanThereAreStripes) {
+TEST(StripedCounters, LoseNoCountsWithMoreThreadsThanStripes) {
   StripedCounters<Event> counters;
   std::atomic<int> started{0};
   constexpr int kThreads = static_cast<int>(internal::kOwnStripes) + 20;

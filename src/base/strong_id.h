@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Integers that cannot be mistaken for each other: a table number passed where a sequence is wanted
-// does not compile. As cheap as the integer.
+// Zero-cost strongly typed integers: passing a table number as a sequence does not compile.
 #pragma once
 
 #include <compare>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Stateless, thread-safe text helpers: escaping, edit distance and UTF-8 decoding.
 #pragma once
 
 #include <algorithm>
@@ -11,10 +13,10 @@
 
 namespace firn {
 
-// --- Printable.
+// --- Escaping.
 
-// Bytes as text that fits on a line and can be told apart: printable ASCII as it is, except that a
-// backslash doubles, and everything else as \xNN. More than `length_max` bytes end in "…(n bytes)".
+// Escapes bytes as one unambiguous line: backslashes are doubled, and anything but printable ASCII
+// becomes \xNN. Input longer than `length_max` is truncated and ends in "…(n bytes)".
 inline std::string Printable(std::string_view bytes, std::size_t length_max = 64) {
   constexpr char kDigits[] = "0123456789abcdef";
   std::string text;
@@ -37,10 +39,8 @@ inline std::string Printable(std::string_view bytes, std::size_t length_max = 64
 }
 
 // --- Edit distance.
-//
-// How far a misspelt word is from one that is known. Thread-safe: no state.
 
-// How many letters have to be changed, added or removed to make one of the other.
+// Returns the Levenshtein distance, used to suggest corrections for misspelled words.
 inline std::size_t EditDistance(std::string_view a, std::string_view b) {
   std::vector<std::size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), std::size_t{0});
@@ -56,15 +56,14 @@ inline std::size_t EditDistance(std::string_view a, std::string_view b) {
   return row.back();
 }
 
-// --- Utf8.
+// --- UTF-8.
 //
-// UTF-8 taken apart, one code point at a time, as strictly as RFC 3629 has it: no overlong forms,
-// no surrogates, nothing above U+10FFFF. Thread-safe: no state.
+// Strict decoding per RFC 3629: rejects overlong forms, surrogates and values above U+10FFFF.
 
 inline constexpr char32_t kReplacementCharacter = 0xFFFD;
 
-// The code point at byte `at`, which moves behind it. Nothing, and one byte on, where there is
-// none. Requires at < bytes.size().
+// Decodes the code point at `at` and advances past it. On invalid input, advances one byte and
+// returns nullopt. Requires at < bytes.size().
 inline std::optional<char32_t> TakeCodePoint(std::string_view bytes, std::size_t& at) {
   const auto lead = static_cast<unsigned char>(bytes[at++]);
   if (lead < 0x80) {
