@@ -14,7 +14,7 @@ if(FIRN_TESTS)
     LINKS firn_env
     CONCURRENT *
     EXTENDED PreparedLog.* *CannotBeMapped* *Descriptor*)
-  if(NOT FIRN_SANITIZE)  # It has a fallocate of its own.
+  if(NOT FIRN_SANITIZE)  # The test overrides fallocate.
     firn_test(posix_log_hole_test SOURCES posix_log_hole_test.cc LINKS firn_env)
   endif()
 endif()

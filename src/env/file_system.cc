@@ -10,8 +10,6 @@
 
 namespace firn {
 
-// --- File system.
-
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path) {
   FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
@@ -21,7 +19,7 @@ Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path) {
   return content;
 }
 
-// --- Two slot file.
+// --- Two-slot file.
 
 namespace {
 

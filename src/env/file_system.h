@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The seam to files. Everything Firn stores goes through a FileSystem: the machine's own
-// (posix_file_system.h), one in memory that can be cloned as a crash would leave it
-// (memory_file_system.h), or one that fails on command (faulty_file_system.h).
+// The file system interface and helpers built on it (ProvisionalFile, TwoSlotFile). All storage
+// goes through a FileSystem: the real one (posix_file_system.h), an in-memory one that simulates
+// crashes (testing/memory_file_system.h), or one that injects faults
+// (testing/faulty_file_system.h).
 //
-// Paths are opaque strings joined by '/'. All calls may block on the device. Errors are kNotFound,
-// kAlreadyExists, kBusy, kNoSpace, kUnsupported, else kIo, and name the operation and the path.
-// Interrupted and short transfers are completed inside. kNoSpace is also what opening fails with
-// when descriptors have run out: it passes. A failed sync is kIo, also for want of space, and
-// final: callers never retry one. Unless said otherwise, an object is used by one thread at a time
-// and a FileSystem by any.
+// Paths are opaque strings joined by '/'. Any call may block on the device. Errors name the
+// operation and path; the code is kNotFound, kAlreadyExists, kBusy, kNoSpace, kUnsupported, or else
+// kIo. Interrupted and short transfers are retried internally. Running out of descriptors is
+// transient and also returns kNoSpace. A failed sync returns kIo, even on a full disk, and must
+// never be retried. A FileSystem is thread-safe; other objects are not, unless noted.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,9 @@
 
 namespace firn {
 
-// --- File system.
+// --- Interfaces.
 
-// Read at any offset. Thread-safe.
+// A random-access file. Thread-safe.
 class ReadableFile {
  public:
   virtual ~ReadableFile() = default;
@@ -38,20 +38,19 @@ class ReadableFile {
   // file.
   virtual Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const = 0;
   virtual Result<std::uint64_t> Size() const = 0;
-  // The first offset from `offset` on where something but zeros may stand; the size when there is
-  // none. Lets a reader pass over space that is allocated and was never written.
+  // Returns the first offset >= `offset` that may hold nonzero data, or the file size if there is
+  // none. Lets a reader skip allocated but unwritten space.
   virtual Result<std::uint64_t> NextData(std::uint64_t offset) const { return offset; }
-  // Says that `length` bytes from `offset` on will be read soon, so that the device can fetch them
-  // meanwhile. Nothing else is read ahead. Never waits, and never fails.
+  // Hints that the range will be read soon, so that the device can prefetch it. There is no other
+  // readahead. Never blocks or fails.
   virtual void WillRead(std::uint64_t offset, std::uint64_t length) const {
     static_cast<void>(offset);
     static_cast<void>(length);
   }
 };
 
-// A file written from its start to its end: tables and manifests. Appended bytes may wait in a
-// buffer and are the file's from Sync or Close on; destruction without either drops them. The first
-// error stays: every later call returns it.
+// A sequentially written file, for tables and manifests. Appends may be buffered until Sync or
+// Close; destroying the object without either drops them. The first error is sticky.
 class AppendableFile {
  public:
   virtual ~AppendableFile() = default;
@@ -71,18 +70,17 @@ class SlottedFile {
   virtual void ReleaseDescriptor() {}  // As for AppendableFile.
 };
 
-// A log segment: allocated once at its full size, filled from front to back through lent memory.
+// A log segment, preallocated at its full size and filled sequentially through borrowed buffers.
 //
-// Lend gives `length` bytes to write to; they are the file's from Commit on. On the mapped way the
-// span may be the page cache itself: its bytes belong to the file as they are stored, in no order,
-// and Commit does nothing. Else, and always on the write way, Commit makes one system call. A span
-// holds until the next Lend. Lend and Commit belong to one thread; Sync may run in another at the
-// same time and covers every Commit that happened before it was called.
+// Lend returns a buffer of `length` bytes, valid until the next Lend; Commit adds it to the file.
+// In mapped mode the buffer may be the page cache itself: stores then reach the file directly, in
+// any order, and Commit does nothing. Otherwise Commit makes one system call. A single thread must
+// call Lend and Commit. Sync may run concurrently and covers all earlier Commits.
 //
-// Prepare makes what is behind `offset`, where the writer is, ready for what will be lent there, so
-// that stores need not wait for pages of memory and of the file. Worth a call every kPartBytes. Any
-// thread, one at a time, beside all of the others; blocks. It changes nothing that can be read and
-// reports nothing: what is not ready, Lend and the stores do as if nobody had asked.
+// Prepare prefaults the region after `offset`, the writer's position, so that stores do not wait
+// for memory or file pages. Call it about every kPartBytes, from one thread at a time. It blocks
+// and may run concurrently with the other methods. It is best effort: it changes no readable
+// content, reports no errors, and writes work without it.
 class LogFile {
  public:
   static constexpr std::uint64_t kPartBytes = 2 << 20;
@@ -106,16 +104,16 @@ class FileSystem {
   virtual ~FileSystem() = default;
 
   virtual Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) = 0;
-  // Each create fails with kAlreadyExists when there is a file of that name.
+  // The Create methods return kAlreadyExists if the file exists.
   virtual Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) = 0;
   // Opens or creates.
   virtual Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) = 0;
-  // Allocates `capacity` bytes that read as zeros; the disk can hold them from then on (kNoSpace
-  // comes from here, never from Commit, where the file system keeps that promise).
+  // Reserves `capacity` bytes that read as zeros. If the file system honors the reservation, only
+  // this call can return kNoSpace, never Commit.
   virtual Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path,
                                                      std::uint64_t capacity, WalAppend way) = 0;
-  // The same, reusing the space of the segment `from`, which ceases to exist under its name. A
-  // crash leaves zeros under either name, never the old content under the new one.
+  // Like CreateLog, but renames the segment `from` and reuses its space. A crash leaves zeros under
+  // either name, never the old content under the new one.
   virtual Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from,
                                                       const std::string& path,
                                                       std::uint64_t capacity, WalAppend way) = 0;
@@ -125,17 +123,17 @@ class FileSystem {
   virtual Result<std::vector<std::string>> List(const std::string& directory) = 0;  // Sorted names.
   virtual Result<void> CreateDirectory(const std::string& path) = 0;  // Also syncs its parent.
   virtual Result<void> DeleteDirectory(const std::string& path) = 0;  // Must be empty.
-  // Names created, linked, renamed and deleted in it so far survive power loss.
+  // Makes earlier creates, links, renames and deletes in the directory durable.
   virtual Result<void> SyncDirectory(const std::string& path) = 0;
-  // Makes the file if there is none. kBusy when another lock, of this process or another, is held.
+  // Creates the file if needed. Returns kBusy if any process, including this one, holds the lock.
   virtual Result<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
-  // Whether anybody holds one. Changes nothing and needs no right to write. False, too, where there
-  // is no such file, and where nobody can tell.
+  // Tests the lock without side effects or write permission. Also returns false if the file does
+  // not exist or the lock state cannot be determined.
   virtual Result<bool> IsLocked(const std::string& path) = 0;
-  // The one name of a directory that is there or may be made, whatever the ways to say it. It stays
-  // right when the process changes its working directory.
+  // Returns the canonical path of a directory that exists or can be created. It stays valid when
+  // the working directory changes.
   virtual std::string WholeName(const std::string& directory) { return directory; }
-  // Bytes that ordinary users may still write to the file system of `path`.
+  // Returns the space available to unprivileged users on the file system of `path`.
   virtual Result<std::uint64_t> FreeBytes(const std::string& path) = 0;
 };
 
@@ -143,17 +141,17 @@ inline std::string JoinPath(std::string_view directory, std::string_view name) {
   return std::string(directory).append("/").append(name);
 }
 
-// The whole content; for files that are known to be small.
+// Only for files that are known to be small.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path);
 
 // --- Provisional file.
 //
-// A file that is being written and goes again unless it is kept: whoever fails before the end
-// leaves nothing behind. Not thread-safe, but may be handed to another thread.
+// A new file that is deleted unless Keep succeeds, so that a failed writer leaves nothing behind.
+// Not thread-safe, but may be handed to another thread.
 
 class ProvisionalFile {
  public:
-  // `files` outlives the object.
+  // `files` must outlive this object.
   ProvisionalFile(FileSystem& files, std::string path, std::unique_ptr<AppendableFile> file)
       : files_(&files), path_(std::move(path)), file_(std::move(file)) {}
   ~ProvisionalFile() { Abandon(); }
@@ -167,11 +165,11 @@ class ProvisionalFile {
   ProvisionalFile(const ProvisionalFile&) = delete;
   ProvisionalFile& operator=(const ProvisionalFile&) = delete;
 
-  // Neither kept nor abandoned nor moved away.
+  // True until the file is kept, abandoned or moved from.
   bool is_open() const { return file_ != nullptr; }
   Result<void> Append(std::string_view bytes) { return file_->Append(bytes); }
 
-  // Syncs and closes the file, which stays then. Blocks on the disk. After an error it still goes.
+  // Syncs, closes and keeps the file. Blocks. After an error, the destructor still deletes it.
   Result<void> Keep() {
     FIRN_TRY(file_->Sync());
     FIRN_TRY(file_->Close());
@@ -179,8 +177,8 @@ class ProvisionalFile {
     return {};
   }
 
-  // Closes and deletes it; harmless afterwards. Nobody can act on a failure here: whoever names
-  // files this way looks for those left behind.
+  // Closes and deletes the file. Idempotent. Ignores errors, because the owner cleans up leftover
+  // files later.
   void Abandon() {
     if (file_ != nullptr) {
       static_cast<void>(file_->Close());
@@ -195,20 +193,19 @@ class ProvisionalFile {
   std::unique_ptr<AppendableFile> file_;
 };
 
-// --- Two slot file.
+// --- Two-slot file.
 //
-// A small file that is changed as a whole and always has an old or a new content: two slots are
-// written in turn, each with a generation and a checksum, so that a torn write leaves the other
-// one. No file is renamed into place. What stands in a slot its owner says
-// (docs/format/manifest.md, docs/format/raft-log.md).
+// A small file that is updated atomically without a rename. Writes alternate between two slots,
+// each with a generation and a checksum, so a torn write leaves the other slot intact. The owner
+// defines the payload (docs/format/manifest.md, docs/format/raft-log.md).
 
 inline constexpr std::size_t kSlotBytes = 4096;
 
 struct SlotFormat {
-  std::string_view name;   // Of the file, for errors.
+  std::string_view name;   // File name for error messages.
   std::string_view magic;  // Eight bytes.
   std::uint32_t version = 1;
-  std::size_t field_bytes = 0;  // Of what the owner keeps.
+  std::size_t field_bytes = 0;  // Payload size.
 };
 
 struct Slot {
@@ -217,33 +214,32 @@ struct Slot {
   std::uint32_t checksum = 0;
 };
 
-// One slot as it stands on disk, kSlotBytes long. Zeros follow the checksum, at
-// SlotHeadBytes(format).
+// Encodes a slot, zero-padded from SlotHeadBytes(format) to kSlotBytes.
 std::string EncodeSlot(const SlotFormat& format, std::uint64_t generation, std::string_view fields,
                        std::size_t slot_index);
 std::size_t SlotHeadBytes(const SlotFormat& format);
-// Nothing when the checksum is wrong; kUnsupported when a newer version wrote it.
+// Returns nullopt on a checksum mismatch, or kUnsupported if a newer version wrote the slot.
 Result<std::optional<Slot>> DecodeSlot(const SlotFormat& format, std::string_view bytes,
                                        std::size_t slot_index);
 
 class TwoSlotFile {
  public:
-  // A slot of a generation, in its place.
+  // Encodes the slot for a given generation and index.
   using Encoder = std::function<std::string(std::uint64_t generation, std::size_t slot_index)>;
 
   struct Newest {
     std::string bytes;
     std::size_t slot_index = 0;
   };
-  // The whole slot that counts. kNotFound, kCorruption when no slot is good, kUnsupported, kIo.
+  // Returns the newest valid slot. Errors: kNotFound, kCorruption (none valid), kUnsupported, kIo.
   static Result<Newest> Read(FileSystem& files, const std::string& path, const SlotFormat& format);
 
-  // Makes the file if there is none; `generation` is that of the slot that counts, 0 without one.
+  // Creates the file if needed. `generation` is that of the newest valid slot, or 0 if none.
   static Result<std::unique_ptr<TwoSlotFile>> Open(FileSystem& files, const std::string& path,
                                                    std::uint64_t generation);
 
-  // Durable once this returns; blocks on the disk. After kNoSpace either this or the slot before
-  // counts until a later call succeeds. One thread at a time.
+  // Blocks until the slot is durable. After kNoSpace, either the old or the new slot may be current
+  // until a later call succeeds. Not thread-safe.
   Result<void> Write(const Encoder& encode);
   void ReleaseDescriptor() { file_->ReleaseDescriptor(); }
 

@@ -36,7 +36,7 @@ class MemoryFiles : public ::testing::Test {
   Random random_{1};
 };
 
-TEST_F(MemoryFiles, BehaveAsFilesDo) {
+TEST_F(MemoryFiles, BehaveLikeRealFiles) {
   Append(*files_, "/db/t", "hello", true);
   EXPECT_EQ(Content(*files_, "/db/t"), "hello");
   EXPECT_EQ(files_->CreateAppendable("/db/t").error().code, ErrorCode::kAlreadyExists);
@@ -56,7 +56,7 @@ TEST_F(MemoryFiles, BehaveAsFilesDo) {
   EXPECT_EQ(files_->FreeBytes("/db").value(), 7u);
 }
 
-TEST_F(MemoryFiles, AKillLeavesWhatReachedTheKernel) {
+TEST_F(MemoryFiles, KillKeepsDataThatReachedTheKernel) {
   Append(*files_, "/db/closed", "closed", false);
   auto buffered = files_->CreateAppendable("/db/buffered").value();
   buffered->Append("still in the process").value();
@@ -78,7 +78,7 @@ TEST_F(MemoryFiles, AKillLeavesWhatReachedTheKernel) {
   EXPECT_EQ(worst->List("/db").value(), std::vector<std::string>{}) << "a kill synced something";
 }
 
-TEST_F(MemoryFiles, APowerLossAtItsWorstLeavesExactlyWhatWasSynced) {
+TEST_F(MemoryFiles, WorstCasePowerLossKeepsOnlySyncedData) {
   auto file = files_->CreateAppendable("/db/t").value();
   file->Append("synced").value();
   file->Sync().value();
@@ -94,7 +94,7 @@ TEST_F(MemoryFiles, APowerLossAtItsWorstLeavesExactlyWhatWasSynced) {
   EXPECT_EQ(Content(*files_, "/db/t"), "synced and not");
 }
 
-TEST_F(MemoryFiles, APowerLossAtItsBestLosesNothing) {
+TEST_F(MemoryFiles, BestCasePowerLossLosesNothing) {
   Append(*files_, "/db/t", std::string(10000, 'x'), false);
   auto log = files_->CreateLog("/db/m", 1 << 16, WalAppend::kMapped).value();
   Store(*log, 5000, "stored");
@@ -126,7 +126,7 @@ TEST_F(MemoryFiles, UnsyncedPagesSurviveIndependently) {
   EXPECT_EQ(seen, (std::set<std::string>{"", "a", "-b", "ab", "--c", "a-c", "-bc", "abc"}));
 }
 
-TEST_F(MemoryFiles, WordsOfAMappedLogSurviveIndependentlyAndSyncedOnesAlways) {
+TEST_F(MemoryFiles, MappedLogLosesOnlyUnsyncedWordsIndependently) {
   auto log = files_->CreateLog("/db/m", 8192, WalAppend::kMapped).value();
   Store(*log, 0, "SYNCED!!");
   log->Sync().value();
@@ -143,7 +143,7 @@ TEST_F(MemoryFiles, WordsOfAMappedLogSurviveIndependentlyAndSyncedOnesAlways) {
   EXPECT_EQ(seen.size(), 4u);
 }
 
-TEST_F(MemoryFiles, ASyncDoesNotCoverWhatIsStillBeingStored) {
+TEST_F(MemoryFiles, SyncDoesNotCoverLaterStores) {
   auto log = files_->CreateLog("/db/m", 8192, WalAppend::kMapped).value();
   files_->SyncDirectory("/db").value();
   auto lent = log->Lend(0, 16).value();
@@ -155,7 +155,7 @@ TEST_F(MemoryFiles, ASyncDoesNotCoverWhatIsStillBeingStored) {
   EXPECT_EQ(left.substr(0, 16), std::string("firstone\0\0\0\0\0\0\0\0", 16));
 }
 
-TEST_F(MemoryFiles, ChangesOfNamesSurviveIndependently) {
+TEST_F(MemoryFiles, DirectoryChangesSurviveIndependently) {
   Append(*files_, "/db/old", "1", true);
   files_->CreateLog("/db/1", 4096, WalAppend::kMapped).value()->Sync().value();
   files_->SyncDirectory("/db").value();
@@ -182,7 +182,7 @@ TEST_F(MemoryFiles, ARecycledLogHoldsZerosUnderEitherName) {
   }
 }
 
-TEST_F(MemoryFiles, LinkedNamesStayOneFileInAClone) {
+TEST_F(MemoryFiles, ClonePreservesHardLinks) {
   auto file = files_->OpenSlotted("/db/a").value();
   files_->Link("/db/a", "/db/b").value();
   auto clone = files_->CloneAfterKill();
@@ -262,7 +262,7 @@ TEST_F(FaultyFiles, AFailedSyncCanLoseBytesThatReadersStillSee) {
   EXPECT_EQ(left.substr(4096, 4), "kept");
 }
 
-TEST_F(FaultyFiles, AQuotaHealsWhenRaisedOrWhenFilesGo) {
+TEST_F(FaultyFiles, RaisingQuotaOrDeletingFilesFreesSpace) {
   faulty_.SetQuota(10000);
   auto log = faulty_.CreateLog("/db/1.wal", 8192, WalAppend::kAuto).value();
   EXPECT_EQ(faulty_.FreeBytes("/db").value(), 10000u - 8192u);
@@ -288,7 +288,7 @@ TEST_F(FaultyFiles, OpenFilesAreLimited) {
   EXPECT_EQ(faulty_.open_files(), 1u);
 }
 
-TEST_F(FaultyFiles, AFailingWriteCanBeDoneByHalf) {
+TEST_F(FaultyFiles, FailedWriteCanBePartial) {
   faulty_.Plant({.kind = OperationKind::kWrite, .code = ErrorCode::kNoSpace, .half_done = true});
   auto file = faulty_.CreateAppendable("/db/t").value();
   EXPECT_EQ(file->Append("12345678").error().code, ErrorCode::kNoSpace);

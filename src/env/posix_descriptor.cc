@@ -23,7 +23,7 @@
 
 namespace firn::posix {
 
-// --- Posix descriptor.
+// --- System call wrappers.
 
 namespace {
 
@@ -57,7 +57,7 @@ Descriptor::~Descriptor() {
   }
 }
 
-// Linux frees the descriptor even when it reports an interruption, so closing is never repeated.
+// Linux frees the descriptor even on EINTR, so close is never retried.
 int Descriptor::Close() {
   const int number = Release();
   return CloseInTable(number, [number] { return ::close(number); });
@@ -128,7 +128,7 @@ std::string_view WithoutSlashes(std::string_view path) {
   return path;
 }
 
-// Nothing when a part of it is missing or may not be passed.
+// Returns nullopt if a path component is missing or inaccessible.
 std::optional<std::string> Resolved(const std::string& path) {
   const std::unique_ptr<char, void (*)(void*)> name(::realpath(path.c_str(), nullptr), std::free);
   return name != nullptr ? std::optional<std::string>(name.get()) : std::nullopt;
@@ -158,8 +158,8 @@ std::string WholeNameOf(const std::string& path) {
   return (*parent == "/" ? "" : *parent) + "/" + std::string(last);
 }
 
-// Some file systems, such as folders shared with a virtual machine, know no sync of a directory and
-// say EINVAL. There is nothing better to do there.
+// Some file systems, such as a virtual machine's shared folders, cannot sync a directory and return
+// EINVAL. There is no alternative, so that error is ignored.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path) {
   if (Uninterrupted([&] { return ::fsync(directory.get()); }) != 0 && errno != EINVAL) {
     return SyncError("sync directory", path, errno);
@@ -170,7 +170,7 @@ Result<void> SyncDirectory(const Descriptor& directory, const std::string& path)
 Result<void> SyncDirectoryAt(const std::string& path) {
   Result<Descriptor> opened = OpenDescriptor("sync directory", path, O_RDONLY | O_DIRECTORY);
   if (!opened) {
-    // A sync that did not come about is as good as one that failed, whatever was short.
+    // A sync that could not start counts as failed, whatever the cause.
     return Error{ErrorCode::kIo, std::move(opened).error().context};
   }
   return SyncDirectory(*std::move(opened), path);
@@ -178,16 +178,16 @@ Result<void> SyncDirectoryAt(const std::string& path) {
 
 // --- Descriptor table.
 //
-// Opening a descriptor and noting it are two steps, and so are forgetting and closing it. A fork
-// between them would leave the child with one that it does not know, or have it close one that is
-// somebody else's by then. So a fork waits until no thread is between the two, and holds the mutex
-// for as long as it takes. Between them nobody takes memory: a heap may be locked for the fork.
+// Opening and registering a descriptor is not atomic, nor is unregistering and closing it. A fork
+// in between could leak the descriptor to the child, or make the child close a reused number. So a
+// fork waits for these calls to finish and holds the mutex throughout. The calls must not allocate,
+// because the heap may be locked for the fork.
 
 namespace {
 
 constexpr int kFirstAllowed = STDERR_FILENO + 1;
 
-// By number. Larger ones than systems allow unless told otherwise are not noted.
+// A bitmap of descriptors. Numbers beyond the default system limit are not tracked.
 class NumberSet {
  public:
   void Add(int number) {
@@ -197,7 +197,7 @@ class NumberSet {
     }
   }
   std::size_t size() const { return size_.load(std::memory_order_relaxed); }
-  // Whether it was there.
+  // Returns true if the number was present.
   bool Remove(int number) {
     const bool removed =
         number < kNumbers &&
@@ -234,8 +234,8 @@ constinit NumberSet open_numbers;
 struct Table {
   Mutex mutex;
   ConditionVariable changed;
-  int calls FIRN_GUARDED_BY(mutex) = 0;          // Under way.
-  int forks_waiting FIRN_GUARDED_BY(mutex) = 0;  // No call begins meanwhile.
+  int calls FIRN_GUARDED_BY(mutex) = 0;          // Calls in flight.
+  int forks_waiting FIRN_GUARDED_BY(mutex) = 0;  // Blocks new calls while nonzero.
 };
 
 // Never destroyed: files may outlive the end of main.
@@ -274,8 +274,8 @@ void AfterForkInParent() FIRN_NO_THREAD_SAFETY_ANALYSIS {
   TheTable().mutex.Unlock();
 }
 
-// Nothing here takes memory or a lock. Mutex and condition begin anew, since threads that are not
-// here may have been waiting for them.
+// Must not allocate or lock. Reinitializes the mutex and condition variable, because the parent's
+// other threads may have been waiting on them.
 void AfterForkInChild() FIRN_NO_THREAD_SAFETY_ANALYSIS {
   Table& table = TheTable();
   new (&table.mutex) Mutex;
@@ -288,7 +288,7 @@ void AfterForkInChild() FIRN_NO_THREAD_SAFETY_ANALYSIS {
 [[maybe_unused]] const int table_registered =
     pthread_atfork(BeforeFork, AfterForkInParent, AfterForkInChild);
 
-// The same file under a number that is allowed; closes `number`.
+// Duplicates `number` above the standard descriptors and closes the original.
 int MoveUp(int number) {
   const int moved = ::fcntl(number, F_DUPFD_CLOEXEC, kFirstAllowed);
   const int error_number = errno;

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What every file of the machine is made of: a descriptor that closes itself, transfers that go on
-// after interruptions and short counts, and errors that name the operation, the path and the
-// reason.
+// POSIX building blocks: an RAII descriptor, I/O that retries interrupted and short transfers,
+// errors that name the operation, path and cause, and a fork-aware table of open descriptors.
 //
-// Descriptors run out. Files opened for reading register as openings that can be given up while
-// nobody reads them, and OpenDescriptor asks for that (posix_readable_file.h) before it reports
-// EMFILE. Functions are thread-safe; a Descriptor belongs to its owner.
+// Before it reports EMFILE, OpenDescriptor closes idle readable files (posix_readable_file.h). The
+// functions are thread-safe; a Descriptor is not.
 #pragma once
 
 #include <sys/types.h>
@@ -23,7 +21,7 @@
 
 namespace firn::posix {
 
-// --- Posix descriptor.
+// --- System call wrappers.
 
 class Descriptor {
  public:
@@ -39,7 +37,7 @@ class Descriptor {
   int get() const { return number_; }
   bool valid() const { return number_ >= 0; }
   int Release() { return std::exchange(number_, -1); }
-  // As close(2). The descriptor is gone even when that fails.
+  // Like close(2). Releases the descriptor even on failure.
   int Close();
 
  private:
@@ -48,10 +46,10 @@ class Descriptor {
 
 // The error for `error_number`: "create /db/000001.wal: no space left on device".
 Error SystemError(std::string_view operation, std::string_view path, int error_number);
-// The same for a failed sync, which is kIo whatever the reason: nothing heals it.
+// Like SystemError, but always kIo, because a failed sync is unrecoverable.
 Error SyncError(std::string_view operation, std::string_view path, int error_number);
 
-// Repeats a system call while signals interrupt it.
+// Retries a system call on EINTR.
 template <typename Call>
 auto Uninterrupted(Call call) {
   auto result = call();
@@ -61,8 +59,8 @@ auto Uninterrupted(Call call) {
   return result;
 }
 
-// Calls `transfer(done)`, which moves some bytes after the first `done`, until `length` are moved,
-// it moves none, or it fails. Returns the bytes moved, or -1 with errno.
+// Calls `transfer(done)`, where `done` is the byte count so far, until `length` bytes are
+// transferred or it returns 0 or fails. Returns the total, or -1 with errno set.
 template <typename Call>
 ssize_t TransferAll(std::size_t length, Call transfer) {
   std::size_t done = 0;
@@ -79,9 +77,8 @@ ssize_t TransferAll(std::size_t length, Call transfer) {
   return static_cast<ssize_t>(done);
 }
 
-// open(2) with O_CLOEXEC; files it creates are 0644. The descriptor is never one of the standard
-// ones, and forked children do not have it (posix_descriptor.h). When descriptors have run out it
-// gives up idle readable files first. `operation` is for the error.
+// Calls open(2) with O_CLOEXEC and mode 0644, and registers the result in the descriptor table (see
+// below). Closes idle readable files if descriptors run out. `operation` appears in errors.
 Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags);
 
 // Writes all of `bytes` at `offset`.
@@ -93,33 +90,32 @@ Result<std::uint64_t> SizeOf(int descriptor, const std::string& path);
 
 // "/db" for "/db/SUPER" and "/db/SUPER/", "." for "SUPER".
 std::string ParentOf(const std::string& path);
-// The one name of a directory that is there or may be made: absolute, without links, dots and
-// spare slashes. Where there is none, such as for a parent that is missing, `path` as it is.
+// Returns the canonical path of a directory that exists or can be created: absolute, without
+// symlinks, dots or extra slashes. On failure, such as a missing parent, returns `path` unchanged.
 std::string WholeNameOf(const std::string& path);
 
-// Makes the names in a directory survive power loss, where the file system can do that.
+// Makes the directory's entries durable, if the file system supports that.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path);
 Result<void> SyncDirectoryAt(const std::string& path);
 
 // --- Descriptor table.
 //
-// The numbers of all descriptors that were opened here. For two reasons:
-//   - None is 0, 1 or 2, whatever the program has closed: what anybody prints would go into a file
-//     of a database.
-//   - A forked child closes them all at once. It has no use for them, and would keep a database
-//     locked and the space of deleted files taken after its parent has ended.
-// Thread-safe. A fork waits for calls that are under way.
+// Tracks all descriptors opened here, to guarantee that:
+//   - None is 0, 1 or 2, even if the application closed those. Otherwise printed output could end
+//     up in a database file.
+//   - A forked child closes them all immediately. Otherwise it would keep the database locked and
+//     deleted files allocated after its parent exits.
+// Thread-safe. A fork waits for calls in flight.
 
-// Runs `open`, which returns a new descriptor with O_CLOEXEC, or -1 with errno. So does this.
+// Runs `open` and registers the result. Both return an O_CLOEXEC descriptor, or -1 with errno set.
 int OpenInTable(const std::function<int()>& open);
 
-// Runs `close`, which closes `number`, from the table or not, and returns what it does, with errno.
+// Unregisters `number`, if registered, and runs `close`. Passes on its result and errno.
 int CloseInTable(int number, const std::function<int()>& close);
 
 std::size_t OpenDescriptorCount();
 
-// Runs `call` while no child is being forked: for what takes several steps until a child does not
-// inherit it.
+// Runs `call` with forks blocked, for resources that take several steps to make non-inheritable.
 void BetweenForks(const std::function<void()>& call);
 
 }  // namespace firn::posix

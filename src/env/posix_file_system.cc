@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// System calls, one for each operation, and the two kinds of files that need little more than that.
+// The POSIX FileSystem, including file locks and appendable and slotted files.
 #include "env/posix_file_system.h"
 
 #include <dirent.h>
@@ -27,11 +27,11 @@
 
 namespace firn::posix {
 
-// --- Posix file lock.
+// --- File locks.
 //
-// Locks by which processes agree on who writes to a directory. Thread-safe.
+// These ensure that only one process writes to a directory. Thread-safe.
 
-// As FileSystem::Lock, and as FileSystem::IsLocked.
+// See FileSystem::Lock and FileSystem::IsLocked.
 Result<std::unique_ptr<FileLock>> LockFile(const std::string& path);
 Result<bool> IsFileLocked(const std::string& path);
 
@@ -39,13 +39,13 @@ Result<bool> IsFileLocked(const std::string& path);
 // this syncs the whole file system through the descriptor of a lock in that directory.
 Result<void> SyncNamesIn(const std::string& directory);
 
-// A lock belongs to the open file description: unlike the classic record lock it also excludes a
-// second opening in this process, and closing some other descriptor of the file does not drop it.
-// But copies of the descriptor, which any forked process has, keep it. Therefore its owner unlocks,
-// and does not leave that to the last close.
+// Uses open file description (OFD) locks. Unlike classic record locks, they also exclude a second
+// open in this process, and survive closing another descriptor for the file. A forked process's
+// copy of the descriptor would keep the lock held, so the owner unlocks explicitly.
 //
-// What is locked lies behind all that is ever in the file: some network file systems refuse writes
-// to a locked range through other descriptors. Releases that lock the whole file are excluded too.
+// The locked range lies far beyond the end of the file, because some network file systems reject
+// writes to it through other descriptors. It still conflicts with releases that lock the whole
+// file.
 
 namespace {
 
@@ -86,12 +86,12 @@ class PosixFileLock final : public FileLock {
  public:
   explicit PosixFileLock(SharedDescriptor file) : file_(std::move(file)) {}
 
-  // A forked child has none of the descriptors any more. One that is a copy of this process by
-  // other means than fork(3) has them, but must not unlock.
+  // A forked child has already closed the descriptor. A process cloned by other means than fork(3)
+  // still has it, but must not unlock.
   ~PosixFileLock() override {
     if (process_ == ::getpid()) {
       struct flock request = FromFarBehind(F_UNLCK);
-      ::fcntl((*file_)->get(), F_OFD_SETLK, &request);  // If it fails, closing the file does it.
+      ::fcntl((*file_)->get(), F_OFD_SETLK, &request);  // On failure, closing the file unlocks it.
     }
   }
   PosixFileLock(const PosixFileLock&) = delete;
@@ -118,8 +118,8 @@ Result<std::unique_ptr<FileLock>> LockFile(const std::string& path) {
   return std::unique_ptr<FileLock>(std::make_unique<PosixFileLock>(std::move(shared)));
 }
 
-// Asks whether a reader's lock would be possible, which needs no right to write. Where the file
-// cannot be read or the file system knows no locks, nobody can tell.
+// Probes for a read lock, which needs no write permission. Returns false if the file is unreadable
+// or the file system does not support locks.
 Result<bool> IsFileLocked(const std::string& path) {
   Result<Descriptor> file = OpenDescriptor("open", path, O_RDONLY);
   if (!file) {
@@ -148,7 +148,7 @@ Result<void> SyncNamesIn(const std::string& directory) {
 
 namespace firn {
 
-// --- Posix file system.
+// --- Files and directories.
 
 namespace {
 
@@ -204,8 +204,8 @@ class ReopenableDescriptor {
   std::optional<Identity> released_;
 };
 
-// Buffers small appends. Every MiB the kernel is told to start writing, so that the sync at the end
-// does not find hundreds of them. The first error stays: what follows it has a hole before it.
+// Buffers small appends and starts writeback every MiB, so that the final sync has little left to
+// write. The first error is sticky, because later writes would leave a hole.
 class PosixAppendableFile final : public AppendableFile {
  public:
   PosixAppendableFile(std::string path, Descriptor descriptor)
@@ -342,7 +342,7 @@ class PosixFiles final : public FileSystem {
     FIRN_TRY(Check(::mkdir(path.c_str(), kMode), "create directory", path));
     Result<void> synced = posix::SyncDirectoryAt(posix::ParentOf(path));
     if (!synced) {
-      ::rmdir(path.c_str());  // Or it would be in the way of the next try.
+      ::rmdir(path.c_str());  // Otherwise a retry would find that it already exists.
     }
     return synced;
   }
@@ -390,7 +390,7 @@ Result<std::vector<std::string>> PosixFiles::List(const std::string& directory) 
   if (stream == nullptr) {
     return SystemError("list", directory, errno);
   }
-  descriptor.Release();  // The stream's now.
+  descriptor.Release();  // The stream owns it now.
   std::vector<std::string> names;
   errno = 0;
   while (const dirent* entry = ::readdir(stream.get())) {
@@ -416,8 +416,6 @@ std::shared_ptr<FileSystem> PosixFileSystem() {
   static constinit OncePerProcess<Shared> shared;
   return shared.Get().files;
 }
-
-// --- Boot id.
 
 std::string BootId() {
   std::ifstream file("/proc/sys/kernel/random/boot_id");

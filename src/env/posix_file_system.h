@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The machine's own files. One instance serves the whole process; it holds no state but the list of
-// readable files whose descriptors may be given up (posix_readable_file.h). Thread-safe.
+// Access to the host: its file system and boot ID. Thread-safe.
 #pragma once
 
 #include <memory>
@@ -11,16 +10,12 @@
 
 namespace firn {
 
-// --- Posix file system.
-
+// Returns the process-wide instance. It may close the descriptors of idle readable files
+// (posix_readable_file.h).
 std::shared_ptr<FileSystem> PosixFileSystem();
 
-// --- Boot id.
-//
-// Which run of the machine this is: what the kernel had in memory is there as long as it is the
-// same (random(4), /proc/sys/kernel/random/boot_id).
-
-// The same until the machine starts again, and never twice. Empty when the system does not say.
+// Returns an ID that is unique to this boot (see random(4)), or an empty string if unavailable. An
+// unchanged ID means that the page cache has survived.
 std::string BootId();
 
 }  // namespace firn

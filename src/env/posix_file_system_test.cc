@@ -26,7 +26,7 @@ std::atomic<bool> knows_no_directory_sync{false};
 
 }  // namespace
 
-// In the place of the C library's: a file system such as vboxsf, which syncs files alone.
+// Overrides libc to simulate a file system, such as vboxsf, that cannot sync directories.
 extern "C" int fsync(int descriptor) {
   struct stat status;
   if (knows_no_directory_sync && ::fstat(descriptor, &status) == 0 && S_ISDIR(status.st_mode)) {
@@ -54,7 +54,7 @@ class PosixFiles : public ::testing::Test {
   FileSystem& files_ = *PosixFileSystem();
 };
 
-TEST(Transfers, GoOnAfterInterruptionsAndShortCounts) {
+TEST(Transfers, ResumeAfterInterruptsAndShortCounts) {
   std::string moved;
   int calls = 0;
   const ssize_t total = posix::TransferAll(10, [&](std::size_t done) -> ssize_t {
@@ -71,7 +71,7 @@ TEST(Transfers, GoOnAfterInterruptionsAndShortCounts) {
   EXPECT_EQ(calls, 8);
 }
 
-TEST(Transfers, EndWhereNothingMovesOrAnErrorComes) {
+TEST(Transfers, StopAtEndOfFileOrOnError) {
   EXPECT_EQ(posix::TransferAll(10, [](std::size_t done) -> ssize_t { return done < 6 ? 3 : 0; }),
             6);
   EXPECT_EQ(posix::TransferAll(10,
@@ -82,7 +82,7 @@ TEST(Transfers, EndWhereNothingMovesOrAnErrorComes) {
             -1);
 }
 
-TEST_F(PosixFiles, AppendedBytesComeBackWhateverTheirSizes) {
+TEST_F(PosixFiles, AppendsOfAnySizeRoundTrip) {
   auto file = files_.CreateAppendable(directory_ / "t").value();
   std::string expected;
   for (std::size_t size : {1u, 100u, 65535u, 65536u, 65537u, 3u, 3000000u, 0u, 7u}) {
@@ -131,7 +131,7 @@ TEST_F(PosixFiles, AFullDeviceIsNoSpaceFromAWriteButIoFromASync) {
   EXPECT_EQ(posix::WriteAt(full.get(), "/dev/full", 0, "x").error().code, ErrorCode::kNoSpace);
 }
 
-TEST_F(PosixFiles, DirectoriesAreMadeListedSyncedAndRemoved) {
+TEST_F(PosixFiles, DirectoriesAreCreatedListedSyncedAndRemoved) {
   const std::string inner = directory_ / "inner";
   files_.CreateDirectory(inner).value();
   Put("inner/b", "1");
@@ -146,7 +146,7 @@ TEST_F(PosixFiles, DirectoriesAreMadeListedSyncedAndRemoved) {
   EXPECT_GT(files_.FreeBytes(directory_.path()).value(), 0u);
 }
 
-TEST_F(PosixFiles, ASlottedFileIsRewrittenInPlaceAndKeptWhenOpenedAgain) {
+TEST_F(PosixFiles, SlottedFileIsRewrittenInPlaceAndSurvivesReopen) {
   files_.OpenSlotted(directory_ / "SUPER").value()->Write(4, "abcd").value();
   auto again = files_.OpenSlotted(directory_ / "SUPER").value();
   again->Write(5, "X").value();
@@ -163,8 +163,8 @@ TEST_F(PosixFiles, ALockExcludesASecondOneInTheSameProcess) {
 
 class PosixLogs : public PosixFiles, public ::testing::WithParamInterface<WalAppend> {};
 
-TEST_P(PosixLogs, HoldWhatWasLentAndCommittedAndZerosElsewhere) {
-  constexpr std::uint64_t kCapacity = 3 << 20;  // Several windows of the mapped way.
+TEST_P(PosixLogs, ContainCommittedDataAndZerosElsewhere) {
+  constexpr std::uint64_t kCapacity = 3 << 20;  // Spans more than one part in mapped mode.
   std::string expected(kCapacity, '\0');
   auto log = files_.CreateLog(directory_ / "1.wal", kCapacity, GetParam()).value();
   EXPECT_EQ(log->capacity(), kCapacity);
@@ -180,8 +180,8 @@ TEST_P(PosixLogs, HoldWhatWasLentAndCommittedAndZerosElsewhere) {
   EXPECT_TRUE(Content("1.wal") == expected);
 }
 
-// Wherever the writer is said to be: where it is, or up to three parts ahead.
-TEST_P(PosixLogs, PreparingChangesNothingThatIsStoredBesideIt) {
+// Prepare is given the writer's position, or one up to three parts ahead.
+TEST_P(PosixLogs, PrepareDoesNotCorruptConcurrentWrites) {
   constexpr std::uint64_t kCapacity = 8 * LogFile::kPartBytes + 100;
   std::string expected(kCapacity, '\0');
   auto log = files_.CreateLog(directory_ / "1.wal", kCapacity, GetParam()).value();
@@ -207,7 +207,7 @@ TEST_P(PosixLogs, PreparingChangesNothingThatIsStoredBesideIt) {
   EXPECT_TRUE(Content("1.wal") == expected);
 }
 
-TEST_P(PosixLogs, ARecycledSegmentHasTheNewSizeAndNothingOfTheOld) {
+TEST_P(PosixLogs, RecycledSegmentIsResizedAndZeroed) {
   for (const std::uint64_t old_capacity : {64u << 10, 256u << 10}) {
     auto old = files_.CreateLog(directory_ / "1.wal", old_capacity, GetParam()).value();
     std::memset(old->Lend(0, old_capacity).value().data(), 'x', old_capacity);
@@ -233,8 +233,8 @@ TEST_P(PosixLogs, RecyclingNeverReplacesAFile) {
   EXPECT_EQ(Content("2.wal"), "mine");
 }
 
-// Beyond what any file may hold, and not only beyond the free space: that some file systems would
-// use up, for everybody, before they refuse.
+// Exceeds the maximum file size. If it exceeded only the free space, some file systems would fill
+// the whole disk before failing.
 TEST_P(PosixLogs, ASegmentThatCannotBeAllocatedLeavesNoFile) {
   const auto log = files_.CreateLog(directory_ / "1.wal", std::uint64_t{1} << 62, GetParam());
   ASSERT_FALSE(log.has_value());
@@ -256,14 +256,14 @@ long PageFaultsOfThisThread() {
 class PreparedLog : public PosixFiles {
  protected:
   static constexpr long kPagesOfPart = LogFile::kPartBytes / kPageBytes;
-  static constexpr long kFewFaults = 8;  // Fewer than where a writer makes pieces ready itself.
+  static constexpr long kFewFaults = 8;  // Fewer than a writer takes in unprepared parts.
 
   void SetUp() override {
     if (kIsSanitized) {
       GTEST_SKIP() << "a sanitizer has page faults of its own";
     }
   }
-  // Before the writer comes to `part`.
+  // Call before the writer reaches `part`.
   void PrepareAt(std::uint64_t part) {
     std::thread([&] { log_->Prepare(part * LogFile::kPartBytes); }).join();
   }
@@ -285,7 +285,7 @@ class PreparedLog : public PosixFiles {
       files_.CreateLog(directory_ / "1.wal", 8 * LogFile::kPartBytes, WalAppend::kMapped).value();
 };
 
-TEST_F(PreparedLog, TwoPartsAreStoredToWithoutPageFaults) {
+TEST_F(PreparedLog, AvoidsPageFaultsForTwoParts) {
   FaultsOfFilling(0);
   PrepareAt(1);
   EXPECT_LT(FaultsOfFilling(1), kFewFaults);
@@ -293,8 +293,8 @@ TEST_F(PreparedLog, TwoPartsAreStoredToWithoutPageFaults) {
   EXPECT_GT(FaultsOfFilling(3), kFewFaults) << "unprepared, or this test proves nothing";
 }
 
-// The sync would write what is ready as zeros, and take the right to store from its pages.
-TEST_F(PreparedLog, WhatIsCloselyBehindASyncIsLeftAlone) {
+// A sync would write out the prepared zeros and write-protect their pages.
+TEST_F(PreparedLog, SkipsPreparationShortlyAfterASync) {
   FaultsOfFilling(0, true);
   PrepareAt(1);
   EXPECT_GT(FaultsOfFilling(1), kPagesOfPart / 2);
@@ -304,9 +304,9 @@ TEST_F(PreparedLog, WhatIsCloselyBehindASyncIsLeftAlone) {
   EXPECT_LT(FaultsOfFilling(3), kFewFaults);
 }
 
-// The record before is stored, or written by a call because it is long or because a sync came
-// before, or stored because it is too long for that.
-TEST_F(PosixFiles, PreparingALogChangesNoByteOfIt) {
+// Covers each path for the preceding record: mapped, pwrite because of its size or a recent sync,
+// and mapped because it is too large for pwrite.
+TEST_F(PosixFiles, PrepareLeavesLogContentUnchanged) {
   constexpr std::uint64_t kOffset = LogFile::kPartBytes - 500;
   constexpr std::uint64_t kCapacity = 4 * LogFile::kPartBytes;
   for (const std::size_t length :
@@ -333,7 +333,7 @@ TEST_F(PosixFiles, PreparingALogChangesNoByteOfIt) {
   }
 }
 
-TEST_F(PosixFiles, ALogThatCannotBeMappedIsWrittenByCalls) {
+TEST_F(PosixFiles, LogThatCannotBeMappedFallsBackToSystemCalls) {
   if (kIsSanitized) {
     GTEST_SKIP() << "a sanitizer has mapped all there is";
   }
@@ -354,7 +354,7 @@ TEST_F(PosixFiles, ALogThatCannotBeMappedIsWrittenByCalls) {
   EXPECT_EQ(Content("1.wal").substr(0, 3), "rrr");
 }
 
-// Holds the process to a few descriptors for the length of a test.
+// Lowers the descriptor limit for the duration of a test.
 class FewDescriptors {
  public:
   explicit FewDescriptors(rlim_t limit) {
@@ -371,8 +371,8 @@ class FewDescriptors {
   rlimit before_;
 };
 
-// clang's UndefinedBehaviorSanitizer opens a pipe to look at an object's type, and takes it for
-// broken when there is no descriptor left for that.
+// clang's UndefinedBehaviorSanitizer opens a pipe to check an object's type, and reports a false
+// error if no descriptor is available.
 #if defined(__has_feature)
 #if __has_feature(undefined_behavior_sanitizer)
 constexpr bool kSanitizerNeedsDescriptors = true;
@@ -404,8 +404,8 @@ TEST_F(PosixFiles, MoreFilesCanBeOpenForReadingThanThereAreDescriptors) {
   EXPECT_TRUE(files_.CreateAppendable(directory_ / "another").has_value());
 }
 
-// A program that embeds the library opens files and takes connections too.
-TEST_F(PosixFiles, FilesForReadingLeaveHalfOfTheDescriptorsToOthers) {
+// The embedding application needs descriptors too.
+TEST_F(PosixFiles, ReadableFilesLeaveHalfOfTheDescriptorsFree) {
   if (kSanitizerNeedsDescriptors) {
     GTEST_SKIP() << "the sanitizer needs descriptors itself";
   }
@@ -463,7 +463,7 @@ TEST_F(PosixFiles, ALockedDirectoryIsSyncedWithoutADescriptorToSpare) {
   EXPECT_TRUE(synced.has_value()) << synced.error().Describe();
 }
 
-TEST_F(PosixFiles, AFileSystemThatSyncsNoDirectoriesWillDo) {
+TEST_F(PosixFiles, TolerateUnsupportedDirectorySync) {
   knows_no_directory_sync = true;
   const Result<void> synced = files_.SyncDirectory(directory_.path());
   const Result<void> made = files_.CreateDirectory(directory_ / "sub");
@@ -472,7 +472,7 @@ TEST_F(PosixFiles, AFileSystemThatSyncsNoDirectoriesWillDo) {
   EXPECT_TRUE(made.has_value()) << made.error().Describe();
 }
 
-TEST_F(PosixFiles, ADirectoryHasOneWholeName) {
+TEST_F(PosixFiles, DirectoryHasOneCanonicalPath) {
   const std::string whole = std::filesystem::canonical(directory_.path()).string();
   files_.CreateDirectory(directory_ / "there").value();
   std::filesystem::create_directory_symlink(directory_ / "there", directory_ / "link");
@@ -487,7 +487,7 @@ TEST_F(PosixFiles, ADirectoryHasOneWholeName) {
   EXPECT_EQ(files_.WholeName("new"), std::filesystem::current_path() / "new");
 }
 
-TEST(ParentOf, KnowsSpareSlashes) {
+TEST(ParentOf, IgnoresRedundantSlashes) {
   EXPECT_EQ(posix::ParentOf("/db/SUPER"), "/db");
   EXPECT_EQ(posix::ParentOf("/data//db//"), "/data");
   EXPECT_EQ(posix::ParentOf("/db/"), "/");
@@ -495,7 +495,7 @@ TEST(ParentOf, KnowsSpareSlashes) {
   EXPECT_EQ(posix::ParentOf("/"), "/");
 }
 
-TEST_F(PosixFiles, ReadersNeverNoticeThatDescriptorsAreTakenAway) {
+TEST_F(PosixFiles, DescriptorEvictionIsTransparentToReaders) {
   constexpr std::size_t kFiles = 8;
   std::vector<std::unique_ptr<ReadableFile>> open;
   for (std::size_t i = 0; i < kFiles; ++i) {

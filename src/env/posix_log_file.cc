@@ -1,33 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Why not otherwise: posix_fallocate(3) writes a byte to each block where the file system does not
-// help, and a segment prewritten through the page cache sits there in large folios, so that each
-// small sync writes a whole one (1 MiB instead of 4 KiB). Space from fallocate(2) is unwritten: the
-// first sync of a block converts it, and the pages that a mapping dirties are single ones.
+// Segments are allocated with fallocate(2), which leaves blocks unwritten until their first sync
+// and lets a mapping dirty single pages. posix_fallocate(3) may fall back to writing a byte per
+// block, and a prewritten segment is cached in large folios, so that each small sync writes 1 MiB
+// instead of 4 KiB.
 //
-// Two kinds of records are not stored through the mapping but written by a call, into the same
-// pages. Large ones: each page of a mapping costs a fault and is zeroed first. And the first ones
-// after a sync: that has taken the right to store from the pages it wrote, so a store would fault
-// too, and the next sync would have to take it again.
+// Two kinds of records bypass the mapping and use pwrite. Large records do, because each mapped
+// page costs a fault and is zeroed first. So do the first records after a sync: it write-protects
+// the pages it wrote, so a store would fault and the next sync would have to protect them again.
 //
-// A writer that stores would wait for each new page, some 5 microseconds. Prepare makes pages ready
-// ahead of it: it writes zeros there by a call, then touches them. What a call writes in one piece
-// the kernel books in one, and where that is a huge page it maps it in one: 2 MiB in 0.3 ms, which
-// take 3 page by page. A writer that comes to where nothing is ready writes the zeros of a small
-// piece itself. MADV_POPULATE_WRITE takes as long as stores alone and keeps every other thread from
-// mapping anything meanwhile. A page made ready is dirty, and in a huge one a sync writes, and
-// makes unready, all that a record there shares it with: so nothing is made ready closely behind a
-// sync, and what is ready then is dropped.
+// Each new mapped page would stall the writer for about 5 microseconds, so Prepare readies pages
+// ahead of it by writing zeros with pwrite and then touching them. The kernel handles one large
+// write as a unit and can map it as a huge page: 2 MiB takes 0.3 ms instead of 3 ms. A writer that
+// reaches unprepared space zeroes a small piece itself. MADV_POPULATE_WRITE is no faster than plain
+// stores and blocks mmap in all other threads. Prepared pages are dirty, and a sync writes out and
+// write-protects the whole huge page around a record. So after a sync, prepared pages are dropped
+// and preparation pauses.
 //
-// Written zeros must meet no record. What is ready and what is the writer's is divided at one
-// offset, under a mutex; behind it Prepare writes zeros, for which a writer that comes there waits.
-// Touching changes nothing and goes on beside the writer.
+// The zeros must never overwrite a record. A mutex-guarded offset bounds the writer's region;
+// Prepare zeroes only beyond it, and a writer that catches up waits. Touching changes no data and
+// runs concurrently with the writer.
 //
-// A mapped store cannot report an error: on a file system that may still run out of space under an
-// allocated file (copy on write, network, user space) it ends the process by SIGBUS. Therefore
-// kAuto maps only where allocation is a promise. On XFS it is none: cp(1) makes copies that share
-// what has been written (reflink), and then the next store there needs new space, on the side of
-// the original too.
+// A mapped store cannot report an error. If the file system can run out of space in a preallocated
+// file (copy-on-write, network, FUSE), the store raises SIGBUS. So kAuto maps only where allocation
+// is guaranteed. XFS does not qualify: cp(1) makes reflink copies, after which a store to a shared
+// block needs new space, even in the original.
 #include "env/posix_log_file.h"
 
 #include <fcntl.h>
@@ -51,28 +48,27 @@
 namespace firn::posix {
 namespace {
 
-// Zeros that one call writes, up to a multiple of this: a huge page, which a kernel that keeps
-// files in such maps at its first fault.
+// Size and alignment of each write of zeros: one huge page, which a kernel that supports them in
+// the page cache maps with a single fault.
 constexpr std::uint64_t kZerosBytes = 2 << 20;
-// The same by a writer for whom nothing is ready.
+// The same, for a writer that reaches unprepared space.
 constexpr std::uint64_t kPieceBytes = 64 << 10;
-// How far ahead of the writer pages are made ready: until Prepare is called again, and once more.
+// How far ahead of the writer to prepare: twice the distance between Prepare calls.
 constexpr std::uint64_t kReadyBytes = 2 * LogFile::kPartBytes;
-// Behind a sync, where they are not.
+// Preparation pauses for this many bytes after a sync.
 constexpr std::uint64_t kUnreadyBytes = 2 * LogFile::kPartBytes;
-// Pages that the writer has left are unmapped this many times a file, at most: each time stops
-// every thread for 0.1 ms.
+// Maximum number of times per file that filled pages are unmapped. Each time stalls all threads for
+// 0.1 ms.
 constexpr std::uint64_t kUnmappings = 16;
-// Of records that are written by a call; the buffer for them is as large as the largest.
+// Size range of records that use pwrite. The maximum also bounds their buffer.
 constexpr std::size_t kWrittenBytesMin = 2 << 10;
 constexpr std::size_t kWrittenBytesMax = 1 << 20;
-// After a sync: as many as writers who sync may have between them.
+// Records that use pwrite after a sync: enough to cover the gap between frequent syncs.
 constexpr int kWrittenRecords = 32;
 
 Result<void> WriteZeros(int descriptor, const std::string& path, std::uint64_t begin,
                         std::uint64_t end) {
-  // Memory that nobody stores to and that needs no destruction: a database may be written to until
-  // the process is gone.
+  // Never modified and trivially destructible, since writes may continue until the process exits.
   static char zeros[kZerosBytes];
   for (std::uint64_t piece_end = begin; begin < end; begin = piece_end) {
     piece_end = std::min((begin / kZerosBytes + 1) * kZerosBytes, end);
@@ -115,7 +111,7 @@ class WrittenLogFile final : public LogFile {
 
 class MappedLogFile final : public LogFile {
  public:
-  // `memory`, a mapping of the whole file, is this object's from here on.
+  // Takes ownership of `memory`, a mapping of the whole file.
   MappedLogFile(std::string path, Descriptor descriptor, std::uint64_t capacity, char* memory)
       : by_calls_(std::move(path), std::move(descriptor), capacity), memory_(memory) {}
   ~MappedLogFile() override { ::munmap(memory_, capacity()); }
@@ -166,10 +162,10 @@ class MappedLogFile final : public LogFile {
  private:
   static constexpr std::uint64_t kNowhere = std::numeric_limits<std::uint64_t>::max();
 
-  // Makes what is ready the writer's, and at least [begin, end).
+  // Claims all prepared space for the writer, and at least [begin, end).
   void Take(std::uint64_t begin, std::uint64_t end) FIRN_EXCLUDES(mutex_) {
     FIRN_CHECK(end <= capacity(), begin, end);
-    // At the very beginning it is not known yet whether there will be syncs.
+    // At the start of the file, it is not yet known whether the workload syncs.
     const bool wants_ready = !is_written_ && begin >= kPieceBytes && IsWorthReadying(begin);
     std::uint64_t zeros = begin;
     std::uint64_t zeros_end = begin;
@@ -186,15 +182,14 @@ class MappedLogFile final : public LogFile {
       is_stored_ = !is_written_;
       taken_ = ready_;
     }
-    WriteZeros(zeros, zeros_end);  // Where this fails, stores wait for each page.
+    WriteZeros(zeros, zeros_end);  // On failure, stores just fault page by page.
     UnmapLeft(begin);
   }
 
-  // After a sync: what is ready behind the writer lies in huge pages, and so does the writer, and
-  // each sync would write a whole one. Space that is zeroed again takes its pages along and splits
-  // the one that remains. Where the file system cannot do that, syncs write more. Where it fails at
-  // it, as XFS on a full disk, the old space may be gone and no new one there: a store would end
-  // the process, while a call says that there is no space.
+  // Called after a sync. The writer's position and the prepared space are in huge pages, which
+  // every sync would write whole. Zeroing the range again drops its pages and splits the remaining
+  // one. If that is unsupported, syncs just write more. If it fails, as on a full XFS disk, it may
+  // leave a hole, where a store raises SIGBUS but pwrite reports ENOSPC.
   void DropReady(std::uint64_t offset) FIRN_EXCLUDES(mutex_) {
     const std::uint64_t begin = SystemPageUp(offset);
     std::uint64_t end = 0;
@@ -213,7 +208,7 @@ class MappedLogFile final : public LogFile {
     }
   }
 
-  // False when there may be less space than before.
+  // Returns false if the range may no longer be allocated.
   bool ZeroAgain(std::uint64_t begin, std::uint64_t end) {
     return Uninterrupted([&] {
              return ::fallocate(by_calls_.descriptor(), FALLOC_FL_ZERO_RANGE,
@@ -227,7 +222,8 @@ class MappedLogFile final : public LogFile {
            offset >= unready_until_.load(std::memory_order_relaxed);
   }
 
-  // Up to the next huge page, if anything is missing below `end`. Returns false at the last.
+  // Prepares up to the next huge page boundary. Returns false if `end` is already reached or no
+  // more can be prepared.
   bool ReadyMore(std::uint64_t end) FIRN_EXCLUDES(mutex_) {
     std::uint64_t begin = 0;
     {
@@ -251,15 +247,15 @@ class MappedLogFile final : public LogFile {
     return has_room;
   }
 
-  // Has the page mapped for stores and changes nothing, though the writer may be storing there:
-  // only a zero is replaced, by itself and at once. For the language that is a race all the same,
-  // and ThreadSanitizer is told to look away, which it does from the builtin alone.
+  // Faults the page in for writing. Atomically replacing zero with zero is safe even if the writer
+  // is storing there. It is still formally a data race, so ThreadSanitizer is disabled; that works
+  // only with the builtin.
   __attribute__((no_sanitize("thread"))) static void Touch(char* byte) {
     char zero = '\0';
     __atomic_compare_exchange_n(byte, &zero, '\0', false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
   }
 
-  // A large record counts as resident memory while it is mapped, and nobody comes back to it.
+  // Unmaps a large record, which is never accessed again but would count as resident memory.
   void Unmap(std::uint64_t begin, std::uint64_t end) {
     const std::uint64_t first = SystemPageUp(begin);
     const std::uint64_t last = SystemPageDown(end);
@@ -268,8 +264,8 @@ class MappedLogFile final : public LogFile {
     }
   }
 
-  // Mapped pages count as resident memory. The writer does this, since Prepare may come late. Whole
-  // huge pages: of a part the rest would be unmapped as well, and the writer is there.
+  // Unmaps filled pages to limit resident memory. The writer does this because Prepare may lag. It
+  // unmaps only whole huge pages, since a partial unmap would also drop the part still in use.
   void UnmapLeft(std::uint64_t offset) {
     const std::uint64_t left = offset / kZerosBytes * kZerosBytes;
     if (left >= unmapped_ + std::max(kZerosBytes, capacity() / kUnmappings)) {
@@ -285,38 +281,38 @@ class MappedLogFile final : public LogFile {
   WrittenLogFile by_calls_;
   char* const memory_;
 
-  // The writer's.
-  bool is_written_ = false;     // What was lent last.
-  bool may_have_hole_ = false;  // Then everything is written by calls.
-  int records_to_write_ = 0;    // Of any length.
-  std::uint64_t taken_ = 0;     // Below it nobody else writes.
+  // Accessed only by the writer.
+  bool is_written_ = false;     // The last lent buffer goes through pwrite.
+  bool may_have_hole_ = false;  // If set, all records use pwrite.
+  int records_to_write_ = 0;    // Remaining records that use pwrite even if small.
+  std::uint64_t taken_ = 0;     // The writer owns everything below this offset.
   std::uint64_t unmapped_ = 0;
 
-  std::atomic<bool> was_synced_{false};  // Since something was lent.
+  std::atomic<bool> was_synced_{false};  // Since the last Lend.
   std::atomic<std::uint64_t> unready_until_{0};
 
   Mutex mutex_;
   ConditionVariable readied_;
-  std::uint64_t ready_ FIRN_GUARDED_BY(mutex_) = 0;            // Below it, or the writer's.
+  std::uint64_t ready_ FIRN_GUARDED_BY(mutex_) = 0;            // End of prepared or claimed space.
   std::uint64_t readying_ FIRN_GUARDED_BY(mutex_) = kNowhere;  // Where zeros are being written.
-  bool is_stored_ FIRN_GUARDED_BY(mutex_) = true;              // What was taken last.
+  bool is_stored_ FIRN_GUARDED_BY(mutex_) = true;              // The last Take used the mapping.
 };
 
-// All of it; nullptr where the process may not map so much.
+// Maps the whole file. Returns nullptr on failure, such as an address space limit.
 char* Map(int descriptor, std::uint64_t capacity) {
   void* memory = MAP_FAILED;
   posix::BetweenForks([&] {
     memory = ::mmap(nullptr, capacity, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
     if (memory != MAP_FAILED) {
-      // A forked child would keep the space of the file when it is deleted.
+      // Otherwise a forked child would keep the file's space allocated after deletion.
       ::madvise(memory, capacity, MADV_DONTFORK);
     }
   });
   if (memory == MAP_FAILED) {
     return nullptr;
   }
-  // Without this the first touch reads ahead, by default of some devices 8 MiB, and brings pages in
-  // large folios, which a small sync then writes whole.
+  // Disable readahead (8 MiB by default on some devices). It creates large folios, which even a
+  // small sync writes whole.
   ::madvise(memory, capacity, MADV_RANDOM);
   return static_cast<char*>(memory);
 }
@@ -330,7 +326,7 @@ bool AllocationIsAPromise(int descriptor) {
   return magic == EXT4_SUPER_MAGIC || magic == TMPFS_MAGIC;
 }
 
-// Whether fallocate did it; false where the file system cannot.
+// Returns false if the file system does not support this fallocate mode.
 Result<bool> Allocate(int descriptor, const std::string& path, int mode, std::uint64_t capacity) {
   const int result =
       Uninterrupted([&] { return ::fallocate(descriptor, mode, 0, static_cast<off_t>(capacity)); });
@@ -370,7 +366,7 @@ Result<bool> Fill(int descriptor, const std::string& path, std::uint64_t capacit
   return allocated;
 }
 
-// Turns the file into `capacity` zeros that survive power loss; false where the file system cannot.
+// Durably resets the file to `capacity` zeros. Returns false if the file system cannot do that.
 Result<bool> ZeroInPlace(int descriptor, const std::string& path, std::uint64_t capacity) {
   FIRN_TRY_ASSIGN(const std::uint64_t size, SizeOf(descriptor, path));
   if (size > capacity &&
@@ -385,7 +381,7 @@ Result<bool> ZeroInPlace(int descriptor, const std::string& path, std::uint64_t 
 }
 
 Result<void> RenameToNew(const std::string& from, const std::string& to) {
-  // By its number: not every C library has the function, nor its headers the flag.
+  // Use the raw system call, because some C libraries lack the wrapper and the flag.
   constexpr unsigned kNoReplace = 1;
   if (::syscall(SYS_renameat2, AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), kNoReplace) == 0) {
     return {};
@@ -393,7 +389,7 @@ Result<void> RenameToNew(const std::string& from, const std::string& to) {
   if (errno != EINVAL && errno != ENOSYS) {
     return SystemError("rename " + from + " to", to, errno);
   }
-  // An old file system without the flag: a second name first, which never replaces one either.
+  // Fallback for old file systems: link(2) also never replaces an existing file.
   if (::link(from.c_str(), to.c_str()) != 0 || ::unlink(from.c_str()) != 0) {
     return SystemError("rename " + from + " to", to, errno);
   }
@@ -413,8 +409,7 @@ Result<std::unique_ptr<LogFile>> CreateLogFile(const std::string& path, std::uin
   return Wrap({path, std::move(descriptor), capacity, *filled}, way);
 }
 
-// The zeros are durable before the new name can be: a crash leaves them under either name, never an
-// old segment's records under the new one.
+// Syncs the zeros before renaming, so that a crash never leaves old records under the new name.
 Result<std::unique_ptr<LogFile>> RecycleLogFile(const std::string& from, const std::string& path,
                                                 std::uint64_t capacity, WalAppend way) {
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("recycle", from, O_RDWR));

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Log segments on the machine's file systems: space from fallocate(2), so that a later store or
-// write needs no new blocks, and one of two ways to the page cache, a system call for each commit
-// or a mapping that slides along the file. Which file systems keep the promise that a mapping needs
-// is decided here.
+// POSIX log segments. Space is preallocated with fallocate(2), so later writes need no new blocks.
+// Data reaches the page cache through either one system call per commit or a memory mapping. This
+// module decides which file systems are safe to map.
 #pragma once
 
 #include <memory>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A log segment on a file system that takes space away and then has none to give, as XFS does when
-// it zeroes a range on a full disk. A store into the hole would end the process by SIGBUS, so
-// nothing may be stored there; a call says what is wrong.
+// Tests a log segment on a file system that frees a range and then fails to reallocate it, as XFS
+// does when zeroing on a full disk. A mapped store into the hole would raise SIGBUS, so the log
+// must use system calls, which can report the error.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/syscall.h>
@@ -20,7 +20,7 @@ bool disk_is_full = false;
 int holes = 0;
 }  // namespace
 
-// In place of the C library's.
+// Overrides libc.
 extern "C" int fallocate(int descriptor, int mode, off_t offset, off_t length) {
   if (disk_is_full && mode == FALLOC_FL_ZERO_RANGE) {
     ::syscall(SYS_fallocate, descriptor, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
@@ -35,7 +35,7 @@ extern "C" int fallocate(int descriptor, int mode, off_t offset, off_t length) {
 namespace firn {
 namespace {
 
-TEST(LogWithAHole, IsWrittenByCallsAlone) {
+TEST(LogWithAHole, UsesOnlySystemCalls) {
   const TemporaryDirectory directory;
   FileSystem& files = *PosixFileSystem();
   const std::string path = directory / "1.wal";
@@ -50,7 +50,7 @@ TEST(LogWithAHole, IsWrittenByCallsAlone) {
   log->Prepare(offset);
   disk_is_full = true;
   log->Sync().value();
-  // More than are written by calls after any sync, and one that is too long for that elsewhere.
+  // Write more records than normally use pwrite after a sync, and one that is normally too large.
   for (int record = 0; record < 100; ++record) {
     const std::size_t length = record == 99 ? 3 << 20 : kRecord;
     std::ranges::fill(log->Lend(offset, length).value(), 'n');

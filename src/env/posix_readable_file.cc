@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A read announces itself by adding one to `readers_`, reads, and subtracts one; a bit in the same
-// word says that there is no descriptor. Giving up a descriptor is one compare-and-swap from "open,
-// nobody reads" to "closed", so neither side ever waits for the other. Only CloseIdleReadableFiles
-// closes, one caller at a time under the registry's mutex, and only a reader opens, under the
-// file's own: a descriptor seen open under the registry's mutex stays until the swap.
+// A read increments `readers_` for its duration; a bit in the same word marks the descriptor as
+// closed. Eviction is one compare-and-swap from "open, no readers" to "closed", so neither side
+// waits. Evictions run under the registry's mutex, and only readers reopen, under the file's mutex.
+// A descriptor seen open under the registry's mutex therefore stays open until the swap.
 //
-// The kernel reads ahead of nothing by itself: on a device with a large window a read of one block
-// fetched megabytes around it. Who reads in order says so by WillRead.
+// Kernel readahead is disabled, because on some devices reading one block fetched megabytes.
+// Sequential readers call WillRead.
 //
-// Recency is counted in opens: each read stamps its file with the number of files opened so far, a
-// load and a store without a shared write, and precise enough to choose what to close.
+// The LRU clock is the number of opens so far. Each read stamps its file with it, which needs no
+// write to a global and is precise enough for eviction.
 #include "env/posix_readable_file.h"
 
 #include <fcntl.h>
@@ -32,14 +31,14 @@
 namespace firn::posix {
 namespace {
 
-// When somebody finds no descriptor left.
+// Number of files to close when descriptors run out.
 constexpr std::size_t kCloseAtOnce = 16;
 
 std::atomic<std::uint64_t> files_opened{0};
-constinit OncePerProcess<std::atomic<std::size_t>> files_open;  // With a descriptor.
+constinit OncePerProcess<std::atomic<std::size_t>> files_open;  // Files that hold a descriptor.
 
-// Half of the descriptors that the process may have are for others than us, and of our half some
-// are for locks and files that are written. Reads get a sixteenth however many databases are open.
+// Leaves half of the descriptor limit to the application, and part of our half to locks and
+// writable files. Reads get at least a sixteenth, however many databases are open.
 std::size_t OpenFilesMax() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) {
@@ -55,13 +54,13 @@ std::size_t OpenFilesMax() {
 bool CloseIdle(std::size_t count);
 
 Result<Descriptor> OpenForReading(const std::string& path) {
-  // Where all are being read, there is one more for a moment.
+  // If all files are in use, the limit is exceeded briefly.
   if (const std::size_t files_max = OpenFilesMax();
       files_open.Get().load(std::memory_order_relaxed) >= files_max) {
     CloseIdle(files_max / 8 + 1);
   }
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("open", path, O_RDONLY));
-  ::posix_fadvise(descriptor.get(), 0, 0, POSIX_FADV_RANDOM);  // Slower where refused, no worse.
+  ::posix_fadvise(descriptor.get(), 0, 0, POSIX_FADV_RANDOM);  // Failure only costs speed.
   files_open.Get().fetch_add(1, std::memory_order_relaxed);
   return descriptor;
 }
@@ -78,13 +77,13 @@ class PosixReadableFile final : public ReadableFile {
 
   bool is_open() const { return (readers_.load(std::memory_order_relaxed) & kNotOpen) == 0; }
   std::uint64_t last_used() const { return last_used_.load(std::memory_order_relaxed); }
-  // Takes the descriptor away unless somebody reads. One caller at a time.
+  // Evicts the descriptor unless a read is in flight. Calls must be serialized.
   Descriptor GiveUp();
 
  private:
   static constexpr std::uint32_t kNotOpen = std::uint32_t{1} << 31;
 
-  // While it lives the descriptor stays open.
+  // Keeps the descriptor open while in scope.
   class Reading {
    public:
     explicit Reading(const PosixReadableFile& file) : file_(file) {}
@@ -96,7 +95,7 @@ class PosixReadableFile final : public ReadableFile {
     const PosixReadableFile& file_;
   };
 
-  // Adds a reader and makes sure that there is a descriptor. The caller ends it by a Reading.
+  // Registers a reader and reopens the file if needed. The caller must then create a Reading.
   Result<void> StartReading() const {
     last_used_.store(files_opened.load(std::memory_order_relaxed), std::memory_order_relaxed);
     while ((readers_.fetch_add(1, std::memory_order_acquire) & kNotOpen) != 0) [[unlikely]] {
@@ -125,7 +124,7 @@ class Registry {
     files_.erase(file);
   }
 
-  // Closes up to `count`, those not used for longest first.
+  // Closes up to `count` idle files, least recently used first.
   bool CloseIdle(std::size_t count) {
     std::vector<Descriptor> given_up;  // Closed after the mutex is released.
     {
@@ -220,7 +219,7 @@ Result<std::uint64_t> PosixReadableFile::Size() const {
   return SizeOf(descriptor_.load(std::memory_order_relaxed), path_);
 }
 
-// The descriptor's own position, which lseek(2) moves, is used by nobody.
+// lseek(2) moves the file position, but nothing else uses it.
 Result<std::uint64_t> PosixReadableFile::NextData(std::uint64_t offset) const {
   FIRN_TRY(StartReading());
   const Reading reading(*this);
@@ -229,10 +228,10 @@ Result<std::uint64_t> PosixReadableFile::NextData(std::uint64_t offset) const {
   if (next >= 0) {
     return static_cast<std::uint64_t>(next);
   }
-  if (errno == ENXIO) {  // Nothing but a hole up to the end.
+  if (errno == ENXIO) {  // The rest of the file is a hole.
     return SizeOf(descriptor, path_);
   }
-  return offset;  // Not supported here: anything may follow.
+  return offset;  // SEEK_DATA is unsupported, so assume data.
 }
 
 void PosixReadableFile::WillRead(std::uint64_t offset, std::uint64_t length) const {

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files opened for reading, of which there may be more than the process may have descriptors. They
-// take less than half of these, all databases of the process together: the others belong to the
-// program. Each file keeps its path; when there are too many, or descriptors run out, those not
-// used for longest and not being read at the moment are closed, and open again by themselves at
-// their next read. That is sound because a file is not unlinked or replaced while a ReadableFile of
-// it lives.
+// Readable files, which may outnumber the available descriptors. Across all databases they use less
+// than half of the process's limit, leaving the rest to the application. Beyond that, or when
+// descriptors run out, the least recently used idle files are closed, and reopened by path on their
+// next read. This is safe because a file is never unlinked or replaced while it has a ReadableFile.
 #pragma once
 
 #include <memory>

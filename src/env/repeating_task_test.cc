@@ -18,7 +18,7 @@ class RepeatingTaskThatCounts : public testing::Test {
   RepeatingTask task_{scheduler_, Lane::kPrepare, [this] { ++ran_; }};
 };
 
-TEST_F(RepeatingTaskThatCounts, RunsOnceHoweverOftenItWasScheduledBefore) {
+TEST_F(RepeatingTaskThatCounts, CoalescesScheduleCalls) {
   task_.Schedule();
   task_.Schedule();
   EXPECT_EQ(ran_, 0);
@@ -29,7 +29,7 @@ TEST_F(RepeatingTaskThatCounts, RunsOnceHoweverOftenItWasScheduledBefore) {
   EXPECT_EQ(ran_, 2);
 }
 
-TEST_F(RepeatingTaskThatCounts, IsNotScheduledOnceItWasStopped) {
+TEST_F(RepeatingTaskThatCounts, IsNotScheduledAfterStop) {
   task_.Schedule();
   task_.Stop();
   EXPECT_EQ(scheduler_.pending(), 0u);
@@ -38,7 +38,7 @@ TEST_F(RepeatingTaskThatCounts, IsNotScheduledOnceItWasStopped) {
   EXPECT_EQ(ran_, 0);
 }
 
-TEST(RepeatingTask, RunsAgainWhenItWasScheduledWhileItRan) {
+TEST(RepeatingTask, RerunsIfScheduledWhileRunning) {
   SteppedScheduler scheduler(1);
   int ran = 0;
   std::function<void()> schedule;
@@ -53,7 +53,7 @@ TEST(RepeatingTask, RunsAgainWhenItWasScheduledWhileItRan) {
   EXPECT_EQ(ran, 3);
 }
 
-TEST(RepeatingTask, LetsOthersOfItsLaneThroughBeforeItRunsAgain) {
+TEST(RepeatingTask, YieldsItsLaneBeforeRerunning) {
   SteppedScheduler scheduler(1);
   std::string order;
   std::function<void()> schedule;

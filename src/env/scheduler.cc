@@ -23,13 +23,13 @@
 
 namespace firn {
 
-// --- Thread start.
+// --- Starting threads.
 
-inline constexpr int kLowPriority = 10;  // As nice(1) has it.
+inline constexpr int kLowPriority = 10;  // The default of nice(1).
 
-// Blocks signals in threads started while it lives: they belong to the embedder's own threads.
-// Those that report a fault of the thread itself stay open, or the kernel would end the process
-// without asking the embedder's crash handler.
+// Blocks signals in threads started within its scope, leaving them to the application's threads.
+// Fault signals stay unblocked, or the kernel would kill the process without running the
+// application's crash handler.
 class SignalsBlocked {
  public:
   SignalsBlocked() {
@@ -48,7 +48,7 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
-// Makes `thread` run `work`, unless it runs already. kIo when the system refuses.
+// Starts `thread` unless it is already running. Returns kIo on failure.
 template <typename Work>
 Result<void> StartThread(std::thread& thread, Work work) {
   if (thread.joinable()) {
@@ -67,21 +67,20 @@ Result<void> StartThread(std::thread& thread, Work work) {
 
 // --- Thread scheduler.
 //
-// One mutex guards the queues, the timers and the life of the threads; tasks run without it. A
-// destructor that starts waits until no task is queued or running, so that tasks submitted by tasks
-// also run, and only then tells the threads to end.
+// One mutex guards the queues, timers and thread lifetimes; tasks run without it. The destructor
+// drains all tasks, including those submitted by other tasks, before it stops the threads.
 
 namespace {
 
 using std::chrono::nanoseconds;
 
-// Of the lanes' threads, as tools show them; the kernel keeps 15 bytes.
+// Indexed by lane. The kernel truncates names to 15 bytes.
 constexpr std::array<const char*, kLaneCount> kThreadNames = {
     "firn-flush",   "firn-compact", "firn-raft-log", "firn-replica", "firn-transfer",
     "firn-prepare", "firn-sync",    "firn-watch",    "firn-catch-up"};
 
-// Goes on while the machine sleeps, which CLOCK_MONOTONIC does not: what is promised of the age of
-// a state, or to end by a time, holds when a laptop is opened again.
+// Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
+// still hold after a resume.
 class WakefulClock final : public Clock {
  public:
   std::chrono::milliseconds UnixNow() const override {
@@ -213,13 +212,13 @@ void ThreadScheduler::Submit(Lane lane, std::function<void()> task) {
     StartLane(lane).value();
     changed = &state.changed;
   }
-  changed->NotifyOne();  // Not under the mutex, for which the lane would have to wait.
+  changed->NotifyOne();  // Outside the mutex, so that the woken thread does not block on it.
 }
 
 void ThreadScheduler::RunLane(Lane lane) {
   pthread_setname_np(pthread_self(), kThreadNames[static_cast<std::size_t>(lane)]);
   if (lane == Lane::kCompaction) {
-    // On Linux the priority is the thread's. Refusal leaves it as it was, which is only slower.
+    // On Linux, priority is per thread. Failure only affects performance.
     setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
   }
   mutex_.Lock();
@@ -236,7 +235,7 @@ void ThreadScheduler::RunLane(Lane lane) {
     state.running = true;
     mutex_.Unlock();
     task();
-    task = nullptr;  // What it holds ends outside the mutex, and before the lane looks idle.
+    task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
     mutex_.Lock();
     state.running = false;
     lane_idle_.NotifyAll();
@@ -312,7 +311,7 @@ std::shared_ptr<Scheduler> MakeThreadScheduler() { return std::make_shared<Threa
 
 namespace {
 
-// Lanes whose tasks may take as long are served by the same threads.
+// Lanes with similar task durations share threads.
 enum class Group : std::uint8_t { kFlushes, kMerges, kShort };
 constexpr std::array kThreadsOf = {4, 2, 2};
 constexpr std::array kNamesOf = {"firn-flushes", "firn-merges", "firn-short"};
@@ -329,7 +328,7 @@ constexpr Group GroupOf(Lane lane) {
 // The tasks of one lane of one scheduler.
 struct Strand {
   std::deque<std::function<void()>> tasks;
-  bool is_taken = false;  // By a thread, or in line for one.
+  bool is_taken = false;  // Running or queued.
 };
 
 class Threads final : public SharedThreads {
@@ -349,7 +348,7 @@ class Threads final : public SharedThreads {
   };
   void Run(Group group) FIRN_EXCLUDES(mutex_);
 
-  // Of this one nothing is used but its clock, its waiting and the thread of its timers.
+  // Used only for its clock, waits and timer thread.
   const std::shared_ptr<Scheduler> timers_ = MakeThreadScheduler();
   Mutex mutex_;
   std::array<Queue, kThreadsOf.size()> queues_ FIRN_GUARDED_BY(mutex_);
@@ -387,7 +386,7 @@ class LanesOnThreads final : public Scheduler {
 
  private:
   const std::shared_ptr<Threads> threads_;
-  std::array<Strand, kLaneCount> strands_;  // Under the mutex of the threads.
+  std::array<Strand, kLaneCount> strands_;  // Guarded by the mutex of `threads_`.
 };
 
 Threads::~Threads() {
@@ -437,7 +436,7 @@ void Threads::Submit(Strand& strand, Lane lane, std::function<void()> task) {
 void Threads::Run(Group group) {
   pthread_setname_np(pthread_self(), kNamesOf[static_cast<std::size_t>(group)]);
   if (group == Group::kMerges) {
-    // On Linux the priority is the thread's. Refusal leaves it as it was, which is only slower.
+    // On Linux, priority is per thread. Failure only affects performance.
     setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
   }
   mutex_.Lock();
@@ -455,11 +454,11 @@ void Threads::Run(Group group) {
     strand.tasks.pop_front();
     mutex_.Unlock();
     task();
-    task = nullptr;  // What it holds ends outside the mutex, and before the lane looks idle.
+    task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
     mutex_.Lock();
     strand.is_taken = !strand.tasks.empty();
     if (strand.is_taken) {
-      queue.ready.push_back(&strand);  // Behind those of others.
+      queue.ready.push_back(&strand);  // Round robin.
       queue.changed.NotifyOne();
     }
     task_ended_.NotifyAll();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The seam to threads and waiting. Background work is a task submitted to a lane, never a thread of
-// its own making; a thread that has to wait does it here. ThreadScheduler runs each lane on a
-// thread; SteppedScheduler (stepped_scheduler.h) runs everything on the calling thread, in an order
-// that a seed decides, and executes other tasks whenever somebody waits. Thread-safe.
+// Background work: the Scheduler interface, RepeatingTask and a shared thread pool. Code submits
+// tasks to lanes instead of starting threads, and waits through the scheduler. ThreadScheduler runs
+// one thread per lane. SteppedScheduler (testing/stepped_scheduler.h) runs all tasks on the calling
+// thread in a seeded order, and runs other tasks during waits. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -25,12 +25,12 @@ enum class Lane : std::uint8_t {
   kFlush,       // Flushes and level 0: writers wait for it.
   kCompaction,  // Deeper levels: runs at low priority.
   kRaftLog,     // Writes and syncs of a replica's log: acknowledgements wait for it.
-  kReplica,     // A replica's own thread: one task for as long as it lives.
-  kTransfer,    // Whole stores: checkpoints for other nodes and from them, audits.
-  kPrepare,     // Memory that a writer or reader comes to next: a millisecond at most.
-  kSync,        // What flushes have written: waits for the disk and shows it.
-  kWatch,       // Tells watchers of etcd's API what has just happened,
-  kCatchUp,     // and those that are behind what they have missed.
+  kReplica,     // A replica's main loop: one task for its whole lifetime.
+  kTransfer,    // Whole-store work: checkpoint transfers and consistency checks.
+  kPrepare,     // Prepares memory ahead of writers and readers: 1 ms per task at most.
+  kSync,        // Syncs flushed tables and publishes them.
+  kWatch,       // Delivers new events to etcd watchers.
+  kCatchUp,     // Delivers missed events to lagging watchers.
 };
 inline constexpr int kLaneCount = 9;
 
@@ -40,9 +40,9 @@ class Scheduler {
  public:
   virtual ~Scheduler() = default;
 
-  // Has all that these lanes and timers need, so that nobody who submits to them finds that there
-  // is no thread. kIo when the system refuses one: what was started stays. For other lanes it is
-  // fatal then.
+  // Starts the threads for these lanes and for timers, so that later submissions cannot fail.
+  // Returns kIo if one cannot start; those already started keep running. Other lanes start on first
+  // use, where a failure is fatal.
   virtual Result<void> Start(std::span<const Lane> lanes) {
     static_cast<void>(lanes);
     return {};
@@ -51,40 +51,39 @@ class Scheduler {
   // Runs `task` once, later, after the tasks submitted to the lane before it.
   virtual void Submit(Lane lane, std::function<void()> task) = 0;
 
-  // Runs `task` every `interval` until cancelled. Ticks that come late are not made up for. Tasks
-  // of timers must be short: they share a thread.
+  // Runs `task` every `interval` until cancelled. Missed ticks are skipped. Timer tasks share one
+  // thread and must be short.
   virtual TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) = 0;
-  // After it returns the task does not run and will not run. Not from within the task itself, and
-  // not with a mutex held that the task takes.
+  // Cancels the timer and waits for any running tick. Do not call from the task itself, or while
+  // holding a mutex that the task takes.
   virtual void Cancel(TimerId timer) = 0;
 
-  // Returns with `done()` true. `mutex` is held on entry, on return and while `done` runs; whoever
-  // makes `done` true notifies `condition`.
+  // Blocks until `done()` is true. `mutex` is held on entry, on return and while `done` runs. The
+  // code that makes `done` true must notify `condition`.
   virtual void Wait(Mutex& mutex, ConditionVariable& condition, const std::function<bool()>& done)
       FIRN_REQUIRES(mutex) = 0;
-  // The same with a time limit; returns whether `done()` became true.
+  // Like Wait, but returns false on timeout.
   virtual bool WaitFor(Mutex& mutex, ConditionVariable& condition, std::chrono::nanoseconds limit,
                        const std::function<bool()>& done) FIRN_REQUIRES(mutex) = 0;
 
-  // Holds the calling thread back for `duration`.
+  // Sleeps for `duration`.
   virtual void Pause(std::chrono::nanoseconds duration) = 0;
 
   virtual const Clock& clock() const = 0;
 };
 
-// Real threads: one for each lane and one for timers, started by Start or when first used, ended
-// and joined by the destructor after the tasks already submitted have run.
+// Uses one thread per lane and one for timers, started by Start or on first use. The destructor
+// drains the submitted tasks and joins the threads.
 std::shared_ptr<Scheduler> MakeThreadScheduler();
 
 // --- Repeating task.
 //
-// Background work that runs once at a time, however often it is scheduled, and once more when it
-// was scheduled while it ran. Thread-safe; once stopped, it may outlive the scheduler.
+// A background task that never runs concurrently with itself. Schedule calls are coalesced; one
+// during a run triggers another run. Thread-safe. Once stopped, it may outlive the scheduler.
 
 class RepeatingTask {
  public:
-  // When it was scheduled while it ran: again at once, or behind what others have submitted to the
-  // lane meanwhile.
+  // Whether a task scheduled during its run reruns immediately or goes to the back of the lane.
   enum class Again : std::uint8_t { kAtOnce, kBehindOthers };
 
   RepeatingTask(Scheduler& scheduler, Lane lane, std::function<void()> run,
@@ -109,13 +108,13 @@ class RepeatingTask {
     return is_scheduled_;
   }
 
-  // Waits until it neither runs nor is about to.
+  // Waits until the task is neither running nor queued.
   void Await() FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     scheduler_.Wait(mutex_, ended_, [this]() FIRN_REQUIRES(mutex_) { return !is_scheduled_; });
   }
 
-  // The same, and it is never run again.
+  // Like Await, but also prevents further runs.
   void Stop() FIRN_EXCLUDES(mutex_) {
     {
       MutexLock lock(mutex_);
@@ -139,7 +138,7 @@ class RepeatingTask {
     }
   }
 
-  // Whoever waits may end this object as soon as the answer is no.
+  // Once this returns false, a waiter may destroy the object.
   bool Begin() FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     if (is_wanted_ && !is_stopped_) {
@@ -168,14 +167,14 @@ class RepeatingTask {
 
 // --- Shared threads.
 //
-// One set of threads for any number of schedulers, for programs with many databases. Each scheduler
-// has lanes of its own, in which tasks run one after the other; the threads take the lanes in turn.
-// Merges have threads of their own at low priority, so that nobody's flush waits for them all.
+// A thread pool shared by many schedulers, for applications with many databases. Each scheduler has
+// its own serial lanes, which the threads serve round robin. Compactions use separate low-priority
+// threads, so that they cannot delay flushes.
 
 class SharedThreads : public std::enable_shared_from_this<SharedThreads> {
  public:
   virtual ~SharedThreads() = default;
-  // Holds the threads for as long as it lives. Thread-safe.
+  // The scheduler keeps the pool alive. Thread-safe.
   virtual std::shared_ptr<Scheduler> MakeScheduler() = 0;
 };
 

@@ -26,7 +26,6 @@ using std::chrono::hours;
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
-// Something to wait for.
 struct Event {
   Mutex mutex;
   ConditionVariable condition;
@@ -61,7 +60,7 @@ TEST(ThreadScheduler, RunsTheTasksOfALaneInOrder) {
   }
 }
 
-TEST(ThreadScheduler, ItsEndRunsTasksThatTasksSubmit) {
+TEST(ThreadScheduler, DestructorDrainsNestedTasks) {
   std::atomic<int> ran{0};
   auto scheduler = MakeThreadScheduler();
   Scheduler* raw = scheduler.get();
@@ -107,7 +106,7 @@ TEST(ThreadScheduler, LanesHaveNamesPrioritiesAndNoSignals) {
   }
 }
 
-TEST(ThreadScheduler, WaitsEndByTheEventOrByTheLimit) {
+TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {
   auto scheduler = MakeThreadScheduler();
   Event event;
   EXPECT_FALSE(event.WaitIn(*scheduler, milliseconds(1)));
@@ -118,7 +117,7 @@ TEST(ThreadScheduler, WaitsEndByTheEventOrByTheLimit) {
 
 TEST(ThreadScheduler, TimersFireUntilCancelledAndNotAfter) {
   Event third;
-  Event later;  // Its timer ticks until the scheduler has ended.
+  Event later;  // Must outlive the scheduler, whose timer uses it.
   std::atomic<int> fired{0};
   auto scheduler = MakeThreadScheduler();
   const TimerId timer = scheduler->Every(milliseconds(1), [&] {
@@ -194,7 +193,7 @@ TEST(SteppedScheduler, ATaskThatWaitsLetsOtherLanesRunButNotItsOwn) {
   EXPECT_TRUE(run == "(c)f" || run == "c()f") << run;
 }
 
-TEST(SteppedScheduler, TimersFireAtTheirMomentsOfVirtualTime) {
+TEST(SteppedScheduler, TimersFireAtTheirVirtualDeadlines) {
   SteppedScheduler scheduler(1);
   std::vector<std::pair<char, nanoseconds>> fired;
   scheduler.Every(milliseconds(30), [&] { fired.emplace_back('a', scheduler.clock().Now()); });
@@ -211,8 +210,8 @@ TEST(SteppedScheduler, TimersFireAtTheirMomentsOfVirtualTime) {
   EXPECT_EQ(scheduler.clock().Now(), milliseconds(65));
 }
 
-// A child in a namespace whose clocks differ as if the machine had slept for a thousand seconds.
-TEST(ThreadScheduler, ItsClockGoesOnWhileTheMachineSleeps) {
+// Runs a child in a time namespace that simulates a 1,000-second suspend.
+TEST(ThreadScheduler, ClockAdvancesDuringSuspend) {
   const auto reading = [](clockid_t clock) {
     timespec now{};
     ::clock_gettime(clock, &now);
@@ -233,7 +232,7 @@ TEST(ThreadScheduler, ItsClockGoesOnWhileTheMachineSleeps) {
   EXPECT_EQ(status, 0);
 }
 
-TEST(SteppedScheduler, AWaitMovesOnToTheTimerThatEndsIt) {
+TEST(SteppedScheduler, WaitAdvancesTimeToTheNextTimer) {
   SteppedScheduler scheduler(1);
   Event event;
   scheduler.Every(milliseconds(100), [&] { event.Happen(); });
@@ -243,7 +242,7 @@ TEST(SteppedScheduler, AWaitMovesOnToTheTimerThatEndsIt) {
   EXPECT_EQ(scheduler.clock().Now(), milliseconds(100));
 }
 
-TEST(SteppedSchedulerDeathTest, AWaitThatNothingCanEndAborts) {
+TEST(SteppedSchedulerDeathTest, AbortsOnDeadlock) {
   SteppedScheduler scheduler(1);
   Event event;
   EXPECT_DEATH(event.WaitIn(scheduler), "deadlock");

@@ -18,7 +18,7 @@ Error NoLogs(const std::string& path) {
 
 }  // namespace
 
-// Pieces of memory that stay where they are while the file grows.
+// Stores a file in chunks that never move as it grows.
 class VolatileFileSystem::Content {
  public:
   std::size_t Read(std::uint64_t offset, std::span<char> out) const {
@@ -191,12 +191,12 @@ Result<void> VolatileFileSystem::SyncDirectory(const std::string&) { return {}; 
 
 Result<std::unique_ptr<FileLock>> VolatileFileSystem::Lock(const std::string& path) {
   FIRN_TRY(OpenSlotted(path));
-  return std::make_unique<FileLock>();  // Nobody else knows the files.
+  return std::make_unique<FileLock>();  // No other handle can reach these files.
 }
 
 Result<bool> VolatileFileSystem::IsLocked(const std::string&) { return false; }
 
-// Whoever limits memory has a process in mind, and not these files.
+// Effectively unlimited: memory limits apply to the process, not to these files.
 Result<std::uint64_t> VolatileFileSystem::FreeBytes(const std::string&) {
   return std::uint64_t{1} << 50;
 }

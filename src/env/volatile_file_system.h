@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files that are nowhere but in memory, for databases that are to end with their process. Each file
-// system has its own names. No logs: what would be read after a crash is gone with it.
+// The file system for in-memory databases. Each instance has its own namespace. It does not support
+// logs, since nothing survives a crash.
 #pragma once
 
 #include <map>

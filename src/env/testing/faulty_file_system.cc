@@ -16,14 +16,14 @@ std::string_view Name(OperationKind kind) {
   return kNames[static_cast<std::size_t>(kind)];
 }
 
-// What is planted and what was counted. Bytes are charged to a charge that all names of a file
-// share, and come back when the last name goes.
+// Injected faults and counters. Hard links share one quota charge, which is released when the last
+// link is deleted.
 class FaultyFileSystem::Plan {
  public:
   explicit Plan(std::shared_ptr<FileSystem> base)
       : memory_(std::dynamic_pointer_cast<MemoryFileSystem>(std::move(base))) {}
 
-  // What Before decided; `fault` is set when the operation fails by one that was planted.
+  // The result of Judge. `error` is set if an injected fault fires.
   struct Verdict {
     std::optional<Error> error;
     bool half_done = false;
@@ -186,7 +186,7 @@ class FaultyFileSystem::Plan {
   std::size_t open_files_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
-// The place of one open file, given back at its end.
+// Counts one file against the open limit until destroyed.
 class FaultyFileSystem::OpenMark {
  public:
   explicit OpenMark(std::shared_ptr<Plan> plan) : plan_(std::move(plan)) {}
@@ -236,7 +236,7 @@ class FaultyFileSystem::Appendable final : public AppendableFile {
     if (Plan::Verdict verdict = plan_->Judge(OperationKind::kWrite, path_); verdict.error) {
       if (verdict.half_done) {
         FIRN_TRY(base_->Append(bytes.substr(0, bytes.size() / 2)));
-        FIRN_TRY(base_->Close());  // The half is in the file, not only in its buffer.
+        FIRN_TRY(base_->Close());  // Flush the partial write to the file.
       }
       return Keep(*std::move(verdict.error));
     }

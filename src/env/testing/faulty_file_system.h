@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A file system that fails on command, over another one. Tests plant faults ("the third sync of a
-// name with .wal in it"), set a quota or a limit of open files, watch every operation, and assert
-// by the counters that what they planted was hit.
+// A fault-injecting wrapper around another file system. Tests can inject faults ("the third sync of
+// a .wal file"), set a quota or an open file limit, observe every operation, and use the counters
+// to assert that a fault fired.
 //
-// Thread-safe. The hook runs on the thread of the operation, before it, with no lock held.
+// Thread-safe. The hook runs before each operation, on the calling thread, with no lock held.
 #pragma once
 
 #include <array>
@@ -29,9 +29,9 @@ enum class OperationKind : std::uint8_t {
   kAllocate,  // CreateLog and RecycleLog.
   kRead,      // Reads and sizes.
   kWrite,     // Append and SlottedFile::Write.
-  kLend,      // Of log memory.
-  kCommit,    // Of log memory.
-  kSync,      // Of any file.
+  kLend,      // LogFile::Lend.
+  kCommit,    // LogFile::Commit.
+  kSync,      // Sync on any kind of file.
   kClose,     // AppendableFile::Close.
   kSyncDirectory,
   kDelete,  // Files and directories.
@@ -51,13 +51,13 @@ struct Operation {
 
 struct Fault {
   OperationKind kind;
-  std::string name_part{};  // Only operations on names that contain it; empty: all.
-  std::uint64_t nth = 1;    // The first failing one, counted from now among those that match.
-  bool for_ever = false;    // All after it fail too; otherwise it fails once.
+  std::string name_part{};  // Matches file names that contain it; empty matches all.
+  std::uint64_t nth = 1;    // The nth matching operation from now fails.
+  bool for_ever = false;    // If set, all later matches fail too.
   ErrorCode code = ErrorCode::kIo;
   bool half_done = false;  // A failing kWrite writes the first half of its bytes.
   // A failing kSync marks the unsynced bytes clean, as Linux does: the next sync succeeds and does
-  // not write them. Over MemoryFileSystem.
+  // not write them. Requires a MemoryFileSystem as the base.
   bool drops_unsynced = false;
 };
 
@@ -68,10 +68,10 @@ class FaultyFileSystem final : public FileSystem {
 
   void Plant(Fault fault);
   void ClearFaults();
-  // Bytes that may be appended and allocated in all, less those of files deleted; kNoSpace beyond.
-  // Raising or lifting it heals. FreeBytes reports what is left of it.
+  // Limits the bytes appended and allocated, minus deleted files. Beyond the quota, operations
+  // return kNoSpace until it is raised or removed. FreeBytes reports the remainder.
   void SetQuota(std::optional<std::uint64_t> bytes);
-  // Files that may be open at the same time; opening one more is kNoSpace.
+  // Limits the number of open files. Further opens return kNoSpace.
   void SetOpenLimit(std::optional<std::size_t> files);
   void SetHook(std::function<void(const Operation&)> hook);
 
@@ -108,7 +108,7 @@ class FaultyFileSystem final : public FileSystem {
   class Log;
   class HeldLock;
 
-  // Reports the operation and asks for an open file's place, in this order.
+  // Reports the operation, then counts it against the open limit.
   Result<OpenMark> Open(OperationKind kind, const std::string& path);
 
   const std::shared_ptr<FileSystem> base_;

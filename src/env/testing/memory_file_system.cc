@@ -42,8 +42,8 @@ Error NoSuchFile(std::string_view operation, std::string_view path) {
   return Failure(ErrorCode::kNotFound, operation, path, "no such file or directory");
 }
 
-// Tests make and drop these disks by the thousand. Memory that went back to the system each time,
-// to come again page by page, was nine tenths of what a crash test took.
+// Tests create and destroy thousands of these disks. Returning memory to the system and faulting it
+// back in took 90% of a crash test's time.
 void KeepFreedMemory() {
   constexpr int kMebibyte = 1 << 20;
   ::mallopt(M_MMAP_THRESHOLD, 32 * kMebibyte);
@@ -75,7 +75,7 @@ class MemoryFileSystem::Readable final : public ReadableFile {
   const FilePointer file_;
 };
 
-// Buffers as the real one does, so that tests notice who relies on unsynced bytes.
+// Buffers like the POSIX file, so that tests catch code that relies on unsynced bytes.
 class MemoryFileSystem::Appendable final : public AppendableFile {
  public:
   Appendable(std::shared_ptr<Disk> disk, FilePointer file)
@@ -217,7 +217,7 @@ std::shared_ptr<MemoryFileSystem> MemoryFileSystem::CloneAfterKill() const {
   auto clone = std::make_shared<MemoryFileSystem>();
   MutexLock lock(disk_->mutex);
   MutexLock clone_lock(clone->disk_->mutex);
-  std::map<FilePointer, FilePointer> copies;  // Files with several names stay one.
+  std::map<FilePointer, FilePointer> copies;  // Preserves hard links.
   const auto copy = [&](FilePointer& file) {
     FilePointer& made = copies[file];
     if (file != nullptr && made == nullptr) {
@@ -366,7 +366,7 @@ Result<std::unique_ptr<LogFile>> MemoryFileSystem::CreateLog(const std::string& 
   return Wrap(std::move(file), way);
 }
 
-// The zeros are durable under whatever name survives: the old file is replaced wherever it stands.
+// Replaces every reference to the old file, so that whichever name survives a crash holds zeros.
 Result<std::unique_ptr<LogFile>> MemoryFileSystem::RecycleLog(const std::string& from,
                                                               const std::string& path,
                                                               std::uint64_t capacity,
@@ -490,8 +490,8 @@ namespace {
 
 constexpr std::size_t kWordBytes = 8;
 
-// Copies as the disk does: while another thread may be storing to the source. That is a data race
-// which the log's format, not the language, makes harmless; the sanitizer is told to look away.
+// Like real writeback, copies while another thread may be storing to the source. The log format
+// tolerates this data race, so ThreadSanitizer is disabled here.
 __attribute__((no_sanitize("thread"))) void CopyWhileStored(char* to, const char* from,
                                                             std::size_t bytes) {
   for (std::size_t i = 0; i < bytes; i += kWordBytes) {
@@ -535,9 +535,9 @@ MemoryFile::Memory MemoryFile::Allocate(std::uint64_t bytes) {
   return {memory, Free{0}};
 }
 
-// A log segment is large, and little of it is used. The rest of a mapping costs nothing, while
-// AddressSanitizer would mark every byte of the heap's, in half the time of tests that crash. Who
-// leaves it meets a page that is not there.
+// Log segments are large and mostly unused. Untouched mapped pages cost nothing, whereas on the
+// heap AddressSanitizer marks every byte, which took half the time of crash tests. A guard page
+// catches overruns.
 MemoryFile::Memory MemoryFile::Map(std::uint64_t bytes) {
   const std::uint64_t used = SystemPageUp(bytes);
   const std::uint64_t mapped = used + SystemPageBytes();
@@ -648,8 +648,8 @@ std::shared_ptr<MemoryFile> MemoryFile::CopyAfterKill() const {
   return copy;
 }
 
-// A file is as long as when it was last synced, or longer by the pages that reached the disk. A
-// segment never synced may have got its allocation to the disk or not.
+// The file keeps its last synced size, extended by any surviving pages. The allocation of a segment
+// that was never synced may or may not survive.
 std::shared_ptr<MemoryFile> MemoryFile::CopyAfterPowerLoss(Random& random, unsigned percent) const {
   const auto survives = [&] { return random.Below(100) < percent; };
   std::map<std::uint64_t, Page> pages = disk_;

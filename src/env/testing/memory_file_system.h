@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A file system in memory for tests, which can be cloned as a crash would leave it. Two crashes
-// differ: a killed process leaves everything that reached the kernel, a power loss leaves what was
-// synced and any part of the rest, file by file, page by page and name by name.
+// An in-memory file system for tests, which can be cloned in its post-crash state. A process kill
+// preserves everything that reached the kernel. A power loss preserves synced data plus a random
+// subset of the other pages and directory changes.
 //
-// A clone is independent: the original and its open handles go on and never touch it. Thread-safe;
-// a clone may be taken while other threads write. WalAppend::kAuto maps.
+// Clones are independent of the original and its open handles. Thread-safe; a clone may be taken
+// while other threads write. WalAppend::kAuto means kMapped.
 #pragma once
 
 #include <array>
@@ -28,10 +28,9 @@ namespace firn {
 
 // --- Memory file.
 //
-// The content of one file of MemoryFileSystem, in two states at once: what a reader sees and what
-// the disk holds. Writing makes pages dirty; a sync copies the dirty ones to the disk. A power loss
-// keeps the disk's pages and any of the dirty ones, in units of a page, or of a word where the file
-// is written through a mapping, whose stores reach the disk in no order.
+// One file, modeled as both the page cache and the disk. Writes dirty pages, and a sync copies them
+// to the disk. A power loss keeps the disk's pages and a random subset of the dirty data: by page,
+// or by word for mapped files, whose stores reach the disk in any order.
 //
 // Not thread-safe, but Sync and the copies may run while a thread stores into lent memory.
 
@@ -39,8 +38,8 @@ class MemoryFile {
  public:
   // A file that grows with its writes.
   MemoryFile() = default;
-  // A log segment of `capacity` zeros, whose memory never moves. `mapped` makes words the units of
-  // survival.
+  // A log segment of `capacity` zeros, whose memory never moves. If `mapped`, individual words
+  // survive a power loss independently.
   MemoryFile(std::uint64_t capacity, bool mapped);
 
   std::uint64_t size() const { return size_; }
@@ -49,8 +48,8 @@ class MemoryFile {
   // Like ReadableFile::NextData.
   std::uint64_t NextData(std::uint64_t offset) const;
   void Write(std::uint64_t offset, std::string_view bytes);
-  // Memory of the file itself; its pages are dirty until a Sync after the lending has ended.
-  // Requires a log segment and a range inside it.
+  // Returns the file's own memory, which stays dirty until a Sync after EndLending. Requires a log
+  // segment and a range inside it.
   std::span<char> Lend(std::uint64_t offset, std::size_t length);
   void EndLending() { lent_ = {}; }
 
@@ -59,13 +58,13 @@ class MemoryFile {
   void DropDirty();
 
   std::shared_ptr<MemoryFile> CopyAfterKill() const;
-  // Each unit survives with a chance of `percent` in a hundred. What is left is all synced.
+  // Each dirty page or word survives with probability `percent`. The copy is fully synced.
   std::shared_ptr<MemoryFile> CopyAfterPowerLoss(Random& random, unsigned percent) const;
 
  private:
   using Page = std::array<char, kPageBytes>;
   struct Free {
-    std::uint64_t mapped_bytes;  // 0: it is of the heap.
+    std::uint64_t mapped_bytes;  // 0 for heap memory.
     void operator()(char* memory) const;
   };
   using Memory = std::unique_ptr<char, Free>;
@@ -75,7 +74,7 @@ class MemoryFile {
   };
 
   void Reserve(std::uint64_t bytes);
-  // Zeros.
+  // Both return zeroed memory.
   static Memory Allocate(std::uint64_t bytes);
   static Memory Map(std::uint64_t bytes);
   void MarkDirty(std::uint64_t offset, std::uint64_t length);
@@ -102,20 +101,19 @@ class MemoryFileSystem final : public FileSystem {
   MemoryFileSystem();  // Holds the directories "/" and ".".
   ~MemoryFileSystem() override;
 
-  // What the next process finds after kill -9. Unsynced is still unsynced there.
+  // Returns the state after kill -9. Unsynced data remains unsynced in the clone.
   std::shared_ptr<MemoryFileSystem> CloneAfterKill() const;
-  // What is found after power came back: all that was synced, and everything else with a chance of
-  // `survival_percent` in a hundred for each page (each word of a mapped log) and each change of a
-  // name; without a percentage one is drawn.
+  // Returns the state after a power loss. Each unsynced page (word, for a mapped log) and directory
+  // change survives with probability `survival_percent`, which is random by default.
   std::shared_ptr<MemoryFileSystem> CloneAfterPowerLoss(
       Random& random, std::optional<unsigned> survival_percent = std::nullopt) const;
 
   // What FreeBytes reports. Not enforced: FaultyFileSystem has quotas.
   void SetFreeBytes(std::uint64_t bytes);
-  // Pretends that the unsynced content of the file is on disk although it is not, which is what a
-  // failed sync leaves behind on Linux: readers see it, a later sync does not write it.
+  // Simulates a failed sync on Linux: readers still see the file's unsynced content, but later
+  // syncs do not write it.
   void DropUnsynced(const std::string& path);
-  // Makes the file, name and content synced, whatever it was before: for planting damage.
+  // Durably creates or replaces a file. Used to inject corruption.
   void SetContent(const std::string& path, std::string_view content);
 
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
@@ -172,7 +170,7 @@ class MemoryFileSystem final : public FileSystem {
       FIRN_REQUIRES(disk_->mutex);
   Result<void> Add(std::string_view operation, const std::string& path, const FilePointer& file)
       FIRN_REQUIRES(disk_->mutex);
-  // The handle that writes to the segment in the way asked for.
+  // Returns a LogFile that uses the given append mode.
   std::unique_ptr<LogFile> Wrap(FilePointer file, WalAppend way);
 
   const std::shared_ptr<Disk> disk_ = std::make_shared<Disk>();

@@ -10,7 +10,7 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-// A wait that goes on for longer, while only timers run, waits for something that never comes.
+// A wait that exceeds this much virtual time counts as a deadlock.
 constexpr nanoseconds kDeadlockAfter = std::chrono::hours(1);
 
 }  // namespace

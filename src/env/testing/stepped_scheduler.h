@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A scheduler without threads and without time of its own, for tests: everything runs on the
-// calling thread when it is asked to, or when somebody waits. The seed decides which lane goes
-// next, so the same seed gives the same run. As with threads, a lane runs one task at a time and in
-// order: while a task waits, other lanes go on, its own does not.
+// A deterministic scheduler with virtual time, for tests. Tasks run on the calling thread, on
+// request or during a wait, and the seed picks the next lane. As with threads, each lane runs its
+// tasks serially: a waiting task blocks its own lane but not the others.
 //
-// A wait that nothing can end is a bug of the code under test and aborts. One thread only.
+// Aborts if the code under test deadlocks. Not thread-safe.
 #pragma once
 
 #include <array>
@@ -27,7 +26,7 @@ class SteppedScheduler final : public Scheduler {
   // Runs one task; false when none can run.
   bool RunOne();
   void RunUntilIdle();
-  // Moves the time on, firing the timers that come due at their moments.
+  // Advances virtual time, firing each timer at its deadline.
   void Advance(std::chrono::nanoseconds duration);
   std::size_t pending() const;
 

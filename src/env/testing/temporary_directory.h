@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A directory of its own for a test on the machine's files, removed with all it holds at the end.
+// A real temporary directory for tests, removed recursively on destruction.
 #pragma once
 
 #include <cstdlib>
