@@ -9,7 +9,7 @@ if(FIRN_TESTS)
   target_compile_options(c_test PRIVATE -std=c99 -Wall -Wextra -Wpedantic -Werror)
   target_link_libraries(c_test PRIVATE firn_c)
   set_target_properties(c_test PROPERTIES LINKER_LANGUAGE CXX)
-  # It leaves what it made.
+  # The test does not clean up after itself.
   add_test(NAME c_test COMMAND sh -c
     [[folder=$(mktemp -d) && trap 'rm -r "$folder"' EXIT && "$0" "$folder/db"]] $<TARGET_FILE:c_test>)
   set_tests_properties(c_test PROPERTIES LABELS quick)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Errors, values and databases of firn/c.h.
+// Implements the C API (firn/c.h) on top of the C++ API.
 #include <chrono>
 #include <cstdlib>
 #include <functional>
@@ -16,9 +16,7 @@
 #include "firn/database.h"
 #include "firn/resources.h"
 
-// --- Handles.
-//
-// What the opaque types of firn/c.h are, and how results of C++ become those of C.
+// --- Opaque types and conversions.
 
 struct firn_error {
   int code;
@@ -86,7 +84,7 @@ template <typename T>
 firn_error* ErrorOf(const Result<T>& result) {
   return result ? nullptr : ErrorOf(result.error());
 }
-// Puts what `make` makes of the value into `out`, or NULL.
+// Sets `*out` to make(value), or to NULL on error.
 template <typename T, typename Out, typename Make>
 firn_error* Give(Result<T> result, Out** out, Make&& make) {
   *out = nullptr;
@@ -103,9 +101,9 @@ inline WriteOptions Or(const firn_write_options* options) {
 }
 firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence);
 
-// --- Database.
+// --- Errors, values and databases.
 
-// The numbers of C begin at 1.
+// C error codes start at 1.
 firn_error* ErrorOf(const Error& error) {
   return new firn_error{static_cast<int>(error.code) + 1, error.Describe()};
 }
@@ -282,13 +280,11 @@ uint64_t firn_applied_index(const firn_database* database) {
 
 namespace firn::c {
 
-// --- Options.
-//
-// Options and callbacks of firn/c.h.
+// --- Options and callbacks.
 
 namespace {
 
-// Takes over what a callback has allocated.
+// Copies and frees a buffer allocated by a callback.
 std::string Taken(char* bytes, std::size_t size) {
   std::string taken(View(bytes, size));
   std::free(bytes);
@@ -303,7 +299,7 @@ MergeFunction MergeFunctionOf(firn_merge_function function, void* context) {
       [=](std::string_view key, std::optional<std::string_view> value, std::string_view operand) {
         char* result = nullptr;
         std::size_t size = 0;
-        // An empty value is there, and not NULL.
+        // NULL means absent, so an empty value needs a non-NULL pointer.
         const char* const bytes = value ? (value->data() == nullptr ? "" : value->data()) : nullptr;
         function(context, key.data(), key.size(), bytes, value.value_or("").size(), operand.data(),
                  operand.size(), &result, &size);
@@ -460,9 +456,7 @@ firn_error* firn_set_option(firn_database* database, const char* name, uint64_t 
 
 namespace firn::c {
 
-// --- Batch.
-//
-// Batches and changes of firn/c.h.
+// --- Batches, change streams and bulk loads.
 
 firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
   const std::string_view value =
@@ -557,9 +551,7 @@ firn_error* firn_bulk_load_put(firn_bulk_load* load, const char* key, size_t key
 firn_error* firn_bulk_load_finish(firn_bulk_load* load) { return ErrorOf(load->load.Finish()); }
 void firn_bulk_load_free(firn_bulk_load* load) { delete load; }
 
-// --- Transaction.
-//
-// Iterators and transactions of firn/c.h.
+// --- Iterators and transactions.
 
 using namespace firn;
 using namespace firn::c;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The functions of firn/c.h from a program in C, each with an answer that it must give. */
+ * Tests the functions of firn/c.h from a C program. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -104,7 +104,7 @@ static firn_error* AddOne(void* context, firn_transaction* transaction) {
   OK(firn_transaction_get(transaction, "n", 1, &value));
   CHECK(value != NULL);
   firn_value_free(value);
-  if (*(int*)context == 0) { /* Somebody else comes in between, the first time. */
+  if (*(int*)context == 0) {
     *(int*)context = 1;
   }
   firn_transaction_add(transaction, "n", 1, 1);
@@ -221,7 +221,7 @@ static void TestChanges(firn_database* database) {
 
 int main(int argc, char** argv) {
   const char* directory = argc > 1 ? argv[1] : "c_test.db";
-  firn_error_free(firn_destroy(directory)); /* What an earlier run left. */
+  firn_error_free(firn_destroy(directory)); /* Clean up after an earlier run. */
   int opened = 0;
   firn_resources* resources = firn_resources_new(64 << 20);
   firn_options* options = firn_options_new();

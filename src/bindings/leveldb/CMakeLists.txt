@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# libfirn-leveldb: programs that were built for LevelDB use Firn, unchanged. Either it comes before
-# LevelDB's own library, with LD_PRELOAD, or in its place, under its name. What is not about opening a
-# database is LevelDB's code, out of Debian's archive; of the names that are in both, ours count.
+# libfirn-leveldb lets unmodified LevelDB programs use Firn, through LD_PRELOAD or installed under
+# LevelDB's name. Everything but the database itself comes from Debian's static LevelDB library; our
+# definitions override duplicate symbols.
 find_path(LEVELDB_HEADERS leveldb/db.h)
 find_library(LEVELDB_ARCHIVE libleveldb.a)
 find_library(SNAPPY_LIBRARY snappy)
@@ -14,7 +14,7 @@ set_target_properties(firn_leveldb PROPERTIES OUTPUT_NAME firn-leveldb
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
 target_include_directories(firn_leveldb PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include
   ${LEVELDB_HEADERS})
-# The classes of LevelDB have to be visible, whatever ours are.
+# LevelDB's classes must be exported, regardless of our default visibility.
 target_compile_options(firn_leveldb PRIVATE -fvisibility=default)
 target_link_libraries(firn_leveldb PRIVATE firn_build_flags firn
   -Wl,--allow-multiple-definition -Wl,--whole-archive ${LEVELDB_ARCHIVE} -Wl,--no-whole-archive

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LevelDB's interface (leveldb/db.h, of Debian's libleveldb-dev) over a Firn database, for programs
-// that were built for LevelDB: see CMakeLists.txt for how they come to it.
+// Implements LevelDB's API (leveldb/db.h from Debian's libleveldb-dev) on a Firn database.
+// CMakeLists.txt explains how existing programs load it.
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
@@ -33,7 +33,7 @@ namespace leveldb {
 
 // --- Database.
 
-// What Firn said, in LevelDB's words; `place` goes before it.
+// Converts a Firn error to a Status, prefixing the message with `place`.
 Status StatusOf(const firn::Error& error, const std::string& place = "");
 
 class HeldSnapshot final : public Snapshot {
@@ -63,7 +63,7 @@ class FirnDatabase final : public DB {
 
  private:
   firn::Database database_;
-  // Those that programs have not released end with the database, which can be opened again then.
+  // Owns the snapshots, so that leaked ones do not prevent reopening the database.
   firn::Mutex snapshots_mutex_;
   std::map<const HeldSnapshot*, std::unique_ptr<const HeldSnapshot>> snapshots_
       FIRN_GUARDED_BY(snapshots_mutex_);
@@ -231,7 +231,7 @@ void FirnDatabase::GetApproximateSizes(const Range* ranges, int count, std::uint
   }
 }
 
-// LevelDB's end is in the range, and it has no way to tell an error.
+// In LevelDB's API, `end` is inclusive and errors cannot be reported.
 void FirnDatabase::CompactRange(const Slice* begin, const Slice* end) {
   const std::string lower = begin == nullptr ? "" : begin->ToString();
   const std::optional<std::string> upper =
@@ -241,16 +241,15 @@ void FirnDatabase::CompactRange(const Slice* begin, const Slice* end) {
   }
 }
 
-// --- Open.
+// --- Open, destroy and repair.
 //
-// The functions of LevelDB that make, open and delete a database. Everything else of it, such as
-// its batches and its interface for C, is LevelDB's own and comes to these.
+// The rest of the API, such as batches and the C interface, is LevelDB's own code.
 
 namespace {
 
 namespace fs = std::filesystem;
 
-// Names of comparators, with commas between them, that the user knows to order keys by their bytes.
+// Environment variable: comma-separated names of comparators that the user declares to be bytewise.
 constexpr const char* kBytewiseComparators = "FIRN_LEVELDB_BYTEWISE_COMPARATORS";
 
 bool IsVouchedFor(std::string_view name) {
@@ -266,8 +265,8 @@ bool IsVouchedFor(std::string_view name) {
   return false;
 }
 
-// No sample of keys tells the order of a program's own comparator: it may depend on a part of keys
-// that have a certain length. LevelDB too knows comparators by their names.
+// Identifies comparators by name, as LevelDB does. Sampling keys cannot prove that a comparator is
+// bytewise, because it may treat keys of a certain length differently.
 Status CheckComparator(const std::string& place, const Comparator* comparator) {
   if (comparator == nullptr || comparator == BytewiseComparator() ||
       std::strcmp(comparator->Name(), BytewiseComparator()->Name()) == 0 ||
@@ -281,22 +280,22 @@ Status CheckComparator(const std::string& place, const Comparator* comparator) {
                  " does order all keys by their bytes, set " + kBytewiseComparators + "=" + name);
 }
 
-// The class of an object, as its pointer to virtual functions tells: LevelDB is mostly built
-// without type information, so that typeid would crash.
+// Identifies the dynamic type by its vtable pointer. LevelDB is usually built without RTTI, so
+// typeid would crash.
 const void* ClassOf(const Env& env) {
   const void* table = nullptr;
   std::memcpy(static_cast<void*>(&table), static_cast<const void*>(&env), sizeof table);
   return table;
 }
 
-// LevelDB's own Env in memory (helpers/memenv.h), which programs use in their tests.
+// Detects LevelDB's in-memory Env (helpers/memenv.h), which programs use in their tests.
 bool IsInMemory(const Env* env) {
   static const void* const in_memory =
       ClassOf(*std::unique_ptr<const Env>(NewMemEnv(Env::Default())));
   return env != nullptr && env != Env::Default() && ClassOf(*env) == in_memory;
 }
 
-// Firn's files go past a program's Env, which may encrypt them, count them or keep them elsewhere.
+// Rejects a custom Env: Firn would bypass any encryption, accounting or redirection that it does.
 Status CheckEnv(const std::string& place, const Env* env) {
   if (env == nullptr || env == Env::Default() || IsInMemory(env)) {
     return Status::OK();
@@ -317,7 +316,7 @@ firn::Options OptionsOf(const Options& options) {
   result.error_if_exists = options.error_if_exists;
   result.in_memory = IsInMemory(options.env);
   result.memtable_bytes = std::clamp<std::size_t>(options.write_buffer_size, 64 << 10, 1 << 30);
-  // LevelDB has two memtables and a cache of 8 MiB unless a program says more.
+  // By default, LevelDB has two memtables and an 8 MiB cache.
   result.memory_budget_bytes =
       std::max<std::size_t>(std::size_t{32} << 20, 4 * result.memtable_bytes);
   result.block_bytes = std::clamp<std::size_t>(options.block_size, 1 << 10, 1 << 20);
@@ -334,7 +333,7 @@ bool HoldsLevelDB(const std::string& name) {
 
 }  // namespace
 
-// What is here for classes that do not override them, as in LevelDB.
+// Default implementations for subclasses, as in LevelDB.
 Status DB::Put(const WriteOptions& options, const Slice& key, const Slice& value) {
   WriteBatch batch;
   batch.Put(key, value);
@@ -361,7 +360,7 @@ Status DB::Open(const Options& options, const std::string& name, DB** database) 
     return Status::OK();
   }
   const std::string text = opened.error().Describe();
-  switch (opened.error().code) {  // Programs look for these words.
+  switch (opened.error().code) {  // Programs match on these messages.
     case firn::ErrorCode::kNotFound:
       return Status::InvalidArgument(name, "does not exist (create_if_missing is false): " + text);
     case firn::ErrorCode::kAlreadyExists:
@@ -371,9 +370,9 @@ Status DB::Open(const Options& options, const std::string& name, DB** database) 
   }
 }
 
-// Nothing to delete is no error, as in LevelDB.
+// As in LevelDB, destroying a missing database succeeds.
 Status DestroyDB(const std::string& name, const Options& options) {
-  // What is in memory has ended with its database, and files of the same name are not meant.
+  // An in-memory database is already gone, and real files of the same name must not be deleted.
   if (const Status usable = CheckEnv(name, options.env); !usable.ok() || IsInMemory(options.env)) {
     return usable;
   }
@@ -386,7 +385,7 @@ Status DestroyDB(const std::string& name, const Options& options) {
              : StatusOf(destroyed.error(), name);
 }
 
-// What LevelDB repairs Firn opens as it is, or says what to do.
+// Only opens the database: Firn either recovers it or returns an error that says what to do.
 Status RepairDB(const std::string& name, const Options& options) {
   if (const Status usable = Check(name, options); !usable.ok()) {
     return usable;
@@ -396,15 +395,15 @@ Status RepairDB(const std::string& name, const Options& options) {
   existing.error_if_exists = false;
   const firn::Result<firn::Database> opened = firn::Database::Open(name, existing);
   if (!opened && opened.error().code == firn::ErrorCode::kNotFound) {
-    return Status::NotFound(name, "No such file or directory");  // Programs look for these words.
+    return Status::NotFound(name, "No such file or directory");  // Programs match on this message.
   }
   return opened ? Status::OK() : StatusOf(opened.error(), name);
 }
 
-// --- Classes.
+// --- Interface destructors.
 //
-// The destructors of LevelDB's interfaces. With them the compiler makes the run-time type
-// information that programs ask the library for; Debian's archive was built without it.
+// Defining these makes the compiler emit the RTTI that programs link against. Debian's static
+// library was built without it.
 
 Cache::~Cache() = default;
 Comparator::~Comparator() = default;
@@ -420,7 +419,7 @@ Snapshot::~Snapshot() = default;
 WritableFile::~WritableFile() = default;
 WriteBatch::Handler::~Handler() = default;
 
-// What was registered to be called at the end of an iterator; the first is in the object itself.
+// Runs the registered cleanup functions. The first node is stored inline.
 Iterator::~Iterator() {
   if (cleanup_head_.IsEmpty()) {
     return;
