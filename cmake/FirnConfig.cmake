@@ -2,8 +2,8 @@
 # find_package(Firn CONFIG) gives firn::firn (static) and firn::firn_shared.
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
-# The static library needs lz4 and zstd. Where pkg-config does not know them, the linker looks for
-# them, and only for programs that link firn::firn.
+# The static library needs lz4 and zstd. If pkg-config cannot find them, leave the search to the
+# linker, which affects only programs that link firn::firn.
 find_package(PkgConfig QUIET)
 foreach(codec lz4 zstd)
   if(PkgConfig_FOUND)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# What `cmake --install` brings: the library with a CMake package and a pkg-config file, and the
-# program where it was built, with manual pages and completion. Its components are the packages of
-# cmake/Packages.cmake.
+# Install rules: the library with its CMake package and pkg-config file and, if built, the program
+# with man pages and shell completion. Components map to the packages in cmake/Packages.cmake.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -14,7 +13,7 @@ if(TARGET firn_cli)
   install(TARGETS firn_cli RUNTIME DESTINATION bin COMPONENT program)
   find_program(FIRN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
   find_program(FIRN_PYTHON python3 REQUIRED)
-  # The program that was just installed is asked for its help.
+  # Generate man pages and completions from the installed program's help.
   install(CODE "set(prefix \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")
     execute_process(COMMAND \"${FIRN_PYTHON}\" -B \"${PROJECT_SOURCE_DIR}/packaging/help_files.py\"
       \"\${prefix}/bin/firn\" ${PROJECT_VERSION} \"\${prefix}/share\" COMMAND_ERROR_IS_FATAL ANY)"
@@ -34,7 +33,7 @@ install(FILES ${PROJECT_SOURCE_DIR}/cmake/FirnConfig.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/FirnConfigVersion.cmake DESTINATION ${FIRN_PACKAGE_DIR}
   COMPONENT development)
 
-# Folders below the prefix are named from where firn.pc lies: the installed tree can be moved.
+# Paths are relative to firn.pc, so that the installed tree is relocatable.
 if(IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
   set(FIRN_PC_PREFIX ${CMAKE_INSTALL_PREFIX})
 else()
@@ -43,10 +42,10 @@ else()
 endif()
 foreach(folder LIBDIR INCLUDEDIR)
   set(FIRN_PC_${folder} "\${prefix}")
-  cmake_path(APPEND FIRN_PC_${folder} "${CMAKE_INSTALL_${folder}}")  # An absolute one stays alone.
+  cmake_path(APPEND FIRN_PC_${folder} "${CMAKE_INSTALL_${folder}}")  # An absolute path wins.
 endforeach()
-# The codecs are no packages that firn.pc requires: those would have to be there for the shared
-# library too. Folders where every linker looks are left out.
+# Name the codecs as linker flags, because required packages would have to be installed for the
+# shared library too. Omit the linker's default directories.
 foreach(folder IN LISTS lz4_LIBRARY_DIRS zstd_LIBRARY_DIRS)
   file(REAL_PATH "${folder}" folder)
   if(NOT folder IN_LIST CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES)

@@ -9,9 +9,9 @@ endforeach()
 file(GLOB FIRN_PUBLIC_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/firn/*.h)
 
 if(FIRN_INSTALL AND CMAKE_INTERPROCEDURAL_OPTIMIZATION)
-  # Objects for link-time optimisation hold the compiler's own bytecode: no other compiler can link
-  # them, and this one takes long for each program. What others get is optimised as a whole here,
-  # once, and is machine code. In one partition: several need names that others may have too.
+  # LTO objects hold compiler-specific bytecode, which other compilers cannot link and which slows
+  # every link. So run LTO once here and ship machine code. Use one partition, because several would
+  # need symbol names that may collide with the application's.
   set(FIRN_WHOLE_OBJECT ${PROJECT_BINARY_DIR}/firn.o)
   add_custom_command(OUTPUT ${FIRN_WHOLE_OBJECT}
     COMMAND ${CMAKE_CXX_COMPILER} -r -flto=auto -flto-partition=one -flinker-output=nolto-rel
@@ -22,7 +22,7 @@ if(FIRN_INSTALL AND CMAKE_INTERPROCEDURAL_OPTIMIZATION)
   set(FIRN_ENGINE_OBJECTS ${FIRN_WHOLE_OBJECT})
 endif()
 
-# A minor version may break what was built with the one before until there is a 1.0.
+# Before 1.0, a minor version may break the ABI.
 if(PROJECT_VERSION_MAJOR EQUAL 0)
   set(FIRN_COMPATIBLE_VERSION 0.${PROJECT_VERSION_MINOR})
 else()

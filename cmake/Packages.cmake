@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# Debian's packages of what is installed, by CPack: firn has the program and its service, libfirn0.2
-# the shared library, libfirn-dev what is needed to compile, firn-leveldb the library for programs
-# that were built for LevelDB. `./dev package` makes them.
+# Debian packages, built with CPack by `./dev package`: firn (program and service), libfirn0.2
+# (shared library), libfirn-dev (development files) and firn-leveldb (LevelDB compatibility).
 set(FIRN_MAINTAINER "Firn maintainers <maintainers@firn.example>" CACHE STRING
   "Who answers for the packages: a name and an address")
 set(packaging ${PROJECT_SOURCE_DIR}/packaging)
 set(library_package libfirn${FIRN_COMPATIBLE_VERSION})
 
-# The service comes with its package alone: `cmake --install` leaves the machine's folders be.
+# Only the package installs the service; `cmake --install` does not touch system directories.
 install(FILES ${packaging}/firn.service DESTINATION lib/systemd/system
   COMPONENT service EXCLUDE_FROM_ALL)
 install(FILES ${packaging}/debian/lintian-overrides DESTINATION share/lintian/overrides
@@ -17,8 +16,8 @@ install(CODE "execute_process(COMMAND \"${FIRN_PYTHON}\" -B \"${packaging}/setti
     \"$<TARGET_FILE:firn_cli>\" \"\$ENV{DESTDIR}/etc/firn/firn.toml\" COMMAND_ERROR_IS_FATAL ANY)"
   COMPONENT service EXCLUDE_FROM_ALL)
 
-# firn_package_documents(COMPONENT PACKAGE OTHERS…): copyright and changelog, as each package has
-# them. OTHERS are packages whose code is compiled in.
+# firn_package_documents(COMPONENT PACKAGE OTHERS…): installs a package's copyright and changelog.
+# OTHERS are packages whose code is compiled in.
 function(firn_package_documents component package)
   install(CODE "execute_process(COMMAND \"${FIRN_PYTHON}\" -B \"${packaging}/package_documents.py\"
       \"\$ENV{DESTDIR}/usr/share/doc\" ${package} ${PROJECT_VERSION} \"${FIRN_MAINTAINER}\" ${ARGN}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# How every target of the project is compiled.
+# Compiler settings and helper functions for all targets.
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -8,7 +8,7 @@ pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 
 add_library(firn_build_flags INTERFACE)
-if(PROJECT_IS_TOP_LEVEL)  # Errors in the presets alone: other compilers know more.
+if(PROJECT_IS_TOP_LEVEL)  # Only the presets add -Werror: other compilers may warn more.
   target_compile_options(firn_build_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wimplicit-fallthrough
     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
@@ -20,7 +20,7 @@ if(FIRN_SANITIZE)
     -fno-omit-frame-pointer)
   target_link_options(firn_build_flags INTERFACE -fsanitize=${FIRN_SANITIZE})
 endif()
-# The parts that parse bytes from outside are the ones whose branches guide the fuzzer.
+# Parts that parse untrusted input get coverage instrumentation for the fuzzer.
 set(FIRN_FUZZED_PARTS wal sstable version backup node raft replica peer rpc http)
 
 # Tests spend their time in these parts. A build for tests optimises nothing else, which compiles
@@ -28,9 +28,8 @@ set(FIRN_FUZZED_PARTS wal sstable version backup node raft replica peer rpc http
 set(FIRN_HOT_PARTS base env env_testing format wal memtable sstable version compaction db
   raft)
 
-# Headers of others that cost most of what a small file costs are parsed once for all of a kind. A
-# file that lacks an include of its own is found by the preset clang and by a release, where parts
-# have none.
+# Third-party headers dominate the compile time of small files, so they are precompiled per kind of
+# target. The clang preset and release builds skip this for parts, and so catch missing includes.
 set(FIRN_HEADERS_part <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque>
   <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <string_view>
   <thread> <unordered_map> <unordered_set> <utility> <variant> <vector>)
@@ -41,31 +40,31 @@ set(FIRN_HEADERS_rpc <grpcpp/grpcpp.h>
   <firn/v1/cluster.grpc.pb.h> <firn/v1/kv.grpc.pb.h> <firn/v1/storage.grpc.pb.h>)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # Optimising, it sees overlap wherever a literal and a string are joined (its bug 105651), and at
-  # full strength also values never set, in optionals that are empty.
+  # Older GCC falsely reports overlap when concatenating a literal and a string (bug 105651) and, at
+  # full optimisation, uninitialised values in empty optionals.
   target_compile_options(firn_build_flags INTERFACE
     -Wno-restrict $<$<CONFIG:Release>:-Wno-maybe-uninitialized>)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
-  # A source that is joined to others is not the main file, and GCC takes it for a header.
+  # In a unity build, GCC treats the included sources as headers.
   target_compile_options(firn_build_flags INTERFACE -Wno-subobject-linkage)
 endif()
 
 add_library(firn_precompiled_flags INTERFACE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
-  # It forgets which headers are the system's, and warns of its own strings.
+  # With precompiled headers, GCC loses track of system headers and warns about std::string.
   target_compile_options(firn_precompiled_flags INTERFACE
     -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
 endif()
 
-# firn_precompile(TARGET KIND): gives TARGET the precompiled headers of its KIND: part, hot_part,
+# firn_precompile(TARGET KIND): gives TARGET the precompiled headers for KIND: part, hot_part,
 # fuzzed_part, test or rpc.
 function(firn_precompile target kind)
   set(owner firn_precompiled_${kind})
   if(NOT TARGET ${owner})
     set(source ${PROJECT_SOURCE_DIR})
     cmake_path(APPEND source cmake precompiled.cc)
-    if(kind STREQUAL test)  # Compiled as a program is: with other options than a library.
+    if(kind STREQUAL test)  # Executables are compiled with different flags than libraries.
       add_executable(${owner} EXCLUDE_FROM_ALL ${source})
       target_link_libraries(${owner} PRIVATE GTest::gtest)
     else()
@@ -85,10 +84,10 @@ function(firn_precompile target kind)
   target_link_libraries(${target} PRIVATE firn_precompiled_flags)
 endfunction()
 
-# firn_part(NAME SOURCES… [USES PARTS…] [LINKS LIBRARIES…] [PRECOMPILED rpc]): one folder under src,
-# as a library of its own. USES are the folders below it; that nothing else is included is checked
-# by tests/tidy, since all folders share one include root. The target
-# all_verify_interface_header_sets checks that each header of the folder compiles alone.
+# firn_part(NAME SOURCES… [USES PARTS…] [LINKS LIBRARIES…] [PRECOMPILED rpc]): builds one folder
+# under src as a library. USES lists the parts it depends on. All folders share one include root, so
+# tests/tidy enforces the layering. The target all_verify_interface_header_sets checks that each
+# header is self-contained.
 function(firn_part name)
   cmake_parse_arguments(PART "" "PRECOMPILED" "SOURCES;USES;LINKS" ${ARGN})
   add_library(firn_${name} STATIC ${PART_SOURCES})
@@ -116,7 +115,7 @@ function(firn_part name)
   set_target_properties(firn_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
 endfunction()
 
-# firn_literal(FILE SOURCE): what SOURCE includes as FILE.inc is the text of FILE, a literal of C++.
+# firn_literal(FILE SOURCE): generates FILE.inc for SOURCE, with FILE's text as a C++ literal.
 function(firn_literal file source)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
   file(READ ${file} text)

@@ -74,8 +74,9 @@ function(firn_test name)
   endforeach()
 endfunction()
 
-# firn_python_test(NAME LABEL (PYTEST | SCRIPT) ARGUMENT… [ENVIRONMENT …]): a test in Python, with
-# the program, the client package and the generated messages at hand.
+# firn_python_test(NAME LABEL (PYTEST
+#  SCRIPT) ARGUMENT… [ENVIRONMENT …]): a Python test with access to the program, the client package
+# and the generated messages.
 function(firn_python_test name label)
   cmake_parse_arguments(TEST "" "" "PYTEST;SCRIPT;ENVIRONMENT" ${ARGN})
   if(TEST_PYTEST)
