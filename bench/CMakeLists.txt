@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The load on engines, a program of its own beside `firn`, which becomes it on `firn bench`: it links
-# the engines that Firn is compared with, those that are installed.
+# The engine benchmark, which `firn bench` execs. It is a separate program because it links
+# whichever competing engines are installed.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_path(ROCKSDB_HEADERS rocksdb/db.h)

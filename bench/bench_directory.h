@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The directory that a benchmark puts its data into.
+// The data directory of a benchmark.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace firn::bench {
 
-// Goes with this object, unless it is kept.
+// Removes the directory on destruction, unless `is_kept`.
 class BenchDirectory {
  public:
   explicit BenchDirectory(bool is_kept = false) : is_kept_(is_kept) {}
@@ -17,8 +17,8 @@ class BenchDirectory {
   BenchDirectory(const BenchDirectory&) = delete;
   BenchDirectory& operator=(const BenchDirectory&) = delete;
 
-  // A new one in `parent`, which is made if need be; without it where files stay on disk, as they
-  // need not in /tmp. kIo.
+  // Creates a unique directory under `parent`, creating that too if needed. The default parent is
+  // /var/tmp, because /tmp may be in memory. Returns kIo on failure.
   Result<void> Make(const std::string& parent);
   const std::string& path() const { return path_; }
 

@@ -29,16 +29,15 @@ namespace firn::bench {
 
 // --- Memory group.
 //
-// A limit on the memory of a process, page cache included: a cgroup of its own, of version 1 or 2,
-// as the system has it. Needs the right to make one, so root as a rule.
+// A cgroup (v1 or v2) that limits a process's memory, including the page cache. Usually needs root.
 
 class MemoryGroup {
  public:
-  // kUnsupported says why there can be none.
+  // Returns kUnsupported, with the reason, if the cgroup cannot be created.
   static Result<MemoryGroup> Make(std::uint64_t limit_bytes);
   MemoryGroup(MemoryGroup&& other) noexcept : path_(std::exchange(other.path_, {})) {}
   MemoryGroup& operator=(MemoryGroup&&) = delete;
-  // Removes it; nobody may be in it any more.
+  // Removes the cgroup, which must be empty.
   ~MemoryGroup();
 
   // Writing "0" to this file puts the writer into the group.
@@ -62,13 +61,13 @@ bool WriteFile(const std::string& path, const std::string& text) {
   return file.good();
 }
 
-// Where groups for memory are made, and the file of the limit in each.
+// The parent directory for memory cgroups, and the name of their limit file.
 struct GroupPlace {
   std::string directory;
   std::string limit_file;
 };
 
-// The own group of version 1, as /proc/self/cgroup has it: "4:memory:/path".
+// Returns this process's v1 memory cgroup, from a line like "4:memory:/path" in /proc/self/cgroup.
 std::string OwnGroup() {
   std::ifstream file("/proc/self/cgroup");
   for (std::string line; std::getline(file, line);) {
@@ -98,7 +97,7 @@ Result<GroupPlace> FindPlace() {
     if (type == "cgroup2" &&
         std::getline(std::ifstream(directory + "/cgroup.controllers"), controllers) &&
         (" " + controllers + " ").find(" memory ") != std::string::npos) {
-      WriteFile(directory + "/cgroup.subtree_control", "+memory");  // As a rule it is there.
+      WriteFile(directory + "/cgroup.subtree_control", "+memory");  // Usually already enabled.
       return GroupPlace{.directory = directory, .limit_file = "memory.max"};
     }
   }
@@ -122,7 +121,7 @@ Result<MemoryGroup> MemoryGroup::Make(std::uint64_t limit_bytes) {
   if (!WriteFile(path + "/" + place->limit_file, std::to_string(limit_bytes))) {
     return Unsupported(path + "/" + place->limit_file + " takes no limit");
   }
-  WriteFile(path + "/memory.swap.max", "0");  // Of version 2.
+  WriteFile(path + "/memory.swap.max", "0");  // cgroup v2 only.
   return group;
 }
 
@@ -180,7 +179,7 @@ Row RowOf(const nlohmann::json& json) {
   return row;
 }
 
-// Between fork and exec: only what is safe there. Ctrl-C reaches the conductor alone.
+// Runs between fork and exec, so it must be async-signal-safe. Ctrl-C reaches only the conductor.
 [[noreturn]] void Become(char* const* words, const char* group_file, int out) {
   ::setpgid(0, 0);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -195,7 +194,7 @@ Row RowOf(const nlohmann::json& json) {
   ::_exit(127);
 }
 
-// LevelDB keeps a fifth of what it may open, and opens other tables for every read.
+// LevelDB uses only a fifth of the descriptor limit, and reopens other tables on every read.
 void AllowManyFiles() {
   rlimit files{};
   if (::getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -272,7 +271,7 @@ bool Conductor::RunOne(std::size_t index, const std::string& directory) {
 
 pid_t Conductor::Start(const std::vector<std::string>& words, const std::string& group_file,
                        int& pipe) const {
-  std::vector<std::string> copies = words;  // execv takes pointers to bytes it may change.
+  std::vector<std::string> copies = words;  // execv takes non-const pointers.
   std::vector<char*> pointers;
   pointers.reserve(copies.size() + 1);
   for (std::string& word : copies) {
@@ -292,8 +291,8 @@ pid_t Conductor::Start(const std::vector<std::string>& words, const std::string&
   return process;
 }
 
-// Until the process closes its end. False: what it said was no line of ours, or the user wants an
-// end; the process is killed then.
+// Reads until the child closes the pipe. On malformed output or an interrupt, kills the child and
+// returns false.
 bool Conductor::ReadRows(int pipe, pid_t process) {
   std::string text;
   while (true) {
@@ -340,7 +339,7 @@ void Conductor::TakeLine(const std::string& line) {
                .row = RowOf(json.at("row"))});
 }
 
-// One line that is written over on a terminal, else a line now and then.
+// Updates one line in place on a terminal; otherwise prints a line periodically.
 void Conductor::ShowProgress() {
   const bool is_terminal = ::isatty(STDERR_FILENO) == 1;
   const auto now = SteadyClock::now();

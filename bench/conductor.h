@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs jobs, each in a process of its own made from this program, and gathers their rows. The
-// process says what it is at and what it found in lines of JSON on a pipe. A signal to end ends the
-// process too; no directory or cgroup stays behind.
+// Runs each job in a child process of this program, which reports progress and results as JSON
+// lines on a pipe. A termination signal also kills the child and cleans up its directory and
+// cgroup.
 #pragma once
 
 #include <string>
@@ -15,12 +15,12 @@ namespace firn::bench {
 
 class Conductor {
  public:
-  // `arguments` are those of this program, for the processes to read again.
+  // `arguments` is this program's command line, which the children parse again.
   Conductor(const BenchOptions& options, std::vector<std::string> arguments, Report& report)
       : options_(options), arguments_(std::move(arguments)), report_(report) {}
 
-  // Below this directory, which exists. A job that fails is noted in the report, and the rest goes
-  // on. False: the user asked for an end.
+  // Runs all jobs under `directory`, which must exist. Records failed jobs in the report and
+  // continues. Returns false if interrupted.
   bool RunAll(const std::string& directory);
 
  private:
@@ -36,12 +36,12 @@ class Conductor {
   Report& report_;
   std::vector<PlannedJob> jobs_;
   std::size_t index_ = 0;
-  std::string at_;  // The row that runs.
+  std::string at_;  // The current row.
   SteadyClock::time_point began_;
   SteadyClock::time_point shown_;
 };
 
-// The other side: runs the job that the options name, and writes its lines to standard output.
+// The child's entry point: runs the job that the options name and reports on stdout.
 void RunAsJob(const BenchOptions& options);
 
 }  // namespace firn::bench

@@ -8,7 +8,7 @@
 
 namespace firn::bench {
 
-// --- Engines.
+// --- Engine registry.
 
 const std::vector<EngineKind>& EngineKinds() {
   static const std::vector<EngineKind> kinds = {
@@ -126,7 +126,7 @@ Options OptionsOf(const EngineOptions& options) {
   firn.memory_budget_bytes = options.cache_bytes + 3 * options.memtable_bytes;
   firn.memtable_bytes = options.memtable_bytes;
   firn.bloom_bits_per_key = options.bloom_bits_per_key;
-  // As the peers: who does not ask for a sync leaves it to the system.
+  // Match the other engines, which leave unsynced writes to the operating system.
   firn.sync_interval = std::chrono::milliseconds(0);
   firn.compression = options.compress ? Compression::kLz4 : Compression::kNone;
   return firn;

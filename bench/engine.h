@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a benchmark needs of an engine, so that Firn and its peers are driven by the same code. All
-// functions may be called by several threads at once, each with cursors of its own. Errors end the
-// program: an engine that fails measures nothing. Whatever is read is consumed, every byte of it,
-// inside the adapter: so each engine reads by its best interface, without a copy where it has one.
+// The adapter interface and iterator wrappers that let the same code benchmark every engine.
+// Engines are thread-safe; cursors are not. Errors terminate the program. Adapters consume every
+// byte they read, so that each engine can use its fastest interface, zero-copy if available.
 #pragma once
 
 #include <cstddef>
@@ -24,12 +23,12 @@ namespace firn::bench {
 struct EngineOptions {
   std::string directory;
   std::size_t memtable_bytes = std::size_t{64} << 20;
-  std::size_t cache_bytes = std::size_t{6} << 30;  // Besides memtables.
+  std::size_t cache_bytes = std::size_t{6} << 30;  // Excluding memtables.
   unsigned bloom_bits_per_key = 10;
   bool compress = false;  // LZ4 where the engine has it, else Snappy; LMDB has none.
 };
 
-// Adds up the bytes, as a consumer that looks at all of them.
+// Sums the bytes, to simulate a consumer that reads them all.
 inline std::uint64_t Digest(std::string_view bytes) {
   std::uint64_t sum = 0;
   std::size_t i = 0;
@@ -52,15 +51,15 @@ class Cursor {
   virtual void SeekToFirst() = 0;
   virtual void SeekToLast() = 0;
   virtual void Seek(std::string_view key) = 0;
-  // Empty when it stands nowhere.
+  // Empty if the cursor is not valid.
   virtual std::string_view Key() = 0;
-  // Reads so many entries from where it stands, moving between them. Returns how many there were.
+  // Reads up to `entries` entries, stopping on the last one read. Returns the number read.
   virtual std::uint64_t ReadForward(std::uint64_t entries, std::uint64_t& digest) = 0;
   virtual std::uint64_t ReadBack(std::uint64_t entries, std::uint64_t& digest) = 0;
 };
 
-// A cursor over an engine's own iterator, wrapped so far that it has SeekToFirst, SeekToLast, Seek,
-// Next, Prev, Valid, Key and Value. Reading many entries costs one virtual call.
+// Adapts an iterator with SeekToFirst, SeekToLast, Seek, Next, Prev, Valid, Key and Value. Reading
+// many entries costs one virtual call.
 template <typename Iterator>
 class CursorOver final : public Cursor {
  public:
@@ -99,12 +98,12 @@ class CursorOver final : public Cursor {
 class Engine {
  public:
   virtual ~Engine() = default;
-  // With `sync` it survives power loss when this returns, without it kill -9.
+  // The write survives kill -9, and with `sync` also power loss.
   virtual void Put(std::string_view key, std::string_view value, bool sync) = 0;
   virtual void Delete(std::string_view key) = 0;
-  // Whether it is there.
+  // Returns true if the key exists.
   virtual bool Get(std::string_view key, std::uint64_t& digest) = 0;
-  // How many are there. By the engine's own call for many keys where it has one.
+  // Returns the number of keys found. Engines with a native batch read override this.
   virtual std::size_t MultiGet(std::span<const std::string_view> keys, std::uint64_t& digest) {
     std::size_t found = 0;
     for (const std::string_view key : keys) {
@@ -113,9 +112,9 @@ class Engine {
     return found;
   }
   virtual std::unique_ptr<Cursor> NewCursor() = 0;
-  // Whether it says that background work is under way or due; false also when it does not tell.
+  // Returns true if the engine reports running or pending background work.
   virtual bool IsBusy() { return false; }
-  // False: it has no such thing.
+  // Returns false if the engine has no compaction.
   virtual bool CompactAll() = 0;
 };
 
@@ -123,9 +122,9 @@ struct EngineKind {
   std::string name;
   std::string version;
   std::unique_ptr<Engine> (*open)(const EngineOptions& options);
-  // What of its settings is not its default, for the report.
+  // Lists the non-default settings, for the report.
   std::vector<std::string> (*settings)(const EngineOptions& options);
-  // The goal is set by the log-structured peers; LMDB is shown beside them.
+  // Only LSM engines serve as the baseline; LMDB is shown for reference.
   bool sets_the_bar = true;
 };
 
@@ -134,19 +133,17 @@ EngineKind RocksDbKind();
 EngineKind LevelDbKind();
 EngineKind LmdbKind();
 
-// Those that the program was built with, Firn first.
+// Returns the engines in this build, Firn first.
 const std::vector<EngineKind>& EngineKinds();
-// Of those it could have been built with and was not: "lmdb (install liblmdb-dev)".
+// Describes the engines missing from this build: "lmdb (install liblmdb-dev)".
 std::vector<std::string> MissingEngines();
 
 // Prints the message and exits with 1.
 [[noreturn]] void Die(const std::string& message);
 
 // --- Native iterator.
-//
-// The iterators of RocksDB and LevelDB, which are of one descent, as CursorOver takes them.
 
-// `Check` ends the program when it is given a status that is an error.
+// Adapts a RocksDB or LevelDB iterator for CursorOver. `Check` must exit on an error status.
 template <typename Native, typename Slice, auto Check>
 class NativeIterator {
  public:

@@ -30,7 +30,7 @@ std::string MakePool(std::size_t value_bytes) {
   return pool;
 }
 
-// One pool for all threads of a form; asked for before they start.
+// All load threads share one pool, which is requested before they start.
 std::shared_ptr<const std::string> PoolFor(std::size_t value_bytes) {
   thread_local std::shared_ptr<const std::string> last;
   const std::size_t bytes = (std::size_t{1} << kPoolBits) + value_bytes + kPieceBytes;
@@ -47,7 +47,7 @@ EntryMaker::EntryMaker(const EntryForm& form)
       key_(form.scattered ? "user" + std::string(19, '0') : std::string(form.key_bytes, '0')),
       pool_(PoolFor(form.value_bytes)) {}
 
-// Two digits for each division. Leading zeros are there already, but for those of a greater number.
+// Emits two digits per division, then pads with zeros.
 void EntryMaker::Digits(std::uint64_t number) {
   static constexpr auto kPairs = [] {
     std::array<char, 200> pairs{};
@@ -105,7 +105,7 @@ KeySequence::KeySequence(const KeyPlan& plan)
   }
 }
 
-// All threads shuffle alike, and each keeps its part.
+// Every thread computes the same permutation and keeps its own part.
 void KeySequence::Shuffle(const KeyPlan& plan) {
   std::vector<std::uint32_t> all(entries_);
   std::iota(all.begin(), all.end(), 0);

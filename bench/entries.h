@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bytes of keys and values, the same for all engines. An entry has a number; its key is that
-// number in decimal with leading zeros, or, scattered, a hash of it, so that keys made in order lie
-// anywhere, as YCSB has them. Values are cut from a pool in which half of every hundred bytes
-// repeats the other half, so they compress to about a half.
+// Generates keys, values and access orders, identically for all engines. A key is the entry's
+// number in zero-padded decimal or, if scattered, a hash of it, as in YCSB. Values are slices of a
+// pool in which half of every 100 bytes repeats the other half, so they compress to about 50%.
 #pragma once
 
 #include <cstddef>
@@ -22,20 +21,20 @@ namespace firn::bench {
 struct EntryForm {
   std::size_t key_bytes = 16;
   std::size_t value_bytes = 100;
-  bool scattered = false;  // Keys are "user" and 19 digits whatever key_bytes says.
+  bool scattered = false;  // Keys are "user" plus 19 digits, ignoring key_bytes.
 
   std::size_t bytes() const { return (scattered ? 23 : key_bytes) + value_bytes; }
 };
 
-// For one thread. The views hold until the next call of the same function.
+// Not thread-safe. Each view is valid until the next call of the same method.
 class EntryMaker {
  public:
   explicit EntryMaker(const EntryForm& form);
 
   std::string_view Key(std::uint64_t number);
-  // One that is never put, next to the key of that number.
+  // Returns a key that is never written and sorts near Key(number).
   std::string_view MissingKey(std::uint64_t number);
-  // Of the i-th write.
+  // Returns the value for the i-th write.
   std::string_view Value(std::uint64_t i) const;
 
  private:
@@ -49,19 +48,18 @@ class EntryMaker {
 
 // --- Key sequence.
 //
-// In which order entries are asked for. The same seed gives the same order. What is dear to draw is
-// drawn before the clock starts.
+// The access order, determined by the seed. Expensive orders are precomputed before timing starts.
 
 enum class KeyOrder : std::uint8_t {
   kInOrder,
   kShuffled,  // Each once.
   kUniform,
   kHot,      // Uniform over one key in a hundred.
-  kZipfian,  // 0.99, popular keys anywhere.
+  kZipfian,  // Theta 0.99, with popular keys scattered.
   kLatest,   // Zipfian, counted back from the newest.
 };
 
-// What the part `index` of `parts` threads asks for.
+// The keys accessed by thread `index` of `parts`.
 struct KeyPlan {
   KeyOrder order = KeyOrder::kInOrder;
   std::uint64_t entries = 1;
@@ -71,13 +69,13 @@ struct KeyPlan {
   std::uint64_t seed = 0;
 };
 
-// For one thread.
+// Not thread-safe.
 class KeySequence {
  public:
   explicit KeySequence(const KeyPlan& plan);
 
-  // In [0, entries); with kLatest how far back from the newest. After `count` numbers it begins
-  // anew.
+  // Returns a number in [0, entries); for kLatest, the distance from the newest entry. Precomputed
+  // orders repeat after `count` numbers.
   std::uint64_t Next() {
     if (order_ == KeyOrder::kUniform) {
       return random_.Below(entries_);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One page without scripts or anything from elsewhere: what was run, plots, and every figure.
+// Renders a self-contained HTML page, without scripts: the configuration, SVG plots and all
+// results.
 #include "html_report.h"
 
 #include <algorithm>
@@ -15,7 +16,7 @@
 
 namespace firn::bench {
 
-// --- Html report.
+// --- HTML report.
 
 namespace {
 
@@ -62,7 +63,7 @@ std::string RatioCell(const std::optional<double>& ratio) {
          "</td>";
 }
 
-// The figures of one engine in one row. The ratio stands in Firn's line.
+// Formats one engine's results for a row. Only Firn's line shows the ratio.
 std::string EngineLine(const Report& report, const RowKey& row, const std::string& engine) {
   const auto main = report.Of(row, engine, row.main_figure);
   if (!main) {
@@ -102,7 +103,7 @@ std::string Tables(const Report& report) {
   return html + (section.empty() ? "" : "</table>\n");
 }
 
-// A figure of all rows of a section that have it, by engine.
+// Plots one metric by engine, for all rows of a section that have it.
 std::string Bars(const Report& report, const std::string& section, const std::string& figure,
                  const std::pair<std::string, Scale>& how) {
   BarPlot plot{.title = how.first + ": " + section,
@@ -127,7 +128,7 @@ std::string Bars(const Report& report, const std::string& section, const std::st
   return Draw(plot);
 }
 
-// The longest latency of each second, of each engine's first run.
+// Plots the maximum latency per second of each engine's first run.
 std::string Timelines(const Report& report) {
   std::map<std::string, LinePlot> plots;
   for (const Measured& one : report.all()) {
@@ -154,9 +155,9 @@ std::string Timelines(const Report& report) {
 
 double EntriesOf(const std::string& set) { return std::stod(set); }
 
-// Where there are several sets that differ in size alone: each row over size.
+// Plots each row against the data set size, for sets that differ only in size.
 std::string Growth(const Report& report) {
-  std::map<std::string, std::set<std::string>> sizes;  // By what comes behind the size.
+  std::map<std::string, std::set<std::string>> sizes;  // Keyed by key and value size.
   for (const RowKey& row : report.rows()) {
     sizes[row.set.substr(row.set.find('x'))].insert(row.set);
   }
@@ -216,7 +217,7 @@ std::string HtmlReport(const Report& report) {
          Plots(report) + Tables(report) + "</body></html>\n";
 }
 
-// --- Svg plot.
+// --- SVG plots.
 
 namespace {
 
@@ -249,7 +250,7 @@ std::string Text(double x, double y, const std::string& more, const std::string&
   return "<text x=\"" + N(x) + "\" y=\"" + N(y) + "\" " + more + ">" + Escaped(text) + "</text>\n";
 }
 
-// A figure's place on a stretch of the drawing, and round figures to mark there.
+// Maps values to positions and chooses round tick marks.
 class Axis {
  public:
   Axis(Scale scale, double least, double most) : scale_(scale) {

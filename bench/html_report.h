@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// SVG plots for the HTML report. HtmlReport itself is declared in report.h.
 #pragma once
 
 #include <string>
@@ -9,7 +11,7 @@ namespace firn::bench {
 
 enum class Scale : bool { kLinear, kLogarithmic };
 
-// Groups one below the other, in each a bar for every series; a negative figure is none.
+// A horizontal bar chart with one bar per series in each group. Negative values mean no data.
 struct BarPlot {
   std::string title;
   std::vector<std::string> series;
@@ -37,7 +39,7 @@ struct LinePlot {
 std::string Draw(const BarPlot& plot);
 std::string Draw(const LinePlot& plot);
 
-// With &, < and > as HTML writes them.
+// Escapes &, < and > for HTML.
 std::string Escaped(const std::string& text);
 
 }  // namespace firn::bench

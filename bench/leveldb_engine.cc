@@ -43,7 +43,7 @@ class LevelEngine final : public Engine {
   void Delete(std::string_view key) override {
     Check(database_->Delete(leveldb::WriteOptions(), SliceOf(key)));
   }
-  // It knows values as copies alone; the string keeps its memory.
+  // LevelDB always copies the value, so reuse the buffer.
   bool Get(std::string_view key, std::uint64_t& digest) override {
     thread_local std::string value;
     const leveldb::Status status = database_->Get(leveldb::ReadOptions(), SliceOf(key), &value);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LMDB, a B+-tree in a mapped file: each write is a transaction of its own, each point read a read
-// transaction, and a cursor holds one. Its cache is the system's; it has no filter, log,
-// compression or background work.
+// Adapter for LMDB, a memory-mapped B+ tree. Each write, point read and cursor uses its own
+// transaction. LMDB relies on the page cache and has no filter, log, compression or background
+// work.
 #include <lmdb.h>
 
 #include <filesystem>
@@ -13,7 +13,7 @@
 namespace firn::bench {
 namespace {
 
-constexpr std::size_t kMapBytes = std::size_t{64} << 30;  // Of address space, not of the disk.
+constexpr std::size_t kMapBytes = std::size_t{64} << 30;  // Address space, not disk space.
 constexpr unsigned kReadersMax = 256;
 
 void Check(int code) {
@@ -23,7 +23,7 @@ void Check(int code) {
 }
 
 MDB_val ValueOf(std::string_view bytes) {
-  return {bytes.size(), const_cast<char*>(bytes.data())};  // It does not write to it.
+  return {bytes.size(), const_cast<char*>(bytes.data())};  // LMDB does not modify it.
 }
 std::string_view View(const MDB_val& value) {
   return {static_cast<const char*>(value.mv_data), value.mv_size};

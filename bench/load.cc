@@ -16,12 +16,11 @@ constexpr std::size_t kWriterBytesPerSecond = 2'000'000;
 constexpr std::chrono::milliseconds kWriterTick{1};
 constexpr std::chrono::milliseconds kSettlingTick{10};
 constexpr std::chrono::milliseconds kQuietStretch{
-    500};                                  // Firn merges when nobody has written for 250.
-constexpr double kQuietCpuSeconds = 0.05;  // The looks themselves take some.
+    500};                                  // Firn compacts after 250 ms without writes.
+constexpr double kQuietCpuSeconds = 0.05;  // Allows for the cost of polling.
 constexpr std::chrono::milliseconds kWaking{400};
 constexpr unsigned kBatchMax = 100;
 
-// What one thread does.
 class LoadThread {
  public:
   LoadThread(Stage& stage, const Load& load, unsigned index)
@@ -65,11 +64,11 @@ class LoadThread {
     all.found += found_;
     all.bytes_written += bytes_written_;
     all.histogram.Merge(histogram_);
-    asm volatile("" : : "r"(digest_));  // So that it is computed.
+    asm volatile("" : : "r"(digest_));  // Keeps the digest from being optimised away.
   }
 
  private:
-  // The end of an operation is the beginning of the next.
+  // Reads the clock once per operation: each end time is the next start time.
   template <typename Operation>
   void Repeat(Operation operation) {
     if (!load_.is_timed) {
@@ -147,7 +146,7 @@ class LoadThread {
     std::uint64_t drawn = random_.Below(100);
     auto is = [&drawn](unsigned share) {
       const bool hit = drawn < share;
-      drawn -= share;  // Wraps only after a hit, when nobody looks any more.
+      drawn -= share;  // Wraps only after a hit, when it is no longer used.
       return hit;
     };
     if (is(mix.read)) {
@@ -178,7 +177,7 @@ class LoadThread {
   EntryMaker entries_;
   KeySequence numbers_;
   Random random_;
-  std::uint64_t write_;  // Which value comes next.
+  std::uint64_t write_;  // Index of the next value.
   std::array<std::string, kBatchMax> keys_;
   std::uint64_t done_ = 0;
   std::uint64_t reads_ = 0;
@@ -202,7 +201,7 @@ LoadFigures RunLoad(Stage& stage, const Load& load, const std::function<void()>&
   for (unsigned i = 1; i < stage.threads; ++i) {
     threads.emplace_back([&arrived, &has_begun, part = parts[i].get()] {
       arrived.count_down();
-      while (!has_begun) {  // No thread sleeps: its processor would rest.
+      while (!has_begun) {  // Spin, so that the CPU does not go idle.
         std::this_thread::yield();
       }
       part->Run();
@@ -255,7 +254,7 @@ void BackgroundWriter::Write(std::uint64_t seed) {
 SteadyClock::time_point AwaitSettled(Engine& engine) {
   auto quiet_since = SteadyClock::now();
   double cpu_seconds = OwnCpuSeconds();
-  // What one look alone meets is no work that anybody would wait for, as a file that is synced.
+  // Ignore brief activity that only one poll sees, such as a file sync.
   bool was_busy = true;
   while (SteadyClock::now() - quiet_since < kQuietStretch) {
     std::this_thread::sleep_for(kSettlingTick);

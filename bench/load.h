@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Puts a load on an open engine with one or more threads, each operation as soon as the one before
-// it is done.
+// Runs a closed-loop load against an open engine, on one or more threads.
 #pragma once
 
 #include <atomic>
@@ -22,21 +21,20 @@ namespace firn::bench {
 struct Stage {
   std::unique_ptr<Engine> engine;
   EntryForm form;
-  std::uint64_t entries = 0;               // That the rows' key orders speak of.
-  std::atomic<std::uint64_t> numbers = 0;  // Entries 0 to this were put; inserts make more.
+  std::uint64_t entries = 0;               // Size of the range that keys are drawn from.
+  std::atomic<std::uint64_t> numbers = 0;  // Entries written so far; inserts increase it.
   unsigned threads = 1;
 };
 
 struct Load {
   Action action = Action::kGet;
   KeyOrder order = KeyOrder::kUniform;
-  std::uint64_t operations = 1;  // Of all threads together.
+  std::uint64_t operations = 1;  // Total across all threads.
   unsigned each = 1;
   Mix mix{};
-  bool is_timed = false;  // Each operation, with one look at the clock.
-  // The threads are busy for a while before they begin. Virtual processors that rested may share a
-  // core until their host has moved them, 0.1 to 0.4 s later, and what is over by then would be
-  // measured at half the speed.
+  bool is_timed = false;  // Time each operation, with one clock read.
+  // Spin the threads before starting. Idle virtual CPUs may share a core for 0.1 to 0.4 s until the
+  // host migrates them, which would halve the throughput of short runs.
   bool wakes = false;
   std::uint64_t seed = 1;
 };
@@ -44,7 +42,7 @@ struct Load {
 struct LoadFigures {
   std::uint64_t operations = 0;  // Entries for sweeps, keys for MultiGet.
   std::uint64_t reads = 0;
-  std::uint64_t found = 0;  // Of those reads.
+  std::uint64_t found = 0;  // Reads that found their key.
   std::uint64_t bytes_written = 0;
   double seconds = 0;
   Histogram histogram;
@@ -53,16 +51,16 @@ struct LoadFigures {
 // Returns when all threads are done. `at_begin` is called when all are about to begin.
 LoadFigures RunLoad(Stage& stage, const Load& load, const std::function<void()>& at_begin = {});
 
-// Overwrites entries at a fixed rate in a thread of its own, while it exists.
+// Overwrites entries at a fixed rate on a background thread.
 class BackgroundWriter {
  public:
   BackgroundWriter(Stage& stage, std::uint64_t seed);
-  // Waits for it.
+  // Joins the thread; call Stop first.
   ~BackgroundWriter() { thread_.join(); }
   BackgroundWriter(const BackgroundWriter&) = delete;
   BackgroundWriter& operator=(const BackgroundWriter&) = delete;
 
-  // Ends it. Returns the bytes it wrote.
+  // Signals the thread to stop. Returns the bytes written.
   std::uint64_t Stop();
 
  private:
@@ -74,9 +72,9 @@ class BackgroundWriter {
   std::thread thread_;
 };
 
-// Waits until background work is done, by one rule for all engines: for 500 ms the engine, if it
-// tells, has none, no other thread of the process is seen running or waiting for a disk, and the
-// process uses next to no CPU. Returns when that stretch began.
+// Waits for background work to finish, by the same rule for all engines: for 500 ms, the engine
+// reports none, no other thread is running or in disk wait, and CPU use is negligible. Returns the
+// start of that quiet period.
 SteadyClock::time_point AwaitSettled(Engine& engine);
 
 }  // namespace firn::bench

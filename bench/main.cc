@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// firn-bench, also `firn bench`: Firn and its peers on the same rows.
+// firn-bench (`firn bench`) runs the same workloads on Firn and other engines.
 #include <unistd.h>
 
 #include <cstdio>
@@ -40,7 +40,7 @@ int Complain(const Error& error, int exit_code) {
   return exit_code;
 }
 
-// What was measured before a failure, or before the user lost patience, is reported all the same.
+// Reports partial results after a failure or an interrupt.
 int Conduct(BenchOptions options, const std::vector<std::string>& arguments) {
   options.data = options.data.empty() ? "/var/tmp" : options.data;
   BenchDirectory directory;
@@ -100,7 +100,7 @@ int Main(int argc, char** argv) {
 int main(int argc, char** argv) {
   try {
     return firn::bench::Main(argc, argv);
-  } catch (const std::exception& error) {  // Of libraries, such as want of memory.
+  } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.
     std::fprintf(stderr, "firn bench: %s\n", error.what());
     return firn::bench::kFailed;
   }

@@ -41,7 +41,7 @@ void Meter::Start() {
   start_.time = SteadyClock::now();
 }
 
-// Time comes first, since the other looks take some.
+// Reads the clock first, because reading the other counters takes time.
 Meter::Counters Meter::Look() const {
   Counters counters;
   counters.time = SteadyClock::now();
@@ -101,7 +101,7 @@ void AddQuantiles(const Histogram& histogram, Figures& figures) {
   figures["max_us"] = micros(histogram.max());
 }
 
-// Files come and go meanwhile.
+// Tolerates files being created and deleted concurrently.
 std::uint64_t DiskBytes(const std::string& directory) {
   std::uint64_t bytes = 0;
   std::error_code failed;

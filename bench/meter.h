@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a stretch of work cost the process and the disk: the difference of two looks at the system's
-// counters, taken in the same way for every engine. Background threads are included.
+// Measures time and process and disk resource usage, as the difference between two samples of the
+// system's counters. The method is the same for every engine and includes background threads.
 #pragma once
 
 #include <chrono>
@@ -20,9 +20,8 @@ namespace firn::bench {
 
 // --- Stopwatch.
 //
-// A clock for single operations. On x86-64 it is the processor's time-stamp counter, about 10 ns a
-// look, where the system's clock takes 25; its rate is measured against that once. Elsewhere it is
-// the system's clock.
+// A clock for single operations. On x86-64 it reads the time-stamp counter (about 10 ns, versus 25
+// ns for the system clock), calibrated once. Elsewhere it uses the system clock.
 
 using SteadyClock = std::chrono::steady_clock;
 
@@ -34,7 +33,7 @@ inline std::uint64_t Ticks() {
 #endif
 }
 
-// Nanoseconds a tick takes. The first call takes 20 ms.
+// The first call calibrates for 20 ms.
 inline double NanosecondsPerTick() {
   static const double rate = [] {
     const auto start = SteadyClock::now();
@@ -53,7 +52,7 @@ inline double SecondsSince(SteadyClock::time_point start) {
 
 // --- Meter.
 
-// By name, with the unit last: see Meter and Row.
+// Metrics by name, which ends in the unit. See Meter and Row.
 using Figures = std::map<std::string, double>;
 
 // One second of a row that is reported over time.
@@ -65,18 +64,18 @@ struct Second {
 
 struct Row {
   std::string name;
-  std::string main_figure = "us_per_op";  // What rows are compared by; less is better.
+  std::string main_figure = "us_per_op";  // The metric to compare by; lower is better.
   Figures figures{};
   std::vector<Second> timeline{};
 };
 
 class Meter {
  public:
-  // Of a database in this directory, which is on a disk whose reads are counted if it has counters.
+  // Also counts reads on the device that holds `directory`, if it exposes counters.
   explicit Meter(const std::string& directory);
 
   SteadyClock::time_point started() const { return start_.time; }
-  // Begins anew, also the peak of resident memory.
+  // Restarts the measurement and resets the peak RSS.
   void Start();
 
   struct Work {
@@ -84,9 +83,9 @@ class Meter {
     std::uint64_t user_bytes_written = 0;
     double seconds = -1;  // Negative: since Start.
   };
-  // seconds, operations, ops_per_second, us_per_op, cpu_us_per_op (of all threads), written_mib and
-  // write_amplification (of bytes sent to the disk, whole pages), device_reads_per_op (of all that
-  // use the disk), read_bytes_per_op (from the disk, by this process), rss_mib, rss_peak_mib.
+  // Returns seconds, operations, ops_per_second, us_per_op, cpu_us_per_op (all threads),
+  // written_mib and write_amplification (whole pages sent to disk), device_reads_per_op (all
+  // processes), read_bytes_per_op (this process's disk reads), rss_mib and rss_peak_mib.
   Figures Take(const Work& work) const;
 
  private:
@@ -108,10 +107,10 @@ class Meter {
 // p50_us, p99_us, p999_us, max_us.
 void AddQuantiles(const Histogram& histogram, Figures& figures);
 
-// That the files below hold on the disk.
+// Returns the disk usage of all files under `directory`.
 std::uint64_t DiskBytes(const std::string& directory);
 
-// Whether threads of this process, this one aside, run or wait for a disk.
+// Returns true if another thread of this process is running or in disk wait.
 bool HasBusyThreads();
 
 }  // namespace firn::bench

@@ -12,7 +12,7 @@ namespace firn::bench {
 namespace {
 
 constexpr std::size_t kMebibyte = std::size_t{1} << 20;
-constexpr std::uint64_t kEntriesMax = 2'000'000'000;  // They are counted with 32 bits.
+constexpr std::uint64_t kEntriesMax = 2'000'000'000;  // Entry numbers are 32 bits.
 
 constexpr const char* kFooter = R"(Examples:
   firn bench --short                        a look in ten minutes: rocksdb and leveldb, one repeat
@@ -78,7 +78,7 @@ void SetDefault(const CLI::App& app, const char* option, Value& value, Value wan
   }
 }
 
-// What the forms of the benchmark mean, where the user did not say otherwise.
+// Applies the defaults of the benchmark mode to options that the user did not set.
 void ApplyForm(const CLI::App& app, BenchOptions& options) {
   std::vector<std::string> engines;
   for (const EngineKind& kind : EngineKinds()) {
@@ -106,7 +106,7 @@ void ApplyForm(const CLI::App& app, BenchOptions& options) {
   SetDefault(app, "--family", options.families, families);
 }
 
-// A set that fits no memory: limit, cache and memtables shrink with it.
+// Configures a data set larger than memory. The limit, cache and memtables scale with its size.
 void ApplyLargerThanMemory(const CLI::App& app, BenchOptions& options) {
   constexpr std::uint64_t kEntries = 24'000'000;
   constexpr std::size_t kLimit = std::size_t{2048} * kMebibyte;
@@ -125,7 +125,7 @@ void ApplyLargerThanMemory(const CLI::App& app, BenchOptions& options) {
              scaled(64 * kMebibyte, 4 * kMebibyte));
 }
 
-// As they are written.
+// Options as given on the command line, before conversion.
 struct RawOptions {
   std::vector<std::string> sets;
   std::uint64_t entries = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The command line of firn bench, and the jobs that it stands for.
+// Parses the command line of `firn bench` and plans its jobs.
 #pragma once
 
 #include <cstdint>
@@ -36,26 +36,26 @@ struct BenchOptions {
   bool grows = false;
   bool is_larger_than_memory = false;
   std::uint64_t memory_limit_bytes = 0;  // 0: none.
-  std::string data;                      // Where the directory of the run is made.
+  std::string data;                      // Parent of the run's directory.
   std::vector<std::string> add;          // Files of earlier runs.
   std::string json;
   std::string html;
   std::string markdown;
-  // Set in the processes that the bench starts: which job, and where.
+  // Set in child processes: the job to run and its directory.
   int job = -1;
   std::string job_directory;
 };
 
 struct ParsedBenchOptions {
   BenchOptions options;
-  std::string help;  // Not empty: print this and do nothing.
+  std::string help;  // If not empty, print this and exit.
 };
 
-// kInvalidArgument says what to write instead.
+// Returns kInvalidArgument with a usage hint.
 Result<ParsedBenchOptions> ParseBenchOptions(const std::vector<std::string>& arguments);
 
-// One process each. The same options make the same jobs in the same order: repeats outermost,
-// engines innermost, so that they take turns.
+// Each job runs in its own process. The order is deterministic, with repeats outermost and engines
+// innermost, so that engines alternate.
 struct PlannedJob {
   int repeat = 1;
   std::string set;

@@ -14,7 +14,7 @@ BenchOptions Parsed(const std::vector<std::string>& arguments) {
   return parsed ? parsed->options : BenchOptions();
 }
 
-TEST(BenchOptions, MeanAllEnginesAndFiveRepeatsByDefault) {
+TEST(BenchOptions, DefaultToAllEnginesAndFiveRepeats) {
   const BenchOptions options = Parsed({});
   EXPECT_EQ(options.engines.size(), EngineKinds().size());
   EXPECT_EQ(options.repeats, 5);
@@ -22,7 +22,7 @@ TEST(BenchOptions, MeanAllEnginesAndFiveRepeatsByDefault) {
   EXPECT_EQ(options.sets[0].Name(), "5000000x16+100");
 }
 
-TEST(BenchOptions, ShortIsSmallerAndYieldsToWhatIsSaid) {
+TEST(BenchOptions, ShortModeSetsOverridableDefaults) {
   const BenchOptions options = Parsed({"--short", "--repeats", "3"});
   EXPECT_EQ(options.repeats, 3);
   EXPECT_EQ(options.reads, 300'000U);
@@ -44,7 +44,7 @@ TEST(BenchOptions, TakeSeveralSetsAndThreads) {
   EXPECT_EQ(jobs.back().job.threads, 2U);
 }
 
-TEST(BenchOptions, EnginesTakeTurnsAndShortOnesWhereTheDiskDecides) {
+TEST(BenchOptions, EnginesAlternateMoreOftenInSyncWorkloads) {
   struct Case {
     const char* family;
     const char* repeats;
@@ -60,7 +60,7 @@ TEST(BenchOptions, EnginesTakeTurnsAndShortOnesWhereTheDiskDecides) {
   }
 }
 
-TEST(BenchOptions, NoRepeatsAreForEarlierRuns) {
+TEST(BenchOptions, ZeroRepeatsOnlyReportsEarlierRuns) {
   const BenchOptions options = Parsed({"--repeats", "0", "--add", "a.json,b.json"});
   EXPECT_EQ(options.add.size(), 2U);
   EXPECT_TRUE(PlanJobs(options).empty());
@@ -83,7 +83,7 @@ TEST(BenchOptions, GrowthRunsTheClassicRowsAtThreeSizes) {
   EXPECT_EQ(options.families, std::vector<std::string>{"classic"});
 }
 
-TEST(BenchOptions, RefuseWhatMakesNoSense) {
+TEST(BenchOptions, RejectInvalidArguments) {
   const std::vector<std::vector<std::string>> wrong = {{"--engines", "oracle"},
                                                        {"--family", "circus"},
                                                        {"--set", "5x"},

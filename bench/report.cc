@@ -63,7 +63,7 @@ void Report::Add(Measured measured) {
                    .name = measured.row.name,
                    .main_figure = measured.row.main_figure};
   if (std::ranges::find(rows_, key) == rows_.end()) {
-    // Behind its section; rows that not every engine has come in late.
+    // Insert at the end of its section: rows that only some engines have can arrive late.
     const auto last = std::find_if(rows_.rbegin(), rows_.rend(),
                                    [&](const RowKey& row) { return row.SameSection(key); });
     rows_.insert(last == rows_.rend() ? rows_.end() : last.base(), key);
@@ -191,16 +191,13 @@ std::string Rounded(double value) {
   return text;
 }
 
-// --- Text report.
-//
-// The tables: for a terminal, aligned; for a document, in Markdown. Both are made of the same
-// cells.
+// --- Text and Markdown reports.
 
 namespace {
 
 using Cells = std::vector<std::string>;
 
-// Beside the main figure: Firn's, and behind the stroke the better peer's.
+// A secondary metric, shown as "Firn/best competitor".
 struct SideFigure {
   const char* heading;
   const char* figure;
@@ -216,7 +213,7 @@ constexpr SideFigure kSideFigures[] = {
     {"disk reads/op", "device_reads_per_op"},
 };
 
-// The last says something only where the data do not fit into memory.
+// The last metric is meaningful only if the data does not fit in memory.
 std::span<const SideFigure> SideFigures(const Report& report) {
   const std::span all(kSideFigures);
   return report.options().is_larger_than_memory ? all : all.first(all.size() - 1);
@@ -287,8 +284,7 @@ std::vector<Section> SectionsOf(const Report& report, const Cells& heading,
   return sections;
 }
 
-// Of each family that was measured with several sets or numbers of threads: their ratios side by
-// side.
+// Shows ratios side by side for each family that ran with several data sets or thread counts.
 std::vector<Section> OverviewsOf(const Report& report) {
   std::vector<Section> overviews;
   for (const Family& family : Families()) {
@@ -339,7 +335,7 @@ Cells BriefLine(const Report& report, const RowKey& row) {
           ratio ? Rounded(*ratio) : "-"};
 }
 
-// The first column to the left, the others to the right.
+// Left-aligns the first column and right-aligns the others.
 std::string Aligned(const std::vector<Cells>& lines) {
   std::vector<std::size_t> widths;
   for (const Cells& cells : lines) {
@@ -424,13 +420,11 @@ std::string MarkdownReport(const Report& report) {
   return text;
 }
 
-// --- Json report.
-//
-// The report for programs, and its way back: the runs of earlier reports.
+// --- Writing and reading JSON reports.
 
 namespace {
 
-// What makes figures comparable; the others say how many there are.
+// Options that must match for results to be comparable.
 const std::vector<std::string> kDecisiveOptions = {"reads",
                                                    "syncs",
                                                    "sustained_minutes",
@@ -470,7 +464,7 @@ nlohmann::json VersionsJson() {
   return versions;
 }
 
-// Whether `made` and `wanted` agree in the fields of `wanted` that `names` lists, or all.
+// Checks that `made` matches `wanted` in the fields `names`, or in all fields if `names` is empty.
 Result<void> CheckSame(const std::string& path, const nlohmann::json& made,
                        const nlohmann::json& wanted, const std::vector<std::string>& names = {}) {
   for (const auto& [name, value] : wanted.items()) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What was measured, and what it says: for each row the median and spread of each engine, the
-// better peer, and the ratio.
+// Collects results and formats them as text, Markdown, JSON or HTML. Each row has every engine's
+// median and range, the better of RocksDB and LevelDB, and the ratio to Firn.
 #pragma once
 
 #include <compare>
@@ -46,7 +46,7 @@ struct RowKey {
   // "classic, 5000000x16+100, 2 threads"
   std::string Section() const;
   std::string Form() const;  // The same without the family.
-  // Whether that was a run of this row.
+  // Returns true if `one` is a run of this row.
   bool Holds(const Measured& one) const;
 };
 
@@ -63,16 +63,16 @@ class Report {
   const std::vector<RowKey>& rows() const { return rows_; }  // In the order of the first run.
   const std::vector<std::string>& engines() const { return options_.engines; }
 
-  // Without a value when that engine has no such figure in that row.
+  // Returns nullopt if the engine has no such metric in this row.
   std::optional<Spread> Of(const RowKey& row, std::string_view engine,
                            std::string_view figure) const;
-  // How often the engine that ran it most often did.
+  // Returns the highest number of runs of this row by any engine.
   std::size_t RunsOf(const RowKey& row) const;
-  // Of its section, with the number of runs.
+  // Returns the title of the row's section, with the number of runs.
   std::string Title(const RowKey& row) const;
-  // Of the peers that set the bar, the one whose main figure is less.
+  // Returns the baseline engine with the lowest main metric.
   std::optional<std::string> BetterPeer(const RowKey& row) const;
-  // Its main figure over Firn's: above 1, Firn is better.
+  // Returns that engine's main metric divided by Firn's. Above 1, Firn is better.
   std::optional<double> Ratio(const RowKey& row) const;
 
  private:
@@ -91,15 +91,15 @@ std::string UnitOf(std::string_view figure);
 // With three significant digits, without an exponent.
 std::string Rounded(double value);
 
-// The forms.
+// Output formats.
 std::string TextReport(const Report& report);      // A line for each row, all engines.
-std::string BriefReport(const Report& report);     // Firn, the better peer, the ratio.
+std::string BriefReport(const Report& report);     // Firn, the best competitor and the ratio.
 std::string MarkdownReport(const Report& report);  // For bench/results.md.
 std::string JsonReport(const Report& report);      // All runs and all medians.
 std::string HtmlReport(const Report& report);      // Tables and plots, in one file.
 
-// The runs in a JSON report, of the engines asked for. kIo; kCorruption when it is none;
-// kInvalidArgument when other options, versions or another machine made it.
+// Reads the selected engines' runs from a JSON report. Returns kIo if it is unreadable, kCorruption
+// if malformed, or kInvalidArgument if its options, versions or machine differ.
 Result<std::vector<Measured>> ReadRuns(const std::string& path, const BenchOptions& options);
 
 }  // namespace firn::bench

@@ -39,7 +39,7 @@ TEST_F(ReportTest, TakesTheMedianOfTheRepeats) {
   EXPECT_EQ(spread->most, 100);
 }
 
-TEST_F(ReportTest, ComparesWithTheBetterPeerThatSetsTheBar) {
+TEST_F(ReportTest, ComparesWithTheBestBaselineEngine) {
   std::optional<std::string> last;
   for (const EngineKind& kind : EngineKinds()) {
     Add(kind.name, "readrandom", kind.name == "firn" ? 2 : kind.sets_the_bar ? 6 : 1);
@@ -53,7 +53,7 @@ TEST_F(ReportTest, ComparesWithTheBetterPeerThatSetsTheBar) {
   EXPECT_EQ(report_.Ratio(row), 3);
 }
 
-TEST_F(ReportTest, HasNoRatioWithoutPeers) {
+TEST_F(ReportTest, HasNoRatioWithoutABaseline) {
   Add("firn", "readseq", 1);
   EXPECT_FALSE(report_.Ratio(report_.rows().at(0)));
   EXPECT_NE(TextReport(report_).find("readseq"), std::string::npos);
@@ -62,12 +62,12 @@ TEST_F(ReportTest, HasNoRatioWithoutPeers) {
 TEST_F(ReportTest, KeepsRowsOfASectionTogether) {
   Add("firn", "a", 1);
   report_.Add({.set = "9x16+1", .family = "classic", .engine = "firn", .row = {.name = "a"}});
-  Add("leveldb", "b", 1);  // Comes late, and belongs to the first.
+  Add("leveldb", "b", 1);  // Arrives late, but belongs to the first section.
   ASSERT_EQ(report_.rows().size(), 3U);
   EXPECT_EQ(report_.rows()[1].name, "b");
 }
 
-TEST_F(ReportTest, PutsTheRatiosOfSeveralFormsSideBySide) {
+TEST_F(ReportTest, ShowsRatiosOfSeveralConfigurationsSideBySide) {
   Add("firn", "one", 1);
   EXPECT_EQ(MarkdownReport(report_).find("ratios"), std::string::npos);
   Add("firn", "two", 1);
@@ -97,7 +97,7 @@ TEST_F(ReportTest, PutsTheRatiosOfSeveralFormsSideBySide) {
             std::string::npos);
 }
 
-TEST_F(ReportTest, EveryFormHasEveryRowAndFailure) {
+TEST_F(ReportTest, EveryFormatIncludesAllRowsAndFailures) {
   Add("firn", "one", 1);
   Add("leveldb", "two", 2);
   report_.NoteFailure("rocksdb fell over");
@@ -117,12 +117,12 @@ TEST(Rounded, KeepsThreeDigits) {
   EXPECT_EQ(Rounded(123456), "123456");
 }
 
-TEST(Plots, AreEmptyWithoutFigures) {
+TEST(Plots, AreEmptyWithoutData) {
   EXPECT_EQ(Draw(BarPlot{.title = "t", .series = {"a"}, .groups = {{"g", {-1}}}}), "");
   EXPECT_EQ(Draw(LinePlot{.title = "t", .x_label = "x", .series = {{"a", {}}}}), "");
 }
 
-TEST(Plots, EscapeWhatTheyAreTold) {
+TEST(Plots, EscapeTheirLabels) {
   const std::string svg =
       Draw(BarPlot{.title = "a<b", .series = {"x&y"}, .groups = {{"<g>", {2}}}});
   EXPECT_NE(svg.find("a&lt;b"), std::string::npos);

@@ -89,7 +89,7 @@ class RocksEngine final : public Engine {
   std::unique_ptr<rocksdb::DB> database_;
 };
 
-// Debian's version gives a bare pointer, a current one a std::unique_ptr.
+// Debian's RocksDB returns a raw pointer; current versions return a unique_ptr.
 template <typename Database>
 std::unique_ptr<Database> OpenAt(const rocksdb::Options& options, const std::string& directory) {
   std::unique_ptr<Database> database;

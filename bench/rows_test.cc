@@ -12,7 +12,7 @@
 namespace firn::bench::rows_test {
 namespace {
 
-TEST(EntryMaker, MakesKeysThatSortAsTheirNumbers) {
+TEST(EntryMaker, KeysSortNumerically) {
   EntryMaker entries({.key_bytes = 16, .value_bytes = 100});
   EXPECT_EQ(entries.Key(0), "0000000000000000");
   std::string last(entries.Key(0));
@@ -52,7 +52,7 @@ TEST(EntryMaker, ScattersKeysWithoutCollisions) {
   EXPECT_EQ(keys.begin()->size() + form.value_bytes, form.bytes());
 }
 
-TEST(EntryMaker, CutsValuesOfTheSizeAskedFor) {
+TEST(EntryMaker, ValuesHaveTheRequestedSize) {
   const EntryMaker entries({.key_bytes = 16, .value_bytes = 100'000});
   for (std::uint64_t i = 0; i < 1000; ++i) {
     EXPECT_EQ(entries.Value(i).size(), 100'000U);
@@ -86,7 +86,7 @@ TEST(KeySequence, DrawsTheSameKeysFromTheSameSeed) {
     const KeyPlan plan{.order = order, .entries = 500, .count = 100, .seed = 9};
     KeySequence one(plan);
     KeySequence other(plan);
-    for (int i = 0; i < 300; ++i) {  // More than were drawn: it begins anew.
+    for (int i = 0; i < 300; ++i) {  // More than were precomputed, so it wraps around.
       const std::uint64_t number = one.Next();
       EXPECT_EQ(number, other.Next());
       EXPECT_LT(number, 500U);
@@ -94,7 +94,7 @@ TEST(KeySequence, DrawsTheSameKeysFromTheSameSeed) {
   }
 }
 
-TEST(KeySequence, GoesAroundInOrder) {
+TEST(KeySequence, WrapsAroundInOrder) {
   KeySequence numbers({.order = KeyOrder::kInOrder, .entries = 3, .count = 5});
   for (const std::uint64_t wanted : {0U, 1U, 2U, 0U, 1U}) {
     EXPECT_EQ(numbers.Next(), wanted);
@@ -111,12 +111,12 @@ TEST(KeySequence, PrefersFewKeysWhenZipfian) {
   for (const auto& [number, count] : counts) {
     most = std::max(most, count);
   }
-  // The most popular of 10,000 has 1 / zeta(10,000, 0.99) = 9.7 % of all.
+  // The top key of 10,000 gets 1 / zeta(10,000, 0.99) = 9.7% of the draws.
   EXPECT_GT(most, 9'000);
   EXPECT_LT(most, 10'500);
 }
 
-TEST(Zipfian, StaysWithinAFewEntries) {
+TEST(Zipfian, StaysInRangeForTinySets) {
   Random random(3);
   for (const std::uint64_t entries : {1U, 2U, 3U}) {
     const Zipfian zipfian(entries);
@@ -126,7 +126,7 @@ TEST(Zipfian, StaysWithinAFewEntries) {
   }
 }
 
-TEST(Families, GiveEveryRowANameOfItsOwn) {
+TEST(Families, HaveUniqueRowNames) {
   for (const Family& family : Families()) {
     std::set<std::string_view> names;
     for (const Workload& workload : family.workloads) {

@@ -19,7 +19,7 @@
 
 namespace firn::bench {
 
-// --- Daily rows.
+// --- Everyday scenarios.
 //
 // Rows that are more than a loop over keys.
 
@@ -28,9 +28,9 @@ struct DailyPlan {
   Stage& stage;
   Meter& meter;
   const EngineKind& kind;
-  const EngineOptions& options;  // Of the stage's database.
+  const EngineOptions& options;  // For the stage's database.
   std::uint64_t operations = 1;
-  double seconds = 60;  // Of the sustained row.
+  double seconds = 60;  // Duration of Sustain.
   std::uint64_t seed = 1;
 };
 
@@ -38,20 +38,21 @@ class DailyRows {
  public:
   explicit DailyRows(const DailyPlan& plan) : plan_(plan) {}
 
-  // Finds the rate at which all entries are overwritten, background work included, and then
-  // overwrites at 80 % of it for the time of the row, in an open loop: operations come due four
-  // times a millisecond, and latency counts from then on. Compared by the longest.
+  // Finds the sustainable overwrite rate, including background work, then writes at 80% of it in an
+  // open loop. Writes are scheduled every 250 us, and latency counts from the scheduled time. The
+  // main metric is maximum latency.
   Row Sustain() const;
-  // 1,000 entries wait in a queue. An operation puts one at the end, finds the first with a new
-  // cursor, reads and deletes it.
+  // Simulates a queue of 1,000 entries. Each operation appends one, then finds the head with a new
+  // cursor, reads it and deletes it.
   Row Queue() const;
-  // A cursor reads all entries bit by bit while they are overwritten; an operation is a put, and
-  // its part of that.
+  // A cursor slowly scans all entries while they are overwritten. Each operation is one put plus
+  // its share of the scan.
   Row LongCursor() const;
-  // Deletes nine of ten entries. Compared by the space that is left, as parts of what is alive.
+  // Deletes 90% of the entries. The main metric is space amplification afterwards.
   Row ThinOut() const;
-  // A process fills a log of twice the usual memtable and is killed. Compared by the time to open
-  // and read what came last. Only in a process that has opened no engine before.
+  // Kills a child after it logs a memtable's worth of writes, with the memtable size doubled.
+  // Measures the time to reopen and read the last write. The process must not have opened an engine
+  // before.
   Row ReopenKilled() const;
   // Writes some more, closes, opens again.
   Row ReopenClosed() const;
@@ -76,13 +77,13 @@ constexpr std::uint64_t kWaitingInQueue = 1000;
 constexpr std::uint64_t kQueueOperationsMax = 20'000;
 constexpr std::uint64_t kCursorSteps = 100;
 constexpr std::uint64_t kKeptOneIn = 10;
-constexpr std::size_t kLogRecordBytes = 12;  // About what a log adds to an entry.
+constexpr std::size_t kLogRecordBytes = 12;  // Approximate log overhead per entry.
 
 double Micros(SteadyClock::duration time) {
   return std::chrono::duration<double, std::micro>(time).count();
 }
 
-// How long the disk itself takes for a small synced write meanwhile, in a thread of its own.
+// Measures the raw latency of small synced writes on a background thread.
 class DiskProbe {
  public:
   explicit DiskProbe(const std::string& directory)
@@ -117,7 +118,7 @@ class DiskProbe {
   std::thread thread_;
 };
 
-// Gathers latencies by the second.
+// Collects latencies per second.
 class Timeline {
  public:
   void Add(std::chrono::nanoseconds latency) {
@@ -158,8 +159,8 @@ Row DailyRows::Sustain() const {
   return row;
 }
 
-// While it is late it does not sleep; what a stalled operation holds up is late as well. Seconds
-// that pass inside one operation count as seconds without progress.
+// Does not sleep while behind schedule, so a stall also counts against the operations it delays.
+// Seconds spent inside one operation count as seconds without progress.
 void DailyRows::WriteOpenLoop(double rate, Row& row) const {
   ::prctl(PR_SET_TIMERSLACK, 1);
   Stage& stage = plan_.stage;
@@ -238,7 +239,7 @@ Row DailyRows::LongCursor() const {
   plan_.meter.Start();
   LoadFigures all;
   for (std::uint64_t step = 0; step <= kCursorSteps; ++step) {
-    // The end of one stretch of entries is the beginning of the next.
+    // Consecutive reads overlap by one entry.
     const std::uint64_t stretch = stage.entries / kCursorSteps;
     const std::uint64_t wanted = step == kCursorSteps ? kToTheEnd : stretch + 1;
     const std::uint64_t read = cursor->ReadForward(wanted, digest);
@@ -305,7 +306,7 @@ EngineOptions DailyRows::LargeMemtable() const {
   return options;
 }
 
-// Whose log takes as much as a usual memtable.
+// Returns the number of entries whose log is as large as a normal memtable.
 std::uint64_t DailyRows::LogEntries() const {
   return std::max<std::uint64_t>(
       plan_.options.memtable_bytes / (plan_.stage.form.bytes() + kLogRecordBytes), 1);
@@ -362,7 +363,7 @@ Row DailyRows::ReopenClosed() const {
 
 namespace {
 
-constexpr std::uint64_t kTimedPart = 5;  // One read in so many again, timed.
+constexpr std::uint64_t kTimedPart = 5;  // The timed pass does 1/kTimedPart as many reads.
 constexpr std::uint64_t kTimedMin = 1000;
 constexpr std::uint64_t kWarmUpPart = 4;
 constexpr std::uint64_t kMeasuredEntriesMin = 10'000;
@@ -374,8 +375,8 @@ std::uint64_t Scaled(std::uint64_t count, double share) {
   return std::max<std::uint64_t>(static_cast<std::uint64_t>(static_cast<double>(count) * share), 1);
 }
 
-// What was deleted is still being given back to the disk, and who was fast has more of that in the
-// way of what comes next.
+// Waits until the file system has freed deleted files. Otherwise a faster engine would carry more
+// of that work into the next row.
 void SettleDisk(const std::string& directory) {
   const posix::Descriptor descriptor(::open(directory.c_str(), O_RDONLY | O_CLOEXEC));
   if (!descriptor.valid() || ::syncfs(descriptor.get()) != 0) {
@@ -459,7 +460,7 @@ Load Runner::LoadOf(const Workload& workload) const {
       .operations = std::max<std::uint64_t>(operations, stage_.threads),
       .each = workload.each,
       .mix = workload.mix,
-      // Else it would give merges time; and tiny sets only show that rows work.
+      // Otherwise spinning would give compactions extra time. Tiny sets are only smoke tests.
       .wakes = is_settled_ && job_.entries >= kMeasuredEntriesMin,
       .seed = job_.seed + static_cast<std::uint64_t>(&workload - job_.family->workloads.data())};
 }
@@ -557,14 +558,14 @@ void Runner::RunCompact(const Workload& workload) {
     return;
   }
   Figures figures = meter_.Take({.operations = stage_.entries, .user_bytes_written = LiveBytes()});
-  AwaitSettled(*stage_.engine);  // What was replaced may be deleted a moment later.
+  AwaitSettled(*stage_.engine);  // Obsolete files may be deleted slightly later.
   AddSpace(figures);
   is_settled_ = true;
   is_cold_ = true;
   Emit(std::string(workload.name), std::move(figures));
 }
 
-// Brings every block into the cache; or, where they do not fit, those that the row asks for most.
+// Loads all blocks into the cache or, if they do not fit, the row's hottest ones.
 void Runner::WarmUp(const Load& load) {
   Load warm = load;
   warm.action = Action::kSweep;

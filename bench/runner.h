@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs the rows of one family on one engine, in a process that does nothing else.
+// Runs one family of workloads, both simple loops and scenarios, on one engine in its own process.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,6 @@
 
 namespace firn::bench {
 
-// What is to be run, once.
 struct Job {
   const EngineKind* engine = nullptr;
   const Family* family = nullptr;
@@ -20,7 +19,7 @@ struct Job {
   std::uint64_t reads = 0;
   std::uint64_t syncs = 0;
   unsigned threads = 1;
-  EngineOptions options{};  // Its directory exists, and is used by nobody else.
+  EngineOptions options{};  // The directory must exist and be exclusive to this job.
   std::uint64_t seed = 1;
   double sustained_seconds = 60;
 };
@@ -53,9 +52,9 @@ class Runner {
   EngineOptions options_;
   Stage stage_;
   Meter meter_;
-  // What is in the cache is not what reads will find there.
+  // The cache needs warming before the next reads.
   bool is_cold_ = false;
-  bool is_settled_ = false;  // Nothing was written since background work was done.
+  bool is_settled_ = false;  // No writes since background work finished.
 };
 
 }  // namespace firn::bench

@@ -48,10 +48,9 @@ bool IsWriting(Action action) {
 
 // --- Classic workloads.
 //
-// After LevelDB's db_bench. Its fillrandom draws keys with replacement; here each is put once, in
-// random order, so that every read hits and what is alive is known. And fillsync is not its second
-// row but a family of its own, whose engines take turns within seconds: the disk's speed changes
-// within the minutes that the other rows take.
+// Modeled on LevelDB's db_bench, with two differences. fillrandom writes each key exactly once, so
+// every read hits and the live size is known. fillsync is a separate family, so that engines
+// alternate within seconds; disk speed drifts over the minutes that the other rows take.
 
 std::span<const Workload> SyncWorkloads() {
   static constexpr Workload kRows[] = {
@@ -122,7 +121,7 @@ std::span<const Workload> ClassicWorkloads() {
 
 // --- Daily workloads.
 //
-// What users feel and benchmarks skip. Most are more than a loop: runner.cc says what they do.
+// Everyday scenarios that benchmarks usually skip. See DailyRows in runner.cc.
 
 std::span<const Workload> DailyWorkloads() {
   using enum Action;
@@ -161,7 +160,7 @@ std::span<const Workload> OpenWorkloads() {
 
 // --- Large workloads.
 //
-// A set that is five times the memory it may use, page cache included.
+// The data set is five times the memory limit, which includes the page cache.
 
 std::span<const Workload> LargeWorkloads() {
   using enum Action;
@@ -199,10 +198,10 @@ std::span<const Workload> LargeWorkloads() {
   return kRows;
 }
 
-// --- Rocksdb workloads.
+// --- RocksDB workloads.
 //
-// After RocksDB's tools/benchmark_compare.sh, in its order. Rows "as left" find the background work
-// that overwritesome left behind.
+// Modeled on RocksDB's tools/benchmark_compare.sh, in the same order. The "as left" rows run with
+// the compaction backlog from overwritesome.
 
 std::span<const Workload> RocksWorkloads() {
   using enum Action;
@@ -237,9 +236,9 @@ std::span<const Workload> RocksWorkloads() {
   return kRows;
 }
 
-// --- Ycsb workloads.
+// --- YCSB workloads.
 //
-// YCSB's core workloads, in its order; the set grows by what D and E insert.
+// YCSB's core workloads, in the standard order. D and E grow the data set.
 
 std::span<const Workload> YcsbWorkloads() {
   using enum Action;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Workloads as data: what a row does, to which entries and how often. A family is a sequence of
-// them that share databases and a process; its rows are named here and nowhere else.
+// Declarative definitions of all workloads. A family is a sequence of workloads that share a
+// process and its databases. Row names are defined only here.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +20,14 @@ enum class Action : std::uint8_t {
   kGet,
   kGetMissing,
   kMultiGet,  // `each` keys.
-  kSeek,      // With a new cursor, as the peers' benchmarks do, and `each` entries forward.
-  kSeekKept,  // With the same cursor again.
+  kSeek,      // Reads `each` entries with a new cursor, as db_bench does.
+  kSeekKept,  // Reuses one cursor.
   kSeekBack,  // With a new cursor, `each` entries back.
   kSweep,     // All entries in order.
   kSweepBack,
-  kCompact,  // Everything, by the engine's own call: one operation for each entry.
+  kCompact,  // A full manual compaction, counted as one operation per entry.
   kMix,
-  kSustain,  // From here on: rows.h.
+  kSustain,  // This and the following actions are scenarios: see DailyRows in runner.cc.
   kQueue,
   kLongCursor,
   kThinOut,
@@ -51,10 +51,10 @@ enum class Operations : std::uint8_t {
 };
 
 enum class Settling : std::uint8_t {
-  kLeaves,    // The next row finds what background work this one left.
-  kReports,   // Waits until it is done, and a second row "… settled" counts that time too.
-  kIncludes,  // One row, with that time.
-  kSilent,    // Waits, and is no row: it prepares for others.
+  kLeaves,    // Leaves pending background work to the next row.
+  kReports,   // Waits for it, and adds a "… settled" row that includes the wait.
+  kIncludes,  // Reports a single row that includes the wait.
+  kSilent,    // Waits but reports no row; used for setup.
 };
 
 struct Workload {
@@ -67,34 +67,34 @@ struct Workload {
   Mix mix{};
   Settling settling = Settling::kLeaves;
   bool fresh = false;           // In a new database.
-  bool with_writer = false;     // While a thread of its own overwrites at 2 MB/s.
-  std::size_t value_bytes = 0;  // 0: as the set has it.
+  bool with_writer = false;     // A background thread overwrites at 2 MB/s.
+  std::size_t value_bytes = 0;  // 0 uses the data set's size.
 };
 
 struct Family {
   std::string_view name;
   std::string_view what;
   std::span<const Workload> workloads;
-  // Values of so many bytes, with the entries scaled by `entries_share`. 0: as the set has it.
+  // Value size; 0 uses the data set's. `entries_share` scales the number of entries.
   std::size_t value_bytes = 0;
   double entries_share = 1;
   bool scattered = false;
-  bool larger_than_memory = false;  // Runs under a limit of memory, and only when asked for.
-  int turns = 1;                    // Of each engine in a repeat; each counts as one.
+  bool larger_than_memory = false;  // Runs under a memory limit, and only on request.
+  int turns = 1;                    // Runs per engine and repeat; each is one sample.
 };
 
 std::span<const Workload> SyncWorkloads();
 std::span<const Workload> ClassicWorkloads();  // LevelDB's.
 std::span<const Workload> RocksWorkloads();    // RocksDB's.
 std::span<const Workload> YcsbWorkloads();
-std::span<const Workload> DailyWorkloads();  // What users feel.
-std::span<const Workload> OpenWorkloads();   // Of that, in a process that has opened nothing.
+std::span<const Workload> DailyWorkloads();  // Everyday scenarios.
+std::span<const Workload> OpenWorkloads();   // Reopening, in a fresh process.
 std::span<const Workload> LargeWorkloads();  // Larger than memory.
 
 const std::vector<Family>& Families();
 
-// Whether it changes the database. Each operation of such a row is timed; rows that only read are
-// timed in a second, shorter pass, since a look at the clock would cost a good part of a read.
+// Returns true if the action modifies the database. Such rows time every operation. Read-only rows
+// measure latency in a second, shorter pass, because clock reads would distort their throughput.
 bool IsWriting(Action action);
 
 }  // namespace firn::bench

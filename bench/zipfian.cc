@@ -23,7 +23,7 @@ Zipfian::Zipfian(std::uint64_t entries) : entries_(entries), zeta_(Zeta(entries)
   eta_ = (1 - std::pow(2.0 / static_cast<double>(entries), 1 - kTheta)) / (1 - Zeta(2) / zeta_);
 }
 
-// The inverse of the distribution, exact for the first two ranks and approximate beyond.
+// Inverse transform sampling: exact for the first two ranks and approximate beyond.
 std::uint64_t Zipfian::Rank(Random& random) const {
   const double uniform = static_cast<double>(random.Next() >> 11) * 0x1p-53;
   const double weight = uniform * zeta_;

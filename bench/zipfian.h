@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Popularity as YCSB has it: theta 0.99, after Gray et al. 1994.
+// YCSB's zipfian distribution, with theta 0.99 (Gray et al. 1994).
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,13 @@
 
 namespace firn::bench {
 
-// Making one takes time in proportion to the number of entries, of which there is at least one.
+// Construction takes O(entries) time. Requires entries >= 1.
 class Zipfian {
  public:
   explicit Zipfian(std::uint64_t entries);
   // In [0, entries); 0 is the most popular.
   std::uint64_t Rank(Random& random) const;
-  // The same with the popular ones scattered over [0, entries).
+  // Like Rank, but scatters the popular entries over [0, entries).
   std::uint64_t Scattered(Random& random) const {
     std::uint64_t rank = Rank(random);
     return SplitMix64(rank) % entries_;

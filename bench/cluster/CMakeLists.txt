@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-# The load on clusters, a program of its own beside `firn`, which becomes it on `firn bench cluster`.
-# It links nothing that it measures: nodes are processes.
+# The cluster benchmark, which `firn bench cluster` execs. It does not link the systems under test;
+# nodes run as separate processes.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-# What needs neither gRPC nor processes, for tests under the sanitizers too.
+# The code that needs neither gRPC nor processes, so that it can be tested under sanitizers.
 add_library(firn_bench_plan STATIC ../bench_directory.cc ../zipfian.cc histogram.cc key_chooser.cc
     options.cc)
 target_include_directories(firn_bench_plan PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ..)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values below 256 have a bucket each. A greater one is shifted right until it is below 256, when
-// its top bit is bit 7; the shift chooses a group of 128 buckets, and the rest one in the group.
+// Values below 256 have one bucket each. Larger values are shifted right into [128, 256); the shift
+// selects a group of 128 buckets and the remaining bits a bucket within it.
 #include "histogram.h"
 
 #include <algorithm>

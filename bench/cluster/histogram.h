@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Latencies in logarithmic buckets, 128 for each power of two: a quantile is at most one part in
-// 128 above the true one, over the whole range, in 58 KiB. Adding takes a few nanoseconds. Not
-// thread-safe: each thread fills its own, and they are merged.
+// A latency histogram with 128 buckets per power of two, in 58 KiB. Quantiles are at most 1/128 too
+// high. Add takes a few nanoseconds. Not thread-safe: use one per thread and merge them.
 #pragma once
 
 #include <array>
@@ -14,15 +13,14 @@ namespace firn::bench {
 
 class Histogram {
  public:
-  // Negative ones count as 0.
+  // Negative latencies count as 0.
   void Add(std::chrono::nanoseconds latency);
   void Merge(const Histogram& other);
 
   std::uint64_t count() const { return count_; }
-  // 0 when there is none.
+  // Returns 0 if empty.
   std::chrono::nanoseconds max() const { return std::chrono::nanoseconds(max_); }
-  // The least latency that at least this part (0 to 1) of all do not exceed, rounded up to the end
-  // of its bucket; 0 when there is none.
+  // Returns the quantile `part` (0 to 1), rounded up to the end of its bucket, or 0 if empty.
   std::chrono::nanoseconds Quantile(double part) const;
 
  private:

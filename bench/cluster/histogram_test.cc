@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-TEST(Histogram, HasNothingToSayWhenItIsEmpty) {
+TEST(Histogram, ReturnsZeroWhenEmpty) {
   const Histogram histogram;
   EXPECT_EQ(histogram.count(), 0U);
   EXPECT_EQ(histogram.max(), nanoseconds(0));
@@ -32,7 +32,7 @@ TEST(Histogram, IsExactForSmallValues) {
   EXPECT_EQ(histogram.Quantile(1), nanoseconds(100));
 }
 
-TEST(Histogram, IsNeverBelowAndOnePartIn128AboveAtMost) {
+TEST(Histogram, OverestimatesByAtMostOnePartIn128) {
   Random random(7);
   Histogram histogram;
   std::vector<std::int64_t> values;
@@ -50,7 +50,7 @@ TEST(Histogram, IsNeverBelowAndOnePartIn128AboveAtMost) {
   }
 }
 
-TEST(Histogram, TakesAllThereIs) {
+TEST(Histogram, AcceptsExtremeValues) {
   Histogram histogram;
   histogram.Add(nanoseconds(-5));
   EXPECT_EQ(histogram.max(), nanoseconds(0));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which keys a load asks for. The same seed chooses the same keys. Not thread-safe. Making a
-// zipfian one takes time in proportion to the number of keys.
+// Chooses the keys of a workload deterministically from a seed. Not thread-safe. Constructing a
+// zipfian chooser takes O(keys) time.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ enum class Distribution : std::uint8_t { kUniform, kZipfian };
 
 class KeyChooser {
  public:
-  // Of at least one key.
+  // Requires keys >= 1.
   KeyChooser(Distribution distribution, std::uint64_t keys, std::uint64_t seed);
 
   // In [0, keys).
@@ -27,10 +27,10 @@ class KeyChooser {
  private:
   const std::uint64_t keys_;
   Random random_;
-  std::optional<Zipfian> zipfian_;  // Nothing: uniform.
+  std::optional<Zipfian> zipfian_;  // Unset for the uniform distribution.
 };
 
-// The number in decimal, led by zeros to so many bytes; longer when it does not fit.
+// Formats `number` in decimal, zero-padded to at least `bytes` characters.
 std::string KeyText(std::uint64_t number, std::size_t bytes);
 
 }  // namespace firn::bench

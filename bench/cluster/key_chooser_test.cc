@@ -18,13 +18,13 @@ std::vector<std::uint64_t> CountsOf(Distribution distribution, std::uint64_t key
   return counts;
 }
 
-TEST(KeyChooser, ReachesEveryKeyAboutAsOftenWhenUniform) {
+TEST(KeyChooser, ChoosesKeysEvenlyWhenUniform) {
   const auto counts = CountsOf(Distribution::kUniform, 100, 100'000);
   EXPECT_GT(*std::ranges::min_element(counts), 800U);
   EXPECT_LT(*std::ranges::max_element(counts), 1'200U);
 }
 
-// With theta 0.99 and 1,000 keys the first has 1/zeta(1000), 12.9 percent, of all.
+// With theta 0.99 and 1,000 keys, the top key gets 1/zeta(1000) = 12.9% of the draws.
 TEST(KeyChooser, HasPopularKeysWhenZipfian) {
   auto counts = CountsOf(Distribution::kZipfian, 1'000, 100'000);
   std::ranges::sort(counts, std::greater<>());
@@ -48,7 +48,7 @@ TEST(KeyChooser, StaysWithinTheKeySpaceHoweverSmall) {
   }
 }
 
-TEST(KeyChooser, RepeatsItselfFromTheSameSeed) {
+TEST(KeyChooser, IsDeterministicForASeed) {
   KeyChooser one(Distribution::kZipfian, 1'000, 3);
   KeyChooser same(Distribution::kZipfian, 1'000, 3);
   KeyChooser other(Distribution::kZipfian, 1'000, 4);
@@ -61,7 +61,7 @@ TEST(KeyChooser, RepeatsItselfFromTheSameSeed) {
   EXPECT_TRUE(differs);
 }
 
-TEST(KeyText, IsAsLongAsAsked) {
+TEST(KeyText, PadsToTheRequestedLength) {
   EXPECT_EQ(KeyText(42, 8), "00000042");
   EXPECT_EQ(KeyText(12'345, 3), "12345");
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A driver is one thread: it starts what may be started, waits for one completion, deals with it,
-// and so on. A slot is a place for one request in flight and is its tag in the completion queue.
+// Each driver is a thread that loops: start all due requests, wait for one completion, handle it. A
+// slot holds one in-flight request and serves as its completion queue tag.
 #include "load.h"
 
 #include <grpcpp/generic/generic_stub.h>
@@ -29,7 +29,7 @@ using Reader = grpc::ClientAsyncResponseReader<grpc::ByteBuffer>;
 
 constexpr nanoseconds kPauseAfterError = std::chrono::milliseconds(2);
 constexpr nanoseconds kTurn = std::chrono::milliseconds(10);
-constexpr nanoseconds kTick = std::chrono::milliseconds(1);  // Of the open loop.
+constexpr nanoseconds kTick = std::chrono::milliseconds(1);  // Open-loop scheduling granularity.
 constexpr std::size_t kStatuses = 17;
 
 std::int64_t NowNs() {
@@ -63,16 +63,16 @@ const char* StatusName(std::size_t code) {
 
 std::shared_ptr<grpc::Channel> Connection(const std::string& address) {
   grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // A connection of its own.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // Do not share the connection.
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 20);
-  // The least time for a connection to stand, in spite of its name.
+  // Despite its name, this is the minimum connect timeout.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 100);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
 }
 
-// Bytes that no codec makes smaller, so that compression favours nobody.
+// Returns incompressible bytes, so that compression favours neither system.
 std::string RandomValue(std::size_t bytes, std::uint64_t seed) {
   Random random(seed);
   std::string value(bytes, '\0');
@@ -82,7 +82,7 @@ std::string RandomValue(std::size_t bytes, std::uint64_t seed) {
   return value;
 }
 
-// With which steps of one length reach every key once.
+// Returns a stride that visits every key exactly once.
 std::uint64_t CoprimeStride(std::uint64_t keys) {
   std::uint64_t stride = keys * 618 / 1000 + 1;
   while (std::gcd(stride, keys) != 1) {
@@ -134,17 +134,17 @@ class Load::Driver {
     grpc::Status status;
     std::int64_t due_ns = 0;
     std::int64_t sent_ns = 0;
-    std::int64_t resumes_ns = 0;  // After an error.
+    std::int64_t resumes_ns = 0;  // End of the backoff after an error.
     bool is_get = false;
-    std::uint64_t listed = 0;  // Keys that its list has shown.
+    std::uint64_t listed = 0;  // Keys listed so far.
   };
 
   bool has_work() const { return !is_dry_ && !load_.stops_.load(std::memory_order_relaxed); }
   void StartWhatIsDue(std::int64_t now);
-  // Until when there is nothing to start.
+  // Returns the next time that a request may be due.
   std::int64_t NextStart(std::int64_t now) const;
   void Start(Slot& slot, std::int64_t due, std::int64_t now);
-  // Empty: the fill is over.
+  // Returns nullopt when the fill is complete.
   std::optional<WireRequest> MakeRequest(Slot& slot);
   std::optional<WireRequest> MakeFill();
   WireRequest MakeBatch();
@@ -161,7 +161,7 @@ class Load::Driver {
   std::string value_;
   std::vector<Slot> slots_;
   std::vector<Slot*> free_;
-  std::deque<Slot*> paused_;  // The first resumes first.
+  std::deque<Slot*> paused_;  // In order of resume time.
   std::vector<std::shared_ptr<grpc::Channel>> channels_;
   std::vector<std::unique_ptr<grpc::GenericStub>> stubs_;
   std::size_t next_stub_ = 0;
@@ -223,7 +223,7 @@ std::int64_t Load::Driver::NextStart(std::int64_t now) const {
   return next;
 }
 
-// Another value for each put, at the cost of eight bytes.
+// Makes each value different by rewriting its first eight bytes.
 const std::string& Load::Driver::FreshValue() {
   std::uint64_t fresh = random_.Next();
   for (std::size_t i = 0; i < std::min(value_.size(), sizeof fresh); ++i, fresh >>= 8) {
@@ -232,7 +232,7 @@ const std::string& Load::Driver::FreshValue() {
   return value_;
 }
 
-// Keys of a batch differ, since etcd refuses to put one twice.
+// Uses distinct keys, because etcd rejects duplicates in a batch.
 WireRequest Load::Driver::MakeBatch() {
   std::vector<KeyValuePair> pairs(load_.plan_.batch);
   std::uint64_t key = chooser_.Next();
@@ -243,7 +243,7 @@ WireRequest Load::Driver::MakeBatch() {
   return load_.wire_.Batch(pairs);
 }
 
-// The next page of the list that the slot goes through, again and again: from behind the last key.
+// Requests the page after the slot's last key, wrapping around at the end.
 WireRequest Load::Driver::MakePage(Slot& slot) const {
   const LoadPlan& plan = load_.plan_;
   const std::uint64_t listed = slot.listed;
@@ -329,7 +329,7 @@ void Load::Driver::Finished(Slot& slot) {
   paused_.push_back(&slot);
 }
 
-// A load that fills waits for its last answers; any other is not interested in them.
+// A fill waits for its outstanding responses; other loads cancel them.
 void Load::Driver::Drain() {
   void* tag = nullptr;
   bool ok = false;
@@ -447,7 +447,7 @@ grpc::ByteBuffer CreateRequest() {
 
 }  // namespace
 
-// Its own address is the tag of what it reads, that of `writes` of what it writes.
+// Reads are tagged with `this`, and writes with `&writes`.
 struct WatchLoad::Stream {
   explicit Stream(const std::shared_ptr<grpc::Channel>& channel) : stub(channel) {}
 
@@ -466,7 +466,7 @@ struct WatchLoad::Stream {
       call->Write(CreateRequest(), &writes);
     }
   }
-  // Watches that were created, or events.
+  // Returns the number of created watches or events in the response.
   std::size_t TakeNews() {
     etcdserverpb::WatchResponse news;
     const bool is_good =
@@ -512,7 +512,7 @@ WatchLoad::~WatchLoad() {
 Result<void> WatchLoad::Begin() {
   const auto connect = [this] {
     grpc::ChannelArguments arguments;
-    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // A connection of its own.
+    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // Do not share the connection.
     return grpc::CreateCustomChannel(address_, grpc::InsecureChannelCredentials(), arguments);
   };
   put_ = std::make_unique<Put>(connect());

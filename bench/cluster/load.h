@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The load: so many requests in flight, spread over so many connections, from few threads that each
-// own a completion queue, their connections and their figures, so that no lock is taken between two
-// requests. Closed loop: an answer is followed by the next request. Open loop: requests fall due at
-// a rate, by the millisecond, and latency counts from when a request was due, so that a system
-// that stalls is charged for those it kept waiting.
-//
-// An answer other than OK counts as an error by its status, not as an operation. One Load runs
-// once. Its methods are for one thread.
+// Load generators for the cluster benchmark: unary requests (Load) and watches (WatchLoad).
 #pragma once
 
 #include <grpcpp/completion_queue.h>
@@ -30,7 +23,15 @@
 
 namespace firn::bench {
 
-// --- Load.
+// --- Request load.
+//
+// Each thread owns its completion queue, connections and statistics, so it takes no lock between
+// requests. In a closed loop, each response triggers the next request. In an open loop, requests
+// are scheduled at a fixed rate in 1 ms ticks, and latency counts from the scheduled time to avoid
+// coordinated omission.
+//
+// Non-OK responses count as errors by status, not as operations. A Load runs once and is not
+// thread-safe.
 
 enum class Operation : std::uint8_t {
   kPut,
@@ -40,7 +41,7 @@ enum class Operation : std::uint8_t {
   kUpdate,
   kList
 };
-inline constexpr std::size_t kPageKeys = 500;  // Of a list.
+inline constexpr std::size_t kPageKeys = 500;  // Page size of kList.
 
 struct LoadPlan {
   Operation operation = Operation::kPut;
@@ -48,12 +49,12 @@ struct LoadPlan {
   std::uint64_t keys = 100'000;
   std::size_t key_bytes = 16;
   std::size_t value_bytes = 100;
-  std::size_t batch = 100;  // Puts of one batch; at most as many as there are keys.
+  std::size_t batch = 100;  // Puts per batch; at most `keys`.
   std::size_t in_flight = 64;
   std::size_t connections = 8;
   std::size_t threads = 1;
-  double rate = 0;  // Requests a second; 0: closed loop.
-  // Each key once, in order, and no further: the load that fills a store. With batches.
+  double rate = 0;  // Requests per second; 0 means closed loop.
+  // Fill the store: write each key once, in order and in batches, then stop.
   bool fills = false;
   std::chrono::milliseconds timeout{10'000};
   // Requests wait for their connection, instead of failing when it is down.
@@ -62,39 +63,39 @@ struct LoadPlan {
 };
 
 struct LoadFigures {
-  Histogram latencies;                          // Of operations.
-  std::map<std::string, std::uint64_t> errors;  // By name of the status.
+  Histogram latencies;                          // Successful operations only.
+  std::map<std::string, std::uint64_t> errors;  // By status name.
   std::uint64_t missing = 0;                    // Gets that found nothing.
 };
 
 class Load {
  public:
-  // The wire outlives the load. Connections are spread over the addresses in turn.
+  // `wire` must outlive the load. Connections are assigned to addresses round robin.
   Load(const LoadPlan& plan, const Wire& wire, const std::vector<std::string>& addresses);
-  // As Stop.
+  // Calls Stop.
   ~Load();
   Load(const Load&) = delete;
   Load& operator=(const Load&) = delete;
 
-  // Waits until all connections stand. False: they do not within that time.
+  // Waits until all connections are established. Returns false on timeout.
   bool Connect(std::chrono::milliseconds patience);
   void Start();
-  // What is answered from now on counts.
+  // Starts recording responses.
   void BeginCounting() { counts_.store(true, std::memory_order_relaxed); }
   void EndCounting() { counts_.store(false, std::memory_order_relaxed); }
   // Operations that were counted so far.
   std::uint64_t counted() const { return counted_.load(std::memory_order_relaxed); }
-  // Whether a load that fills has nothing left to do.
+  // Returns true once a fill has finished.
   bool is_done() const { return running_.load(std::memory_order_acquire) == 0; }
 
-  // The answers to requests sent after this moment; the first of them that is a success is noted.
+  // Starts timing until the first success of a request sent after this call.
   void Mark();
-  // How long after Mark it came.
+  // Returns the time from Mark to that success, if there has been one.
   std::optional<std::chrono::nanoseconds> FirstSuccessAfterMark() const;
 
-  // Cancels what is in flight and ends the threads.
+  // Cancels in-flight requests and joins the threads.
   void Stop();
-  // After Stop.
+  // Call after Stop.
   LoadFigures figures() const;
 
  private:
@@ -119,8 +120,8 @@ class Load {
 
 // --- Watch load.
 //
-// Watchers of one key by etcd's API, on a few streams, and one who puts it: each put follows when
-// all watchers have heard of the one before. One thread; every function blocks.
+// Many etcd watchers of one key, multiplexed on a few streams, and one writer. Each put waits until
+// all watchers have received the previous one. Not thread-safe; all methods block.
 
 class WatchLoad {
  public:
@@ -129,16 +130,16 @@ class WatchLoad {
   WatchLoad(const WatchLoad&) = delete;
   WatchLoad& operator=(const WatchLoad&) = delete;
 
-  // Returns when all watches stand. kIo.
+  // Waits until all watches are created. Returns kIo on failure.
   Result<void> Begin();
-  // Puts for so long; the latencies are those of puts until all have heard. kIo.
+  // Measures the latency from each put until all watchers receive it. Returns kIo on failure.
   Result<LoadFigures> Run(std::chrono::nanoseconds duration);
 
  private:
   struct Stream;
   struct Put;
 
-  // Deals with what comes until so many watchers have said something.
+  // Handles completions until `count` notifications have arrived.
   Result<void> AwaitNews(std::size_t count);
 
   const std::string address_;

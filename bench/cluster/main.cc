@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// firn-bench-cluster, also `firn bench cluster`: clusters of Firn and of etcd in turn, each with a
-// fresh directory, under the same load.
+// firn-bench-cluster (`firn bench cluster`) runs Firn and etcd clusters in turn under the same
+// load, each in a fresh directory.
 #include <absl/synchronization/mutex.h>
 
 #include <cstdio>
@@ -85,7 +85,7 @@ int Complain(const Error& error, int exit_code) {
   return exit_code;
 }
 
-// What was measured before a failure, or before the user lost patience, is reported all the same.
+// Reports partial results after a failure or an interrupt.
 int Main(int argc, char** argv) {
   Result<ParsedOptions> parsed = ParseOptions({argv + 1, argv + argc});
   if (!parsed) {
@@ -107,10 +107,10 @@ int Main(int argc, char** argv) {
   if (file_system == "tmpfs") {
     std::fputs("which is memory, where a sync costs nothing: name a disk with --data\n", stderr);
   }
-  // Debian's gRPC looks for deadlocks at every lock, at the expense of what is measured.
+  // Debian's gRPC runs deadlock detection on every lock, which would skew the results.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   Report report;
-  cli::IsToldToStop();  // From here on a signal ends it in order.
+  cli::IsToldToStop();  // Installs the signal handlers for a clean shutdown.
   const Result<void> run = RunAll(options, report);
   if (!report.empty()) {
     std::printf("%s", report.Table().c_str());
@@ -129,7 +129,7 @@ int Main(int argc, char** argv) {
 int main(int argc, char** argv) {
   try {
     return firn::bench::Main(argc, argv);
-  } catch (const std::exception& error) {  // Of libraries, such as want of memory.
+  } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.
     std::fprintf(stderr, "firn bench cluster: %s\n", error.what());
     return firn::bench::kFailed;
   }

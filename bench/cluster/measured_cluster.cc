@@ -29,8 +29,7 @@ namespace firn::bench {
 
 // --- Node channels.
 //
-// Connections for questions to nodes, one for each address, that notice soon when a node comes
-// back. Not thread-safe.
+// One channel per address for status requests, tuned to reconnect quickly. Not thread-safe.
 
 class NodeChannels {
  public:
@@ -40,7 +39,7 @@ class NodeChannels {
       grpc::ChannelArguments arguments;
       arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
       arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 20);
-      // The least time for a connection to stand, in spite of its name.
+      // Despite its name, this is the minimum connect timeout.
       arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1'000);
       arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 20);
       channel = grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
@@ -52,8 +51,7 @@ class NodeChannels {
   std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;
 };
 
-// For one question, which waits for the connection: a channel makes progress only while a call
-// waits.
+// Also sets wait-for-ready, because a channel makes progress only while a call is waiting.
 inline void SetDeadline(grpc::ClientContext& context) {
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(1));
   context.set_wait_for_ready(true);
@@ -89,7 +87,7 @@ bool Pause(std::chrono::nanoseconds duration) {
   return false;
 }
 
-// All sockets are held until the last is bound, which makes the ports differ.
+// Keeps all sockets open until the last is bound, so that the ports are distinct.
 Result<std::vector<std::string>> FreeAddresses(std::size_t count) {
   std::vector<posix::Descriptor> sockets;
   std::vector<std::string> addresses;
@@ -161,11 +159,10 @@ Result<void> MeasuredCluster::AwaitAll() {
   });
 }
 
-// --- Etcd cluster.
+// --- etcd cluster.
 //
-// Members of etcd: all know all from the beginning. Defaults, except that the store may grow, since
-// a load overwrites more than an hour's worth of revisions in a minute, and that logs are kept
-// short.
+// Bootstraps etcd statically with default settings, except for quieter logging and a larger quota:
+// the load writes over an hour's worth of revisions per minute.
 
 namespace {
 
@@ -266,7 +263,7 @@ std::unique_ptr<MeasuredCluster> MakeEtcdCluster(ClusterPlan plan) {
 
 // --- Firn cluster.
 //
-// Nodes of Firn: the first begins the cluster, the others join it one after the other.
+// The first node bootstraps the cluster, and the others join one at a time.
 
 namespace {
 
@@ -339,7 +336,7 @@ class FirnCluster final : public MeasuredCluster {
     return response;
   }
 
-  // The ready file appears whole, once requests are served.
+  // The ready file appears atomically once the node serves requests.
   Result<bool> TakeAddress(int node) {
     FIRN_TRY(CheckRuns(node));
     std::ifstream file(At(node).directory + "/ready");
@@ -354,7 +351,7 @@ class FirnCluster final : public MeasuredCluster {
     At(node).address = json[plan().api == Api::kEtcd ? "etcd" : "client"].get<std::string>();
     return true;
   }
-  // Of its own API.
+  // The address of the native Firn API.
   const std::string& own_address(int node) const {
     return own_addresses_[static_cast<std::size_t>(node)];
   }

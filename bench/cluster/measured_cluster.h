@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A cluster that is started to be measured: processes on loopback with their data below one
-// directory. No node outlives the object. For one thread; functions that wait give up when the user
-// asks for an end.
+// A cluster under test: processes on loopback, with their data under one directory. No node
+// outlives the object. Not thread-safe. Blocking methods fail if the user interrupts them.
 #pragma once
 
 #include <signal.h>
@@ -24,10 +23,10 @@ struct ClusterPlan {
   std::string program;
   std::string directory;  // Exists and is empty.
   int nodes = 5;
-  int tick_ms = 100;                          // A heartbeat; an election timeout is ten.
-  std::string memory{};                       // Of Firn alone.
-  std::vector<std::string> more_arguments{};  // Of Firn alone.
-  Api api = Api::kFirn;                       // By which Firn is asked.
+  int tick_ms = 100;                          // Heartbeat interval; an election timeout is ten.
+  std::string memory{};                       // Firn only.
+  std::vector<std::string> more_arguments{};  // Firn only.
+  Api api = Api::kFirn;                       // The API used to access Firn.
 };
 
 class MeasuredCluster {
@@ -38,9 +37,9 @@ class MeasuredCluster {
   MeasuredCluster& operator=(const MeasuredCluster&) = delete;
 
   virtual const Wire& wire() const = 0;
-  // Starts all nodes and waits until each has a vote. Once. kIo.
+  // Starts all nodes and waits until all are voters. Call once. Returns kIo on failure.
   virtual Result<void> Start() = 0;
-  // What the node knows of itself. An error: it does not answer.
+  // A node's own view of its status. Ask fails if the node does not respond.
   struct Standing {
     bool leads = false;
     bool knows_leader = false;
@@ -49,19 +48,19 @@ class MeasuredCluster {
   virtual Result<Standing> Ask(int node) = 0;
 
   int size() const { return static_cast<int>(nodes_.size()); }
-  // Of nodes from 0.
+  // Nodes are numbered from 0.
   const std::string& address(int node) const { return At(node).address; }
   pid_t process(int node) const { return At(node).process.id(); }
   std::string LogPath(int node) const { return At(node).directory + "/log"; }
 
-  // The node that leads, waiting until there is one. kIo.
+  // Waits for a leader and returns its index. Returns kIo on failure.
   Result<int> AwaitLeader();
-  // Until all nodes answer and know who leads. kIo.
+  // Waits until all nodes respond and know the leader. Returns kIo on failure.
   Result<void> AwaitAll();
-  // kill -9: the first returns at once, the second waits until it is gone.
+  // Both send SIGKILL; Kill also waits for the process to exit.
   void BeginKill(int node) { At(node).process.Signal(SIGKILL); }
   void Kill(int node) { At(node).process.Kill(); }
-  // A killed node again, without waiting for it.
+  // Restarts a killed node without waiting for it to be ready.
   Result<void> Restart(int node) { return Launch(node, false); }
 
  protected:
@@ -77,10 +76,10 @@ class MeasuredCluster {
   const ClusterPlan& plan() const { return plan_; }
   Node& At(int node) { return nodes_[static_cast<std::size_t>(node)]; }
   const Node& At(int node) const { return nodes_[static_cast<std::size_t>(node)]; }
-  // One more, with a directory, not started.
+  // Adds a node and creates its directory, but does not start it.
   Result<void> AddNode(std::string address, std::string peer_address);
   Result<void> Launch(int node, bool is_first_start);
-  // kIo when it has ended by itself.
+  // Returns kIo if the node has exited unexpectedly.
   Result<void> CheckRuns(int node);
 
  private:
@@ -91,18 +90,16 @@ class MeasuredCluster {
 std::unique_ptr<MeasuredCluster> MakeFirnCluster(ClusterPlan plan);
 std::unique_ptr<MeasuredCluster> MakeEtcdCluster(ClusterPlan plan);
 
-// How long nodes may take for anything, and how often they are asked.
+// Timeout and polling interval for cluster operations.
 inline constexpr std::chrono::milliseconds kClusterPatience{60'000};
 inline constexpr std::chrono::milliseconds kClusterTurn{20};
 
-// Addresses on loopback that nobody uses, all different. Somebody else may take one before its user
-// does. kIo.
+// Returns distinct free loopback addresses, or kIo. Another process may still take one first.
 Result<std::vector<std::string>> FreeAddresses(std::size_t count);
 
-// Asks again and again until it is so. kIo when that takes too long or the user asks for an end; or
-// its own error.
+// Polls `condition` until it is true or fails. Returns kIo on timeout or interrupt.
 Result<void> Await(const std::string& what, const std::function<Result<bool>()>& condition);
-// Sleeps. False: the user asks for an end.
+// Sleeps. Returns false if the user interrupts it.
 bool Pause(std::chrono::nanoseconds duration);
 
 }  // namespace firn::bench

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CPU, memory and bytes written are those of the node processes between two samples; the operations
-// they are divided by are those answered in between.
+// CPU, memory and bytes written are measured for the node processes between two samples.
+// Per-operation metrics count the operations completed in that interval.
 #include "measurement.h"
 
 #include <algorithm>
@@ -20,13 +20,13 @@ using std::chrono::nanoseconds;
 using std::chrono::steady_clock;
 
 constexpr std::size_t kWriteInFlight = 16;
-// The fill when etcd is measured, too: each of its reads copies a buffer that has room for the most
-// keys that ever were written within 100 ms, so that a fast fill would make its gets cost twice.
+// The fill is throttled when comparing with etcd. Each etcd read copies a buffer sized for the most
+// keys ever written within 100 ms, so a fast fill would double the cost of its gets.
 constexpr double kGentleRate = 1'000;
 constexpr std::size_t kGentleBatch = 8;
 constexpr milliseconds kConnectPatience{10'000};
 constexpr int kSyncWrites = 200;
-// The steady load of a fail-over, which must reach no limit while nobody answers.
+// The steady load during a failover. It must not hit the in-flight limit during the outage.
 constexpr double kFailoverRate = 500;
 constexpr std::size_t kFailoverInFlight = 2'000;
 constexpr milliseconds kFailoverTimeout{2'000};
@@ -130,7 +130,7 @@ LoadPlan Measurement::PlanOf(Workload workload, std::size_t in_flight) const {
           .seed = options_.seed + static_cast<std::uint64_t>(repeat_) * 1'000'003 + in_flight};
 }
 
-// Of the nodes that are asked; the leader may have changed since the last row.
+// Returns the target nodes. Looks up the leader again, since it may have changed.
 Result<std::vector<std::string>> Measurement::Addresses() {
   FIRN_TRY_ASSIGN(const int leader, cluster_.AwaitLeader());
   std::vector<std::string> addresses;
@@ -175,7 +175,7 @@ Result<void> Measurement::Fill() {
   }
   load.BeginCounting();
   load.Start();
-  while (!load.is_done()) {  // As long as it takes: a request that fails is not sent again.
+  while (!load.is_done()) {  // No timeout is needed, because failed requests are not retried.
     if (!Pause(kClusterTurn)) {
       return Error{ErrorCode::kIo, "told to stop"};
     }
@@ -231,7 +231,7 @@ Result<void> Measurement::MeasureLoad(Workload workload, std::size_t in_flight) 
   return {};
 }
 
-// An operation is a put that all watchers have heard of; the next follows it.
+// One operation is a put and its delivery to all watchers. Operations run sequentially.
 Result<void> Measurement::MeasureWatch(std::size_t watchers) {
   FIRN_TRY_ASSIGN(const std::vector<std::string> addresses, Addresses());
   Row row = NewRow("watch " + std::to_string(watchers));
@@ -261,8 +261,8 @@ Result<void> Measurement::MeasureFailovers() {
   return {};
 }
 
-// The load asks the nodes that will survive, which hand what they cannot do to the leader. What
-// counts is a request that was sent after the kill.
+// The load targets the surviving nodes, which forward to the leader. Only requests sent after the
+// kill count.
 Result<nanoseconds> Measurement::OneFailover() {
   FIRN_TRY(cluster_.AwaitAll());
   FIRN_TRY_ASSIGN(const int leader, cluster_.AwaitLeader());
@@ -319,8 +319,8 @@ Result<void> Measurement::WriteForARow() {
   return {};
 }
 
-// Batches for the time of a row, then the last node is killed and started again: from there until
-// it answers a linearizable read, which it can when it has read its log and has caught up.
+// Writes batches for the duration of a row, then kills and restarts the last node. Measures the
+// time until it serves a linearizable read, which requires replaying its log and catching up.
 Result<nanoseconds> Measurement::OneRestart() {
   FIRN_TRY(cluster_.AwaitAll());
   FIRN_TRY(WriteForARow());

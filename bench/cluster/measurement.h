@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Measures one running cluster: fills it, then puts one load after another on it, or kills nodes
-// under it. For one thread. Every function blocks; kIo when the cluster fails or the user asks for
-// an end.
+// Benchmarks a running cluster: fills it, then runs each workload or failure scenario. Not
+// thread-safe. All methods block, and return kIo if the cluster fails or the user interrupts.
 #pragma once
 
 #include <functional>
@@ -19,7 +18,7 @@ namespace firn::bench {
 
 class Measurement {
  public:
-  // Both outlive it. Each row is handed to `report` when it is done.
+  // `options` and `cluster` must outlive this object. `report` receives each finished row.
   Measurement(const Options& options, MeasuredCluster& cluster, std::string system, int repeat,
               std::function<void(Row)> report)
       : options_(options),

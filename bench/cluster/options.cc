@@ -43,7 +43,7 @@ const char* NameIn(const std::map<std::string, Value>& names, Value value) {
   return found == names.end() ? "" : found->first.c_str();
 }
 
-// Takes the names alone. CLI11's own transformers show the values beside them, as characters.
+// Accepts only the names. CLI11's own transformers also print the enum values, as raw characters.
 template <typename Value>
 CLI::Validator OneOf(const std::map<std::string, Value>& names) {
   return {[&names](std::string& word) -> std::string {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `firn bench cluster` can be told. Its --help says what each option means.
+// Options of `firn bench cluster`. See its --help for their meaning.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ enum class Workload : std::uint8_t {
   kFailover,
   kRestart
 };
-// How Firn is asked.
+// The API used to access Firn.
 enum class Api : std::uint8_t { kFirn, kEtcd };
 enum class Target : std::uint8_t { kLeader, kFollower, kAny };
 
@@ -44,7 +44,7 @@ struct Options {
   std::size_t batch = 100;
   double seconds = 5;
   double warm_up_seconds = 1;
-  std::uint64_t operations_max = 0;  // Of a row; 0: no limit but the time.
+  std::uint64_t operations_max = 0;  // Per row; 0 means only the time limit applies.
   int repeats = 1;
   int rounds = 5;
   double rate = 0;
@@ -59,12 +59,12 @@ struct Options {
   bool keeps_data = false;
 };
 
-// Of main's arguments. Help was asked for: the options are empty and `help` is what to print.
+// If `help` is not empty, print it and ignore `options`.
 struct ParsedOptions {
   Options options{};
   std::string help{};
 };
-// kInvalidArgument says which option and what is wrong with it.
+// Returns kInvalidArgument with the option's name and the problem.
 Result<ParsedOptions> ParseOptions(const std::vector<std::string>& arguments);
 
 const char* Name(Workload workload);

@@ -14,7 +14,7 @@ Options Parsed(const std::vector<std::string>& arguments) {
   return parsed ? parsed->options : Options{};
 }
 
-TEST(Options, MeasurePutsAndGetsOfFiveNodesByDefault) {
+TEST(Options, DefaultToPutsAndGetsOnFiveNodes) {
   const Options options = Parsed({});
   EXPECT_EQ(options.nodes, 5);
   EXPECT_TRUE(options.measures_firn);
@@ -24,7 +24,7 @@ TEST(Options, MeasurePutsAndGetsOfFiveNodesByDefault) {
   EXPECT_EQ(options.target, Target::kLeader);
 }
 
-TEST(Options, TakeListsAndWords) {
+TEST(Options, AcceptListsAndNames) {
   const Options options =
       Parsed({"--workload", "batch,failover", "--in-flight", "2,3", "--peer", "none",
               "--distribution", "zipfian", "--target", "any", "--rate", "5000",
@@ -38,7 +38,7 @@ TEST(Options, TakeListsAndWords) {
   EXPECT_EQ(options.server_arguments.size(), 2U);
 }
 
-TEST(Options, RefuseWhatMakesNoSense) {
+TEST(Options, RejectInvalidArguments) {
   const std::vector<std::vector<std::string>> all = {{"--nodes", "0"},
                                                      {"--nodes", "ten"},
                                                      {"--workload", "put,sing"},
@@ -65,7 +65,7 @@ TEST(Options, RefuseWhatMakesNoSense) {
   }
 }
 
-TEST(Options, ExplainThemselves) {
+TEST(Options, ProvideHelpText) {
   const Result<ParsedOptions> parsed = ParseOptions({"--help"});
   ASSERT_TRUE(parsed);
   EXPECT_TRUE(std::ranges::none_of(parsed->help,
@@ -75,7 +75,7 @@ TEST(Options, ExplainThemselves) {
   }
 }
 
-TEST(Options, NameWhatTheyTake) {
+TEST(Options, EnumValuesHaveNames) {
   EXPECT_STREQ(Name(Workload::kFailover), "failover");
   EXPECT_STREQ(Name(Distribution::kZipfian), "zipfian");
   EXPECT_STREQ(Name(Target::kFollower), "follower");

@@ -31,7 +31,7 @@ Result<std::string> ReadAll(const std::string& path) {
   return text.str();
 }
 
-// The number behind "name:", 0 when there is none.
+// Returns the number after "name:", or 0 if there is none.
 std::uint64_t Field(const std::string& text, const std::string& name) {
   const std::size_t at = ("\n" + text).find("\n" + name + ":");
   return at == std::string::npos ? 0
@@ -62,7 +62,7 @@ Result<Histogram> SyncRepeatedly(int file, int writes) {
 
 }  // namespace
 
-// The fields of stat are counted behind the name, which may hold blanks and brackets.
+// Counts the stat fields from the end of the command name, which may contain spaces and brackets.
 Result<ProcessFigures> ReadProcess(pid_t process) {
   const std::string folder = "/proc/" + std::to_string(process);
   FIRN_TRY_ASSIGN(const std::string stat, ReadAll(folder + "/stat"));

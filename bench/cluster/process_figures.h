@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the system says of a process, and what the disk beside it can do.
+// Process resource usage, disk sync latency and machine information.
 #pragma once
 
 #include <sys/types.h>
@@ -14,30 +14,30 @@
 namespace firn::bench {
 
 struct ProcessFigures {
-  double cpu_seconds = 0;  // In user and in kernel mode, by the hundredth.
+  double cpu_seconds = 0;  // User plus system time, at 10 ms resolution.
   std::uint64_t resident_bytes = 0;
   std::uint64_t resident_peak_bytes = 0;
   std::uint64_t written_bytes = 0;  // Sent to the disk, whole pages.
 };
 
-// kIo when it has ended or is another user's.
+// Returns kIo if the process has exited or belongs to another user.
 Result<ProcessFigures> ReadProcess(pid_t process);
-// Its peak begins anew from what it holds now.
+// Resets the process's peak RSS to its current RSS.
 void ForgetPeak(pid_t process);
-// Of this process, all threads.
+// Includes all threads of this process.
 double OwnCpuSeconds();
 
 struct SyncLatency {
   std::chrono::nanoseconds median{0};
   std::chrono::nanoseconds p99{0};
 };
-// Of a 4 KiB write and fdatasync, one after the other, within a file in `directory` that has its
-// size already and is removed afterwards. kIo.
+// Measures sequential 4 KiB writes, each followed by fdatasync, in a preallocated temporary file in
+// `directory`. Returns kIo on failure.
 Result<SyncLatency> MeasureSync(const std::string& directory, int writes);
 
-// "2 x Intel Xeon …": the processors' number and name.
+// Returns the CPU count and model, such as "2 x Intel Xeon …".
 std::string MachineName();
-// What holds the directory: "ext4", "xfs", "tmpfs", …; its number in hexadecimal when unknown.
+// Returns "ext4", "xfs", "tmpfs" and so on, or the magic number in hex for an unknown type.
 std::string FileSystemOf(const std::string& directory);
 
 }  // namespace firn::bench

@@ -40,7 +40,7 @@ constexpr std::array kColumns = {
     Column{"restart ms", "restart_ms", 0, 1, true},
 };
 
-// The figure whose spread is told.
+// The metrics whose range is reported.
 constexpr std::array kMainFigures = {"operations_per_second", "unavailable_ms", "restart_ms"};
 
 std::string Number(double value, int decimals) {
@@ -175,7 +175,7 @@ std::string Report::ErrorLines() const {
   return lines.empty() ? "" : "not answered as they should be:\n" + lines;
 }
 
-// Columns in which no row has anything are left out.
+// Omits empty columns.
 std::string Report::Table() const {
   std::vector<cli::TextRow> rows = {{"", "", "spread"}};
   for (const Column& column : kColumns) {

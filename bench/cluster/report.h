@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rows become a line while the bench runs, a table of medians at its end, and JSON. For one thread.
+// Reports results as progress lines, a final table of medians, and JSON. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -13,32 +13,28 @@
 
 namespace firn::bench {
 
-// --- Row.
-//
-// What was measured: one row for each system, repeat, workload and number of requests in flight.
+// The result for one system, repeat, workload and number of requests in flight.
 
 struct Row {
   std::string system{};  // "firn" or "etcd".
-  int repeat = 0;        // From 1; of failover and restart also the round.
+  int repeat = 0;        // Starts at 1.
   std::string name{};    // "put 64", "failover", …
-  // By name, which ends in the unit.
+  // Keyed by metric name, which ends in the unit.
   std::map<std::string, double> figures{};
-  std::map<std::string, std::uint64_t> errors{};  // By name of the status.
+  std::map<std::string, std::uint64_t> errors{};  // By status name.
 };
-
-// --- Report.
 
 class Report {
  public:
-  // Says it on standard error, too.
+  // Also prints the row to stderr.
   void Add(Row row);
   void NoteVersion(const std::string& system, const std::string& version) {
     versions_[system] = version;
   }
 
-  // Medians, and how far the repeats of a figure are apart.
+  // Formats the medians and the range across repeats.
   std::string Table() const;
-  // kIo.
+  // Returns kIo on failure.
   Result<void> WriteJson(const std::string& path, const Options& options) const;
 
   bool empty() const { return rows_.empty(); }
@@ -53,7 +49,7 @@ class Report {
   std::string ErrorLines() const;
 
   std::vector<Row> rows_;
-  std::vector<std::string> names_;  // In the order in which they came first.
+  std::vector<std::string> names_;  // In order of first appearance.
   std::vector<std::string> systems_;
   std::map<std::string, std::string> versions_;
 };

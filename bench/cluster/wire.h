@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a system is asked for the same things: the method and the bytes of a request. Immutable, for
-// any thread. gRPC's generic calls carry the bytes, so that one load drives every system.
+// Encodes equivalent requests for each system as a method name and bytes. They are sent as generic
+// gRPC calls, so one load generator drives every system. Immutable and thread-safe.
 #pragma once
 
 #include <grpcpp/support/byte_buffer.h>
@@ -13,7 +13,7 @@
 namespace firn::bench {
 
 struct WireRequest {
-  const std::string* method = nullptr;  // Of the wire, and lives as long.
+  const std::string* method = nullptr;  // Owned by the Wire.
   grpc::ByteBuffer body{};
 };
 
@@ -28,12 +28,11 @@ class Wire {
   virtual WireRequest Put(const KeyValuePair& pair) const = 0;
   // Linearizable.
   virtual WireRequest Get(const std::string& key) const = 0;
-  // Puts all or nothing.
+  // Atomic.
   virtual WireRequest Batch(const std::vector<KeyValuePair>& pairs) const = 0;
-  // A put if the key is there, else its state: how Kubernetes changes an object. Of etcd's API
-  // alone.
+  // Puts the key if it exists and otherwise reads it, like a Kubernetes update. etcd API only.
   virtual WireRequest Update(const KeyValuePair& pair) const { return Put(pair); }
-  // So many keys from this one on, with their values. Of etcd's API alone.
+  // Lists up to `limit` keys and values, starting at `from`. etcd API only.
   virtual WireRequest List(const std::string& from, std::size_t limit) const {
     static_cast<void>(limit);
     return Get(from);

@@ -52,7 +52,7 @@ def serve(program: pathlib.Path, folder: pathlib.Path) -> Iterator[tuple[int, st
         with subprocess.Popen([program, *words], stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL) as process:
             try:
-                time.sleep(0.3)  # Spares the client its back-off. It waits, and writes the key.
+                time.sleep(0.3)  # Avoids client backoff. The client waits, then writes the key.
                 subprocess.run([folder / "load", etcd, "get", "0"], check=True, timeout=60)
                 yield process.pid, etcd, own
             finally:
