@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-# The wire between nodes. Asio is Debian's libasio-dev, without Boost; nobody outside sees it.
+# The peer transport. Uses standalone Asio (Debian's libasio-dev), hidden from other parts.
 find_package(OpenSSL REQUIRED)
 firn_part(peer
   SOURCES asio.cc incoming.cc outgoing.cc peer_queues.cc peer_transport.cc stream.cc wire.cc
   USES support tls replica env base LINKS OpenSSL::SSL)
-# Asio takes aligned_alloc where a standard header happens to be included before its own, so that one
-# file would free what another allocated in a different way: nowhere, then. Its fences are for
-# contexts that several threads run, and ThreadSanitizer knows none.
+# Asio uses aligned_alloc depending on include order, which would mismatch allocation and release
+# across files, so it is disabled. Its fences matter only for multithreaded contexts, and
+# ThreadSanitizer does not support them.
 target_compile_definitions(firn_peer PUBLIC
   ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_SEPARATE_COMPILATION
   ASIO_DISABLE_STD_ALIGNED_ALLOC ASIO_DISABLE_FENCED_BLOCK)

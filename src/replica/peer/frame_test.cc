@@ -22,7 +22,7 @@ Result<Messages> Decode(FrameDecoder& decoder, std::string_view bytes) {
   return fed ? Result<Messages>(std::move(messages)) : Result<Messages>(fed.error());
 }
 
-// A frame with a right checksum, whatever else is wrong with it.
+// Builds a possibly invalid frame with a valid checksum.
 std::string Crafted(std::uint32_t length, std::uint8_t kind, std::string_view payload) {
   std::string frame;
   PutLittle(frame, length);
@@ -31,7 +31,7 @@ std::string Crafted(std::uint32_t length, std::uint8_t kind, std::string_view pa
   return frame.append(payload);
 }
 
-TEST(FrameDecoder, GivesBackWhatWasEncoded) {
+TEST(FrameDecoder, RoundTripsMessages) {
   FrameDecoder decoder(1 << 20);
   const std::string large(100'000, 'x');
   const std::string stream = EncodeFrame(PeerMessageKind::kRaft, "vote") + EncodeHeartbeat() +
@@ -43,7 +43,7 @@ TEST(FrameDecoder, GivesBackWhatWasEncoded) {
   EXPECT_TRUE(decoder.is_between_frames());
 }
 
-TEST(FrameDecoder, DoesNotCareHowTheStreamIsCut) {
+TEST(FrameDecoder, HandlesArbitraryReadBoundaries) {
   Random random(7);
   std::string stream;
   Messages sent;
@@ -65,7 +65,7 @@ TEST(FrameDecoder, DoesNotCareHowTheStreamIsCut) {
   EXPECT_EQ(received, sent);
 }
 
-TEST(FrameDecoder, SaysWhetherAStreamWasCutInAFrame) {
+TEST(FrameDecoder, DetectsATruncatedFrame) {
   const std::string frame = EncodeFrame(PeerMessageKind::kRaft, "vote");
   for (std::size_t length = 1; length < frame.size(); ++length) {
     FrameDecoder decoder(10);
@@ -74,7 +74,7 @@ TEST(FrameDecoder, SaysWhetherAStreamWasCutInAFrame) {
   }
 }
 
-TEST(FrameDecoder, RefusesLengthsAboveItsLimitBeforeAnythingComes) {
+TEST(FrameDecoder, RejectsAnOversizedFrameFromItsHeader) {
   FrameDecoder decoder(1000);
   EXPECT_EQ(Decode(decoder, Crafted(1001, 1, "")).error().code, ErrorCode::kInvalidArgument);
   FrameDecoder another(1000);
@@ -83,28 +83,27 @@ TEST(FrameDecoder, RefusesLengthsAboveItsLimitBeforeAnythingComes) {
                    "frame of kind 5 with 4294967295 bytes, at most 1000 are allowed"}));
 }
 
-TEST(FrameDecoder, RefusesKindsThatItDoesNotKnowByName) {
+TEST(FrameDecoder, RejectsAndNamesUnknownKinds) {
   FrameDecoder decoder(1000);
   EXPECT_EQ(Decode(decoder, Crafted(0, 200, "")).error().code, ErrorCode::kUnsupported);
   FrameDecoder another(1000);
   EXPECT_NE(Decode(another, Crafted(0, 8, "")).error().context.find("kind 8"), std::string::npos);
 }
 
-TEST(FrameDecoder, RefusesHeartbeatsThatCarrySomething) {
+TEST(FrameDecoder, RejectsHeartbeatsWithAPayload) {
   FrameDecoder decoder(1000);
   EXPECT_EQ(Decode(decoder, Crafted(1, kHeartbeatFrame, "x")).error().code,
             ErrorCode::kInvalidArgument);
 }
 
-TEST(FrameDecoder, NoticesEveryFlippedBit) {
+TEST(FrameDecoder, DetectsEveryFlippedBit) {
   const std::string frame = EncodeFrame(PeerMessageKind::kRaft, "vote");
   for (std::size_t bit = 0; bit < frame.size() * 8; ++bit) {
     std::string damaged = frame;
     damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << (bit % 8)));
     FrameDecoder decoder(4);
     const Result<Messages> decoded = Decode(decoder, damaged);
-    // A shorter length makes the rest the next frame's: one of the two checksums fails, or the
-    // stream never gets whole.
+    // With a corrupt length, either a check fails or the frame never completes.
     EXPECT_TRUE(!decoded || decoded->empty()) << bit;
   }
 }

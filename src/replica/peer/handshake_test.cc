@@ -23,7 +23,7 @@ Hello GoodHello() {
 
 std::string Body(const std::string& message) { return message.substr(kPreambleBytes); }
 
-// A body around these fields, with a right checksum.
+// Appends a valid checksum.
 std::string BodyAround(std::string fields) {
   PutLittle(fields, Crc32c(fields));
   return fields;
@@ -33,7 +33,7 @@ HandshakeError WhyNot(const Hello& hello, const std::string& known_directory = F
   return CheckHello(hello, kSelf, known_directory).refused.value().why;
 }
 
-TEST(Handshake, IsUnderstoodAsItWasMeant) {
+TEST(Handshake, RoundTripsHelloAndAnswer) {
   const Hello hello = GoodHello();
   const std::string said = Encode(hello);
   const Preamble preamble = DecodePreamble(said.substr(0, kPreambleBytes)).value();
@@ -49,14 +49,14 @@ TEST(Handshake, IsUnderstoodAsItWasMeant) {
   EXPECT_EQ(Check(answer, hello), answer.refused);
 }
 
-TEST(Handshake, WelcomesStrangersOfTheSameCluster) {
+TEST(Handshake, AcceptsUnknownNodesOfTheSameCluster) {
   EXPECT_FALSE(CheckHello(GoodHello(), kSelf, "").refused);
   Hello hello = GoodHello();
   hello.to_directory.clear();
   EXPECT_FALSE(CheckHello(hello, kSelf, "").refused);
 }
 
-TEST(Handshake, RefusesWhoeverIsNotWhomItKnows) {
+TEST(Handshake, AcceptorRejectsIdentityMismatches) {
   Hello hello = GoodHello();
   hello.cluster = 0xBAD;
   EXPECT_EQ(WhyNot(hello), HandshakeError::kOtherCluster);
@@ -77,7 +77,7 @@ TEST(Handshake, RefusesWhoeverIsNotWhomItKnows) {
   EXPECT_EQ(WhyNot(hello), HandshakeError::kSenderIsSelf);
 }
 
-TEST(Handshake, DiallersRefuseWhoeverIsNotWhomTheyMeant) {
+TEST(Handshake, DiallerRejectsIdentityMismatches) {
   const Answer good = CheckHello(GoodHello(), kSelf, "");
   Answer answer = good;
   answer.cluster = 1;
@@ -93,7 +93,7 @@ TEST(Handshake, DiallersRefuseWhoeverIsNotWhomTheyMeant) {
   EXPECT_EQ(Check(answer, hello), std::nullopt);
 }
 
-TEST(Handshake, RefusesWordsOfOthers) {
+TEST(Handshake, RejectsOtherProtocols) {
   for (const std::string words : {"GET / HTTP/1.1\r\n", "", "FIRNPEER", "\x16\x03\x01\x02\x01"}) {
     EXPECT_EQ(DecodePreamble(words).error().code, ErrorCode::kCorruption) << words;
   }
@@ -102,13 +102,13 @@ TEST(Handshake, RefusesWordsOfOthers) {
   EXPECT_EQ(DecodePreamble(huge).error().code, ErrorCode::kCorruption);
 }
 
-TEST(Handshake, ReadsThePreambleOfVersionsToCome) {
+TEST(Handshake, ReadsThePreambleOfFutureVersions) {
   std::string later = Encode(GoodHello()).substr(0, kPreambleBytes);
   StoreLittle(later.data() + 8, std::uint32_t{9});
   EXPECT_EQ(DecodePreamble(later).value().version, 9u);
 }
 
-TEST(Handshake, RefusesBodiesThatAreCutOrDamaged) {
+TEST(Handshake, RejectsTruncatedOrCorruptBodies) {
   const std::string hello = Body(Encode(GoodHello()));
   const std::string answer = Body(Encode(CheckHello(GoodHello(), kSelf, "")));
   for (std::size_t length = 0; length < hello.size(); ++length) {
@@ -122,7 +122,7 @@ TEST(Handshake, RefusesBodiesThatAreCutOrDamaged) {
   }
 }
 
-TEST(Handshake, RefusesFieldsThatNobodySends) {
+TEST(Handshake, RejectsInvalidFields) {
   std::string fields(4 + 3 * 8, '\0');
   EXPECT_TRUE(DecodeHello(BodyAround(fields + std::string(4, '\0'))));
   EXPECT_FALSE(DecodeHello(BodyAround(fields + "\x7f" + std::string(130, 'd'))));
@@ -136,17 +136,17 @@ TEST(Handshake, RefusesFieldsThatNobodySends) {
 
   fields.resize(4 + 2 * 8 + 1);
   EXPECT_TRUE(DecodeAnswer(BodyAround(fields + '\0')));
-  EXPECT_FALSE(DecodeAnswer(BodyAround(fields + '\x09' + '\0')));  // Not for the wire.
+  EXPECT_FALSE(DecodeAnswer(BodyAround(fields + '\x09' + '\0')));  // A local-only error.
   EXPECT_FALSE(DecodeAnswer(BodyAround(fields + '\x01' + "\xc8\x03" + std::string(456, 'r'))));
 }
 
-TEST(Handshake, CutsWhatIsTooLongToSay) {
+TEST(Handshake, TruncatesLongReasons) {
   Answer answer = CheckHello(GoodHello(), kSelf, "");
   answer.refused = Refused{.why = HandshakeError::kTooMany, .text = std::string(5000, 'r')};
   EXPECT_EQ(DecodeAnswer(Body(Encode(answer))).value().refused->text, std::string(400, 'r'));
 }
 
-TEST(Handshake, HasANameForEachRefusal) {
+TEST(Handshake, NamesEveryError) {
   for (std::size_t i = 1; i <= kRefusalCount; ++i) {
     EXPECT_NE(Name(static_cast<HandshakeError>(i)), "unknown") << i;
   }

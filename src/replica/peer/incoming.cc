@@ -191,8 +191,7 @@ void IncomingConnection::Read() {
                    }));
 }
 
-// An event may stop the transport's owner from wanting more, but not end this connection: events do
-// not call back.
+// Event handlers never call back into the transport, so they cannot close this connection.
 void IncomingConnection::OnRead(std::string_view bytes) {
   has_heard_ = true;
   std::uint64_t messages = 0;
@@ -262,7 +261,8 @@ Result<std::vector<tcp::endpoint>> PeerAcceptor::FindEndpoints() const {
   return std::vector<tcp::endpoint>(found.begin(), found.end());
 }
 
-// The first that this machine has: a name may stand for others too, such as ::1 where IPv6 is off.
+// Binds to the first available address. A name may also resolve to others, such as ::1 without
+// IPv6.
 Result<void> PeerAcceptor::Listen() {
   FIRN_TRY_ASSIGN(const std::vector<tcp::endpoint> endpoints, FindEndpoints());
   asio::error_code error;
@@ -314,7 +314,7 @@ void PeerAcceptor::Accept() {
   });
 }
 
-// Most failures, want of descriptors above all, would come again at once.
+// Most failures, especially running out of file descriptors, would recur immediately.
 void PeerAcceptor::PauseAccepting() {
   timer_.expires_after(core_.config.accept_pause);
   timer_.async_wait([this](const asio::error_code&) {
@@ -366,8 +366,8 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
   return std::nullopt;
 }
 
-// A peer that has moved has left its former address. One that is still found there, while somebody
-// else has its identity, has lent it out: its directory was copied.
+// A peer that has moved is gone from its old address. If it is still connected there while another
+// node claims its identity, its directory was copied.
 std::optional<Refused> PeerAcceptor::CheckTwin(const Hello& hello, const Hello& older) const {
   if (hello.address == older.address || core_.reach.Of(hello.from).address != older.address) {
     return std::nullopt;
@@ -401,7 +401,7 @@ void PeerAcceptor::Remove(IncomingConnection& connection) {
   }
 }
 
-// Soon, not now: the connection is not yet what it will be.
+// Deferred, because the connection is still changing state.
 void PeerAcceptor::AnnounceChange(NodeId peer) {
   asio::post(core_.io, [this, peer] {
     if (!is_closed_) {
@@ -450,8 +450,7 @@ void PeerAcceptor::Close() {
   }
 }
 
-// Anybody can cause refusals: the log gets the first of each kind, the second, the fourth, and so
-// on.
+// Anyone can trigger refusals, so log only the 1st, 2nd, 4th, ... of each kind.
 void PeerAcceptor::Report(HandshakeError why, const std::string& text) {
   const std::uint64_t count = core_.tally.Snapshot().Incoming(why);
   if (std::has_single_bit(count) && !is_closed_) {

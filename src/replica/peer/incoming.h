@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A connection that was accepted: TLS, the dialler's hello, the answer, then frames until it ends.
-// Nothing is kept of what it sends before its hello was found good but a kilobyte, and all that has
-// a deadline. Belongs to the thread of the transport.
+// The receiving side of the peer transport: the listener and its accepted connections.
 #pragma once
 
 #include <asio/ip/tcp.hpp>
@@ -25,11 +22,14 @@
 namespace firn {
 
 // --- Incoming connection.
+//
+// Performs the TLS handshake, answers the dialler's hello, then reads frames. Until the hello is
+// accepted, it buffers at most 1 KiB and enforces a deadline. Runs on the transport's thread.
 
 class IncomingConnection : public std::enable_shared_from_this<IncomingConnection> {
  public:
   struct Callbacks {
-    // Whether there is room for this peer; if so, the connection counts as open from now on.
+    // Admits or refuses the peer. An admitted connection counts as open.
     std::function<std::optional<Refused>(IncomingConnection&)> admit;
     std::function<void(IncomingConnection&)> ended;  // Once, whether it was open or not.
     std::function<void(HandshakeError, const std::string& text)> refused;  // Before `ended`.
@@ -38,13 +38,13 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
   IncomingConnection(TransportCore& core, asio::ip::tcp::socket socket, Callbacks callbacks);
 
   void Start();
-  // Of one that is open.
+  // Closes an open connection.
   void Lose(LossCause cause, const std::string& text);
-  // Of one that is not open yet.
+  // Closes a connection during the handshake.
   void Refuse(HandshakeError why, const std::string& text);
 
   bool is_open() const { return is_open_; }
-  const Hello& hello() const { return hello_; }  // Once it is open.
+  const Hello& hello() const { return hello_; }  // Valid once open.
 
  private:
   template <typename Handler>
@@ -72,15 +72,15 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
   TransportCore& core_;
   Callbacks callbacks_;
   PeerStream stream_;
-  asio::steady_timer timer_;  // The deadline of the handshake, later of silence.
+  asio::steady_timer timer_;  // The handshake timeout, then the idle timeout.
   std::string from_;          // The other side's address, for the log.
-  bool is_open_ = false;      // It was let in; the answer may still be on its way.
-  bool is_reading_ = false;   // Frames.
+  bool is_open_ = false;      // Admitted; the answer may still be in flight.
+  bool is_reading_ = false;   // Reading frames.
   bool has_ended_ = false;
-  bool has_heard_ = false;  // Anything, since the timer was last set.
+  bool has_heard_ = false;  // Data arrived since the timer was last set.
 
   std::string heard_;
-  std::string spoken_;  // The answer, while it is written.
+  std::string spoken_;  // Write buffer for the answer.
   Hello hello_;
   FrameDecoder decoder_;
   std::vector<char> buffer_;
@@ -88,24 +88,24 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
 
 // --- Peer acceptor.
 //
-// Takes the port, accepts, and keeps what was accepted within bounds: a flood of connections that
-// say nothing turns out the oldest of its kind, so that a peer, which needs a round trip, gets
-// through; a peer that dials anew replaces itself; strangers make room for members. Belongs to the
-// thread of the transport, but for Listen and address.
+// Accepts connections and bounds their number. In a flood, the oldest pending handshake is evicted,
+// so a real peer, which needs only a round trip, still gets through. A peer that reconnects
+// replaces its old connection, and members evict non-members. Runs on the transport's thread,
+// except for Listen and address.
 
 class PeerAcceptor {
  public:
-  // `on_change` is called, soon, when a peer has been let in or has gone.
+  // `on_change` is called asynchronously when a peer connects or disconnects.
   PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change);
 
   Result<void> Listen();
   std::string address() const { return address_; }
 
   void Accept();
-  // Ends what the members of now make wrong.
+  // Closes connections that contradict the new membership.
   void OnMembersChanged();
-  // Who has dialled this node as a member, is none as far as is known here, and has said where it
-  // can be dialled.
+  // Connected peers that are not in the local membership, but consider this node a member and have
+  // advertised an address.
   std::map<NodeId, PeerToDial> UnknownPeers() const;
   bool IsOpen(NodeId peer) const { return open_.contains(peer); }
   void Close();
@@ -130,7 +130,7 @@ class PeerAcceptor {
   asio::steady_timer timer_;
   std::string address_;
   bool is_closed_ = false;
-  std::list<Connection> handshakes_;  // In the order in which they came.
+  std::list<Connection> handshakes_;  // Oldest first.
   std::map<NodeId, Connection> open_;
 };
 

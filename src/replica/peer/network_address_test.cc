@@ -6,7 +6,7 @@
 namespace firn::network_address_test {
 namespace {
 
-TEST(NetworkAddress, IsReadAndWritten) {
+TEST(NetworkAddress, ParsesAndFormats) {
   for (const char* text : {"127.0.0.1:4000", "[::1]:0", "db.example.org:65535", "localhost:1"}) {
     EXPECT_EQ(Format(ParseNetworkAddress(text).value()), text);
   }
@@ -14,7 +14,7 @@ TEST(NetworkAddress, IsReadAndWritten) {
             (NetworkAddress{.host = "fd00::7", .port = 99}));
 }
 
-TEST(NetworkAddress, IsRefusedWithAReason) {
+TEST(NetworkAddress, RejectsMalformedInput) {
   for (const char* text : {"", "localhost", ":4000", "localhost:", "localhost:x", "localhost:65536",
                            "::1:4000", "[]:1", "localhost:-1", "localhost: 1", "localhost:1x"}) {
     EXPECT_EQ(ParseNetworkAddress(text).error().code, ErrorCode::kInvalidArgument) << text;

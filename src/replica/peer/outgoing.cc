@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The other side never says anything after its answer; reading goes on only to notice that the
-// connection ends. That a peer is dead and nothing of it can be read is noticed by the system
-// (TCP_USER_TIMEOUT on what heartbeats keep sending), and that it lives but does not read by the
-// beats.
+// The peer sends nothing after its answer, so reading only detects a closed connection. The kernel
+// detects a dead peer (TCP_USER_TIMEOUT on the heartbeats), and Beat detects a live one that has
+// stopped reading.
 #include "replica/peer/outgoing.h"
 
 #include <asio/connect.hpp>
@@ -23,9 +21,9 @@ namespace {
 
 using asio::ip::tcp;
 
-// Frames are taken from the queue in such portions, so that urgent ones soon have their turn.
+// Frames are dequeued in batches of this size, so that urgent ones never wait long.
 constexpr std::size_t kTakeBytes = std::size_t{256} << 10;
-constexpr std::size_t kBuffersMax = 64;  // Of one write: Asio takes no more.
+constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
 
 }  // namespace
 
@@ -171,7 +169,7 @@ void OutgoingConnection::WatchForEnd() {
   stream_.ReadSome(asio::buffer(heard_),
                    Unended([this](const asio::error_code& error, std::size_t) {
                      if (error) {
-                       // After a write that failed with it: only one of them is told why.
+                       // Let a failed write report first: only one gets the cause.
                        asio::post(core_.io, Unended([this, error] { LoseBy(error); }));
                      } else {
                        Lose(LossCause::kMalformed, "it spoke out of turn");
@@ -269,7 +267,7 @@ void OutgoingConnection::Lose(LossCause cause, const std::string& text) {
   End("connection lost: " + text);
 }
 
-// The kernel has the same limit for what is not acknowledged, and may be first.
+// The kernel applies the same timeout to unacknowledged data, and may fire first.
 void OutgoingConnection::LoseBy(const asio::error_code& error) {
   if (error == asio::error::timed_out) {
     LoseStalled();
@@ -310,8 +308,8 @@ void OutgoingConnection::End(const std::string& reason, bool is_refusal) {
 
 // --- Peer link.
 //
-// A connection has held once it is older than the longest pause. Were success enough, two processes
-// with one identity would turn each other out at full speed.
+// A connection is stable once it outlasts the maximum backoff. If connecting alone reset the
+// backoff, two processes with the same identity would evict each other in a tight loop.
 
 PeerLink::PeerLink(TransportCore& core, PeerToDial peer)
     : core_(core), peer_(std::move(peer)), timer_(core.io), pause_(core.config.redial_min) {}
@@ -327,7 +325,7 @@ bool PeerLink::Adopt(const PeerToDial& peer) {
   return true;
 }
 
-// Never twice at one address while there is another.
+// Alternates if there are two addresses.
 std::string PeerLink::NextAddress() const {
   const auto seen = core_.sightings.find(peer_.id);
   const bool has_choice = seen != core_.sightings.end() && seen->second != peer_.address;
@@ -406,7 +404,7 @@ void PeerLink::Nudge() {
   if (connection_ == nullptr && timer_.cancel() > 0) {
     Dial();
   } else if (connection_ != nullptr && !is_open_ && NextAddress() != dialled_) {
-    std::exchange(connection_, nullptr)->Close();  // Nobody may ever answer there.
+    std::exchange(connection_, nullptr)->Close();  // That address may never respond.
     Dial();
   }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// One attempt to reach a peer, and the connection that comes of it: look up the name, connect, TLS,
-// handshake, then frames until it ends, which it does once and for all. Belongs to the thread of
-// the transport.
+// The sending side of the peer transport: connections to peers, and the links that redial them.
+// Runs on the transport's thread.
 #pragma once
 
 #include <asio/ip/tcp.hpp>
@@ -23,12 +21,14 @@
 namespace firn {
 
 // --- Outgoing connection.
+//
+// One attempt: resolve, connect, TLS, handshake, then send frames. It is never reopened.
 
 struct PeerToDial {
   NodeId id;
   std::string directory;   // Empty when not known.
   std::string address;     // "host:port"
-  bool is_member = false;  // Otherwise a stranger, who has dialled this node.
+  bool is_member = false;  // False for a non-member that has dialled this node.
 
   friend bool operator==(const PeerToDial&, const PeerToDial&) = default;
 };
@@ -44,12 +44,12 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
   OutgoingConnection(TransportCore& core, const PeerToDial& peer, Callbacks callbacks);
 
   void Dial();
-  // Sends what waits in the peer's queue, if it is open and does not do so already.
+  // Starts sending the peer's queued frames, if the connection is open and idle.
   void Pump();
   void Close();
 
  private:
-  // A handler of this connection that does nothing once it has ended.
+  // Wraps a handler so that it does nothing once the connection has ended.
   template <typename Handler>
   auto Unended(Handler handler) {
     return [self = shared_from_this(), handler = std::move(handler)](auto&&... arguments) {
@@ -86,38 +86,36 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
 
   PeerStream stream_;
   asio::ip::tcp::resolver resolver_;
-  asio::steady_timer timer_;  // The deadline of the handshake, later the heartbeat.
+  asio::steady_timer timer_;  // The handshake timeout, then the heartbeat.
   bool is_open_ = false;
   bool has_ended_ = false;
 
-  std::string spoken_;  // The hello, while it is written.
-  std::string heard_;   // What the other side says in the handshake.
+  std::string spoken_;  // Write buffer for the hello.
+  std::string heard_;   // Read buffer for the handshake.
   std::deque<std::string> frames_;
-  std::size_t sent_ = 0;  // Bytes of the first frame that are on their way.
+  std::size_t sent_ = 0;  // Bytes of the first frame already written.
   std::vector<asio::const_buffer> buffers_;
   bool is_writing_ = false;
-  bool has_moved_ = false;  // Bytes, since the last beat.
+  bool has_moved_ = false;  // Bytes were written since the last Beat.
   std::chrono::milliseconds stalled_{0};
 };
 
 // --- Peer link.
 //
-// Keeps one peer dialled: when a connection ends or cannot be made, another is tried after a pause
-// that doubles with each failure, with jitter, and begins anew once a connection has held for a
-// while. A peer that is not at its address is looked for where it was last seen, in turn with that
-// one. Whatever waited for a connection that failed is dropped, and Raft is told. Belongs to the
-// thread of the transport.
+// Keeps one peer connected. Redials with exponential backoff and jitter, which resets once a
+// connection is stable. Attempts alternate between the peer's registered and last seen addresses.
+// When a connection fails, its queued frames are dropped and Raft is notified.
 
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   PeerLink(TransportCore& core, PeerToDial peer);
 
-  // Goes on for what the peer is by now. False: another link has to be made.
+  // Updates the peer's details. Returns false if they need a new link.
   bool Adopt(const PeerToDial& peer);
   void Dial();
-  // What waits in the peer's queue may go.
+  // Sends the peer's queued frames.
   void Pump();
-  // The peer has shown that it lives, or where: what waits for the next attempt does so no longer.
+  // Skips the backoff, because the peer is known to be up or has a new address.
   void Nudge();
   void Close();
 
@@ -133,9 +131,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   PeerToDial peer_;
   std::string dialled_;                             // The address of the latest attempt.
   std::shared_ptr<OutgoingConnection> connection_;  // Null between attempts.
-  asio::steady_timer timer_;  // Until the next attempt; or until an open connection has held.
+  asio::steady_timer timer_;  // Until the next attempt, or until the connection counts as stable.
   std::chrono::milliseconds pause_;
-  std::map<std::string, std::string> reported_;  // By address, what the log was told last.
+  std::map<std::string, std::string> reported_;  // The last message logged per address.
   bool is_open_ = false;
   bool is_closed_ = false;
 };

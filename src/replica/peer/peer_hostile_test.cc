@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What nodes of other clusters, wiped nodes, broken nodes and mere strangers do to a transport.
+// How a transport handles foreign, wiped and broken nodes, and clients that are not nodes.
 #include <gtest/gtest.h>
 
 #include <thread>
@@ -54,7 +53,7 @@ TEST(PeerHandshake, RefusesAWipedNodeUnderItsOldId) {
   config.identity.directory = 0x1234;
   TestNode wiped(config);
   Introduce({&one, &two});
-  // Whom others know by another directory hears so when it dials, and when it is dialled.
+  // The wiped node is rejected both as dialler and as acceptor.
   one.Send(kTwo, PeerMessageKind::kRaft, "x");
   EXPECT_EQ(two.Take().bytes, "x");
   wiped.transport().SetMembers({{kOne, one.member()}});
@@ -76,13 +75,13 @@ TEST(PeerHandshake, ClosesWhenTheMembershipLearnsOfAnotherDirectory) {
   EXPECT_EQ(WhyRefused(one, TestHello(2, 1)), HandshakeError::kSenderDirectory);
 }
 
-TEST(PeerHandshake, RefusesWhoeverClaimsItsOwnId) {
+TEST(PeerHandshake, RejectsADiallerWithItsOwnId) {
   TestNode one(1);
   EXPECT_EQ(WhyRefused(one, TestHello(1, 1)), HandshakeError::kSenderIsSelf);
   EXPECT_EQ(WhyRefused(one, TestHello(0, 1)), HandshakeError::kSenderIsSelf);
 }
 
-TEST(PeerHandshake, TellsNodesOfOtherVersionsWhy) {
+TEST(PeerHandshake, ReportsAVersionMismatch) {
   TestNode one(1);
   std::string hello = Encode(TestHello(2, 1));
   StoreLittle(hello.data() + 8, std::uint32_t{9});
@@ -116,7 +115,7 @@ TEST(PeerHandshake, ClosesOnGarbage) {
   }
 }
 
-TEST(PeerHandshake, ClosesWhenItIsCutShort) {
+TEST(PeerHandshake, ClosesOnATruncatedHello) {
   TestNode one(1);
   const std::string hello = Encode(TestHello(2, 1));
   for (const std::size_t length :
@@ -130,7 +129,7 @@ TEST(PeerHandshake, ClosesWhenItIsCutShort) {
   EXPECT_EQ(one.statistics().incoming_handshakes, 0u);
 }
 
-TEST(PeerHandshake, EndsWhenNothingIsSaidInTime) {
+TEST(PeerHandshake, TimesOutOnSilence) {
   auto config = TestNode::Config(1);
   config.handshake_timeout = kMoment;
   TestNode one(config);
@@ -147,7 +146,7 @@ TEST(PeerHandshake, EndsWhenNothingIsSaidInTime) {
   one.AwaitLog(listener.address() + ": no answer in 1 ms");
 }
 
-TEST(PeerHandshake, LetsPeersThroughAFloodOfTheSilent) {
+TEST(PeerHandshake, AdmitsPeersDuringAFloodOfIdleConnections) {
   auto config = TestNode::Config(1);
   config.handshakes_max = 4;
   TestNode one(config);
@@ -163,7 +162,7 @@ TEST(PeerHandshake, LetsPeersThroughAFloodOfTheSilent) {
   EXPECT_GE(one.statistics().Incoming(HandshakeError::kTooMany), 56u);
 }
 
-TEST(PeerHandshake, IsCountedAgainstALimitWhereMembersComeFirst) {
+TEST(PeerHandshake, PrefersMembersAtTheConnectionLimit) {
   auto config = TestNode::Config(1);
   config.connections_max = 2;
   TestNode one(config);
@@ -177,7 +176,7 @@ TEST(PeerHandshake, IsCountedAgainstALimitWhereMembersComeFirst) {
   EXPECT_EQ(one.statistics().incoming_open, 2u);
 }
 
-TEST(PeerHandshake, OfAPeerThatDialsAnewReplacesItsOldConnection) {
+TEST(PeerHandshake, ReconnectReplacesTheOldConnection) {
   TestNode one(1);
   const RawSocket older = ConnectAs(2, one);
   const RawSocket newer = ConnectAs(2, one);
@@ -188,7 +187,7 @@ TEST(PeerHandshake, OfAPeerThatDialsAnewReplacesItsOldConnection) {
   EXPECT_EQ(one.statistics().incoming_open, 1u);
 }
 
-TEST(PeerFrames, ThatAreNoneCloseTheConnection) {
+TEST(PeerFrames, MalformedFrameClosesTheConnection) {
   const auto crafted = [](std::uint32_t length, std::uint8_t kind) {
     std::string frame;
     PutLittle(frame, length);
@@ -214,7 +213,7 @@ TEST(PeerFrames, ThatAreNoneCloseTheConnection) {
   EXPECT_FALSE(one.has_received());
 }
 
-TEST(PeerFrames, ThatAreCutAreNoMessages) {
+TEST(PeerFrames, TruncatedFrameIsNotDelivered) {
   TestNode one(1);
   const RawSocket socket = ConnectAs(2, one);
   const std::string frame = EncodeFrame(PeerMessageKind::kRaft, "vote");
@@ -224,7 +223,7 @@ TEST(PeerFrames, ThatAreCutAreNoMessages) {
   EXPECT_FALSE(one.has_received());
 }
 
-TEST(PeerFrames, AreNotExpectedFromWhoWasDialled) {
+TEST(PeerFrames, FrameFromTheAcceptorClosesTheConnection) {
   TestNode one(1);
   const RawSocket listener = RawSocket::Listen();
   one.transport().SetMembers(
@@ -234,7 +233,7 @@ TEST(PeerFrames, AreNotExpectedFromWhoWasDialled) {
   one.AwaitLog("it spoke out of turn");
 }
 
-TEST(PeerFrames, AreSentByIdleConnectionsAsHeartbeats) {
+TEST(PeerFrames, IdleConnectionSendsHeartbeats) {
   auto config = TestNode::Config(1);
   config.heartbeat = kMoment;
   TestNode one(config);
@@ -246,7 +245,7 @@ TEST(PeerFrames, AreSentByIdleConnectionsAsHeartbeats) {
   EXPECT_EQ(one.statistics().frames_sent, 0u);
 }
 
-TEST(PeerFrames, AreMissedWhenNoneComes) {
+TEST(PeerFrames, SilentConnectionTimesOut) {
   auto config = TestNode::Config(1);
   config.heartbeat = kMoment;
   config.silence_max = 2 * kMoment;
@@ -256,9 +255,9 @@ TEST(PeerFrames, AreMissedWhenNoneComes) {
   EXPECT_EQ(one.statistics().Of(LossCause::kSilent), 1u);
 }
 
-// The queue is bounded while the peer lives but does not read, others are served, and in the end
-// the connection is given up.
-TEST(PeerFrames, ForAPeerThatDoesNotReadAreDropped) {
+// The stalled peer's queue stays bounded, other peers are served, and the connection eventually
+// times out.
+TEST(PeerFrames, AreDroppedForAStalledPeer) {
   auto config = TestNode::Config(1);
   config.urgent_bytes_max = std::size_t{4} << 20;
   config.bulk_bytes_max = std::size_t{1} << 20;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Peers that are not where the membership has them: moved, copied, or of another cluster.
+// Peers that do not match the membership: moved, copied, or from another cluster.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -10,13 +9,13 @@
 namespace firn::peer_move_test {
 namespace {
 
-TEST(PeerMove, AMemberThatHasMovedIsFoundWhereItSaysItIs) {
+TEST(PeerMove, FindsAMovedMemberAtItsAdvertisedAddress) {
   TestNode one(1);
   auto two = std::make_unique<TestNode>(2);
   Introduce({&one, two.get()});
   one.Send(kTwo, PeerMessageKind::kRaft, "before");
   EXPECT_EQ(two->Take().bytes, "before");
-  const TestNode holder(3);  // So that the port of before is not the next that is free.
+  const TestNode holder(3);  // Makes it less likely that the old port is reused.
   two = nullptr;
   one.AwaitUnreachable(kTwo);
 
@@ -29,7 +28,7 @@ TEST(PeerMove, AMemberThatHasMovedIsFoundWhereItSaysItIs) {
   EXPECT_EQ(one.transport().ReachOf(kTwo).address, moved.transport().address());
 }
 
-TEST(PeerMove, MembersThatHaveAllMovedMeetWhereOneIsSuggested) {
+TEST(PeerMove, MovedMembersReconnectThroughASuggestedAddress) {
   TestNode one(1);
   TestNode two(2);
   const auto lost = [&](const TestNode& node) {
@@ -47,7 +46,7 @@ TEST(PeerMove, MembersThatHaveAllMovedMeetWhereOneIsSuggested) {
   EXPECT_EQ(two.Take().bytes, "found");
 }
 
-TEST(PeerMove, ACopyOfAMemberIsRefusedWhileTheMemberIsThere) {
+TEST(PeerMove, RejectsACopyOfAConnectedMember) {
   TestNode one(1);
   TestNode two(2);
   Introduce({&one, &two});
@@ -64,7 +63,7 @@ TEST(PeerMove, ACopyOfAMemberIsRefusedWhileTheMemberIsThere) {
   EXPECT_FALSE(copy.has_received());
 }
 
-TEST(PeerMove, WhoIsTakenForAMemberOfAnotherClusterIsToldByWhom) {
+TEST(PeerMove, ReportsAClaimByAnotherCluster) {
   PeerTransportConfig config = TestNode::Config(1);
   config.identity.cluster = kTestCluster + 1;
   TestNode founder(config);

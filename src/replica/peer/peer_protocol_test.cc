@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Runs the worked examples of docs/protocol/peer.md: what nodes say when they meet, the frames, and
-// what the payloads of the frames are.
+// Runs the worked examples of docs/protocol/peer.md: handshake, frames and payloads.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -107,7 +105,7 @@ std::string AuditOf(const golden::Command& command) {
                          .sum = Number(command, "sum")});
 }
 
-// Those that a reply can be read with, each by its number.
+// Lists the statuses that a reply can carry, by number.
 std::string ListFates() {
   std::string text;
   for (unsigned number = 0; number < 256; ++number) {
@@ -143,7 +141,7 @@ std::string RunExample(const golden::Command& command) {
   return golden::HexDump(messages.at(command.name)());
 }
 
-TEST(PeerProtocol, IsTheDocumentedOne) {
+TEST(PeerProtocol, MatchesTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/protocol/peer.md", RunExample);
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The queues of all peers, between the thread that sends and the thread of the wire. Thread-safe.
+// Per-peer send queues between the sending thread and the transport's thread.
 #pragma once
 
 #include <cstddef>
@@ -18,11 +17,9 @@ namespace firn {
 
 // --- Send queue.
 //
-// What waits to be sent to one peer: frames, ready for the wire. Those of Raft go first, and are
-// few and small; what moves clients' commands and checkpoints goes after them. Each class has a
-// bound in bytes of its own, above which frames are refused: whoever needs them asks again. A frame
-// that finds its class empty is always taken, so that none is too large for its queue. Not
-// thread-safe.
+// Encoded frames for one peer. Raft frames, which are few and small, go before forwarded commands
+// and checkpoint chunks. Each class has its own byte limit, above which frames are rejected and
+// senders must retry. An empty class accepts a frame of any size. Not thread-safe.
 
 enum class SendClass : std::uint8_t { kUrgent = 0, kBulk = 1 };
 
@@ -37,14 +34,14 @@ class SendQueue {
  public:
   explicit SendQueue(const SendQueueLimits& limits) : limits_(limits) {}
 
-  // False: there is no room.
+  // Returns false if the class is full.
   bool Push(SendClass send_class, std::string frame);
 
-  // Moves frames to the end of `frames`, urgent ones first, until they are `bytes` or more or none
-  // is left. Returns how many bytes were moved.
+  // Appends frames to `frames`, urgent ones first, until they total `bytes` or the queue is empty.
+  // Returns the bytes moved.
   std::size_t Take(std::size_t bytes, std::deque<std::string>& frames);
 
-  // Forgets everything. Returns how many frames that were.
+  // Returns the number of frames dropped.
   std::size_t Clear();
 
   bool empty() const { return urgent_.frames.empty() && bulk_.frames.empty(); }
@@ -61,7 +58,7 @@ class SendQueue {
   Part bulk_;
 };
 
-// --- Peer queues.
+// --- The queues of all peers. Thread-safe.
 
 class PeerQueues {
  public:
@@ -75,22 +72,21 @@ class PeerQueues {
   };
   struct PushResult {
     Pushed pushed{};
-    bool is_first = false;  // Since the last TakeTouched: whoever calls that has to be told.
+    bool is_first = false;  // First push since TakeTouched, so the consumer must be woken.
   };
   struct Touched {
     NodeId peer;
-    bool has_lost = false;  // An urgent frame found no room.
+    bool has_lost = false;  // An urgent frame was dropped.
   };
 
-  // Who can be sent to: members, and others that happen to be known. Queues of all others are
-  // forgotten with what is in them.
+  // Set the valid destinations: members and known non-members. All other queues are discarded.
   void SetMembers(std::set<NodeId> members) FIRN_EXCLUDES(mutex_);
   void SetStrangers(std::set<NodeId> strangers) FIRN_EXCLUDES(mutex_);
   PushResult Add(Push push) FIRN_EXCLUDES(mutex_);
-  // The peers to whom something was added since the last call, taken or not.
+  // Returns the peers passed to Add since the last call, even if the frame was rejected.
   std::vector<Touched> TakeTouched() FIRN_EXCLUDES(mutex_);
 
-  // As in SendQueue; nothing for a peer that is not known.
+  // As in SendQueue. No-ops for an unknown peer.
   void Take(NodeId peer, std::size_t bytes, std::deque<std::string>& frames) FIRN_EXCLUDES(mutex_);
   std::size_t Clear(NodeId peer) FIRN_EXCLUDES(mutex_);
 

@@ -22,7 +22,7 @@ TEST(SendQueue, LetsUrgentFramesGoFirst) {
   EXPECT_TRUE(queue.empty());
 }
 
-TEST(SendQueue, IsTakenInPortions) {
+TEST(SendQueue, DequeuesInBatches) {
   SendQueue queue(kLimits);
   for (const char* frame : {"aa", "bb", "cc"}) {
     EXPECT_TRUE(queue.Push(SendClass::kUrgent, frame));
@@ -34,7 +34,7 @@ TEST(SendQueue, IsTakenInPortions) {
   EXPECT_EQ(frames, (Frames{"aa", "bb"}));
 }
 
-TEST(SendQueue, BoundsEachClassByItself) {
+TEST(SendQueue, LimitsEachClassSeparately) {
   SendQueue queue(kLimits);
   EXPECT_TRUE(queue.Push(SendClass::kBulk, "1234"));
   EXPECT_FALSE(queue.Push(SendClass::kBulk, "5"));
@@ -45,20 +45,20 @@ TEST(SendQueue, BoundsEachClassByItself) {
   EXPECT_TRUE(queue.Push(SendClass::kBulk, "5"));
 }
 
-TEST(SendQueue, TakesOneFrameHoweverLarge) {
+TEST(SendQueue, AcceptsAnOversizedFrameWhenEmpty) {
   SendQueue queue(kLimits);
   EXPECT_TRUE(queue.Push(SendClass::kUrgent, std::string(1000, 'x')));
   EXPECT_FALSE(queue.Push(SendClass::kUrgent, "y"));
 }
 
-TEST(SendQueue, PutsWhatMovesDataBehindRaft) {
+TEST(SendQueue, PrioritizesRaftOverBulkData) {
   EXPECT_EQ(ClassOf(PeerMessageKind::kRaft), SendClass::kUrgent);
   EXPECT_EQ(ClassOf(PeerMessageKind::kInstalled), SendClass::kUrgent);
   EXPECT_EQ(ClassOf(PeerMessageKind::kForward), SendClass::kBulk);
   EXPECT_EQ(ClassOf(PeerMessageKind::kChunk), SendClass::kBulk);
 }
 
-TEST(PeerQueues, AskToBeLookedAtOnceUntilTheyAre) {
+TEST(PeerQueues, CoalesceWakeups) {
   PeerQueues queues(kLimits);
   queues.SetMembers({{1}, {2}, {3}});
   EXPECT_TRUE(queues.Add({{1}, SendClass::kUrgent, "a"}).is_first);
@@ -71,7 +71,7 @@ TEST(PeerQueues, AskToBeLookedAtOnceUntilTheyAre) {
   EXPECT_TRUE(queues.Add({{2}, SendClass::kUrgent, "c"}).is_first);
 }
 
-TEST(PeerQueues, SayWhoHasLostAMessageOfRaft) {
+TEST(PeerQueues, ReportDroppedRaftMessages) {
   PeerQueues queues(kLimits);
   queues.SetMembers({{1}, {2}});
   for (const std::uint64_t peer : {1u, 2u}) {
@@ -86,7 +86,7 @@ TEST(PeerQueues, SayWhoHasLostAMessageOfRaft) {
   EXPECT_FALSE(touched[1].has_lost);
 }
 
-TEST(PeerQueues, KnowMembersOnly) {
+TEST(PeerQueues, RejectUnknownPeers) {
   PeerQueues queues(kLimits);
   EXPECT_EQ(queues.Add({{1}, SendClass::kUrgent, "a"}).pushed, Pushed::kUnknownPeer);
   queues.SetMembers({{1}, {2}});
@@ -100,7 +100,7 @@ TEST(PeerQueues, KnowMembersOnly) {
   EXPECT_EQ(queues.Clear({1}), 0u);
 }
 
-TEST(PeerQueues, KeepStrangersAsLongAsTheyAreKnown) {
+TEST(PeerQueues, KeepNonMembersWhileTheyAreKnown) {
   PeerQueues queues(kLimits);
   queues.SetStrangers({{7}, {8}});
   queues.SetMembers({{1}, {8}});

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Replicas on real disks that talk over real transports: they elect, write, and do without the one
-// that led.
+// Elections, writes and failover with real disks and transports.
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -22,7 +20,7 @@ constexpr std::uint64_t kNodes = 3;
 
 class PeerReplicaTest : public testing::TestWithParam<bool> {
  protected:
-  // Transports first: each directory is made with the addresses of all.
+  // Transports come first, because creating a directory needs every node's address.
   PeerReplicaTest() {
     if (GetParam()) {
       authority_ = MakeCertificateAuthority("cluster").value();
@@ -64,8 +62,8 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
   void Stop(NodeId id) {
     Node& node = At(id);
     if (node.replica != nullptr) {
-      node.transport->Stop();  // No event finds a replica that has gone,
-      node.replica = nullptr;  // and it finds its sender to the last.
+      node.transport->Stop();  // First, so that no event reaches a destroyed replica.
+      node.replica = nullptr;  // The replica uses the transport until it is destroyed.
       node.transport = nullptr;
     }
   }
@@ -84,7 +82,7 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
     replica.Submit(command, true, [&reply](const CommandReply& came) { reply.set_value(came); });
     return reply.get_future().get();
   }
-  // Asks the nodes in turn until one has seen it applied; those that do not lead pass it on.
+  // Tries each node until the write succeeds. Followers forward it.
   void PutSomewhere(const std::string& key, const std::string& value) {
     for (;;) {
       for (auto& [id, node] : nodes_) {
@@ -125,7 +123,7 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
     if (authority_) {
       const std::string stem = directory_ / ("node-" + std::to_string(node.identity.node.value));
       const PemPair pair = IssueNodeCertificate(*authority_, node.identity.node, {}).value();
-      static_cast<void>(WritePem(stem, pair));  // It is there when the node starts again.
+      static_cast<void>(WritePem(stem, pair));  // Already exists after a restart.
       config.tls = PeerTls{.ca_file = directory_ / "ca.pem",
                            .certificate_file = stem + ".pem",
                            .key_file = stem + ".key"};
@@ -160,7 +158,7 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
   std::map<NodeId, Node> nodes_;
 };
 
-TEST_P(PeerReplicaTest, AClusterOutlivesItsLeader) {
+TEST_P(PeerReplicaTest, ClusterSurvivesLeaderFailure) {
   for (int i = 0; i < 100; ++i) {
     PutSomewhere("key" + std::to_string(i), std::string(1000, 'v'));
   }

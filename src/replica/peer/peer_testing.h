@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Nodes that note what happens to their transport, and plain sockets that behave as no node does.
-// Tests wait for what is to happen, without a limit of their own.
+// Nodes that record their transport's events, and raw sockets for violating the protocol. Waits
+// have no timeout of their own.
 #pragma once
 
 #include <arpa/inet.h>
@@ -28,7 +27,7 @@ inline constexpr NodeId kTwo{2};
 inline constexpr NodeId kThree{3};
 
 inline constexpr std::uint64_t kTestCluster = 0xC0FFEE;
-// Tests that send until something happens would otherwise take all memory if it never does.
+// Bounds the memory of a test that keeps sending while it waits for an event that never comes.
 inline constexpr std::size_t kReceivedMax = 1'000'000;
 
 inline Identity TestIdentity(std::uint64_t node) {
@@ -43,10 +42,10 @@ struct Received {
   friend bool operator==(const Received&, const Received&) = default;
 };
 
-// A node's transport, and what it has told.
+// A transport and the events it has reported.
 class TestNode {
  public:
-  // Pauses are short, so that tests are.
+  // Short backoffs keep the tests fast.
   static PeerTransportConfig Config(std::uint64_t node) {
     PeerTransportConfig config;
     config.identity = TestIdentity(node);
@@ -88,7 +87,7 @@ class TestNode {
     transport_->Send(PeerMessage{.kind = kind, .to = to, .bytes = std::move(bytes)});
   }
 
-  // The oldest message that no test has taken yet.
+  // Waits for the next message.
   Received Take() {
     Await([&]() FIRN_REQUIRES(mutex_) { return !received_.empty(); });
     MutexLock lock(mutex_);
@@ -131,7 +130,7 @@ class TestNode {
   std::unique_ptr<PeerTransport> transport_;
 };
 
-// Tells each of them of all.
+// Gives every node the full membership.
 inline void Introduce(const std::vector<TestNode*>& nodes) {
   std::map<NodeId, Member> members;
   for (const TestNode* node : nodes) {
@@ -181,7 +180,7 @@ class RawSocket {
     return RawSocket(::accept4(descriptor_, nullptr, nullptr, SOCK_CLOEXEC));
   }
 
-  // False once the other side has gone.
+  // Returns false if the connection is closed.
   bool Write(std::string_view bytes) const {
     while (!bytes.empty()) {
       const ssize_t written = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
@@ -206,7 +205,7 @@ class RawSocket {
     bytes.resize(have);
     return bytes;
   }
-  // Says no more, but still hears.
+  // Half-closes the connection.
   void EndWriting() const { ::shutdown(descriptor_, SHUT_WR); }
   // Waits until the other side has closed.
   void AwaitEnd() const {
@@ -229,7 +228,7 @@ class RawSocket {
   int descriptor_;
 };
 
-// What `node` says to dial `to`.
+// The hello that `node` sends to `to`.
 inline Hello TestHello(std::uint64_t node, std::uint64_t to) {
   return {.cluster = kTestCluster,
           .from = {node},
@@ -240,7 +239,7 @@ inline Hello TestHello(std::uint64_t node, std::uint64_t to) {
           .to_member = true};
 }
 
-// The answer to what was said, or nothing when the connection was closed without one.
+// Returns nothing if the connection closes without an answer.
 inline std::optional<Answer> ReadAnswer(const RawSocket& socket) {
   const Result<Preamble> preamble = DecodePreamble(socket.Read(kPreambleBytes));
   if (!preamble) {
@@ -249,7 +248,7 @@ inline std::optional<Answer> ReadAnswer(const RawSocket& socket) {
   return DecodeAnswer(socket.Read(preamble->body_bytes)).value();
 }
 
-// A connection to `node` that has shaken hands in the name of node `from`.
+// Connects to `node` and completes the handshake as node `from`.
 inline RawSocket ConnectAs(std::uint64_t from, TestNode& node) {
   RawSocket socket = RawSocket::Connect(node.transport().address());
   EXPECT_TRUE(socket.Write(Encode(TestHello(from, node.id().value))));
@@ -258,7 +257,7 @@ inline RawSocket ConnectAs(std::uint64_t from, TestNode& node) {
   return socket;
 }
 
-// Takes the next connection of a node that takes the listener for node `as`, and welcomes it.
+// Accepts the next connection and completes the handshake as node `as`.
 inline RawSocket AcceptAs(std::uint64_t as, const RawSocket& listener) {
   RawSocket socket = listener.Accept();
   const Preamble preamble = DecodePreamble(socket.Read(kPreambleBytes)).value();

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Transports with certificates: who gets in, and what those hear who do not.
+// Which certificates a transport accepts, and how it reports the others.
 #include <gtest/gtest.h>
 #include <openssl/ssl.h>
 
@@ -18,11 +17,11 @@ namespace {
 class PeerTlsTest : public testing::Test {
  protected:
   PeerTlsTest() : authority_(MakeCertificateAuthority("cluster").value()) {
-    std::signal(SIGPIPE, SIG_IGN);  // RawTls writes where nobody may read any more.
+    std::signal(SIGPIPE, SIG_IGN);  // RawTls may write to a closed connection.
     WritePem(directory_ / "ca", authority_).value();
   }
 
-  // Files of a certificate of this node by this authority; the peer is held against `ca`.
+  // Writes `pair` to files. Peers are verified against `ca`.
   PeerTls Files(const std::string& stem, const PemPair& pair, const std::string& ca = "ca") {
     WritePem(directory_ / stem, pair).value();
     return {.ca_file = directory_ / (ca + ".pem"),
@@ -42,10 +41,10 @@ class PeerTlsTest : public testing::Test {
   PemPair authority_;
 };
 
-// A client of TLS that is no transport.
+// A bare TLS client.
 class RawTls {
  public:
-  // Without a certificate if `tls` names none.
+  // Sends no certificate if `tls` names none.
   RawTls(const std::string& address, const PeerTls& tls)
       : socket_(RawSocket::Connect(address)),
         context_(SSL_CTX_new(TLS_client_method()), &SSL_CTX_free),
@@ -82,7 +81,7 @@ class RawTls {
   bool is_connected_ = false;
 };
 
-TEST_F(PeerTlsTest, NodesOfOneAuthorityTalk) {
+TEST_F(PeerTlsTest, NodesWithTheSameCaConnect) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   TestNode two(Config(2, Files("node-2", Pair(2))));
   Introduce({&one, &two});
@@ -99,7 +98,7 @@ TEST_F(PeerTlsTest, NodesOfOneAuthorityTalk) {
   }
 }
 
-TEST_F(PeerTlsTest, CertificatesMadeBeforeTheNumbersWereGivenAreGood) {
+TEST_F(PeerTlsTest, AcceptsCertificatesWithoutANodeId) {
   const auto pair = [&] { return IssueNodeCertificate(authority_, {}, {}).value(); };
   TestNode two(Config(2, Files("a", pair())));
   TestNode one(Config(1, Files("b", pair())));
@@ -110,7 +109,7 @@ TEST_F(PeerTlsTest, CertificatesMadeBeforeTheNumbersWereGivenAreGood) {
   EXPECT_EQ(one.Take().bytes, "and back");
 }
 
-TEST_F(PeerTlsTest, FilesAreReadAgainForNewConnections) {
+TEST_F(PeerTlsTest, ReloadsCertificatesForNewConnections) {
   const PeerTls files = Files("node-1", Pair(1, {.hours = std::chrono::hours(0)}));
   TestNode one(Config(1, files));
   TestNode two(Config(2, Files("node-2", Pair(2))));
@@ -138,7 +137,7 @@ TEST_F(PeerTlsTest, AnotherAuthorityIsRefusedOnBothSides) {
   EXPECT_EQ(one.statistics().incoming_open + two.statistics().incoming_open, 0u);
 }
 
-// It trusts the others, they do not trust it: the reason comes from the other side.
+// Node 2 trusts node 1 but not vice versa, so it learns the reason from a TLS alert.
 TEST_F(PeerTlsTest, ACertificateOfAnotherAuthorityIsRefused) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   const PemPair other = MakeCertificateAuthority("other").value();
@@ -157,7 +156,7 @@ TEST_F(PeerTlsTest, AnExpiredCertificateIsRefused) {
   two.AwaitLog("alert certificate expired");
 }
 
-TEST_F(PeerTlsTest, TheDiallerRefusesACertificateOfAnotherNode) {
+TEST_F(PeerTlsTest, DiallerRejectsAnotherNodesCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   TestNode three(Config(3, Files("node-3", Pair(3))));
   one.transport().SetMembers({{kTwo, three.member()}});
@@ -165,7 +164,7 @@ TEST_F(PeerTlsTest, TheDiallerRefusesACertificateOfAnotherNode) {
   EXPECT_GE(one.statistics().Outgoing(HandshakeError::kCertificate), 1u);
 }
 
-TEST_F(PeerTlsTest, TheDialledRefusesACertificateOfAnotherNode) {
+TEST_F(PeerTlsTest, AcceptorRejectsAnotherNodesCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   RawTls three(one.transport().address(), Files("node-3", Pair(3)));
   ASSERT_TRUE(three.is_connected());
@@ -177,7 +176,7 @@ TEST_F(PeerTlsTest, TheDialledRefusesACertificateOfAnotherNode) {
   one.AwaitLog("(certificate, 1 so far)");
 }
 
-TEST_F(PeerTlsTest, ACertificateForClientsIsNoPeer) {
+TEST_F(PeerTlsTest, RejectsAClientCertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   RawTls client(one.transport().address(),
                 Files("client", IssueClientCertificate(authority_, "client").value()));
@@ -187,7 +186,7 @@ TEST_F(PeerTlsTest, ACertificateForClientsIsNoPeer) {
             HandshakeError::kCertificate);
 }
 
-TEST_F(PeerTlsTest, WithoutACertificateNobodyGetsIn) {
+TEST_F(PeerTlsTest, RequiresACertificate) {
   TestNode one(Config(1, Files("node-1", Pair(1))));
   RawTls nobody(one.transport().address(), {});
   nobody.Write(Encode(TestHello(2, 1)));
@@ -196,7 +195,7 @@ TEST_F(PeerTlsTest, WithoutACertificateNobodyGetsIn) {
   EXPECT_EQ(one.statistics().Incoming(HandshakeError::kTls), 1u);
 }
 
-TEST_F(PeerTlsTest, PlainNodesAndSecureOnesRefuseEachOther) {
+TEST_F(PeerTlsTest, PlaintextAndTlsNodesRejectEachOther) {
   TestNode secure(Config(1, Files("node-1", Pair(1))));
   TestNode plain(2);
   Introduce({&secure, &plain});
@@ -205,7 +204,7 @@ TEST_F(PeerTlsTest, PlainNodesAndSecureOnesRefuseEachOther) {
   EXPECT_EQ(secure.statistics().incoming_open + plain.statistics().incoming_open, 0u);
 }
 
-TEST_F(PeerTlsTest, FilesThatCannotServeAreNamed) {
+TEST_F(PeerTlsTest, ErrorsNameUnusableFiles) {
   const PeerTls good = Files("node-1", Pair(1));
   const auto error = [&](const auto& change) {
     PeerTls tls = good;

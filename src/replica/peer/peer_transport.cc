@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The calls of other threads end at two places: the queues, which take messages, and tasks posted
-// to the one thread that owns everything else. It is woken once for all that was queued since it
-// last looked.
+// Other threads only add messages to the queues or post tasks to the transport's thread, which owns
+// everything else. One wakeup covers all messages queued since the last.
 #include "replica/peer/peer_transport.h"
 
 #include <asio/executor_work_guard.hpp>
@@ -23,8 +21,6 @@
 #include "rpc/support/worker_pool.h"
 
 namespace firn {
-
-// --- Peer transport.
 
 namespace {
 
@@ -79,7 +75,7 @@ class PeerTransport::Implementation {
   }
   void AdoptMembers(const std::map<NodeId, Member>& members);
   void OnPeer(NodeId peer);
-  // One link to everybody who can be dialled, and none to others.
+  // Keeps exactly one link to each peer that can be dialled.
   void FitLinks();
   void CloseAll();
 
@@ -266,7 +262,7 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
         new PeerTransport(std::make_unique<Implementation>(std::move(config))));
     FIRN_TRY(transport->implementation_->Listen());
     return transport;
-  } catch (const std::exception& error) {  // Asio's, when the system has no descriptor for it.
+  } catch (const std::exception& error) {  // Asio throws if it cannot get a file descriptor.
     return Error{ErrorCode::kIo, std::string("peer transport: ") + error.what()};
   }
 }

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// The transport between cluster nodes, and its statistics: framed messages over TCP, with optional
+// mutual TLS (docs/protocol/peer.md). Each node dials every other member, sends on the connections
+// it dialled, and reads from those it accepted. Messages to an unreachable or slow peer are
+// dropped. Each peer's queue is bounded in bytes, so a stalled peer delays no other.
 //
-// The wire between the nodes of a cluster: framed messages over TCP, with mutual TLS where it is
-// configured (docs/protocol/peer.md). Each node dials every other member and sends on what it
-// dialled; on what it accepted it only reads. A wire may lose messages, and this one does when a
-// peer cannot be reached or does not keep up: what waits for a peer is bounded in bytes, and a peer
-// that does not read delays nobody else.
-//
-// One thread of its own does all of it. Thread-safe. Send costs a copy of the message, a checksum
-// and a short lock.
+// Thread-safe. All I/O runs on one dedicated thread. Send costs a copy, a checksum and a brief
+// lock.
 #pragma once
 
 #include <array>
@@ -30,51 +28,49 @@
 
 namespace firn {
 
-// --- Peer statistics.
-//
-// What a peer transport has counted since it began, for metrics.
+// --- Statistics, for metrics.
 
-// Why a message was not sent. Raft and the rest ask again for what they need.
+// Why a message was dropped. Raft and other senders retry as needed.
 enum class DropCause : std::uint8_t {
-  kUnknownPeer,  // No member has this id, or none has an address.
-  kTooLarge,     // Above the limit of a frame.
-  kUrgentFull,   // The peer takes less than there is to say.
+  kUnknownPeer,  // No member has this id and an address.
+  kTooLarge,     // Exceeds the frame size limit.
+  kUrgentFull,   // The peer is not keeping up.
   kBulkFull,
-  kUnreachable,  // It waited for a connection that failed or was lost.
+  kUnreachable,  // Queued for a connection that failed.
 };
 inline constexpr std::size_t kDropCauseCount = 5;
 std::string_view Name(DropCause cause);
 
-// Why a connection that was open is not any more.
+// Why an open connection ended.
 enum class LossCause : std::uint8_t {
   kClosed,      // By the other side, or by the network.
-  kSilent,      // Nothing came for too long.
+  kSilent,      // Nothing was received for too long.
   kStalled,     // The other side did not read for too long.
-  kMalformed,   // What came is no frame.
-  kReplaced,    // The peer dialled anew.
-  kCrowdedOut,  // A stranger's, closed to make room for a member.
-  kNotNeeded,   // The peer is no member any more, or is found elsewhere; or this node stops.
+  kMalformed,   // An invalid frame arrived.
+  kReplaced,    // The peer reconnected.
+  kCrowdedOut,  // A non-member was evicted to make room for a member.
+  kNotNeeded,   // The peer was removed or has moved, or this node is stopping.
 };
 inline constexpr std::size_t kLossCauseCount = 7;
 std::string_view Name(LossCause cause);
 
 struct PeerTransportStatistics {
-  // As of now.
+  // Gauges.
   std::uint64_t outgoing_open = 0;
   std::uint64_t incoming_open = 0;
-  std::uint64_t incoming_handshakes = 0;  // Accepted, but not yet shaken hands with.
+  std::uint64_t incoming_handshakes = 0;  // Accepted, handshake pending.
 
   std::uint64_t dials = 0;
   std::uint64_t accepted = 0;
-  std::uint64_t accept_failures = 0;  // For want of descriptors, for example.
-  std::uint64_t frames_sent = 0;      // Without heartbeats.
+  std::uint64_t accept_failures = 0;  // For example, out of file descriptors.
+  std::uint64_t frames_sent = 0;      // Excludes heartbeats.
   std::uint64_t bytes_sent = 0;       // Frames as on the wire, before TLS.
   std::uint64_t frames_received = 0;
   std::uint64_t bytes_received = 0;
 
   std::array<std::uint64_t, kDropCauseCount> drops{};
   std::array<std::uint64_t, kLossCauseCount> losses{};
-  // Handshakes that failed, by HandshakeError less one.
+  // Failed handshakes, indexed by HandshakeError minus one.
   std::array<std::uint64_t, kRefusalCount> refused_incoming{};
   std::array<std::uint64_t, kRefusalCount> refused_outgoing{};
 
@@ -88,15 +84,15 @@ struct PeerTransportStatistics {
   }
 };
 
-// --- Reach.
+// --- Reachability.
 //
-// Whether and where peers are found, as the transport sees it, for whoever asks. Thread-safe.
+// Whether and where the transport can reach each peer. Thread-safe.
 
 struct PeerReach {
-  // It has dialled this node and proved who it is, and that connection is open.
+  // The peer has a verified, open connection to this node.
   bool is_heard = false;
-  std::string advertised;  // Where it is by what it said then.
-  std::string address;     // Where this node has dialled it, while that is open; empty: nowhere.
+  std::string advertised;  // The address in its hello.
+  std::string address;     // The address of the open outgoing connection, if any.
 
   bool is_there() const { return is_heard || !address.empty(); }
 
@@ -126,9 +122,8 @@ class ReachTable {
 
 // --- Peer transport.
 
-// PEM files, read by Listen and by ReadCertificates. The certificate names
-// the host of the node's address, and chains to the authority, as those of all other nodes do
-// (rpc/tls/certificates.h).
+// PEM files, read by Listen and ReadCertificates. Every node's certificate must name the host of
+// its address and chain to the CA (rpc/tls/certificates.h).
 struct PeerTls {
   std::string ca_file;
   std::string certificate_file;
@@ -137,71 +132,70 @@ struct PeerTls {
 
 struct PeerTransportConfig {
   std::string listen = "127.0.0.1:0";  // "host:port", "[::1]:port"; port 0 takes a free one.
-  std::string advertise;       // Where others reach it; empty: what it is bound to. See `Hello`.
-  Identity identity;           // A member's directory is FormatId of its identity's.
-  std::optional<PeerTls> tls;  // Without, everybody who reaches the port is believed.
+  std::string advertise;       // The address peers dial; defaults to the bound one. See `Hello`.
+  Identity identity;           // Member::directory is FormatId(identity.directory).
+  std::optional<PeerTls> tls;  // Without TLS, anyone who reaches the port is trusted.
 
   std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.
-  // Of what waits for one peer: messages of Raft, and after them all others.
+  // Queue limits per peer, for Raft messages and for all others.
   std::size_t urgent_bytes_max = std::size_t{16} << 20;
   std::size_t bulk_bytes_max = std::size_t{8} << 20;
   std::size_t connections_max = 64;  // Accepted and open.
-  std::size_t handshakes_max = 32;   // Accepted, not open yet. The oldest gives way.
+  std::size_t handshakes_max = 32;   // Accepted, not open yet. The oldest is evicted.
 
   std::chrono::milliseconds handshake_timeout{5'000};  // From the first packet to the answer.
-  std::chrono::milliseconds heartbeat{1'000};          // How often an idle connection says so.
-  std::chrono::milliseconds silence_max{4'000};        // After it, to twice it, a peer is dead.
-  std::chrono::milliseconds stall_max{8'000};          // So long a peer may take nothing at all.
+  std::chrono::milliseconds heartbeat{1'000};          // Interval on an idle connection.
+  std::chrono::milliseconds silence_max{4'000};        // Idle timeout; may take twice as long.
+  std::chrono::milliseconds stall_max{8'000};          // Timeout for a peer that stops reading.
   std::chrono::milliseconds redial_min{20};            // Doubles with each failure, with jitter.
   std::chrono::milliseconds redial_max{1'000};
-  std::chrono::milliseconds accept_pause{100};  // When accepting failed.
+  std::chrono::milliseconds accept_pause{100};  // After a failed accept.
 
-  std::uint64_t seed = 0;  // Of jitter; 0: from the system.
-  // A line for the log. `is_refusal`: two nodes do not talk, which somebody has to mend. Called in
-  // the transport's thread, or in that of Listen; must be short. Null: nobody listens.
+  std::uint64_t seed = 0;  // For jitter; 0 picks a random seed.
+  // Optional logger. `is_refusal` marks a failed handshake that an operator must fix. Called on the
+  // transport's thread or from Listen; must be quick.
   std::function<void(const std::string& line, bool is_refusal)> log;
 };
 
-// Called in the transport's thread; must be short.
+// Called on the transport's thread; must be quick.
 struct PeerEvents {
   std::function<void(NodeId from, PeerMessageKind kind, std::string bytes)> receive;
-  // What was sent to this peer lately may be lost.
+  // Recent messages to this peer may have been lost.
   std::function<void(NodeId)> unreachable;
-  // A member of another cluster has dialled this node, which it takes for a member of its own. The
-  // text says who. May be null.
+  // A member of another cluster has dialled this node as one of its own. The text identifies the
+  // dialler. May be null.
   std::function<void(const std::string&)> claimed = nullptr;
 };
 
 class PeerTransport final : public PeerSender {
  public:
-  // Takes the port; others may connect, and wait. kInvalidArgument for an address or limits that
-  // make no sense; kIo when the port is taken or a file of TLS cannot be used.
+  // Binds the port; connections queue until Start. kInvalidArgument for an invalid address or
+  // limit; kIo if the port is in use or a TLS file is unusable.
   static Result<std::unique_ptr<PeerTransport>> Listen(PeerTransportConfig config);
-  // As Stop.
+  // Calls Stop.
   ~PeerTransport() override;
   PeerTransport(const PeerTransport&) = delete;
   PeerTransport& operator=(const PeerTransport&) = delete;
 
-  // What it is bound to, "host:port".
+  // The bound address, "host:port".
   std::string address() const;
 
-  // From now on it accepts and dials. Once. What was sent before waits.
+  // Starts accepting and dialling. Call once. Messages sent earlier are queued.
   void Start(PeerEvents events);
-  // When it returns no event comes any more, and nothing is sent. Closes all connections. Blocks
-  // for the event that is under way, and for the system's lookup of a host name. Not from an event.
+  // Closes all connections. Once it returns, no events fire and nothing is sent. Waits for a
+  // running handler and for DNS lookups, so it must not be called from a handler.
   void Stop();
 
   void Send(const RaftMessage& message) override;
   void Send(const PeerMessage& message) override;
-  // Nodes that are not among them, but are connected to this one and have said where they are, can
-  // be sent to as well: a node that was away for long has to answer a leader it never heard of.
+  // Connected non-members that advertised an address are reachable too: a node that was down for a
+  // long time must be able to answer a leader it does not know.
   void SetMembers(const std::map<NodeId, Member>& members) override;
 
-  // Connections that are made from now on use what is in the files now. As Listen, and then nothing
-  // has changed.
+  // Reloads the TLS files for future connections. Fails like Listen, keeping the old certificates.
   Result<void> ReadCertificates();
 
-  // Where a member may be as well, if it is not at its address. Whoever is there has to prove it.
+  // Sets a fallback address for a member. The handshake still verifies its identity.
   void Suggest(NodeId member, const std::string& address);
 
   PeerTransportStatistics Statistics() const;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Transports that talk to each other over loopback, as nodes do when all is well or one of them is
-// away. What strangers may do to them is in peer_hostile_test.cc.
+// Transports over loopback, in normal operation and with a node down. For misbehaving peers, see
+// peer_hostile_test.cc.
 #include "replica/peer/peer_transport.h"
 
 #include <gtest/gtest.h>
@@ -30,7 +29,7 @@ TEST(PeerTransport, CarriesMessagesBothWays) {
   EXPECT_EQ(two.Take(), (Received{kOne, PeerMessageKind::kRaft, "vote"}));
 }
 
-TEST(PeerTransport, KeepsTheOrderOfWhatIsEquallyUrgent) {
+TEST(PeerTransport, PreservesOrderWithinAPriority) {
   TestNode one(1);
   TestNode two(2);
   Introduce({&one, &two});
@@ -58,7 +57,7 @@ TEST(PeerTransport, CarriesLargeMessagesAmongSmallOnes) {
   EXPECT_EQ(two.Take().bytes, "small");
 }
 
-TEST(PeerTransport, HoldsWhatIsSentBeforeTheConnectionIsMade) {
+TEST(PeerTransport, QueuesMessagesUntilConnected) {
   auto config = TestNode::Config(2);
   TestNode two(config);
   auto late = PeerTransport::Listen(TestNode::Config(1)).value();
@@ -69,7 +68,7 @@ TEST(PeerTransport, HoldsWhatIsSentBeforeTheConnectionIsMade) {
   EXPECT_EQ(two.Take(), (Received{kOne, PeerMessageKind::kAudit, "early"}));
 }
 
-TEST(PeerTransport, FindsAPeerAgainThatWasStartedAnew) {
+TEST(PeerTransport, ReconnectsToARestartedPeer) {
   TestNode one(1);
   auto two = std::make_unique<TestNode>(2);
   const std::string address = two->transport().address();
@@ -85,7 +84,7 @@ TEST(PeerTransport, FindsAPeerAgainThatWasStartedAnew) {
   Introduce({&one, two.get()});
   two->Send(kOne, PeerMessageKind::kRaft, "I am back");
   EXPECT_EQ(one.Take().bytes, "I am back");
-  // What waits while the peer is away is lost, as Raft expects.
+  // Messages queued while the peer is down are dropped, as Raft expects.
   while (!two->has_received()) {
     one.Send(kTwo, PeerMessageKind::kRaft, "after");
     std::this_thread::yield();
@@ -93,7 +92,7 @@ TEST(PeerTransport, FindsAPeerAgainThatWasStartedAnew) {
   EXPECT_EQ(two->Take().bytes, "after");
 }
 
-TEST(PeerTransport, SaysWhoCannotBeReached) {
+TEST(PeerTransport, ReportsUnreachablePeers) {
   TestNode one(1);
   std::string nobody_there;
   {
@@ -110,7 +109,7 @@ TEST(PeerTransport, SaysWhoCannotBeReached) {
   one.AwaitLog("peer 3 at no port: address 'no port' has no port");
 }
 
-TEST(PeerTransport, FindsHostsByName) {
+TEST(PeerTransport, ResolvesHostNames) {
   TestNode one(1);
   TestNode two(2);
   Member member = two.member();
@@ -120,7 +119,7 @@ TEST(PeerTransport, FindsHostsByName) {
   EXPECT_EQ(two.Take().bytes, "by name");
 }
 
-TEST(PeerTransport, SpeaksToMembersOnly) {
+TEST(PeerTransport, SendsOnlyToMembers) {
   TestNode one(1);
   TestNode two(2);
   TestNode three(3);
@@ -133,7 +132,7 @@ TEST(PeerTransport, SpeaksToMembersOnly) {
   Introduce({&one, &three});
   one.Send(kThree, PeerMessageKind::kRaft, "you");
   EXPECT_EQ(three.Take().bytes, "you");
-  two.transport().SetMembers({});  // As long as it is connected, it can be answered.
+  two.transport().SetMembers({});  // It stays reachable while it is connected.
   while (one.statistics().Of(DropCause::kUnknownPeer) < 3) {
     one.Send(kTwo, PeerMessageKind::kRaft, "gone?");
   }
@@ -146,12 +145,12 @@ TEST(PeerTransport, FollowsAMemberToItsNewAddress) {
   Introduce({&one, &before});
   one.Send(kTwo, PeerMessageKind::kRaft, "here");
   EXPECT_EQ(before.Take().bytes, "here");
-  // A call from the old address during the move would make it a candidate again.
+  // A connection from the old address during the move would make it a candidate again.
   before.Send(kOne, PeerMessageKind::kRaft, "connected");
   EXPECT_EQ(one.Take().bytes, "connected");
   TestNode after(2);
   one.transport().SetMembers({{kTwo, after.member()}});
-  // The first may still go to the old address, with what was being written there.
+  // The first messages may still go to the old address.
   while (!after.has_received()) {
     one.Send(kTwo, PeerMessageKind::kRaft, "there");
     std::this_thread::yield();
@@ -160,7 +159,7 @@ TEST(PeerTransport, FollowsAMemberToItsNewAddress) {
   EXPECT_EQ(one.statistics().Of(LossCause::kNotNeeded), 1u);
 }
 
-TEST(PeerTransport, WelcomesNodesThatItDoesNotKnowYet) {
+TEST(PeerTransport, AcceptsUnknownNodes) {
   TestNode one(1);
   TestNode two(2);
   two.transport().SetMembers({{kOne, one.member()}});
@@ -168,8 +167,8 @@ TEST(PeerTransport, WelcomesNodesThatItDoesNotKnowYet) {
   EXPECT_EQ(one.Take(), (Received{kTwo, PeerMessageKind::kRaft, "let me in"}));
 }
 
-// A node that was away may have a leader of which it has never heard, and has to answer it.
-TEST(PeerTransport, CanAnswerNodesThatItDoesNotKnowYet) {
+// A node that was down must be able to answer a leader it does not know.
+TEST(PeerTransport, CanReplyToUnknownNodes) {
   TestNode one(1);
   auto two = std::make_unique<TestNode>(2);
   two->transport().SetMembers({{kOne, one.member()}});
@@ -186,7 +185,7 @@ TEST(PeerTransport, CanAnswerNodesThatItDoesNotKnowYet) {
   }
 }
 
-TEST(PeerTransport, RefusesMessagesThatNoPeerWouldTake) {
+TEST(PeerTransport, DropsOversizedMessages) {
   auto config = TestNode::Config(1);
   config.frame_bytes_max = 100;
   TestNode one(config);
@@ -199,7 +198,7 @@ TEST(PeerTransport, RefusesMessagesThatNoPeerWouldTake) {
   one.AwaitLog("peer 2: a message of 101 bytes is above the limit of a frame, 100");
 }
 
-TEST(PeerTransport, RefusesConfigurationsThatMakeNoSense) {
+TEST(PeerTransport, RejectsInvalidConfigurations) {
   const auto code = [](const auto& change) {
     PeerTransportConfig config = TestNode::Config(1);
     change(config);

@@ -19,8 +19,6 @@
 
 namespace firn {
 
-// --- Stream.
-
 using asio::ip::tcp;
 
 PeerStream::PeerStream(tcp::socket socket, asio::ssl::context* tls) : socket_(std::move(socket)) {
@@ -29,7 +27,7 @@ PeerStream::PeerStream(tcp::socket socket, asio::ssl::context* tls) : socket_(st
   }
 }
 
-// Refused options cost speed or seconds, not correctness.
+// Failures are ignored: these options affect latency, not correctness.
 void PeerStream::Prepare(std::chrono::milliseconds unacknowledged_max) {
   const int descriptor = socket_.native_handle();
   const int on = 1;
@@ -88,7 +86,7 @@ void PeerStream::WriteAll(asio::const_buffer buffer, Done done) {
   }
 }
 
-// TLS is not told goodbye: frames say where they end.
+// No TLS shutdown is needed, since frames carry their length.
 void PeerStream::Close() {
   asio::error_code ignored;
   socket_.close(ignored);
@@ -120,7 +118,7 @@ bool PeerStream::IsTlsError(const asio::error_code& error) {
   return error.category() == asio::error::get_ssl_category();
 }
 
-// --- Tls context.
+// --- TLS setup.
 
 namespace {
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A TCP connection, with TLS on it or without, behind one face. Handlers are called later, in the
-// thread that runs the context, once each, also after Close; they keep alive what they use. Not
-// thread-safe.
+// A TCP connection with optional TLS, and the TLS setup for peers. Each handler is called exactly
+// once, asynchronously on the context's thread, even after Close, and must keep what it uses alive.
+// Not thread-safe.
 #pragma once
 
 #include <asio/buffer.hpp>
@@ -22,22 +21,20 @@
 
 namespace firn {
 
-// --- Stream.
-
 class PeerStream {
  public:
   enum class Side : bool { kDialler, kAcceptor };
   using Done = std::function<void(const asio::error_code&)>;
   using Moved = std::function<void(const asio::error_code&, std::size_t)>;
 
-  // Without TLS when `tls` is null; it outlives the stream.
+  // `tls` must outlive the stream. Null disables TLS.
   PeerStream(asio::ip::tcp::socket socket, asio::ssl::context* tls);
 
   asio::ip::tcp::socket& socket() { return socket_; }
-  // Options that every connection has. To be called once it is connected.
+  // Sets socket options. Call once connected.
   void Prepare(std::chrono::milliseconds unacknowledged_max);
 
-  // The handshake of TLS; without TLS it is done at once.
+  // Performs the TLS handshake. Without TLS it succeeds immediately.
   void Secure(Side side, Done done);
   void ReadSome(asio::mutable_buffer buffer, Moved moved);
   void ReadAll(asio::mutable_buffer buffer, Done done);
@@ -46,9 +43,9 @@ class PeerStream {
   void Close();
 
   bool is_secure() const { return tls_.has_value(); }
-  // True without TLS: there is no certificate that could say otherwise.
+  // Always true without TLS.
   bool CertificateNames(NodeId node, const std::string& address);
-  // The error in words, with what TLS says about the certificate.
+  // Returns the error message, including any certificate verification failure.
   std::string Describe(const asio::error_code& error);
   // Whether TLS failed, not the connection.
   static bool IsTlsError(const asio::error_code& error);
@@ -58,12 +55,12 @@ class PeerStream {
   std::optional<asio::ssl::stream<asio::ip::tcp::socket&>> tls_;
 };
 
-// --- Tls context.
+// --- TLS setup.
 //
-// TLS as peers speak it: version 1.3, certificates on both sides, both of the cluster's authority.
+// Peers use mutual TLS 1.3, with certificates from the cluster's CA.
 
-// kIo names the file that cannot be used and why; kInvalidArgument when the certificate does not
-// name this node at the address that others are told, which every peer would refuse.
+// kIo names an unusable file and the cause. kInvalidArgument if the certificate does not name this
+// node at its advertised address, since every peer would reject it.
 Result<void> ConfigureTls(asio::ssl::context& context, const PeerTls& files, NodeId self,
                           const std::string& address);
 

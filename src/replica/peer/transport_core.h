@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What all connections of one transport share. But for the statistics and the queues everything
-// belongs to the thread that runs `io`.
+// State shared by a transport's connections. Except for `tally`, `reach` and `queues`, it is used
+// only on the thread that runs `io`.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -57,11 +56,11 @@ struct TransportCore {
   PeerTally tally;
   ReachTable reach;
   std::map<NodeId, Member> members;
-  // Where members are said to be by now: by themselves, or by whoever called Suggest. Only tried
-  // where their address in the membership fails, and believed no more than that one.
+  // Addresses that members advertised or Suggest supplied. Tried only if the registered address
+  // fails, and verified in the same way.
   std::map<NodeId, std::string> sightings;
   std::optional<asio::ssl::context> tls;
-  asio::io_context io{1};  // Last: what it destroys unfinished may use the rest.
+  asio::io_context io{1};  // Declared last: destroying its pending handlers may use the rest.
 };
 
 }  // namespace firn

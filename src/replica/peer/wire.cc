@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Layouts are in docs/protocol/peer.md; the preamble must never change, or nodes of two versions
-// could not tell each other why they do not talk.
+// Layouts are in docs/protocol/peer.md. The preamble must never change, or nodes could not report a
+// version mismatch to each other.
 #include "replica/peer/wire.h"
 
 #include <algorithm>
@@ -36,7 +35,7 @@ std::string Frame(const std::string& fields) {
   return out;
 }
 
-// The fields of a body whose checksum matches.
+// Verifies and strips the checksum.
 Result<std::string_view> CheckedFields(std::string_view body) {
   if (body.size() < kChecksumBytes) {
     return Error{ErrorCode::kCorruption, "handshake is cut short"};
@@ -233,11 +232,11 @@ std::optional<Refused> Check(const Answer& answer, const Hello& hello) {
   return std::nullopt;
 }
 
-// --- Frame.
+// --- Frames.
 
 namespace {
 
-constexpr std::size_t kChecksumAt = 5;  // Behind the length and the kind, which it covers.
+constexpr std::size_t kChecksumAt = 5;  // After the length and kind, which it covers.
 constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kAudit);
 
 std::string Encode(std::uint8_t kind, std::string_view payload) {

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The first words between two nodes (docs/protocol/peer.md): who dials says hello, who was dialled
-// answers, and each holds against what it knows whether the other is whom it means. That keeps
-// clusters apart and a wiped directory from passing as the node it was (I-R8). Pure; thread-safe.
+// The peer wire format: handshake, frames and addresses (docs/protocol/peer.md). Does no I/O.
 #pragma once
 
 #include <array>
@@ -21,57 +18,60 @@
 namespace firn {
 
 // --- Handshake.
+//
+// The dialler sends a hello, the acceptor answers, and each verifies the other's identity. This
+// keeps clusters apart and stops a wiped node from posing as its former self (I-R8). Thread-safe.
 
-// Why two nodes do not talk. Numbers are those of the wire.
+// The numeric values are part of the wire format.
 enum class HandshakeError : std::uint8_t {
   kOtherCluster = 1,     // The two belong to different clusters.
-  kOtherNode = 2,        // Somebody else than was meant is at this address.
-  kOtherDirectory = 3,   // Whoever was dialled has another directory than the dialler knows of it.
-  kSenderDirectory = 4,  // Whoever dials has another directory than is known of it here.
-  kSenderIsSelf = 5,     // Whoever dials says it is the node that it dials, or nobody.
+  kOtherNode = 2,        // A different node is at this address.
+  kOtherDirectory = 3,   // The acceptor's directory id is not the expected one.
+  kSenderDirectory = 4,  // The dialler's directory id is not the expected one.
+  kSenderIsSelf = 5,     // The dialler claims the acceptor's id, or id 0.
   kCertificate = 6,      // The certificate does not name the node.
   kVersion = 7,          // The two speak different versions.
   kTooMany = 8,          // No room for another connection.
-  // Never on the wire: there was no handshake to speak of.
-  kNotAPeer = 9,     // What came are not the words of a node.
-  kTls = 10,         // TLS failed: no certificate, or one that is not of the cluster's authority.
-  kTimeout = 11,     // Nothing, or not all, came in time.
-  kUnreachable = 12  // There was no connection, or it was cut.
+  // Local errors, never sent.
+  kNotAPeer = 9,     // The other side does not speak this protocol.
+  kTls = 10,         // TLS failed: no certificate, or one from another CA.
+  kTimeout = 11,     // The handshake did not finish in time.
+  kUnreachable = 12  // The connection failed or was closed.
 };
 inline constexpr std::size_t kRefusalCount = 12;
 
-// Whether somebody has to mend it: it does not pass by itself, as a node that is away does.
+// Whether an operator must fix the error, as opposed to a transient one.
 constexpr bool NeedsMending(HandshakeError refusal) {
   return refusal != HandshakeError::kUnreachable && refusal != HandshakeError::kTimeout &&
          refusal != HandshakeError::kTooMany;
 }
 
-// "other_cluster", as metrics have it.
+// The metric label, such as "other_cluster".
 std::string_view Name(HandshakeError refusal);
 
 struct Refused {
   HandshakeError why{};
-  std::string text;  // What was expected, what came, and what to do about it.
+  std::string text;  // What was expected, what was received, and how to fix it.
 
   friend bool operator==(const Refused&, const Refused&) = default;
 };
 
-// What the dialler says.
+// Sent by the dialler.
 struct Hello {
   std::uint64_t cluster = 0;
   NodeId from;
   std::string directory;  // As FormatId shows it.
-  std::string address;    // Where the dialler can be dialled, for whoever does not know it yet.
+  std::string address;    // The dialler's address, for peers that do not know it yet.
   NodeId to;
   std::string to_directory;  // Empty when not known.
-  // Whether the dialler counts the other among the members, rather than dials because it was
-  // dialled: two strangers would otherwise keep each other for ever.
+  // Whether the dialler considers the acceptor a member, rather than just dialling back. Without
+  // this, two non-members would keep each other connected forever.
   bool to_member = true;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
-// What it hears.
+// The acceptor's reply.
 struct Answer {
   std::uint64_t cluster = 0;
   NodeId node;
@@ -81,7 +81,7 @@ struct Answer {
   friend bool operator==(const Answer&, const Answer&) = default;
 };
 
-// Both are a preamble, which every version begins with, and as many bytes as it says.
+// Both messages start with a version-independent preamble that gives the body's length.
 inline constexpr std::size_t kPreambleBytes = 16;
 inline constexpr std::uint32_t kPeerVersion = 1;
 
@@ -93,35 +93,32 @@ struct Preamble {
 std::string Encode(const Hello& hello);
 std::string Encode(const Answer& answer);
 
-// kCorruption: these are not the words of a node.
+// kCorruption if the bytes are not a valid preamble.
 Result<Preamble> DecodePreamble(std::string_view bytes);
-// Of the body behind a preamble of version kPeerVersion. kCorruption, or kUnsupported for features
-// that this program does not know.
+// Decode a body of version kPeerVersion. kCorruption, or kUnsupported for unknown features.
 Result<Hello> DecodeHello(std::string_view body);
 Result<Answer> DecodeAnswer(std::string_view body);
 
-// What the dialled node says to a hello. `known_directory` is what it knows of the sender's, empty
-// when nothing: it may lag behind the membership, so strangers of the same cluster are welcome.
+// Returns the acceptor's answer. `known_directory` is the sender's directory id, or empty if
+// unknown. The local membership may be stale, so unknown nodes of the same cluster are accepted.
 Answer CheckHello(const Hello& hello, const Identity& self, const std::string& known_directory);
-// Nothing: the answer to this hello is a welcome, by the node that was meant.
+// Returns nothing if the intended node accepted the hello.
 std::optional<Refused> Check(const Answer& answer, const Hello& hello);
-// Says no in the name of this node.
 Answer AnswerNo(const Identity& self, Refused refused);
 
-// --- Frame.
+// --- Frames.
 //
-// Frames, in which everything travels between two nodes once they have shaken hands
-// (docs/protocol/peer.md). FrameDecoder is fed bytes as they come, in whatever pieces, and gives
-// back messages; it believes nothing: a length is held against the limit before a byte is kept, and
-// memory grows with the bytes that have come, not with those announced. Pure; not thread-safe.
+// After the handshake, all traffic is framed. FrameDecoder takes bytes in pieces of any size and
+// yields messages. It treats input as untrusted: lengths are checked before buffering, and memory
+// grows with the bytes received, not the length announced. Not thread-safe.
 
 inline constexpr std::size_t kFrameHeaderBytes = 9;
-// Says only that the sender lives. Carries nothing.
+// A keepalive with no payload.
 inline constexpr std::uint8_t kHeartbeatFrame = 0;
 
 std::string EncodeFrame(PeerMessageKind kind, std::string_view payload);
 std::string EncodeHeartbeat();
-// Of a frame that was encoded here.
+// Requires a locally encoded frame.
 inline bool IsHeartbeat(std::string_view frame) { return frame[4] == kHeartbeatFrame; }
 
 class FrameDecoder {
@@ -130,12 +127,11 @@ class FrameDecoder {
 
   explicit FrameDecoder(std::size_t payload_bytes_max) : payload_bytes_max_(payload_bytes_max) {}
 
-  // Calls `take` for each message that is whole now. After an error the stream is lost:
-  // kInvalidArgument for a length that is too large, kUnsupported for a kind that is not known
-  // here, kCorruption for a checksum that does not match.
+  // Calls `take` for each complete message. Errors are fatal to the stream: kInvalidArgument for an
+  // oversized frame, kUnsupported for an unknown kind, kCorruption for a checksum mismatch.
   Result<void> Feed(std::string_view bytes, const Take& take);
 
-  // False in the midst of a frame: a stream that ends here was cut.
+  // A stream that ends while this is false was truncated.
   bool is_between_frames() const { return header_have_ == 0; }
 
  private:
@@ -162,7 +158,7 @@ struct NetworkAddress {
   friend bool operator==(const NetworkAddress&, const NetworkAddress&) = default;
 };
 
-// kInvalidArgument says what is wrong with it.
+// kInvalidArgument describes the problem.
 Result<NetworkAddress> ParseNetworkAddress(std::string_view text);
 std::string Format(const NetworkAddress& address);
 
