@@ -20,13 +20,13 @@ using std::string_view_literals::operator""sv;
 
 constexpr std::size_t kNameBytesMax = 64;
 
-// What people make of backups for storing them.
+// Magic numbers of formats that users may have compressed a backup with.
 constexpr std::pair<std::string_view, std::string_view> kCompressed[] = {
     {"\x1f\x8b"sv, "gzip"},    {"\x28\xb5\x2f\xfd"sv, "zstd"},
     {"\xfd\x37zXZ\0"sv, "xz"}, {"\x04\x22\x4d\x18"sv, "lz4"},
     {"BZh"sv, "bzip2"},        {"PK\x03\x04"sv, "zip"}};
 
-// A name becomes a path where the backup is restored.
+// A restore uses the name in a path.
 bool IsFileName(std::string_view name) {
   const auto is_plain = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
@@ -154,7 +154,7 @@ Result<void> BackupReader::Visit(std::uint8_t kind, std::string_view payload) {
   return Damaged("a block of the unknown kind " + std::to_string(kind));
 }
 
-// Names ascend, so that none comes twice.
+// Names must ascend, which rules out duplicates.
 Result<void> BackupReader::VisitFile(std::string_view payload) {
   Decoder in(payload);
   const auto size = in.Little<std::uint64_t>();
@@ -247,7 +247,7 @@ std::string BackupWriter::End() {
 std::string BackupWriter::Block(BackupBlock kind, std::string_view payload) {
   std::string block;
   block.reserve(kBlockFrameBytes + payload.size());
-  PutLittle(block, std::uint32_t{0});  // The checksum's place.
+  PutLittle(block, std::uint32_t{0});  // Placeholder for the checksum.
   PutLittle(block, static_cast<std::uint32_t>(payload.size()));
   PutLittle(block, static_cast<std::uint8_t>(kind));
   block += payload;

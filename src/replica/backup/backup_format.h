@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A backup is the store of one node as of one moment, as a single stream of bytes that can go
-// through a pipe (docs/format/backup.md). Nodes write it (backup_format.h), restoring reads it
-// (backup_format.h).
+// The backup format, with its reader and writer. A backup is a point-in-time copy of one node's
+// store, as a single byte stream that can be piped (docs/format/backup.md).
 #pragma once
 
 #include <cstddef>
@@ -21,18 +19,18 @@ namespace firn {
 inline constexpr std::string_view kBackupMagic = "FIRNBACK";
 inline constexpr std::uint32_t kBackupVersion = 1;
 inline constexpr std::size_t kBackupHeadBytes = 64;
-// Of a block before its payload, and of the payload at most.
+// The size of a block's header, and the maximum size of its payload.
 inline constexpr std::size_t kBlockFrameBytes = 9;
 inline constexpr std::size_t kBackupPartBytesMax = std::size_t{1} << 20;
 
-// What a backup says of itself before its files.
+// The header that precedes the files.
 struct BackupHead {
-  std::uint64_t cluster = 0;  // Whose data it holds.
-  std::uint64_t index = 0;    // The last entry of the cluster's log that is in it, and its term.
+  std::uint64_t cluster = 0;  // The source cluster.
+  std::uint64_t index = 0;    // The last log entry included, and its term.
   std::uint64_t term = 0;
-  std::uint64_t revision = 0;  // It holds all writes up to this one, and no later ones.
+  std::uint64_t revision = 0;  // The backup holds exactly the writes up to this revision.
   std::uint64_t files = 0;
-  std::uint64_t bytes = 0;  // Of all files.
+  std::uint64_t bytes = 0;  // Total size of the files.
 
   friend bool operator==(const BackupHead&, const BackupHead&) = default;
 };
@@ -41,41 +39,40 @@ enum class BackupBlock : std::uint8_t { kFile = 1, kPart = 2, kEnd = 3 };
 
 // --- Reader.
 //
-// Takes a backup apart while its bytes come, in portions of any size, and checks them: checksums,
-// order, sizes, and at the end that nothing is missing. Holds one part at most. Not thread-safe.
+// Parses a backup incrementally, from chunks of any size, and verifies checksums, order, sizes and
+// completeness. Buffers at most one part. Not thread-safe.
 
 class BackupReader {
  public:
-  // Is told what is in the backup, in its order; this one passes over everything. An error that a
-  // visitor returns ends the reading.
+  // Receives the contents in order. The base class ignores them. Returning an error stops the
+  // reader.
   class Visitor {
    public:
     virtual ~Visitor() = default;
     virtual Result<void> OnHead(const BackupHead& head);
-    // The name is safe as one of a file in a directory.
+    // The name is safe to use as a file name.
     virtual Result<void> OnFile(const std::string& name, std::uint64_t size);
     virtual Result<void> OnPart(std::string_view bytes);
-    // All parts of the file have come.
     virtual Result<void> OnFileEnd();
   };
 
-  // `name` is the backup's in messages. The visitor outlives the reader.
+  // `name` labels the backup in errors. The visitor must outlive the reader.
   BackupReader(std::string name, Visitor& visitor) : source_(std::move(name)), visitor_(visitor) {}
 
-  // The next bytes. kCorruption names the offset in the backup, kUnsupported both versions;
-  // kInvalidArgument: it is something else than a backup. After an error it is over.
+  // Consumes the next bytes. kCorruption names the offset and kUnsupported both versions;
+  // kInvalidArgument if the input is not a backup. Errors are final.
   Result<void> Take(std::string_view bytes);
-  // There are no more bytes. kCorruption: the backup is cut.
+  // Ends the input. kCorruption if the backup is truncated.
   Result<void> End() const;
 
-  // Nothing before it has come.
+  // Empty until the header has arrived.
   const std::optional<BackupHead>& head() const { return head_; }
-  std::uint64_t file_bytes() const { return file_bytes_; }  // That have come, of head()->bytes.
-  // Of the whole stream, as far as it has been checked.
+  std::uint64_t file_bytes() const { return file_bytes_; }  // Received, out of head()->bytes.
+  // Bytes of the stream verified so far.
   std::uint64_t offset() const { return offset_; }
 
  private:
-  // Each returns how many bytes it took; 0: it needs more of them.
+  // Each returns the bytes consumed, or 0 if it needs more input.
   Result<std::size_t> TakeHead(std::string_view bytes);
   Result<std::size_t> TakeBlock(std::string_view bytes);
 
@@ -89,35 +86,34 @@ class BackupReader {
 
   const std::string source_;
   Visitor& visitor_;
-  std::string pending_;  // The beginning of a piece.
+  std::string pending_;  // An incomplete header or block.
   std::uint64_t offset_ = 0;
   std::uint32_t checksum_ = 0;
   std::optional<BackupHead> head_;
   std::uint64_t files_ = 0;
   std::uint64_t file_bytes_ = 0;
-  std::string name_;           // Of the last file,
-  std::uint64_t awaited_ = 0;  // and how many of its bytes have not come.
+  std::string name_;           // The current file.
+  std::uint64_t awaited_ = 0;  // Its remaining bytes.
   bool has_ended_ = false;
 };
 
 // --- Writer.
 //
-// Makes the bytes of a backup, piece by piece. Each piece is chained to those before it by its
-// checksum, so the order of the calls is the order of the bytes: the head, then for each file, in
-// the order of their names, its name and its parts, then the end. Not thread-safe.
+// Encodes a backup piece by piece. Checksums are chained, so pieces must be emitted in call order:
+// Head, then File and its Parts for each file in name order, then End. Not thread-safe.
 
 class BackupWriter {
  public:
   std::string Head(const BackupHead& head);
   std::string File(std::string_view name, std::uint64_t size);
-  // 1 to kBackupPartBytesMax bytes of the file that was named last.
+  // 1 to kBackupPartBytesMax bytes of the current file.
   std::string Part(std::string_view bytes);
   std::string End();
 
  private:
   std::string Block(BackupBlock kind, std::string_view payload);
 
-  std::uint32_t checksum_ = 0;  // Of the last piece.
+  std::uint32_t checksum_ = 0;  // The previous piece's checksum.
   std::uint64_t written_ = 0;
 };
 

@@ -44,7 +44,7 @@ class Listener final : public BackupReader::Visitor {
   std::uint64_t size_ = 0;
 };
 
-// The pieces of a backup whose files have parts of so many bytes.
+// Encodes a backup, splitting its files into parts of `part_bytes`.
 std::vector<std::string> Pieces(const std::vector<File>& files, std::size_t part_bytes) {
   BackupHead head{.cluster = 77, .index = 9, .term = 2, .revision = 655359, .files = files.size()};
   for (const auto& [name, content] : files) {
@@ -73,7 +73,7 @@ std::string Joined(const std::vector<std::string>& pieces) {
 const std::vector<File> kFiles = {
     {"EMPTY", ""}, {"L0_001.sst", std::string("a\0b\xff", 4)}, {"SUPER", std::string(300, 'x')}};
 
-// In portions of so many bytes.
+// Feeds the reader `portion` bytes at a time.
 Result<void> Read(std::string_view backup, BackupReader& reader, std::size_t portion = 1 << 20) {
   for (std::size_t at = 0; at < backup.size(); at += portion) {
     if (Result<void> taken = reader.Take(backup.substr(at, portion)); !taken) {
@@ -89,7 +89,7 @@ Result<void> Check(std::string_view backup) {
   return Read(backup, reader);
 }
 
-TEST(Backup, IsReadAsItWasWrittenInPortionsOfAnySize) {
+TEST(Backup, RoundTripsWithAnyChunkSize) {
   const std::string backup = Joined(Pieces(kFiles, 100));
   for (const std::size_t portion : {1U, 7U, 64U, 65U, 1000U}) {
     Listener listener;
@@ -104,7 +104,7 @@ TEST(Backup, IsReadAsItWasWrittenInPortionsOfAnySize) {
   }
 }
 
-TEST(Backup, IsRefusedWhereverItIsCut) {
+TEST(Backup, DetectsTruncationAtAnyOffset) {
   const std::string backup = Joined(Pieces(kFiles, 100));
   for (std::size_t length = 0; length < backup.size(); ++length) {
     const Result<void> read = Check(backup.substr(0, length));
@@ -116,7 +116,7 @@ TEST(Backup, IsRefusedWhereverItIsCut) {
   EXPECT_EQ(Check("").error().context, "b is empty");
 }
 
-TEST(Backup, IsRefusedWhicheverByteIsFlipped) {
+TEST(Backup, DetectsAnyFlippedByte) {
   const std::string backup = Joined(Pieces(kFiles, 100));
   for (std::size_t at = 0; at < backup.size(); ++at) {
     for (const char flip : {'\x01', '\x80', '\xff'}) {
@@ -127,7 +127,7 @@ TEST(Backup, IsRefusedWhicheverByteIsFlipped) {
   }
 }
 
-TEST(Backup, IsRefusedWhenAPieceIsMissingDoubledOrExchanged) {
+TEST(Backup, DetectsMissingDuplicateAndSwappedBlocks) {
   const std::vector<std::string> pieces = Pieces(kFiles, 100);
   for (std::size_t at = 0; at < pieces.size(); ++at) {
     std::vector<std::string> without = pieces;
@@ -144,7 +144,7 @@ TEST(Backup, IsRefusedWhenAPieceIsMissingDoubledOrExchanged) {
   }
 }
 
-TEST(Backup, NamesNoFileOutsideItsDirectory) {
+TEST(Backup, RejectsUnsafeFileNames) {
   const std::string long_name(65, 'a');
   for (const std::string& name :
        {std::string(), std::string("."), std::string(".."), std::string("../x"), std::string("a/b"),
@@ -155,7 +155,7 @@ TEST(Backup, NamesNoFileOutsideItsDirectory) {
   EXPECT_TRUE(Check(Joined(Pieces({{"a", "x"}, {"b", "y"}}, 100))));
 }
 
-TEST(Backup, OfANewerVersionIsRefusedNamingBoth) {
+TEST(Backup, RejectsANewerVersionAndNamesBoth) {
   std::string backup = Joined(Pieces(kFiles, 100));
   StoreLittle(backup.data() + 8, std::uint32_t{2});
   StoreLittle(backup.data() + 12,
@@ -165,7 +165,7 @@ TEST(Backup, OfANewerVersionIsRefusedNamingBoth) {
   EXPECT_EQ(error.context, "b is a backup of version 2; this program reads version 1");
 }
 
-TEST(Backup, IsToldFromOtherFiles) {
+TEST(Backup, RecognizesOtherFileTypes) {
   EXPECT_EQ(Check("key\tvalue\n").error().context, "b is no backup that firn has made");
   EXPECT_EQ(Check("no").error().context, "b is no backup that firn has made");
   EXPECT_EQ(Check("\x28\xb5\x2f\xfd and more").error().context,
@@ -173,7 +173,7 @@ TEST(Backup, IsToldFromOtherFiles) {
   EXPECT_EQ(Check("\x1f\x8b").error().context, "b is compressed with gzip; decompress it first");
 }
 
-TEST(Backup, EndsWithTheErrorOfItsVisitor) {
+TEST(Backup, PropagatesVisitorErrors) {
   class Full final : public BackupReader::Visitor {
     Result<void> OnPart(std::string_view) override { return Error{ErrorCode::kNoSpace, "full"}; }
   };
@@ -209,7 +209,7 @@ std::string Example(const golden::Command& command) {
   return text;
 }
 
-TEST(Backup, LooksAsItsDocumentSays) {
+TEST(Backup, MatchesTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/backup.md", Example);
 }
 
