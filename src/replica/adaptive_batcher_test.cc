@@ -6,7 +6,7 @@
 namespace firn::adaptive_batcher_test {
 namespace {
 
-TEST(AdaptiveBatcher, OneAloneNeverWaits) {
+TEST(AdaptiveBatcher, SingleRequestNeverWaits) {
   for (const bool first_waits : {false, true}) {
     AdaptiveBatcher batcher(first_waits);
     for (int i = 0; i < 10; ++i) {
@@ -17,14 +17,14 @@ TEST(AdaptiveBatcher, OneAloneNeverWaits) {
   }
 }
 
-TEST(AdaptiveBatcher, AGroupBehindOthersIsAsLargeAsTheyAre) {
+TEST(AdaptiveBatcher, BatchWaitsUntilItMatchesTheRequestsInFlight) {
   const AdaptiveBatcher batcher(true);
   EXPECT_FALSE(batcher.IsDue(4, 5));
   EXPECT_EQ(batcher.Missing(4, 5), 0U) << "it waits for those under way";
   EXPECT_TRUE(batcher.IsDue(5, 5));
 }
 
-TEST(AdaptiveBatcher, TheFirstOfManyWaitForMostOfThem) {
+TEST(AdaptiveBatcher, WaitsForMostOfTheRecentBatchSize) {
   AdaptiveBatcher batcher(true);
   batcher.NoteGroup(100);
   EXPECT_FALSE(batcher.IsDue(74, 0));
@@ -35,7 +35,7 @@ TEST(AdaptiveBatcher, TheFirstOfManyWaitForMostOfThem) {
   EXPECT_TRUE(batcher.IsDue(1, 0));
 }
 
-TEST(AdaptiveBatcher, SmallGroupsWearOffTheMemoryOfALargeOne) {
+TEST(AdaptiveBatcher, ExpectedSizeDecaysWithSmallBatches) {
   AdaptiveBatcher batcher(true);
   batcher.NoteGroup(1'000);
   int groups = 0;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What the state machine makes of the authors of commands, and of whose session it is.
+// How the state machine enforces command authors and session ownership.
 #include <gtest/gtest.h>
 
 #include "replica/state_machine_testing.h"
@@ -8,7 +7,7 @@
 namespace firn::author_test {
 namespace {
 
-// With users enabled, and members that know authors.
+// Authentication is enabled, and the cluster level supports authors.
 class UsersTest : public StateMachineTest {
  protected:
   UsersTest() {
@@ -23,7 +22,7 @@ class UsersTest : public StateMachineTest {
     ApplyOne({.kind = Command::Kind::kEtcd, .operations = command});
   }
   std::uint64_t auth_revision() { return replica_.machine().state().etcd.auth_revision; }
-  // As a member that is up to date submits it.
+  // Adds the author, as an up-to-date member would.
   Command By(std::string_view user, Command command) {
     command.author = {.user = user, .auth_revision = auth_revision()};
     return command;
@@ -48,7 +47,7 @@ class UsersTest : public StateMachineTest {
   const std::string b_ = PutOf("k", "b");
 };
 
-TEST_F(UsersTest, AWriteIsAppliedOnlyAtTheRevisionOfUsersItWasPermittedAt) {
+TEST_F(UsersTest, AppliesAWriteOnlyAtItsAuthRevision) {
   const std::uint64_t session = OpenSessionOf("ann");
   const Command write = By("ann", WriteOf(a_, {session, 1}));
   Change({.kind = etcd::ChangeAuth::Kind::kAddUser, .name = "bob", .text = "hash"});
@@ -63,7 +62,7 @@ TEST_F(UsersTest, AWriteIsAppliedOnlyAtTheRevisionOfUsersItWasPermittedAt) {
   EXPECT_EQ(Get("k"), "a");
 }
 
-TEST_F(UsersTest, CommandsOfOneEntrySeeChangesOfUsersBeforeThem) {
+TEST_F(UsersTest, CommandsSeeEarlierAuthChangesInTheirEntry) {
   const std::string change = etcd::Encode(
       etcd::ChangeAuth{.kind = etcd::ChangeAuth::Kind::kAddUser, .name = "bob", .text = "hash"},
       auth_revision());
@@ -76,7 +75,7 @@ TEST_F(UsersTest, CommandsOfOneEntrySeeChangesOfUsersBeforeThem) {
   EXPECT_EQ(Get("k"), "a");
 }
 
-TEST_F(UsersTest, WithoutAnAuthorNothingIsAppliedWhileUsersAreEnabled) {
+TEST_F(UsersTest, RejectsCommandsWithoutAnAuthorWhileAuthIsEnabled) {
   EXPECT_EQ(CodeOf(WriteOf(a_)), Outcome::Code::kAuthChanged);
   EXPECT_EQ(CodeOf({.kind = Command::Kind::kOpenSession}), Outcome::Code::kAuthChanged);
   Restart();
@@ -97,7 +96,7 @@ TEST_F(UsersTest, ASessionIsUnknownToUsersWhoDoNotOwnIt) {
   check();
   Restart();
   check();
-  // Its row is written again after a minute.
+  // The session's row is rewritten after a minute.
   std::uint64_t sequence = 1;
   for (std::uint64_t ms = 0; ms <= SessionTable::kUseGranuleMs; ms += kElapsedMax) {
     ApplyOne(By("ann", WriteOf(a_, {session, ++sequence})), kElapsedMax);
@@ -108,7 +107,7 @@ TEST_F(UsersTest, ASessionIsUnknownToUsersWhoDoNotOwnIt) {
   EXPECT_EQ(CodeOf(By("ann", CloseOf(session))), Outcome::Code::kApplied);
 }
 
-TEST_F(UsersTest, ASessionFromBeforeUsersBelongsToTheFirstWhoWritesUnderIt) {
+TEST_F(UsersTest, UnownedSessionBelongsToItsFirstWriter) {
   Change({.kind = etcd::ChangeAuth::Kind::kDisable});
   const std::uint64_t session = OpenSession();
   const Outcome written = ApplyOne(WriteOf(a_, {session, 1}));
@@ -123,7 +122,7 @@ TEST_F(UsersTest, ASessionFromBeforeUsersBelongsToTheFirstWhoWritesUnderIt) {
       << "owners count only while users are enabled";
 }
 
-TEST_F(StateMachineTest, MembersThatDoNotKnowAuthorsWriteWithoutThem) {
+TEST_F(StateMachineTest, OlderMembersCanWriteWithoutAnAuthor) {
   for (const etcd::ChangeAuth& change : EnablingUsers()) {
     const std::string command = etcd::Encode(change, replica_.machine().state().etcd.auth_revision);
     ApplyOne({.kind = Command::Kind::kEtcd, .operations = command});

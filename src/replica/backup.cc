@@ -18,13 +18,8 @@
 
 namespace firn {
 
-// --- Table check.
-//
-// What is copied without being read is checked here: a backup must not carry damage away, nor a
-// restored store begin with it.
-
-// Reads the whole file, if it is a table, and checks every block of it. kCorruption names the
-// block.
+// Verifies every block if the file is a table. Tables are copied verbatim, so backups and restores
+// would otherwise propagate corruption. kCorruption names the block.
 inline Result<void> CheckTable(FileSystem& files, const std::string& directory,
                                const std::string& name) {
   constexpr std::size_t kCacheBytes = std::size_t{1} << 20;
@@ -56,7 +51,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
   return source;
 }
 
-// What cannot be removed now is removed when the node is opened the next time.
+// If the removal fails, the next OpenNode cleans up.
 BackupSource::~BackupSource() {
   file_.reset();
   static_cast<void>(RemoveFolder(*files_, path_));

@@ -1,11 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A backup of what a node has applied, part by part. It stands on a checkpoint in the directory of
-// the node: its tables are hard links, so that it takes disk space only as compaction replaces
-// them, and whoever takes the parts may take them slowly. At most one part is in memory.
-//
-// The checkpoint goes with this object. What a node that was killed has left of one is removed when
-// the node is opened (node_directory.h).
+// Streams a backup of a node's applied state, and restores a backup as a new cluster.
 #pragma once
 
 #include <cstddef>
@@ -25,21 +19,25 @@
 
 namespace firn {
 
-// --- Backup source.
+// Reads a backup from a checkpoint in the node's directory. The checkpoint's tables are hard links
+// and use disk space only as compaction replaces them, so the caller may read slowly. At most one
+// part is in memory.
+//
+// The destructor removes the checkpoint. After a crash, OpenNode does (node_directory.h).
 
 class BackupSource {
  public:
-  // `directory` is the node's, `cluster` whose data it has. Blocks until memtables are in tables.
-  // As Engine::Checkpoint.
+  // `directory` and `cluster` are the node's. Blocks until the memtables are flushed. Fails like
+  // Engine::Checkpoint.
   static Result<std::unique_ptr<BackupSource>> Begin(Engine& engine, const std::string& directory,
                                                      std::uint64_t cluster);
   ~BackupSource();
   BackupSource(const BackupSource&) = delete;
   BackupSource& operator=(const BackupSource&) = delete;
 
-  // The next bytes of the backup, somewhat more than kBackupPartBytesMax at most; none: that was
-  // all. Before the first part of a table the whole table is checked. kCorruption: the node's data
-  // are damaged, and there is no more. kIo.
+  // Returns the next bytes (up to kBackupPartBytesMax plus framing), or an empty string at the end.
+  // Verifies each table before its first part. kCorruption if the node's data is corrupt, which
+  // ends the backup; kIo.
   Result<std::string> Next();
 
  private:
@@ -56,40 +54,37 @@ class BackupSource {
   Result<std::string> ReadOn(const Listed& file);
 
   const std::shared_ptr<FileSystem> files_;
-  const std::string path_;  // Of the checkpoint.
+  const std::string path_;  // The checkpoint's directory.
   BackupHead head_;
   std::vector<Listed> listing_;
   BackupWriter writer_;
   bool has_begun_ = false;
   bool has_ended_ = false;
-  std::size_t at_ = 0;                  // In the listing.
-  std::unique_ptr<ReadableFile> file_;  // Null until it is begun.
+  std::size_t at_ = 0;                  // Index into listing_.
+  std::unique_ptr<ReadableFile> file_;  // Null between files.
   std::uint64_t offset_ = 0;            // In the file.
 };
 
-// --- Restoration.
+// Builds the first node of a new cluster from a backup stream. It verifies every byte before use
+// and every table once written, and opens the store before the directory becomes a node. Until then
+// the directory is an UnfinishedNode (recovery.h).
 //
-// Makes the first node of a new cluster of a backup, while the bytes of the backup come. Every byte
-// is checked before it is used, every table once it is written, and the store is opened before the
-// directory becomes a node. Until then it is an recovery.h.
-//
-// Values, revisions and sessions stay. Not thread-safe.
+// Preserves values, revisions and sessions. Not thread-safe.
 
 class Restoration final : private BackupReader::Visitor {
  public:
-  // The directory of the setup must not exist or be empty; nothing is left of it unless Finish
-  // succeeds. Nothing is touched before the head of a backup has come.
-  // `name` is the backup's in messages.
+  // The target directory must be absent or empty. It is untouched until the backup's header
+  // arrives, and is cleaned up unless Finish succeeds. `name` labels the backup in errors.
   Restoration(NodeSetup to, std::string name)
       : to_(std::move(to)), reader_(std::move(name), *this) {}
   Restoration(const Restoration&) = delete;
   Restoration& operator=(const Restoration&) = delete;
 
-  // The next bytes. As BackupReader::Take; kAlreadyExists: the directory holds something; kIo,
-  // kNoSpace. After an error it is over.
+  // Fails like BackupReader::Take, or with kAlreadyExists (the directory is not empty), kIo or
+  // kNoSpace. Errors are final.
   Result<void> Take(std::string_view bytes) { return reader_.Take(bytes); }
-  // There are no more. Who the new node is. kCorruption: the backup is cut, or its store is
-  // damaged.
+  // Ends the input and returns the new node's identity. kCorruption if the backup is truncated or
+  // its store is corrupt.
   Result<Identity> Finish();
 
   const BackupReader& reader() const { return reader_; }
@@ -99,13 +94,13 @@ class Restoration final : private BackupReader::Visitor {
   Result<void> OnFile(const std::string& name, std::uint64_t size) override;
   Result<void> OnPart(std::string_view bytes) override;
   Result<void> OnFileEnd() override;
-  // Opens it. The number of a node that never was.
+  // Opens the store and returns a node id that has never been used.
   Result<NodeId> CheckStore() const;
 
   const NodeSetup to_;
   BackupReader reader_;
   std::unique_ptr<UnfinishedNode> made_;
-  std::string name_;  // Of the file that is being written.
+  std::string name_;  // The file being written.
   std::unique_ptr<AppendableFile> file_;
 };
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A fetch walks through: the listing, each file of it in turn (its parts may arrive in any order
-// and are appended in theirs), opening and verifying the store. At most one piece of file work is
-// under way. What fails ends the fetch; the sender is told and begins anew when it sees fit.
+// A fetch downloads the listing, then each file, then opens and verifies the store. Chunks may
+// arrive out of order and are appended in order. At most one I/O task is in flight. Any failure
+// aborts the fetch and is reported to the sender, which decides when to retry.
 #include "replica/checkpoint_fetcher.h"
 
 #include <algorithm>
@@ -16,7 +15,7 @@ namespace {
 constexpr std::uint64_t kPartsAhead = 8;
 constexpr std::uint64_t kLogSegmentsBeside = 2;
 
-// A file that is being written. The lane's.
+// The file being written. Only the lane uses it.
 struct Output {
   std::unique_ptr<AppendableFile> file;
 };
@@ -40,7 +39,7 @@ Result<void> WriteParts(const WriteJob& job) {
   if (job.is_last) {
     FIRN_TRY(job.output->file->Sync());
     FIRN_TRY(job.output->file->Close());
-    FIRN_TRY(job.files.SyncDirectory(job.directory));  // It need not come a second time.
+    FIRN_TRY(job.files.SyncDirectory(job.directory));  // Keeps the file reusable after a crash.
   }
   return {};
 }
@@ -56,24 +55,24 @@ struct CheckpointFetcher::Fetch {
   StateSnapshot state;
   std::uint64_t checkpoint = 0;
   std::uint64_t store = 0;
-  std::string path;              // Of the store; empty: there is none yet.
-  std::uint64_t idle_ticks = 0;  // Since the last part came.
+  std::string path;              // The store's directory; empty until it is created.
+  std::uint64_t idle_ticks = 0;  // Since the last chunk arrived.
 
   std::string listing_bytes;
   std::optional<std::vector<ListedFile>> listing;
 
-  // The file that is being brought.
+  // The file being downloaded.
   std::size_t current = 0;
   std::shared_ptr<Output> output = std::make_shared<Output>();
-  std::uint64_t asked = 0;                     // Parts below have been asked for.
-  std::uint64_t written = 0;                   // Parts below have been handed to the lane.
-  std::map<std::uint64_t, std::string> parts;  // Those that have come, by offset.
-  bool is_ending = false;                      // The lane has its last part,
-  bool is_linking = false;                     // or links it to what was kept.
+  std::uint64_t asked = 0;                     // Bytes requested.
+  std::uint64_t written = 0;                   // Bytes handed to the lane.
+  std::map<std::uint64_t, std::string> parts;  // Received chunks, by offset.
+  bool is_ending = false;                      // The lane is finishing the file.
+  bool is_linking = false;                     // The lane is linking it to a kept copy.
 
   KeptFiles finished;
   bool is_given_up = false;
-  bool is_in_the_way = false;  // Nothing of it may stay.
+  bool is_in_the_way = false;  // The log needs the space: keep no files.
 };
 
 CheckpointFetcher::CheckpointFetcher(Setup setup)
@@ -83,7 +82,7 @@ CheckpointFetcher::CheckpointFetcher(Setup setup)
       writing_(*setup_.node.environment.scheduler, setup_.wake),
       preparing_(*setup_.node.environment.scheduler, setup_.wake),
       removing_(*setup_.node.environment.scheduler, setup_.wake) {
-  // Where this fails, a store that stands in the way ends a fetch, and is removed with it.
+  // If this fails, a leftover store with the same number aborts one fetch and is then removed.
   if (Result<std::vector<std::uint64_t>> stores = StoresFrom(setup_.node, stores_)) {
     kept_stores_ = *std::move(stores);
   }
@@ -115,7 +114,7 @@ void CheckpointFetcher::Begin(NodeId from, std::string message, const StateSnaps
   Ask();
 }
 
-// The listing is asked for part by part; of a file several parts are on their way.
+// Requests the listing one chunk at a time, and files with several chunks in flight.
 void CheckpointFetcher::Ask() {
   Fetch& fetch = *fetch_;
   const auto ask = [&](const std::string& name, std::uint64_t offset) {
@@ -189,8 +188,8 @@ void CheckpointFetcher::TakeListing(bool is_whole) {
   fetch.listing = *std::move(listing);
 }
 
-// Other files than those of a checkpoint do no harm: nothing asks for them by name, size and mark.
-// A store that cannot be read counts for nothing.
+// Unrelated files are harmless, because reuse needs a matching name, size and mark. Unreadable
+// stores are skipped.
 void CheckpointFetcher::LookForKept() {
   has_looked_ = true;
   looking_.Start(Lane::kTransfer, [&node = setup_.node, stores = kept_stores_] {
@@ -211,7 +210,7 @@ void CheckpointFetcher::Tick() {
     LookForKept();
   }
   if (!fetch_ && !is_busy() && ++unneeded_ticks_ >= setup_.kept_ticks) {
-    lacks_space_ = false;  // No state is offered any more: the log was enough.
+    lacks_space_ = false;  // No snapshot is on offer any more: the log was enough.
     ForgetKept();
   }
   if (!fetch_ || is_busy()) {
@@ -238,7 +237,7 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
     if (*prepared) {
       return Finish(**std::move(prepared));
     }
-    // One of the files is not what its mark says.
+    // A file may be corrupt despite its mark, so reuse none.
     fetch_->finished.clear();
     ForgetKept();
     GiveUp();
@@ -264,7 +263,7 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
   return std::nullopt;
 }
 
-// No file work is under way.
+// Requires that no I/O is in flight.
 void CheckpointFetcher::GoOn() {
   Fetch& fetch = *fetch_;
   if (fetch.path.empty()) {
@@ -300,7 +299,7 @@ void CheckpointFetcher::GoOn() {
   Ask();
 }
 
-// What the files that are to come take on the disk, and the log beside them meanwhile.
+// Disk space for the missing files, plus headroom for the log.
 std::uint64_t CheckpointFetcher::BytesNeeded() const {
   std::uint64_t bytes = kLogSegmentsBeside * setup_.node.log_segment_bytes;
   for (const ListedFile& file : *fetch_->listing) {
@@ -314,8 +313,8 @@ bool CheckpointFetcher::IsKept(const ListedFile& file) const {
   return kept != kept_.end() && kept->second.size == file.size && kept->second.mark == file.mark;
 }
 
-// Fetching a state that does not fit would take the space that others on the disk need, the log
-// above all, again and again.
+// Checks free space first. A snapshot that does not fit would fill the disk on every attempt and
+// starve its other users, especially the log.
 void CheckpointFetcher::MakeStore() {
   fetch_->store = stores_++;
   fetch_->path = StorePath(setup_.node, fetch_->store);
@@ -346,7 +345,7 @@ void CheckpointFetcher::EndFile() {
   fetch.is_linking = false;
 }
 
-// The store has to be what the snapshot says, and whole: after the switch there is no way back.
+// Verifies that the store is intact and matches the snapshot, since the switch is irreversible.
 void CheckpointFetcher::Prepare() {
   preparing_.Start(Lane::kTransfer,
                    [&node = setup_.node, path = fetch_->path, store = fetch_->store,
@@ -378,10 +377,10 @@ CheckpointFetcher::Fetched CheckpointFetcher::Finish(std::unique_ptr<StateMachin
           .machine = std::move(machine)};
 }
 
-// Takes effect when no file work is under way.
+// Takes effect once no I/O is in flight.
 void CheckpointFetcher::GiveUp() { fetch_->is_given_up = true; }
 
-// What is finished serves the next fetch, which has most tables in common with this one.
+// Keeps finished files for the next fetch, which will share most tables with this one.
 void CheckpointFetcher::Abandon() {
   const std::unique_ptr<Fetch> lost = std::move(fetch_);
   Report(lost->from, lost->checkpoint, false);
@@ -419,7 +418,7 @@ void CheckpointFetcher::Report(NodeId to, std::uint64_t checkpoint, bool is_in_p
 
 void CheckpointFetcher::Remove(std::uint64_t store) { to_remove_.push_back(store); }
 
-// What cannot be removed now is removed when the node is opened the next time.
+// If a removal fails, the store is cleaned up after the next restart.
 void CheckpointFetcher::RemoveUnused() {
   static_cast<void>(removing_.Take());
   if (to_remove_.empty() || removing_.is_under_way()) {

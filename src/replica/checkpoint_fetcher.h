@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// Downloads the checkpoint named by a snapshot message and prepares it to replace the current
+// store. Until then the node is unchanged and Raft has not seen the message. Chunks are
+// checksummed, requested in order with several in flight, and retried if lost. The finished store
+// is opened and verified. Tables from an earlier, unfinished fetch are reused; after a restart they
+// are found by scanning unreferenced stores.
 //
-// Brings the checkpoint that a snapshot message names to this node and makes it a store that is
-// ready to take the place of the present one; until then nothing of the node changes and Raft has
-// not seen the message. Parts are asked for in order, several ahead, and again when they do not
-// come; each carries a checksum, and the whole is opened and verified before it counts. Tables that
-// an earlier, unfinished fetch brought are not asked for a second time, also when the node was
-// started again meanwhile: what lies in stores that nothing refers to is looked through then.
-//
-// One thread, but for the file work, which a lane does.
+// Not thread-safe. File I/O runs on a lane.
 #pragma once
 
 #include <cstdint>
@@ -32,16 +30,16 @@ class CheckpointFetcher {
     const NodeSetup& node;  // Outlives the fetcher.
     PeerSender& peers;
     std::uint64_t first_store = 0;       // Stores are numbered from here.
-    std::uint64_t resend_ticks = 10;     // Parts that have not come by then are asked for again.
-    std::uint64_t patience_ticks = 200;  // Without any part for so long, it is given up.
-    std::uint64_t kept_ticks = 1'200;    // What a fetch left is removed when none needs it by then.
+    std::uint64_t resend_ticks = 10;     // Retry interval for missing chunks.
+    std::uint64_t patience_ticks = 200;  // The fetch aborts after this long without a chunk.
+    std::uint64_t kept_ticks = 1'200;    // Unused leftovers of a fetch expire after this long.
     std::function<void()> wake;
   };
   // A store that holds the state of the snapshot.
   struct Fetched {
     NodeId from;
     std::uint64_t checkpoint = 0;
-    std::string message;  // To be given to Raft now.
+    std::string message;  // The snapshot message to pass to Raft.
     StateSnapshot state;
     std::uint64_t store = 0;  // Its number.
     std::unique_ptr<StateMachine> machine;
@@ -50,25 +48,23 @@ class CheckpointFetcher {
   explicit CheckpointFetcher(Setup setup);
   ~CheckpointFetcher();
 
-  // A snapshot message has come. One that is about the checkpoint being fetched takes the place of
-  // the message that began it; one about another is dropped: it comes again.
+  // Handles a snapshot message. During a fetch, a message for the same checkpoint replaces the
+  // original. Any other is dropped, and the leader will resend it.
   void Begin(NodeId from, std::string message, const StateSnapshot& state);
   void Receive(NodeId from, const Chunk& chunk);
   void Tick();
-  // Goes on with what lanes have done. What is returned is the caller's, who installs it or says
-  // that it is unwanted.
+  // Processes finished I/O. The caller must install a returned store or report it as unwanted.
   std::optional<Fetched> Turn();
-  // Raft did not want it.
+  // Raft ignored the snapshot.
   void ReportUnwanted(const Fetched& fetched) { Report(fetched.from, fetched.checkpoint, false); }
-  // It is in place.
   void ReportInstalled(const Fetched& fetched) { Report(fetched.from, fetched.checkpoint, true); }
-  // Gives up what is being fetched and removes all that fetches have left: the log needs the space.
+  // Aborts the fetch and removes all leftovers, to free disk space for the log.
   void MakeRoom();
   // Removes a store that is no longer in use.
   void Remove(std::uint64_t store);
 
   bool is_fetching() const { return fetch_ != nullptr; }
-  // The state that is offered again and again does not fit on the disk.
+  // Whether the offered snapshot is too large for the free disk space.
   bool lacks_space() const { return lacks_space_; }
 
  private:
@@ -102,12 +98,12 @@ class CheckpointFetcher {
   const Setup setup_;
   std::uint64_t stores_ = 0;
   std::unique_ptr<Fetch> fetch_;
-  // Files that fetches before had brought, and the stores they are in.
+  // Files from earlier fetches, and the stores that hold them.
   KeptFiles kept_;
   std::vector<std::uint64_t> kept_stores_;
-  std::uint64_t unneeded_ticks_ = 0;  // Since a fetch was under way.
+  std::uint64_t unneeded_ticks_ = 0;  // Since a fetch was last active.
   bool lacks_space_ = false;
-  bool has_looked_ = false;  // At what an earlier life has left.
+  bool has_looked_ = false;  // For leftovers from before the restart.
   std::vector<std::uint64_t> to_remove_;
   LaneTask<KeptFiles> looking_;
   LaneTask<Result<void>> writing_;

@@ -16,9 +16,9 @@ namespace firn {
 
 namespace {
 
-// A peer asks for a few parts ahead; more come from nobody that needs an answer.
+// A peer has only a few requests in flight, so any beyond this limit can be dropped.
 constexpr std::size_t kQuestionsMax = 64;
-// A checkpoint that nobody needs is kept for so many times the patience with a peer.
+// Lifetime of an unused checkpoint, as a multiple of patience_ticks.
 constexpr std::uint64_t kUnusedPatience = 6;
 
 }  // namespace
@@ -137,7 +137,7 @@ std::vector<NodeId> CheckpointSource::Tick() {
   return without;
 }
 
-// What cannot be removed now is removed when the node is opened the next time.
+// If a removal fails, the next OpenNode cleans up.
 void CheckpointSource::RemoveUnused() {
   static_cast<void>(removing_.Take());
   if (to_remove_.empty() || removing_.is_under_way() || answering_.is_under_way()) {
@@ -190,7 +190,7 @@ void CheckpointSource::SendChunk(NodeId to, const Chunk& chunk) {
   setup_.peers.Send({.kind = PeerMessageKind::kChunk, .to = to, .bytes = Encode(chunk)});
 }
 
-// In a lane. A file that cannot be read here is of no use to the peer.
+// Runs on a lane. An unreadable file is reported as gone.
 Chunk CheckpointSource::ReadChunk(const FetchRequest& request) const {
   Chunk chunk{.request = request, .is_gone = true, .bytes = {}};
   const auto file = setup_.files.OpenReadable(JoinPath(PathOf(request.checkpoint), request.file));
@@ -218,13 +218,13 @@ std::optional<LogIndex> CheckpointSource::pinned() const {
   return lowest;
 }
 
-// --- State transfer.
+// --- Messages.
 //
 // The layouts are in docs/protocol/peer.md, "Checkpoints".
 
 namespace {
 
-// A name comes from another machine and becomes a path here.
+// The name comes from another machine and is used in a path.
 bool IsFileName(std::string_view name) {
   return !name.empty() && name.size() <= 64 && name != "." && name != ".." &&
          name.find('/') == std::string_view::npos && name.find('\0') == std::string_view::npos;

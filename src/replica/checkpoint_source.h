@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Gives peers that are too far behind a checkpoint of this node's store. There is one at a time: it
-// is made when Raft first asks for it, serves all peers, and is made anew when it has become too
-// old: when the log no longer continues it, or when the membership has changed since (a learner
-// ignores a state that does not list it, I-R5). Its tables are hard links, so it costs little until
-// compaction has replaced them.
-//
-// While a peer is served, the log after the checkpoint is kept, and then until the peer has caught
-// up. A peer of which nothing is heard for a while is given up: Raft is told, or it would wait for
-// ever. One thread, but for the file work, which lanes do.
+// Snapshot transfer to peers that are too far behind for the log (Raft dissertation §5): the
+// protocol's messages and the sending side.
 #pragma once
 
 #include <cstdint>
@@ -30,19 +22,17 @@
 
 namespace firn {
 
-// --- State transfer.
+// --- Messages.
 //
-// How a node that is too far behind for the log gets the whole state (Raft dissertation §5): Raft's
-// snapshot message names a checkpoint of the sender's store; the receiver asks for its files, part
-// by part, and tells when they are in place. These are the messages of that conversation. Each
-// question can be asked again: whoever answers keeps nothing about who asked.
+// Raft's snapshot message names a checkpoint of the sender's store. The receiver requests its files
+// chunk by chunk and reports when they are installed. Requests are stateless and can be retried.
 
 inline constexpr std::uint32_t kChunkBytesMax = 256 << 10;
 inline constexpr std::uint64_t kListingBytesMax = std::uint64_t{4} << 20;
-// How much of a file's end its mark covers: the footer of a table, with its random id.
+// A file's mark covers this many trailing bytes, which include a table's footer and random id.
 inline constexpr std::uint64_t kMarkBytes = 4 << 10;
 
-// A file of a checkpoint. Files of one name, size and mark are the same, on whatever node.
+// A checkpoint file. Files with the same name, size and mark are identical, even across nodes.
 struct ListedFile {
   std::string name;
   std::uint64_t size = 0;
@@ -51,15 +41,15 @@ struct ListedFile {
   friend bool operator==(const ListedFile&, const ListedFile&) = default;
 };
 std::string Encode(const std::vector<ListedFile>& listing);
-// kCorruption; also for names that are not of one file in a directory.
+// kCorruption if the listing is malformed or a name is not a plain file name.
 Result<std::vector<ListedFile>> DecodeListing(std::string_view bytes);
 
-// The files that are in a directory. kIo.
+// Fails with kIo.
 Result<std::vector<ListedFile>> ListFiles(FileSystem& files, const std::string& directory);
-// At most `length` bytes from the offset on: fewer where the file ends. kIo.
+// Reads `length` bytes at `offset`, or fewer at the end of the file. kIo.
 Result<std::string> ReadPart(const ReadableFile& file, std::uint64_t offset, std::uint64_t length);
 
-// Asks for bytes of a file, or, without a name, of the listing.
+// Requests a chunk of a file, or of the listing if `file` is empty.
 struct FetchRequest {
   std::uint64_t checkpoint = 0;
   std::string file;
@@ -70,19 +60,19 @@ struct FetchRequest {
 std::string Encode(const FetchRequest& request);
 Result<FetchRequest> DecodeFetchRequest(std::string_view bytes);
 
-// As many bytes as there are, at most kChunkBytesMax.
+// The reply to a FetchRequest, with at most kChunkBytesMax bytes.
 struct Chunk {
   FetchRequest request;
-  bool is_gone = false;  // There is no such checkpoint here (any more).
+  bool is_gone = false;  // The sender does not have the checkpoint.
   std::string bytes;
 
   friend bool operator==(const Chunk&, const Chunk&) = default;
 };
 std::string Encode(const Chunk& chunk);
-// kCorruption, also when the checksum of the bytes is wrong.
+// kCorruption if the chunk is malformed or fails its checksum.
 Result<Chunk> DecodeChunk(std::string_view bytes);
 
-// What became of a checkpoint at the receiver.
+// The receiver's report on whether it installed a checkpoint.
 struct Installed {
   std::uint64_t checkpoint = 0;
   bool is_in_place = false;
@@ -92,48 +82,54 @@ struct Installed {
 std::string Encode(const Installed& installed);
 Result<Installed> DecodeInstalled(std::string_view bytes);
 
-// The data of a Raft snapshot: which checkpoint of the sender it is.
+// The data of a Raft snapshot is the id of the sender's checkpoint.
 std::string EncodeCheckpointId(std::uint64_t id);
 // kCorruption.
 Result<std::uint64_t> DecodeCheckpointId(std::string_view bytes);
 
 // --- Checkpoint source.
+//
+// Serves one checkpoint at a time to all peers. It is created on demand, and replaced when the log
+// no longer continues from it or the membership has changed (a learner ignores a snapshot that does
+// not list it, I-R5). Its tables are hard links, so it is cheap until compaction replaces them.
+//
+// The log after the checkpoint stays pinned until the peer has caught up. A silent peer times out
+// and is reported to Raft, which would otherwise wait forever. Not thread-safe. File I/O runs on
+// lanes.
 
 class CheckpointSource {
  public:
   struct Setup {
     FileSystem& files;
     Scheduler& scheduler;
-    std::string directory;  // The node's.
+    std::string directory;  // The node's directory.
     PeerSender& peers;
-    std::uint64_t first_id = 0;  // Ids count up from here; unique for ever (DriverConfig::boot).
+    std::uint64_t first_id = 0;  // Ids count up from here and never repeat (DriverConfig::boot).
     std::uint64_t patience_ticks = 100;
     std::function<void()> wake;
   };
   explicit CheckpointSource(Setup setup);
 
-  // The state to send to a peer now; nothing while it is being made. `first_index` and
-  // `newest_change` say how old it may be: the log's first entry, the last change of the
-  // membership.
+  // Returns the snapshot to send, or nothing while it is being created. The log's `first_index` and
+  // the last membership change, `newest_change`, limit how old it may be.
   std::optional<StateSnapshot> Get(const std::shared_ptr<Engine>& engine, LogIndex first_index,
                                    LogIndex newest_change);
-  // Raft has told a peer of it.
+  // Raft has sent the peer a snapshot message.
   void NoteSent(NodeId peer);
   void Receive(NodeId from, const FetchRequest& request);
-  // True when the report is about what the peer is being given: Raft is to be told.
+  // Returns true if the report is for the peer's current transfer and must be passed to Raft.
   bool Receive(NodeId from, const Installed& installed);
-  // How far the peers are, as Raft knows it.
   void NoteProgress(const std::vector<PeerProgress>& peers, LogIndex far_enough);
 
-  // Peers that are given up. Raft is to be told that they did not get it.
+  // Returns the peers that timed out. The caller reports their snapshots to Raft as failed.
   std::vector<NodeId> Tick();
-  // Sends what lanes have read.
+  // Sends the chunks that have been read.
   void Turn();
 
-  // Entries after it must be kept. Nothing: no peer needs any.
+  // Entries after this index must be kept. Empty if no peer needs any.
   std::optional<LogIndex> pinned() const;
   bool is_serving() const { return !served_.empty(); }
-  // The peer was told of a checkpoint and has not reported it in place.
+  // Whether the peer was offered a checkpoint and has not reported it installed.
   bool IsAwaitedBy(NodeId peer) const {
     const auto served = served_.find(peer);
     return served != served_.end() && !served->second.is_in_place;
@@ -147,7 +143,7 @@ class CheckpointSource {
   };
   struct Served {
     std::uint64_t checkpoint = 0;
-    LogIndex index;  // Of the checkpoint, and then of what the peer has.
+    LogIndex index;  // The checkpoint's index, later the peer's match index.
     bool is_in_place = false;
     std::uint64_t idle_ticks = 0;
   };
@@ -169,7 +165,7 @@ class CheckpointSource {
   std::uint64_t unused_ticks_ = 0;
   std::map<NodeId, Served> served_;
   std::deque<Question> questions_;
-  NodeId asker_;  // Of the question that is being answered.
+  NodeId asker_;  // Sender of the request being served.
   std::vector<std::uint64_t> to_remove_;
   LaneTask<Result<Checkpoint>> making_;
   LaneTask<Chunk> answering_;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A client of a simulated cluster (replica_testing.h): it remembers what it asked and was told.
+// A client of a simulated cluster (replica_testing.h) that records its requests and their replies.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -15,7 +14,6 @@
 
 namespace firn {
 
-// A client's write, with what became of it.
 struct Write {
   std::string key;
   std::string value;
@@ -33,7 +31,7 @@ class Client {
  public:
   bool forwards = false;
 
-  // Keeps every write for as long as it may be answered: the driver holds views of it.
+  // Keeps each write alive until its reply, because the driver holds views into it.
   Write& Put(TestReplica& node, const std::string& key, const std::string& value) {
     Write& write = writes_->emplace_back();
     write.key = key;
@@ -41,7 +39,7 @@ class Client {
     EncodePut(write.operations, key, value);
     node.driver().Submit(CommandOf(write), forwards,
                          [&write, kept = writes_](const CommandReply& reply) {
-                           FIRN_CHECK(!write.reply);  // Once.
+                           FIRN_CHECK(!write.reply);  // At most one reply.
                            write.reply = reply;
                          });
     return write;

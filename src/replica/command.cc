@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::uint8_t kGroupVersion = 1;
 constexpr std::uint8_t kWideGroupVersion = 2;
-constexpr std::uint8_t kAuthorKind = 5;  // Precedes a command, among whose kinds it is counted.
+constexpr std::uint8_t kAuthorKind = 5;  // Prefixes a command; numbered like Command::Kind.
 
 Error Corrupt(std::string_view what) {
   return {ErrorCode::kCorruption, std::string("group: ").append(what)};

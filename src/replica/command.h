@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What an entry of the replicated log asks of the state machine: a group of clients' commands, each
-// applied whole or not at all, in their order (docs/format/raft-log.md, "group"). Everything that
-// nodes could disagree about, time above all, was decided by the leader and stands in the group.
+// The payload of a Raft log entry: a group of client commands, applied in order and each atomically
+// (docs/format/raft-log.md, "group"). The leader decides everything nondeterministic, especially
+// time, and records it in the group.
 #pragma once
 
 #include <cstdint>
@@ -14,17 +13,17 @@
 
 namespace firn {
 
-// Who asks, and which of its requests this is: a command that was applied under the same tag is not
-// applied again. Without a session (0) nothing is remembered.
+// Identifies a client request, so that a retry is not applied twice. Session 0 disables
+// deduplication.
 struct RequestTag {
   std::uint64_t session = 0;   // Its id: the revision at which it was opened.
-  std::uint64_t sequence = 0;  // Of the session's requests, from 1.
+  std::uint64_t sequence = 0;  // Counts the session's requests from 1.
 
   friend bool operator==(const RequestTag&, const RequestTag&) = default;
 };
 
-// Who sent a command, and the revision of users and roles (etcd::StoreState::auth_revision) at
-// which it was permitted: at another one it is not applied. Empty while users are disabled.
+// The user who sent a command, and the etcd::StoreState::auth_revision at which it was authorized.
+// The command is applied only at that revision. Empty while authentication is disabled.
 struct Author {
   std::string_view user{};
   std::uint64_t auth_revision = 0;
@@ -32,7 +31,7 @@ struct Author {
   friend bool operator==(const Author&, const Author&) = default;
 };
 
-// What must hold for a command to be applied.
+// A precondition for applying a command.
 struct Condition {
   enum class Kind : std::uint8_t { kNone = 0, kAbsent = 1, kValue = 2, kRevision = 3 };
 
@@ -50,8 +49,7 @@ struct Command {
   Kind kind = Kind::kWrite;
   RequestTag tag{};
   Condition condition{};
-  // kWrite: as in docs/format/wal.md; at least one. kEtcd: a command of etcd's API
-  // (etcd/command.h).
+  // kWrite: one or more operations (docs/format/wal.md). kEtcd: an etcd command (etcd/command.h).
   std::string_view operations{};
   Author author{};
 
@@ -59,15 +57,15 @@ struct Command {
 };
 
 struct GroupHeader {
-  std::uint64_t proposal = 0;    // Unique for ever: by it the leader knows its own.
-  std::uint64_t elapsed_ms = 0;  // On the leader's clock since its group before; capped.
-  // Commands of etcd's API may write more rows than the entry has revisions of its own.
+  std::uint64_t proposal = 0;    // Never reused, so the leader recognizes its own proposals.
+  std::uint64_t elapsed_ms = 0;  // Leader time since its previous group; capped.
+  // Lets etcd commands write more rows than the entry's own revision range allows.
   bool is_wide = false;
 };
 
-// What every member of the cluster is known to understand: a number in a row of the store, 0 while
-// there is none. Written once all members say that they support it; from then on the log may hold
-// what came with it (docs/format/replica-state.md, "Cluster level").
+// The cluster level is the feature level that all members support. It is stored in a row (0 if
+// absent), written once every member reports support. From then on the log may use that level's
+// features (docs/format/replica-state.md, "Cluster level").
 inline constexpr std::uint64_t kClusterLevel = 1;  // The highest that this release supports.
 inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
@@ -75,16 +73,15 @@ inline constexpr std::uint64_t kLevelOfJointChanges = 1;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";
-// The operation that writes it, for a Command of kind kWrite.
+// Returns the operation that sets the level, for a kWrite command.
 std::string EncodeClusterLevel(std::uint64_t level);
-// Of its value. 0 when that is no number.
+// Decodes the row's value. Returns 0 if it is malformed.
 std::uint64_t DecodeClusterLevel(std::string_view value);
 
-// Operations that commands of one group may make, so that each has a revision of its own.
+// Limits the operations in a group, so that each gets its own revision.
 inline constexpr std::uint64_t kGroupOperationsMax = 60'000;
 inline constexpr std::uint64_t kElapsedMax = 1'000;  // Milliseconds.
 
-// Builds a group, command by command.
 class GroupBuilder {
  public:
   explicit GroupBuilder(const GroupHeader& header);
@@ -99,7 +96,7 @@ class GroupBuilder {
 };
 
 // Visits the commands of a group in order; views point into `bytes`. Stops at the visitor's first
-// error. kCorruption when it is no group, kUnsupported when a newer version made it.
+// error. kCorruption if the group is malformed, kUnsupported if a newer version wrote it.
 Result<GroupHeader> VisitGroup(std::string_view bytes,
                                const std::function<Result<void>(const Command&)>& visit);
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The layout, and what is summed up, are in docs/protocol/peer.md, "Audits".
+// docs/protocol/peer.md, "Audits", defines the encoding and the checksums.
 #include "replica/consistency_checker.h"
 
 #include <algorithm>
@@ -16,7 +15,7 @@
 namespace firn {
 namespace {
 
-// A node that lags by more points than these is compared at later ones.
+// Comparison points to keep. A node that lags further is compared at later ones.
 constexpr std::size_t kPointsMax = 64;
 
 }  // namespace
@@ -46,7 +45,7 @@ Result<AuditSum> DecodeAuditSum(std::string_view bytes) {
 std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
                                                          Retention retention) {
   ScanOptions options;
-  options.fill_cache = false;  // What clients read stays in it.
+  options.fill_cache = false;  // Do not evict the clients' working set.
   return [rows = std::shared_ptr(engine.NewSequencedIterator(options)),
           retention = std::move(retention)]() -> Result<std::uint64_t> {
     std::uint64_t sum = 0;
@@ -100,8 +99,7 @@ void ConsistencyChecker::Announce(const AuditSum& sum, const Membership& members
 
 Result<void> ConsistencyChecker::Turn(const Membership& membership) {
   if (const std::optional<Result<std::uint64_t>> hash = hash_.Take()) {
-    // Rows that cannot be read are reported by whoever asks for them; the rest goes on being
-    // served.
+    // A failed scan is not fatal: reads of the bad rows report the error, and others still work.
     if (*hash) {
       to_announce_.push_back({.kind = AuditSum::Kind::kRows, .index = hashing_, .sum = **hash});
     }

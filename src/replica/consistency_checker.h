@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+// Detects replica divergence. Nodes exchange two checksums at fixed indexes: a frequent rolling
+// checksum of all entries and their outcomes, and an occasional hash of all rows, which also
+// catches corruption of data at rest. A node stops if a majority of voters disagrees with it. If no
+// checksum has a majority, none can be trusted and all nodes stop.
 //
-// Finds a node whose state has left the others'. Two sums are compared at equal indexes: the
-// rolling checksum of every entry and what became of it, often; and the hash of every row of the
-// store, which also sees what a broken disk or memory did to data at rest, now and then. Nodes tell
-// each other theirs. A node that a majority of the voters disagrees with stops itself; where no sum
-// has a majority, nobody is known to be right and all stop.
-//
-// Belongs to the driver's thread; the rows are read by a lane.
+// Runs on the driver's thread, except for the row scan, which runs on a lane.
 #pragma once
 
 #include <cstdint>
@@ -35,12 +33,11 @@ std::string Encode(const AuditSum& sum);
 // kCorruption.
 Result<AuditSum> DecodeAuditSum(std::string_view bytes);
 
-// Of all keys, values and revisions as of now. Revisions count although clients rarely
-// see them: conditional writes are decided by them. Compaction leaves them as they are. Reads every
-// table once, past the cache. kCorruption, kIo.
-// Forgotten rows do not count: they go at another time on each node.
-// The scan is opened at once and run by the returned function, on any thread. A snapshot alone
-// would not do: it does not protect rows that are forgotten later.
+// Opens a scan now and returns a function that hashes all keys, values and revisions on any thread.
+// Revisions are included because conditional writes depend on them; compaction preserves them. Rows
+// that `retention` forgets are skipped, since each node drops them at a different time. A snapshot
+// alone would not protect rows that are forgotten later. Reads every table once without filling the
+// cache. kCorruption, kIo.
 std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
                                                          Retention retention = {});
 
@@ -57,10 +54,10 @@ class ConsistencyChecker {
 
   explicit ConsistencyChecker(Setup setup);
 
-  // An entry has been applied.
+  // Call after applying each entry.
   void NoteApplied(const StateMachine& machine);
   void Receive(NodeId from, const AuditSum& sum);
-  // Compares what is known. kCorruption: this node must stop; the text says with whom it disagrees.
+  // Compares the checksums. On kCorruption this node must stop; the message lists each node's sum.
   Result<void> Turn(const Membership& membership);
 
  private:
@@ -71,7 +68,7 @@ class ConsistencyChecker {
                        const Membership& membership) const;
 
   const Setup setup_;
-  std::map<Key, std::map<NodeId, std::uint64_t>> sums_;  // By node; of the newest points only.
+  std::map<Key, std::map<NodeId, std::uint64_t>> sums_;  // By node; recent indexes only.
   std::vector<AuditSum> to_announce_;
   LogIndex hashing_;
   bool has_news_ = false;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What the hash of all rows sees, and what it must not see. That nodes act upon it is tested where
-// there are several, in state_snapshot_test.cc.
+// What does and does not affect the row hash. state_snapshot_test.cc tests that a diverged node
+// stops.
 #include "replica/consistency_checker.h"
 
 #include <gtest/gtest.h>
@@ -32,7 +31,7 @@ class Store {
   TestEngine engine_;
 };
 
-TEST(HashRows, TellsApartStoresThatDifferInARevisionOnly) {
+TEST(HashRows, DependsOnRevisions) {
   Store one;
   one->Put("a", "same").value();
   one->Put("b", "same").value();
@@ -42,7 +41,7 @@ TEST(HashRows, TellsApartStoresThatDifferInARevisionOnly) {
   EXPECT_NE(one.Hash(), other.Hash());
 }
 
-TEST(HashRows, SeesKeysAndValues) {
+TEST(HashRows, DependsOnKeysAndValues) {
   Store one;
   one->Put("a", "1").value();
   Store other_value;
@@ -53,8 +52,8 @@ TEST(HashRows, SeesKeysAndValues) {
   EXPECT_NE(one.Hash(), other_key.Hash());
 }
 
-// Each node flushes and compacts at moments of its own.
-TEST(HashRows, IsTheSameWhateverTheShapeOfTheTree) {
+// Nodes flush and compact independently.
+TEST(HashRows, IsIndependentOfTheLsmShape) {
   Store in_memory;
   Store at_the_bottom;
   for (Store* store : {&in_memory, &at_the_bottom}) {
@@ -71,7 +70,7 @@ TEST(HashRows, IsTheSameWhateverTheShapeOfTheTree) {
   EXPECT_EQ(at_the_bottom.Hash(), in_memory.Hash());
 }
 
-TEST(HashRows, IgnoresWhatIsWrittenOrForgottenAfterItWasPrepared) {
+TEST(HashRows, IgnoresChangesAfterItWasPrepared) {
   Store store;
   store.Fill();
   const auto hash = PrepareHashOfRows(store->engine());

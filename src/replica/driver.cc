@@ -12,7 +12,7 @@
 namespace firn {
 namespace {
 
-// While a write is under way, so much waits before it goes into an entry of its own.
+// While a write is in flight, queued commands are proposed only once they reach this size.
 constexpr std::uint64_t kGroupBytesEager = 64 << 10;
 
 // The progress of peers is copied for the status every few ticks.
@@ -26,16 +26,16 @@ constexpr std::size_t kRevokedAtOnce = 100;
 // A turn applies about this much, so that ticks and messages never wait for a long backlog.
 constexpr std::uint64_t kAppliedBytesPerTurn = std::uint64_t{1} << 20;
 
-// Between syncs at process durability: 100 ms as a server ticks.
+// Sync interval at process durability: 100 ms at the server's tick rate.
 constexpr std::uint64_t kSyncTicks = 2;
 
-// How much more of the log is kept for a peer that answers but lags, as one whose disk is full:
-// times what is kept for those that are away.
+// Log retention for a peer that responds but lags (for example, on a full disk), as a multiple of
+// log_bytes_kept.
 constexpr std::uint64_t kKeptForLaggingPeers = 4;
 
-// Half the revisions of an entry are left for what sessions have to write.
+// Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
-  if (command.kind == Command::Kind::kEtcd ||  // It is refused when it is applied.
+  if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
       command.operations.size() / 2 <= kGroupOperationsMax / 2) {
     return true;
   }
@@ -226,8 +226,8 @@ void Driver::Send(const RaftMessage& message) {
   parts_.peers.Send(message);
 }
 
-// Members that do not know authors would stop at one. What another member has forwarded comes from
-// behind the row that says that all know them, though it may not be applied here yet.
+// Older members would stop on a command with an author. Forwarded commands bypass this check: their
+// sender has seen the cluster level rise, even if this node has not applied that yet.
 void Driver::Submit(const Command& command, bool may_forward, Proposals::Reply reply) {
   Command accepted = command;
   if (machine().cluster_level() < kLevelOfAuthors) {
@@ -257,13 +257,13 @@ void Driver::Accept(const Command& command, bool may_forward, Proposals::Reply r
   }
 }
 
-// Whoever has changed something through etcd's API sees that at the node that he asked.
+// Gives etcd clients read-your-writes on the node they are connected to.
 Proposals::Reply Driver::OnceAppliedHere(Proposals::Reply reply) {
   return [this, reply = std::move(reply)](const CommandReply& given) {
     if (given.status != CommandStatus::kDone) {
       return reply(given);
     }
-    // For a command of etcd's API the revision identifies the entry (StateMachine::RunEtcd).
+    // An etcd command's revision identifies its entry (StateMachine::RunEtcd).
     const LogIndex index{(given.outcome.revision + 1) >> kOrdinalBits};
     reads_.AwaitIndex(index, [reply, given](CommandStatus status) {
       reply({.status = status, .outcome = given.outcome});
@@ -271,9 +271,9 @@ Proposals::Reply Driver::OnceAppliedHere(Proposals::Reply reply) {
   };
 }
 
-// --- Leases of etcd's API. Deadlines are the leader's alone.
+// --- etcd leases. Only the leader tracks deadlines.
 
-// A renewal counts only if no other node has come to lead meanwhile, which would not know of it.
+// Confirms leadership first, because a newer leader would not know about the renewal.
 void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply reply) {
   const auto answer = [this, question, term = state_.hard.term,
                        reply = std::move(reply)](CommandStatus status) {
@@ -294,7 +294,7 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
   }
 }
 
-// Time for which the node was stopped does not count: its clients could not renew anything.
+// Time during which the node was paused does not count, since clients could not renew.
 void Driver::AdvanceLeaseClock() {
   constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
   const std::chrono::nanoseconds now = parts_.scheduler.clock().Now();
@@ -416,8 +416,8 @@ void Driver::TransferLeadership(NodeId to) {
   raft_->TransferLeadership(to);
 }
 
-// A snapshot message may be among what was lost. A peer that has it goes on fetching; told of the
-// same checkpoint again, it takes that for the same.
+// The snapshot message may have been lost, so Raft must resend it. A peer that is already fetching
+// the same checkpoint simply continues.
 void Driver::PeerUnreachable(NodeId peer) {
   raft_->ReportUnreachable(peer);
   heard_.erase(peer);
@@ -447,7 +447,7 @@ bool Driver::IsHeard(NodeId peer) const {
   return heard != heard_.end() && ticks_ - heard->second <= config_.election_ticks;
 }
 
-// Raft forgets now and then whom it has heard of, to count them anew: the driver knows better.
+// Raft clears recently_active at each quorum check, so use the driver's own record instead.
 void Driver::NoteProgress() {
   progress_.clear();
   if (is_leader()) {
@@ -488,7 +488,7 @@ Result<void> Driver::Turn() {
   return checker_.Turn(replica_state().membership);
 }
 
-// While a write is under way only a large group is worth an entry.
+// While a write is in flight, only a large group is worth an entry.
 void Driver::ProposeGroup() {
   if (!is_leader() || !proposals_.IsGroupDue() ||
       (writing_ != nullptr && proposals_.waiting_bytes() < kGroupBytesEager)) {
@@ -534,7 +534,7 @@ void Driver::BeginWrite() {
     writing_ = &write;
     StartWriteTask();
   } else {
-    raft_->FinishWrite();  // Its messages only had to wait for the write before.
+    raft_->FinishWrite();  // Its messages only had to wait for the previous write.
   }
 }
 
@@ -663,10 +663,9 @@ std::optional<StateSnapshot> Driver::Snapshot() {
   return source_.Get(machine().shared_engine(), log().FirstIndex(), change);
 }
 
-// In the log lane. The write of the vote record is the switch: before it the old store counts, with
-// its log; after it the new one does, and a log that does not continue it counts for nothing. The
-// state that came with the store knows the segments of another node's log, so it is told of this
-// one's first.
+// Runs on the log lane. Writing the vote record is the commit point: before it, a restart uses the
+// old store and log; after it, the new store, discarding a log that does not continue from it. The
+// fetched state refers to the sender's log segments, so it is first updated to refer to ours.
 Result<Driver::Written> Driver::WriteInstall(const VoteRecord& record) const {
   FIRN_TRY_ASSIGN(const WalNumber segment, log().BeginSegment());
   FIRN_TRY(fetched_->machine->FlushWithMinLogSegment(segment));
@@ -693,8 +692,8 @@ void Driver::SwitchStore() {
   fetched_.reset();
 }
 
-// The flushed state names the oldest segment that opening needs, as it was when the flush began. So
-// what is trimmed here is deleted after the next flush.
+// The flushed state records the oldest segment that recovery needs, as of the start of the flush.
+// Trimmed entries are therefore deleted only after the next flush.
 Result<void> Driver::TrimLog() {
   static_cast<void>(release_.Take());
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
@@ -716,8 +715,8 @@ Result<void> Driver::TrimLog() {
   return {};
 }
 
-// Up to where peers that answer have the log. The entries after that are cheaper to send than the
-// whole state, for which the peer would need space beside its own.
+// The lowest match index among responsive peers. Later entries are cheaper to send than a snapshot,
+// for which the peer would need space for a second store.
 LogIndex Driver::NeededByLaggingPeers() const {
   const LogIndex oldest = log().TrimPoint(kKeptForLaggingPeers * config_.log_bytes_kept);
   LogIndex needed{std::numeric_limits<std::uint64_t>::max()};
@@ -729,8 +728,8 @@ LogIndex Driver::NeededByLaggingPeers() const {
   return needed;
 }
 
-// Entries that have been acknowledged go before a state that is being fetched: until they are
-// written it could not be installed either.
+// The log has priority over a snapshot being fetched, which could not be installed before the
+// pending write finishes anyway.
 void Driver::MakeRoomForLog() {
   if (!is_installing()) {
     fetcher_.MakeRoom();
@@ -749,7 +748,7 @@ bool Driver::IsFull() const {
   return disk_.log_is_full() || (!machine().HasRoom() && machine().engine().lacks_space());
 }
 
-// Beside what is being written; so that a power loss takes two ticks and a sync at most.
+// Runs concurrently with writes. A power failure loses at most two ticks plus one sync.
 Result<void> Driver::SyncBehind() {
   if (std::optional<Result<void>> synced = sync_.Take()) {
     FIRN_TRY(*synced);

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// Drives Raft on one node. It turns messages, commands, ticks and finished disk writes into log
+// entries, outgoing messages, applied state and replies. Two helpers watch the disk and retire
+// stores.
 //
 // Drives Raft on one node: takes what comes in (messages, commands, ticks, finished disk writes),
 // turns it into entries, messages, disk writes and applied state, and answers those who asked.
@@ -47,19 +50,18 @@ namespace firn {
 
 // --- Disk stall detector.
 //
-// Notices a disk that has stopped or is full, and says what follows. A leader with such a disk
-// keeps its followers from electing one that could work: it is to hand over, and if that does not
-// help, to step down. A disk that does not come back ends the node; one that is full may have
-// space again. Knows no clock: time is ticks.
+// Detects a stalled or full disk. A leader with such a disk prevents the election of a healthy one,
+// so it first transfers leadership and, failing that, steps down. A lasting stall stops the node; a
+// full disk does not, since space may be freed. Measures time in ticks.
 
 class DiskStallDetector {
  public:
-  // A write may take so many ticks.
+  // `patience_ticks` is the longest a write may take.
   DiskStallDetector(std::uint64_t election_ticks, std::uint64_t patience_ticks)
       : election_ticks_(election_ticks), patience_ticks_(patience_ticks) {}
 
   enum class Advice : std::uint8_t { kGoOn, kHandOver, kGiveUp };
-  // Each tick: whether a write is under way, and whether something waits for space.
+  // `is_writing`: a write is in flight. `is_full`: the node is waiting for disk space.
   Advice Tick(bool is_writing, bool is_full, bool is_leader) {
     write_ticks_ = is_writing ? write_ticks_ + 1 : 0;
     full_ticks_ = is_full ? full_ticks_ + 1 : 0;
@@ -69,20 +71,20 @@ class DiskStallDetector {
     return is_leader && overdue_ticks() == election_ticks_ ? Advice::kHandOver : Advice::kGoOn;
   }
 
-  // How a write has ended.
+  // Report the result of a write.
   void NoteWritten() {
     write_ticks_ = 0;
     log_is_full_ = false;
   }
   void NoteNoSpace() {
-    write_ticks_ = 0;  // The disk has answered.
+    write_ticks_ = 0;  // The disk is responsive.
     log_is_full_ = true;
   }
 
-  // Whether the last write found no space.
+  // Whether the last write failed with kNoSpace.
   bool log_is_full() const { return log_is_full_; }
   bool is_stalled() const { return overdue_ticks() >= 2 * election_ticks_; }
-  // For how long the disk has not finished the write that it has.
+  // Age of the write in flight.
   std::uint64_t write_ticks() const { return write_ticks_; }
 
  private:
@@ -97,8 +99,8 @@ class DiskStallDetector {
 
 // --- Retired stores.
 //
-// Stores that a state snapshot has replaced, or that were fetched and are not wanted. Readers may
-// still be in one: its files go when the last of them has let go of it. One thread.
+// Stores that a snapshot replaced, or that were fetched but not installed. A store's files are
+// deleted once its last reader releases it. Not thread-safe.
 
 class RetiredStores {
  public:
@@ -112,7 +114,7 @@ class RetiredStores {
     to_close_.push_back(engine);
   }
 
-  // Closes and removes what can be by now. Closing waits for compactions, so a lane does it.
+  // Closes stores and removes unreferenced ones. Closing waits for compactions, so it uses a lane.
   void Turn() {
     static_cast<void>(closing_.Take());
     if (!to_close_.empty() && !closing_.is_under_way()) {
@@ -149,32 +151,33 @@ class RetiredStores {
 struct DriverConfig {
   NodeId id;
   std::uint64_t seed = 0;
-  // Random, of this run: makes proposals, read contexts and ids of checkpoints unique for ever.
+  // Random per run, so that proposal ids, read contexts and checkpoint ids never repeat.
   std::uint64_t boot = 0;
   std::uint64_t election_ticks = 10;
   std::uint64_t group_bytes_max = std::uint64_t{1} << 20;
-  std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20;  // Of commands; more are refused.
-  std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // For peers that were away.
-  // A follower accepts no more entries while so many committed bytes wait for its memtables.
+  std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20;  // Limit on queued commands.
+  std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // Retained for peers to catch up.
+  // A follower drops appends while more committed bytes than this wait to be applied.
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
-  // Commands and reads wait for others when many came lately; the owner bounds that (StopBatching).
+  // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
   bool gathers = false;
-  std::uint64_t disk_patience_ticks = 600;       // A write that takes longer ends the node.
-  std::uint64_t audit_history_interval = 1'024;  // Entries between comparisons of checksums,
-  std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // and of all rows.
-  ReplicaTimings* timings = nullptr;            // Outlives the driver. Null: nobody wants to know.
-  PlantedDefect defect = PlantedDefect::kNone;  // Tests alone.
+  std::uint64_t disk_patience_ticks = 600;       // A write that takes longer stops the node.
+  std::uint64_t audit_history_interval = 1'024;  // Entries between checksum comparisons.
+  std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
+  ReplicaTimings* timings = nullptr;                           // Optional. Must outlive the driver.
+  PlantedDefect defect = PlantedDefect::kNone;                 // For tests only.
 };
 
-// What a driver works with. Outlives it.
+// The driver's dependencies, which must outlive it.
 struct DriverParts {
-  NodeParts& node;         // Its machine is replaced when a state snapshot is installed.
-  const NodeSetup& setup;  // The node's.
+  NodeParts& node;  // Its machine is replaced when a state snapshot is installed.
+  const NodeSetup& setup;
   PeerSender& peers;
   Scheduler& scheduler;
-  std::function<void()> wake;  // Any thread: makes the owner call Turn soon. Short, calls nothing.
-  // The state machine has another store, or what it says of etcd's API, the members or the
-  // cluster's level has changed; called before anything is answered that needs it. May be null.
+  // Asks the owner to call Turn soon. Called on any thread; must be quick and not call back.
+  std::function<void()> wake;
+  // Called when the store is replaced or the etcd state, membership or cluster level changes,
+  // before any reply that depends on it. May be null.
   std::function<void(const StateMachine&)> on_store;
 };
 
@@ -185,32 +188,32 @@ class Driver final : private RaftHost {
                                                const DriverParts& parts);
   ~Driver();
 
-  // Inputs; each is followed by Turn, one or many at a time.
-  Result<void> Tick(std::uint64_t elapsed_ms);  // kCorruption: what was flushed cannot be read.
-  // What is no message is ignored: the transport has checked who sends.
+  // Inputs. Call Turn after each one, or after a batch of them.
+  Result<void> Tick(std::uint64_t elapsed_ms);  // kCorruption: the flushed state is unreadable.
+  // Ignores malformed messages. The transport has verified the sender.
   void Receive(NodeId from, PeerMessageKind kind, std::string_view bytes);
-  // The command's views must hold until the reply, which comes once, from Turn or at once. Where
-  // this node does not lead, the command goes to the leader, or is answered with kNotLeader.
+  // The command's views must stay valid until `reply` is called, exactly once and possibly inline.
+  // A follower forwards the command to the leader or replies kNotLeader.
   void Submit(const Command& command, bool may_forward, Proposals::Reply reply);
-  // Replies with kDone once the state machine holds every write that was acknowledged anywhere
-  // before the call, with kUnknown when that could not be found out.
+  // Replies kDone once the state machine holds every write that any node acknowledged before the
+  // call, or kUnknown if that cannot be confirmed.
   void Read(ReadIndexQueue::Reply reply);
   void ReadStale(std::uint64_t age_ms_max, const ReadIndexQueue::Reply& reply) {
     reads_.AddStale(age_ms_max, applied(), reply);
   }
-  // One at a time; the reply comes when it was applied.
+  // One change at a time. Replies once it is applied.
   void ChangeMembership(const MembershipRequest& request,
                         std::function<void(const MembershipReply&)> reply);
-  void TransferLeadership(NodeId to);  // 0: the voter that is furthest.
-  // Answers the commands that wait here: kUnknown for those that are in the log already.
+  void TransferLeadership(NodeId to);  // 0 picks the most up-to-date voter.
+  // Fails pending commands. Those already in the log get kUnknown.
   void GiveUpWaiting() { proposals_.AbortPending(); }
   void PeerUnreachable(NodeId peer);
 
-  // Does all there is to do and does not wait. An error is final: the node must stop.
+  // Does all pending work without waiting. Errors are fatal: the node must stop.
   Result<void> Turn();
 
-  // How many more would make a group of those that wait; 0: none are waited for. A Turn after
-  // StopBatching goes on with what is there.
+  // How many more requests would complete the current batch; 0 if it is not waiting for any. After
+  // StopBatching, the next Turn sends the partial batch.
   struct Missing {
     std::size_t commands = 0;
     std::size_t reads = 0;
@@ -233,24 +236,24 @@ class Driver final : private RaftHost {
   LogIndex applied() const { return machine().state().index; }
   LogIndex durable_last() const { return log().LastIndex(); }
   std::uint64_t waiting_bytes() const { return proposals_.waiting_bytes(); }
-  // As a leader knows its peers, as of a moment ago.
+  // The leader's view of its peers; may be a few ticks old.
   const std::vector<PeerProgress>& progress() const { return progress_; }
-  // A state snapshot is being put in place.
+  // Whether a snapshot is being installed.
   bool is_installing() const { return raft_->log().PendingSnapshot() != nullptr; }
-  // Ticks for which the disk has not finished the write that it has.
+  // Age of the write in flight.
   std::uint64_t write_overdue_ticks() const { return disk_.write_ticks(); }
-  // The node waits for space, for its log, its tables or the state that it is to get.
+  // Whether the node lacks disk space for its log, its tables or an incoming snapshot.
   bool needs_space() const { return IsFull() || fetcher_.lacks_space(); }
 
  private:
   // What the log lane has made durable.
   struct Written {
     RaftLog::Places places;
-    std::optional<LogPlace> start;  // Of the log that a state snapshot begins.
+    std::optional<LogPlace> start;  // Where the log restarts after a snapshot.
   };
   struct PendingChange {
     NodeId node;
-    LogIndex index;  // Of its entry.
+    LogIndex index;
     std::function<void(const MembershipReply&)> reply;
     std::uint64_t ticks = 0;
   };
@@ -273,8 +276,8 @@ class Driver final : private RaftHost {
   void ProposeGroup();
   void StartReadRound();
   void SuspectLeader();
-  // Whether a message of Raft has come from the peer within an election timeout, and the wire has
-  // not said since that it cannot be reached.
+  // Whether the peer sent a Raft message within the last election timeout and has not been reported
+  // unreachable since.
   bool IsHeard(NodeId peer) const;
 
   bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }
@@ -293,7 +296,7 @@ class Driver final : private RaftHost {
   Result<void> ApplyChange(const LogEntry& entry);
   void ShowStore() const;
 
-  // Leases of etcd's API.
+  // etcd leases.
   void AnswerOnLease(const etcd::AskLease& question, Proposals::Reply reply);
   void AdvanceLeaseClock();
   void RevokeExpired();
@@ -305,14 +308,14 @@ class Driver final : private RaftHost {
   void MakeRoomForLog();
   void DropFetched();
 
-  // Forgets entries that tables hold and that no peer is likely to ask for, and deletes segments
-  // that the flushed state says are not needed.
+  // Trims flushed entries that no peer is likely to need, and deletes the segments that the flushed
+  // state no longer refers to.
   Result<void> TrimLog();
   LogIndex NeededByLaggingPeers() const;
   Result<void> WatchDisk();
-  // At process durability: has what was written synced now and then.
+  // Syncs the log periodically at process durability.
   Result<void> SyncBehind();
-  // Nothing can be written, or not be applied, until there is space on the disk.
+  // Whether a full disk blocks writing or applying.
   bool IsFull() const;
   void NoteProgress();
 
@@ -320,22 +323,22 @@ class Driver final : private RaftHost {
   const DriverParts parts_;
   std::unique_ptr<Raft> raft_;
   RaftState state_;
-  std::map<NodeId, std::uint64_t> heard_;  // At which tick a message of Raft last came.
+  std::map<NodeId, std::uint64_t> heard_;  // Tick of each peer's last Raft message.
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
   std::chrono::nanoseconds lease_clock_ = parts_.scheduler.clock().Now();  // As last read.
-  std::size_t revocations_in_flight_ = 0;                                  // Of expired leases.
+  std::size_t revocations_in_flight_ = 0;
 
   LogWrite* writing_ = nullptr;  // From Raft::BeginWrite to FinishWrite.
   DiskStallDetector disk_;
-  bool retry_write_ = false;  // There was no space; to be tried again at the next tick.
+  bool retry_write_ = false;  // The disk was full; retry at the next tick.
   VoteRecord durable_vote_;
-  bool is_unsynced_ = false;  // Entries were written since a sync of SyncBehind began.
+  bool is_unsynced_ = false;  // Entries were written since SyncBehind last started a sync.
   WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
-  LogIndex newest_change_;    // The last change of the membership applied in this life.
+  LogIndex newest_change_;    // The last membership change applied in this run.
   std::optional<PendingChange> change_;
   std::optional<CheckpointFetcher::Fetched> fetched_;  // To be installed.
-  std::uint64_t store_ = 0;                            // The number of the store that counts.
+  std::uint64_t store_ = 0;                            // The number of the active store.
 
   Proposals proposals_;
   ReadIndexQueue reads_;
@@ -343,7 +346,7 @@ class Driver final : private RaftHost {
   ConsistencyChecker checker_;
   CheckpointSource source_;
   CheckpointFetcher fetcher_;
-  // Last: they wait for lanes that use what stands above.
+  // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<Written>> write_;
   LaneTask<Result<void>> release_;
   RetiredStores retired_;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Large deletes and leases of etcd's API, in a simulated cluster.
+// Large etcd deletes and etcd leases in a simulated cluster.
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
@@ -112,7 +111,7 @@ TEST_F(EtcdDriverTest, AppliesAPutThatSharesItsEntryWithALargeWrite) {
   EXPECT_EQ(Apply(TxnWith({etcd::Put{.key = "key"}})).refusal, etcd::TxnError::kNone);
 }
 
-TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalAndNotFromTheTickBefore) {
+TEST_F(EtcdDriverTest, CountsATtlFromTheGrantOrRenewalNotThePreviousTick) {
   // The request arrives 900 ms into the interval that the next tick reports.
   const auto submit_before_tick = [this](const etcd::Command& command) {
     leader().scheduler().Advance(std::chrono::milliseconds(900));

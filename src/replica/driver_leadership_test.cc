@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What clients and operators notice of a leader's end, and of the beginning of the next.
+// Leader changes as clients and operators see them.
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
@@ -12,8 +11,8 @@ bool SeesAllActive(TestReplica& leader) {
   return std::ranges::all_of(leader.driver().progress(), &PeerProgress::recently_active);
 }
 
-// Raft forgets every ten ticks whom it has heard of, whenever the leader came to lead.
-TEST(Leadership, ALeaderAlwaysKnowsWhoIsThere) {
+// Raft resets its activity flags every ten ticks. That must not show, whenever the term began.
+TEST(Leadership, LeaderAlwaysKnowsWhichPeersAreActive) {
   TestCluster cluster(3, 5);
   ElectLeader(cluster);
   for (int turn = 0; turn < 12; ++turn) {
@@ -23,7 +22,7 @@ TEST(Leadership, ALeaderAlwaysKnowsWhoIsThere) {
     ASSERT_TRUE(cluster.StepUntil([&] {
       return cluster.Leader() != nullptr && cluster.Leader() != &before;
     })) << "there is always an heir";
-    cluster.Steps(25);  // For its peers to answer, and for it to look.
+    cluster.Steps(25);  // Let the peers reply and the leader refresh its progress.
     for (int step = 0; step < 120; ++step) {
       cluster.Step();
       ASSERT_TRUE(SeesAllActive(ElectLeader(cluster))) << turn << " " << step;
@@ -48,7 +47,7 @@ TEST(Leadership, AForwardedWriteIsAnsweredSoonAfterItsLeaderIsLost) {
   ASSERT_TRUE(cluster.StepUntil([&] { return cluster.Leader() != nullptr; }));
 }
 
-TEST(Leadership, AWriteForALeaderThatCannotBeReachedIsRefusedAtOnce) {
+TEST(Leadership, WriteFailsFastWhenTheLeaderIsUnreachable) {
   TestCluster cluster(3, 5);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -63,7 +62,7 @@ TEST(Leadership, AWriteForALeaderThatCannotBeReachedIsRefusedAtOnce) {
       << "it never left, so it may be repeated";
 }
 
-TEST(Leadership, MoreThanTheWireTakesIsNotForwarded) {
+TEST(Leadership, LimitsForwardedBytesInFlight) {
   TestCluster cluster(3, 5);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -77,7 +76,7 @@ TEST(Leadership, MoreThanTheWireTakesIsNotForwarded) {
   EXPECT_EQ(second.reply->status, CommandStatus::kOverloaded);
 }
 
-// A follower whose memtables cannot be flushed applies nothing, and votes all the same.
+// A follower that cannot flush its memtables stops applying but still votes.
 TEST(Leadership, VotesDoNotWaitForMemtables) {
   TestCluster cluster(3, 5);
   TestReplica& leader = ElectLeader(cluster);
@@ -103,8 +102,8 @@ TEST(Leadership, VotesDoNotWaitForMemtables) {
   EXPECT_FALSE(full.machine().HasRoom());
 }
 
-// Raft refuses a change while the new leader has not applied what was there before it.
-TEST(Leadership, AChangeThatComesTooEarlyIsAnsweredAtOnce) {
+// Raft refuses a change until a new leader has applied the entries from earlier terms.
+TEST(Leadership, PrematureMembershipChangeFailsFast) {
   TestCluster cluster(3, 5);
   TestReplica& old = ElectLeader(cluster);
   cluster.Steps(20);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What a driver does when its log is not what Raft takes it for, and when entries are large.
+// How the driver handles an unreadable, full or rolled-back log, and large entries.
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
@@ -8,8 +7,8 @@
 namespace firn::driver_log_test {
 namespace {
 
-// What has to be applied at a start is read back from the log.
-TEST(DriverLog, ANodeThatCannotReadItsLogStopsWithTheErrorOfTheDisk) {
+// At startup, unapplied entries are read back from the log.
+TEST(DriverLog, UnreadableLogStopsTheNodeWithTheIoError) {
   TestCluster cluster(1, 2);
   TestReplica& node = ElectLeader(cluster);
   Client client;
@@ -31,7 +30,7 @@ TEST(DriverLog, ANodeThatCannotReadItsLogStopsWithTheErrorOfTheDisk) {
   cluster.on_error = nullptr;
 }
 
-TEST(DriverLog, ANodeWaitsForSpaceAsLongAsItTakes) {
+TEST(DriverLog, WaitsIndefinitelyForDiskSpace) {
   TestCluster cluster(3, 4);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -41,7 +40,7 @@ TEST(DriverLog, ANodeWaitsForSpaceAsLongAsItTakes) {
                       .for_ever = true,
                       .code = ErrorCode::kNoSpace});
   Client client;
-  for (int i = 0; i < 1'500; ++i) {  // More than twice the patience with a disk that is silent.
+  for (int i = 0; i < 1'500; ++i) {  // Keep the disk full for a long time.
     client.Put(leader, "key" + std::to_string(i), std::string(i < 300 ? 4'000 : 1, 'v'));
     cluster.Step();
   }
@@ -51,7 +50,7 @@ TEST(DriverLog, ANodeWaitsForSpaceAsLongAsItTakes) {
       [&] { return full.driver().applied() == leader.driver().applied(); }, 1'000));
 }
 
-TEST(DriverLog, ANodeWhoseDirectoryWasSetBackStopsAndSaysWhatToDo) {
+TEST(DriverLog, RolledBackNodeStopsWithInstructions) {
   TestCluster cluster(3, 7);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -71,15 +70,15 @@ TEST(DriverLog, ANodeWhoseDirectoryWasSetBackStopsAndSaysWhatToDo) {
     error = given;
     stopped.Stop();
   };
-  cluster.cut = {{node.id(), leader.id()}};  // It hears before it can ask for what it lacks.
+  cluster.cut = {{node.id(), leader.id()}};  // A heartbeat arrives before it can catch up.
   ASSERT_TRUE(cluster.StepUntil([&] { return error.has_value(); }, 100));
   EXPECT_NE(error->context.find("remove member " + std::to_string(node.id().value)),
             std::string::npos)
       << error->context;
 }
 
-// More than Raft lets a leader have uncommitted, while disks are slow.
-TEST(DriverLog, LargeWritesWaitForTheirTurn) {
+// Exceeds the leader's limit on unapplied bytes while the disks are slow.
+TEST(DriverLog, ThrottledLargeWritesEventuallySucceed) {
   TestCluster cluster(3, 3);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);

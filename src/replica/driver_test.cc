@@ -32,7 +32,7 @@ TEST(Driver, NothingIsAcknowledgedBeforeItsEntryIsSynced) {
   EXPECT_TRUE(cluster.StepUntil([&] { return write.reply.has_value(); }));
 }
 
-TEST(Driver, FiveNodesApplyTheSame) {
+TEST(Driver, FiveNodesReachTheSameState) {
   TestCluster cluster(5, 7);
   TestReplica& leader = ElectLeader(cluster);
   Client client;
@@ -50,7 +50,7 @@ TEST(Driver, FiveNodesApplyTheSame) {
   }
 }
 
-TEST(Driver, CommandsThatWaitShareAnEntry) {
+TEST(Driver, QueuedCommandsShareAnEntry) {
   TestCluster cluster(3, 3);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -75,9 +75,9 @@ TEST(Driver, AFollowerRefusesWritesAndKnowsTheLeader) {
   EXPECT_EQ(follower.driver().state().leader, leader.id());
 }
 
-// A leader that reaches one follower alone goes on with entries that another leader replaces, while
-// that follower's disk is slow: what its one write held twice must not be written twice.
-TEST(Driver, CommittedEntriesAreNotWrittenAgainWhenThoseAfterThemAreReplaced) {
+// A slow follower has one write in flight with both a committed entry and an entry that the next
+// leader replaces. The committed entry must not be written twice.
+TEST(Driver, DoesNotRewriteCommittedEntriesWhenLaterOnesAreReplaced) {
   TestCluster cluster(5, 3);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -111,7 +111,7 @@ TEST(Driver, CommittedEntriesAreNotWrittenAgainWhenThoseAfterThemAreReplaced) {
   ASSERT_TRUE(cluster.StepUntil([&] { return ValueAt(slow, "b") == "2"; }));
 }
 
-TEST(Driver, TooMuchThatWaitsIsRefusedAtOnce) {
+TEST(Driver, RejectsCommandsWhenTheQueueIsFull) {
   TestCluster cluster(3, 3);
   TestReplica& leader = ElectLeader(cluster);
   Client client;
@@ -145,8 +145,8 @@ TEST(Driver, ReadsSeeEveryWriteAcknowledgedBeforeThem) {
   }
 }
 
-// What comes to a node that was paused is handled before its next tick.
-TEST(Driver, AStaleReadIsNotAnsweredFromBeforeAPause) {
+// A node resuming from a pause handles requests before its next tick.
+TEST(Driver, StaleReadCountsTimeSpentPaused) {
   TestCluster cluster(3, 11);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -174,7 +174,7 @@ TEST(Driver, AStaleReadIsNotAnsweredFromBeforeAPause) {
   EXPECT_EQ(ValueAt(follower, "a"), "during the pause");
 }
 
-// Writes until the disk, which has no more space, has taken all that fits.
+// Writes until the node reports a full disk. Returns the writes still pending.
 std::vector<Write*> FillUp(TestCluster& cluster, TestReplica& node, Client& client) {
   std::vector<Write*> pending;
   node.files().SetQuota(0);
@@ -192,7 +192,7 @@ std::vector<Write*> FillUp(TestCluster& cluster, TestReplica& node, Client& clie
   return pending;
 }
 
-TEST(DriverOnAFullDisk, OfASingleNodeRefusesWritesAndIsReadUntilThereIsSpace) {
+TEST(DriverOnAFullDisk, SingleNodeRejectsWritesButServesReads) {
   TestCluster cluster(1, 5);
   TestReplica& node = ElectLeader(cluster);
   Client client;
@@ -224,7 +224,7 @@ TEST(DriverOnAFullDisk, OfASingleNodeRefusesWritesAndIsReadUntilThereIsSpace) {
   }
 }
 
-TEST(DriverOnAFullDisk, OfALeaderMakesItHandOver) {
+TEST(DriverOnAFullDisk, LeaderTransfersLeadership) {
   TestCluster cluster(3, 5);
   TestReplica& full = ElectLeader(cluster);
   cluster.Steps(20);
@@ -239,7 +239,7 @@ TEST(DriverOnAFullDisk, OfALeaderMakesItHandOver) {
   EXPECT_TRUE(cluster.StepUntil([&] { return ValueAt(full, "after").has_value(); }));
 }
 
-TEST(Driver, AReadWithoutALeaderIsGivenUp) {
+TEST(Driver, ReadTimesOutWithoutALeader) {
   TestCluster cluster(3, 5);
   ElectLeader(cluster);
   cluster.isolated = {{1}, {2}, {3}};
@@ -250,7 +250,7 @@ TEST(Driver, AReadWithoutALeaderIsGivenUp) {
   EXPECT_EQ(status, CommandStatus::kUnknown);
 }
 
-TEST(Driver, AnIsolatedLeaderAnswersNothingAndSaysThatItDoesNotKnow) {
+TEST(Driver, IsolatedLeaderRepliesUnknown) {
   TestCluster cluster(3, 9);
   TestReplica& old = ElectLeader(cluster);
   cluster.Steps(20);
@@ -271,7 +271,7 @@ TEST(Driver, AnIsolatedLeaderAnswersNothingAndSaysThatItDoesNotKnow) {
   EXPECT_EQ(ValueAt(old, "a"), "kept");
 }
 
-TEST(Driver, TheLogIsTrimmedBehindFlushes) {
+TEST(Driver, TrimsTheLogAfterFlushes) {
   TestCluster cluster(1, 2);
   TestReplica& leader = ElectLeader(cluster);
   Client client;
@@ -290,7 +290,7 @@ TEST(Driver, TheLogIsTrimmedBehindFlushes) {
   EXPECT_EQ(ValueAt(leader, "key0"), std::string(1000, 'x'));
 }
 
-TEST(Driver, AFailedSyncEndsTheNode) {
+TEST(Driver, FailedSyncStopsTheNode) {
   TestCluster cluster(1, 2);
   TestReplica& leader = ElectLeader(cluster);
   cluster.Steps(20);
@@ -308,8 +308,8 @@ TEST(Driver, AFailedSyncEndsTheNode) {
   EXPECT_EQ(write.reply->status, CommandStatus::kUnknown);
 }
 
-// Bad weather, crashes with power loss and isolation, then calm: whatever was acknowledged is
-// there, on every node, and what a key holds was written to it.
+// Injects network faults, power loss and partitions, then heals the cluster and checks that every
+// node has all acknowledged writes.
 class Storm {
  public:
   Storm(std::uint64_t count, std::uint64_t seed) : cluster_(count, seed), random_(seed + 1) {}
@@ -384,8 +384,7 @@ class Storm {
     }
   }
 
-  // The value of a key is of the acknowledged write with the largest revision, or of one whose
-  // status is not known.
+  // Each key must hold its newest acknowledged write, or a later one with unknown status.
   void Check(TestReplica& node) {
     EXPECT_EQ(ValueAt(node, "last"), "one") << node.id().value;
     std::map<std::string, const Write*> newest;
@@ -412,7 +411,7 @@ class Storm {
   Client client_;
 };
 
-TEST(DriverStorm, WhatWasAcknowledgedSurvivesLossDelayIsolationAndPowerLoss) {
+TEST(DriverStorm, AcknowledgedWritesSurviveNetworkFaultsAndPowerLoss) {
   std::uint64_t acknowledged = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -11,7 +11,7 @@
 
 namespace firn {
 
-// --- Etcd history.
+// --- Current and historical reads.
 
 namespace {
 
@@ -61,7 +61,7 @@ Result<std::optional<etcd::RowReader::Row>> HistoricalReader::Get(std::string_vi
               : Error{ErrorCode::kBusy, "etcd row: the disk is needed"};
 }
 
-// Where nothing was written since, there is no snapshot of the moment yet, but one of the same.
+// The sequence may be ahead of the engine's latest write, in which case the state is the same.
 std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
                                          std::uint64_t sequence) {
   std::optional<Snapshot> snapshot =
@@ -69,7 +69,7 @@ std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
   return snapshot ? std::make_unique<HistoricalReader>(engine, *std::move(snapshot)) : nullptr;
 }
 
-// --- Etcd rows.
+// --- Applying an entry.
 
 namespace {
 
@@ -108,8 +108,7 @@ Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) 
              : std::nullopt;
 }
 
-// Two walks side by side, over what is stored and what was written since. Where both have a row,
-// what was written counts.
+// Iterates over stored rows and pending writes together. A pending write shadows a stored row.
 class EtcdRows::Cursor final : public etcd::RowCursor {
  public:
   Cursor(const Engine& engine, const WrittenRows& written, const etcd::RowRange& range)
@@ -150,7 +149,7 @@ class EtcdRows::Cursor final : public etcd::RowCursor {
   Result<void> status() const override { return stored_->status(); }
 
  private:
-  // Finds out whose row is next, past those that were overwritten or deleted.
+  // Picks the source of the next row, skipping overwritten and deleted ones.
   void Settle() {
     for (;;) {
       is_written_ =

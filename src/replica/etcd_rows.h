@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The rows of etcd's API in the engine: of now, and of every moment that is kept
-// (db/compaction/version_filter.h). A moment is a sequence of the engine.
+// Stores the etcd API's rows in the engine: reads at the latest or any retained sequence
+// (db/compaction/version_filter.h), and writes while a log entry is applied.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +18,9 @@
 
 namespace firn {
 
-// --- Etcd history.
+// --- Current and historical reads.
 
-// Of the latest state, or of a snapshot that the iterator keeps.
+// Scans the latest state, or `snapshot`, which the iterator pins.
 std::unique_ptr<etcd::RowCursor> OpenRows(const Engine& engine, const etcd::RowRange& range,
                                           const Snapshot* snapshot = nullptr);
 
@@ -30,7 +29,7 @@ class HistoricalReader final : public etcd::RowReader {
   HistoricalReader(std::shared_ptr<Engine> engine, Snapshot snapshot)
       : engine_(std::move(engine)), snapshot_(std::move(snapshot)) {}
 
-  // From then on a row that memory does not hold is kBusy, and nobody waits for the disk.
+  // Makes Get return kBusy instead of waiting for the disk.
   void StayInMemory() { stays_in_memory_ = true; }
 
   Result<std::optional<Row>> Get(std::string_view name) const override;
@@ -44,7 +43,7 @@ class HistoricalReader final : public etcd::RowReader {
   bool stays_in_memory_ = false;
 };
 
-// Null when that moment is no longer kept. Whatever was written up to it has to be applied here.
+// Null if the sequence is no longer retained. All writes up to it must have been applied locally.
 std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
                                          std::uint64_t sequence);
 
@@ -60,18 +59,18 @@ class EtcdHistory final : public etcd::History {
   const std::shared_ptr<Engine> engine_;
 };
 
-// --- Etcd rows.
+// --- Applying an entry.
 //
-// The rows of etcd's API while an entry of the log is applied. The engine sees nothing of an entry
-// before its end, so what the entry has written so far is kept here, in order.
+// The engine receives an entry's writes only at the end, so this class overlays the writes so far
+// on the stored rows.
 
 class EtcdRows final : public etcd::RowStore {
  public:
-  // The entry's operations, which go to the engine at its end.
+  // The entry's write batch.
   struct Operations {
     std::string& encoded;
     std::uint64_t& count;
-    std::uint64_t first_revision = 0;  // The engine's sequence of the first.
+    std::uint64_t first_revision = 0;  // The first operation's sequence.
     std::uint64_t count_max = 0;
     bool is_wide = false;  // Limited in bytes instead of by `count_max`.
   };
@@ -91,7 +90,7 @@ class EtcdRows final : public etcd::RowStore {
 
  private:
   struct Written {
-    std::optional<std::string> value;  // Nothing: deleted.
+    std::optional<std::string> value;  // Empty if deleted.
     std::uint64_t sequence = 0;
   };
   using WrittenRows = std::map<std::string, Written, std::less<>>;

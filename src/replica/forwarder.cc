@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The layouts are in docs/protocol/peer.md, "Forwarding"; statuses and codes go by number.
+// See docs/protocol/peer.md, "Forwarding". Statuses and codes are sent as their numeric values.
 #include "replica/forwarder.h"
 
 #include <algorithm>
@@ -13,11 +12,11 @@
 namespace firn {
 namespace {
 
-// Of one life of a sender; and lives of which something is remembered.
+// Limits on the numbers remembered per window, and on the number of windows.
 constexpr std::size_t kTakenMax = 16 << 10;
 constexpr std::size_t kWindowsMax = 64;
 
-// For the last answers of a leader that is none any more.
+// Grace period for replies from a former leader.
 constexpr std::uint64_t kFarewellTicks = 2;
 
 void PutId(std::string& out, const ForwardId& id) {
@@ -146,13 +145,13 @@ void Forwarder::Receive(NodeId from, std::string_view bytes, Term leading, const
   if (!Take(id)) {
     return;
   }
-  // The command's views hold as long as the reply does.
+  // The callback keeps the command's views alive.
   const auto held = std::make_shared<const std::string>(std::move(decoded->group));
   submit(*OnlyCommand(*held),
          [this, from, id, held](const CommandReply& reply) { Answer(from, id, reply); });
 }
 
-// Whether it was not taken before.
+// Returns false for a duplicate, or if there is no room for another window.
 bool Forwarder::Take(const ForwardId& id) {
   if (!windows_.contains(id.boot) && windows_.size() >= kWindowsMax) {
     return false;
@@ -174,8 +173,8 @@ bool Forwarder::WasTaken(const ForwardId& id) const {
          (id.number < window->second.floor || window->second.taken.contains(id.number));
 }
 
-// Of a command for a leader that this node is not. It may be a copy that the network held back: the
-// other one was perhaps taken while the node led. Nothing: that one is answered when it ends.
+// The status for a command whose term this node does not lead. It may be a delayed duplicate of one
+// accepted earlier. Returns nothing if it is known to be, since the original gets the reply.
 std::optional<CommandStatus> Forwarder::StatusOfLate(const ForwardId& id, Term term) const {
   if (term == taken_term_) {
     return WasTaken(id) ? std::nullopt : std::optional(CommandStatus::kNotLeader);

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+// Forwards client commands to the leader and relays the replies. A command runs at most once, even
+// if the network duplicates or delays it: it names a term, and that term's leader, which is a
+// single run of a single node, remembers what it has accepted. The status is kUnknown if no reply
+// arrives before the timeout, or shortly after the leader is lost.
 //
-// Carries a client's command from the node it came to, to the leader, and the answer back. A
-// command that is forwarded is run at most once, even if the network repeats it or delivers it long
-// after: it names the term whose leader it is for, and the leader of that term, which is one node
-// in one life, remembers what it has taken. No answer within the patience, or soon after that
-// leader was lost, means that the status is unknown.
-//
-// Belongs to the driver's thread.
+// Runs on the driver's thread.
 #pragma once
 
 #include <compare>
@@ -24,23 +22,23 @@
 
 namespace firn {
 
-// Of a forwarded command, unique for ever.
+// Identifies a forwarded command. Never reused.
 struct ForwardId {
-  std::uint64_t boot = 0;    // Of the sender's life.
-  std::uint64_t number = 0;  // Ascending in it.
+  std::uint64_t boot = 0;    // Identifies the sender's run.
+  std::uint64_t number = 0;  // Increases within that run.
 
   friend auto operator<=>(const ForwardId&, const ForwardId&) = default;
 };
 
 struct ForwardedCommand {
   ForwardId id;
-  Term term;          // Whose leader is asked.
+  Term term;          // Only this term's leader may run it.
   std::string group;  // The command, as a group of one.
 
   friend bool operator==(const ForwardedCommand&, const ForwardedCommand&) = default;
 };
 std::string Encode(const ForwardedCommand& forwarded);
-// kCorruption, also when the group has not exactly one command; kUnsupported.
+// kCorruption if malformed or the group does not have exactly one command; kUnsupported.
 Result<ForwardedCommand> DecodeForwardedCommand(std::string_view bytes);
 
 struct ForwardedReply {
@@ -59,10 +57,10 @@ class Forwarder {
   struct Setup {
     PeerSender& peers;
     std::uint64_t boot = 0;  // DriverConfig::boot.
-    Term born{};             // When this life of the node began.
+    Term born{};             // The term at startup.
     std::uint64_t patience_ticks = 60;
-    // Commands without an answer yet; more are refused. A wire drops what it has no room for, and
-    // nobody would hear of that.
+    // Limits on commands in flight. Any more are rejected, because the transport would drop them
+    // silently.
     std::uint64_t waiting_max = 10'000;
     std::uint64_t waiting_bytes_max = std::uint64_t{8} << 20;
   };
@@ -72,16 +70,15 @@ class Forwarder {
   Forwarder(const Forwarder&) = delete;
   Forwarder& operator=(const Forwarder&) = delete;
 
-  // The wire has lost this node, or a term has begun: those who wait for a leader that was are
-  // answered soon, if it does not do that itself.
+  // Call when a node is unreachable or a new term begins. Commands sent to the former leader then
+  // time out early, unless it still replies.
   void AbortPending(NodeId leader);
   void AbortPendingBefore(Term term);
 
-  // To the leader of the term. The command is copied.
+  // Copies the command.
   void Send(const Command& command, Term term, NodeId leader, Reply reply);
-  // A command for this node: runs it by `submit` if it leads in the term that was meant.
+  // Passes a forwarded command to `submit` if this node leads in the command's term.
   void Receive(NodeId from, std::string_view bytes, Term leading, const Submit& submit);
-  // An answer to this node.
   void ReceiveReply(std::string_view bytes);
   void Tick();
 
@@ -95,10 +92,10 @@ class Forwarder {
   };
 
   void Hasten(Waiting& waiting) const;
-  // Forgets it, and returns whom to answer.
+  // Removes the command and returns its callback.
   Reply Release(std::map<std::uint64_t, Waiting>::iterator& waiting);
 
-  // The numbers that were taken of one life of a sender: those below the floor count as taken.
+  // The numbers accepted from one run of a sender. All below `floor` count as accepted.
   struct Window {
     std::uint64_t floor = 0;
     std::set<std::uint64_t> taken;
@@ -113,7 +110,7 @@ class Forwarder {
   std::uint64_t numbers_ = 0;
   std::map<std::uint64_t, Waiting> waiting_;
   std::uint64_t waiting_bytes_ = 0;
-  // What has come to this node as the leader of a term; kept until it leads in another.
+  // Commands accepted as leader of this term. Kept until the node leads in another.
   Term taken_term_;
   std::map<std::uint64_t, Window> windows_;  // By boot.
 };

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// How a follower whose disk was full gets what it lacks.
+// How a follower catches up after its disk was full.
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
@@ -8,7 +7,7 @@
 namespace firn::full_disk_test {
 namespace {
 
-// Its log has to get new segments, and finds no space for them.
+// One follower has no space for new log segments.
 class FullDisk : public ::testing::Test {
  protected:
   FullDisk() {
@@ -39,15 +38,15 @@ class FullDisk : public ::testing::Test {
   Client client;
 };
 
-TEST_F(FullDisk, TheLogIsKeptForAFollowerThatAnswers) {
-  Write(300);  // Three times what is kept for those that are away.
+TEST_F(FullDisk, RetainsTheLogForAResponsiveFollower) {
+  Write(300);  // Three times log_bytes_kept.
   ASSERT_LT(full.driver().applied(), leader.driver().applied());
   full.files().ClearFaults();
   EXPECT_TRUE(CatchesUp());
   EXPECT_EQ(full.installs(), 0u);
 }
 
-TEST_F(FullDisk, AStateThatDoesNotFitIsNotFetched) {
+TEST_F(FullDisk, DoesNotFetchASnapshotThatDoesNotFit) {
   full.files().ClearFaults();
   full.disk().SetFreeBytes(100 << 10);
   cluster.isolated = {full.id()};
@@ -66,7 +65,7 @@ TEST_F(FullDisk, AStateThatDoesNotFitIsNotFetched) {
   EXPECT_EQ(full.installs(), 1u);
 }
 
-TEST_F(FullDisk, AStateThatWasFetchedMakesRoomForTheLog) {
+TEST_F(FullDisk, DropsAFetchedSnapshotToMakeRoomForTheLog) {
   Write(1'000);
   ASSERT_TRUE(cluster.StepUntil([&] { return cluster.chunks() > 0; }));
   cluster.Steps(200);

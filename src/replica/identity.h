@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Who the node of a data directory is, in the file IDENTITY, written once when the directory is
-// made (docs/format/raft-log.md). A directory without it belongs to no member and never starts as
-// one: a node whose disk was wiped would vote a second time in terms it voted in before (I-R8).
+// A node's identity, written once to the file IDENTITY when its data directory is created
+// (docs/format/raft-log.md). A directory without it never starts as a member, because a node whose
+// disk was wiped could vote twice in a term (I-R8).
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,7 @@ inline constexpr std::string_view kIdentityFileName = "IDENTITY";
 struct Identity {
   std::uint64_t cluster = 0;  // Random, the same on all nodes.
   NodeId node;
-  std::uint64_t directory = 0;  // Random, of this directory.
+  std::uint64_t directory = 0;  // Random, unique to this directory.
 
   friend bool operator==(const Identity&, const Identity&) = default;
 };
@@ -35,10 +34,10 @@ Result<Identity> ReadIdentity(FileSystem& files, const std::string& directory);
 Result<void> WriteIdentity(FileSystem& files, const std::string& directory,
                            const Identity& identity);
 
-// A random one for a cluster or a directory. 0 stands for nothing, and the first of its digits is
-// not zero either: etcdctl and others print ids without leading zeros.
+// Returns a random cluster or directory id. It is never 0, which means none, and its first hex
+// digit is nonzero, because etcdctl and other tools omit leading zeros.
 std::uint64_t NewId();
-// "00c0ffee00c0ffee": how random ids are shown and typed.
+// Formats an id as users see and type it: "00c0ffee00c0ffee".
 std::string FormatId(std::uint64_t id);
 
 }  // namespace firn

@@ -22,7 +22,7 @@ TEST(Identity, IsWrittenOnceAndSurvivesPowerLoss) {
   EXPECT_EQ(WriteIdentity(files, "/n", kIdentity).error().code, ErrorCode::kAlreadyExists);
 }
 
-TEST(Identity, AnyChangedOrMissingByteIsDamageThatNamesTheFile) {
+TEST(Identity, DetectsAnyCorruptionAndNamesTheFile) {
   const std::string whole = Encode(kIdentity);
   MemoryFileSystem files;
   files.CreateDirectory("/n").value();

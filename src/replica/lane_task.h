@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// Runs one background job at a time for the driver, which is woken to collect the result. The
+// destructor waits for a running job, so the job may use anything that outlives the task.
 //
-// One piece of work that another lane does for the driver, and what came of it. The driver starts
-// it, goes on, is woken when it has ended and takes the result; one at a time. Whoever destroys a
-// task waits for the work under way, so that the work may use what outlives the task.
-//
-// Start, Take and the destructor belong to one thread.
+// Start, Take and the destructor must be called on the same thread.
 #pragma once
 
 #include <functional>
@@ -21,7 +19,7 @@ namespace firn {
 template <typename T>
 class LaneTask {
  public:
-  // `wake` is called from the lane when there is something to take. Short; calls nothing of ours.
+  // The lane calls `wake` when a result is ready. It must be quick and must not call back.
   LaneTask(Scheduler& scheduler, std::function<void()> wake)
       : scheduler_(scheduler), box_(std::make_shared<Box>()) {
     box_->wake = std::move(wake);
@@ -37,15 +35,15 @@ class LaneTask {
     is_under_way_ = true;
     scheduler_.Submit(lane, [box = box_, work = std::move(work)]() mutable {
       T result = work();
-      work = nullptr;  // What it holds is let go before its owner hears of the end.
+      work = nullptr;  // Release its captures before the owner sees the result.
       MutexLock lock(box->mutex);
       box->result = std::move(result);
       box->changed.NotifyAll();
-      box->wake();  // Under the mutex: without it its owner may be gone.
+      box->wake();  // Under the mutex, or the owner might already be destroyed.
     });
   }
 
-  // Once for each start, when it has ended.
+  // Returns the result once, after the job has finished.
   std::optional<T> Take() {
     if (!is_under_way_) {
       return std::nullopt;
@@ -56,7 +54,7 @@ class LaneTask {
     return result;
   }
 
-  // Blocks until what was started has ended. The result stays to be taken.
+  // Blocks until the job has finished, without taking its result.
   void Await() {
     if (!is_under_way_) {
       return;

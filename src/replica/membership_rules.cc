@@ -18,8 +18,8 @@ MembershipReply Refuse(NodeId node, std::string reason) {
   return {.status = CommandStatus::kRefused, .node = node, .reason = std::move(reason)};
 }
 
-// A member that has moved: the core takes a change that adds a member again for one that changes
-// nothing, and the context tells every node the new addresses.
+// Adding an existing member is a no-op for Raft, and the context carries its new addresses to every
+// node.
 MembershipChange Readdress(NodeId node, const Member& member, const Membership& membership) {
   const bool is_voter = Has(membership.voters, node);
   return {
@@ -61,7 +61,7 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
                           .context = Encode(request.member)};
 }
 
-// 0: all are up.
+// Returns 0 if all voters are up.
 NodeId SilentVoter(const ClusterView& view) {
   const auto silent = std::ranges::find_if(view.peers, [&](const PeerProgress& peer) {
     return !peer.is_learner && !peer.recently_active && peer.id != view.self;
@@ -108,7 +108,7 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
   if (!Has(view.state.membership.learners, node)) {
     return Refuse(node, NodeLabel(node) + " is no member");
   }
-  // The core counts a node as active from the moment it is added.
+  // Raft counts a node as active as soon as it is added.
   const auto progress = std::ranges::find(view.peers, node, &PeerProgress::id);
   if (progress == view.peers.end() || !progress->recently_active || progress->match == LogIndex{}) {
     // Clients retry a replacement, which may have just made this node the leader.

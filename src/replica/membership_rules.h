@@ -21,14 +21,14 @@ struct ClusterView {
   LogIndex commit;
   const std::vector<PeerProgress>& peers;
   std::uint64_t cluster_level = 0;
-  std::uint64_t lag_max = 1'000;  // Entries that a learner may be behind when it gets its vote.
+  std::uint64_t lag_max = 1'000;  // How many entries a learner may lag and still be promoted.
 };
 
-// The member of another directory that has the newcomer's peer address; 0: there is none.
+// Returns the member with the newcomer's peer address but a different directory, or 0.
 NodeId MemberAt(const std::map<NodeId, Member>& members, const Member& newcomer);
 
-// The change to propose, or the reply that is due without one: kNotLeader when the leader is to be
-// removed, which has to hand over first.
+// Returns the change to propose, or an immediate reply. Removing the leader yields kNotLeader,
+// because it must transfer leadership first.
 std::variant<MembershipChange, MembershipReply> CheckMembershipChange(
     const MembershipRequest& request, const ClusterView& view);
 

@@ -40,7 +40,7 @@ class MembershipRulesTest : public testing::Test {
   std::vector<PeerProgress> peers_;
 };
 
-TEST_F(MembershipRulesTest, ANewcomerNeverStandsBesideTheMemberWhoseAddressItHas) {
+TEST_F(MembershipRulesTest, RejectsANewNodeAtAMembersAddress) {
   const Member newcomer{.directory = "new", .peer_address = "n3:1", .client_address = "n3:2"};
   EXPECT_EQ(MemberAt(state_.members, newcomer), NodeId{3});
   const std::string reason = ReasonAgainst(MembershipRequest::Kind::kAdd, {}, newcomer);
@@ -50,14 +50,14 @@ TEST_F(MembershipRulesTest, ANewcomerNeverStandsBesideTheMemberWhoseAddressItHas
   EXPECT_EQ(ReasonAgainst(MembershipRequest::Kind::kAdd, {}, elsewhere), "");
 }
 
-TEST_F(MembershipRulesTest, NobodyGetsAVoteWhileAVoterIsSilent) {
+TEST_F(MembershipRulesTest, RejectsPromotionWhileAVoterIsDown) {
   EXPECT_EQ(ReasonAgainst(MembershipRequest::Kind::kPromote, {4}), "");
   peers_[2].recently_active = false;
   const std::string reason = ReasonAgainst(MembershipRequest::Kind::kPromote, {4});
   EXPECT_NE(reason.find("node 3 is silent"), std::string::npos) << reason;
 }
 
-TEST_F(MembershipRulesTest, AMemberThatHasMovedIsChangedInItsPlace) {
+TEST_F(MembershipRulesTest, UpdatesAMovedMemberInPlace) {
   for (const std::uint64_t id : {3u, 4u}) {
     Member moved = state_.members[{id}];
     EXPECT_EQ(std::get<MembershipReply>(Ask(MembershipRequest::Kind::kAdd, {}, moved)).node,

@@ -13,14 +13,12 @@
 
 namespace firn {
 
-// --- Node directory.
-
 namespace {
 
 constexpr std::string_view kStorePrefix = "store-";
 constexpr std::string_view kLogFolder = "raft";
-// More than a cluster appends while one of its nodes is away: hours at full load. Few enough that
-// revisions stay exact in programs whose numbers are doubles, after sixty recoveries.
+// More entries than a node can miss while it is down (hours at full load), yet few enough that
+// revisions are still exact as doubles after sixty recoveries.
 constexpr std::uint64_t kUnseenEntriesMax = std::uint64_t{1} << 30;
 
 // A backup does not know what earlier restores of it went on to write. Only the wall clock tells
@@ -60,7 +58,6 @@ Result<void> BumpEtcdRevision(StateMachine& machine, std::uint64_t now_ms) {
   return {};
 }
 
-// Nothing when it is no name of a store.
 std::optional<std::uint64_t> StoreNumber(std::string_view name) {
   if (!name.starts_with(kStorePrefix)) {
     return std::nullopt;
@@ -76,7 +73,7 @@ bool IsStoreOrCheckpoint(std::string_view name) {
   return name.starts_with(kStorePrefix) || name.starts_with(kCheckpointPrefix);
 }
 
-// Leaves nothing of a node, or says what stands in the way.
+// Removes a partly created node. Fails if the directory holds anything else.
 Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
   Result<std::vector<std::string>> names = files.List(directory);
   if (!names && names.error().code == ErrorCode::kNotFound) {
@@ -136,7 +133,7 @@ RaftLogSetup LogSetupOf(const NodeSetup& setup, const ReplicaState& flushed) {
           .min_live = flushed.min_log_segment};
 }
 
-// The last part of making a node, whose store is there.
+// The last step of creating a node, once its store exists.
 Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const ReplicaState& state) {
   FileSystem& files = *setup.environment.files;
   FIRN_TRY(files.CreateDirectory(LogPath(setup)));
@@ -149,8 +146,8 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
   return WriteIdentity(files, setup.directory, identity);
 }
 
-// Whether no other node votes, as far as this one can know: a change of the membership is synced at
-// any durability, so that it is in the log if it is not in the tables.
+// Whether this node is the only voter, as far as it can tell. Membership changes are synced at any
+// durability, so each one is in the tables or the log.
 bool IsLoneVoter(const NodeParts& parts) {
   const ReplicaState& state = parts.machine->state();
   bool is_lone = state.membership.IsSoleVoter(parts.identity.node);
@@ -160,7 +157,7 @@ bool IsLoneVoter(const NodeParts& parts) {
   return is_lone;
 }
 
-// I-R20. What was synced since the last start of the machine cannot be told from what was not.
+// I-R20. After a reboot there is no way to tell whether unsynced entries were lost.
 Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
   FIRN_TRY_ASSIGN(const auto marked, ReadUnsyncedMarks(*setup.environment.files, setup.directory));
   const auto other =
@@ -184,7 +181,7 @@ Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
   return {};
 }
 
-// Says on disk what a later start has to know of the durability of this one.
+// Records this run's durability for the next start.
 Result<void> MarkDurability(const NodeSetup& setup) {
   if (setup.durability == Durability::kDisk) {
     return RemoveUnsyncedMarks(*setup.environment.files, setup.directory);
@@ -255,7 +252,7 @@ Result<void> FoundOnStore(const NodeSetup& setup, const Identity& identity) {
     // An index has too few bits for the whole clock; this part of it wraps every twelve days.
     state.index.value += kUnseenEntriesMax + now_ms % kUnseenEntriesMax;
     state.revision_floor = 0;
-    Member self = state.members[identity.node];  // Its addresses may still hold.
+    Member self = state.members[identity.node];  // Its addresses may still be valid.
     self.directory = FormatId(identity.directory);
     state.members = {{identity.node, std::move(self)}};
     state.membership = {.voters = {identity.node}, .learners = {}};
@@ -279,7 +276,7 @@ Result<NodeParts> OpenNode(const NodeSetup& setup) {
   FIRN_TRY_ASSIGN(parts.machine, OpenStore(setup, store));
   FIRN_TRY_ASSIGN(parts.log, RaftLog::Open(LogSetupOf(setup, parts.machine->state())));
   FIRN_TRY(CheckUnsyncedMarks(setup, parts));
-  FIRN_TRY(MarkDurability(setup));  // What a killed process left was synced by opening the log.
+  FIRN_TRY(MarkDurability(setup));  // Opening the log synced any writes from before a crash.
   FIRN_TRY(RemoveLeftOvers(setup, store));
   return parts;
 }
@@ -289,7 +286,7 @@ Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts) {
   return RemoveUnsyncedMarks(*setup.environment.files, setup.directory);
 }
 
-// --- Unsynced mark.
+// --- Unsynced marker.
 
 namespace {
 

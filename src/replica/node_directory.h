@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+// A replica's data directory: its identity (IDENTITY), its store (store-1/), and the Raft log and
+// vote (raft/). IDENTITY is created last. A directory without it was never a member, and its other
+// contents are ignored.
 //
-// The data directory of a replica: who it is (IDENTITY), its store (store-1/), the replicated log
-// and the vote (raft/). It is made once, IDENTITY last: a directory without it was never a member,
-// and what else is in it counts for nothing.
-//
-// A state snapshot brings a whole store, which is built beside the present one under the next
-// number (store-2/, …). Which one counts stands in VOTE, with the term and the vote: one write of a
-// slot switches the store, the hard state and, since the log is begun anew where it does not
-// continue the store, the log. Older stores and the checkpoints that peers were given
-// (checkpoint-…/) are removed when the node is opened. A newer one is what a fetch had brought when
-// the node ended, and is left to the next fetch (checkpoint_fetcher.h).
+// A snapshot is built next to the current store under the next number (store-2/, …). VOTE records
+// the active store along with the term and vote, so one slot write switches the store, the hard
+// state and the log, which is reset if it does not continue from the store. Opening the node
+// removes older stores and checkpoints (checkpoint-…/). A newer store is an interrupted fetch, and
+// is left for the next one to reuse (checkpoint_fetcher.h).
 #pragma once
 
 #include <cstdint>
@@ -28,86 +26,82 @@
 
 namespace firn {
 
-// --- Node directory.
-
 inline constexpr std::string_view kCheckpointPrefix = "checkpoint-";
-// May stand in the directory of a node to be; left alone here.
+// May exist before the node is created, and is left untouched.
 inline constexpr std::string_view kJoinFileName = "JOIN";
-// Stands in a directory whose data come from another cluster, on purpose (recovery.h).
+// Marks a directory whose data was deliberately taken from another cluster (recovery.h).
 inline constexpr std::string_view kRecoveredFileName = "RECOVERED";
-// The number of the store that a node is made with.
 inline constexpr std::uint64_t kFirstStore = 1;
 
 struct NodeSetup {
   Environment environment;
   std::string directory;
   Options engine;  // `wal` is turned off here.
-  // What an acknowledged entry survives on this node; the engine's own plays no part.
+  // Durability of acknowledged entries on this node. The engine's own setting is ignored.
   Durability durability = Durability::kDisk;
-  // Of this run of the machine, another after each start of it. For process durability.
+  // Changes with every reboot. Required for process durability.
   std::string boot_id{};
   std::uint64_t log_segment_bytes = std::uint64_t{16} << 20;
   std::size_t log_cache_bytes = std::size_t{16} << 20;
 };
 
-// What a node has on disk, opened. Destroyed in the reverse order.
+// A node's open on-disk state. Members are destroyed in reverse order.
 struct NodeParts {
   Identity identity;
   std::unique_ptr<VoteFile> vote_file;
-  std::unique_ptr<StateMachine> machine;  // And with it the engine.
+  std::unique_ptr<StateMachine> machine;  // Owns the engine.
   std::unique_ptr<RaftLog> log;
-  std::string notice;  // What the operator should know of the opening; mostly nothing.
+  std::string notice;  // A startup warning for the operator; usually empty.
 };
 
-// Makes the directory of a node that has never been: the first of a cluster, with a membership of
-// itself, or one that joins, with none and at index 0. What an attempt that was cut short left is
-// removed. kAlreadyExists when there is a node, or anything else that is not ours; kIo, kNoSpace.
+// Creates the directory of a new node: either a cluster's first, as its only member, or a joining
+// one, with no membership and index 0. Removes leftovers of an interrupted attempt. kAlreadyExists
+// if the directory holds a node or unrelated files; kIo, kNoSpace.
 Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
                         const ReplicaState& initial);
 
-// Makes the start of a new cluster, of this one node, of a state that was another cluster's: the
-// directory holds it as its first store, and no log. Values, revisions and sessions stay. The log
-// goes on far above the state, so that revisions which the other cluster may have given out beyond
-// it never come again. So does the revision of etcd's API, whose history is marked as compacted.
+// Bootstraps a single-node cluster from another cluster's store. The directory must hold it as its
+// first store, and no log. Preserves values, revisions and sessions. The log index jumps far ahead,
+// so that later revisions the old cluster may have issued are never reused. The etcd revision jumps
+// too, and its history is marked as compacted.
 Result<void> FoundOnStore(const NodeSetup& setup, const Identity& identity);
 
-// kNotFound when there is no node; kCorruption names what is damaged or missing, also when the
-// machine has started again since the node ran at process durability and others vote beside it;
-// kBusy when another process has it; kUnsupported: process durability without a boot id.
+// kNotFound if there is no node. kCorruption if something is corrupt or missing, or if the machine
+// rebooted while the node ran at process durability and there are other voters. kBusy if another
+// process has it open. kUnsupported for process durability without a boot id.
 Result<NodeParts> OpenNode(const NodeSetup& setup);
-// Makes all of it durable. For a node whose log nothing writes any more; without it, its next start
-// is that of a node that was killed.
+// Syncs everything for a clean shutdown; log writes must have stopped. Without this call, the next
+// start treats the node as crashed.
 Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts);
 
 std::string LogPath(const NodeSetup& setup);
 std::string StorePath(const NodeSetup& setup, std::uint64_t number);
-// Numbers of the stores that are there, from `first` on. kIo.
+// Returns the numbers of existing stores that are at least `first`. kIo.
 Result<std::vector<std::uint64_t>> StoresFrom(const NodeSetup& setup, std::uint64_t first);
-// The store that is there. kCorruption when it has no state of a replica, or none that fits it.
+// Opens an existing store. kCorruption if its replica state is missing or inconsistent.
 Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uint64_t number);
 
-// Whether a directory counts as empty where this stands: what the root of a file system has, and
-// what packages and version control leave to keep a folder.
+// Whether a directory with only this entry still counts as empty: lost+found, and the dotfiles that
+// packages and version control use as placeholders.
 bool IsPassedOver(std::string_view name);
 
 // Removes a directory that has only files in it.
 Result<void> RemoveFolder(FileSystem& files, const std::string& path);
 
-// --- Unsynced mark.
+// --- Unsynced marker.
 //
-// An empty file UNSYNCED-<boot id> in the directory of a node that acknowledges at process
-// durability: it names the run of the machine whose memory may hold what the disk lacks. While the
-// machine runs on it says nothing, since a killed process loses nothing. When the machine has
-// started again, entries that the node acknowledged, and that others count on it for, may be gone:
-// as a voter it could undo what was committed (I-R20).
+// A node at process durability keeps an empty file UNSYNCED-<boot id>, naming the boot whose page
+// cache may hold unsynced writes. Within that boot it has no effect, since a process crash loses
+// nothing. After a reboot, acknowledged entries may be gone, and the node's vote could undo a
+// commit (I-R20).
 //
-// It is removed when everything is synced: by a clean stop, or a start at disk durability.
+// It is removed once everything is synced: by a clean stop, or a start at disk durability.
 
 inline constexpr std::string_view kUnsyncedMarkPrefix = "UNSYNCED-";
 
-// The boot ids that are marked: none, one, or two when a start was cut short.
+// Returns the marked boot ids: at most one, or two after an interrupted start.
 Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files, const std::string& directory);
-// Marks this run alone. Durable once it returns.
+// Marks this boot and unmarks all others. Durable once it returns.
 Result<void> MarkUnsynced(FileSystem& files, const std::string& directory,
                           const std::string& boot_id);
 Result<void> RemoveUnsyncedMarks(FileSystem& files, const std::string& directory);

@@ -10,17 +10,17 @@
 namespace firn {
 namespace {
 
-// So much waits for no more.
+// A batch of this size is sent without waiting for more.
 constexpr std::uint64_t kGatheredBytesMax = std::uint64_t{256} << 10;
 
-// At most. What may delete many keys has an entry to itself, so that it always may delete as many.
+// An upper bound. A command that may delete many keys gets its own entry, so its limit is constant.
 // Revocations can share a wide group: one that does not fit is retried as a whole.
 std::uint64_t OperationsOf(const Command& command, bool is_wide) {
   if (command.kind == Command::Kind::kEtcd && etcd::MayDeleteMany(command.operations) &&
       !(is_wide && etcd::IsRevoke(command.operations))) {
     return kGroupOperationsMax;
   }
-  // An operation has two bytes at least; remembering a result takes up to two more.
+  // Estimated from the encoded size, plus up to two operations to record the result.
   return command.operations.size() / 3 + 3;
 }
 
@@ -31,7 +31,7 @@ void Proposals::Add(const Command& command, Reply reply) {
                               command.condition.value.size() + 32;
   const bool is_large = bytes > setup_.group_bytes_max;
   std::deque<Waiting>& queue = is_large ? large_ : waiting_;
-  // Large ones leave a quarter of the room to others.
+  // Large commands leave a quarter of the budget for small ones.
   const std::uint64_t room =
       is_large ? setup_.waiting_bytes_max - setup_.waiting_bytes_max / 4 : setup_.waiting_bytes_max;
   if (waiting_bytes_ + bytes > room && !queue.empty()) {

@@ -20,7 +20,7 @@ class ProposalsTest : public testing::TestWithParam<bool> {
       });
     }
   }
-  // How many were proposed: 0 when no group is due.
+  // Returns the number of commands proposed; 0 if no group is due.
   std::size_t ProposeIfDue() {
     if (!proposals_.IsGroupDue()) {
       return 0;
@@ -54,7 +54,7 @@ class ProposalsTest : public testing::TestWithParam<bool> {
 };
 INSTANTIATE_TEST_SUITE_P(WithAndWithoutGathering, ProposalsTest, testing::Bool());
 
-TEST_P(ProposalsTest, ACommandAloneNeverWaits) {
+TEST_P(ProposalsTest, SingleCommandNeverWaits) {
   for (int i = 0; i < 10; ++i) {
     Add(1);
     EXPECT_EQ(proposals_.missing_from_batch(), 0U);
@@ -64,7 +64,7 @@ TEST_P(ProposalsTest, ACommandAloneNeverWaits) {
   EXPECT_EQ(answered_, 10);
 }
 
-TEST_P(ProposalsTest, AGroupBehindOthersIsAsLargeAsAllOfThem) {
+TEST_P(ProposalsTest, GroupWaitsUntilItMatchesTheCommandsInFlight) {
   Add(1);
   EXPECT_EQ(ProposeIfDue(), 1U);
   Add(1);
@@ -79,7 +79,7 @@ TEST_P(ProposalsTest, AGroupBehindOthersIsAsLargeAsAllOfThem) {
   EXPECT_EQ(ProposeIfDue(), 3U) << "three are under way";
 }
 
-TEST_P(ProposalsTest, WhatWaitsGoesWhenNothingIsUnderWay) {
+TEST_P(ProposalsTest, ProposesQueuedCommandsWhenNoneAreInFlight) {
   Add(5);
   EXPECT_EQ(ProposeIfDue(), 5U);
   Add(4);
@@ -88,7 +88,7 @@ TEST_P(ProposalsTest, WhatWaitsGoesWhenNothingIsUnderWay) {
   EXPECT_EQ(ProposeIfDue(), 4U);
 }
 
-TEST_P(ProposalsTest, TheFirstOfManyWaitsForMostOfThemOrUntilTold) {
+TEST_P(ProposalsTest, WaitsForTheExpectedBatchUntilBatchingStops) {
   Add(100);
   EXPECT_EQ(ProposeIfDue(), 100U);
   ApplyOldest();
@@ -102,7 +102,7 @@ TEST_P(ProposalsTest, TheFirstOfManyWaitsForMostOfThemOrUntilTold) {
   EXPECT_EQ(proposals_.missing_from_batch(), 0U);
 }
 
-TEST_P(ProposalsTest, WhatFindsNoRoomWaitsUntilSomethingWasApplied) {
+TEST_P(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
   Add(2);
   proposals_.ProposeGroup([](const std::string&) { return Proposals::Answered::kNotYet; });
   EXPECT_EQ(answered_, 0);
@@ -114,7 +114,7 @@ TEST_P(ProposalsTest, WhatFindsNoRoomWaitsUntilSomethingWasApplied) {
   EXPECT_EQ(answered_, 2);
 }
 
-TEST(Proposals, LargeCommandsTakeTurnsWithAllOthers) {
+TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   Proposals proposals(
       {.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000, .gathers = false});
   std::string small;
@@ -147,7 +147,7 @@ TEST(Proposals, LargeCommandsTakeTurnsWithAllOthers) {
   EXPECT_EQ(order, "LsLL");
 }
 
-TEST_P(ProposalsTest, ManyBytesDoNotWait) {
+TEST_P(ProposalsTest, LargeBatchDoesNotWait) {
   Add(100);
   EXPECT_EQ(ProposeIfDue(), 100U);
   operations_.clear();

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Recovery replays the records in the order they were written, which is all that truncation needs:
-// a record at or below the last index takes the place of everything from there on, one that leaves
-// a gap begins the log anew. Segments are deleted from the oldest on, so what is left may begin in
-// the middle; the first entry then serves as the start, whose term is known and whose data nobody
-// needs.
+// Recovery replays records in write order, which also replays truncations: a record at or below the
+// last index replaces everything from there on, and one that leaves a gap restarts the log.
+// Segments are deleted oldest first, so the start record may be gone. The first remaining entry
+// then serves as the start, since only its term is needed.
 #include "replica/raft_log.h"
 
 #include <algorithm>
@@ -19,7 +17,7 @@ namespace firn {
 
 namespace {
 
-// Between EntryKind and RaftLogRecord::Kind, whose numbers differ for joint changes alone.
+// Converts between EntryKind and RaftLogRecord::Kind, whose values differ only for joint changes.
 template <typename To, typename From>
 To ConvertKind(From kind) {
   return kind == From::kJointMembership ? To::kJointMembership : static_cast<To>(kind);
@@ -135,12 +133,12 @@ Result<bool> RaftLog::ContinuesFlushed() const {
 }
 
 Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogIndex commit) {
-  // Written again from the beginning each time, they would fill the disk themselves.
+  // Resume after kNoSpace. Rewriting all entries on each retry would itself fill the disk.
   Places places = std::exchange(unfinished_, {});
   if (!places.empty() &&
       (places.size() > entries.size() || entries[places.size() - 1].index != unfinished_last_ ||
        entries[places.size() - 1].term != unfinished_term_)) {
-    places.clear();  // Other entries.
+    places.clear();  // Not a retry of the same entries.
   }
   places.reserve(entries.size());
   bool must_sync = setup_.durability == Durability::kDisk;
@@ -189,7 +187,6 @@ void RaftLog::Adopt(std::span<LogEntry> entries, const Places& places) {
   }
 }
 
-// Forgets entries from an index on.
 void RaftLog::Truncate(LogIndex from) {
   while (!slots_.empty() && LastIndex() >= from) {
     bytes_ -= slots_.back().size;
@@ -210,7 +207,7 @@ void RaftLog::Push(Slot slot) {
   EvictOldest();
 }
 
-// The newest entry stays whatever its size.
+// The newest entry stays cached regardless of its size.
 void RaftLog::EvictOldest() {
   cached_from_ = std::max(cached_from_, FirstIndex());
   while (cached_bytes_ > setup_.cache_bytes && cached_from_ < LastIndex()) {
@@ -336,7 +333,7 @@ Result<std::optional<VoteSlot>> DecodeVoteSlot(std::string_view bytes, std::size
   return std::optional(vote);
 }
 
-// Both slots are written, so that a slot without a checksum is damaged and never a new file.
+// Writes both slots, so that a bad checksum always means corruption, never a new file.
 Result<std::unique_ptr<VoteFile>> VoteFile::Create(FileSystem& files, const std::string& directory,
                                                    const VoteRecord& record) {
   const std::string path = JoinPath(directory, kVoteFileName);

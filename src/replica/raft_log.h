@@ -1,13 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The replicated log of one node: entries with consecutive indexes in segments of the write-ahead
-// log (wal; docs/format/raft-log.md). It takes the place of the engine's own log, which is
-// off under a replica. An entry at or below the last index truncates what stands from there on.
-//
-// Two sides. Write belongs to the thread that waits for the disk. Everything else belongs to the
-// thread that drives Raft, which adopts what was written once it is durable; so what this object
-// answers Raft is always on disk, or with the kernel at process durability. The newest entries are
-// kept in memory, older ones are read back and checked again.
+// A node's durable Raft state: the log and the vote file (docs/format/raft-log.md).
 #pragma once
 
 #include <cstdint>
@@ -28,8 +20,15 @@
 namespace firn {
 
 // --- Raft log.
+//
+// Stores consecutive entries in WAL segments, and replaces the engine's own WAL, which a replica
+// disables. Writing an entry at or below the last index truncates the log from there.
+//
+// Write runs on the I/O thread. Everything else runs on the driver's thread, which adopts entries
+// once they are durable, so Raft sees only what is on disk (or in the page cache, at process
+// durability). Recent entries are cached; older ones are read back and verified.
 
-// An entry that is known by its position alone: the log goes on after it.
+// The position just before the log's first entry.
 struct LogStart {
   LogIndex index;
   Term term;
@@ -39,78 +38,75 @@ struct LogStart {
 
 struct RaftLogSetup {
   FileSystem& files;
-  std::string directory;  // Its own; must exist.
-  bool create = false;    // Begin a log where there is none. Else that is kCorruption.
-  Durability durability = Durability::kDisk;  // Of what Write has returned.
+  std::string directory;  // Must exist and be dedicated to the log.
+  bool create = false;    // Create a missing log instead of returning kCorruption.
+  Durability durability = Durability::kDisk;  // Guaranteed when Write returns.
   std::uint64_t segment_bytes = std::uint64_t{16} << 20;
   WalAppend way = WalAppend::kAuto;
-  std::size_t cache_bytes = std::size_t{16} << 20;  // Of entries kept in memory.
-  // What the tables of the state machine hold. A log that lacks it, or has another term there, was
-  // overtaken by a state snapshot, and begins anew after it.
+  std::size_t cache_bytes = std::size_t{16} << 20;  // Size of the entry cache.
+  // The last entry in the state machine's tables. A log that lacks it, or has a different term
+  // there, was superseded by a snapshot and is reset to this position.
   LogStart flushed;
-  WalNumber min_live{1};  // What min_live_segment was, durably, before any segment was released.
+  WalNumber min_live{1};  // The min_live_segment() persisted before segments were released.
 };
 
 class RaftLog final : public RaftStorage {
  public:
-  // kCorruption names the file and the offset; also when entries between `flushed` and the first in
-  // the log are missing. kUnsupported, kIo, kNoSpace.
+  // kCorruption for a bad record (naming the file and offset) or a gap between `flushed` and the
+  // first entry. kUnsupported, kIo, kNoSpace.
   static Result<std::unique_ptr<RaftLog>> Open(RaftLogSetup setup);
 
-  // Where entries were written, in their order.
+  // The on-disk location of each entry.
   using Places = std::vector<LogPlace>;
 
-  // Appends the entries, each with the commit index known when it is written, and syncs, unless the
-  // durability is kProcess and none of them changes the membership. May run
-  // beside all else; one at a time. After kNoSpace part of them may be written and none is to be
-  // adopted: writing them again is right, and goes on with the first that found no space. Every
-  // other error is final.
+  // Appends the entries, each tagged with `commit`. Syncs unless the durability is kProcess and
+  // none changes the membership. One Write at a time, concurrently with any other method. After
+  // kNoSpace, adopt nothing and retry with the same entries: the retry resumes where the write
+  // failed. All other errors are fatal.
   Result<Places> Write(std::span<const LogEntry> entries, LogIndex commit);
 
-  // Makes what was written survive power loss. Any thread, beside all else. kIo is final.
+  // Makes earlier writes survive power loss. Thread-safe. kIo is fatal.
   Result<void> Sync() { return log_->Sync(); }
 
-  // Moves in what Write made durable. The first entry is at most one above the last index.
+  // Moves in the entries that Write made durable. The first must be at most LastIndex() + 1.
   void Adopt(std::span<LogEntry> entries, const Places& places);
 
   LogIndex FirstIndex() const override { return start_.index.Next(); }
   LogIndex LastIndex() const override { return {start_.index.value + slots_.size()}; }
-  // Of FirstIndex() - 1 to LastIndex(); 0 outside.
+  // Returns 0 outside [FirstIndex() - 1, LastIndex()].
   Term TermAt(LogIndex index) const override;
-  // Of FirstIndex() to LastIndex().
+  // The index must be in the log.
   EntryKind KindAt(LogIndex index) const override { return At(index).kind; }
-  // The largest commit index that was written with an entry when the log was opened.
+  // The highest commit index found when the log was opened.
   LogIndex recovered_commit() const { return recovered_commit_; }
 
-  // The entry, which must be in the log. kCorruption, kIo: it cannot be read back.
+  // The index must be in the log. kCorruption or kIo if the entry is unreadable.
   Result<LogEntry> Read(LogIndex index) const;
   std::optional<EntryView> ViewAt(LogIndex index) override;
 
-  // Payload bytes of the entries [low, high), as far as they are here.
+  // Payload bytes of the entries [low, high), clamped to the log.
   std::uint64_t BytesOf(LogIndex low, LogIndex high) const;
-  // Payload bytes of the entries after FirstIndex() - 1.
+  // Payload bytes of all entries.
   std::uint64_t bytes() const { return bytes_; }
-  // Forgets entries up to `index`, at most the last. Their segments are deleted by ReleaseSegments.
+  // Drops entries up to `index`, at most LastIndex(). ReleaseSegments deletes their segments.
   void Trim(LogIndex index);
-  // The index up to which entries may go so that at most `bytes_max` stay; FirstIndex() - 1 when
-  // none have to.
+  // The index to trim to so that at most `bytes_max` remain; FirstIndex() - 1 if all entries fit.
   LogIndex TrimPoint(std::uint64_t bytes_max) const;
-  // Segments below hold nothing that opening needs. To be made durable, outside, before they are
-  // released: a segment that is half gone must not be read.
+  // Recovery needs no segment below this one. The caller must persist it before releasing segments,
+  // so that a partly deleted segment is never read.
   WalNumber min_live_segment() const { return start_segment_; }
-  // Deletes segments below. Does file work; beside Write, one at a time. What fails is tried again
-  // by the next call.
+  // Deletes segments below `min_live`. Does I/O; one call at a time, concurrently with Write. The
+  // next call retries failed deletions.
   Result<void> ReleaseSegments(WalNumber min_live) { return log_->Release(min_live); }
 
-  // The last entry, as if it had not been found when the log was opened. For a planted defect.
+  // Drops the last entry as if recovery had missed it. For a planted defect.
   void ForgetLast() { Truncate(LastIndex()); }
 
-  // Begins anew after `start`, durably: a state snapshot has taken the place of all entries. No
-  // Write may run.
+  // Durably restarts the log after `start`, when a snapshot replaces all entries. No Write may be
+  // in flight.
   Result<void> Reset(const LogStart& start);
-  // Its parts. BeginSegment says from which segment on the new log will stand; what is below it is
-  // not needed once the state snapshot is in place. WriteStart goes with Write, AdoptStart with
-  // Adopt.
+  // Reset in steps. BeginSegment returns the new log's first segment; earlier ones are obsolete
+  // once the snapshot is installed. WriteStart runs on Write's thread, AdoptStart on Adopt's.
   Result<WalNumber> BeginSegment() { return log_->StartSegment(); }
   Result<LogPlace> WriteStart(const LogStart& start);
   void AdoptStart(const LogStart& start, const LogPlace& place);
@@ -121,15 +117,15 @@ class RaftLog final : public RaftStorage {
     EntryKind kind = EntryKind::kData;
     LogPlace place;
     std::uint64_t size = 0;
-    std::uint64_t end = 0;            // Of all entries since the first slot that there was.
-    std::optional<std::string> data;  // Nothing when it is only on disk.
+    std::uint64_t end = 0;            // Running total of `size`, including this slot.
+    std::optional<std::string> data;  // Empty if not cached.
   };
 
   explicit RaftLog(RaftLogSetup setup) : setup_(std::move(setup)) {}
 
   Result<void> Recover();
   Result<void> Take(const LogRecord& record);
-  // Whether the entries that were found continue what is flushed.
+  // Whether the recovered entries continue from the flushed state.
   Result<bool> ContinuesFlushed() const;
   void Truncate(LogIndex from);
   void Push(Slot slot);
@@ -139,23 +135,23 @@ class RaftLog final : public RaftStorage {
   const RaftLogSetup setup_;
   std::unique_ptr<Log> log_;
 
-  // Write's: the places of the first entries of one that found no space, and what they end with.
+  // Used by Write: the entries appended before kNoSpace, and the position of the last one.
   Places unfinished_;
   LogIndex unfinished_last_;
   Term unfinished_term_;
 
-  // The driver's.
-  LogStart start_;          // While recovering, its term may be 0: not known.
-  std::deque<Slot> slots_;  // Of start_.index + 1 and so on.
+  // Used on the driver's thread.
+  LogStart start_;          // During recovery its term may be 0 (unknown).
+  std::deque<Slot> slots_;  // Starts at start_.index + 1.
   LogIndex cached_from_;    // Entries from here on have their data in memory.
   std::size_t cached_bytes_ = 0;
   std::uint64_t bytes_ = 0;
-  WalNumber start_segment_;  // Where the start can be read from.
+  WalNumber start_segment_;  // The segment that holds start_.
   LogIndex recovered_commit_;
-  std::optional<LogEntry> viewed_;  // What ViewAt has last read from disk.
+  std::optional<LogEntry> viewed_;  // The entry that ViewAt last read from disk.
 };
 
-// The payload of a record of the log, and back. Start records have no data.
+// The payload of a log record. Start records have no data.
 struct RaftLogRecord {
   enum class Kind : std::uint8_t { kData = 0, kMembership = 1, kStart = 2, kJointMembership = 3 };
 
@@ -166,17 +162,16 @@ struct RaftLogRecord {
 
   friend bool operator==(const RaftLogRecord&, const RaftLogRecord&) = default;
 };
-// All but the data.
+// Encodes everything except `data`.
 std::string EncodeRecordHead(const RaftLogRecord& record);
-// kCorruption when it is none, kUnsupported for a kind that is not known.
+// kCorruption if malformed, kUnsupported for an unknown kind.
 Result<RaftLogRecord> DecodeRaftLogRecord(std::string_view payload);
 
 // --- Vote file.
 //
-// The term a node is in, whom it voted for and which of its stores counts (node_directory.h), in
-// the file VOTE, which has two slots (env/file_system.h, docs/format/raft-log.md). A node that
-// forgets a vote can vote twice, so every change is synced before anybody hears of it, in every
-// durability mode (Raft §5.2; I-R2).
+// The two-slot file VOTE (env/file_system.h) holds the term, the vote and the active store
+// (node_directory.h). A node that forgets a vote can vote twice, so every change is synced before
+// peers learn of it, in every durability mode (Raft §5.2; I-R2).
 
 inline constexpr std::string_view kVoteFileName = "VOTE";
 
@@ -193,17 +188,17 @@ struct VoteSlot {
   VoteRecord record;
 };
 
-// One slot as it stands on disk, kSlotBytes long.
+// Returns the slot's on-disk form, kSlotBytes long.
 std::string Encode(const VoteSlot& slot, std::size_t slot_index);
-// Nothing when the checksum is wrong; kUnsupported when a newer version wrote it.
+// Returns nothing on a checksum mismatch; kUnsupported if a newer version wrote it.
 Result<std::optional<VoteSlot>> DecodeVoteSlot(std::string_view bytes, std::size_t slot_index);
 
 class VoteFile {
  public:
-  // Syncs the file and its name. kAlreadyExists, kIo, kNoSpace.
+  // Syncs the file and its directory. kAlreadyExists, kIo, kNoSpace.
   static Result<std::unique_ptr<VoteFile>> Create(FileSystem& files, const std::string& directory,
                                                   const VoteRecord& record);
-  // kCorruption when no slot is good, or there is no file: its votes are lost. kUnsupported, kIo.
+  // kCorruption if the file is missing or has no valid slot: the vote is lost. kUnsupported, kIo.
   static Result<std::unique_ptr<VoteFile>> Open(FileSystem& files, const std::string& directory);
 
   const VoteRecord& record() const { return record_; }

@@ -68,7 +68,7 @@ TEST(RaftLog, ANewLogBeginsAfterItsStart) {
   EXPECT_EQ(log->TermAt({2}), (Term{}));
 }
 
-TEST(RaftLog, AJoinerBeginsWithNothing) {
+TEST(RaftLog, JoiningNodeStartsEmpty) {
   MemoryFileSystem files;
   EXPECT_EQ(Create(files, {})->FirstIndex(), (LogIndex{1}));
   EXPECT_EQ(Reopen(files, {})->FirstIndex(), (LogIndex{1}));
@@ -89,7 +89,7 @@ TEST(RaftLog, EntriesAreReadBackFromMemoryAndFromDisk) {
   }
 }
 
-TEST(RaftLog, AnEntryTruncatesWhatStandsFromThereOn) {
+TEST(RaftLog, OverwritingAnEntryTruncatesTheTail) {
   MemoryFileSystem files;
   auto log = Create(files);
   AppendRange(*log, 2, 50, 1);
@@ -103,7 +103,7 @@ TEST(RaftLog, AnEntryTruncatesWhatStandsFromThereOn) {
   }
 }
 
-TEST(RaftLog, AtProcessDurabilityEntriesSurviveTheProcessAndChangesOfTheMembershipPowerLoss) {
+TEST(RaftLog, ProcessDurabilitySyncsOnlyMembershipChanges) {
   MemoryFileSystem files;
   files.CreateDirectory("/raft").value();
   RaftLogSetup setup = SetupOn(files);
@@ -149,7 +149,7 @@ TEST(RaftLog, TrimmingDeletesSegmentsAndKeepsTheTermBeforeTheFirst) {
   EXPECT_EQ(log->Read(point.Next()).value(), EntryAt(point.value + 1, 1));
 }
 
-TEST(RaftLog, TrimmingEverythingLeavesThePosition) {
+TEST(RaftLog, TrimmingEverythingKeepsTheLastPosition) {
   MemoryFileSystem files;
   auto log = Create(files);
   AppendRange(*log, 2, 300, 4);
@@ -164,7 +164,7 @@ TEST(RaftLog, TrimmingEverythingLeavesThePosition) {
             EntryAt(301, 4));
 }
 
-TEST(RaftLog, AStateSnapshotTakesThePlaceOfAllEntries) {
+TEST(RaftLog, SnapshotReplacesAllEntries) {
   MemoryFileSystem files;
   auto log = Create(files);
   AppendRange(*log, 2, 60, 1);
@@ -177,8 +177,8 @@ TEST(RaftLog, AStateSnapshotTakesThePlaceOfAllEntries) {
   EXPECT_EQ(log->Read({45}).value(), EntryAt(45, 5));
 }
 
-// The state machine was switched to a snapshot, and the process died before the log was.
-TEST(RaftLog, ALogThatTheTablesHaveOvertakenBeginsAnew) {
+// The process died after switching to a snapshot but before resetting the log.
+TEST(RaftLog, ResetsALogSupersededByTheTables) {
   for (const LogStart flushed : {LogStart{{90}, {2}}, LogStart{{30}, {2}}}) {
     MemoryFileSystem files;
     AppendRange(*Create(files), 2, 60, 1);
@@ -203,14 +203,14 @@ TEST(RaftLog, EntriesMissingBeforeTheFirstAreCorruption) {
   EXPECT_NE(opened.error().context.find("the tables end with entry 10"), std::string::npos);
 }
 
-TEST(RaftLog, AMissingLogIsCorruptionUnlessOneIsToBeMade) {
+TEST(RaftLog, MissingLogIsCorruptionUnlessCreating) {
   MemoryFileSystem files;
   files.CreateDirectory("/raft").value();
   EXPECT_EQ(RaftLog::Open(SetupOn(files)).error(),
             (Error{ErrorCode::kCorruption, "/raft: the replicated log is missing"}));
 }
 
-TEST(RaftLog, NothingOfAWriteThatFoundNoSpaceIsAdopted) {
+TEST(RaftLog, AdoptsNothingAfterNoSpace) {
   const auto memory = std::make_shared<MemoryFileSystem>();
   FaultyFileSystem files(memory);
   auto log = Create(files);
@@ -226,8 +226,8 @@ TEST(RaftLog, NothingOfAWriteThatFoundNoSpaceIsAdopted) {
   EXPECT_EQ(Reopen(files)->LastIndex(), (LogIndex{400}));
 }
 
-// Else the attempts themselves would fill the disk, and none would ever succeed.
-TEST(RaftLog, AWriteThatFoundNoSpaceGoesOnWhereItEnded) {
+// Otherwise the retries would fill the disk themselves and never succeed.
+TEST(RaftLog, ResumesAWriteAfterNoSpace) {
   FaultyFileSystem files(std::make_shared<MemoryFileSystem>());
   auto log = Create(files);
   std::vector<LogEntry> large;
@@ -264,7 +264,7 @@ TEST(RaftLog, DamageToASyncedEntryIsReported) {
   EXPECT_EQ(RaftLog::Open(SetupOn(files)).error().code, ErrorCode::kCorruption);
 }
 
-TEST(RaftLogRecord, WhatIsNoneIsRefused) {
+TEST(RaftLogRecord, RejectsMalformedRecords) {
   EXPECT_EQ(DecodeRaftLogRecord("").error().code, ErrorCode::kCorruption);
   EXPECT_EQ(DecodeRaftLogRecord(std::string(2, '\xff')).error().code, ErrorCode::kCorruption);
   EXPECT_EQ(DecodeRaftLogRecord(std::string("\x01\x01\x07", 3)).error(),
@@ -318,12 +318,12 @@ std::string RunExample(const golden::Command& command) {
   return golden::HexDump(Encode(slot, slot.generation % 2).substr(0, 64));
 }
 
-TEST(RaftLogFormat, IsTheDocumentedOne) {
+TEST(RaftLogFormat, MatchesTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/raft-log.md", RunExample);
 }
 
-// Random appends, truncations, trims and resets against a vector, with power lost in between: what
-// was written is there, and nothing else.
+// Checks random appends, truncations, trims, resets and power losses against a vector. The log must
+// hold exactly what was written.
 class RaftLogModel {
  public:
   explicit RaftLogModel(std::uint64_t seed)
@@ -358,7 +358,7 @@ class RaftLogModel {
   LogIndex Last() const { return {first_ + entries_.size() - 1}; }
 
   void AppendSome() {
-    // At or above what is flushed, which is committed and never truncated.
+    // Stay above the flushed entries, which are committed and never truncated.
     const std::uint64_t lowest = flushed_.index.value + 1;
     std::uint64_t next =
         random_.OneIn(6) ? lowest + random_.Below(Last().value + 2 - lowest) : Last().value + 1;
@@ -415,7 +415,7 @@ class RaftLogModel {
   std::uint64_t term_ = 1;
 };
 
-TEST(RaftLog, AgreesWithAVectorThroughPowerLoss) {
+TEST(RaftLog, MatchesAModelAcrossPowerLoss) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     RaftLogModel model(seed);

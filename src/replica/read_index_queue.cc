@@ -10,13 +10,13 @@
 namespace firn {
 namespace {
 
-// Reads for which no leader could be asked are given up after so many times the patience.
+// Timeout for reads while there is no leader. All timeouts are multiples of patience_ticks.
 constexpr std::uint64_t kLeaderlessPatience = 3;
-// And those that nothing has brought nearer to an answer, after so many.
+// Timeout for reads that make no progress.
 constexpr std::uint64_t kStallPatience = 10;
-// What was done, but is not applied here after so many times the patience, is not waited for.
+// Timeout for AwaitIndex.
 constexpr std::uint64_t kApplyPatience = 10;
-// What was known earlier than the last of so many is forgotten.
+// Confirmed rounds remembered for stale reads.
 constexpr std::size_t kKnownMax = 64;
 
 }  // namespace
@@ -42,8 +42,7 @@ void ReadIndexQueue::AwaitIndex(LogIndex index, Reply reply) {
   awaited_.emplace(index, Awaited{.reply = std::move(reply)});
 }
 
-// A round that a change of the leader or a lost message has made hopeless is begun anew, under
-// another context.
+// After a leader change or a timeout, the round restarts with a new context.
 std::optional<std::string> ReadIndexQueue::StartRound(const LeaderInfo& leader_info) {
   if (round_ &&
       (round_->ticks >= setup_.patience_ticks || round_->leader_info.leader != leader_info.leader ||
@@ -155,7 +154,7 @@ void ReadIndexQueue::AddStale(std::uint64_t age_ms_max, LogIndex applied, const 
   if (is_fresh) {
     reply(CommandStatus::kDone);
   }
-  // A state that is getting too old is renewed before somebody has to wait for it.
+  // Refresh at half the age limit, so that later reads need not wait.
   if (!is_fresh) {
     Add([reply](CommandStatus status) {
       reply(status == CommandStatus::kUnknown ? CommandStatus::kTooStale : status);

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+// Serves reads without log entries (Raft dissertation §6.4). A linearizable read gets the leader's
+// commit index, confirmed by a heartbeat round, and waits until it is applied locally. One round
+// serves all reads that arrived before it began.
 //
-// Reads that need no entry in the log (Raft dissertation §6.4). A linearizable read asks the leader
-// for its commit index, which the leader confirms with a round of heartbeats, and waits until that
-// is applied here; one round serves all who asked before it began. A stale read is content with a
-// state that was the newest so many milliseconds ago: a round that began no longer ago, whose index
-// is applied, is the leader's word for that, whatever the network did to messages meanwhile. How
-// long ago that was is read from the clock when somebody asks, never counted in ticks: a node that
-// was paused gets requests before its next tick.
+// A stale read accepts state up to a given age. Any round that began within that time and whose
+// index is applied proves the bound, however its messages were delayed. Age is measured by the
+// clock, not in ticks, because a node resuming from a pause gets requests before its next tick.
 //
-// Belongs to the driver's thread.
+// Runs on the driver's thread.
 #pragma once
 
 #include <chrono>
@@ -34,11 +33,11 @@ class ReadIndexQueue {
     const Clock& clock;
     NodeId node;
     std::uint64_t boot = 0;
-    std::uint64_t patience_ticks = 10;  // With one round; another is tried then.
+    std::uint64_t patience_ticks = 10;  // Timeout before a round is retried.
     bool reuses_contexts = false;       // A planted defect.
-    bool gathers = false;               // The first of many waits (proposals.h).
+    bool gathers = false;               // AdaptiveBatcher's `first_waits` (proposals.h).
   };
-  // Who leads the cluster, as this node knows it.
+  // This node's view of the leader.
   struct LeaderInfo {
     Term term;
     NodeId leader;  // 0: unknown.
@@ -50,21 +49,21 @@ class ReadIndexQueue {
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
 
   void Add(Reply reply) { new_.push_back(std::move(reply)); }
-  // Answers at once where a round that is young enough is known, and else after another one.
+  // Replies immediately if a round is recent enough, otherwise after a new one.
   void AddStale(std::uint64_t age_ms_max, LogIndex applied, const Reply& reply);
 
   // Answers once this index is applied here.
   void AwaitIndex(LogIndex index, Reply reply);
 
-  // How many more reads the first round waits for; 0: none.
+  // See AdaptiveBatcher::Missing.
   std::size_t missing_from_batch() const { return round_ ? 0 : batcher_.Missing(new_.size(), 0); }
   void StopBatching() { batcher_.End(); }
 
-  // Contexts are unique for ever (I-R7): what has come of one round is never taken for another's.
-  // Returns the context of a round to ask Raft for now.
+  // Returns the context to pass to Raft if a round is due. Contexts never repeat, so a reply cannot
+  // confirm the wrong round (I-R7).
   std::optional<std::string> StartRound(const LeaderInfo& leader_info);
   void Confirm(LogIndex index, std::string_view context);
-  // Answers those whose index is applied.
+  // Replies to the reads whose index is applied.
   void Answer(LogIndex applied);
 
   void Tick();
@@ -81,21 +80,21 @@ class ReadIndexQueue {
     LogIndex index;
     std::vector<Reply> replies;
   };
-  // At this index the store held all that was acknowledged anywhere until then, on the clock.
+  // The state at `index` includes every write that any node acknowledged before `at`.
   struct Known {
     LogIndex index;
     std::chrono::nanoseconds at{};
   };
 
-  // Answers all reads with kUnknown: neither a round nor applying gets on, as on a node that was
-  // removed and does not know it.
+  // Fails all reads with kUnknown when neither rounds nor applying make progress, as on a node that
+  // is unaware of its removal.
   void GiveUp();
 
   const Setup setup_;
   AdaptiveBatcher batcher_;
   std::uint64_t contexts_ = 0;
   std::vector<Reply> new_;
-  std::uint64_t new_ticks_ = 0;  // For which nothing could be asked for them.
+  std::uint64_t new_ticks_ = 0;  // How long new_ has waited for a round.
   std::optional<Round> round_;
   std::deque<Confirmed> confirmed_;
   struct Awaited {
@@ -104,8 +103,8 @@ class ReadIndexQueue {
   };
   std::multimap<LogIndex, Awaited> awaited_;
   LogIndex applied_;
-  std::uint64_t stalled_ticks_ = 0;  // For which reads wait, and nothing has brought them nearer.
-  std::deque<Known> known_;          // Ascending in both; the oldest that may still matter first.
+  std::uint64_t stalled_ticks_ = 0;  // How long reads have waited without progress.
+  std::deque<Known> known_;          // Ascending by index and time.
 };
 
 }  // namespace firn

@@ -35,7 +35,7 @@ Result<void> CopyFile(FileSystem& files, const std::string& from, const std::str
   return copy->Close();
 }
 
-// Of a directory that has only files in it.
+// Not recursive.
 Result<void> CopyFolder(FileSystem& files, const std::string& from, const std::string& to) {
   FIRN_TRY(files.CreateDirectory(to));
   FIRN_TRY_ASSIGN(const auto names, files.List(from));
@@ -76,13 +76,13 @@ Result<std::string> Recovery::Trace() const {
     if (is_used) {
       return Error{ErrorCode::kBusy, from_.directory + ": a node runs in it"};
     }
-    // Whoever opens a store writes its SUPER. One that was being fetched has none.
+    // Opening a store rewrites its SUPER. A partly fetched store has none.
     trace += path + ReadWholeFile(files, JoinPath(path, kSuperFileName)).value_or(std::string());
   }
   return trace;
 }
 
-// Opening a log or a vote file may write to it, so it is the copy that is opened.
+// Opening a log or vote file may write to it, so open the copy.
 Result<void> Recovery::ReadLog() {
   FileSystem& files = *to_.environment.files;
   FIRN_TRY(CopyFolder(files, LogPath(from_), LogPath(to_)));
@@ -124,7 +124,7 @@ Result<Identity> Recovery::Finish() {
   return made_->Found(former_.node);
 }
 
-// Changes of the membership matter for the numbers of nodes alone: the new cluster has its own.
+// Membership changes matter only for the node ids they use; the new cluster has its own members.
 Result<void> Recovery::ApplyLog() {
   FIRN_TRY_ASSIGN(const std::unique_ptr<StateMachine> machine, OpenStore(to_, kFirstStore));
   while (machine->state().index < last_.index) {
@@ -150,7 +150,7 @@ Result<void> Recovery::ApplyLog() {
 
 namespace {
 
-// Whether it ever was a node's. A crash may have left the file without its content.
+// Whether the directory ever held a node. A crash may have left IDENTITY without content.
 bool HasIdentity(FileSystem& files, const std::string& directory) {
   const Result<std::string> bytes = ReadWholeFile(files, JoinPath(directory, kIdentityFileName));
   return bytes ? bytes->find_first_not_of('\0') != std::string::npos
@@ -188,7 +188,7 @@ Result<void> UnfinishedNode::Take(std::uint64_t former) {
     return taken;
   }
   FIRN_TRY_ASSIGN(lock_, files.Lock(mark));
-  if (HasIdentity(files, setup_.directory)) {  // Also of an attempt that has ended just now.
+  if (HasIdentity(files, setup_.directory)) {  // Another attempt may have just finished.
     return taken;
   }
   is_taken_ = true;
@@ -199,7 +199,7 @@ Result<void> UnfinishedNode::Take(std::uint64_t former) {
   return files.SyncDirectory(setup_.directory);
 }
 
-// All but the mark. IDENTITY, which a failure may have left, goes first.
+// Removes everything but the marker, starting with any IDENTITY that a failure left.
 Result<void> UnfinishedNode::RemoveAttempt() const {
   FileSystem& files = *setup_.environment.files;
   FIRN_TRY_ASSIGN(const auto names, files.List(setup_.directory));
@@ -217,7 +217,7 @@ Result<void> UnfinishedNode::RemoveAttempt() const {
   return files.SyncDirectory(setup_.directory);
 }
 
-// The mark goes last, so that the next attempt knows what it finds if this fails.
+// Removes the marker last, so that the next attempt recognizes the leftovers if this fails.
 Result<void> UnfinishedNode::Remove() {
   FileSystem& files = *setup_.environment.files;
   FIRN_TRY(RemoveAttempt());

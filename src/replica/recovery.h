@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Makes the start of a new cluster of the data of one node, whose own cluster has lost the majority
-// of its voters for good. The node's directory is only read. What counts is all that it received,
-// known to be committed or not: an entry that a majority had, and that was acknowledged, may be
-// among the last, and one that was never acknowledged does no harm. The new directory is an
-// recovery.h until the end.
+// Bootstraps a new cluster from one surviving node after permanent quorum loss. The survivor's
+// directory is only read. Its whole log is applied, committed or not: the tail may hold
+// acknowledged entries, and unacknowledged ones are harmless. The new directory is an
+// UnfinishedNode until the end.
 #pragma once
 
 #include <cstdint>
@@ -20,24 +18,23 @@ namespace firn {
 
 // --- Unfinished node.
 //
-// The data directory of a node that is being made of another cluster's data, by a recovery
-// (recovery.h) or from a backup (backup.h). It has the file RECOVERED from the first moment
-// on. Until IDENTITY is there too no node starts in it, and the next attempt removes what is left.
+// A data directory being built from another cluster's data, by a recovery or a restore (backup.h).
+// The file RECOVERED is created first. Until IDENTITY exists too, no node can start there, and the
+// next attempt removes the leftovers.
 
 class UnfinishedNode {
  public:
-  // Takes the directory of the setup, which must not exist or be empty. `former` is the cluster
-  // that the data come from. kAlreadyExists: it holds something; kBusy: somebody else is making a
-  // node there; kIo, kNoSpace.
+  // Claims the directory, which must be absent or empty. `former` is the source cluster.
+  // kAlreadyExists if it is not empty; kBusy if another attempt is running; kIo, kNoSpace.
   static Result<std::unique_ptr<UnfinishedNode>> Begin(NodeSetup setup, std::uint64_t former);
-  // Leaves nothing of it, unless Found has succeeded. No file in it may be open.
+  // Removes everything unless Found succeeded. All its files must be closed.
   ~UnfinishedNode();
   UnfinishedNode(const UnfinishedNode&) = delete;
   UnfinishedNode& operator=(const UnfinishedNode&) = delete;
 
-  // Where its store goes.
   std::string store() const { return StorePath(setup_, kFirstStore); }
-  // The store is there, and closed: makes the directory the first node of a new cluster. Once.
+  // Makes the directory the first node of a new cluster. Call once, with the store complete and
+  // closed.
   Result<Identity> Found(NodeId node);
 
  private:
@@ -49,8 +46,8 @@ class UnfinishedNode {
 
   const NodeSetup setup_;
   std::unique_ptr<FileLock> lock_;  // On RECOVERED: one attempt at a time.
-  bool is_taken_ = false;           // The directory is ours,
-  bool is_made_ = false;            // and did not exist before.
+  bool is_taken_ = false;           // This attempt owns the directory.
+  bool is_made_ = false;            // This attempt created it.
   bool is_done_ = false;
 };
 
@@ -58,26 +55,25 @@ class UnfinishedNode {
 
 class Recovery {
  public:
-  // Looks at the node in `from`, of which the log is copied. `to` is where the new one goes: a
-  // directory that does not exist or is empty. kNotFound: there is no node; kBusy: it runs;
-  // kAlreadyExists: `to` holds something; kInvalidArgument: the node never got any data;
-  // kCorruption, kIo, kNoSpace. Nothing is left of `to` unless Finish succeeds.
+  // Inspects the node in `from` and copies its log to `to`, which must be absent or empty and is
+  // cleaned up unless Finish succeeds. kNotFound: there is no node; kBusy: it is running;
+  // kAlreadyExists: `to` is not empty; kInvalidArgument: the node never received data; kCorruption,
+  // kIo, kNoSpace.
   static Result<std::unique_ptr<Recovery>> Begin(NodeSetup to, const std::string& from);
 
   const Identity& former() const { return former_; }
-  // The last entry that the node has received. Of several survivors the one with the highest term
-  // has everything that was acknowledged, and among those of one term the one with the highest
-  // index (Raft §5.4.1).
+  // The node's last log entry. Among several survivors, the one with the highest term, then the
+  // highest index, has the most complete log (Raft §5.4.1).
   const LogStart& last() const { return last_; }
 
-  // Blocks for as long as it takes to copy the store. Who the new node is. Once.
+  // Copies the store, blocking until done, and returns the new node's identity. Call once.
   Result<Identity> Finish();
 
  private:
   Recovery(NodeSetup to, const std::string& from);
 
   Result<void> ReadLog();
-  // Of the stores that there are: another one after each start of the node. kBusy while it runs.
+  // A fingerprint of the stores that changes whenever the node starts. kBusy while it is running.
   Result<std::string> Trace() const;
   Result<void> ApplyLog();
 
@@ -87,7 +83,7 @@ class Recovery {
   std::string trace_;
   std::uint64_t store_ = 0;
   std::unique_ptr<UnfinishedNode> made_;
-  std::unique_ptr<RaftLog> log_;  // A copy, in what is made.
+  std::unique_ptr<RaftLog> log_;  // The copy in the new directory.
   LogStart last_;
 };
 

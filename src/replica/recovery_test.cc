@@ -23,7 +23,7 @@ class RecoveryTest : public testing::Test {
     EXPECT_TRUE(world_.StepUntil([&] { return reply.has_value(); }));
     return reply.value_or(CommandReply());
   }
-  // The node ends as by kill -9, and what is on its disk is looked at.
+  // Simulates kill -9 and continues with a copy of the node's disk.
   NodeSetup AfterKillOf(TestReplica& node) {
     node.Kill();
     files_ = node.disk().CloneAfterKill();
@@ -98,7 +98,7 @@ TEST_F(RecoveryTest, KeepsValuesRevisionsAndSessionsAndLeavesTheOldDirectoryAlon
   EXPECT_EQ(parts.machine->sessions().Check(tag).value().remembered, once.outcome);
 }
 
-TEST_F(RecoveryTest, WhatIsNotKnownToBeCommittedIsThereToo) {
+TEST_F(RecoveryTest, KeepsUncommittedEntries) {
   TestReplica& leader = *world_.Leader();
   Write& known = client_.Put(leader, "known", "1");
   ASSERT_TRUE(world_.StepUntil([&] { return known.reply.has_value(); }));
@@ -115,12 +115,12 @@ TEST_F(RecoveryTest, WhatIsNotKnownToBeCommittedIsThereToo) {
   EXPECT_TRUE(parts.machine->engine().Get("alone", {}).value().value);
 }
 
-TEST_F(RecoveryTest, LeavesNothingUnlessItIsFinished) {
+TEST_F(RecoveryTest, CleansUpUnlessFinished) {
   const NodeSetup setup = AfterKillOf(*world_.Leader());
   Recovery::Begin(setup, kOld).value().reset();
   EXPECT_EQ(files_->List(kNew).error().code, ErrorCode::kNotFound);
 
-  // An attempt that was killed: no node starts in it, and the next one takes its place.
+  // After a killed attempt, no node starts in the directory and a retry succeeds.
   files_->CreateDirectory(kNew).value();
   files_->CreateAppendable("/new/RECOVERED").value();
   files_->CreateDirectory("/new/raft").value();
@@ -130,7 +130,7 @@ TEST_F(RecoveryTest, LeavesNothingUnlessItIsFinished) {
   EXPECT_TRUE(OpenNode(setup));
 }
 
-TEST_F(RecoveryTest, RefusesWhatIsNoNodeAndANodeThatRuns) {
+TEST_F(RecoveryTest, RejectsAMissingOrRunningNode) {
   const NodeSetup setup = AfterKillOf(*world_.Leader());
   EXPECT_EQ(Recovery::Begin(setup, "/nowhere").error().code, ErrorCode::kNotFound);
   const NodeSetup old = SetupOf(kOld);

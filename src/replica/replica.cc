@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Ticks that were missed, because the process was stopped or the machine was busy, are not made up
-// for: a node that wakes up must not believe that it heard nothing from its leader meanwhile.
+// Ticks missed while the process was paused or starved are not replayed. Otherwise a node would
+// wake up and conclude that its leader had been silent.
 #include "replica/replica.h"
 
 #include <algorithm>
@@ -15,11 +14,11 @@ namespace firn {
 using std::chrono::nanoseconds;
 namespace {
 
-// Of peers, which a node that is busy with its disk may take a while to read.
+// Limit on queued peer messages, which pile up while the node is busy with its disk.
 constexpr std::size_t kReceivedBytesMax = std::size_t{32} << 20;
 
-// How long the first of many commands waits for the others. A round or two of a cluster, so that it
-// is soon made good by fewer rounds; and nothing when commands come one at a time.
+// Maximum batching delay: one or two round trips, which larger batches soon win back. Commands that
+// come one at a time are not delayed.
 constexpr std::chrono::microseconds kGatherMax{2'000};
 
 bool HasOneMember(const ReplicaState& state) {
@@ -84,8 +83,8 @@ Replica::~Replica() {
                                           [this]() FIRN_REQUIRES(mutex_) { return has_ended_; });
 }
 
-// The task is notified once for all that has come since it last looked, and after the mutex was let
-// go, for which it would have to wait. Whoever calls keeps the replica alive.
+// Coalesces wakeups, and notifies after unlocking so that the task does not block on the mutex. The
+// caller keeps the replica alive.
 void Replica::Wake() {
   bool sleeps = false;
   {
@@ -113,7 +112,7 @@ bool Replica::Enqueue(Input input, Kind kind) {
   return true;
 }
 
-// Whether the task is content to hear of it when more of its kind have come.
+// Counts a request toward its batch. Returns true if the wakeup can wait for more.
 bool Replica::IsWaitedFor(Kind kind) {
   std::size_t none = 0;
   std::size_t& missing = kind == Kind::kCommand ? missing_.commands
@@ -258,8 +257,8 @@ ReplicaStatus Replica::Status() const {
   return status_;
 }
 
-// Who the members are is copied only now and then, since it hardly ever changes: with a tick, and
-// before a change of them is answered.
+// The member list rarely changes, so it is copied only on a tick and before replying to a
+// membership change.
 void Replica::Publish(std::optional<Error> failure) {
   const ReplicaState& state = driver_->replica_state();
   MutexLock lock(mutex_);
@@ -295,7 +294,7 @@ void Replica::Run() {
   changed_.NotifyAll();
 }
 
-// Inputs that came too late are given to the driver all the same, which answers them as it ends.
+// Late inputs still go to the driver, whose destructor replies to them.
 void Replica::End() {
   std::vector<Input> late;
   {

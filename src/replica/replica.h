@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A node: its directory opened, and its driver in a task of its own. Everything comes in through
-// one queue, which the thread empties before each turn, so that what arrives together is handled
-// together. Thread-safe.
+// A running node: its open directory, and its driver on a dedicated task. All input goes through
+// one queue, which is drained before each turn so that concurrent requests are batched.
+// Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -25,15 +24,14 @@ struct ReplicaSetup {
   NodeSetup node;
   PeerSender* peers = nullptr;  // Called in the node's task. Outlives the replica.
   std::chrono::milliseconds tick{50};
-  DriverConfig driver;  // Id and boot are filled in here.
-  // Called once, in the node's task, when it cannot go on; every request is then answered with
-  // kStopped.
+  DriverConfig driver;  // Start fills in `id` and `boot`.
+  // Called once on the node's task after a fatal error. All requests then get kStopped.
   std::function<void(const Error&)> on_failure;
   // Called in the node's task whenever EtcdNow::state has changed. Short; may call Replica::etcd.
   std::function<void()> on_etcd;
 };
 
-// What clients of etcd's API are shown at this moment.
+// The state currently visible to etcd clients.
 struct EtcdNow {
   std::shared_ptr<Engine> engine;
   etcd::StoreState state;
@@ -45,74 +43,70 @@ struct MemberStatus {
   NodeId id;
   Member member;
   bool is_learner = false;
-  // As the leader knows it; zero and false on other nodes.
+  // Known only to the leader; zero and false on other nodes.
   LogIndex match;  // The last entry that it has written.
   bool is_active = false;
   bool gets_snapshot = false;
 };
 
-// As of a moment ago.
+// May be slightly stale.
 struct ReplicaStatus {
   RaftState raft;
   LogIndex applied;
   LogIndex durable;                   // The last entry that is synced here.
   std::vector<MemberStatus> members;  // As applied here.
-  std::uint64_t waiting_bytes = 0;    // Of commands that are not applied yet.
+  std::uint64_t waiting_bytes = 0;    // Size of the commands not yet proposed.
   std::uint64_t write_overdue_ticks = 0;
   bool needs_space = false;    // The disk is full.
-  std::uint64_t checksum = 0;  // Of all that was applied.
+  std::uint64_t checksum = 0;  // Covers all applied entries.
   // Writes that were acknowledged before this process started may still be missing here.
   bool is_catching_up = false;
-  std::optional<Error> failure;  // Why the node has stopped taking part.
+  std::optional<Error> failure;  // Why the node stopped.
 };
 
 class Replica {
  public:
-  // Opens the node of the directory and starts it, on a scheduler that no other replica uses. As
-  // OpenNode.
+  // Opens and starts the node. No other replica may use its scheduler. Fails like OpenNode.
   static Result<std::unique_ptr<Replica>> Start(ReplicaSetup setup);
-  // Answers what waits with kStopped. Blocks until a write to the log that is under way has ended.
+  // Fails pending requests. Blocks until any log write in flight has finished.
   ~Replica();
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // Replies come from the node's task, exactly once, and must be short. What the command points to
-  // must hold until then.
-  // Where this node does not lead, the command goes to the leader, if `may_forward`, and else is
-  // answered with kNotLeader.
+  // Callbacks run exactly once, on the node's task, and must be quick. The command's views must
+  // stay valid until then. A follower forwards the command if `may_forward`, and otherwise replies
+  // kNotLeader.
   void Submit(const Command& command, bool may_forward,
               const std::function<void(const CommandReply&)>& reply);
   // kDone: the store holds every write that was acknowledged anywhere before the call. The only
   // member of a cluster replies at once, on the calling thread.
   void Read(const std::function<void(CommandStatus)>& reply);
-  // kDone: the store is known to be no older than so many milliseconds; 0: any age will do, but a
-  // member that has just started catches up first unless it has data and finds no leader.
+  // kDone: the store is at most `age_ms_max` stale. 0 accepts any age, but a member that has just
+  // started catches up first, unless it has data and finds no leader.
   void ReadStale(std::uint64_t age_ms_max, const std::function<void(CommandStatus)>& reply);
-  // The leader's alone. The reply comes when the change is applied and shows in the status.
+  // Leader only. Replies once the change is applied and visible in Status.
   void ChangeMembership(const MembershipRequest& request,
                         const std::function<void(const MembershipReply&)>& reply);
-  // To node 0: the voter that is furthest. Whether it has happened shows in the status.
+  // 0 picks the most up-to-date voter. Poll Status for the result.
   void TransferLeadership(NodeId to);
-  // What a peer has sent. Dropped, like a message that the network lost, while too much waits.
+  // Queues a peer's message, or drops it if the queue is full.
   void Receive(NodeId from, PeerMessageKind kind, std::string bytes);
-  // Nothing reaches this peer at the moment.
   void PeerUnreachable(NodeId peer);
-  // Before the node stops: who waits for a full disk, say, is answered now.
+  // Call before shutdown to fail commands that are blocked, for example on a full disk.
   void GiveUpWaiting();
 
   ReplicaStatus Status() const FIRN_EXCLUDES(mutex_);
   const Identity& identity() const { return parts_.identity; }
-  // What the operator should know of how it was opened; mostly nothing.
+  // A startup warning for the operator; usually empty.
   const std::string& notice() const { return parts_.notice; }
-  // The store of now. A state snapshot may put another in its place at any time; who holds this one
-  // reads on in it undisturbed.
+  // The current store. A snapshot may replace it at any time, but the returned one stays readable.
   std::shared_ptr<Engine> engine() const FIRN_EXCLUDES(mutex_);
   EtcdNow etcd() const FIRN_EXCLUDES(mutex_);
-  // As EtcdNow::state has it. Cheap.
+  // A cheap way to read this field of EtcdNow::state.
   bool is_auth_enabled() const { return is_auth_enabled_.load(std::memory_order_relaxed); }
-  // What every member is known to understand (command.h), as applied here. Cheap.
+  // The locally applied cluster level (command.h). Cheap.
   std::uint64_t cluster_level() const { return cluster_level_.load(std::memory_order_relaxed); }
-  // Of all that is applied here. As BackupSource::Begin.
+  // Backs up the applied state. See BackupSource::Begin.
   Result<std::unique_ptr<BackupSource>> BeginBackup() const FIRN_EXCLUDES(mutex_) {
     return BackupSource::Begin(*engine(), setup_.node.directory, identity().cluster);
   }
@@ -123,7 +117,7 @@ class Replica {
   Replica(ReplicaSetup setup, NodeParts parts)
       : setup_(std::move(setup)), parts_(std::move(parts)) {}
 
-  // Has the task look for input and results. Any thread.
+  // Wakes the task to check for input and results. Thread-safe.
   void Wake() FIRN_EXCLUDES(mutex_);
   enum class Kind : std::uint8_t { kCommand, kRead, kOther };
   // False once the node has stopped.
@@ -131,7 +125,7 @@ class Replica {
   bool IsWaitedFor(Kind kind) FIRN_REQUIRES(mutex_);
   void Run();
   Result<void> RunUntilStopped() FIRN_EXCLUDES(mutex_);
-  // Waits for input, the time that is due or the end. False: the end.
+  // Waits for input, the deadline or shutdown. Returns false on shutdown.
   bool Await(std::chrono::nanoseconds due, std::vector<Input>& inputs) FIRN_EXCLUDES(mutex_);
   Result<void> TickWhenDue(std::chrono::nanoseconds& tick_due);
   void CheckCatchUp();
@@ -142,24 +136,23 @@ class Replica {
 
   const ReplicaSetup setup_;
   NodeParts parts_;
-  // The task's.
+  // Used only by the task.
   std::unique_ptr<Driver> driver_;
   bool is_members_due_ = true;
   enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
   CatchUp catch_up_ = CatchUp::kBehind;
-  bool has_awaited_leader_ = false;  // A read has timed out while catching up.
-  std::chrono::nanoseconds reported_until_{
-      0};  // Ticks have told the driver of the time up to here.
+  bool has_awaited_leader_ = false;             // A read has timed out while catching up.
+  std::chrono::nanoseconds reported_until_{0};  // Time reported to the driver.
 
   mutable Mutex mutex_;
   ConditionVariable changed_;
   bool woken_ FIRN_GUARDED_BY(mutex_) = false;
-  Driver::Missing missing_ FIRN_GUARDED_BY(mutex_);  // Before the task is woken.
+  Driver::Missing missing_ FIRN_GUARDED_BY(mutex_);  // Requests to collect before a wakeup.
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;    // Inputs are refused.
-  bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;  // The task has nothing more to do.
+  bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;  // The task has exited.
   std::vector<Input> inputs_ FIRN_GUARDED_BY(mutex_);
-  std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Of messages in inputs_.
+  std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
   etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Nodes on real threads, files and time: what the simulated clusters of driver_test cannot show.
+// Nodes with real threads, files and clocks, for behavior that driver_test cannot simulate.
 #include "replica/replica.h"
 
 #include <gtest/gtest.h>
@@ -102,7 +101,7 @@ class ReplicaTest : public testing::Test {
     replica.Submit(command, false, [&reply](const CommandReply& came) { reply.set_value(came); });
     return reply.get_future().get();
   }
-  // Asks one after the other until one of them leads and has applied it.
+  // Tries each node until the leader applies the write.
   CommandReply PutSomewhere(const std::string& key, const std::string& value) {
     for (;;) {
       for (auto& [id, replica] : running_) {
@@ -123,7 +122,7 @@ class ReplicaTest : public testing::Test {
     }
   }
 
-  // Starts a node as if it had been killed: the marks of its directory are those it had then.
+  // Restarts a node as if it had been killed, by restoring its unsynced markers.
   Result<std::unique_ptr<Replica>> StartKilled(NodeId id) {
     const NodeSetup setup = SetupOf(id).node;
     const auto marks = ReadUnsyncedMarks(*setup.environment.files, setup.directory).value();
@@ -143,7 +142,7 @@ class ReplicaTest : public testing::Test {
   std::map<NodeId, std::unique_ptr<Replica>> running_;
 };
 
-TEST_F(ReplicaTest, ASingleNodeKeepsItsDataFromOneStartToTheNext) {
+TEST_F(ReplicaTest, SingleNodeKeepsItsDataAcrossRestarts) {
   Create({1}, {.voters = {{1}}, .learners = {}});
   Start({1});
   for (int i = 0; i < 300; ++i) {
@@ -155,7 +154,7 @@ TEST_F(ReplicaTest, ASingleNodeKeepsItsDataFromOneStartToTheNext) {
   EXPECT_EQ(ReadAt(*running_.at({1}), "key0"), std::string(500, 'v'));
 }
 
-TEST_F(ReplicaTest, ThreeNodesElectALeaderAndSurviveTheLossOfIt) {
+TEST_F(ReplicaTest, ThreeNodesSurviveLeaderFailure) {
   const Membership membership{.voters = {{1}, {2}, {3}}, .learners = {}};
   for (const NodeId id : membership.voters) {
     Create(id, membership);
@@ -177,13 +176,13 @@ class ProcessDurabilityTest : public ReplicaTest {
   ProcessDurabilityTest() { durability_ = Durability::kProcess; }
 };
 
-TEST_F(ProcessDurabilityTest, AKilledNodeGoesOnWhileTheMachineRuns) {
+TEST_F(ProcessDurabilityTest, NodeRestartsAfterAProcessCrash) {
   Create({1}, {.voters = {{1}, {2}}, .learners = {}});
   Start({1});
   EXPECT_TRUE(StartKilled({1}).has_value());
 }
 
-TEST_F(ProcessDurabilityTest, AVoterAmongOthersDoesNotOutliveTheMachine) {
+TEST_F(ProcessDurabilityTest, VoterWithPeersRefusesToStartAfterAReboot) {
   Create({1}, {.voters = {{1}, {2}}, .learners = {}});
   Start({1});
   boot_id_ = "second";
@@ -196,7 +195,7 @@ TEST_F(ProcessDurabilityTest, AVoterAmongOthersDoesNotOutliveTheMachine) {
   }
 }
 
-TEST_F(ProcessDurabilityTest, ANodeAloneGoesOnWithWhatItHasAndSaysSo) {
+TEST_F(ProcessDurabilityTest, SoleVoterStartsWithAWarningAfterAReboot) {
   Create({1}, {.voters = {{1}}, .learners = {}});
   Start({1});
   EXPECT_EQ(PutSomewhere("key", "value").status, CommandStatus::kDone);
@@ -206,7 +205,7 @@ TEST_F(ProcessDurabilityTest, ANodeAloneGoesOnWithWhatItHasAndSaysSo) {
   EXPECT_NE((*started)->notice(), "");
 }
 
-TEST_F(ProcessDurabilityTest, ACleanStopLeavesNothingToFear) {
+TEST_F(ProcessDurabilityTest, RebootIsSafeAfterACleanStop) {
   Create({1}, {.voters = {{1}, {2}}, .learners = {}});
   Start({1});
   Stop({1});
@@ -214,7 +213,7 @@ TEST_F(ProcessDurabilityTest, ACleanStopLeavesNothingToFear) {
   EXPECT_EQ(Start({1}).notice(), "");
 }
 
-TEST_F(ProcessDurabilityTest, NeedsToKnowTheRunOfTheMachine) {
+TEST_F(ProcessDurabilityTest, RequiresABootId) {
   boot_id_.clear();
   Create({1}, {.voters = {{1}}, .learners = {}});
   const auto started = Replica::Start(SetupOf({1}));
@@ -222,7 +221,7 @@ TEST_F(ProcessDurabilityTest, NeedsToKnowTheRunOfTheMachine) {
   EXPECT_EQ(started.error().code, ErrorCode::kUnsupported);
 }
 
-TEST_F(ReplicaTest, WhoAsksWhileItStopsIsAnswered) {
+TEST_F(ReplicaTest, AnswersAllRequestsDuringShutdown) {
   Create({1}, {.voters = {{1}}, .learners = {}});
   Replica& replica = Start({1});
   std::atomic<int> answered{0};
@@ -238,7 +237,7 @@ TEST_F(ReplicaTest, WhoAsksWhileItStopsIsAnswered) {
   EXPECT_EQ(answered.load(), 400);
 }
 
-TEST_F(ReplicaTest, AChangeOfMembersShowsWhenItIsAnswered) {
+TEST_F(ReplicaTest, MembershipChangeIsVisibleBeforeItsReply) {
   Create({1}, {.voters = {{1}}, .learners = {}});
   Replica& replica = Start({1});
   PutSomewhere("a", "1");
@@ -252,7 +251,7 @@ TEST_F(ReplicaTest, AChangeOfMembersShowsWhenItIsAnswered) {
   EXPECT_EQ(members.get_future().get(), 2U);
 }
 
-TEST_F(ReplicaTest, ADirectoryIsMadeOnceAndOpenedOnce) {
+TEST_F(ReplicaTest, DirectoryCannotBeCreatedOrOpenedTwice) {
   const Membership membership{.voters = {{1}}, .learners = {}};
   EXPECT_EQ(Replica::Start(SetupOf({1})).error().code, ErrorCode::kNotFound);
   Create({1}, membership);

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Nodes of a cluster in one process and on one thread: real engine, log, vote, Raft and driver
-// over simulated disks and a network of lists. A seed decides everything: how long disks and
-// messages take, what is lost, and when.
+// A single-threaded test cluster: the real engine, log, vote file, Raft and driver over simulated
+// disks and a simulated network. A seed determines all latencies and losses.
 #pragma once
 
 #include <algorithm>
@@ -25,9 +23,9 @@ namespace firn {
 
 inline constexpr std::uint64_t kApplyBacklogBytes = 100 << 10;
 inline constexpr std::uint64_t kTickMs = 50;
-inline constexpr std::chrono::milliseconds kStep{10};  // Of a cluster.
+inline constexpr std::chrono::milliseconds kStep{10};  // Simulated time per step.
 
-// One node: its disk outlives it.
+// A node whose disk survives restarts.
 class TestReplica {
  public:
   struct Setup {
@@ -67,19 +65,20 @@ class TestReplica {
     return {.directory = name, .peer_address = name + ":1", .client_address = name + ":2"};
   }
   SteppedScheduler& scheduler() { return *scheduler_; }
-  std::uint64_t log_bytes_kept;  // From its next start on.
+  std::uint64_t log_bytes_kept;  // Takes effect at the next start.
   bool disk_is_stuck = false;
-  // Time goes on, the node does not; messages wait. Who calls its driver finds it as it wakes up.
+  // The clock advances, but the node does not run and messages queue up. Calling its driver
+  // simulates a request that arrives just as it resumes.
   bool is_paused = false;
-  unsigned disk_idle = 0;         // Besides the weather's.
-  std::function<void()> on_stop;  // Before it goes down, however that comes. May be null.
+  unsigned disk_idle = 0;         // Overrides Weather::disk_idle if higher.
+  std::function<void()> on_stop;  // Called before any stop or crash. May be null.
   std::vector<std::string> Listing() { return memory_->List(kNodeDirectory).value(); }
   MemoryFileSystem& disk() { return *memory_; }  // Also while it is down.
   std::size_t segment_count() { return memory_->List("/node/raft").value().size() - 1; }  // VOTE.
   FaultyFileSystem& files() { return *files_; }
   NodeId id() const { return setup_.id; }
 
-  // Others have heard that it is in this term: it must never be found in an older one.
+  // Records a term promised to peers. The node must never restart in an older one.
   void NotePromise(const RaftMessage& message) {
     if (message.kind == RaftMessageKind::kVote || message.kind == RaftMessageKind::kVoteReply ||
         (message.kind == RaftMessageKind::kAppendReply && !message.is_rejection)) {
@@ -87,10 +86,10 @@ class TestReplica {
     }
   }
 
-  // What was not synced is lost, more or less of it.
+  // Loses a random part of the unsynced data.
   void LosePower(Random& random) { StopAs(memory_->CloneAfterPowerLoss(random)); }
   void Kill() { StopAs(memory_->CloneAfterKill()); }
-  // Starts again with a copy of its disk that was made earlier.
+  // Restarts from an earlier copy of the disk.
   void SetBack(const std::shared_ptr<MemoryFileSystem>& earlier) {
     StopAs(earlier);
     promised_ = {};
@@ -135,9 +134,9 @@ class TestReplica {
                                                     .on_store = on_store}));
     return {};
   }
-  // State snapshots that were installed, in all lives.
+  // Snapshots installed, across restarts.
   std::uint64_t installs() const { return installs_; }
-  // What the node has on disk of the log, or had when it was last up.
+  // The last durable log index, as of the last time the node was up.
   LogIndex durable_last() {
     durable_last_ = is_up() ? driver_->durable_last() : durable_last_;
     return durable_last_;
@@ -180,11 +179,11 @@ class TestReplica {
   std::unique_ptr<Driver> driver_;
 };
 
-// How bad the world is; in percent.
+// Fault rates, in percent.
 struct Weather {
   unsigned loss = 0;
   unsigned duplication = 0;
-  std::uint64_t delay_max = 1;  // Steps a message takes at most.
+  std::uint64_t delay_max = 1;  // Maximum message delay, in steps.
   unsigned disk_idle = 0;       // Chance that a disk does nothing in a step.
 };
 
@@ -193,7 +192,7 @@ struct ClusterSetup {
   std::uint64_t seed = 0;
   std::uint64_t log_bytes_kept = 100 << 10;
   PlantedDefect defect = PlantedDefect::kNone;
-  // What must never be: two leaders of a term, histories that differ. Null: abort.
+  // Called on a safety violation, such as two leaders in a term or divergence. If null, aborts.
   std::function<void(const std::string&)> violation;
 };
 
@@ -225,14 +224,14 @@ class TestCluster {
 
   Weather weather;
   std::vector<NodeId> isolated;
-  std::set<std::pair<NodeId, NodeId>> cut;  // From the first, nothing reaches the second.
+  std::set<std::pair<NodeId, NodeId>> cut;  // Blocked (from, to) links.
 
   TestReplica& node(std::uint64_t id) { return *nodes_.at({id}); }
   std::size_t size() const { return nodes_.size(); }
   std::uint64_t now() const { return now_; }  // In steps.
   Random& random() { return random_; }
 
-  std::uint64_t chunks() const { return chunks_; }  // Parts of checkpoints that arrived.
+  std::uint64_t chunks() const { return chunks_; }  // Checkpoint chunks delivered.
 
   // The leader of the newest term among the nodes that are up, or null.
   TestReplica* Leader() {
@@ -280,7 +279,7 @@ class TestCluster {
       Step();
     }
   }
-  // Steps until it is true; whether it became so.
+  // Steps until `done`. Returns false if the limit is reached first.
   bool StepUntil(const std::function<bool()>& done, int limit = 2000) {
     for (int i = 0; i < limit; ++i) {
       if (done()) {
@@ -291,7 +290,7 @@ class TestCluster {
     return done();
   }
 
-  // What to do with a node that cannot go on. Without it that is a failure.
+  // Handles a node's fatal error. If null, the test fails.
   std::function<void(TestReplica&, const Error&)> on_error;
 
   void Turn(TestReplica& node) {
@@ -319,7 +318,7 @@ class TestCluster {
     }
     void Send(const PeerMessage& message) override { cluster_.Post(from_, message); }
     void SetMembers(const std::map<NodeId, Member>& members) override {
-      (void)members;  // Everybody is known to the network.
+      (void)members;  // The simulated network reaches every node.
     }
 
    private:
@@ -373,7 +372,7 @@ class TestCluster {
     }
   }
 
-  // A transport notices now and then that its messages go nowhere.
+  // Reports only some undeliverable messages, like a real transport.
   void NoteUnreachable(const Letter& letter) {
     const auto from = nodes_.find(letter.from);
     if (from != nodes_.end() && from->second->is_up() && random_.OneIn(8)) {
@@ -381,7 +380,7 @@ class TestCluster {
     }
   }
 
-  // Whoever has applied an index has the same history up to it.
+  // Nodes that applied the same index must have the same checksum.
   void CheckAgreement(TestReplica& node) {
     const ReplicaState& state = node.machine().state();
     const std::uint64_t known = checksums_.emplace(state.index, state.checksum).first->second;
@@ -399,7 +398,7 @@ class TestCluster {
   std::map<LogIndex, std::uint64_t> checksums_;
   std::uint64_t now_ = 0;
   std::uint64_t chunks_ = 0;
-  std::map<NodeId, std::unique_ptr<TestReplica>> nodes_;  // Last: they send as they end.
+  std::map<NodeId, std::unique_ptr<TestReplica>> nodes_;  // Last: their destructors send messages.
 };
 
 }  // namespace firn

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What is asked of a replica, and what the caller is told.
+// A replica's vocabulary: members, requests and replies, and messages between peers.
 #pragma once
 
 #include <cstdint>
@@ -16,43 +15,41 @@
 
 namespace firn {
 
-// --- Member.
-//
-// A node as the others know it.
+// --- Members.
 
 // "node 3"
 inline std::string NodeLabel(NodeId id) { return "node " + std::to_string(id.value); }
 
 struct Member {
-  std::string directory;       // Random id of its data directory: a wiped node is another one.
+  std::string directory;       // Random data directory id, so a wiped node counts as a new one.
   std::string peer_address;    // Where peers reach it, "host:port".
-  std::string client_address;  // Where clients do.
+  std::string client_address;  // Where clients reach it.
 
   friend bool operator==(const Member&, const Member&) = default;
 };
 
-// The context of a membership change, and back. kCorruption when the bytes are none.
+// Encode and decode the context of a membership change. kCorruption if malformed.
 std::string Encode(const Member& member);
 Result<Member> DecodeMember(std::string_view bytes);
 
 // --- Requests.
 
-// Travels between nodes by its number (docs/protocol/peer.md, "Forwarding"): numbers stay as they
-// are, for ever.
+// The numeric values are sent between nodes and must never change (docs/protocol/peer.md,
+// "Forwarding").
 enum class CommandStatus : std::uint8_t {
-  kDone = 0,        // Applied, with an outcome; or, for a read, to be read now.
+  kDone = 0,        // Applied, with an outcome; or the read may proceed.
   kNotLeader = 1,   // Certainly not applied. The leader may be known.
-  kOverloaded = 2,  // Certainly not applied: too much is waiting. Later.
-  kUnknown = 3,     // Applied or not: leadership or the answer was lost before that was seen.
-  kStopped = 4,     // The node has ended; like kUnknown.
-  kTooStale = 5,    // Of a stale read: no state here is known to be as fresh as was asked.
-  kRefused = 6,     // Certainly not applied: it makes no sense here. The reason is given.
-  kFull = 7,        // Certainly not applied: the leader's disk has no space. Later.
+  kOverloaded = 2,  // Certainly not applied: the queue is full. Retry later.
+  kUnknown = 3,     // May have been applied: leadership or the reply was lost.
+  kStopped = 4,     // The node has stopped; otherwise like kUnknown.
+  kTooStale = 5,    // A stale read's age limit could not be met.
+  kRefused = 6,     // Certainly not applied: invalid request. The reason is given.
+  kFull = 7,        // Certainly not applied: the leader's disk is full. Retry later.
 };
 
 // "not leader"
 std::string_view Name(CommandStatus status);
-// Nothing when no status has the number.
+// Returns nothing for an unknown number.
 std::optional<CommandStatus> CommandStatusOf(std::uint8_t number);
 
 struct CommandReply {
@@ -62,39 +59,38 @@ struct CommandReply {
   friend bool operator==(const CommandReply&, const CommandReply&) = default;
 };
 
-// A change of who takes part.
 struct MembershipRequest {
   enum class Kind : std::uint8_t {
-    kAdd,      // As a learner. For a directory that is a member already: answers its id.
-    kPromote,  // A learner that has caught up gets its vote.
+    kAdd,      // Adds a learner. If the directory is already a member, returns its id.
+    kPromote,  // Makes a caught-up learner a voter.
     kRemove,   // Never the last voter, and not the leader, which has to hand over first.
   };
 
   Kind kind = Kind::kAdd;
   NodeId node;        // kAdd: 0 lets the leader choose.
-  Member member;      // Of kAdd.
+  Member member;      // kAdd only.
   NodeId replaces{};  // kPromote: a voter that is removed in the same step. 0: none.
 };
 
 struct MembershipReply {
   CommandStatus status = CommandStatus::kStopped;
-  NodeId node;         // kDone: whom it was about.
+  NodeId node;         // kDone: the affected node.
   std::string reason;  // kRefused: why, and what to do.
 };
 
-// --- Peer message.
+// --- Peer messages.
 //
-// What nodes of a cluster say to each other, and the seam to the wire that carries it. A wire may
-// lose, delay, repeat and reorder; what must arrive is asked for again by whoever needs it.
+// Messages between nodes, and the interface to the transport. It may lose, delay, duplicate and
+// reorder them, so its users must retry.
 
 enum class PeerMessageKind : std::uint8_t {
   kRaft = 1,          // A RaftMessage's bytes.
   kForward = 2,       // A client's command, for the leader (forwarder.h).
-  kForwardReply = 3,  // What became of it.
-  kFetch = 4,         // Asks for a part of a checkpoint (checkpoint_source.h).
-  kChunk = 5,         // That part.
-  kInstalled = 6,     // The checkpoint is in place.
-  kAudit = 7,         // What a node's state sums up to at an index (consistency_checker.h).
+  kForwardReply = 3,  // The leader's reply.
+  kFetch = 4,         // Requests a checkpoint chunk (checkpoint_source.h).
+  kChunk = 5,         // That chunk.
+  kInstalled = 6,     // Whether the checkpoint was installed.
+  kAudit = 7,         // A node's checksum at an index (consistency_checker.h).
 };
 
 struct PeerMessage {
@@ -103,13 +99,13 @@ struct PeerMessage {
   std::string bytes;
 };
 
-// Calls come from the node's task alone and never block.
+// Called only on the node's task. Must not block.
 class PeerSender {
  public:
   virtual ~PeerSender() = default;
   virtual void Send(const RaftMessage& message) = 0;
   virtual void Send(const PeerMessage& message) = 0;
-  // Who there is to talk to from now on, the node itself included.
+  // `members` includes this node.
   virtual void SetMembers(const std::map<NodeId, Member>& members) = 0;
 };
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Backups of a node of a simulated cluster, and what is made of them.
+// Backs up and restores a node of a simulated cluster.
 #include "replica/backup.h"
 
 #include <gtest/gtest.h>
@@ -45,7 +44,6 @@ class RestorationTest : public testing::Test {
   }
   std::string Backup() { return Drain(*Begin()).value(); }
 
-  // For a new node on this disk.
   static NodeSetup SetupOn(std::shared_ptr<FileSystem> files) {
     return {.environment = {.files = std::move(files),
                             .scheduler = std::make_shared<SteppedScheduler>(1),
@@ -75,7 +73,7 @@ class RestorationTest : public testing::Test {
   std::shared_ptr<MemoryFileSystem> disk_ = std::make_shared<MemoryFileSystem>();
 };
 
-TEST_F(RestorationTest, MakesANewClusterWithTheValuesRevisionsAndSessionsOfTheOldOne) {
+TEST_F(RestorationTest, PreservesValuesRevisionsAndSessionsInANewCluster) {
   TestReplica& leader = *world_.Leader();
   std::optional<CommandReply> opened;
   leader.driver().Submit({.kind = Command::Kind::kOpenSession}, false,
@@ -118,14 +116,14 @@ TEST_F(RestorationTest, MakesANewClusterWithTheValuesRevisionsAndSessionsOfTheOl
   EXPECT_TRUE(parts.machine->sessions().Check(tag).value().is_new);
 }
 
-TEST_F(RestorationTest, OfAnEmptyStoreIsAnEmptyStore) {
+TEST_F(RestorationTest, RestoresAnEmptyStore) {
   const NodeSetup setup = SetupOn(disk_);
   Restore(Backup(), setup).value();
   EXPECT_EQ(OpenNode(setup).value().machine->state().etcd, etcd::StoreState{});
 }
 
-// Whatever the moment, the directory is a whole node or none, and then the next attempt succeeds.
-TEST_F(RestorationTest, ThatCrashesAtAnyMomentLeavesNoHalfNode) {
+// After a crash at any point, either the node is complete or a retry succeeds.
+TEST_F(RestorationTest, CrashNeverLeavesAPartialNode) {
   Put("key", "value");
   const std::string backup = Backup();
   const auto faulty = std::make_shared<FaultyFileSystem>(disk_);
@@ -146,7 +144,7 @@ TEST_F(RestorationTest, ThatCrashesAtAnyMomentLeavesNoHalfNode) {
     const NodeSetup setup = SetupOn(disk);
     Result<NodeParts> parts = OpenNode(setup);
     if (!parts) {
-      const ErrorCode code = parts.error().code;  // IDENTITY may be there without its content.
+      const ErrorCode code = parts.error().code;  // IDENTITY may exist without its content.
       EXPECT_TRUE(code == ErrorCode::kNotFound || code == ErrorCode::kCorruption)
           << parts.error().Describe();
       Restore(backup, setup).value();
@@ -160,7 +158,7 @@ TEST_F(RestorationTest, ThatCrashesAtAnyMomentLeavesNoHalfNode) {
   EXPECT_LT(whole, after.size() / 2);
 }
 
-TEST_F(RestorationTest, OfACutOrDamagedBackupLeavesNothing) {
+TEST_F(RestorationTest, CleansUpAfterATruncatedOrCorruptBackup) {
   Put("key", "value");
   const std::string backup = Backup();
   constexpr std::size_t kStep = 97;
@@ -173,14 +171,14 @@ TEST_F(RestorationTest, OfACutOrDamagedBackupLeavesNothing) {
   }
 }
 
-TEST_F(RestorationTest, FailsBeforeItWritesWhereThereIsNoSpace) {
+TEST_F(RestorationTest, ChecksFreeSpaceBeforeWriting) {
   const std::string backup = Backup();
   disk_->SetFreeBytes(1'000);
   EXPECT_EQ(Restore(backup, SetupOn(disk_)).error().code, ErrorCode::kNoSpace);
   EXPECT_EQ(disk_->List(kNew).error().code, ErrorCode::kNotFound);
 }
 
-TEST_F(RestorationTest, TakesOnlyAnEmptyDirectory) {
+TEST_F(RestorationTest, RequiresAnEmptyDirectory) {
   const std::string backup = Backup();
   disk_->CreateDirectory(kNew).value();
   disk_->SetContent("/new/letter", "dear");
@@ -193,7 +191,7 @@ TEST_F(RestorationTest, TakesOnlyAnEmptyDirectory) {
   EXPECT_TRUE(OpenNode(SetupOn(disk_)));
 }
 
-TEST_F(RestorationTest, LeavesAnotherAttemptAlone) {
+TEST_F(RestorationTest, DoesNotDisturbAConcurrentRestore) {
   const std::string backup = Backup();
   Restoration first(SetupOn(disk_), "first");
   first.Take(backup.substr(0, backup.size() / 2)).value();
@@ -203,7 +201,7 @@ TEST_F(RestorationTest, LeavesAnotherAttemptAlone) {
   EXPECT_TRUE(OpenNode(SetupOn(disk_)));
 }
 
-TEST_F(RestorationTest, BackupsTakeTheirCheckpointWithThem) {
+TEST_F(RestorationTest, BackupRemovesItsCheckpoint) {
   TestReplica& leader = *world_.Leader();
   Put("key", "value");
   std::unique_ptr<BackupSource> source = Begin();
@@ -219,7 +217,7 @@ TEST_F(RestorationTest, BackupsTakeTheirCheckpointWithThem) {
   EXPECT_TRUE(Checkpoints(*after_kill).empty());
 }
 
-TEST_F(RestorationTest, DamageOfTheNodeIsFoundWhenTheBackupIsMade) {
+TEST_F(RestorationTest, BackupDetectsCorruptTables) {
   TestReplica& leader = *world_.Leader();
   Put("key", std::string(1'000, 'x'));
   leader.machine().engine().Flush().value();

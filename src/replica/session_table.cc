@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Layout and rules are in docs/format/replica-state.md. They determine which rows exist, so any
+// change, even to a limit, must take effect on all nodes at the same entry.
 //
 // Layout and rules are in docs/format/replica-state.md: they decide which rows there are, so that a
 // change of any of them, of a limit too, is one that all nodes must make at the same entry.

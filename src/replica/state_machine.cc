@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A group becomes one batch. What its commands see of each other is kept beside the batch, since
-// the engine sees none of it before the end: keys written so far, for conditions, and results
-// remembered so far, for a request that is in the group twice.
+// A group becomes one batch, which the engine sees only at the end. So that commands see each
+// other's effects, written keys (for conditions) and recorded results (for duplicate requests) are
+// tracked alongside the batch.
 #include "replica/state_machine.h"
 
 #include <algorithm>
@@ -20,7 +19,7 @@ namespace firn {
 
 namespace {
 
-// Of an entry, so that what sessions write of their own accord fits beside them.
+// Per entry. Leaves room for the session table's own writes.
 constexpr std::uint64_t kEtcdOperationsMax = kGroupOperationsMax;
 
 }  // namespace
@@ -43,7 +42,7 @@ std::uint64_t FirstRevisionAfter(const ReplicaState& state) {
 
 struct StateMachine::Group {
   struct Written {
-    std::optional<std::string_view> value;  // Nothing: deleted.
+    std::optional<std::string_view> value;  // Empty if deleted.
     std::uint64_t revision = 0;
   };
 
@@ -56,7 +55,7 @@ struct StateMachine::Group {
   bool has_conditions = false;
   bool is_wide = false;
   std::uint64_t etcd_count_max = 0;
-  std::optional<EtcdRows> etcd_rows;  // Of a group that has commands of etcd's API.
+  std::optional<EtcdRows> etcd_rows;  // Set if the group has etcd commands.
   // Only kept for a group that has conditions. Views of the entry.
   std::unordered_map<std::string_view, Written> written;
 };
@@ -121,7 +120,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
     FIRN_TRY_ASSIGN(const GroupHeader header, VisitGroup(entry.data, [&](const Command& command) {
                       group.has_conditions =
                           group.has_conditions || command.condition.kind != Condition::Kind::kNone;
-                      // An operation has two bytes at least; remembering a result takes two more.
+                      // An operation is at least two bytes; recording a result adds two operations.
                       operations_of_others += command.kind == Command::Kind::kEtcd
                                                   ? 0
                                                   : command.operations.size() / 2 + 2;
@@ -164,7 +163,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   return applied;
 }
 
-// Commands of etcd's API carry the revision of users and roles themselves.
+// etcd commands carry their own auth revision.
 Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
   if (command.kind == Command::Kind::kEtcd) {
     return RunEtcd(command, group);
@@ -189,8 +188,8 @@ Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
   return RunWrite(command, group);
 }
 
-// Without an author comes what was submitted while users were disabled, as far as that member knew,
-// or before it knew of the level.
+// A command has no author if the submitting member saw authentication as disabled, or had not yet
+// applied kLevelOfAuthors.
 bool StateMachine::IsPermittedNow(const Author& author) const {
   if (IsPlanted(defect_, PlantedDefect::kAuthorIgnored)) {
     return true;
@@ -373,10 +372,10 @@ void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
 
 // --- Replica state.
 //
-// The layout is in docs/format/replica-state.md. A field more, or a field less, is a new version.
-// The second has fields for etcd's API, and is written only where that was used, so that earlier
-// releases read the state of a cluster that never did. The third adds the revision floor, and is
-// written only while there is one. The fourth is written only during a joint membership change.
+// The layout is in docs/format/replica-state.md. Adding or removing a field needs a new version.
+// Version 2 adds the etcd fields and is written only once the etcd API was used, so that earlier
+// releases can read other clusters. Version 3 is written only while there is a revision floor, and
+// version 4 only during a joint membership change.
 
 namespace {
 

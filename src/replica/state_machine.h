@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+// Applies committed entries to the engine in order and deterministically, so every node has the
+// same data and revisions. An operation's revision is (entry index << 16 | position in the entry),
+// and is also its sequence number in the engine. Each entry is one memtable write; only a condition
+// on an uncached key waits for the disk. A wide group may use more than 65,536 revisions. Later
+// entries then continue after its last one, until their index has caught up.
 //
-// Applies committed entries to the engine, one after another: the same entries give the same store
-// on every node, with the same revisions. The revision of an operation is its entry's index << 16 |
-// its place in the entry, and is the sequence number that the engine stores it under. An entry is
-// one write to the memtable; nothing waits for a disk but a condition whose key is not cached.
-// A wide group may use more than 65,536 revisions. Later entries then continue after its last one,
-// until their index has caught up.
-//
-// What the node must know at a flushed index besides the store itself, the ReplicaState, goes with
-// every write and so into every flush (I-R4). One thread; reads of the engine from any.
+// The ReplicaState accompanies every write, so every flush persists it (I-R4). Not thread-safe, but
+// any thread may read the engine.
 #pragma once
 
 #include <cstdint>
@@ -31,17 +29,17 @@
 
 namespace firn {
 
-// All that a node remembers of its log's past, as of one index.
+// The metadata that results from applying the log up to `index`.
 struct ReplicaState {
   LogIndex index;
   Term term;
   Membership membership;
-  std::map<NodeId, Member> members;  // Of the membership.
-  NodeId largest_node;               // That was ever a member: ids are never used again (I-R8).
-  std::uint64_t clock_ms = 0;        // Replicated: the sum of what leaders saw pass.
-  std::uint64_t checksum = 0;        // Of every entry applied and what became of it.
-  WalNumber min_log_segment{1};      // This node's own: see RaftLogSetup::min_live.
-  etcd::StoreState etcd{};           // Of what clients of etcd's API see.
+  std::map<NodeId, Member> members;
+  NodeId largest_node;           // The highest id ever used; ids are never reused (I-R8).
+  std::uint64_t clock_ms = 0;    // Replicated clock: total elapsed time reported by leaders.
+  std::uint64_t checksum = 0;    // Covers every applied entry and its outcomes.
+  WalNumber min_log_segment{1};  // Local to this node: see RaftLogSetup::min_live.
+  etcd::StoreState etcd{};
   // The first unused revision while revisions run ahead of the index; otherwise 0.
   std::uint64_t revision_floor = 0;
 
@@ -51,7 +49,7 @@ std::string Encode(const ReplicaState& state);
 // kCorruption, kUnsupported.
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes);
 
-// What is kept of the past of the rows of etcd's API.
+// How much history of the etcd rows the engine must retain.
 Retention RetentionOf(const ReplicaState& state);
 
 inline constexpr int kOrdinalBits = 16;
@@ -61,32 +59,32 @@ std::uint64_t FirstRevisionAfter(const ReplicaState& state);
 
 class StateMachine {
  public:
-  // Takes up where the engine's tables stand. An engine without a state is given `initial`,
-  // durably. The engine has its WAL off and no other writer.
+  // Resumes from the engine's flushed state, or persists `initial` if there is none. The engine
+  // must have its WAL off and no other writer.
   static Result<std::unique_ptr<StateMachine>> Open(std::shared_ptr<Engine> engine,
                                                     const ReplicaState& initial);
 
   struct Applied {
     std::uint64_t proposal = 0;     // 0: the entry carries no group.
-    std::vector<Outcome> outcomes;  // Of its commands.
+    std::vector<Outcome> outcomes;  // One per command.
   };
-  // The next entry, a kData one. An error ends the node: it can neither skip the entry nor go on.
+  // Applies the next entry, which must be kData. Errors are fatal: an entry cannot be skipped.
   Result<Applied> Apply(const LogEntry& entry);
-  // The next entry, which holds this change. kCorruption if the change is impossible.
+  // Applies the next entry, which holds `change`. kCorruption if the change is impossible.
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
 
   void Plant(PlantedDefect defect);
   void ForgetSessions();  // For a planted defect.
 
-  // False while memtables are full: applying waits, in the log, until a flush has made room.
+  // False while the memtables are full. Entries then wait in the log for a flush.
   bool HasRoom() const { return engine_->HasRoom(); }
 
   const ReplicaState& state() const { return state_; }
-  // Goes with the next flush.
+  // Persisted by the next flush.
   void SetMinLogSegment(WalNumber segment) { state_.min_log_segment = segment; }
-  // Makes it durable at once, in a store that has come from another node. Blocks on the disk.
+  // Persists it immediately, for a store fetched from another node. Blocks on the disk.
   Result<void> FlushWithMinLogSegment(WalNumber segment);
-  // As of the tables.
+  // The state as of the last flush.
   Result<ReplicaState> Flushed() const { return DecodeReplicaState(engine_->Applied().state); }
 
   Engine& engine() const { return *engine_; }
@@ -119,17 +117,17 @@ class StateMachine {
   Result<Outcome> RunEtcd(const Command& command, Group& group);
   void TellLessor(const etcd::Command& command);
   void Advance(const LogEntry& entry, const Applied& applied);
-  // What is to be remembered with the writes up to now.
+  // The state to persist with the writes so far.
   std::string EncodeState() const;
 
   std::shared_ptr<Engine> engine_;
   SessionTable sessions_;
   etcd::Lessor lessor_;
   ReplicaState state_;
-  std::uint64_t cluster_level_;  // As its row says.
+  std::uint64_t cluster_level_;  // Cached from its row.
 
   PlantedDefect defect_ = PlantedDefect::kNone;
-  // For planted defects alone.
+  // For planted defects only.
   std::uint64_t applied_in_this_life_ = 0;  // Entries.
   Membership membership_at_start_;
 };

@@ -12,7 +12,7 @@
 namespace firn::state_machine_test {
 namespace {
 
-TEST_F(StateMachineTest, TheRevisionOfAnOperationIsItsPlaceInTheLogAndItsSequence) {
+TEST_F(StateMachineTest, RevisionIsTheLogPositionAndTheEngineSequence) {
   const std::string one = PutOf("a", "1");
   const std::string three = PutOf("b", "2") + PutOf("c", "3") + PutOf("d", "4");
   const std::vector<Outcome> outcomes = replica_.Apply(log_.Group({WriteOf(one), WriteOf(three)}));
@@ -41,7 +41,7 @@ TEST_F(StateMachineTest, ConditionsSeeEarlierCommandsOfTheirGroup) {
   EXPECT_EQ(Get("k"), "a");
 }
 
-TEST_F(StateMachineTest, ARevisionIsComparedWithTheWriteThatMadeTheValue) {
+TEST_F(StateMachineTest, RevisionConditionChecksTheKeysLastWrite) {
   const std::string a = PutOf("k", "a");
   const Outcome written = ApplyOne(WriteOf(a));
   const auto at = [&](std::uint64_t revision) {
@@ -53,7 +53,7 @@ TEST_F(StateMachineTest, ARevisionIsComparedWithTheWriteThatMadeTheValue) {
   EXPECT_EQ(ApplyOne(WriteOf(a, {}, at(written.revision))).code, Outcome::Code::kConditionFailed);
 }
 
-TEST_F(StateMachineTest, ARequestThatComesAgainIsAnsweredAndNotApplied) {
+TEST_F(StateMachineTest, RetryReturnsTheRecordedResultWithoutApplying) {
   const std::uint64_t session = OpenSession();
   const std::string a = PutOf("k", "a");
   const std::string b = PutOf("k", "b");
@@ -71,7 +71,7 @@ TEST_F(StateMachineTest, ARequestThatComesAgainIsAnsweredAndNotApplied) {
   EXPECT_EQ(outcomes[2], outcomes[3]);
 }
 
-TEST_F(StateMachineTest, RequestsOfASessionMayOvertakeEachOther) {
+TEST_F(StateMachineTest, SessionRequestsMayArriveOutOfOrder) {
   const std::uint64_t session = OpenSession();
   const std::string a = PutOf("k", "a");
   EXPECT_EQ(ApplyOne(WriteOf(a, {session, 7})).code, Outcome::Code::kApplied);
@@ -82,7 +82,7 @@ TEST_F(StateMachineTest, RequestsOfASessionMayOvertakeEachOther) {
   EXPECT_EQ(ApplyOne(WriteOf(a, {session, 4})).code, Outcome::Code::kForgotten);
 }
 
-TEST_F(StateMachineTest, SessionsThatAreUnknownClosedOrExpiredSaySo) {
+TEST_F(StateMachineTest, RejectsUnknownClosedAndExpiredSessions) {
   const std::string a = PutOf("k", "a");
   EXPECT_EQ(ApplyOne(WriteOf(a, {12345, 1})).code, Outcome::Code::kUnknownSession);
   const std::uint64_t closed = OpenSession();
@@ -104,7 +104,7 @@ TEST_F(StateMachineTest, SessionsThatAreUnknownClosedOrExpiredSaySo) {
       << "the key, one session and its results";
 }
 
-TEST_F(StateMachineTest, EntriesThatWriteNothingMoveTheIndexToo) {
+TEST_F(StateMachineTest, EntriesWithoutWritesAdvanceTheIndex) {
   LogEntry empty{.term = {3}, .index = {2}, .kind = EntryKind::kData, .data = {}};
   EXPECT_TRUE(replica_.Apply(empty).empty());
   const LogEntry change{.term = {3}, .index = {3}, .kind = EntryKind::kMembership, .data = {}};
@@ -122,7 +122,7 @@ TEST_F(StateMachineTest, EntriesThatWriteNothingMoveTheIndexToo) {
   EXPECT_EQ(flushed.membership, membership);
 }
 
-TEST_F(StateMachineTest, BytesThatAreNoGroupEndTheNode) {
+TEST_F(StateMachineTest, MalformedGroupIsAnError) {
   const std::string put = PutOf("a", "1");
   Command write = WriteOf(put);
   write.author = {.user = "ann", .auth_revision = 300};
@@ -134,8 +134,8 @@ TEST_F(StateMachineTest, BytesThatAreNoGroupEndTheNode) {
   }
 }
 
-// Random groups on three nodes whose options differ and that crash at different moments: outcomes,
-// checksums and stores agree, and stores agree with a map.
+// Applies random groups to three nodes with different options and crash times. Their outcomes,
+// checksums and contents must agree.
 class StateMachineModel {
  public:
   explicit StateMachineModel(std::uint64_t seed) : random_(seed) {
@@ -281,7 +281,7 @@ TEST(StateMachineModelTest, NodesThatApplyTheSameLogAgreeThroughCrashes) {
   }
 }
 
-TEST(ReplicaStateFormat, DecodesWhatItEncodedAndNothingElse) {
+TEST(ReplicaStateFormat, RoundTripsAndRejectsMalformedInput) {
   const std::string bytes = Encode(kInitial);
   EXPECT_EQ(DecodeReplicaState(bytes).value(), kInitial);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
@@ -325,7 +325,7 @@ std::string StateOf(const golden::Command& command) {
   return golden::HexDump(Encode(state));
 }
 
-// Of a cluster that has applied one entry, whose data is the input.
+// The outcomes and checksum after applying one entry, whose data is the input.
 std::string ChecksumOf(const golden::Command& command) {
   LogEntry entry{.term = {std::stoull(command.Get("term"))},
                  .index = {std::stoull(command.Get("index"))},
@@ -348,7 +348,7 @@ std::string ChecksumOf(const golden::Command& command) {
   return text + golden::HexDump(checksum);
 }
 
-// Of a session that is opened and used once.
+// The rows of a session that is opened and used once.
 std::string RowsOf(const golden::Command& command) {
   const auto number = [&](const char* name) { return std::stoull(command.Get(name)); };
   TestEngine engine;
@@ -373,7 +373,7 @@ std::string RowsOf(const golden::Command& command) {
 }
 
 // The worked examples of docs/format/replica-state.md.
-TEST(ReplicaStateFormat, IsTheDocumentedOne) {
+TEST(ReplicaStateFormat, MatchesTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/format/replica-state.md",
                   [](const golden::Command& command) {
                     if (command.name == "checksum") {
@@ -383,7 +383,7 @@ TEST(ReplicaStateFormat, IsTheDocumentedOne) {
                   });
 }
 
-// --- Commands of etcd's API.
+// --- etcd commands.
 
 etcd::Txn PutTxn(std::string_view key, std::string_view value) {
   etcd::Txn txn;
@@ -398,7 +398,7 @@ class EtcdCommands : public StateMachineTest {
     const Outcome outcome = ApplyOne({.kind = Command::Kind::kEtcd, .operations = bytes});
     return etcd::DecodeResult(outcome.details).value();
   }
-  // As of a revision that is kept; "-" when the key was absent.
+  // The key's value at a retained revision; "-" if it was absent.
   std::string In(std::string_view key, std::uint64_t revision) {
     const TracedRead row = replica_.engine().Get(etcd::HistoryRowName(revision), {}).value();
     const std::optional<Snapshot> past = replica_.engine().SnapshotAt(row.sequence);
@@ -411,7 +411,7 @@ class EtcdCommands : public StateMachineTest {
   }
 };
 
-TEST_F(EtcdCommands, OfOneEntrySeeEachOther) {
+TEST_F(EtcdCommands, SeeEarlierCommandsInTheirEntry) {
   etcd::Txn second;
   second.compares = {{.keys = {.key = "a"},
                       .target = etcd::Compare::Target::kValue,
@@ -438,7 +438,7 @@ TEST_F(EtcdCommands, OfOneEntrySeeEachOther) {
   EXPECT_EQ(In("a", 4), "-");
 }
 
-TEST_F(EtcdCommands, KeepEveryRevisionSinceTheCompactedOneThroughCrashes) {
+TEST_F(EtcdCommands, KeepUncompactedRevisionsAcrossCrashes) {
   Random random(7);
   std::vector<LogEntry> log;
   auto run = [&](const etcd::Command& command) {
@@ -446,7 +446,7 @@ TEST_F(EtcdCommands, KeepEveryRevisionSinceTheCompactedOneThroughCrashes) {
     log.push_back(log_.Group({{.kind = Command::Kind::kEtcd, .operations = bytes}}));
     return etcd::DecodeResult(replica_.Apply(log.back()).at(0).details).value();
   };
-  std::map<std::uint64_t, std::string> values;  // Of "key", by revision.
+  std::map<std::uint64_t, std::string> values;  // Values of "key", by revision.
   std::uint64_t compacted = 0;
   for (std::uint64_t i = 0; i < 3'000; ++i) {
     const std::string value = std::to_string(i) + std::string(random.Below(100), 'v');
@@ -469,8 +469,8 @@ TEST_F(EtcdCommands, KeepEveryRevisionSinceTheCompactedOneThroughCrashes) {
   EXPECT_EQ(replica_.machine().state().etcd.revision, 3'001u);
 }
 
-// What a replica reads as it applies its log again is kept, though it was given up since.
-TEST_F(EtcdCommands, AreAppliedAgainAfterMergesThatFollowedCompactions) {
+// History that log replay needs must survive an etcd compaction that is not flushed yet.
+TEST_F(EtcdCommands, ReplayAfterHistoryAndTableCompactions) {
   Random random(7);
   std::vector<LogEntry> log;
   const auto run = [&](const etcd::Command& command) {
@@ -488,7 +488,7 @@ TEST_F(EtcdCommands, AreAppliedAgainAfterMergesThatFollowedCompactions) {
   replica_.Crash(log, random);
   EXPECT_EQ(replica_.machine().state().etcd.compacted, 30);
   EXPECT_EQ(In("key", 30), "28");
-  replica_.engine().Flush().value();  // Now it may go.
+  replica_.engine().Flush().value();  // Now the history may be dropped.
   replica_.engine().CompactRange({}).value();
   EXPECT_FALSE(replica_.engine().Get(etcd::HistoryRowName(29), {}).value().value);
   EXPECT_EQ(In("key", 30), "28");

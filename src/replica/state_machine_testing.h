@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A state machine that can crash and apply its log again, and the entries for it.
+// A state machine that can crash and replay its log, and helpers that build entries.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -41,7 +40,6 @@ inline std::string PutOf(std::string_view key, std::string_view value) {
   return operations;
 }
 
-// A replica's state machine that can crash and apply its log again.
 class Replayer {
  public:
   explicit Replayer(std::uint64_t seed = 1, Options options = ReplicaOptions())
@@ -62,7 +60,7 @@ class Replayer {
     return machine_->Apply(entry).value().outcomes;
   }
 
-  // Applies what the log holds beyond what the tables hold.
+  // Loses power, then replays the unflushed entries.
   void Crash(const std::vector<LogEntry>& log, Random& random) {
     machine_.reset();
     engine_.CrashByPowerLoss(random);
@@ -121,7 +119,7 @@ inline Command WriteOf(std::string_view operations, RequestTag tag = {}, Conditi
       .kind = Command::Kind::kWrite, .tag = tag, .condition = condition, .operations = operations};
 }
 
-// The changes that enable users.
+// The changes that enable authentication.
 inline std::vector<etcd::ChangeAuth> EnablingUsers() {
   return {{.kind = etcd::ChangeAuth::Kind::kAddUser, .name = "root", .text = "hash"},
           {.kind = etcd::ChangeAuth::Kind::kGrantRole, .name = "root", .text = "root"},

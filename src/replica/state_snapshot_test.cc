@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Whole states on their way from node to node, and nodes that come and go.
+// Snapshots, membership changes, forwarding and failure detection in a simulated cluster.
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
@@ -72,7 +71,7 @@ class Cluster {
   Client client;
 };
 
-TEST(StateSnapshot, ANodeThatWasAwayForTooLongGetsTheStore) {
+TEST(StateSnapshot, LaggingNodeReceivesASnapshot) {
   Cluster cluster(3);
   TestReplica& away = cluster.world.node(cluster.leader().id().value % 3 + 1);
   away.LosePower(cluster.world.random());
@@ -80,7 +79,7 @@ TEST(StateSnapshot, ANodeThatWasAwayForTooLongGetsTheStore) {
   away.Start();
   cluster.ExpectSame(away.id().value);
   EXPECT_EQ(cluster.Put("after", "it").status, CommandStatus::kDone);
-  // What is in place stays there.
+  // The installed snapshot survives power loss.
   away.LosePower(cluster.world.random());
   away.Start();
   cluster.ExpectSame(away.id().value);
@@ -89,7 +88,7 @@ TEST(StateSnapshot, ANodeThatWasAwayForTooLongGetsTheStore) {
             1);
 }
 
-TEST(StateSnapshot, ReadersOfTheOldStoreReadOnInIt) {
+TEST(StateSnapshot, ReadersKeepUsingTheOldStore) {
   Cluster cluster(3);
   cluster.Fill(10, 10, "old");
   TestReplica& away = cluster.world.node(cluster.leader().id().value % 3 + 1);
@@ -129,7 +128,7 @@ TEST(StateSnapshot, OneNodeGrowsToFiveUnderLoad) {
   for (std::uint64_t id = 1; id <= 5; ++id) {
     cluster.ExpectSame(id);
   }
-  // It now survives the loss of two.
+  // The cluster now tolerates two failures.
   const std::uint64_t leader = cluster.leader().id().value;
   cluster.world.isolated = {{leader}, {leader % 5 + 1}};
   ASSERT_TRUE(cluster.world.StepUntil([&] {
@@ -210,7 +209,7 @@ TEST_F(Replacement, IsCompletedByTheNextLeader) {
   EXPECT_EQ(cluster.Put("after", "1").status, CommandStatus::kDone);
 }
 
-TEST(StateSnapshot, ChangesThatMakeNoSenseAreRefusedWithTheReason) {
+TEST(StateSnapshot, RejectsInvalidChangesWithAReason) {
   Cluster cluster(1);
   EXPECT_EQ(cluster.Promote(9).reason, "node 9 is no member");
   EXPECT_EQ(cluster.Remove(9).reason, "node 9 is no member");
@@ -229,7 +228,7 @@ TEST(StateSnapshot, ChangesThatMakeNoSenseAreRefusedWithTheReason) {
   EXPECT_EQ(cluster.Add(0).node, NodeId{3});
 }
 
-TEST(StateSnapshot, ALeaderThatIsToGoHandsOverFirst) {
+TEST(StateSnapshot, LeaderTransfersLeadershipBeforeItsRemoval) {
   Cluster cluster(3);
   const NodeId leader = cluster.leader().id();
   EXPECT_EQ(cluster.Remove(leader.value).status, CommandStatus::kNotLeader);
@@ -243,9 +242,8 @@ TEST(StateSnapshot, ALeaderThatIsToGoHandsOverFirst) {
   EXPECT_EQ(cluster.Put("k", "v").status, CommandStatus::kDone);
 }
 
-// Power is lost again and again while the store is being fetched and put in place, on a network
-// that loses parts.
-TEST(StateSnapshot, CrashesAtAnyMomentOfAnInstallationAreSafe) {
+// Repeated power loss during the fetch and installation, on a lossy network.
+TEST(StateSnapshot, InstallationSurvivesCrashesAtAnyPoint) {
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Cluster cluster(3, seed);
@@ -277,8 +275,8 @@ void FlipByte(FileSystem& disk, const std::string& path, std::size_t at) {
   disk.CreateAppendable(path).value()->Append(bytes).value();
 }
 
-// A node is away until only the whole store helps, and ends once 20 parts of it have come. How many
-// come until it has caught up.
+// A node that needs a snapshot is interrupted after 20 chunks. Tests count the chunks it receives
+// until it catches up.
 class ResumedFetch : public testing::Test {
  protected:
   ResumedFetch() {
@@ -299,7 +297,7 @@ class ResumedFetch : public testing::Test {
     std::erase_if(names, [](const auto& name) { return !name.starts_with("store-"); });
     return names;
   }
-  // Of an undisturbed fetch of the same.
+  // The chunk count of an uninterrupted fetch.
   static std::uint64_t PartsOfAll() {
     Cluster other(3);
     TestReplica& away = other.world.node(other.leader().id().value % 3 + 1);
@@ -315,7 +313,7 @@ class ResumedFetch : public testing::Test {
   TestReplica& away_ = cluster_.world.node(cluster_.leader().id().value % 3 + 1);
 };
 
-TEST_F(ResumedFetch, OverAKillFilesThatAreThereAreNotFetchedAgain) {
+TEST_F(ResumedFetch, ReusesFetchedFilesAfterAKill) {
   const std::uint64_t parts = PartsUntilCaughtUp([&] {
     away_.Kill();
     away_.Start();
@@ -324,7 +322,7 @@ TEST_F(ResumedFetch, OverAKillFilesThatAreThereAreNotFetchedAgain) {
   EXPECT_LE(parts, PartsOfAll() + kBefore / 2);
 }
 
-TEST_F(ResumedFetch, OverALossOfPowerFilesThatAreThereAreNotFetchedAgain) {
+TEST_F(ResumedFetch, ReusesFetchedFilesAfterPowerLoss) {
   const std::uint64_t parts = PartsUntilCaughtUp([&] {
     away_.LosePower(cluster_.world.random());
     away_.Start();
@@ -332,8 +330,8 @@ TEST_F(ResumedFetch, OverALossOfPowerFilesThatAreThereAreNotFetchedAgain) {
   EXPECT_LE(parts, PartsOfAll() + kBefore / 2);
 }
 
-// Its mark does not show it: the store that it is put into is verified.
-TEST_F(ResumedFetch, AFileThatWasDamagedMeanwhileIsNotUsed) {
+// The file's mark still matches, but verifying the store finds the corruption.
+TEST_F(ResumedFetch, DoesNotReuseACorruptFile) {
   const std::uint64_t parts = PartsUntilCaughtUp([&] {
     away_.Kill();
     const std::vector<std::string> stores = Stores();
@@ -349,7 +347,7 @@ TEST_F(ResumedFetch, AFileThatWasDamagedMeanwhileIsNotUsed) {
   EXPECT_GT(parts, PartsOfAll() + kBefore / 2) << "all of it was fetched again";
 }
 
-TEST(StateSnapshot, WhatNoFetchNeedsIsRemovedAfterAWhile) {
+TEST(StateSnapshot, EventuallyRemovesUnusedFetchLeftovers) {
   Cluster cluster(3);
   TestReplica& node = cluster.world.node(1);
   node.Kill();
@@ -364,7 +362,7 @@ TEST(StateSnapshot, WhatNoFetchNeedsIsRemovedAfterAWhile) {
   EXPECT_TRUE(cluster.world.StepUntil([&] { return !is_there(); }, 10'000));
 }
 
-TEST(StateSnapshot, ALeaderThatGoesInTheMiddleStrandsNobody) {
+TEST(StateSnapshot, SurvivesLeaderFailureDuringATransfer) {
   Cluster cluster(3);
   const std::uint64_t first = cluster.leader().id().value;
   TestReplica& away = cluster.world.node(first % 3 + 1);
@@ -379,7 +377,7 @@ TEST(StateSnapshot, ALeaderThatGoesInTheMiddleStrandsNobody) {
   cluster.ExpectSame(first);
 }
 
-TEST(Forwarding, AFollowerCarriesWritesToTheLeader) {
+TEST(Forwarding, FollowerForwardsWritesToTheLeader) {
   Cluster cluster(3);
   cluster.client.forwards = true;
   TestReplica& follower = cluster.world.node(cluster.leader().id().value % 3 + 1);
@@ -390,13 +388,13 @@ TEST(Forwarding, AFollowerCarriesWritesToTheLeader) {
     EXPECT_EQ(write.reply->status, CommandStatus::kDone);
     EXPECT_EQ(ValueAt(cluster.leader(), write.key), "v");
   }
-  // Each was applied once, however often its message came.
+  // Each write was applied once, despite duplicate messages.
   const std::uint64_t last = cluster.client.writes().back().reply->outcome.revision;
   const std::uint64_t first = cluster.client.writes().front().reply->outcome.revision;
   EXPECT_EQ((last >> kOrdinalBits) - (first >> kOrdinalBits), 49u);
 }
 
-TEST(Forwarding, WithoutAnAnswerTheFateIsUnknown) {
+TEST(Forwarding, StatusIsUnknownWithoutAReply) {
   Cluster cluster(3);
   cluster.client.forwards = true;
   TestReplica& follower = cluster.world.node(cluster.leader().id().value % 3 + 1);
@@ -412,7 +410,7 @@ class SentMessages final : public PeerSender {
   void Send(const PeerMessage& message) override { messages.push_back(message); }
   void SetMembers(const std::map<NodeId, Member>&) override {}
 
-  // Of the answer that was sent last; nothing when there is none.
+  // The status of the last reply sent, if any.
   std::optional<CommandStatus> LastStatus() {
     if (messages.empty()) {
       return std::nullopt;
@@ -425,7 +423,7 @@ class SentMessages final : public PeerSender {
   std::vector<PeerMessage> messages;
 };
 
-TEST(Forwarding, ACopyThatWasHeldBackDoesNotDenyWhatWasTaken) {
+TEST(Forwarding, DelayedDuplicateNeverReportsAnAcceptedCommandAsRejected) {
   std::string operations;
   EncodePut(operations, "k", "v");
   SentMessages to_leader;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// How long the steps of a write take on a node, and how many writes share them, for whoever asks
-// why it is slow. Thread-safe.
+// Latency and batch size histograms for a node's write path. Thread-safe.
 #pragma once
 
 #include <chrono>
@@ -20,12 +18,12 @@ inline constexpr std::array<std::uint64_t, 12> kGroupSizes = {1,  2,   4,   8,  
                                                               64, 128, 256, 512, 1024, 4096};
 
 struct ReplicaTimings {
-  Histogram log_writes{kMicroseconds};  // Until they are as durable as the node promises.
-  Histogram applies{kMicroseconds};     // Of an entry.
-  Histogram groups{kGroupSizes};        // Commands in an entry.
+  Histogram log_writes{kMicroseconds};  // Until the configured durability is reached.
+  Histogram applies{kMicroseconds};     // Per entry.
+  Histogram groups{kGroupSizes};        // Commands per entry.
 };
 
-// Adds the time of its life to a histogram; to none when that is null.
+// Records its lifetime in `histogram`, unless that is null.
 class Stopwatch {
  public:
   Stopwatch(const Clock& clock, Histogram* histogram)

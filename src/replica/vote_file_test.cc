@@ -33,7 +33,7 @@ TEST_F(VoteFileTest, RemembersTheLastVoteAcrossPowerLoss) {
   }
 }
 
-TEST_F(VoteFileTest, ATornWriteLeavesTheRecordBefore) {
+TEST_F(VoteFileTest, TornWriteKeepsThePreviousRecord) {
   auto file = VoteFile::Create(files_, "/n", {}).value();
   file->Write({.term = {1}, .vote = {2}, .store = 1}).value();
   const std::string before = ReadWholeFile(files_, kPath).value();
@@ -50,7 +50,7 @@ TEST_F(VoteFileTest, ATornWriteLeavesTheRecordBefore) {
   }
 }
 
-TEST_F(VoteFileTest, DamageToBothSlotsAndAMissingFileAreNotAFreshStart) {
+TEST_F(VoteFileTest, TwoBadSlotsOrAMissingFileAreCorruption) {
   auto file = VoteFile::Create(files_, "/n", {}).value();
   file->Write({.term = {9}, .vote = {1}, .store = 1}).value();
   std::string bytes = ReadWholeFile(files_, kPath).value();
@@ -66,7 +66,7 @@ TEST_F(VoteFileTest, DamageToBothSlotsAndAMissingFileAreNotAFreshStart) {
       (Error{ErrorCode::kCorruption, "/n/VOTE: missing, and with it the votes of this node"}));
 }
 
-TEST_F(VoteFileTest, ANewerVersionIsRefusedByName) {
+TEST_F(VoteFileTest, RejectsANewerVersion) {
   VoteFile::Create(files_, "/n", {}).value();
   std::string bytes = Encode(VoteSlot{.generation = 1, .record = {{1}, {1}, 1}}, 1);
   bytes[8] = 2;
