@@ -6,7 +6,7 @@ firn_test(simulation_test SHARDS 2
   SOURCES history_test.cc planted_defect_test.cc simulation_test.cc
   LINKS firn_history firn_simulation
   EXTENDED */PlantedDefectTest.*)
-# What clients of real processes note is checked by the same code.
+# Runs the same checker on histories recorded against real servers.
 find_package(nlohmann_json REQUIRED)
 add_executable(history_check history_check.cc)
 target_link_libraries(history_check

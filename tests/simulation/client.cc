@@ -14,7 +14,7 @@ constexpr std::uint64_t kPatience = 80;  // Steps.
 constexpr int kAttemptsMax = 12;
 
 std::string KeyName(int key) { return "key" + std::to_string(key); }
-// Long enough for a few of them to be more than a node keeps of its log.
+// Large enough that a few values exceed a node's log retention.
 std::string ValueText(int value) { return std::to_string(value) + std::string(300, ' '); }
 std::string AccountName(int account) { return "bank/" + std::to_string(account); }
 
@@ -38,8 +38,7 @@ void SimulatedClient::Step(bool is_ending) {
   if (!task->is_waiting) {
     Send(task);
   } else if (cluster_.now() - task->sent > kPatience) {
-    // Nobody answers; the node may have lost power. A late answer to this attempt counts for
-    // nothing: the task is another one from now on.
+    // Timed out; the node may have lost power. Replace the task so that a late reply is ignored.
     const auto again = std::make_shared<Task>(*task);
     again->is_waiting = false;
     again->may_have_happened = true;
@@ -114,7 +113,7 @@ void SimulatedClient::BeginRead() {
   task_->stale_steps = written < 0 && random_.OneIn(4) ? 1 + random_.Below(60) : 0;
 }
 
-// Money moves from one account to another, if nobody has moved any since the last scan.
+// Transfers money between accounts, provided that none has moved since the last scan.
 void SimulatedClient::BeginTransfer() {
   if (session_ == 0 || funds_.empty()) {
     task_ = NewTask(Task::Kind::kScan);
@@ -141,7 +140,7 @@ void SimulatedClient::BeginTransfer() {
   funds_.clear();
 }
 
-// An element goes to the end of two lists at once, if they are as they were seen last.
+// Appends to two lists atomically, provided that they are unchanged since the last scan.
 void SimulatedClient::BeginAppend() {
   if (session_ == 0 || funds_.empty()) {
     task_ = NewTask(Task::Kind::kScan);
@@ -161,7 +160,7 @@ void SimulatedClient::BeginAppend() {
   funds_.clear();
 }
 
-// A request of a session that is closed must be refused for ever.
+// Requests on a closed session must always be rejected.
 void SimulatedClient::BeginZombie() {
   if (old_session_ != 0) {
     task_ = NewTask(Task::Kind::kZombie);
@@ -177,7 +176,7 @@ void SimulatedClient::BeginZombie() {
   }
 }
 
-// A session is of no use to other users, who may guess its id.
+// A user who guesses another's session id must not be able to use it.
 bool SimulatedClient::BeginTheft() {
   const auto victim = std::next(seen_.sessions.begin(),
                                 static_cast<std::ptrdiff_t>(random_.Below(seen_.sessions.size())));
@@ -216,7 +215,7 @@ void SimulatedClient::Send(const TaskPtr& task) {
   }
 }
 
-// The task holds what the command points to, and the reply holds the task.
+// The task owns the command's data, and the callback keeps the task alive.
 void SimulatedClient::SendCommand(TestReplica& node, const TaskPtr& task) {
   task->command.operations = task->operations;
   task->command.condition.key = task->condition_key;
@@ -294,7 +293,7 @@ void SimulatedClient::Finish(const TaskPtr& task, const CommandReply& reply) {
   Record(*task);
 }
 
-// What was never taken did not happen; what may have been taken may happen at any time.
+// A rejected write never happened. One with unknown status may take effect at any later time.
 void SimulatedClient::GiveUp(const TaskPtr& task) {
   task_ = nullptr;
   if (task->command.kind == Command::Kind::kCloseSession) {
@@ -337,7 +336,7 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
   }
   const TracedRead read = node.machine().engine().Get(KeyName(task->key), {}).value();
   task->operation.value = read.value ? std::stoi(*read.value) : kAbsent;
-  // A stale read is one of some time before it was asked for.
+  // A stale read may be linearized before it was issued.
   task->operation.start -= std::min(task->operation.start, task->stale_steps);
   task->operation.end = cluster_.now();
   watched_key_ = random_.OneIn(2) ? task->key : -1;
@@ -345,7 +344,7 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
   Record(*task);
 }
 
-// Two pages of one snapshot, with flushes and merges between them.
+// Reads one snapshot in two steps, with flushes and compactions in between.
 void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
   const std::shared_ptr<Engine> engine = node.machine().shared_engine();
   const Snapshot snapshot = engine->TakeSnapshot();

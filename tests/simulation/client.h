@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A client of the simulated cluster. It does one thing at a time, at whatever node it likes, and
-// sends what was not answered again: under its session, so that it is applied once, or not at all.
-// What it did and saw goes into the histories of keys; what it sees of several keys is checked on
-// the spot.
+// A client of the simulated cluster. It sends one request at a time to a random node, and retries
+// under its session so that each applies at most once. Single-key operations are recorded in
+// per-key histories; multi-key reads are checked immediately.
 #pragma once
 
 #include <functional>
@@ -21,39 +19,39 @@ namespace firn::simulation {
 
 inline constexpr int kKeys = 4;
 inline constexpr int kAccounts = 4;
-inline constexpr int kFunds = 100;  // Of each account at first.
+inline constexpr int kFunds = 100;  // Each account's initial balance.
 
-// What all clients of a cluster share.
+// State shared by all clients of a cluster.
 struct Observations {
   std::map<int, std::vector<Operation>> histories;  // By key.
-  int values = 0;                                   // Given out so far.
+  int values = 0;                                   // Counter for unique values.
   std::vector<std::string> violations;
   std::uint64_t acknowledged = 0;
   std::uint64_t reads = 0;
   std::uint64_t scans = 0;
-  // The longest list that a scan has seen, and when that scan had ended.
+  // The longest list that a scan has seen, and when that scan ended.
   std::string list;
   std::uint64_t list_end = 0;
   std::vector<std::string> appended;  // Elements whose append was acknowledged.
   std::function<void(const Outcome&)> on_acknowledged;
-  std::map<std::string, std::uint64_t> sessions;  // Of users, by name.
+  std::map<std::string, std::uint64_t> sessions;  // By user name.
 };
 
 class SimulatedClient {
  public:
-  // `user`: who it is while users are enabled.
+  // `user` is its identity while authentication is enabled.
   SimulatedClient(TestCluster& cluster, Observations& seen, std::uint64_t seed, std::string user)
       : cluster_(cluster), seen_(seen), random_(seed), user_(std::move(user)) {}
 
-  // Goes on with what it does, or begins something. With `is_ending` it begins nothing.
+  // Continues the current request, or starts a new one unless `is_ending`.
   void Step(bool is_ending);
   bool is_idle() const { return task_ == nullptr; }
 
-  // Reads everything at a node, and checks it. False when the node could not answer.
+  // Reads and checks all data on a node.
   void CheckAll(TestReplica& node);
 
  private:
-  // One request, from its first sending to its last.
+  // One request, including its retries.
   struct Task {
     enum class Kind { kOpenSession, kCloseSession, kWrite, kRead, kScan, kZombie, kTheft };
 
@@ -62,14 +60,14 @@ class SimulatedClient {
     std::string operations;
     std::string condition_value;
     std::string condition_key;
-    int key = -1;  // Of the history; -1: none.
+    int key = -1;  // The history it belongs to; -1: none.
     Operation operation;
     std::string element;  // Appended to the lists.
     int attempts = 0;
     bool may_have_happened = false;  // An earlier attempt was not answered.
     std::uint64_t sent = 0;
     bool is_waiting = false;
-    std::uint64_t stale_steps = 0;  // Of a read that may be so old.
+    std::uint64_t stale_steps = 0;  // The age limit of a stale read.
     std::function<void(Task&, const CommandReply&)> on_done;
   };
   using TaskPtr = std::shared_ptr<Task>;
@@ -102,7 +100,7 @@ class SimulatedClient {
   std::uint64_t sequence_ = 0;
   std::uint64_t old_session_ = 0;  // Closed.
   int watched_key_ = -1;           // Just written or read; to be read again.
-  std::uint64_t home_ = 0;         // The node it likes best.
+  std::uint64_t home_ = 0;         // Its preferred node.
   // As of the last scan.
   std::uint64_t ledger_ = 0;  // Its revision.
   std::vector<int> funds_;

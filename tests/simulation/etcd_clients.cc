@@ -12,7 +12,7 @@ namespace {
 constexpr int kWriters = 2;
 constexpr int kHolders = 2;
 constexpr std::uint64_t kKeysOfWriters = 5;
-constexpr std::uint64_t kRevisionsKept = 60;  // By a compaction, at most.
+constexpr std::uint64_t kRevisionsKept = 60;  // The most that a compaction keeps.
 constexpr std::uint64_t kStepsPerSecond = 100;
 constexpr const char* kLeased = "lease/";
 
@@ -20,7 +20,7 @@ std::string KeyOf(std::uint64_t number) { return "etcd/" + std::to_string(number
 
 }  // namespace
 
-// Does one thing at a time.
+// Sends one request at a time.
 class EtcdClients::Writer : public std::enable_shared_from_this<Writer> {
  public:
   explicit Writer(EtcdClients& owner) : owner_(owner) {}
@@ -100,8 +100,8 @@ class EtcdClients::Writer : public std::enable_shared_from_this<Writer> {
   bool is_waiting_ = false;
 };
 
-// Takes a lease, binds a key to it, and renews it for a while. It goes by the time at which it
-// asked.
+// Acquires a lease, attaches a key and renews it for a while. Counts the TTL from when it sent the
+// request.
 class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder> {
  public:
   explicit LeaseHolder(EtcdClients& owner) : owner_(owner) {}
@@ -123,7 +123,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
   }
   bool is_idle() const { return !is_waiting_; }
 
-  // The key of the lease was deleted, as watchers are told now.
+  // A watcher saw `key` deleted.
   void NoteDeleted(const std::string& key) {
     if (lease_ != 0 && key == this->key()) {
       CheckItsTime("has ended");
@@ -156,7 +156,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
       }
     });
   }
-  // Without an answer it may have ended meanwhile; nothing is known of it then.
+  // If the put fails, the lease may have expired, so the holder stops tracking it.
   void PutKey() {
     const std::string name = key();
     etcd::Txn txn;
@@ -183,7 +183,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
       }
     });
   }
-  // Nothing was done, since the node did not know the users of now.
+  // The command was rejected because the node's auth revision was stale.
   static bool IsAuthChanged(const Outcome& outcome) {
     return etcd::DecodeResult(outcome.details).value().refusal == etcd::TxnError::kAuthChanged;
   }
@@ -213,7 +213,7 @@ class EtcdClients::LeaseHolder : public std::enable_shared_from_this<LeaseHolder
   std::uint64_t lease_ = 0;  // 0: none.
   std::uint64_t seconds_ = 0;
   bool has_key_ = false;
-  bool is_leaving_ = false;  // It renews no more.
+  bool is_leaving_ = false;  // It has stopped renewing.
   std::uint64_t asked_at_ = 0;
   std::uint64_t held_until_ = 0;
 };
@@ -252,7 +252,7 @@ bool EtcdClients::Send(const etcd::Command& command, Take take) {
   if (!node.is_up()) {
     return false;
   }
-  // Held by the reply, since the command points into it.
+  // The callback keeps these bytes alive for the command.
   const auto bytes = std::make_shared<const std::string>(
       etcd::Encode(command, node.machine().state().etcd.auth_revision));
   auto was_answered = std::make_shared<bool>(false);

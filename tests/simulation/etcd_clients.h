@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Clients of etcd's API in the simulated cluster. Some put, delete and compact; some keep a key
-// alive with a lease for a while, and then no longer. What they change is compared with what
-// watchers are told, and no lease may end before its time, or never.
+// etcd clients for the simulated cluster. Some put, delete and compact; others renew a lease for a
+// while and then abandon it. Their writes are checked against watch events. Every lease must
+// expire, and none early.
 #pragma once
 
 #include <functional>
@@ -24,20 +23,20 @@ struct EtcdClientsSetup {
   std::uint64_t seed = 0;
   PlantedDefect defect = PlantedDefect::kNone;
   std::function<void(const std::string&)> violation;
-  std::function<void(LogIndex)> on_told;  // A watcher has seen what this entry did.
+  std::function<void(LogIndex)> on_told;  // A watcher has seen this entry's effects.
 };
 
 class EtcdClients {
  public:
   EtcdClients(TestCluster& cluster, EtcdClientsSetup setup);
 
-  // With `is_ending` nothing new begins, and no lease is renewed.
+  // With `is_ending`, starts no new work and renews no leases.
   void Step(bool is_ending);
-  // What is still to come until all is as that node has it and no lease is left; or nothing.
+  // Describes what is still pending (replies, watch events or leases); empty if nothing is.
   std::string Unrest(TestReplica& leader) const;
-  // Once it is.
+  // Call once nothing is pending.
   void CheckHistory() const { told_.Check(); }
-  // Before the cluster ends.
+  // Call before destroying the cluster.
   void End() { watchers_.End(); }
 
  private:
@@ -45,7 +44,7 @@ class EtcdClients {
   class LeaseHolder;
   using Take = std::function<void(const CommandReply&)>;
 
-  // To some node. False: that one is down.
+  // Sends to a random node. Returns whether a reply is pending.
   bool Send(const etcd::Command& command, Take take);
   void NoteEvent(const ToldEvents::Event& event, LogIndex applied);
 
@@ -53,8 +52,8 @@ class EtcdClients {
   const EtcdClientsSetup setup_;
   Random random_;
   ToldEvents told_;
-  std::uint64_t acknowledged_ = 1;  // The last revision that a client was told.
-  std::uint64_t values_ = 0;        // Given out so far, and leases.
+  std::uint64_t acknowledged_ = 1;  // The highest revision acknowledged to a client.
+  std::uint64_t values_ = 0;        // Counter for unique values and lease ids.
   std::vector<std::shared_ptr<Writer>> writers_;
   std::vector<std::shared_ptr<LeaseHolder>> holders_;
   EtcdWatchers watchers_;

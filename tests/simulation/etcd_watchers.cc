@@ -23,7 +23,7 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
 
   void Take(etcd::WatchNews news) override {
     if (news.watch == etcd::kAllWatches && (!watcher_ || news.question != begun_)) {
-      return;  // It asked for another watch.
+      return;  // A progress reply for an earlier watch.
     }
     if (!watcher_) {
       Violation("was told something after its end");
@@ -72,7 +72,7 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
 
  private:
   etcd::WatchHub& hub() { return *owner_.hubs_.at(node_).hub; }
-  // The node is no member any more, or not yet.
+  // Whether its node is outside the current membership.
   bool IsCutOff() const {
     TestReplica* leader = owner_.cluster_.Leader();
     return leader != nullptr && !leader->machine().state().members.contains(node_);
@@ -138,9 +138,9 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
   std::weak_ptr<Watcher> self_;
   NodeId node_;
   etcd::WatcherPointer watcher_;
-  std::uint64_t begun_ = 0;  // Watches.
+  std::uint64_t begun_ = 0;  // Watches started.
   bool has_room_ = true;
-  std::uint64_t next_ = 2;  // Nothing was written at 1.
+  std::uint64_t next_ = 2;  // Revision 1 has no writes.
 };
 
 EtcdWatchers::EtcdWatchers(TestCluster& cluster, ToldEvents& told, EtcdWatchersSetup setup)

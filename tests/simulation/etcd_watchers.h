@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Watchers of all keys of etcd's API in the simulated cluster. Each goes from node to node and goes
-// on where it was, takes events fast or slowly, and checks what it is told: every revision once, in
-// order and whole, none before it is durable; progress that says no more than it was told; an end
-// only where a compaction was asked for.
+// etcd watchers on all keys of the simulated cluster. Each moves between nodes, resumes where it
+// left off, and consumes at varying speed. It checks that every revision arrives once, in order,
+// complete and durable; that progress never runs ahead of events; and that only a requested
+// compaction cancels a watch.
 #pragma once
 
 #include <functional>
@@ -25,7 +24,7 @@ struct EtcdWatchersSetup {
   std::uint64_t seed = 0;
   PlantedDefect defect = PlantedDefect::kNone;
   std::function<void(const std::string&)> violation;
-  // An event was told for the first time, by a node that has applied so much.
+  // Called on an event's first delivery, with the delivering node's applied index.
   std::function<void(const ToldEvents::Event&, LogIndex applied)> on_event;
 };
 
@@ -36,18 +35,18 @@ class EtcdWatchers {
   EtcdWatchers(const EtcdWatchers&) = delete;
   EtcdWatchers& operator=(const EtcdWatchers&) = delete;
 
-  // With `is_ending` they stay where they are and take everything.
+  // With `is_ending`, watchers stay on their nodes and drain all events.
   void Step(bool is_ending);
-  // Each was told all up to the revision.
+  // Whether every watcher has reached `revision`.
   bool HaveHeard(std::uint64_t revision) const;
-  // Nothing of the cluster is touched any more.
+  // Detaches from the cluster.
   void End();
 
  private:
   class Watcher;
-  // As long as the node is up.
+  // Exists while the node is up.
   struct NodeHub {
-    std::shared_ptr<SteppedScheduler> scheduler;  // Of the watches alone.
+    std::shared_ptr<SteppedScheduler> scheduler;  // Dedicated to the watches.
     std::unique_ptr<etcd::WatchHub> hub;
     std::uint64_t revision = 0;
   };

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kStatesMax = 1'000'000;
 
-// The value after the operation; nothing when what was seen contradicts the value before it.
+// Returns the value after the operation, or nothing if its result contradicts `value`.
 std::optional<int> Apply(const Operation& operation, int value) {
   switch (operation.kind) {
     case Operation::Kind::kPut: return operation.value;
@@ -29,7 +29,7 @@ std::optional<int> Apply(const Operation& operation, int value) {
   return std::nullopt;
 }
 
-// An operation whose status is unknown and whose value nobody has ever seen explains nothing.
+// An operation with an unknown outcome cannot affect the verdict if its value was never observed.
 void DropUnseen(std::vector<Operation>& operations) {
   std::set<int> seen;
   bool has_refusals = false;
@@ -99,7 +99,7 @@ class Search {
     return key + std::to_string(value);
   }
 
-  const std::vector<Operation> operations_;  // By start.
+  const std::vector<Operation> operations_;  // Sorted by start.
   std::vector<bool> done_;
   std::unordered_set<std::string> tried_;
 };

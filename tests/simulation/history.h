@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What clients did to one key, and whether there is an order of it that one copy could have had:
-// linearizability (Herlihy and Wing 1990), searched for as Wing and Gong (1993) do, with the states
-// that were already tried remembered (Lowe 2017).
+// Checks the history of one key for linearizability (Herlihy and Wing 1990), using the search of
+// Wing and Gong (1993) with memoization (Lowe 2017).
 #pragma once
 
 #include <cstdint>
@@ -20,15 +18,15 @@ struct Operation {
 
   Kind kind = Kind::kGet;
   int value = kAbsent;     // Written, or seen by a get.
-  int expected = kAbsent;  // By a compare-and-set.
-  bool applied = true;     // Of a compare-and-set that was answered.
+  int expected = kAbsent;  // Compare-and-set only.
+  bool applied = true;     // The result of a completed compare-and-set.
   std::uint64_t start = 0;
-  std::uint64_t end = kNever;  // kNever: the client never learned what became of it.
+  std::uint64_t end = kNever;  // kNever: the outcome is unknown.
 };
 
 enum class Verdict { kLinearizable, kNotLinearizable, kTooHard };
 
-// Of one key that was absent at first.
+// The key starts out absent.
 Verdict CheckLinearizable(std::vector<Operation> operations);
 
 std::string Describe(const std::vector<Operation>& operations);

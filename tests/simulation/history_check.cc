@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// Reads a history from standard input, one JSON object per line, and checks each key for
+// linearizability. Fields: "key"; "kind" ("put", "delete", "cas" or "get"); "start" and, if the
+// outcome is known, "end", on a common clock; "value", the number written or read (0: absent); for
+// a cas, "expected", and "applied" if it completed.
 //
-// Reads a history of calls from standard input, one JSON object a line, and decides for each key
-// whether it is linearizable. A line holds "key", "kind" ("put", "delete", "cas" or "get"),
-// "start" and, if the client knows what became of the call, "end", on one clock; "value" as
-// written or seen, a number, 0: absent; for a cas also "expected", and "applied" if it has ended.
-//
-// Exit codes: 0 every key is linearizable; 1 some are not, and the one with the fewest calls is
-// written to standard output; 2 the input makes no sense; 3 a key's search was given up.
+// Exit codes: 0 all keys are linearizable; 1 some are not, and the shortest such history is printed
+// to standard output; 2 invalid input; 3 the search gave up on a key.
 #include <algorithm>
 #include <cstdio>
 #include <exception>
@@ -39,7 +38,7 @@ std::optional<Operation::Kind> KindOf(const std::string& name) {
   return std::nullopt;
 }
 
-// Adds the call to its key's. False: the line is none.
+// Adds a call to its key's history. Returns false if the line is malformed.
 bool AddLine(const std::string& text, History& history) {
   const auto line = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!line.is_object()) {
@@ -77,7 +76,7 @@ bool AddLine(const std::string& text, History& history) {
   return true;
 }
 
-// Moves times to 0 and up, which is easier to read.
+// Shifts times to start at 0.
 void MakeReadable(std::vector<Operation>& calls) {
   std::ranges::sort(calls, {}, &Operation::start);
   const std::uint64_t first = calls.front().start;
@@ -131,7 +130,7 @@ int Main() {
 int main() {
   try {
     return Main();
-  } catch (const std::exception& error) {  // Of libraries, such as want of memory.
+  } catch (const std::exception& error) {  // From a library, such as out of memory.
     std::fprintf(stderr, "history_check: %s\n", error.what());
     return kTooHard;
   }

@@ -42,7 +42,7 @@ Operation Cas(int expected, int value, bool applied, std::uint64_t start) {
           .end = start + 1};
 }
 
-TEST(Linearizability, HoldsForWhatOneCopyCouldHaveDone) {
+TEST(Linearizability, AcceptsValidHistories) {
   EXPECT_EQ(CheckLinearizable({}), Verdict::kLinearizable);
   EXPECT_EQ(
       CheckLinearizable({Get(0, 1, 2), Put(1, 3, 4), Get(1, 5, 6), Delete(7, 8), Get(0, 9, 10)}),
@@ -56,7 +56,7 @@ TEST(Linearizability, HoldsForWhatOneCopyCouldHaveDone) {
             Verdict::kLinearizable);
 }
 
-TEST(Linearizability, IsBrokenByStaleReads) {
+TEST(Linearizability, RejectsStaleReads) {
   EXPECT_EQ(CheckLinearizable({Put(1, 1, 2), Put(2, 3, 4), Get(1, 5, 6)}),
             Verdict::kNotLinearizable);
   EXPECT_EQ(CheckLinearizable({Put(1, 1, 2), Put(2, 3, 10), Get(2, 4, 5), Get(1, 6, 7)}),
@@ -64,19 +64,19 @@ TEST(Linearizability, IsBrokenByStaleReads) {
       << "reads go back";
 }
 
-TEST(Linearizability, IsBrokenByLostWritesAndByWritesThatHappenTwice) {
+TEST(Linearizability, RejectsLostAndDuplicatedWrites) {
   EXPECT_EQ(CheckLinearizable({Put(1, 1, 2), Get(0, 3, 4)}), Verdict::kNotLinearizable);
   EXPECT_EQ(
       CheckLinearizable({Put(1, 1, 20), Get(1, 2, 3), Put(2, 4, 5), Get(2, 6, 7), Get(1, 8, 9)}),
       Verdict::kNotLinearizable);
 }
 
-TEST(Linearizability, IsBrokenByConditionsThatWereNotKept) {
+TEST(Linearizability, RejectsWrongCompareAndSetResults) {
   EXPECT_EQ(CheckLinearizable({Cas(0, 1, true, 1), Cas(0, 2, true, 3)}), Verdict::kNotLinearizable);
   EXPECT_EQ(CheckLinearizable({Put(1, 1, 2), Cas(1, 2, false, 3)}), Verdict::kNotLinearizable);
 }
 
-TEST(Linearizability, ManyUnknownWritesAreNoHindrance) {
+TEST(Linearizability, HandlesManyWritesWithUnknownOutcomes) {
   std::vector<Operation> operations;
   for (int i = 1; i <= 200; ++i) {
     const auto at = static_cast<std::uint64_t>(i) * 10;

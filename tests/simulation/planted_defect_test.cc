@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The simulation finds what it is there to find: each defect is planted in all nodes, and over some
-// seeds the violation that it leads to has to be seen.
+// Checks that the simulation detects bugs: each defect is planted in all nodes, and some seed must
+// produce the expected violation.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -16,7 +15,7 @@ namespace {
 struct Planted {
   const char* name;
   PlantedDefect defect;
-  const char* violation;         // Part of what is to be seen.
+  const char* violation;         // A substring of the expected message.
   std::uint64_t first_seed = 1;  // For a rare defect: the seed that last showed it, to save time.
 };
 

@@ -17,10 +17,10 @@ namespace {
 constexpr std::uint64_t kFirstNodes = 3;
 constexpr std::size_t kVotersMax = 5;
 constexpr int kClients = 8;
-constexpr int kCalmSteps = 600;                // With clients at work.
-constexpr int kAwaySteps = 150;                // Of those, without one of the nodes.
-constexpr int kRestStepsMax = 3'000;           // Until all is quiet.
-constexpr std::uint64_t kCalmInstallsMax = 3;  // Of one node.
+constexpr int kCalmSteps = 600;                // No faults, clients still active.
+constexpr int kAwaySteps = 150;                // The first calm steps, with one node isolated.
+constexpr int kRestStepsMax = 3'000;           // Time limit for convergence.
+constexpr std::uint64_t kCalmInstallsMax = 3;  // Per node.
 
 class World {
  public:
@@ -93,7 +93,7 @@ class World {
     Retire();
   }
 
-  // Otherwise tables would be made so seldom that no log is trimmed.
+  // Otherwise flushes would be too rare for any log to be trimmed.
   void MaybeFlush() {
     TestReplica& node = cluster_.node(1 + random_.Below(cluster_.size()));
     if (random_.OneIn(15) && node.is_up()) {
@@ -111,7 +111,7 @@ class World {
     }
   }
 
-  // --- Misfortunes.
+  // --- Fault injection.
 
   void ChangeWeather() {
     cluster_.weather = {.loss = static_cast<unsigned>(random_.Below(25)),
@@ -182,7 +182,7 @@ class World {
     }
   }
 
-  // A disk stops at the worst moment, until the weather changes.
+  // Stalls a disk during a snapshot installation, until the next ChangeWeather.
   void MaybeHoldInstallation() {
     for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
       TestReplica& node = cluster_.node(id);
@@ -192,7 +192,7 @@ class World {
     }
   }
 
-  // A planted failure of a disk ends a node, which is found dead and started again.
+  // An injected disk failure crashes the node. It is restarted later.
   void OnError(TestReplica& node, const Error& error) {
     if (error.code == ErrorCode::kCorruption) {
       Violation("node " + std::to_string(node.id().value) + " stopped: " + error.Describe());
@@ -213,7 +213,7 @@ class World {
     }
   }
 
-  // --- Membership. One change at a time, each asked of whoever leads then.
+  // --- Membership. One change at a time, sent to the current leader.
 
   void MaybeChangeMembership() {
     TestReplica* leader = cluster_.Leader();
@@ -263,7 +263,7 @@ class World {
         });
   }
 
-  // Nodes that were removed are switched off, but not in the middle of a reply.
+  // Stops removed nodes, which cannot be done inside a reply callback.
   void Retire() {
     for (const std::uint64_t id : std::exchange(to_retire_, {})) {
       gone_.insert(id);
@@ -275,7 +275,7 @@ class World {
 
   // --- Checks.
 
-  // While the membership changes a majority may be of the one before.
+  // Skipped around membership changes, when the quorum may be that of the old membership.
   void CheckMajority(LogIndex index, const std::string& what) {
     NoteMembership();
     TestReplica* leader = cluster_.Leader();
@@ -292,8 +292,8 @@ class World {
     }
   }
 
-  // Good weather, everybody up: clients work on for a while, beside one node that was away and has
-  // a slow disk; then all comes to rest.
+  // Clears all faults and restarts all nodes. Clients continue while one node with a slow disk is
+  // isolated and catches up. Then the cluster must converge.
   void Calm() {
     cluster_.weather = {};
     cluster_.isolated.clear();
@@ -352,7 +352,7 @@ class World {
     });
     return are_equal && Unrest().empty();
   }
-  // Of etcd's clients.
+  // What the etcd clients are still waiting for.
   std::string Unrest() {
     TestReplica* leader = cluster_.Leader();
     return leader == nullptr ? "nobody leads" : etcd_clients_->Unrest(*leader);
@@ -422,18 +422,18 @@ class World {
 
   const SimulationSetup setup_;
   Random random_;
-  const std::uint64_t calmness_ = 1 + random_.Below(6);  // Of this seed's world.
+  const std::uint64_t calmness_ = 1 + random_.Below(6);  // Higher means fewer faults.
   SimulationReport report_;
   Observations seen_;
   std::vector<std::unique_ptr<SimulatedClient>> clients_;
   std::set<std::uint64_t> gone_;
   std::vector<std::uint64_t> to_retire_;
   bool is_changing_ = false;
-  Membership membership_;  // As the leader last had it, and since when.
+  Membership membership_;  // The leader's last known membership, as of changed_at_.
   std::uint64_t changed_at_ = 0;
   std::unique_ptr<EtcdClients> etcd_clients_;
-  std::unique_ptr<Users> users_;  // In one world of four.
-  TestCluster cluster_;           // Last: nodes that end answer their clients.
+  std::unique_ptr<Users> users_;  // Set for every fourth seed.
+  TestCluster cluster_;           // Last: nodes reply to clients as they are destroyed.
 };
 
 }  // namespace

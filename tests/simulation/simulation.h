@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+// A deterministic, single-threaded cluster simulation. The real engine, log, Raft, driver and
+// forwarder run over simulated disks, network and time, with injected faults and with clients that
+// write, read, retry and verify. A seed reproduces a run.
 //
-// A whole cluster in one process and one thread: real engine, log, Raft, driver and forwarding over
-// simulated disks and a simulated network, on virtual time; clients that write, read, retry and
-// check; and everything that goes wrong. One seed decides all of it, so a run can be repeated.
-//
-// What is checked: every key's history is linearizable, writes of several keys are seen whole, a
-// request that is sent again is applied once, users write only what they may and under their own
-// sessions, a term has one leader, nodes agree on every index,
-// what was acknowledged is on the disks of a majority, and a cluster that is left alone comes to
-// rest with all nodes equal.
+// It checks that each key's history is linearizable, multi-key writes are atomic, retries apply
+// once, permissions and session ownership are enforced, each term has one leader, nodes agree at
+// every index, acknowledged writes are durable on a quorum, and the cluster converges once the
+// faults stop.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +20,7 @@ namespace firn::simulation {
 struct SimulationSetup {
   std::uint64_t seed = 0;
   PlantedDefect defect = PlantedDefect::kNone;
-  int steps = 2'000;  // Of 10 ms, in bad weather; some calm ones follow.
+  int steps = 2'000;  // 10 ms each, with faults. A fault-free phase follows.
 };
 
 struct SimulationReport {
@@ -31,10 +29,10 @@ struct SimulationReport {
   std::uint64_t reads = 0;
   std::uint64_t scans = 0;
   std::uint64_t crashes = 0;
-  std::uint64_t installs = 0;  // State snapshots put in place.
+  std::uint64_t installs = 0;  // Snapshots installed.
   std::uint64_t membership_changes = 0;
   std::uint64_t replacements = 0;  // Changes by joint consensus.
-  std::uint64_t trace = 0;         // Of the end: equal for equal seeds.
+  std::uint64_t trace = 0;         // A hash of the final state; equal for equal seeds.
 };
 
 SimulationReport Simulate(const SimulationSetup& setup);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Seeds of the simulated cluster. FIRN_SIMULATION_SEEDS=FIRST-LAST chooses others than the usual
-// ones; one that fails says how to run it alone.
+// Runs the simulation over a range of seeds, which FIRN_SIMULATION_SEEDS=FIRST-LAST overrides. A
+// failing seed prints how to reproduce it.
 #include "simulation/simulation.h"
 
 #include <gtest/gtest.h>
@@ -58,16 +57,16 @@ void RunSeeds(const Seeds& seeds) {
   EXPECT_GT(sum.acknowledged, 50 * (seeds.last - seeds.first + 1));
 }
 
-// Two programs share the seeds, for two cores.
-TEST(Simulation, KeepsItsPromisesInTheFirstHalfOfTheSeeds) {
+// The seeds are split across two tests to use two cores.
+TEST(Simulation, InvariantsHoldForTheFirstHalfOfTheSeeds) {
   RunSeeds(SeedsOr({.first = 1, .last = kIsSanitized ? 4u : 250u}));
 }
 
-TEST(Simulation, KeepsItsPromisesInTheSecondHalfOfTheSeeds) {
+TEST(Simulation, InvariantsHoldForTheSecondHalfOfTheSeeds) {
   RunSeeds(SeedsOr({.first = 251, .last = kIsSanitized ? 254u : 500u}));
 }
 
-TEST(Simulation, OfOneSeedIsAlwaysTheSame) {
+TEST(Simulation, IsDeterministicForASeed) {
   const SimulationReport one = Simulate({.seed = 7});
   const SimulationReport two = Simulate({.seed = 7});
   EXPECT_EQ(one.trace, two.trace);

@@ -52,10 +52,10 @@ bool ToldEvents::Note(std::uint64_t revision, const std::vector<Event>& events) 
 
 void ToldEvents::CheckPrevious() const {
   std::map<std::string, std::string> values;
-  std::uint64_t next = 2;  // The first there is.
+  std::uint64_t next = 2;  // The first revision with events.
   for (const auto& [revision, events] : told_) {
     if (revision != next++) {
-      return;  // Nobody was told of those between.
+      return;  // No watcher saw the revisions in between.
     }
     for (const auto& [key, event] : events) {
       const auto before = values.find(key);

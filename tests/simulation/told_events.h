@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What watchers of all keys of etcd's API were told, at whichever node: each revision has the same
-// events everywhere, they follow from those before it, and they are what was acknowledged.
+// Records the etcd watch events from all nodes. Checks that each revision has the same events
+// everywhere, and that they match the previous values and the acknowledged writes.
 #pragma once
 
 #include <cstdint>
@@ -27,21 +26,21 @@ class ToldEvents {
     std::string value;
     std::string previous;  // "-": there was none.
   };
-  // No key and no value has blanks, or is empty.
+  // Keys and values must be nonempty and contain no spaces.
   static std::string Encode(const etcd::Event& event);
   static Event Decode(const std::string& text);
 
-  // All events of a revision. Whether nobody was told of it before.
+  // Records all events of a revision. Returns true on its first delivery.
   bool Note(std::uint64_t revision, const std::vector<Event>& events);
-  // A client was told that its puts, of these keys and values, have made the revision.
+  // Records that `puts` were acknowledged at `revision`.
   void NoteAcknowledged(std::uint64_t revision, std::map<std::string, std::string> puts) {
     acknowledged_[revision] = std::move(puts);
   }
-  // It was asked for: what was there before the revision may be unknown from then on.
+  // Records a compaction request. History before `revision` may then be unavailable.
   void NoteCompaction(std::uint64_t revision) { compactions_.insert(revision); }
   std::uint64_t compacted() const { return compactions_.empty() ? 0 : *compactions_.rbegin(); }
 
-  // Once all has come to rest.
+  // Call once the cluster has converged.
   void Check() const {
     CheckPrevious();
     CheckAcknowledged();

@@ -108,7 +108,7 @@ void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
                        });
 }
 
-// Another refusal says that an attempt before this one has done it.
+// Any other rejection means that an earlier attempt succeeded.
 void Users::NoteChanged(const etcd::ChangeAuth& change) {
   ++changes_;
   has_role_ = change.kind != Kind::kRevokeRole;

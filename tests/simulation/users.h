@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Users of the simulated cluster. An administrator enables them, and again and again takes the role
-// from one of them and gives it back. That one writes at any member that takes it to be permitted,
-// as a member may that was away: no write may be applied that was sent after the role was gone.
+// Authentication in the simulated cluster. An administrator enables it, then repeatedly revokes and
+// restores one user's role. That user writes through any member that permits it, including stale
+// ones. No write sent after a revocation may be applied.
 #pragma once
 
 #include <cstdint>
@@ -17,22 +16,22 @@
 
 namespace firn::simulation {
 
-// What a server adds to the user's command before it submits it to this node.
+// The author that a server on this node would attach to the user's command.
 Author AuthorAt(TestReplica& node, std::string_view user);
 
 class Users {
  public:
-  // The cluster ends before this.
+  // Must outlive the cluster.
   Users(TestCluster& cluster, std::uint64_t seed, std::function<void(const std::string&)> violation)
       : cluster_(cluster), random_(seed), violation_(std::move(violation)) {}
 
-  // With `is_ending` nothing new begins.
+  // With `is_ending`, starts no new work.
   void Step(bool is_ending);
   bool is_idle() const { return !is_changing_ && !is_writing_; }
 
  private:
   TestReplica* AnyNode();
-  // The cluster's level first, then users and roles, at last the changes that go on for ever.
+  // Raises the cluster level, creates users and roles, then toggles the role indefinitely.
   void Administer();
   void RaiseLevel(TestReplica& node);
   void Change(TestReplica& node, const etcd::ChangeAuth& change);
@@ -45,9 +44,9 @@ class Users {
   bool is_changing_ = false;
   bool is_writing_ = false;
   bool is_raised_ = false;
-  std::size_t changes_ = 0;  // Done.
-  bool has_role_ = true;     // As the administrator was told last.
-  // The change that took the role and that nobody has begun to undo; 0: none.
+  std::size_t changes_ = 0;  // Completed.
+  bool has_role_ = true;     // As last acknowledged to the administrator.
+  // The change that revoked the role; 0 once a grant has been sent.
   std::size_t revocation_ = 0;
   std::uint64_t values_ = 0;
 };
