@@ -26,7 +26,7 @@ if(NOT FIRN_SANITIZE)  # Sanitizers map memory in their own way.
   endforeach()
 endif()
 
-# The child is a process of its own, so that it can be killed.
+# The child is a separate process, so that it can be killed.
 add_executable(kill_child kill_child.cc)
 target_include_directories(kill_child PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(kill_child PRIVATE firn_build_flags firn_db GTest::gtest)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A bulk load is seen wholly or not at all, whenever a snapshot or transaction begins.
+// A bulk load becomes visible atomically, no matter when a snapshot or transaction begins.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -19,7 +19,7 @@
 namespace firn::bulk_load_test {
 namespace {
 
-// Of a load over "k" that is finished while others begin to read.
+// Finishes a load that overwrites "k" while a reader starts.
 class FinishingLoad {
  public:
   FinishingLoad() {
@@ -31,7 +31,7 @@ class FinishingLoad {
     load_->Put("k", "loaded").value();
   }
 
-  // Calls `action` before the operation on files that has this number. False: there are fewer.
+  // Calls `action` before file operation `number`. Returns false if there are fewer operations.
   template <typename Action>
   bool FinishWith(int number, Action&& action) {
     int seen = 0;
@@ -52,7 +52,7 @@ class FinishingLoad {
   std::optional<internal::OpenBulkLoad> load_;
 };
 
-TEST(BulkLoad, ASnapshotSeesAllOfItOrNothingWhenItFinishes) {
+TEST(BulkLoad, IsAtomicForASnapshotTakenDuringFinish) {
   for (int number = 1;; ++number) {
     SCOPED_TRACE(number);
     FinishingLoad load;
@@ -79,7 +79,7 @@ TEST(BulkLoad, ASnapshotSeesAllOfItOrNothingWhenItFinishes) {
   }
 }
 
-TEST(BulkLoad, ATransactionThatReadWhatItReplacesConflicts) {
+TEST(BulkLoad, ConflictsWithATransactionThatReadTheOldValue) {
   for (int number = 1;; ++number) {
     SCOPED_TRACE(number);
     FinishingLoad load;
@@ -99,8 +99,8 @@ TEST(BulkLoad, ATransactionThatReadWhatItReplacesConflicts) {
   }
 }
 
-// Larger than one batch, with a snapshot open, so that it is written like other writes.
-TEST(BulkLoad, ALargeOneBesideASnapshotIsSeenWhole) {
+// The load exceeds one batch, and the open snapshot forces it through the normal write path.
+TEST(BulkLoad, LargeLoadIsAtomicWithAnOpenSnapshot) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path()).value();
   BulkLoad load = database.BeginBulkLoad().value();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a database asks the program, tells it and its log, and lets it change while it is open.
+// Tests compaction filters, events, the event log, mutable options and the background rate limit.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -25,7 +25,7 @@ std::string ReadFile(const std::string& path) {
   return text.str();
 }
 
-TEST(Filter, DecidesWhatMergesKeep) {
+TEST(Filter, DecidesWhatCompactionsKeep) {
   const TemporaryDirectory directory;
   std::vector<std::string> keyspaces;
   Options options;
@@ -46,7 +46,7 @@ TEST(Filter, DecidesWhatMergesKeep) {
     each->Put("count", "7").value();
   }
   const Snapshot snapshot = database.TakeSnapshot();
-  database.Put("late", "old").value();  // After the snapshot: may still be hidden from it.
+  database.Put("late", "old").value();  // Newer than the snapshot, so not filtered.
   database.CompactRange().value();
   EXPECT_EQ(users.Get("a").value(), std::nullopt);
   EXPECT_EQ(database.Get("a").value(), std::nullopt);
@@ -57,7 +57,7 @@ TEST(Filter, DecidesWhatMergesKeep) {
   EXPECT_NE(std::ranges::find(keyspaces, "users"), keyspaces.end());
 }
 
-// Merges do not hold them in memory otherwise.
+// Without a filter, compactions stream large values instead of loading them.
 TEST(Filter, SeesLargeValuesToo) {
   const TemporaryDirectory directory;
   Options options;
@@ -78,7 +78,7 @@ TEST(Filter, SeesLargeValuesToo) {
   EXPECT_EQ(database.Get("new").value(), "new" + large);
 }
 
-TEST(Events, TellTheProgramAndTheLogWhatHappens) {
+TEST(Events, ReachTheCallbackAndTheEventLog) {
   const TemporaryDirectory directory;
   std::atomic<int> flushes{0};
   Options options;
@@ -96,10 +96,10 @@ TEST(Events, TellTheProgramAndTheLogWhatHappens) {
     EXPECT_NE(log.find(kind), std::string::npos) << log;
   }
   database = Database::Open(directory.path()).value();
-  EXPECT_GT(ReadFile(directory.path() + "/EVENTS.log").size(), log.size());  // It goes on.
+  EXPECT_GT(ReadFile(directory.path() + "/EVENTS.log").size(), log.size());  // Appended to.
 }
 
-TEST(Events, TakeTwoMebibytesAtMost) {
+TEST(Events, LogRotatesAtOneMebibyte) {
   const TemporaryDirectory directory;
   std::filesystem::create_directories(directory.path());
   const std::string path = directory.path() + "/EVENTS.log";
@@ -110,8 +110,8 @@ TEST(Events, TakeTwoMebibytesAtMost) {
   EXPECT_GT(std::filesystem::file_size(directory.path() + "/EVENTS.old.log"), 800'000u);
 }
 
-TEST(Events, TellOfAFullDiskAndItsEnd) {
-  std::vector<Event::Kind> kinds;  // Lives until the engine has told of its end.
+TEST(Events, ReportAFullDiskAndRecovery) {
+  std::vector<Event::Kind> kinds;  // Must outlive the engine, which reports its own close.
   TestEngine engine;
   Options options = SmallOptions();
   options.callbacks.event = [&kinds](const Event& event) { kinds.push_back(event.kind); };
@@ -151,7 +151,7 @@ TEST(ChangedOptions, TakeEffectWhileTheDatabaseIsOpen) {
             ErrorCode::kInvalidArgument);
 }
 
-TEST(BackgroundRate, IsKeptByMerges) {
+TEST(BackgroundRate, ThrottlesCompactions) {
   TestEngine engine;
   Options options = SmallOptions();
   options.auto_compaction = false;

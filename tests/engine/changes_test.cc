@@ -32,7 +32,7 @@ std::string Follow(const Database& database, std::uint64_t& seen) {
   }
 }
 
-TEST(Changes, AreToldInOrderAndAcrossReopenings) {
+TEST(Changes, ArriveInOrderAcrossReopens) {
   const TemporaryDirectory directory;
   const Options options{.keep_changes_for = std::chrono::hours(1)};
   Database database = Database::Open(directory.path(), options).value();
@@ -63,7 +63,7 @@ TEST(Changes, AreToldInOrderAndAcrossReopenings) {
   EXPECT_EQ(database.ChangesSince(seen).value().Next().error().code, ErrorCode::kNotFound);
 }
 
-TEST(Changes, OfLargeBatchesAndBulkLoadsAreToldWhole) {
+TEST(Changes, IncludeAllOfLargeBatchesAndBulkLoads) {
   const TemporaryDirectory directory;
   const Options options{.keep_changes_for = std::chrono::hours(1)};
   std::optional<Database> database = Database::Open(directory.path(), options).value();
@@ -99,8 +99,8 @@ TEST(Changes, OfLargeBatchesAndBulkLoadsAreToldWhole) {
   EXPECT_EQ(keys, 6);
 }
 
-// Before any keyspace was made, too.
-TEST(Changes, AreNotAmongTheKeys) {
+// This holds even before any keyspace exists.
+TEST(Changes, AreHiddenFromIterators) {
   const TemporaryDirectory directory;
   Database database =
       Database::Open(directory.path(), {.keep_changes_for = std::chrono::hours(1)}).value();
@@ -127,7 +127,7 @@ TEST(Changes, FailForAFollowerThatSawMoreThanARestoredBackup) {
   EXPECT_EQ(Follow(database, ++behind), "not found");
 }
 
-TEST(Changes, ContinueAfterAKillAndFailAfterAPowerLossTookSeenWrites) {
+TEST(Changes, ContinueAfterAKillButFailIfPowerLossDropsSeenWrites) {
   TestEngine engine;
   engine.Open(RetainingChanges()).value();
   engine.Put("a", "1").value();
@@ -146,7 +146,7 @@ TEST(Changes, ContinueAfterAKillAndFailAfterAPowerLossTookSeenWrites) {
   EXPECT_EQ(Follow(engine.Handle(), seen), "not found");
 }
 
-TEST(Changes, InTheLogSurviveOpeningsWithoutTheOption) {
+TEST(Changes, SurviveInTheLogWhenReopenedWithoutRetention) {
   TestEngine engine;
   engine.Open({.keep_changes_for = std::chrono::seconds::max()}).value();
   engine.Put("a", "1").value();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A database whose filters and indexes are larger than its memory: most tables are open in
-// partitions, and reads of every kind find what an ordered map holds.
+// Tests a database whose filters and indexes exceed its memory, so most tables are partitioned.
+// Every kind of read is compared with an ordered map.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -22,7 +22,7 @@ class ColdTables : public testing::Test {
  protected:
   static constexpr std::uint64_t kKeys = 30'000;
 
-  // Tables of 64 KiB with a block for every two or three entries, and no memory to speak of.
+  // Tables of 256 KiB with two or three entries per block, and a budget of only 64 KiB.
   static Options Tight() {
     Options options = SmallOptions();
     options.memory_budget_bytes = 64 << 10;
@@ -56,7 +56,7 @@ class ColdTables : public testing::Test {
   std::map<std::string, std::string> content_;
 };
 
-TEST_F(ColdTables, AreMostOfThem) {
+TEST_F(ColdTables, MostTablesArePartitioned) {
   const std::shared_ptr<const Version> version = engine_.engine().CurrentViewReference()->version;
   std::uint64_t partitioned = 0;
   for (int level = 0; level <= version->deepest_level(); ++level) {
@@ -86,7 +86,7 @@ TEST_F(ColdTables, AnswerGets) {
   }
 }
 
-TEST_F(ColdTables, AreWalkedBothWays) {
+TEST_F(ColdTables, IterateInBothDirections) {
   Iterator at = engine_.engine().NewIterator({});
   at.SeekToFirst();
   for (const auto& [key, value] : content_) {
@@ -106,7 +106,7 @@ TEST_F(ColdTables, AreWalkedBothWays) {
   ASSERT_TRUE(at.status().has_value());
 }
 
-TEST_F(ColdTables, AreSoughtBothWays) {
+TEST_F(ColdTables, SeekInBothDirections) {
   Iterator at = engine_.engine().NewIterator({});
   for (int i = 0; i < 3000; ++i) {
     const std::string key = KeyOf(random_.Below(kKeys)) + (random_.OneIn(3) ? "x" : "");

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A database on real files and real threads: writers, readers, flushes and compactions at once,
-// with memtables and a cache so small that freezing, eviction and compaction never stop. Keys come
-// in groups that are only ever written together, each group by one writer and with rising numbers,
-// so that a reader can tell a torn batch, a step back in time and a lost write by looking at a
-// group. Lengths are bounded by counts of operations.
+// Runs writers, readers, flushes and compactions concurrently on real files and threads. Tiny
+// memtables and a tiny cache keep freezing, eviction and compaction busy. Each group of keys is
+// written atomically by one writer with increasing numbers, so a reader can detect a torn batch, a
+// stale read or a lost write. Operation counts bound the run time.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -110,8 +109,8 @@ class Crowd {
     }
   }
 
-  // All keys of the group carry one number, not below what was acknowledged before the read nor
-  // below what this reader saw.
+  // All keys in the group must hold the same number. It must be at least the number acknowledged
+  // before the read, and at least the last one this reader saw.
   void Judge(int group, std::uint64_t floor, const std::vector<std::uint64_t>& numbers,
              Seen& seen) {
     std::uint64_t& last = seen[static_cast<std::size_t>(group)];
@@ -246,18 +245,18 @@ class Crowd {
   std::array<std::atomic<std::uint64_t>, kGroups> acknowledged_{};
   std::atomic<bool> done_{false};
   std::atomic<bool> failed_{false};
-  std::string complaint_;  // Of the first to fail.
+  std::string complaint_;  // The first failure.
 };
 
-TEST(Concurrent, BatchesAreSeenWholeAndTimeGoesForwardOnAWrittenLog) {
+TEST(Concurrent, BatchesAreAtomicAndReadsMonotonicWithAWrittenLog) {
   Crowd(WalAppend::kWrite).Run();
 }
 
-TEST(Concurrent, BatchesAreSeenWholeAndTimeGoesForwardOnAMappedLog) {
+TEST(Concurrent, BatchesAreAtomicAndReadsMonotonicWithAMappedLog) {
   Crowd(WalAppend::kMapped).Run();
 }
 
-TEST(Concurrent, ManyWritersOfOneKeyEachReadNothingOlderThanTheirOwnWrite) {
+TEST(Concurrent, WritersReadTheirOwnWrites) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory / "db", TinyOptions()).value();
   std::atomic<int> failures{0};
@@ -283,7 +282,7 @@ TEST(Concurrent, ManyWritersOfOneKeyEachReadNothingOlderThanTheirOwnWrite) {
   EXPECT_EQ(database.GetStatistics().writes, 8'000u);
 }
 
-TEST(Concurrent, ClosingWhileOthersWriteRefusesThemAndKeepsWhatWasAcknowledged) {
+TEST(Concurrent, CloseRejectsWritersAndKeepsAcknowledgedWrites) {
   const TemporaryDirectory directory;
   for (int round = 0; round < 10; ++round) {
     std::optional<Database> database(Database::Open(directory / "db", TinyOptions()).value());
@@ -320,8 +319,8 @@ TEST(Concurrent, ClosingWhileOthersWriteRefusesThemAndKeepsWhatWasAcknowledged) 
   }
 }
 
-// The table that it flushes is due for a merge of its own.
-TEST(Concurrent, CompactingAllMergesOnce) {
+// The table that CompactRange flushes also qualifies for an automatic compaction.
+TEST(Concurrent, CompactRangeRunsOneCompaction) {
   const TemporaryDirectory directory;
   Options options = TinyOptions();
   options.level0_tables_max = 1;
@@ -334,7 +333,7 @@ TEST(Concurrent, CompactingAllMergesOnce) {
   }
 }
 
-TEST(Concurrent, WhatOutlivesTheDatabaseStaysReadable) {
+TEST(Concurrent, IteratorsAndPinnedValuesOutliveTheDatabase) {
   const TemporaryDirectory directory;
   std::optional<Database> database(Database::Open(directory / "db", TinyOptions()).value());
   for (int i = 0; i < 500; ++i) {
@@ -363,7 +362,7 @@ TEST(Concurrent, WhatOutlivesTheDatabaseStaysReadable) {
   EXPECT_EQ(Database::Open(directory / "db", TinyOptions()).error().code, ErrorCode::kBusy);
   snapshot.reset();
   EXPECT_TRUE(Database::Open(directory / "db", TinyOptions()).has_value());
-  EXPECT_EQ(pinned->view(), std::string(100, 'v'));  // Needs nothing of the directory.
+  EXPECT_EQ(pinned->view(), std::string(100, 'v'));  // Does not depend on the directory.
 }
 
 }  // namespace

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Crashes at every point where the state of the disk changes: before each sync, directory sync,
-// deletion, allocation and rename of a script the memory file system is cloned as a kill and as
-// power losses would leave it, and the clone is opened, compared with the history (story.h),
-// written to, crashed and opened once more. Some of those openings are crashed in the same way
-// themselves.
+// Crashes a script before every sync, directory sync, delete, allocation, rename and link. The
+// in-memory file system is cloned as a kill or a power loss would leave it. Each clone is opened,
+// compared with the history (story.h), written to, crashed and reopened. Some of these recoveries
+// are themselves crashed in the same way.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -17,13 +16,13 @@
 namespace firn::crash_test {
 namespace {
 
-// The deepest crash inside the recovery from a crash inside a recovery.
+// Maximum nesting depth of crashes during recovery.
 constexpr int kNestedMax = 3;
 
 struct Crash {
   std::shared_ptr<MemoryFileSystem> files;
   History::Bounds bounds;
-  History::Bounds after_power_loss;  // Should the next opening be cut short by one.
+  History::Bounds after_power_loss;  // Applies if power loss interrupts the next recovery.
   std::string how;
 };
 
@@ -92,12 +91,12 @@ class CrashTrial {
     Try({files.CloneAfterPowerLoss(random_), power, power, "power loss " + where}, 0);
   }
 
-  // Without a log a kill takes what a power loss takes.
+  // Without a log, a kill loses as much as a power loss.
   History::Bounds AfterKill() const {
     return story_.options().wal ? story_.history().AfterKill() : story_.history().AfterPowerLoss();
   }
 
-  // Opens what the crash left; crashes of that opening are tried too, fewer the deeper it is.
+  // Recovers from the crash, and sometimes crashes that recovery too.
   void Try(const Crash& crash, int depth) {
     SCOPED_TRACE(crash.how);
     if (testing::Test::HasFatalFailure()) {
@@ -116,7 +115,7 @@ class CrashTrial {
     const Result<void> opened = engine.Open(story_.options());
     engine.files().SetHook(nullptr);
     if (!opened) {
-      // A crash while the database was being made for the first time may leave none, never damage.
+      // A crash during creation may leave no database, but never a corrupt one.
       ADD_FAILURE() << "reopening: " << opened.error().Describe();
       return;
     }
@@ -163,13 +162,13 @@ class CrashTrial {
     return content ? std::optional(*std::move(content)) : std::nullopt;
   }
 
-  // Which prefix it would be if the bounds were none, which tells a lost write from a hole.
+  // Finds the matching prefix without bounds, to tell a lost write from a hole.
   std::string Explain(const History::Content& content) const {
     const auto any = story_.history().PrefixThatGives(content, {0, story_.history().begun()});
     return any ? "it is that after " + std::to_string(*any) : "it never was the content";
   }
 
-  // After opening the directory holds what the manifest names and nothing else.
+  // After recovery, only one manifest and its live tables may remain.
   void CheckFiles(TestEngine& engine) {
     const auto listing = ListDirectory(engine.memory(), kTestDirectory);
     ASSERT_TRUE(listing.has_value());
@@ -186,7 +185,7 @@ class CrashTrial {
     ASSERT_EQ(listing->manifests.size(), 1u);
   }
 
-  // Writes, works off the background and crashes again: all is still there.
+  // Writes, runs background work, crashes again and checks that nothing is lost.
   void GoOn(TestEngine& engine, History::Content content) {
     const std::string again = "written after the crash";
     WriteOptions options;
@@ -251,17 +250,17 @@ std::vector<CrashCase> AllCases() {
 
 class CrashDuring : public testing::TestWithParam<CrashCase> {};
 
-TEST_P(CrashDuring, LeavesAPrefixOfTheHistoryThatHoldsWhatWasAcknowledged) {
+TEST_P(CrashDuring, RecoversAPrefixWithAllAcknowledgedWrites) {
   ForSeeds(1, 2, [](std::uint64_t seed) { RunTrial(GetParam().script, GetParam().way, seed, 1); });
 }
 
 INSTANTIATE_TEST_SUITE_P(Scripts, CrashDuring, testing::ValuesIn(AllCases()),
                          [](const auto& test) { return test.param.Name(); });
 
-// The edit of a flush raises the first log segment that is needed. When there was no space for the
-// edit, the manifest that replaced the torn one named the raised segment but not the table: a crash
-// right then lost what the flush had been for.
-TEST(CrashScripts, AnEditThatFoundNoSpaceLeavesNoTraceInTheNextManifest) {
+// Regression test. A flush's edit advances the first live log segment. When the edit ran out of
+// space, the replacement manifest recorded the new segment but not the table, so a crash at that
+// point lost the flushed writes.
+TEST(CrashScripts, AnEditThatRanOutOfSpaceDoesNotAffectTheNextManifest) {
   Options options = SmallOptions();
   options.compact_when_idle = false;
   Story story(options);
@@ -292,7 +291,7 @@ TEST(CrashScripts, AnEditThatFoundNoSpaceLeavesNoTraceInTheNextManifest) {
   EXPECT_EQ(story.engine().engine().Levels()[0].tables.size(), 1u);
 }
 
-TEST(CrashScripts, TheRollOverOfTheManifestIsReached) {
+TEST(CrashScripts, TriggerAManifestRollOver) {
   Story story(SmallOptions());
   ManifestRollOver(story, 1);
   const auto listing = ListDirectory(story.engine().memory(), kTestDirectory);
@@ -300,7 +299,7 @@ TEST(CrashScripts, TheRollOverOfTheManifestIsReached) {
   EXPECT_GT(listing.value().manifests[0], ManifestNumber{1});
 }
 
-TEST(CrashSoak, LeavesAPrefixOfTheHistoryThatHoldsWhatWasAcknowledged) {
+TEST(CrashSoak, RecoversAPrefixWithAllAcknowledgedWrites) {
   const std::vector<Script> scripts = AllScripts();
   Soak(1'000, [&](std::uint64_t seed) {
     const WalAppend way = seed % 2 == 0 ? WalAppend::kWrite : WalAppend::kMapped;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A small database whose history is known, made on the memory file system for damage_test: tables
-// on three levels, a log of several segments, ended by closing or by a kill. It knows what of its
-// history must still be there, or be missed aloud, after damage to its log.
+// A small in-memory database with a known history, for the damage and repair tests. It has three
+// levels and several log segments, and ends in a close or a kill. It computes which writes must be
+// recovered, or reported as lost, after damage to its log.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,7 @@ namespace firn {
 
 struct SpecimenKind {
   WalAppend way = WalAppend::kWrite;
-  bool closed = false;  // Else killed.
+  bool closed = false;  // False means killed.
 
   std::string Name() const {
     return std::string(way == WalAppend::kWrite ? "Written" : "Mapped") +
@@ -33,7 +33,7 @@ class Specimen {
   explicit Specimen(const SpecimenKind& kind) : options_(MakeOptions(kind)), story_(options_) {
     Grow();
     if (kind.closed) {
-      story_.Close();  // Flushes what is frozen, and so leaves one segment.
+      story_.Close();  // Flushes frozen memtables, leaving one segment.
       for (int turn = 0; turn < 3; ++turn) {
         story_.Open();
         WriteSome(story_, 20, 40, 90);
@@ -54,12 +54,12 @@ class Specimen {
   const History& history() const { return story_.history(); }
   const std::vector<Error>& errors() const { return story_.errors(); }
   const MemoryFileSystem& files() const { return *files_; }
-  // By name, without the directory.
+  // File contents, keyed by base name.
   const std::map<std::string, std::string>& bytes() const { return bytes_; }
-  // After the whole history, and the keys that it ever named.
+  // The final content, and every key in the history.
   const History::Content& content() const { return content_; }
   const std::vector<std::string>& keys() const { return keys_; }
-  // Where the bytes that mean anything end.
+  // Returns the file's length without trailing zeros.
   std::size_t UsedBytes(const std::string& name) const {
     const auto last = bytes_.at(name).find_last_not_of('\0');
     return last == std::string::npos ? 0 : last + 1;
@@ -75,10 +75,10 @@ class Specimen {
     return names;
   }
 
-  // How many writes the log of `damaged` proves to have been synced, or tables hold: those must be
-  // there unless the database is refused. A claim counts if the header that makes it is intact.
+  // Returns how many writes are in tables or provably synced in the log of `damaged`. A successful
+  // open must recover them. Only claims in intact headers count.
   std::size_t LeastWrites(MemoryFileSystem& damaged) const {
-    std::map<std::string, std::unique_ptr<ReadableFile>> now;  // Null for those that are gone.
+    std::map<std::string, std::unique_ptr<ReadableFile>> now;  // Null for missing files.
     for (const Claim& claim : claims_) {
       if (!now.contains(claim.file)) {
         auto file = damaged.OpenReadable(PathOf(claim.file));
@@ -104,7 +104,7 @@ class Specimen {
   }
 
  private:
-  // That everything before `position` is synced, said by a header of a record or segment.
+  // A record or segment header's claim that everything before `position` is synced.
   struct Claim {
     std::string file;
     std::uint64_t offset = 0;
@@ -113,14 +113,14 @@ class Specimen {
   };
   struct LoggedWrite {
     std::uint64_t position = 0;
-    std::size_t number = 0;  // In the history, from 1 on.
+    std::size_t number = 0;  // 1-based position in the history.
   };
 
   static Options MakeOptions(const SpecimenKind& kind) {
     Options options = SmallOptions();
     options.table_bytes = 4 << 10;
     options.level0_tables_max = 12;
-    options.auto_compaction = false;  // Levels as the script makes them.
+    options.auto_compaction = false;  // Grow shapes the levels by hand.
     options.wal_append = kind.way;
     return options;
   }
@@ -178,7 +178,7 @@ class Specimen {
       const std::string& bytes = bytes_[name];
       const Result<wal::SegmentHeader> header = wal::DecodeSegmentHeader(bytes);
       if (!header) {
-        continue;  // Made ready for when the others are full.
+        continue;  // A preallocated spare segment.
       }
       const wal::SegmentHeader& segment = *header;
       const std::uint64_t start = segment.predecessor.position;

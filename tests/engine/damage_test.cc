@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Damage to files at rest: bits flipped, files cut short, doubled, emptied, zeroed in places, lost
-// or under another's name. Whatever was done to a file, what is read afterwards is right, or is an
-// error that names the file. One thing more is allowed, and only to the log: the end of the history
-// may be missing where nothing intact says that it had been synced, and in a database that is
-// opened read-only also where something does, if every scan ends with an error that says so.
+// Corrupts files at rest: flips bits, and truncates, doubles, empties, zeroes, deletes or renames
+// files. Every read must return the right value or an error that names the file. The one exception
+// is the log tail, which may be lost if no intact header shows that it was synced. A read-only open
+// may omit synced writes too, provided that every scan ends with an error.
 //
-// Half of the openings may write. Some of those go on: they compact what can be compacted, close
-// and open again, so that damage is not laundered by the background; where opening was refused, the
-// file is restored to see that the refusal destroyed nothing.
+// Half of the opens are writable. Some of them then compact and reopen, to check that background
+// work does not mask corruption. After some failed opens the file is restored, to check that the
+// attempt destroyed nothing.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -22,7 +21,7 @@ namespace {
 
 struct Damage {
   std::string what;
-  std::vector<std::string> files;  // Those touched: an error must name one of them.
+  std::vector<std::string> files;  // The affected files. An error must name one of them.
   std::function<void(MemoryFileSystem&)> apply;
 
   bool Touches(std::string_view part) const {
@@ -107,12 +106,12 @@ class DamageTrial {
     EXPECT_TRUE(*content == specimen_.content()) << "a refused opening has destroyed something";
   }
 
-  // Such damage alone never keeps a database from being read.
+  // Damage to a single table or log segment never prevents a read-only open.
   static bool IsTableOrLog(const Damage& damage) {
     return damage.files.size() == 1 && (damage.Touches(".wal") || damage.Touches(".sst"));
   }
 
-  // What a scan shows, however it ends.
+  // Returns the rows of a scan, ignoring its status.
   static History::Content Shown(const Engine& engine) {
     History::Content content;
     Iterator iterator = engine.NewIterator({});
@@ -122,8 +121,7 @@ class DamageTrial {
     return content;
   }
 
-  // What must be read from now on: everything, or, after damage to the log, the prefix of the
-  // history that is there.
+  // Returns the expected content: everything, or the surviving prefix if the log is damaged.
   History::Content Settle(TestEngine& engine, const Damage& damage) {
     if (!damage.Touches(".wal")) {
       return specimen_.content();
@@ -160,14 +158,14 @@ class DamageTrial {
     EXPECT_EQ(verified.has_value(), !ReachesTables(damage) && !is_cut_) << "what Verify says";
   }
 
-  // Whether a live table differs from what it was.
+  // Whether the damage affects a live table.
   bool ReachesTables(const Damage& damage) const {
     return std::ranges::any_of(damage.files, [&](const std::string& name) {
       return ParseTableName(name) && specimen_.bytes().contains(name);
     });
   }
 
-  // The checks of reads return whether there was no error.
+  // The read checks return true if no read failed.
   bool CheckGets(TestEngine& engine, const Damage& damage, const History::Content& expected) {
     bool all_read = true;
     for (const std::string& key : specimen_.keys()) {
@@ -185,7 +183,7 @@ class DamageTrial {
     return all_read;
   }
 
-  // Up to an error, a scan shows every entry there is.
+  // A scan must return every entry until it fails.
   bool CheckScan(TestEngine& engine, const Damage& damage, const History::Content& expected) {
     Iterator iterator = engine.engine().NewIterator({});
     auto entry = expected.begin();
@@ -223,8 +221,7 @@ class DamageTrial {
     return true;
   }
 
-  // Neither background work nor another opening turns what is wrong into something that looks
-  // right, nor what is right into something wrong.
+  // Checks that background work and reopening neither mask corruption nor corrupt good data.
   void GoOn(TestEngine& engine, const Damage& damage, History::Content expected) {
     const std::string key = specimen_.keys().front();
     if (engine.Put(key, "written later", {.durability = Durability::kDisk, .applied_index = {}})) {
@@ -255,8 +252,8 @@ class DamageTrial {
   const Specimen specimen_;
   Random random_;
   Tally tally_;
-  std::size_t least_ = 0;  // Writes that the damaged log must give.
-  bool is_cut_ = false;    // Opened read-only, it shows a state before the damage to its log.
+  std::size_t least_ = 0;  // Minimum number of writes to recover.
+  bool is_cut_ = false;    // A read-only open stopped at damage in the log.
 };
 
 // Kinds of damage.
@@ -288,7 +285,7 @@ Damage ZeroSector(const std::string& name, std::size_t offset, std::size_t bytes
       }};
 }
 
-// Puts other bytes in the place of a file.
+// Replaces a file's contents.
 Damage Replace(std::string what, const std::string& name, std::string bytes) {
   return {
       .what = name + " " + std::move(what), .files = {name}, .apply = [=](MemoryFileSystem& files) {
@@ -337,13 +334,13 @@ std::vector<SpecimenKind> AllKinds() {
           {WalAppend::kMapped, true}};
 }
 
-// Bytes that no checksum covers, and every byte of tables, are dealt out among the specimens, which
-// are alike: together they try all.
+// The four specimens are similar, so they divide table bytes and unchecksummed bytes among them.
+// Together they cover every offset.
 std::size_t ShareOf(const SpecimenKind& kind) {
   return (kind.way == WalAppend::kWrite ? 0u : 2u) + (kind.closed ? 1u : 0u);
 }
 
-// Every byte of the segment's header once, then most often bytes of records.
+// Picks each segment header byte once, then mostly record bytes.
 std::size_t DrawLogOffset(DamageTrial& trial, const std::string& name, std::size_t turn,
                           std::size_t used) {
   if (turn < wal::kSegmentHeaderBytes) {
@@ -439,7 +436,7 @@ void MixUp(DamageTrial& trial) {
 
 void LoseFiles(DamageTrial& trial) {
   for (const auto& [name, bytes] : trial.specimen().bytes()) {
-    for (int i = 0; i < 8; ++i) {  // Read-only and not, with restoring and without.
+    for (int i = 0; i < 8; ++i) {  // Covers read-only and writable opens, and restoring.
       trial.Try(Lose(name));
       trial.Try(Replace("emptied", name, ""));
       trial.Try(Replace("doubled", name, bytes + bytes));
@@ -468,7 +465,7 @@ class Damaged : public testing::TestWithParam<SpecimenKind> {
       DamageTrial trial(GetParam(), seed);
       damage(trial);
       Print(what, GetParam(), trial.tally());
-      if (!kIsSanitized) {  // There few are tried.
+      if (!kIsSanitized) {  // Sanitized builds run too few trials.
         EXPECT_GT(trial.tally().refused, 0u);
         EXPECT_GT(trial.tally().unreadable, 0u);
       }
@@ -476,23 +473,23 @@ class Damaged : public testing::TestWithParam<SpecimenKind> {
   }
 };
 
-TEST_P(Damaged, ByFlippedBitsNeverGivesAWrongValue) {
+TEST_P(Damaged, FlippedBitsNeverYieldAWrongValue) {
   Run("bits flipped", [](DamageTrial& trial) { FlipBits(trial, ShareOf(GetParam())); });
 }
 
-TEST_P(Damaged, ByLostSectorsNeverGivesAWrongValue) {
+TEST_P(Damaged, LostSectorsNeverYieldAWrongValue) {
   Run("sectors lost", [](DamageTrial& trial) { LoseSectors(trial); });
 }
 
-TEST_P(Damaged, ByCutFilesNeverGivesAWrongValue) {
+TEST_P(Damaged, TruncatedFilesNeverYieldAWrongValue) {
   Run("files cut", [](DamageTrial& trial) { CutShort(trial, ShareOf(GetParam())); });
 }
 
-TEST_P(Damaged, ByFilesUnderWrongNamesNeverGivesAWrongValue) {
+TEST_P(Damaged, MisnamedFilesNeverYieldAWrongValue) {
   Run("names mixed up", [](DamageTrial& trial) { MixUp(trial); });
 }
 
-TEST_P(Damaged, ByLostFilesNeverGivesAWrongValue) {
+TEST_P(Damaged, LostFilesNeverYieldAWrongValue) {
   Run("files lost", [](DamageTrial& trial) { LoseFiles(trial); });
 }
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Merges beside damaged tables. A table that cannot be read must not stop them: levels stay
-// bounded, what was written after the damage is read, what was in damaged blocks is an error that
-// names the table, and nothing older ever comes up in its place.
+// An unreadable table must not stop compactions. Levels stay bounded and later writes stay
+// readable. Reading a corrupt block returns an error that names the table, never an older value.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -23,7 +22,7 @@ namespace {
 
 constexpr std::uint64_t kKeys = 400;
 
-// A database whose tables are damaged while it works, and what it must hold.
+// A database whose tables are corrupted while it runs, and its expected content.
 class DamagedDatabase {
  public:
   explicit DamagedDatabase(std::uint64_t seed = 1) : random_(seed), engine_(seed) {
@@ -62,7 +61,7 @@ class DamagedDatabase {
     engine_.scheduler().RunUntilIdle();
   }
 
-  // Changes one byte of a table, at this part of its file.
+  // Corrupts one byte at fraction `part` of the table's file.
   void Damage(const TableMeta& table, double part) {
     DamageAt(table, static_cast<std::uint64_t>(part * static_cast<double>(table.bytes() - 1)));
   }
@@ -117,7 +116,7 @@ class DamagedDatabase {
     });
   }
 
-  // Up to where it ends, a scan shows every entry that there is and nothing else.
+  // A scan must return exactly the live entries until it ends or fails.
   void CheckScan() {
     Iterator iterator = engine_.engine().NewIterator({});
     auto next = keys_.begin();
@@ -146,7 +145,7 @@ class DamagedDatabase {
   std::vector<std::string> damaged_;
 };
 
-TEST(DamagedMerge, OneBlockOfLevelZeroStopsNothing) {
+TEST(DamagedMerge, ACorruptLevelZeroBlockDoesNotStopCompactions) {
   DamagedDatabase database;
   database.WriteSome(60);
   database.Flush();
@@ -169,7 +168,7 @@ TEST(DamagedMerge, OneBlockOfLevelZeroStopsNothing) {
   EXPECT_LE(LoadOfLevel0(database.version()).tables, 4u);
 }
 
-TEST(DamagedMerge, WhatADamagedTombstoneDeletedStaysHidden) {
+TEST(DamagedMerge, ACorruptTombstoneDoesNotResurrectKeys) {
   DamagedDatabase database;
   for (std::uint64_t i = 0; i < 200; ++i) {
     database.Write(Story::Key(i), std::string(50, 'v'));
@@ -189,7 +188,7 @@ TEST(DamagedMerge, WhatADamagedTombstoneDeletedStaysHidden) {
   EXPECT_GT(database.Check(), 0);
 }
 
-TEST(DamagedMerge, AFilterThatIsDamagedCostsNothing) {
+TEST(DamagedMerge, ACorruptFilterLosesNoData) {
   DamagedDatabase database;
   database.WriteSome(80);
   database.Flush();
@@ -211,8 +210,8 @@ TEST(DamagedMerge, AFilterThatIsDamagedCostsNothing) {
   EXPECT_EQ(CountDamagedTables(database.version()), 0u);
 }
 
-// A table of which nothing can be known keeps its place, and merges go on above and below it.
-TEST(DamagedMerge, ATableThatCannotBeOpenedStopsNothing) {
+// The table stays in place, and compactions continue above and below it.
+TEST(DamagedMerge, AnUnopenableTableDoesNotStopCompactions) {
   DamagedDatabase database;
   database.WriteSome(60);
   database.Flush();
@@ -230,7 +229,7 @@ TEST(DamagedMerge, ATableThatCannotBeOpenedStopsNothing) {
   database.Check();
 }
 
-TEST(DamagedMerge, ADiskThatRefusesToReadEndsNeitherWritingNorMerges) {
+TEST(DamagedMerge, ReadErrorsStopNeitherWritesNorCompactions) {
   DamagedDatabase database;
   database.WriteSome(100);
   database.Flush();
@@ -250,7 +249,7 @@ TEST(DamagedMerge, ADiskThatRefusesToReadEndsNeitherWritingNorMerges) {
   EXPECT_EQ(CountDamagedTables(database.version()), 0u);
 }
 
-TEST(DamagedMerge, ATableThatCannotBeDeletedYetIsDeletedLater) {
+TEST(DamagedMerge, RetriesFailedTableDeletions) {
   DamagedDatabase database;
   database.WriteSome(300);
   database.engine().files().Plant(
@@ -273,7 +272,7 @@ TEST(DamagedMerge, ATableThatCannotBeDeletedYetIsDeletedLater) {
   EXPECT_EQ(database.Check(), 0);
 }
 
-TEST(DamagedMerge, NothingOlderEverComesUp) {
+TEST(DamagedMerge, OlderValuesNeverReappear) {
   ForSeeds(1, kIsSanitized ? 5 : 30, [](std::uint64_t seed) {
     DamagedDatabase database(seed);
     database.WriteSome(1'500);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a program does with a database beside reading and writing it: in memory, deleted, measured,
-// and with batches and keys that it takes apart.
+// Tests the public API beyond reads and writes: in-memory databases, Destroy, estimates, batches,
+// bulk loads, backups, shared resources and tuple keys.
 #include "firn/database.h"
 
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ namespace {
 
 std::string Number(int number) { return std::to_string(1'000'000 + number); }
 
-TEST(InMemory, IsAllThereUntilItIsClosed) {
+TEST(InMemory, KeepsDataUntilClosed) {
   const Options options{
       .in_memory = true, .memory_budget_bytes = 4 << 20, .memtable_bytes = 1 << 20};
   Database database = Database::Open("a name", options).value();
@@ -80,7 +80,7 @@ TEST(Estimate, IsAboutRightInMemoryAndInTables) {
   }
 }
 
-TEST(Batch, IsTakenApartAndPutTogether) {
+TEST(Batch, SupportsAppendAndIteration) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path()).value();
   Database users = database.Keyspace("users").value();
@@ -109,7 +109,7 @@ TEST(Batch, IsTakenApartAndPutTogether) {
   EXPECT_EQ(database.Get("f").value(), "more");
 }
 
-TEST(BulkLoad, IsSeenAllAtOnceAndReplacesWhatWasThere) {
+TEST(BulkLoad, AppearsAtomicallyAndOverwritesOldValues) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path(), {.table_bytes = 256 << 10}).value();
   Database users = database.Keyspace("users").value();
@@ -155,7 +155,7 @@ TEST(BulkLoad, LeavesNothingWhenItIsNotFinished) {
   }
 }
 
-TEST(Backup, OfADatabaseInMemoryIsOnDisk) {
+TEST(Backup, WritesAnInMemoryDatabaseToDisk) {
   const TemporaryDirectory folder;
   Options options;
   options.in_memory = true;
@@ -181,7 +181,7 @@ TEST(Backup, OfADatabaseInMemoryIsOnDisk) {
   EXPECT_EQ(Database::Open(restored)->Get("d").value(), "4");
 }
 
-TEST(Backup, SharesWhatHasNotChangedAndIsRestored) {
+TEST(Backup, SharesUnchangedTablesAndRestores) {
   const TemporaryDirectory directory;
   const TemporaryDirectory folder;
   Database database = Database::Open(directory.path() + "/database").value();
@@ -230,7 +230,7 @@ TEST(Resources, AreSharedByManyDatabases) {
   }
 }
 
-TEST(EmptyKey, IsAKeyLikeOthers) {
+TEST(EmptyKey, BehavesLikeAnyOtherKey) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path()).value();
   database.Put("", "first").value();
@@ -248,7 +248,7 @@ TEST(EmptyKey, IsAKeyLikeOthers) {
   }
 }
 
-TEST(TupleKey, SortsAsItsPartsDo) {
+TEST(TupleKey, SortsByItsElements) {
   const std::vector<std::int64_t> numbers = {
       std::numeric_limits<std::int64_t>::min(), -70'000, -256, -255, -1, 0, 1, 255, 256, 70'000,
       std::numeric_limits<std::int64_t>::max()};
@@ -278,7 +278,7 @@ TEST(TupleKey, SortsAsItsPartsDo) {
   EXPECT_LT(TupleKey("a", std::nullopt), TupleKey("a", ""));
 }
 
-TEST(TupleKey, RefusesWhatItIsNot) {
+TEST(TupleKey, RejectsMismatchedTypes) {
   const std::string key = TupleKey("text", 300);
   EXPECT_FALSE((ParseTupleKey<std::string>(key)));
   EXPECT_FALSE((ParseTupleKey<std::string, std::string>(key)));
@@ -295,7 +295,7 @@ TEST(TupleKey, RefusesWhatItIsNot) {
   }
 }
 
-TEST(TupleKey, ARangeHasAllThatBeginsWithIt) {
+TEST(TupleKey, RangeCoversAllTuplesWithThePrefix) {
   const TemporaryDirectory directory;
   Database database = Database::Open(directory.path()).value();
   for (const std::string& key :
@@ -319,14 +319,14 @@ TEST(Reopening, SucceedsAfterWritesThatChangeNothing) {
     if (opening == 0) {
       database.DeleteRange("a", "a").value();
     } else if (opening == 2) {
-      database.BeginBulkLoad().value();  // Given up.
+      database.BeginBulkLoad().value();  // Abandoned.
     }
     database.Close().value();
   }
   EXPECT_EQ(Database::Open(directory.path()).value().Get("a").value(), std::nullopt);
 }
 
-TEST(Backup, DeletesWhatAKilledOneLeftAndNothingElse) {
+TEST(Backup, CleansUpOnlyKilledBackups) {
   const TemporaryDirectory folder;
   Database database = Database::Open("", {.in_memory = true}).value();
   database.Put("k", "v").value();
@@ -348,7 +348,7 @@ TEST(Backup, DeletesWhatAKilledOneLeftAndNothingElse) {
   }
 }
 
-TEST(Backup, RunsBesideOthersInTheSameFolder) {
+TEST(Backup, RunsConcurrentlyInTheSameFolder) {
   const TemporaryDirectory folder;
   Database database = Database::Open(folder.path() + "/database").value();
   std::vector<std::jthread> threads;

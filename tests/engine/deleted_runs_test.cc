@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Long runs of deleted keys, in memtables and tables: what was hidden is walked over once, whoever
-// looks, and no look misses a key because of what was remembered. Steps are counted, not time.
+// Tests long runs of tombstones in memtables and tables. Only the first reader steps through a run,
+// and the skip cache never hides a live key. The tests count steps, not time.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -32,7 +32,7 @@ ScanOptions Jobs(const Snapshot* snapshot = nullptr) {
   return options;
 }
 
-// Memtables of some thousand jobs, and merges only where a test asks for them.
+// Memtables hold a few thousand jobs, and compactions are manual.
 Options QueueOptions() {
   Options options = SmallOptions();
   options.auto_compaction = false;
@@ -56,14 +56,14 @@ class Queue : public testing::Test {
       engine_.Put(Job(end_++), "waits").value();
     }
   }
-  // Looks for the first job. Returns the steps beyond a short walk.
+  // Seeks to the first job. Returns the number of steps beyond a short walk.
   std::uint64_t Look(const ScanOptions& options = Jobs()) {
     const auto jobs = engine_.engine().NewSequencedIterator(options);
     jobs->SeekToFirst();
     EXPECT_TRUE(jobs->valid() && jobs->key() == Job(front_)) << front_;
     return jobs->long_walk_steps();
   }
-  // The same from the far side: nothing is before the first job.
+  // Like Look, but steps back from the first job and expects no entry.
   std::uint64_t LookBack() {
     const auto jobs = engine_.engine().NewSequencedIterator(Jobs());
     jobs->Seek(Job(front_));
@@ -77,7 +77,7 @@ class Queue : public testing::Test {
   std::uint64_t end_ = 0;
 };
 
-TEST_F(Queue, ALookDoesNotWalkOverTheJobsDoneBefore) {
+TEST_F(Queue, ALookDoesNotRescanFinishedJobs) {
   Open(QueueOptions(), 20'000);
   std::uint64_t most = 0;
   for (int done = 0; done < 9'000; ++done) {
@@ -91,12 +91,12 @@ TEST_F(Queue, ALookDoesNotWalkOverTheJobsDoneBefore) {
   EXPECT_GT(engine_.engine().Levels()[0].tables.size(), 0u);
 }
 
-TEST_F(Queue, ALongWalkIsPaidForOnceAndByTheFirstLookAlone) {
+TEST_F(Queue, OnlyTheFirstSeekWalksTheTombstones) {
   Open(QueueOptions(), 20'000);
   Work(8'000);
   EXPECT_GT(Look(), 1'000u);
   EXPECT_LT(Look(), 10u);
-  engine_.engine().Flush().value();  // Now the tombstones lie in a table.
+  engine_.engine().Flush().value();  // Moves the tombstones to a table.
   EXPECT_LT(Look(), 300u);
   EXPECT_LT(Look(), 10u);
   EXPECT_LT(LookBack(), 40u);
@@ -106,7 +106,7 @@ TEST_F(Queue, ALongWalkIsPaidForOnceAndByTheFirstLookAlone) {
   EXPECT_LT(Look(), 10u);
 }
 
-// Newer readers replace what it has found first; then it keeps its own.
+// Newer readers replace the snapshot's first cached range; it keeps the second.
 TEST_F(Queue, AnOldSnapshotWalksTwiceAtMost) {
   Open(QueueOptions(), 20'000);
   Work(6'000);
@@ -136,7 +136,7 @@ TEST_F(Queue, AnOldSnapshotWalksTwiceAtMost) {
   EXPECT_LE(walks, 2);
 }
 
-TEST_F(Queue, AJobThatIsPutBackIsFoundWhereverItLies) {
+TEST_F(Queue, FindsARequeuedJobAtEveryLevel) {
   Open(QueueOptions(), 20'000);
   Work(9'000);
   Look();
@@ -156,7 +156,7 @@ TEST_F(Queue, AJobThatIsPutBackIsFoundWhereverItLies) {
   }
 }
 
-// Random runs of deletes over 8,000 numbered keys against an array of what is there.
+// Deletes random runs of 8,000 numbered keys and compares with a bitmap of live keys.
 class DeletedRuns : public testing::TestWithParam<std::uint64_t> {
  protected:
   static constexpr std::size_t kKeys = 8'000;
@@ -177,7 +177,7 @@ class DeletedRuns : public testing::TestWithParam<std::uint64_t> {
     }
   }
 
-  // Looks from a random place in a random state, goes on for some steps and turns.
+  // Seeks to a random key in a random state, then takes a few steps in either direction.
   void Look() {
     ScanOptions options;
     const State* state = &state_;
@@ -238,7 +238,7 @@ class DeletedRuns : public testing::TestWithParam<std::uint64_t> {
 INSTANTIATE_TEST_SUITE_P(Seeds, DeletedRuns,
                          testing::Range<std::uint64_t>(0, kIsSanitized ? 2 : 6));
 
-TEST_P(DeletedRuns, HideNothingThatIsThere) {
+TEST_P(DeletedRuns, NeverHideLiveKeys) {
   Options options = QueueOptions();
   options.auto_compaction = random_.OneIn(2);
   options.memtable_bytes = std::size_t{64 << 10} << random_.Below(5);
@@ -266,10 +266,9 @@ TEST_P(DeletedRuns, HideNothingThatIsThere) {
   readers_.clear();
 }
 
-// A writer moves a window of live jobs on, one batch for each step, and now and then puts an old
-// job back for a while, naming it under a key of its own. So every state that a reader may see
-// tells what its first and its last job are.
-TEST(DeletedRunsOnThreads, EveryReaderFindsTheFrontOfItsState) {
+// A writer slides a window of live jobs, one batch per step. It sometimes requeues an old job and
+// records it under the key "back". A reader can thus derive the first and last job of any state.
+TEST(DeletedRunsOnThreads, EveryReaderFindsTheHeadOfTheQueue) {
   constexpr std::uint64_t kWindow = 500;
   constexpr std::uint64_t kSteps = 30'000;
   const TemporaryDirectory directory;

@@ -367,7 +367,7 @@ class Comparison {
   RocksDbReference reference_;
   const std::uint64_t key_count_;
   int step_ = 0;
-  std::uint64_t changes_ = 0;  // Writes and waits: what can make a transaction conflict.
+  std::uint64_t changes_ = 0;  // Counts writes and waits, which can cause conflicts.
   std::array<Database, kKeyspaceCount> keyspaces_;
   std::deque<std::pair<Snapshot, RocksDbReference::Snapshot>> snapshots_;
   std::optional<OpenTransaction> open_;
@@ -378,10 +378,10 @@ void RunSeed(std::uint64_t seed) { Comparison(seed).Run(3'000); }
 
 class Differential : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(Differential, AnswersAsRocksDbDoes) { ForSeeds(1 + 6 * GetParam(), 6, RunSeed); }
+TEST_P(Differential, MatchesRocksDb) { ForSeeds(1 + 6 * GetParam(), 6, RunSeed); }
 INSTANTIATE_TEST_SUITE_P(Seeds, Differential, testing::Range<std::uint64_t>(0, 4));
 
-TEST(DifferentialSoak, AnswersAsRocksDbDoes) { Soak(1'000, RunSeed); }
+TEST(DifferentialSoak, MatchesRocksDb) { Soak(1'000, RunSeed); }
 
 }  // namespace
 }  // namespace firn::differential_test

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The directory of a database on a real file system: by whatever name it is opened, whatever the
-// program does with its descriptors and its working directory, and whatever somebody does to LOCK,
-// one writer has it, and what it has acknowledged is there.
+// Tests the database directory on a real file system. It has one writer and keeps acknowledged
+// writes, regardless of the path used, changes to descriptors or the working directory, and
+// tampering with LOCK.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/resource.h>
@@ -67,7 +67,7 @@ bool HasAll(const Result<Database>& database) {
 
 class DatabaseDirectory : public testing::Test {
  protected:
-  // Of a second opening: who is said to have it.
+  // Expects a second open to fail with kBusy and to mention `holder`.
   void ExpectBusy(const std::string& path, const Options& options, const std::string& holder) {
     const Result<Database> second = Database::Open(path, options);
     ASSERT_FALSE(second.has_value()) << path;
@@ -79,7 +79,7 @@ class DatabaseDirectory : public testing::Test {
   const std::string path_ = directory_ / "db";
 };
 
-TEST_F(DatabaseDirectory, MayBeNamedFromAWorkingDirectoryThatIsLeft) {
+TEST_F(DatabaseDirectory, RelativePathSurvivesAWorkingDirectoryChange) {
   EXPECT_EQ(RunInChild([&] {
               std::filesystem::create_directory(directory_ / "elsewhere");
               std::filesystem::current_path(directory_.path());
@@ -96,7 +96,7 @@ TEST_F(DatabaseDirectory, MayBeNamedFromAWorkingDirectoryThatIsLeft) {
   EXPECT_TRUE(HasAll(Database::Open(directory_ / "elsewhere/copy")));
 }
 
-TEST_F(DatabaseDirectory, IsOneUnderAllItsNames) {
+TEST_F(DatabaseDirectory, IsLockedUnderEveryPath) {
   const Database database = Database::Open(path_ + "/").value();
   std::filesystem::create_directory(directory_ / "other");
   std::filesystem::create_directory_symlink(path_, directory_ / "link");
@@ -107,8 +107,8 @@ TEST_F(DatabaseDirectory, IsOneUnderAllItsNames) {
   }
 }
 
-// Also by an iterator of another thread, once the database itself is closed.
-TEST_F(DatabaseDirectory, IsSaidToBeHeldByThisProcessWhileAnythingOfItIsOpen) {
+// An iterator from another thread holds the lock even after Close.
+TEST_F(DatabaseDirectory, ReportsThisProcessAsHolderWhileAHandleIsOpen) {
   Database database = Database::Open(path_).value();
   std::vector<Iterator> iterators;
   std::thread([&] { iterators.push_back(database.NewIterator()); }).join();
@@ -118,7 +118,7 @@ TEST_F(DatabaseDirectory, IsSaidToBeHeldByThisProcessWhileAnythingOfItIsOpen) {
   EXPECT_TRUE(Database::Open(path_).has_value());
 }
 
-TEST_F(DatabaseDirectory, IsNeverInTheWayOfAStandardStream) {
+TEST_F(DatabaseDirectory, NeverUsesStandardStreamDescriptors) {
   EXPECT_EQ(RunInChild([&] {
               for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
                 ::close(standard);
@@ -138,7 +138,7 @@ TEST_F(DatabaseDirectory, IsNeverInTheWayOfAStandardStream) {
   EXPECT_TRUE(HasAll(Database::Open(path_)));
 }
 
-TEST_F(DatabaseDirectory, StaysLockedWhateverIsDoneToTheNameOfItsLock) {
+TEST_F(DatabaseDirectory, StaysLockedIfTheLockFileIsRenamedOrDeleted) {
   Database database = Database::Open(path_).value();
   const std::string lock = path_ + "/LOCK";
   std::filesystem::rename(lock, path_ + "/LOCK.old");
@@ -156,8 +156,7 @@ TEST_F(DatabaseDirectory, StaysLockedWhateverIsDoneToTheNameOfItsLock) {
   EXPECT_TRUE(Database::Open(path_).has_value()) << "a file that was left over is in the way";
 }
 
-// They lock the whole of LOCK and nothing else.
-TEST_F(DatabaseDirectory, OfLevelDBIsLeftAsItIs) {
+TEST_F(DatabaseDirectory, LeavesALevelDBDirectoryUntouched) {
   const std::string path = directory_.path() + "/other";
   std::filesystem::create_directory(path);
   const std::vector<std::string> names = {"CURRENT", "MANIFEST-000002", "000003.log"};
@@ -173,6 +172,7 @@ TEST_F(DatabaseDirectory, OfLevelDBIsLeftAsItIs) {
   EXPECT_EQ(left, (std::vector<std::string>{"000003.log", "CURRENT", "MANIFEST-000002"}));
 }
 
+// Earlier releases lock all of LOCK and nothing else.
 TEST_F(DatabaseDirectory, ExcludesReleasesThatLockOneFile) {
   const auto lock_as_before = [this] {
     const int file = ::open((path_ + "/LOCK").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
@@ -196,7 +196,7 @@ TEST_F(DatabaseDirectory, ExcludesReleasesThatLockOneFile) {
   ::close(file);
 }
 
-TEST_F(DatabaseDirectory, IsNotReadBesideItsWriter) {
+TEST_F(DatabaseDirectory, RejectsReadOnlyOpensWhileAWriterIsOpen) {
   Database database = Database::Open(path_, SmallTables()).value();
   ExpectBusy(path_, ReadOnly(), "checkpoint");
   std::filesystem::remove(path_ + "/LOCK");
@@ -208,7 +208,7 @@ TEST_F(DatabaseDirectory, IsNotReadBesideItsWriter) {
   EXPECT_TRUE(HasAll(Database::Open(path_, ReadOnly()))) << "readers are in each other's way";
 }
 
-TEST_F(DatabaseDirectory, ShowsAReaderOneStateOrSaysThatItHasChanged) {
+TEST_F(DatabaseDirectory, ReaderSeesAConsistentStateOrGetsBusy) {
   Database first = Database::Open(path_, SmallTables()).value();
   ASSERT_TRUE(Fill(first, 'a'));
   ASSERT_TRUE(first.Close().has_value());
@@ -217,7 +217,7 @@ TEST_F(DatabaseDirectory, ShowsAReaderOneStateOrSaysThatItHasChanged) {
   for (const bool is_open : {true, false}) {
     Database writer = Database::Open(path_, SmallTables()).value();
     ASSERT_TRUE(Fill(writer, 'b'));
-    ASSERT_TRUE(writer.CompactRange().has_value());  // No table is left of those that were there.
+    ASSERT_TRUE(writer.CompactRange().has_value());  // Replaces every original table.
     if (!is_open) {
       ASSERT_TRUE(writer.Close().has_value());
     }
@@ -237,8 +237,8 @@ TEST_F(DatabaseDirectory, ShowsAReaderOneStateOrSaysThatItHasChanged) {
   }
 }
 
-// At each file that it makes, links, writes and syncs.
-TEST(Checkpoint, ThatFailedIsNotInTheWayOfTheNext) {
+// Injects a fault into each kind of file operation.
+TEST(Checkpoint, CanBeRetriedAfterAFailure) {
   using enum OperationKind;
   for (const OperationKind kind : {kCreate, kLink, kWrite, kSync, kSyncDirectory, kOpen, kClose}) {
     for (std::uint64_t nth = 1; nth <= 4; ++nth) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The engine's behaviour as documents: testdata/*.golden. The vocabulary:
+// Runs the engine scripts in testdata/*.golden. Commands:
 //
 //   open [option=value …]        crash kill | crash power [survive=PERCENT] [seed=N]
 //   close                        reopen
@@ -287,7 +287,7 @@ class EngineDocument {
 
 class EngineGolden : public testing::TestWithParam<std::string> {};
 
-TEST_P(EngineGolden, BehavesAsTheDocumentSays) {
+TEST_P(EngineGolden, MatchesTheGoldenFile) {
   EngineDocument document;
   golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/" + GetParam() + ".golden",
                   [&document](const Command& command) { return document.Run(command); });

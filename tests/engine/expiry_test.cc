@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values that expire and the operands that change them, compared with a model in which everything
-// happens at the time at which it was written: whenever a flush, a compaction or another opening
-// applies an operand, the answer is the same.
+// Compares expiring values and their operands with a model that applies each operand at write time.
+// The result must not depend on when a flush, compaction or recovery applies it.
 #include <gtest/gtest.h>
 
 #include <charconv>
@@ -97,7 +96,7 @@ class ExpiryRun {
       default: {
         batch.Add(key, 3);
         const std::string& before = model_[key].bytes;
-        std::int64_t number = 0;  // Stays so where the text has become too long for one.
+        std::int64_t number = 0;  // Stays 0 if the text overflows.
         std::from_chars(before.data(), before.data() + before.size(), number);
         model_[key].bytes = std::to_string(number + 3);
       }
@@ -135,7 +134,7 @@ class ExpiryRun {
   std::map<std::string, Value> model_;
 };
 
-TEST(Expiry, OfChangedValuesIsThatOfAModel) {
+TEST(Expiry, MergedValuesMatchTheModel) {
   ForSeeds(1, 60, [](std::uint64_t seed) { ExpiryRun(seed).Run(800); });
 }
 
@@ -159,8 +158,8 @@ TEST(Expiry, IsExactForAHotCounterWhoseBaseIsInATable) {
   EXPECT_EQ(database.Get("log").value(), std::string(200, 'x'));
 }
 
-// Of a table most of which has expired merges write nothing again and again.
-TEST(Expiry, WhatHasToStayIsNotCompactedForEver) {
+// A mostly expired table must not be rewritten endlessly.
+TEST(Expiry, RetainedEntriesDoNotCauseACompactionLoop) {
   TestEngine engine;
   engine.Open(SmallOptions()).value();
   WriteBatch put;
@@ -231,14 +230,14 @@ TEST(ExpireAfter, IsHonouredOrRefusedByEveryWrite) {
   counting.Append("list", "1");
   counting.Commit().value();
   std::string seen = "x";
-  while (!seen.empty()) {  // It ends by the machine's clock.
+  while (!seen.empty()) {  // Expiry follows the real clock here.
     seen = brief.Get("counter").value().value_or("") + brief.Get("list").value().value_or("");
   }
   brief.Put("stays", "1", never).value();
   EXPECT_EQ(brief.Get("stays").value(), "1");
 }
 
-// Earlier versions must not take an operand for something else.
+// Operands from earlier releases have no timestamp and do not combine with those that do.
 TEST(Expiry, OperandsOfEarlierVersionsAreApplied) {
   ChangingValue value{.bytes = "5", .expires = UnixTime(60)};
   const auto apply = [&value](std::string_view operand) {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Every operation on files fails once, and from there on for ever: for each script and each kind of
-// operation the first is made to fail, then the second, until the fault is no longer met. Whatever
-// happens, an open database shows only what was written, an error names its file, writing ends with
-// the first failed write, a full disk heals, and after a power loss everything acknowledged to disk
-// is there.
+// Injects transient and permanent file faults. For each script and kind of operation, it fails the
+// first call, then the second, and so on until the fault is no longer hit. Reads must return only
+// written data, errors must name their file, and the first failed write must stop all writes. A
+// full disk must be recoverable, and synced writes must survive power loss.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -64,7 +63,7 @@ class FaultTrial {
       return;
     }
     for (const Error& error : story_.errors()) {
-      // SUPER is written in place: no space for it is no passing state.
+      // SUPER is written in place, so kNoSpace there is not transient.
       if (error.context.find("SUPER") != std::string::npos) {
         return;
       }
@@ -116,7 +115,7 @@ std::vector<Fault> FaultsToTry() {
       faults.push_back({.kind = kind, .for_ever = for_ever, .code = ErrorCode::kNoSpace});
     }
   }
-  // As when somebody deletes the directory.
+  // Simulates deletion of the directory.
   for (const OperationKind kind :
        {OperationKind::kCreate, OperationKind::kDelete, OperationKind::kRename}) {
     for (const bool for_ever : {false, true}) {
@@ -131,7 +130,7 @@ std::vector<Fault> FaultsToTry() {
 
 std::vector<Script> ScriptsToTry() {
   std::vector<Script> scripts = AllScripts();
-  // No log is another matter, and the roll-over is long.
+  // Scripts without a log have other guarantees, and the roll-over is slow.
   std::erase_if(scripts, [](const Script& script) {
     return !script.wal || script.name == "ManifestRollOver";
   });
@@ -140,7 +139,7 @@ std::vector<Script> ScriptsToTry() {
 
 class FaultDuring : public testing::TestWithParam<Script> {};
 
-TEST_P(FaultDuring, LosesNothingThatWasOnDiskAndShowsNothingThatWasNot) {
+TEST_P(FaultDuring, KeepsSyncedWritesAndInventsNoData) {
   std::uint64_t trials = 0;
   for (Fault fault : FaultsToTry()) {
     for (const WalAppend way : {WalAppend::kWrite, WalAppend::kMapped}) {
@@ -168,7 +167,7 @@ TEST_P(FaultDuring, LosesNothingThatWasOnDiskAndShowsNothingThatWasNot) {
 INSTANTIATE_TEST_SUITE_P(Scripts, FaultDuring, testing::ValuesIn(ScriptsToTry()),
                          [](const auto& test) { return test.param.name; });
 
-TEST(Fault, AFullDiskStopsWritesAloneAndGoesOnWhenThereIsSpace) {
+TEST(Fault, AFullDiskBlocksOnlyWritesUntilSpaceIsFreed) {
   for (const WalAppend way : {WalAppend::kWrite, WalAppend::kMapped}) {
     Options options = SmallOptions();
     options.wal_append = way;
@@ -207,7 +206,7 @@ TEST(Fault, AFullDiskStopsWritesAloneAndGoesOnWhenThereIsSpace) {
   }
 }
 
-TEST(Fault, TooFewFileDescriptorsAreAnErrorOfTheOperationThatNeededOne) {
+TEST(Fault, DescriptorExhaustionFailsOnlyTheAffectedOperation) {
   Story whole(SmallOptions());
   DeepCompactions(whole, 1);
   Random random(1);

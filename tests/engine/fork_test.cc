@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Programs that fork with a database open. Whatever a child does with the handles that it
-// inherited, the parent loses nothing and nobody hangs; a database of its own works as anywhere.
-// Children are made while other threads write, read, flush and compact, so that mutexes are held
-// and changes are half done at many of the forks.
+// Tests forking with an open database. No use of inherited handles may lose the parent's data or
+// hang, and a child can open its own database. Other threads write, read, flush and compact
+// meanwhile, so many forks happen with mutexes held and updates incomplete.
 #include <gtest/gtest.h>
 #include <sys/mman.h>
 
@@ -25,7 +24,7 @@
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 
-// Threads that a child does not have held the last pointers to some memory: no leak that matters.
+// Disables leak checks in children, where memory owned by the parent's threads looks leaked.
 static const pid_t test_process = ::getpid();
 extern "C" int __lsan_is_turned_off() { return ::getpid() != test_process; }
 
@@ -48,10 +47,10 @@ std::string Key(int writer, int number) {
 }
 
 constexpr int kWriters = 2;
-// Keys of each writer that were acknowledged, in memory that processes share.
+// The number of acknowledged keys per writer, in shared memory.
 using Progress = std::array<std::atomic<int>, kWriters>;
 
-// Writers and readers that go on for as long as the process. Each writer puts ascending keys.
+// Runs writers and a reader until the process exits. Each writer puts ascending keys.
 class BusyDatabase {
  public:
   BusyDatabase(const std::string& directory, Progress& written) : written_(written) {
@@ -75,7 +74,7 @@ class BusyDatabase {
   Database& database() { return *database_; }
   void Destroy() { database_.reset(); }
 
-  // Until that many more were written, so that the next fork meets another moment.
+  // Waits for `count` more writes, so that the next fork sees a different state.
   void AwaitWrites(int count) const {
     const int before = written_[0];
     while (written_[0] < before + count) {
@@ -83,7 +82,7 @@ class BusyDatabase {
     }
   }
 
-  // Whether all of them end well: children made while the database is busy.
+  // Forks children while the database is busy. Returns whether all succeed.
   bool Fork(int children, const std::function<bool()>& run) const {
     for (int i = 0; i < children; ++i) {
       AwaitWrites(10 + i);
@@ -110,7 +109,7 @@ class Forked : public testing::Test {
   }
   ~Forked() override { ::munmap(written_, sizeof(Progress)); }
 
-  // Runs `story` in a process that ends as if it was killed; what was acknowledged has to be there.
+  // Runs `story` in a process that exits without closing, then checks all acknowledged writes.
   void InServer(const std::function<bool(BusyDatabase&)>& story) {
     const std::string path = directory_ / "db";
     ASSERT_EQ(RunInChild([&] {
@@ -134,7 +133,7 @@ class Forked : public testing::Test {
   Progress* written_ = nullptr;
 };
 
-TEST_F(Forked, ChildrenThatLeaveTheScopeOfADatabaseHarmNothing) {
+TEST_F(Forked, DestroyingTheDatabaseInAChildIsHarmless) {
   InServer([](BusyDatabase& busy) {
     return busy.Fork(kForks, [&] {
       busy.Destroy();
@@ -148,7 +147,7 @@ std::optional<Database>& StaticDatabase() {
   return database;
 }
 
-TEST_F(Forked, ChildrenThatExitWithAStaticDatabaseHarmNothing) {
+TEST_F(Forked, ExitingAChildWithAStaticDatabaseIsHarmless) {
   const std::string path = directory_ / "static";
   ASSERT_EQ(RunInChild([&] {
               StaticDatabase().emplace(Database::Open(path, SmallTables()).value());
@@ -176,14 +175,14 @@ bool IsRefused(const auto& result, const char* call) {
                 std::string(call) + " is not refused with kClosed");
 }
 
-TEST_F(Forked, AChildIsToldThatTheDatabaseIsItsParents) {
+TEST_F(Forked, AnInheritedDatabaseReportsClosed) {
   const std::string copy = directory_ / "copy";
   InServer([&](BusyDatabase& busy) {
     return busy.Fork(kForks, [&] {
       Database& database = busy.database();
       Iterator iterator = database.NewIterator();
       iterator.SeekToFirst();
-      // These have no way to refuse, but must not wait for a thread that is not here.
+      // These cannot return an error, but must not wait for a thread of the parent.
       static_cast<void>(database.TakeSnapshot());
       static_cast<void>(database.Levels());
       static_cast<void>(database.GetStatistics());
@@ -203,7 +202,7 @@ TEST_F(Forked, AChildIsToldThatTheDatabaseIsItsParents) {
   });
 }
 
-TEST_F(Forked, WhatWasTakenBeforeTheForkEndsInTheChild) {
+TEST_F(Forked, AChildCanReleaseInheritedReadHandles) {
   InServer([](BusyDatabase& busy) {
     busy.AwaitWrites(2'000);
     for (int i = 0; i < kForks; ++i) {
@@ -239,7 +238,7 @@ TEST_F(Forked, WhatWasTakenBeforeTheForkEndsInTheChild) {
   });
 }
 
-// What a process has of a directory: open files and mappings.
+// Lists this process's open files and mappings under `directory`.
 std::string Held(const std::string& directory) {
   std::string held;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
@@ -258,7 +257,7 @@ std::string Held(const std::string& directory) {
   return held;
 }
 
-TEST_F(Forked, AChildKeepsNoFileOfItsParent) {
+TEST_F(Forked, AChildHoldsNoneOfItsParentsFiles) {
   InServer([&](BusyDatabase& busy) {
     return Expect(!Held(directory_.path()).empty(), "nothing is held") && busy.Fork(kForks, [&] {
       const std::string held = Held(directory_.path());
@@ -267,7 +266,7 @@ TEST_F(Forked, AChildKeepsNoFileOfItsParent) {
   });
 }
 
-TEST_F(Forked, ADatabaseOpensAgainWhileAChildLivesOn) {
+TEST_F(Forked, ReopensWhileAChildIsRunning) {
   Signal parent_is_done;
   std::optional<Database> database = Database::Open(directory_ / "db").value();
   ForkedChild child([&] {
@@ -285,7 +284,7 @@ TEST_F(Forked, ADatabaseOpensAgainWhileAChildLivesOn) {
   EXPECT_FALSE(third.has_value()) << "the child unlocked what its parent has locked";
 }
 
-TEST_F(Forked, ADatabaseOpensAgainAfterItsProcessWasKilledAndAChildLivesOn) {
+TEST_F(Forked, ReopensAfterAKillWhileAChildIsRunning) {
   Signal child_may_end;
   Signal child_lives;
   ForkedChild server([&]() -> int {
@@ -305,7 +304,7 @@ TEST_F(Forked, ADatabaseOpensAgainAfterItsProcessWasKilledAndAChildLivesOn) {
   child_may_end.Send();
 }
 
-// Writes and reads enough to flush, merge and turn the cache over.
+// Writes and reads enough to cause flushes, compactions and cache evictions.
 bool UseOwnDatabase(const std::string& directory) {
   Result<Database> opened = Database::Open(directory, SmallTables());
   if (!ExpectValue(opened, "open a database in a child")) {

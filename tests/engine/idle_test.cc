@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a database takes on disk while nobody writes, and what becomes of a merge that began then.
+// Tests the disk usage of an idle database and the pacing of idle compactions.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -18,7 +18,7 @@ constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
 
 class Idle : public testing::Test {
  protected:
-  static constexpr int kEntries = 8000;  // 8 MB, in a memtable of 32.
+  static constexpr int kEntries = 8000;  // 8 MB, in a 32 MiB memtable.
 
   void Open(bool compact_when_idle = true) {
     Options options;
@@ -48,7 +48,7 @@ class Idle : public testing::Test {
     }
     engine_.engine().Flush().value();
   }
-  // All but one in ten.
+  // Deletes nine keys in ten.
   void Delete() {
     for (int number = 0; number < kEntries; ++number) {
       if (number % 10 != 0) {
@@ -69,17 +69,17 @@ TEST_F(Idle, ANewDatabaseTakesAMebibyte) {
   EXPECT_LT(DiskBytes(), kMebibyte + (64 << 10));
 }
 
-TEST_F(Idle, TheSpaceOfWhatWasDeletedComesFree) {
+TEST_F(Idle, ReclaimsTheSpaceOfDeletedKeys) {
   Open();
   Fill();
   Delete();
   Pause();
-  EXPECT_LT(DiskBytes(), 2 * kMebibyte);  // 0.8 of entries, and a segment of the log.
+  EXPECT_LT(DiskBytes(), 2 * kMebibyte);  // 0.8 MB of entries plus a log segment.
   EXPECT_EQ(engine_.Get("7").value(), std::nullopt);
   EXPECT_EQ(engine_.Get("70").value(), std::string(1000, 'v'));
 }
 
-TEST_F(Idle, ItStaysWhereNothingIsToBeCompacted) {
+TEST_F(Idle, ReclaimsNothingWithoutIdleCompaction) {
   Open(/*compact_when_idle=*/false);
   Fill();
   Delete();
@@ -87,8 +87,8 @@ TEST_F(Idle, ItStaysWhereNothingIsToBeCompacted) {
   EXPECT_GT(DiskBytes(), 8 * kMebibyte);
 }
 
-// Each tick of the timer would be six hundred tries.
-TEST_F(Idle, AFullDiskIsNotAskedAllTheTime) {
+// Retrying on every timer tick would make 600 attempts.
+TEST_F(Idle, BacksOffOnAFullDisk) {
   Open();
   Fill();
   Delete();
@@ -115,7 +115,7 @@ TEST_F(Idle, AFewDeletionsAreNotWorthAFlush) {
   EXPECT_EQ(engine_.engine().GetStatistics().flushes, 1u);
 }
 
-TEST_F(Idle, VersionsKeptForSnapshotsGoWithThem) {
+TEST_F(Idle, DropsOldVersionsAfterSnapshotsAreReleased) {
   Open();
   std::vector<Snapshot> snapshots;
   for (int round = 0; round < 4; ++round) {
@@ -136,8 +136,8 @@ TEST_F(Idle, VersionsKeptForSnapshotsGoWithThem) {
   EXPECT_EQ(engine_.engine().GetStatistics().compactions, compactions);
 }
 
-// Small values and ones that go to a table piece by piece.
-TEST_F(Idle, TheSpaceOfWhatHasExpiredComesFreeWhoeverWrites) {
+// Covers both small values and large, streamed ones.
+TEST_F(Idle, ReclaimsExpiredEntriesEvenWithoutIdleCompaction) {
   Open(/*compact_when_idle=*/false);
   const auto soon =
       std::chrono::system_clock::time_point(engine_.engine().UnixNow() + std::chrono::seconds(10));
@@ -163,7 +163,7 @@ TEST_F(Idle, TheSpaceOfWhatHasExpiredComesFreeWhoeverWrites) {
   EXPECT_EQ(engine_.Get("7").value(), std::string(1000, 'v'));
 }
 
-TEST_F(Idle, TheSpaceOfARangeThatIsPartOfATableComesFree) {
+TEST_F(Idle, ReclaimsADeletedRangeWithinATable) {
   Open();
   Fill();
   engine_.engine().CompactRange({}).value();
@@ -178,7 +178,7 @@ TEST_F(Idle, TheSpaceOfARangeThatIsPartOfATableComesFree) {
   EXPECT_EQ(engine_.Get("71").value(), std::string(1000, 'v'));
 }
 
-// They would stay in memory, and be asked by every read.
+// They would stay in memory, and every read would check them.
 TEST_F(Idle, ManyDeletedRangesAreNotKeptForLong) {
   Open();
   Fill();
@@ -196,9 +196,8 @@ TEST_F(Idle, ManyDeletedRangesAreNotKeptForLong) {
   EXPECT_EQ(engine_.Get("1991").value(), std::string(1000, 'v'));
 }
 
-// Whoever takes jobs out of a queue never rests, and looks for the next one behind all that are
-// done.
-TEST_F(Idle, AQueueIsClearedWhileItIsUsed) {
+// A queue consumer is never idle, and must seek past all finished jobs.
+TEST_F(Idle, AQueueIsCompactedWhileInUse) {
   constexpr int kJobs = 100'000;
   Open();
   const auto job = [](int number) { return "job" + std::to_string(1'000'000 + number); };
@@ -220,10 +219,10 @@ TEST_F(Idle, AQueueIsClearedWhileItIsUsed) {
       entries += table.entries;
     }
   }
-  EXPECT_LT(entries, kJobs + kJobs / 2);  // Those that wait, and few that are done.
+  EXPECT_LT(entries, kJobs + kJobs / 2);  // The pending jobs and a few finished ones.
 }
 
-// A merge that began while nobody wrote, and for which there was no need.
+// Sets up an optional compaction that starts while the database is idle.
 class EarlyMerge : public testing::Test {
  protected:
   static constexpr std::chrono::milliseconds kWork{200};
@@ -242,8 +241,8 @@ class EarlyMerge : public testing::Test {
     engine_.scheduler().RunUntilIdle();
   }
 
-  // How long the merge takes where what it does takes kWork, and `write` runs ten times a second
-  // from its beginning on.
+  // Returns the duration of a compaction that has kWork of work, while `write` runs ten times a
+  // second.
   std::chrono::nanoseconds Merge(const std::function<void()>& write) {
     SteppedScheduler& scheduler = engine_.scheduler();
     bool begun = false;
@@ -264,16 +263,16 @@ class EarlyMerge : public testing::Test {
   TestEngine engine_;
 };
 
-TEST_F(EarlyMerge, TakesItsTimeWhileSomebodyWrites) {
+TEST_F(EarlyMerge, IsThrottledDuringWrites) {
   EXPECT_GE(Merge([this] { engine_.Put("1", "later").value(); }), 5 * kWork);
   EXPECT_EQ(engine_.Get("1").value(), "later");
 }
 
-TEST_F(EarlyMerge, TakesNoLongerThanItWorksWhileNobodyDoes) {
+TEST_F(EarlyMerge, RunsAtFullSpeedWhileIdle) {
   EXPECT_EQ(Merge([] {}), kWork);
 }
 
-TEST_F(EarlyMerge, HurriesAsSoonAsLevel0IsFull) {
+TEST_F(EarlyMerge, StopsThrottlingWhenLevel0IsFull) {
   int last = 0;
   auto fill_two_memtables = [&] {
     for (std::uint64_t bytes = 0; bytes < 2 * kMebibyte; bytes += 1000) {

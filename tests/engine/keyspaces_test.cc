@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keyspaces, as a user of firn::Database has them: keys of their own, and one write, one snapshot
-// and one log for all of them.
+// Tests keyspaces through firn::Database. They have separate keys but share batches, snapshots and
+// the log.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -39,7 +39,7 @@ class KeyspacesTest : public testing::Test {
   std::optional<Database> database_;
 };
 
-TEST_F(KeyspacesTest, HaveKeysOfTheirOwn) {
+TEST_F(KeyspacesTest, HaveSeparateKeys) {
   Open();
   Database users = database_->Keyspace("users").value();
   Database orders = database_->Keyspace("orders").value();
@@ -60,7 +60,7 @@ TEST_F(KeyspacesTest, HaveKeysOfTheirOwn) {
   EXPECT_EQ(database_->Keyspaces().value(), (std::vector<std::string>{"orders", "users"}));
 }
 
-TEST_F(KeyspacesTest, AreFoundAgainAfterReopening) {
+TEST_F(KeyspacesTest, SurviveReopening) {
   Open();
   database_->Keyspace("users").value().Put("k", "user").value();
   Open();
@@ -95,7 +95,7 @@ TEST_F(KeyspacesTest, ABatchAndASnapshotSpanThem) {
   EXPECT_EQ(ReadAll(orders, then), Content());
 }
 
-TEST_F(KeyspacesTest, ThoseOfAnotherDatabaseAreRefused) {
+TEST_F(KeyspacesTest, RejectHandlesFromAnotherDatabase) {
   Open();
   const TemporaryDirectory elsewhere;
   Database other = Database::Open(elsewhere.path()).value();
@@ -116,7 +116,7 @@ TEST_F(KeyspacesTest, ThoseOfAnotherDatabaseAreRefused) {
   EXPECT_EQ(ReadAll(*database_), Content());
 }
 
-TEST_F(KeyspacesTest, ARangeOfOneLeavesTheOthersAlone) {
+TEST_F(KeyspacesTest, DeleteRangeAffectsOnlyOneKeyspace) {
   Open();
   Database users = database_->Keyspace("users").value();
   Database orders = database_->Keyspace("orders").value();
@@ -144,7 +144,7 @@ TEST_F(KeyspacesTest, ARangeOfOneLeavesTheOthersAlone) {
   EXPECT_EQ(ReadAll(users), (Content{{"a", "1"}}));
 }
 
-TEST_F(KeyspacesTest, ADroppedOneIsGoneAndItsHandlesSaySo) {
+TEST_F(KeyspacesTest, DropRemovesDataAndInvalidatesHandles) {
   Open();
   Database users = database_->Keyspace("users").value();
   users.Put("k", "old").value();
@@ -237,7 +237,7 @@ TEST_F(KeyspacesTest, EachMayHaveItsOwnCodecAndExpiry) {
   EXPECT_LT(bytes, 100'000u);
 }
 
-TEST_F(KeyspacesTest, TheirMarkIsRefusedInTheDatabaseItself) {
+TEST_F(KeyspacesTest, ReservedPrefixIsRejectedInTheDefaultKeyspace) {
   Open();
   const std::string marked = "\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE4 and more";
   EXPECT_EQ(
@@ -250,7 +250,7 @@ TEST_F(KeyspacesTest, TheirMarkIsRefusedInTheDatabaseItself) {
   EXPECT_EQ(ReadAll(database_->Keyspace("users").value()), (Content{{marked, "1"}}));
 }
 
-TEST_F(KeyspacesTest, MergeFunctionsGetTheKeyOfTheProgram) {
+TEST_F(KeyspacesTest, MergeFunctionsReceiveTheUserKey) {
   Options options;
   options.callbacks.merge = [](std::string_view key, auto, std::string_view operand) {
     return std::string(key).append(operand);
@@ -276,7 +276,7 @@ TEST_F(KeyspacesTest, MergeFunctionsGetTheKeyOfTheProgram) {
             std::string::npos);
 }
 
-TEST_F(KeyspacesTest, ABulkLoadEndsWithItsKeyspace) {
+TEST_F(KeyspacesTest, BulkLoadFailsIfItsKeyspaceIsDropped) {
   Open();
   Database users = database_->Keyspace("users").value();
   BulkLoad load = users.BeginBulkLoad().value();
@@ -289,8 +289,8 @@ TEST_F(KeyspacesTest, ABulkLoadEndsWithItsKeyspace) {
   }
 }
 
-TEST_F(KeyspacesTest, WhatIsLoadedEndsAsWhatIsPut) {
-  for (const int kept_for : {0, 1'000}) {  // With changes kept, it is written as all else.
+TEST_F(KeyspacesTest, BulkLoadedValuesExpireLikePuts) {
+  for (const int kept_for : {0, 1'000}) {  // Change retention forces the normal write path.
     Open({.keep_changes_for = std::chrono::seconds(kept_for)});
     Database hits =
         database_->Keyspace("hits", {.expire_after = std::chrono::milliseconds(1)}).value();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The process that kill_test kills: kill_child DIRECTORY LEDGER opens the database, writes what the
-// plan in the ledger says, and closes it. Everything it begins and every acknowledgement is noted
-// in the ledger before it goes on. It ends with its parent, and with 1 after any error.
+// The process that kill_test kills. `kill_child DIRECTORY LEDGER` opens the database, runs the
+// ledger's plan and closes it. It records each write's start and acknowledgement in the ledger
+// before continuing. It dies with its parent, and exits with 1 on any error.
 #include <sys/prctl.h>
 #include <unistd.h>
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What kill_test and its child process share: a page of memory that outlives the child, in which it
-// notes what it begins and what was acknowledged, and the sequence of writes, which follows from
-// the plan, so that the test knows what the dead child wrote without having been told.
+// State shared by kill_test and its child. The child records started and acknowledged writes in a
+// page that outlives it. The plan determines the writes, so the test can reconstruct them.
 //
-// The page is a shared mapping of a file: a store is there for the other process, whatever becomes
-// of the one that made it. Each writer has a sequence and keys of its own, and starts a write only
-// when the one before is acknowledged.
+// The page is a shared file mapping, so stores survive a kill. Each writer has its own keys and
+// numbering, and starts a write only after the previous one is acknowledged.
 #pragma once
 
 #include <fcntl.h>
@@ -26,17 +24,17 @@ namespace firn {
 
 inline constexpr std::size_t kWritersMax = 3;
 
-// One life of the child process.
+// The plan for one run of the child process.
 struct LifePlan {
   std::uint64_t seed = 0;
   WalAppend way = WalAppend::kWrite;
   std::uint64_t writers = 1;
-  std::uint64_t writes = 0;  // Of each writer; then the database is closed.
+  std::uint64_t writes = 0;  // Writes per writer before the database is closed.
 };
 
 enum class Phase : std::uint32_t { kStarting, kOpening, kWriting, kClosing, kClosed };
 
-// Numbers of writes, from 1 on.
+// Write numbers start at 1.
 struct alignas(64) WriterProgress {
   std::atomic<std::uint64_t> begun{0};
   std::atomic<std::uint64_t> acknowledged{0};
@@ -45,13 +43,13 @@ struct alignas(64) WriterProgress {
 struct Ledger {
   LifePlan plan;
   std::atomic<Phase> phase{Phase::kStarting};
-  std::atomic<std::int64_t> opening_nanoseconds{0};  // How long it took in this life.
+  std::atomic<std::int64_t> opening_nanoseconds{0};  // Measured in this run.
   std::atomic<std::int64_t> closing_nanoseconds{0};
   std::array<WriterProgress, kWritersMax> progress{};
 };
 static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
-// Maps the ledger in the file at `path`, which it makes if need be.
+// Maps the ledger file at `path`, creating it if necessary.
 class LedgerMapping {
  public:
   explicit LedgerMapping(const std::string& path) {
@@ -95,10 +93,10 @@ enum class Chore : std::uint8_t { kNone, kSync, kFlush, kCompactLevel, kCompactR
 struct ScriptedWrite {
   History::Write operations;
   bool to_disk = false;
-  Chore chore = Chore::kNone;  // What the writer does after it.
+  Chore chore = Chore::kNone;  // Runs after the write.
 };
 
-// The writes of one life.
+// Generates one writer's writes for one run.
 class WriteScript {
  public:
   WriteScript(const LifePlan& plan, std::uint64_t writer) : seed_(plan.seed), writer_(writer) {}
@@ -135,7 +133,7 @@ class WriteScript {
     return draw < 13 ? Chore::kCompactLevel : draw < 14 ? Chore::kCompactRange : Chore::kNone;
   }
 
-  // More than a log segment holds.
+  // The batch is larger than a log segment.
   void AddLargeBatch(Random& random, std::uint64_t number, History::Write& operations) const {
     for (std::uint64_t i = 0; i < 30; ++i) {
       operations.push_back(

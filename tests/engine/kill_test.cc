@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// kill -9: a child process (kill_child.cc) writes to a database on real files and is killed in the
-// midst of it, while it opens or while it closes. What it had begun and what was acknowledged
-// stands in memory that outlives it. Then the database must hold, for each of its writers, exactly
-// the state after all acknowledged writes or after those and the one that was under way: no lost
-// write, no half of a batch, no older value, nothing else.
+// Sends SIGKILL to a child (kill_child.cc) while it opens, writes to or closes a database on real
+// files. Shared memory records which writes were started and acknowledged. For each writer, the
+// database must then hold exactly the acknowledged writes, plus all or none of the one in flight.
 //
-// The directory goes from life to life, with all that the kills leave behind. The checks open it
-// read-only half of the time, so that the next child finds the log as the kill left it and may be
-// killed again while it recovers. Moments are random and not repeatable, lives and their writes
-// are.
+// Successive children reuse the directory. Half of the checks open it read-only, so the next child
+// finds the log as the kill left it and may be killed during recovery. Plans and writes are
+// reproducible; the timing of kills is not.
 #include <gtest/gtest.h>
 #include <poll.h>
 #include <spawn.h>
@@ -35,7 +32,7 @@ namespace {
 using std::chrono::microseconds;
 using std::chrono::nanoseconds;
 
-// A child that shows no progress for so long hangs.
+// A child that makes no progress for this long is considered hung.
 constexpr std::chrono::seconds kPatience{120};
 constexpr std::uint64_t kEndless = std::uint64_t{1} << 40;
 
@@ -73,8 +70,7 @@ class ChildProcess {
     return *status_;
   }
 
-  // Looks at `reached` every few microseconds until it is true, the child has ended, or `limit` has
-  // passed. Returns whether it became true.
+  // Polls until `reached` is true, the child exits or `limit` elapses. Returns `reached()`.
   bool WaitUntil(const std::function<bool()>& reached, nanoseconds limit) const {
     const MonotonicClock clock;
     const auto end = clock.Now() + limit;
@@ -104,9 +100,9 @@ enum class Moment : std::uint8_t { kOpening, kWriting, kClosing, kNever };
 struct Tally {
   std::uint64_t lives = 0;
   std::uint64_t acknowledged = 0;
-  std::uint64_t unacknowledged_kept = 0;  // Writes under way at the kill that were there after it.
+  std::uint64_t unacknowledged_kept = 0;  // In-flight writes that survived the kill.
   std::uint64_t unacknowledged_lost = 0;
-  std::array<std::uint64_t, 4> killed{};  // By Moment; the last did not have to be.
+  std::array<std::uint64_t, 4> killed{};  // Indexed by Moment; kNever counts normal exits.
 };
 
 class KillTrial {
@@ -167,7 +163,7 @@ class KillTrial {
     ASSERT_TRUE((WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL) ||
                 (WIFEXITED(status) && WEXITSTATUS(status) == 0 && runs_out))
         << "the child ended by itself, status " << status;
-    // A life cut short says nothing of how long these take.
+    // Keep the previous durations if the child died before measuring them.
     for (auto [last, known] : {std::pair(&ledger_->opening_nanoseconds, opening),
                                std::pair(&ledger_->closing_nanoseconds, closing)}) {
       if (last->load() == 0) {
@@ -191,7 +187,7 @@ class KillTrial {
         << "the child did not come to phase " << static_cast<int>(phase);
   }
 
-  // Until some moment in a phase that took `usual` before.
+  // Waits until a random point in `phase`, which last took `usual`.
   void WaitWithin(ChildProcess& child, Phase phase, nanoseconds usual) {
     WaitForPhase(child, phase);
     const std::uint64_t most = static_cast<std::uint64_t>(usual.count()) * 5 / 4 + 100'000;
@@ -199,7 +195,7 @@ class KillTrial {
     child.WaitUntil([&] { return ledger_->phase.load() > phase; }, pause);
   }
 
-  // Until a number of writes has begun, few as likely as many.
+  // Waits until a log-uniform random number of writes have started.
   void WaitForWrites(ChildProcess& child) {
     const std::uint64_t scale = std::uint64_t{1} << random_.Below(13);
     const std::uint64_t target = scale + random_.Below(scale);
@@ -236,7 +232,7 @@ class KillTrial {
       const Result<std::uint64_t> verified = engine->Verify();
       ASSERT_TRUE(verified.has_value()) << verified.error().Describe();
     }
-    if (random_.OneIn(2)) {  // Else the destructor does it.
+    if (random_.OneIn(2)) {  // Otherwise the destructor closes it.
       const Result<void> closed = engine->Close();
       ASSERT_TRUE(closed.has_value()) << closed.error().Describe();
     }
@@ -246,8 +242,8 @@ class KillTrial {
     return std::ranges::any_of(content_, [](const auto& content) { return !content.empty(); });
   }
 
-  // Compares what was found of a writer with what it may have left, which becomes the base of the
-  // next life. Returns the number of its keys.
+  // Checks a writer's keys against its possible states, and keeps the match as the baseline for the
+  // next child. Returns the number of keys.
   std::size_t Judge(std::size_t writer, const History::Content& found) {
     const WriterProgress& progress = ledger_->progress[writer];
     const std::uint64_t acknowledged = progress.acknowledged.load();
@@ -309,7 +305,7 @@ class KillTrial {
     return text + std::to_string(count) + " keys differ";
   }
 
-  // Point reads find what the scans found, and no more.
+  // Checks that point reads agree with the scans.
   void CheckGets(const Engine& engine, const History::Content& found) {
     for (int i = 0; i < 100; ++i) {
       const std::string key =
@@ -322,7 +318,7 @@ class KillTrial {
     }
   }
 
-  // Failures here can hardly be repeated: their files are worth keeping.
+  // Keeps the files, because these failures are hard to reproduce.
   void KeepEvidence() {
     const std::string kept = directory_.path() + ".kept";
     std::error_code failed;
@@ -334,7 +330,7 @@ class KillTrial {
   Random random_;
   TemporaryDirectory directory_;
   LedgerMapping ledger_{directory_ / "ledger"};
-  std::array<History::Content, kWritersMax> content_;  // Of the database, by writer.
+  std::array<History::Content, kWritersMax> content_;  // Expected content per writer.
   Tally tally_;
 };
 
@@ -358,7 +354,7 @@ void RunTrial(WalAppend way, std::uint64_t seed, std::uint64_t lives) {
 
 class KilledProcess : public testing::TestWithParam<WalAppend> {};
 
-TEST_P(KilledProcess, LosesNothingThatWasAcknowledged) {
+TEST_P(KilledProcess, KeepsAcknowledgedWrites) {
   ForSeeds(1, 1, [](std::uint64_t seed) { RunTrial(GetParam(), seed, 100); });
 }
 
@@ -368,7 +364,7 @@ INSTANTIATE_TEST_SUITE_P(Ways, KilledProcess,
                            return test.param == WalAppend::kWrite ? "Written" : "Mapped";
                          });
 
-TEST(KillSoak, LosesNothingThatWasAcknowledged) {
+TEST(KillSoak, KeepsAcknowledgedWrites) {
   Soak(1'000, [](std::uint64_t seed) {
     RunTrial(seed % 2 == 0 ? WalAppend::kWrite : WalAppend::kMapped, seed, 200);
   });

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The engine on a system whose pages are larger than 4 KiB, as arm64 and ppc64 have them. Built
-// once for each size (FIRN_SYSTEM_PAGE_BYTES). The calls of the C library that deal with pages are
-// replaced by ones that behave like such a kernel: they refuse addresses within a page, and take
-// every page that a length ends in as a whole.
+// Tests the engine with pages larger than 4 KiB, as on arm64 and ppc64. Built once per page size
+// (FIRN_SYSTEM_PAGE_BYTES). Replacements for libc's paging calls emulate such a kernel: they reject
+// unaligned addresses and round lengths up to whole pages.
 #include <dlfcn.h>
 #include <gtest/gtest.h>
 #include <sys/mman.h>
@@ -29,7 +28,7 @@
 namespace {
 
 constexpr std::size_t kSystemPage = FIRN_SYSTEM_PAGE_BYTES;
-std::atomic<int> refused{0};  // Calls for addresses within a page: what they ask for is not done.
+std::atomic<int> refused{0};  // Calls rejected for an unaligned address.
 
 std::size_t Rounded(std::size_t length) {
   return (length + kSystemPage - 1) / kSystemPage * kSystemPage;
@@ -57,7 +56,7 @@ long sysconf(int name) noexcept {
   return name == _SC_PAGESIZE ? static_cast<long>(kSystemPage) : real(name);
 }
 
-// Only where the caller leaves the address to the system.
+// Supports only calls that let the kernel choose the address.
 void* mmap(void*, std::size_t length, int protection, int flags, int file, off_t offset) noexcept {
   const std::size_t whole = Rounded(length);
   void* const wide = RealMap(nullptr, whole + kSystemPage, PROT_NONE,
@@ -93,7 +92,7 @@ class LargePages : public testing::Test {
   void TearDown() override { EXPECT_EQ(refused, 0); }
 };
 
-// Freed blocks give their pages back while others live right beside them.
+// Releases the pages of freed blocks that are adjacent to live ones.
 TEST_F(LargePages, LiveBlocksKeepEveryByte) {
   struct Block {
     char* memory;
@@ -109,7 +108,7 @@ TEST_F(LargePages, LiveBlocksKeepEveryByte) {
       live.push_back({static_cast<char*>(block_memory::Allocate(bytes)), bytes, mark});
       std::memset(live.back().memory, mark, bytes);
     }
-    // Many together, and here and there one.
+    // Free a long run of blocks, keeping one in ten.
     const std::size_t from = random.Below(live.size() / 2);
     std::size_t kept = from;
     for (std::size_t i = from; i < live.size(); ++i) {
@@ -131,9 +130,9 @@ TEST_F(LargePages, LiveBlocksKeepEveryByte) {
   }
 }
 
-TEST_F(LargePages, RecordsOfAMemtableKeepEveryByte) {
+TEST_F(LargePages, MemtableRecordsKeepEveryByte) {
   ChunkPool pool(ChunkPool::kMemtableBytesMin);
-  for (int round = 0; round < 2; ++round) {  // The second takes what the first has left.
+  for (int round = 0; round < 2; ++round) {  // The second round reuses the first's chunks.
     Arena arena(8, &pool);
     Random random(2);
     std::vector<std::pair<Arena::Space, std::size_t>> spaces;
@@ -151,7 +150,7 @@ TEST_F(LargePages, RecordsOfAMemtableKeepEveryByte) {
   }
 }
 
-// What is made ready, dropped behind a sync and unmapped behind the writer meets no record.
+// Preparing pages, dropping them after a sync and unmapping them must not affect any record.
 TEST_F(LargePages, ALogSegmentKeepsEveryRecord) {
   const TemporaryDirectory directory;
   FileSystem& files = *PosixFileSystem();
@@ -176,8 +175,8 @@ TEST_F(LargePages, ALogSegmentKeepsEveryRecord) {
   EXPECT_TRUE(ReadWholeFile(files, directory / "1.wal").value() == expected);
 }
 
-// A cache that is far too small, so that blocks come and go all the time.
-TEST_F(LargePages, ADatabaseFindsAllThatWasWritten) {
+// The cache is far too small, so it evicts constantly.
+TEST_F(LargePages, ADatabaseReadsBackEveryWrite) {
   const TemporaryDirectory directory;
   Options options;
   options.memory_budget_bytes = 8 << 20;

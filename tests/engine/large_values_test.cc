@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A database holds its memory budget with values of up to a quarter of it: while they are written,
-// read, flushed, merged, scanned and replayed. What is measured is the largest resident memory
-// there ever was, which the system keeps; options.h allows the budget and a quarter.
+// Checks the memory budget while values of up to a quarter of it are written, read, flushed,
+// compacted and scanned. Measures the kernel's peak resident size; options.h allows 1.25 times the
+// budget.
 #include <gtest/gtest.h>
 #include <malloc.h>
 
@@ -54,7 +54,7 @@ class LargeValues : public testing::Test {
     database_.emplace(Database::Open(directory_ / "db", options).value());
   }
 
-  // Everything the program consists of is in memory after this.
+  // Pages in the program's code.
   void CallEverythingOnce() {
     Put(0, 1);
     Require(database_->Flush());
@@ -64,7 +64,7 @@ class LargeValues : public testing::Test {
 
   static std::string Key(std::uint64_t number) { return "key" + std::to_string(number); }
 
-  // A view into what the test holds.
+  // Returns a view into `bytes_`.
   std::string_view Value(std::uint64_t key, std::uint64_t version) const {
     Random random(key * 1'000'003 + version);
     const std::size_t length = kValueBytesMin + random.Below(kValueBytesMax - kValueBytesMin);
@@ -75,7 +75,6 @@ class LargeValues : public testing::Test {
     Require(database_->Put(Key(key), Value(key, version)));
   }
 
-  // Each key has the value of its last version.
   void ExpectValue(std::uint64_t key, std::string_view value, std::uint64_t version) const {
     EXPECT_TRUE(value == Value(key, version)) << Key(key) << " has " << value.size() << " bytes";
   }
@@ -108,7 +107,7 @@ class LargeValues : public testing::Test {
   std::size_t baseline_ = 0;
 };
 
-TEST_F(LargeValues, KeepTheBudget) {
+TEST_F(LargeValues, StayWithinTheBudget) {
   constexpr std::uint64_t kVersions = 2;
   for (std::uint64_t version = 1; version <= kVersions; ++version) {
     for (std::uint64_t key = 0; key < kKeys; ++key) {
@@ -133,8 +132,8 @@ TEST_F(LargeValues, KeepTheBudget) {
   ExpectBudgetWasKept("read");
 }
 
-// All of them wait for the same room, and one finds it.
-TEST_F(LargeValues, KeepTheBudgetWhenManyWriteThem) {
+// All writers wait for the same memory, and only one gets it.
+TEST_F(LargeValues, StayWithinTheBudgetWithManyWriters) {
   constexpr std::uint64_t kWriters = 6;
   std::vector<std::thread> writers;
   for (std::uint64_t writer = 0; writer < kWriters; ++writer) {

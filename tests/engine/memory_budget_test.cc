@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A database holds its memory budget whatever it is put through: writers, point reads and scans at
-// once over data many times the budget, while memtables are flushed, tables opened and merged, and
-// the cache turned over. Every worker looks at the resident memory every few operations; no sample
-// may exceed the baseline by more than the budget and a quarter, which is what options.h promises.
-// It is also checked that the budget was used, since a database that holds nothing proves nothing.
-// The brief forms take seconds, those named Long half a minute.
+// Checks the memory budget under concurrent writes, gets and scans of data many times its size,
+// with flushes, compactions and cache evictions. Workers sample resident memory every few
+// operations. No sample may exceed the baseline by more than 1.25 times the budget, as options.h
+// promises. At least half the budget must be used, or the test would prove nothing. The short tests
+// take seconds, the Long ones half a minute.
 #include <gtest/gtest.h>
 #include <malloc.h>
 
@@ -36,8 +35,8 @@ struct Load {
   std::size_t memtable_bytes = 0;
   std::uint64_t user_bytes = 0;  // Written by all writers together.
   int writers = 1;
-  int readers = 0;                  // With none the writer reads between its writes.
-  std::size_t large_value_max = 0;  // One value in a thousand is as long as this at most.
+  int readers = 0;                  // If 0, writers read between writes.
+  std::size_t large_value_max = 0;  // Maximum size of one value in a thousand.
   WalAppend way = WalAppend::kAuto;
 };
 
@@ -156,7 +155,7 @@ class Run {
     writers_left_.fetch_sub(1);
   }
 
-  // Some more reads after the last write: then the cache alone has the budget.
+  // Keeps reading after the last write, when the cache has the whole budget.
   void ReadAlong(std::uint64_t seed) {
     Random random(seed);
     for (std::uint64_t count = 0, rest = kReadsAfterwards; rest > 0; ++count) {
@@ -206,7 +205,7 @@ class Run {
   std::atomic<int> failures_{0};
 };
 
-// Everything the program consists of is in memory after this.
+// Pages in the program's code.
 void CallEverythingOnce() {
   const TemporaryDirectory directory;
   Run run(
@@ -237,19 +236,19 @@ void ExpectTheBudgetIsKept(const Load& load) {
   EXPECT_GE(run.watch().peak(), load.budget_bytes / 2) << "the budget was hardly used";
 }
 
-TEST(MemoryBudget, TheMeasureSeesWhatIsTaken) {
+TEST(MemoryBudget, MeasurementDetectsAllocations) {
   const ResidentMemory memory;
   const std::size_t before = memory.Bytes();
   const std::vector<char> taken(32 * kMebi, 'x');
   EXPECT_GE(memory.Bytes(), before + 31 * kMebi) << taken.size();
 }
 
-TEST(MemoryBudget, IsKeptByOneThreadThatWritesAndReads) {
+TEST(MemoryBudget, HoldsWithOneThread) {
   ExpectTheBudgetIsKept(
       {.budget_bytes = 64 * kMebi, .memtable_bytes = 16 * kMebi, .user_bytes = 200 * kMebi});
 }
 
-TEST(MemoryBudget, IsKeptByManyThreads) {
+TEST(MemoryBudget, HoldsWithManyThreads) {
   ExpectTheBudgetIsKept({.budget_bytes = 64 * kMebi,
                          .memtable_bytes = 16 * kMebi,
                          .user_bytes = 200 * kMebi,
@@ -257,7 +256,7 @@ TEST(MemoryBudget, IsKeptByManyThreads) {
                          .readers = 2});
 }
 
-TEST(MemoryBudget, IsKeptWhenItIsSmall) {
+TEST(MemoryBudget, HoldsWhenSmall) {
   ExpectTheBudgetIsKept({.budget_bytes = 32 * kMebi,
                          .memtable_bytes = 4 * kMebi,
                          .user_bytes = 120 * kMebi,
@@ -266,14 +265,14 @@ TEST(MemoryBudget, IsKeptWhenItIsSmall) {
                          .large_value_max = 100'000});
 }
 
-TEST(LongMemoryBudget, IsKeptByOneThreadThatWritesAndReads) {
+TEST(LongMemoryBudget, HoldsWithOneThread) {
   ExpectTheBudgetIsKept({.budget_bytes = 64 * kMebi,
                          .memtable_bytes = 16 * kMebi,
                          .user_bytes = 500 * kMebi,
                          .large_value_max = 30'000});
 }
 
-TEST(LongMemoryBudget, IsKeptByManyThreads) {
+TEST(LongMemoryBudget, HoldsWithManyThreads) {
   ExpectTheBudgetIsKept({.budget_bytes = 64 * kMebi,
                          .memtable_bytes = 8 * kMebi,
                          .user_bytes = 500 * kMebi,
@@ -282,7 +281,7 @@ TEST(LongMemoryBudget, IsKeptByManyThreads) {
                          .large_value_max = 30'000});
 }
 
-TEST(LongMemoryBudget, IsKeptWhenItIsSmall) {
+TEST(LongMemoryBudget, HoldsWhenSmall) {
   ExpectTheBudgetIsKept({.budget_bytes = 32 * kMebi,
                          .memtable_bytes = 4 * kMebi,
                          .user_bytes = 350 * kMebi,

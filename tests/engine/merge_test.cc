@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values that are changed without being read, and entries that end by themselves, compared with a
-// model through flushes, merges, snapshots and reopenings.
+// Tests merge operators and expiry, and compares merges with a model across flushes, compactions,
+// snapshots and reopens.
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -18,7 +18,7 @@ namespace {
 
 using Content = History::Content;
 
-// Puts the operand in front: an order that matters, and no other function has.
+// Prepends the operand, so the result depends on order and differs from the built-in operators.
 std::string PutInFront(std::string_view, std::optional<std::string_view> value,
                        std::string_view operand) {
   return std::string(operand).append(value.value_or("-"));
@@ -150,11 +150,11 @@ class MergeRun {
   std::deque<std::pair<Snapshot, Content>> snapshots_;
 };
 
-TEST(Merge, AnswersAsAModelDoes) {
+TEST(Merge, MatchesTheModel) {
   ForSeeds(1, 60, [](std::uint64_t seed) { MergeRun(seed).Run(1'500); });
 }
 
-TEST(Merge, ACounterIsOneEntryHoweverOftenItWasAddedTo) {
+TEST(Merge, ACounterCompactsToOneEntry) {
   TestEngine engine;
   engine.Open(SmallOptions()).value();
   for (int i = 0; i < 20'000; ++i) {
@@ -167,7 +167,7 @@ TEST(Merge, ACounterIsOneEntryHoweverOftenItWasAddedTo) {
   EXPECT_EQ(engine.EntriesInTables(), 1u);
 }
 
-TEST(Merge, NeedsTheFunctionThatItWasWrittenFor) {
+TEST(Merge, ReadsFailWithoutTheMergeFunction) {
   TestEngine engine;
   engine.Open(SmallOptions()).value();
   engine.Put("a", "1").value();
@@ -187,7 +187,7 @@ TEST(Merge, NeedsTheFunctionThatItWasWrittenFor) {
     rows.Seek("l");
     EXPECT_EQ(rows.key(), "z");
   }
-  engine.engine().CompactRange({}).value();  // Nothing of it is lost.
+  engine.engine().CompactRange({}).value();  // Keeps the operand.
   engine.Close().value();
   Options options = SmallOptions();
   options.callbacks.merge = PutInFront;
@@ -195,8 +195,8 @@ TEST(Merge, NeedsTheFunctionThatItWasWrittenFor) {
   EXPECT_EQ(engine.Get("k").value(), "operand-");
 }
 
-// A counter of a minute, say: what is added keeps the end, and then it begins anew.
-TEST(Expiry, OfACounterIsKeptAndEndsItWhole) {
+// Adding to a one-minute counter keeps its expiry. Once expired, it restarts from zero.
+TEST(Expiry, ACounterKeepsItsExpiryAndThenRestarts) {
   constexpr std::chrono::minutes minute(1);
   for (const bool is_in_tables : {false, true}) {
     TestEngine engine;
@@ -230,7 +230,7 @@ TEST(Expiry, OfACounterIsKeptAndEndsItWhole) {
   }
 }
 
-TEST(Expiry, EndsWhatAPutSaidAndItsSpaceComesBack) {
+TEST(Expiry, HidesExpiredValuesAndReclaimsTheirSpace) {
   TestEngine engine;
   Options options = SmallOptions();
   options.memory_budget_bytes = 16 << 20;
@@ -249,7 +249,7 @@ TEST(Expiry, EndsWhatAPutSaidAndItsSpaceComesBack) {
   EXPECT_EQ(engine.Get("older").value(), "for a while");
   EXPECT_EQ(engine.engine().GetPinned("long", {}).value()->view(), "value");
   engine.scheduler().Advance(std::chrono::seconds(11));
-  EXPECT_EQ(engine.Get("older").value(), std::nullopt);  // What it replaced does not come back.
+  EXPECT_EQ(engine.Get("older").value(), std::nullopt);  // The old value does not reappear.
   EXPECT_EQ(ReadAll(engine.engine()).value(), (Content{{"long", "value"}}));
   engine.engine().CompactRange({}).value();
   EXPECT_EQ(ReadAll(engine.engine()).value(), (Content{{"long", "value"}}));
@@ -266,7 +266,7 @@ MergeFunction JoinWith(char separator) {
   };
 }
 
-TEST(Merge, EachKeyspaceUsesItsOwnOperatorAlsoBeforeItIsOpened) {
+TEST(Merge, EachKeyspaceUsesItsOwnOperatorEvenBeforeItIsOpened) {
   Options options = SmallOptions();
   options.callbacks.merge = JoinWith('?');
   const MergeOperators operators = {{"", {.merge = JoinWith('.')}},

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The model that the engine is compared with: a fixed set of keys in order, each with the number of
-// the value it holds. A state of the whole database is an array, so that snapshots and iterators of
-// the model are copies of it. Values follow from their numbers.
+// The reference model for the engine: a fixed, sorted key set with a value number for each key. A
+// database state is an array, which model snapshots and iterators copy. Values are derived from
+// their numbers.
 #pragma once
 
 #include <algorithm>
@@ -19,8 +19,8 @@ namespace firn {
 // Value numbers by key index; 0 is absent.
 using ModelState = std::vector<std::uint32_t>;
 
-// Keys that are hard on comparisons by heads: short ones over few bytes, ties that differ in zeros
-// or beyond eight bytes, numbered ones, and a few that are long.
+// Keys that stress head comparisons: short keys from a small alphabet, keys that differ only in
+// zeros or after eight bytes, numbered keys and a few long ones.
 class ModelKeys {
  public:
   ModelKeys(std::uint64_t seed, std::size_t count) {
@@ -43,7 +43,7 @@ class ModelKeys {
                                     keys_.begin());
   }
 
-  // A key of the set, or one near it that is not.
+  // Returns a key from the set, or a close neighbour.
   std::string DrawNear(Random& random) const {
     std::string key = keys_[random.Below(keys_.size())];
     switch (random.Below(4)) {
@@ -83,7 +83,7 @@ class ModelKeys {
   std::vector<std::string> keys_;
 };
 
-// The value of a number: mostly short, sometimes empty, seldom larger than a block.
+// Generates value `number`: usually short, sometimes empty, rarely larger than a block.
 inline void ValueOf(std::uint32_t number, std::string& value) {
   std::uint64_t mix = number;
   const std::uint64_t random = SplitMix64(mix);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Random histories of operations against a model. A history follows from its seed alone: it is run
-// under several random sets of options, and every answer must be the model's, whatever the options
-// are. Emptiness of a value is told from absence by the model; a failure prints how to repeat it.
+// Compares random histories with a model. Each history depends only on its seed and runs under
+// several random option sets, all of which must match the model. The model distinguishes empty
+// values from absent ones. A failure prints how to reproduce it.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -20,7 +20,7 @@ namespace {
 Options RandomOptions(std::uint64_t seed) {
   Random random(seed * 31 + 7);
   Options options;
-  // The smallest memtables flush every few writes: they are drawn seldom, for they are slow.
+  // The smallest memtables flush every few writes and are slow, so pick them rarely.
   options.auto_compaction = !random.OneIn(5);
   options.memtable_bytes = std::size_t{4 << 10} << (random.OneIn(12) ? 0 : random.Below(4) + 3);
   options.memory_budget_bytes =
@@ -67,7 +67,7 @@ class ModelRun {
         state_(keys_.size(), 0),
         deletes_ranges_(random_.OneIn(2)) {}
 
-  // Runs `operations`; empty when all answers were right, else what went wrong.
+  // Runs `operations` steps. Returns the first mismatch, or an empty string.
   std::string Run(std::uint64_t operations) {
     Require(engine_.Open(options_), "open");
     while (count_ < operations && complaint_.empty()) {
@@ -93,7 +93,7 @@ class ModelRun {
     Snapshot snapshot;
     ModelState state;
   };
-  // An iterator and where the model says it stands.
+  // An iterator and its expected position.
   struct HeldIterator {
     std::optional<Iterator> iterator;
     ModelState state;
@@ -161,7 +161,7 @@ class ModelRun {
   }
   void Note(std::uint64_t answer) { answers_ = (answers_ ^ answer) * 0x100000001B3; }
 
-  // Most operations meet few keys, so that versions pile up.
+  // Most operations hit a few keys, so that versions pile up.
   std::size_t DrawKey() {
     return random_.OneIn(3) ? random_.Below(keys_.size())
                             : random_.Below(std::min<std::size_t>(keys_.size(), 60));
@@ -186,7 +186,7 @@ class ModelRun {
     state_[key] = 0;
   }
 
-  // Mostly of few keys, between any that are there or not.
+  // Most ranges are narrow. Their bounds need not be existing keys.
   void DeleteRange() {
     const std::string lower = random_.OneIn(20) ? "" : keys_.DrawNear(random_);
     std::optional<std::string> upper;
@@ -211,7 +211,7 @@ class ModelRun {
         continue;
       }
       const std::size_t key = DrawKey();
-      if (random_.OneIn(30)) {  // Ends at once: a delete that looks like a put.
+      if (random_.OneIn(30)) {  // An already expired put acts as a delete.
         batch_.Put(keys_[key], "expired", {});
         state_[key] = 0;
       } else if (random_.OneIn(4)) {
@@ -333,7 +333,7 @@ class ModelRun {
     }
     return std::nullopt;
   }
-  // The last one below `index`.
+  // Returns the last live key below `index`.
   static std::optional<std::size_t> LastBelow(const HeldIterator& held, std::size_t index) {
     for (index = std::min(index, held.end); index > held.begin; --index) {
       if (held.state[index - 1] != 0) {
@@ -435,7 +435,7 @@ class ModelRun {
     }
   }
 
-  // Without a log only closing keeps what was not flushed.
+  // Without a log, unflushed writes survive only a clean close.
   void Reopen() {
     const bool kill = random_.OneIn(2);
     snapshots_.clear();
@@ -489,7 +489,7 @@ class ModelRun {
   std::string complaint_;
 };
 
-// What a test did, told when it ends.
+// Prints a test's totals on destruction.
 class Tally {
  public:
   ~Tally() {
@@ -521,21 +521,21 @@ void RunHistory(std::uint64_t seed, std::uint64_t operations, std::uint64_t opti
   }
 }
 
-TEST(ModelBrief, AnswersAsTheModelDoesUnderAllOptions) {
+TEST(ModelBrief, MatchesTheModelUnderAllOptions) {
   Tally tally;
   ForSeeds(1'000'000, 10, [&](std::uint64_t seed) { RunHistory(seed, 5'000, 2, tally); });
 }
 
 class Model : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(Model, AnswersAsTheModelDoesUnderAllOptions) {
+TEST_P(Model, MatchesTheModelUnderAllOptions) {
   Tally tally;  // Eight shards of 1,320,000 operations: over ten million in all.
   ForSeeds(GetParam() * 1'000, 11, [&](std::uint64_t seed) { RunHistory(seed, 30'000, 4, tally); });
 }
 
 INSTANTIATE_TEST_SUITE_P(Shards, Model, testing::Range<std::uint64_t>(1, 9));
 
-TEST(ModelSoak, AnswersAsTheModelDoesUnderAllOptions) {
+TEST(ModelSoak, MatchesTheModelUnderAllOptions) {
   Tally tally;
   Soak(10'000'000, [&](std::uint64_t seed) { RunHistory(seed, 100'000, 4, tally); });
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The engine when something runs out that can come back: space on the disk, or file descriptors.
-// Whatever is short, reads and scans go on with what is there, a write either stands or fails with
-// an error that names a file, background work is tried again at intervals that grow, and once there
-// is enough everything goes on without reopening. Nothing acknowledged is ever lost.
+// Tests running out of disk space or file descriptors. Reads continue where they can, a write
+// succeeds or fails with an error that names a file, and background work retries with backoff. The
+// engine recovers without a reopen and never loses an acknowledged write.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -23,7 +22,7 @@ Options OptionsFor(WalAppend way) {
   return options;
 }
 
-// A database and what it must hold.
+// A database and its expected content.
 class Writer {
  public:
   explicit Writer(WalAppend way) : options_(OptionsFor(way)) {}
@@ -33,7 +32,7 @@ class Writer {
 
   void Open() { ASSERT_TRUE(engine_.Open(options_).has_value()); }
 
-  // Writes until `count` writes stood or one fails; every fifth deletes.
+  // Makes `count` writes, stopping at the first failure. One in five is a delete.
   Result<void> Write(int count) {
     for (int i = 0; i < count; ++i) {
       const std::string key = Story::Key(random_.Below(3'000));
@@ -51,7 +50,7 @@ class Writer {
     return {};
   }
 
-  // Writes until one fails, which it must for want of space.
+  // Writes until a write fails, and expects kNoSpace.
   void WriteUntilFull() {
     const Result<void> result = Write(1'000'000);
     ASSERT_FALSE(result.has_value());
@@ -72,7 +71,7 @@ class Writer {
     }
   }
 
-  // After a power loss that keeps nothing unsynced.
+  // Syncs, then checks the content after a power loss that drops all unsynced data.
   void ExpectNothingLost() {
     ASSERT_TRUE(engine_.engine().Sync().has_value());
     Random random(1);
@@ -103,7 +102,7 @@ INSTANTIATE_TEST_SUITE_P(Ways, Shortage, testing::Values(WalAppend::kWrite, WalA
                            return test.param == WalAppend::kWrite ? "Written" : "Mapped";
                          });
 
-TEST_P(Shortage, OfSpaceEndsAsOftenAsThereIsMore) {
+TEST_P(Shortage, RecoversEachTimeSpaceIsAdded) {
   Writer writer(GetParam());
   writer.engine().files().SetQuota(5 << 20);
   writer.Open();
@@ -123,7 +122,7 @@ TEST_P(Shortage, OfSpaceEndsAsOftenAsThereIsMore) {
   writer.ExpectNothingLost();
 }
 
-TEST_P(Shortage, OfSpaceLosesNothingWhenThePowerGoesMeanwhile) {
+TEST_P(Shortage, PowerLossOnAFullDiskLosesNothing) {
   Writer writer(GetParam());
   writer.engine().files().SetQuota(5 << 20);
   writer.Open();
@@ -132,12 +131,12 @@ TEST_P(Shortage, OfSpaceLosesNothingWhenThePowerGoesMeanwhile) {
   EXPECT_TRUE(writer.Write(500).has_value());
 }
 
-// Each tick of the timer would be six hundred tries; without a back-off each write that fails
-// brings one more.
-TEST_P(Shortage, OfSpaceIsNotTriedAgainAllTheTime) {
+// Retrying on every timer tick would make 600 attempts. Without backoff, each failed write would
+// add another.
+TEST_P(Shortage, BacksOffOnAFullDisk) {
   Writer writer(GetParam());
   writer.Open();
-  // Of tables alone: with a quota the log may be what is short, and then no flush is due.
+  // Fail only table writes. With a quota the log might fill first, leaving no flush to retry.
   writer.engine().files().Plant({.kind = OperationKind::kWrite,
                                  .name_part = ".sst",
                                  .for_ever = true,
@@ -151,23 +150,23 @@ TEST_P(Shortage, OfSpaceIsNotTriedAgainAllTheTime) {
   }
   const std::uint64_t tries = writer.engine().files().Count(OperationKind::kCreate) - before;
   std::printf("%llu tries in a minute\n", static_cast<unsigned long long>(tries));
-  EXPECT_GE(tries, 10u);  // Or it would not find space that comes back unseen.
+  EXPECT_GE(tries, 10u);  // Retries must find freed space that is not reported.
   EXPECT_LE(tries, 100u);
 }
 
-TEST_P(Shortage, OfSpaceEndsAtOnceWhereTheFileSystemShowsThatThereIsMore) {
+TEST_P(Shortage, RecoversAsSoonAsTheFileSystemReportsFreeSpace) {
   Writer writer(GetParam());
   writer.engine().files().SetQuota(5 << 20);
   writer.Open();
   writer.WriteUntilFull();
-  writer.Advance(seconds(30));  // By now it is tried every few seconds only.
+  writer.Advance(seconds(30));  // Retries are now several seconds apart.
   writer.engine().files().SetQuota(64 << 20);
   writer.Advance(milliseconds(200));
   const Result<void> result = writer.Write(500);
   EXPECT_TRUE(result.has_value()) << result.error().Describe();
 }
 
-TEST_P(Shortage, OfDescriptorsEndsWhenThereAreSome) {
+TEST_P(Shortage, RecoversWhenDescriptorsBecomeAvailable) {
   Writer writer(GetParam());
   writer.Open();
   ASSERT_TRUE(writer.Write(20'000).has_value());
@@ -203,7 +202,7 @@ TEST_P(Shortage, OfDescriptorsEndsWhenThereAreSome) {
   writer.ExpectNothingLost();
 }
 
-// A 64th of the default options on a volume of 2 GB.
+// The default options on a 2 GB volume, scaled down by 64.
 class SmallVolume : public testing::Test {
  protected:
   static constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
@@ -225,7 +224,7 @@ class SmallVolume : public testing::Test {
     const std::string value = std::to_string(++writes_) + std::string(1'000, 'v');
     FIRN_TRY(engine_.Put(key, value));
     written_[key] = value;
-    // Background work goes on beside the writer, who is not faster for long.
+    // Let background work keep up with the writer.
     while (writes_ % 100 == 0 && engine_.scheduler().RunOne()) {
     }
     return {};
@@ -248,7 +247,7 @@ class SmallVolume : public testing::Test {
   std::uint64_t writes_ = 0;
 };
 
-TEST_F(SmallVolume, TakesAQuarterOfItOverwrittenForEver) {
+TEST_F(SmallVolume, SustainsOverwritesWhenAQuarterFull) {
   for (int i = 0; i < 15 * static_cast<int>(kKeys); ++i) {
     const Result<void> put = Put(random_.Below(kKeys));
     ASSERT_TRUE(put.has_value()) << "after " << i << " writes: " << put.error().Describe();
@@ -256,7 +255,7 @@ TEST_F(SmallVolume, TakesAQuarterOfItOverwrittenForEver) {
   EXPECT_TRUE(ReadAll(engine_.engine()).value() == written_);
 }
 
-TEST_F(SmallVolume, IsCompactedWithLessRoomThanItHolds) {
+TEST_F(SmallVolume, CompactsWithLessFreeSpaceThanData) {
   for (std::uint64_t i = 0; i < 2 * kKeys; ++i) {
     Put(random_.Below(kKeys)).value();
   }
@@ -275,7 +274,7 @@ TEST_F(SmallVolume, IsCompactedWithLessRoomThanItHolds) {
   EXPECT_TRUE(ReadAll(engine_.engine()).value() == written_);
 }
 
-TEST_F(SmallVolume, ThatIsFullTakesDeletesAndIsFreedByThem) {
+TEST_F(SmallVolume, AcceptsDeletesWhenFullAndReclaimsSpace) {
   std::uint64_t next = 0;
   Result<void> put;
   while (put) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Deleting a range costs one write, however many keys are in it: what is there is neither read nor
-// written, seeks into the gap are short, and tables that lie within it go at once. Answers under
-// all conditions are compared with a model in model_test.cc, crashes in crash_test.cc.
+// A range delete costs one write, however many keys it covers. They are neither read nor rewritten,
+// seeks skip the gap, and covered tables are dropped immediately. See model_test.cc for random
+// histories and crash_test.cc for crashes.
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -49,7 +49,7 @@ class RangeDeletes : public testing::Test {
     }
     return bytes;
   }
-  // Of a copy, where a key that was deleted is put again.
+  // Opens a copy, rewrites one deleted key and returns the key count.
   static std::size_t KeysAfterAPut(const std::shared_ptr<FileSystem>& files,
                                    const std::string& directory) {
     const auto scheduler = std::make_shared<SteppedScheduler>(1);
@@ -72,7 +72,7 @@ class RangeDeletes : public testing::Test {
   std::shared_ptr<const Version> version_;
 };
 
-TEST_F(RangeDeletes, GiveTheSpaceOfWholeTablesBackWithoutReadingThem) {
+TEST_F(RangeDeletes, DropCoveredTablesWithoutReadingThem) {
   Open();
   PutUsers(0, 20'000);
   engine_.engine().Flush().value();
@@ -86,7 +86,7 @@ TEST_F(RangeDeletes, GiveTheSpaceOfWholeTablesBackWithoutReadingThem) {
   EXPECT_EQ(Count(), 200u);
 }
 
-TEST_F(RangeDeletes, KeepWhatASnapshotReadsForAsLongAsItIsOpen) {
+TEST_F(RangeDeletes, KeepDataForOpenSnapshots) {
   Open();
   PutUsers(0, 5'000);
   std::optional<Snapshot> snapshot = engine_.engine().TakeSnapshot();
@@ -104,9 +104,9 @@ TEST_F(RangeDeletes, KeepWhatASnapshotReadsForAsLongAsItIsOpen) {
   EXPECT_EQ(Count(), 1'010u);
 }
 
-TEST_F(RangeDeletes, LetSeeksPassTheGapInAFewSteps) {
+TEST_F(RangeDeletes, LetSeeksSkipTheGapInAFewSteps) {
   Options options = SmallOptions();
-  options.auto_compaction = false;  // All that was deleted is still there.
+  options.auto_compaction = false;  // Keeps the deleted entries on disk.
   Open(options);
   PutUsers(0, 20'000);
   engine_.engine().Flush().value();
@@ -126,7 +126,7 @@ TEST_F(RangeDeletes, LetSeeksPassTheGapInAFewSteps) {
   }
 }
 
-TEST_F(RangeDeletes, SpareWhatTheSameBatchPutsAfterwards) {
+TEST_F(RangeDeletes, DoNotAffectLaterPutsInTheSameBatch) {
   Open();
   PutUsers(0, 10);
   WriteBatch batch;
@@ -161,7 +161,7 @@ TEST_F(RangeDeletes, AreInCheckpointsAndRepairedCopies) {
   engine_.engine().Flush().value();
   DeleteRange(User(100), User(900));
   engine_.engine().Checkpoint("/copy").value();
-  DeleteRange(User(0), User(50));  // In the log alone.
+  DeleteRange(User(0), User(50));  // Only in the log.
   engine_.Close().value();
   const std::shared_ptr<MemoryFileSystem> files = engine_.memory().CloneAfterKill();
   Repair({.files = files, .from = kTestDirectory, .to = "/repaired", .seed = 7}).value();

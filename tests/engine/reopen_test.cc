@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What opening leaves behind: a program that opens a database for one command, thousands of times,
-// must not find more files each time.
+// Tests reopening. A program that opens a database thousands of times, for one command each, must
+// not accumulate files.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -23,7 +23,7 @@ class Reopened : public testing::Test {
     return static_cast<std::size_t>(std::ranges::count_if(
         names, [](const std::string& name) { return name.ends_with(".wal"); }));
   }
-  // The last segment of the log; its name alone.
+  // Returns the file name, without the directory.
   std::string NewestSegment() {
     const auto names = engine_.memory().List(kTestDirectory).value();
     std::string newest;
@@ -52,7 +52,7 @@ class Reopened : public testing::Test {
   TestEngine engine_;
 };
 
-TEST_F(Reopened, ForReadingItKeepsOneSegment) {
+TEST_F(Reopened, KeepsOneSegmentWithoutWrites) {
   for (int turn = 0; turn < 10; ++turn) {
     Open();
     ASSERT_TRUE(engine_.Close().has_value());
@@ -60,8 +60,8 @@ TEST_F(Reopened, ForReadingItKeepsOneSegment) {
   }
 }
 
-// Thousands of tables take longer to list than all else that opening does.
-TEST_F(Reopened, ItsDirectoryIsListedOnce) {
+// With thousands of tables, listing the directory dominates the time to open.
+TEST_F(Reopened, ListsTheDirectoryOnce) {
   Open();
   PutOne(1);
   ASSERT_TRUE(engine_.Close().has_value());
@@ -70,7 +70,7 @@ TEST_F(Reopened, ItsDirectoryIsListedOnce) {
   EXPECT_EQ(engine_.files().Count(OperationKind::kList), lists_before + 1);
 }
 
-TEST_F(Reopened, AfterAFlushItKeepsOneSegment) {
+TEST_F(Reopened, KeepsOneSegmentAfterAFlush) {
   Open();
   PutOne(0);
   ASSERT_TRUE(engine_.engine().Flush().has_value());
@@ -84,7 +84,7 @@ TEST_F(Reopened, AfterAFlushItKeepsOneSegment) {
   ExpectAll(1);
 }
 
-TEST_F(Reopened, ForOnePutItKeepsAFewSegments) {
+TEST_F(Reopened, KeepsFewSegmentsWithOnePutPerOpen) {
   constexpr int kTurns = 40;
   for (int turn = 0; turn < kTurns; ++turn) {
     Open();
@@ -96,7 +96,7 @@ TEST_F(Reopened, ForOnePutItKeepsAFewSegments) {
   ExpectAll(kTurns);
 }
 
-TEST_F(Reopened, AfterBeingKilledItKeepsAFewSegments) {
+TEST_F(Reopened, KeepsFewSegmentsAfterKills) {
   constexpr int kTurns = 40;
   for (int turn = 0; turn < kTurns; ++turn) {
     Open();
@@ -109,7 +109,7 @@ TEST_F(Reopened, AfterBeingKilledItKeepsAFewSegments) {
   ExpectAll(kTurns);
 }
 
-TEST_F(Reopened, ForLittleEachDayItTakesLittleInAll) {
+TEST_F(Reopened, StaysSmallWithOneWritePerDay) {
   constexpr int kDays = 100;
   for (int day = 0; day < kDays; ++day) {
     Open();
@@ -121,9 +121,9 @@ TEST_F(Reopened, ForLittleEachDayItTakesLittleInAll) {
   ExpectAll(kDays);
 }
 
-// A backup that left out the newest file opens as if nothing were missing, unless closing says what
-// there was.
-TEST_F(Reopened, ItMissesALogSegmentThatWasThereWhenItWasClosed) {
+// If Close did not record the end of the log, a backup that lacks the newest segment would open
+// without an error.
+TEST_F(Reopened, DetectsAMissingSegmentAfterACleanClose) {
   Open();
   PutOne(0);
   ASSERT_TRUE(engine_.Close().has_value());
@@ -165,8 +165,8 @@ TEST_F(Reopened, ItMissesALogSegmentThatWasThereWhenItWasClosed) {
   ExpectAll(3);
 }
 
-// An earlier release writes its slots without what closing noted, before it writes to the log.
-TEST_F(Reopened, AfterAnEarlierReleaseItBelievesTheLog) {
+// An earlier release writes a slot without `clean_end` before it appends to the log.
+TEST_F(Reopened, TrustsTheLogAfterAnEarlierRelease) {
   Open();
   PutOne(0);
   ASSERT_TRUE(engine_.Close().has_value());
@@ -183,7 +183,7 @@ TEST_F(Reopened, AfterAnEarlierReleaseItBelievesTheLog) {
   EXPECT_EQ(engine_.Get("key0").value(), std::nullopt);
 }
 
-TEST_F(Reopened, ForReadingItServesWhatIsWholeWithoutATable) {
+TEST_F(Reopened, ReadOnlyServesIntactDataWhenATableIsMissing) {
   Open();
   PutOne(0);
   const std::string lost = engine_.engine().Flush()->table.name;
@@ -206,8 +206,8 @@ TEST_F(Reopened, ForReadingItServesWhatIsWholeWithoutATable) {
   EXPECT_NE(missing.error().context.find(lost), std::string::npos);
 }
 
-// Beside crash_test, which takes the power away at every single operation of a few openings.
-TEST_F(Reopened, ItLosesNothingSyncedWhenThePowerGoesAtAnOpening) {
+// Complements crash_test, which cuts power at every operation of a few opens.
+TEST_F(Reopened, KeepsSyncedWritesAcrossRepeatedPowerLoss) {
   Random random(1);
   int count = 0;
   for (int turn = 0; turn < 40; ++turn) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Repair of damaged databases whose history is known. The original never changes; what a repair
-// calls whole is the whole content; else every value that is there was written once, and little is
-// missing for a little damage. A repair that does not come to its end leaves nothing that opens.
+// Repairs damaged databases with a known history. The original never changes. A repair that reports
+// no loss recovers everything. Otherwise it recovers only values that were once written, and minor
+// damage loses little. An unfinished repair leaves nothing that can be opened.
 #include "db/repair.h"
 
 #include <gtest/gtest.h>
@@ -48,8 +48,8 @@ class Repaired : public testing::TestWithParam<SpecimenKind> {
     }
   }
 
-  // Repairs a copy that was changed. How many keys differ from the content; nothing when there was
-  // nothing to repair.
+  // Damages and repairs a copy. Returns how many keys differ from the original, or nullopt if the
+  // repair fails.
   std::optional<std::size_t> Try(const std::function<void(MemoryFileSystem&)>& damage) {
     const std::shared_ptr<MemoryFileSystem> files = specimen_.files().CloneAfterKill();
     damage(*files);
@@ -100,14 +100,14 @@ class Repaired : public testing::TestWithParam<SpecimenKind> {
   Result<RepairReport> report_ = RepairReport{};
 };
 
-TEST_P(Repaired, AWholeDatabaseStaysWhole) {
+TEST_P(Repaired, AnIntactDatabaseLosesNothing) {
   EXPECT_EQ(Try([](MemoryFileSystem&) {}), 0u);
   EXPECT_TRUE(report_->is_whole()) << Losses();
   EXPECT_TRUE(report_->notes.empty()) << report_->notes.front();
   EXPECT_GT(report_->tables, 3u);
 }
 
-TEST_P(Repaired, AFlippedBitCostsABlockOrARecordAndIsTold) {
+TEST_P(Repaired, AFlippedBitLosesOneBlockOrRecordAndIsReported) {
   Random random(GetParam().closed ? 5 : 6);
   std::size_t whole = 0;
   for (const auto& [name, bytes] : specimen_.bytes()) {
@@ -121,7 +121,7 @@ TEST_P(Repaired, AFlippedBitCostsABlockOrARecordAndIsTold) {
           Try([&](MemoryFileSystem& files) { files.SetContent(Specimen::PathOf(name), damaged); });
       ASSERT_TRUE(different.has_value()) << report_.error().Describe();
       EXPECT_LE(*different, 40u);
-      // The end of a log that was killed may look torn.
+      // After a kill, damage to the log tail may look like a torn write.
       if (GetParam().closed || !name.ends_with(".wal")) {
         EXPECT_TRUE(*different == 0 || !report_->is_whole());
       }
@@ -135,7 +135,7 @@ TEST_P(Repaired, AFlippedBitCostsABlockOrARecordAndIsTold) {
   EXPECT_GT(whole, 0u);
 }
 
-TEST_P(Repaired, AnyLostFileCostsWhatOnlyItHeld) {
+TEST_P(Repaired, AMissingFileLosesOnlyItsOwnData) {
   for (const auto& [name, bytes] : specimen_.bytes()) {
     for (const std::string& left : {std::string(), bytes.substr(0, bytes.size() / 2)}) {
       SCOPED_TRACE(name + (left.empty() ? " lost" : " cut"));
@@ -157,7 +157,7 @@ TEST_P(Repaired, AnyLostFileCostsWhatOnlyItHeld) {
   }
 }
 
-TEST_P(Repaired, WithoutAnyManifestTheTablesAreMergedBySequence) {
+TEST_P(Repaired, OrdersVersionsBySequenceWithoutAManifest) {
   const auto different = Try([&](MemoryFileSystem& files) {
     files.Delete(Specimen::PathOf("SUPER")).value();
     for (const std::string& name : specimen_.NamesWith("MANIFEST")) {
@@ -170,8 +170,8 @@ TEST_P(Repaired, WithoutAnyManifestTheTablesAreMergedBySequence) {
   EXPECT_NE(report_->notes.front().find("SUPER: missing"), std::string::npos);
 }
 
-// The newest manifest lacks its last edits: tables that it does not name are there.
-TEST_P(Repaired, AManifestThatEndsEarlyIsNotBelieved) {
+// The manifest lacks its last edits, so it does not list every table.
+TEST_P(Repaired, DoesNotTrustATruncatedManifest) {
   const std::string name = specimen_.NamesWith("MANIFEST").front();
   const auto different = Try([&](MemoryFileSystem& files) {
     const std::string& bytes = specimen_.bytes().at(name);
@@ -180,7 +180,7 @@ TEST_P(Repaired, AManifestThatEndsEarlyIsNotBelieved) {
   EXPECT_EQ(different, 0u) << Losses();
 }
 
-TEST_P(Repaired, BadSectorsAreReadAround) {
+TEST_P(Repaired, ToleratesAReadError) {
   const std::shared_ptr<MemoryFileSystem> memory = specimen_.files().CloneAfterKill();
   const std::string table = specimen_.NamesWith(".sst").front();
   const auto files = std::make_shared<FaultyFileSystem>(memory);
@@ -215,8 +215,8 @@ TEST_P(Repaired, AFullDiskAndAnInterruptLeaveNothing) {
   EXPECT_FALSE(memory->List(kNew).has_value());
 }
 
-// At every operation of the repair the process may be killed, or the power go.
-TEST_P(Repaired, WhatAKilledRepairLeavesIsWholeOrDoesNotOpen) {
+// Simulates kills and power losses throughout the repair.
+TEST_P(Repaired, AKilledRepairIsCompleteOrDoesNotOpen) {
   const std::shared_ptr<MemoryFileSystem> memory = specimen_.files().CloneAfterKill();
   const auto files = std::make_shared<FaultyFileSystem>(memory);
   Random random(9);
@@ -248,7 +248,7 @@ INSTANTIATE_TEST_SUITE_P(Specimens, Repaired,
                                          SpecimenKind{WalAppend::kWrite, true}),
                          [](const auto& test) { return test.param.Name(); });
 
-TEST(Repair, RefusesWhatItCannotOrMustNotDo) {
+TEST(Repair, RejectsBusyOrMissingSourcesAndExistingTargets) {
   const auto memory = std::make_shared<MemoryFileSystem>();
   TestEngine engine(1, memory);
   ASSERT_TRUE(engine.Open(SmallOptions()).has_value());
@@ -268,9 +268,8 @@ TEST(Repair, RefusesWhatItCannotOrMustNotDo) {
   EXPECT_EQ(code(kTestDirectory, "/empty"), "already exists");
 }
 
-// The last sync of a program that was killed is in no record, so damage before it looks like an
-// end.
-TEST(Repair, ReadsTheLogBehindDamageThatLooksLikeItsEnd) {
+// After a kill, no record shows the last sync, so earlier damage looks like a torn tail.
+TEST(Repair, ReadsPastDamageThatLooksLikeATornTail) {
   const auto memory = std::make_shared<MemoryFileSystem>();
   TestEngine engine(1, memory);
   Options options = SmallOptions();
@@ -294,7 +293,7 @@ TEST(Repair, ReadsTheLogBehindDamageThatLooksLikeItsEnd) {
   EXPECT_EQ(report->losses.size(), 1u);
 }
 
-// Counters, lists and values that end, in tables and in the log: with the manifest, and without it.
+// Covers counters, lists and expiring values in tables and the log, with and without a manifest.
 TEST(Repair, KeepsOperandsAndValuesThatExpire) {
   for (const bool has_manifest : {true, false}) {
     SCOPED_TRACE(has_manifest);
@@ -347,8 +346,8 @@ TEST(Repair, KeepsOperandsAndValuesThatExpire) {
   }
 }
 
-// A tombstone in a damaged block hid an older value: it is told that such may be back.
-TEST(Repair, SaysWhereOlderValuesMayShow) {
+// A corrupt block held a tombstone, so the report must warn that deleted keys may be back.
+TEST(Repair, ReportsWhereOlderValuesMayReappear) {
   const auto memory = std::make_shared<MemoryFileSystem>();
   TestEngine engine(1, memory);
   Options options = SmallOptions();

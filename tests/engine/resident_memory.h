@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The memory this process holds, as the system counts it: field "resident" of /proc/self/statm. It
-// counts anonymous pages, wherever they come from and whether or not an allocator has them in use,
-// and pages of files that are mapped. Of those the log's are dirty and cannot be dropped, so they
-// must count; the rest are the program's own text, which a measurement leaves out by calling
-// everything once before it takes its baseline. Files that are read and not mapped are in no
-// process's count. Thread-safe; a sample costs about a microsecond.
+// Measures resident memory from /proc/self/statm. This includes all anonymous pages, even those
+// idle in an allocator, and mapped file pages. The log's mapped pages are dirty and cannot be
+// dropped, so they must count. The rest is program text, which tests exclude by warming up before
+// the baseline. Files read without a mapping do not count. Thread-safe; a sample costs about a
+// microsecond.
 #pragma once
 
 #include <fcntl.h>
@@ -30,7 +29,7 @@ class ResidentMemory {
   ResidentMemory(const ResidentMemory&) = delete;
   ResidentMemory& operator=(const ResidentMemory&) = delete;
 
-  // The most there has been since ForgetPeak. Costs much more than Bytes.
+  // Returns the peak since ForgetPeak. Much slower than Bytes.
   static std::size_t Peak() {
     std::ifstream status("/proc/self/status");
     for (std::string line; std::getline(status, line);) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reading the past: every state of keys with the prefix is kept from a sequence on, through
-// flushes, merges and openings, and nothing more than that for long.
+// Tests historical reads. Keys with the prefix keep every version since a given sequence, across
+// flushes, compactions and reopens. Older versions are soon dropped.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -25,7 +25,7 @@ class RetentionTest : public testing::TestWithParam<std::uint64_t> {
 
   SequenceNumber latest() { return engine_.engine().LatestSequence(); }
 
-  // Of keys with a past and without, in turn. Few keys, so that versions pile up.
+  // Writes a key with or without retained history. Uses few keys, so that versions pile up.
   void Write() {
     const std::string key =
         (random_.OneIn(2) ? "past" : "other") + std::to_string(random_.Below(40));
@@ -75,11 +75,11 @@ class RetentionTest : public testing::TestWithParam<std::uint64_t> {
   Retention retention_{.prefix = "past", .since = {}, .forgotten_from = {}, .forgotten_to = {}};
   TestEngine engine_{GetParam()};
   State state_;
-  std::map<SequenceNumber, State> states_;  // Of the past that is kept.
+  std::map<SequenceNumber, State> states_;  // Samples of the retained history.
   std::uint64_t written_ = 0;
 };
 
-TEST_P(RetentionTest, EveryStateSinceThenIsAsItWas) {
+TEST_P(RetentionTest, PreservesEveryRetainedState) {
   for (int round = 0; round < 60; ++round) {
     for (int i = 0; i < 100; ++i) {
       Write();
@@ -123,7 +123,7 @@ class PastOfOneKey : public testing::Test {
   TestEngine engine_;
 };
 
-TEST_F(PastOfOneKey, GivesItsSpaceBackOnceItIsLetGo) {
+TEST_F(PastOfOneKey, ReclaimsSpaceWhenRetentionAdvances) {
   engine_.Open(SmallOptions()).value();
   engine_.engine().SetRetention(
       {.prefix = "k", .since = {}, .forgotten_from = {}, .forgotten_to = {}});
@@ -136,7 +136,7 @@ TEST_F(PastOfOneKey, GivesItsSpaceBackOnceItIsLetGo) {
                                  .since = engine_.engine().LatestSequence(),
                                  .forgotten_from = {},
                                  .forgotten_to = {}});
-  for (int i = 0; i < 20; ++i) {  // Until it counts as idle.
+  for (int i = 0; i < 20; ++i) {  // Wait until the engine is idle.
     engine_.scheduler().Advance(std::chrono::milliseconds(100));
     engine_.scheduler().RunUntilIdle();
   }
@@ -144,7 +144,7 @@ TEST_F(PastOfOneKey, GivesItsSpaceBackOnceItIsLetGo) {
   EXPECT_EQ(engine_.Get("key").value(), "999");
 }
 
-TEST_F(PastOfOneKey, WhatIsForgottenGoesTableByTable) {
+TEST_F(PastOfOneKey, DropsObsoleteTablesWithoutRewritingThem) {
   engine_.Open(SmallOptions()).value();
   auto row = [](int number) { return "h" + std::to_string(100'000 + number); };
   for (int i = 0; i < 5'000; ++i) {

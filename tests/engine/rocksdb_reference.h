@@ -30,16 +30,16 @@ struct Operation {
   Kind kind = Kind::kPut;
   std::size_t keyspace = 0;
   std::string key{};                   // The lower bound of a range.
-  std::optional<std::string> upper{};  // Of a range.
+  std::optional<std::string> upper{};  // The upper bound of a range.
   std::string value{};
-  std::int64_t lifetime_ms = 0;  // 0: for ever.
+  std::int64_t lifetime_ms = 0;  // 0 means no expiry.
   bool reverse = false;
   std::size_t limit = SIZE_MAX;
 
   bool is_read() const { return kind >= Kind::kGet; }
 };
 
-// Associative in keyspace 1 alone. The order of operands matters everywhere.
+// Associative only in keyspace 1. Operand order matters in all keyspaces.
 inline std::string MergeIn(std::size_t keyspace, std::string_view key,
                            std::optional<std::string_view> value, std::string_view operand) {
   if (keyspace == 1) {

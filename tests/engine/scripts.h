@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scripts that the tests of crashes and of faults put a database through. Each is a few hundred
-// operations that make one part of the engine work; `scale` makes it longer.
+// Workloads for the crash and fault tests. Each exercises one part of the engine with a few hundred
+// operations; `scale` makes it longer.
 #pragma once
 
 #include <functional>
@@ -64,7 +64,7 @@ inline void Flushes(Story& story, unsigned scale) {
     WriteSome(story, 5, 100, 30);
   }
   story.Flush();
-  story.Flush();  // Of nothing.
+  story.Flush();  // The memtable is empty.
   WriteSome(story, 5, 100, 30);
 }
 
@@ -103,8 +103,8 @@ inline void TrivialMoves(Story& story, unsigned scale) {
   }
 }
 
-// Tables with keys of 600 bytes at both ends make edits of a kilobyte, and the manifest is replaced
-// at eight of them instead of a mebibyte: the crashes are the same, and copied in less time.
+// Boundary keys of 600 bytes make each edit about a kilobyte. Rolling over at 8 KiB instead of 1
+// MiB gives the same crash points with faster clones.
 inline void ManifestRollOver(Story& story, unsigned scale) {
   story.engine().set_manifest_bytes_max(8 << 10);
   story.Open();
@@ -147,7 +147,7 @@ inline void Closing(Story& story, unsigned scale) {
   story.Open();
 }
 
-// Segments gather until an opening flushes what they hold, and go where all is in tables.
+// Segments accumulate across opens, and are deleted once their writes are flushed.
 inline void OpeningForLittle(Story& story, unsigned scale) {
   for (unsigned round = 0; round < scale; ++round) {
     for (unsigned turn = 0; turn < 6; ++turn) {
@@ -176,7 +176,7 @@ inline void NoLogButAppliedIndexes(Story& story, unsigned scale) {
   }
 }
 
-// Ranges within a memtable, over tables of all levels, and over whole tables, which go at once.
+// Deletes ranges within a memtable, across levels, and over whole tables, which are dropped.
 inline void DeletedRanges(Story& story, unsigned scale) {
   story.Open();
   for (unsigned round = 0; round < 4 * scale; ++round) {

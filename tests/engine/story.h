@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A database that lives through a script and the record of what it was told, for the tests of
-// crashes and faults. The record is a list of writes, each atomic, so that what a reopened database
-// holds must be the state after some prefix of it: at least as long as what was acknowledged with
-// the durability that the crash leaves, at most as long as what was begun. That one comparison
-// covers lost writes, holes, halves of batches and values that never were.
+// Runs a script against a database and records its writes, for the crash and fault tests. Writes
+// are atomic, so a recovered database must match a prefix of the history. The prefix includes every
+// write acknowledged as durable enough for the crash, and at most those started. This one check
+// detects lost writes, holes, torn batches and invented values.
 //
-// A script is the same with and without faults: a step that fails is noted, and the script goes on
-// until its database refuses to write.
+// Scripts are the same with and without faults. A failed step is recorded, and the script continues
+// until the database rejects writes.
 #pragma once
 
 #include <algorithm>
@@ -27,8 +26,8 @@ class History {
  public:
   struct Operation {
     std::string key;
-    std::optional<std::string> value;    // Nothing: a delete.
-    std::optional<std::string> until{};  // Of a range delete: the first key that it spares.
+    std::optional<std::string> value;    // nullopt for a delete.
+    std::optional<std::string> until{};  // The exclusive end of a range delete.
   };
   using Write = std::vector<Operation>;
   using Content = std::map<std::string, std::string>;
@@ -38,21 +37,20 @@ class History {
   };
 
   void Begin(Write write) { writes_.push_back(std::move(write)); }
-  // The last write begun was refused and left nothing.
+  // Removes the last write, which was rejected and had no effect.
   void TakeBack() { writes_.pop_back(); }
-  // All that was begun is acknowledged.
+  // Marks all started writes as acknowledged.
   void Acknowledge() { acknowledged_ = writes_.size(); }
-  // So many writes survive power loss.
+  // Records that the first `count` writes survive power loss.
   void NoteDurable(std::size_t count) { durable_ = std::max(durable_, count); }
 
-  const std::vector<Write>& writes() const { return writes_; }  // Those begun.
+  const std::vector<Write>& writes() const { return writes_; }  // All started writes.
   std::size_t begun() const { return writes_.size(); }
   std::size_t acknowledged() const { return acknowledged_; }
   Bounds AfterKill() const { return {acknowledged_, writes_.size()}; }
   Bounds AfterPowerLoss() const { return {durable_, writes_.size()}; }
 
-  // The length of the prefix, within the bounds, whose state is `content`; nothing if there is
-  // none. Of several the longest.
+  // Returns the length of the longest prefix within `bounds` that produces `content`, if any.
   std::optional<std::size_t> PrefixThatGives(const Content& content, Bounds bounds) const {
     Content state;
     std::size_t different = content.size();
@@ -68,7 +66,7 @@ class History {
         if (operation.until) {
           const auto end = state.lower_bound(*operation.until);
           for (auto key = state.lower_bound(operation.key); key != end; key = state.erase(key)) {
-            // What is different goes, and what was the same becomes different.
+            // Erasing an extra key removes a difference; erasing a matching key adds one.
             const auto same = content.find(key->first);
             if (same == content.end()) {
               --different;
@@ -103,7 +101,7 @@ class History {
   std::size_t durable_ = 0;
 };
 
-// Everything that a scan forwards gives, if one backwards gives the same.
+// Returns all rows. Fails if forward and reverse scans disagree.
 inline Result<History::Content> ReadAll(const Engine& engine, const ReadOptions& options = {}) {
   History::Content contents[2];
   for (const bool reverse : {false, true}) {
@@ -129,13 +127,13 @@ class Story {
   explicit Story(Options options, std::uint64_t seed = 1)
       : options_(std::move(options)), random_(seed), engine_(seed) {}
 
-  // Calls `hook` before every operation on files, after a crash too.
+  // Calls `hook` before every file operation, including after a crash.
   void Watch(std::function<void(const Operation&)> hook) {
     hook_ = std::move(hook);
     engine_.files().SetHook(hook_);
   }
 
-  // Steps. Each is skipped once the database could not be opened.
+  // Script steps. All but Open do nothing while the database is not open.
   void Open() {
     if (Note(engine_.Open(options_)) && write_failed_) {
       SettleFailedWrite();
@@ -181,7 +179,7 @@ class Story {
     } else if (written.error().code != ErrorCode::kIo) {
       history_.TakeBack();
     } else {
-      write_failed_ = true;  // It may be there or not, and no other may follow it.
+      write_failed_ = true;  // Its outcome is unknown, and no write may follow it.
     }
   }
 
@@ -233,7 +231,6 @@ class Story {
       Open();
     }
   }
-  // The end of the process, and another one.
   void KillAndReopen() {
     if (is_open()) {
       engine_.CrashByKill();
@@ -241,7 +238,7 @@ class Story {
       Open();
     }
   }
-  // What is read now is what was written: all acknowledged and perhaps what failed half way.
+  // Checks that the database holds all acknowledged writes, and possibly the one that failed.
   void Check() {
     if (!is_open()) {
       return;
@@ -272,11 +269,11 @@ class Story {
   const History& history() const { return history_; }
   const std::vector<Error>& errors() const { return errors_; }
   bool write_failed() const { return write_failed_; }
-  // What contradicts the history so far; empty if nothing does.
+  // Describes a mismatch with the history; empty if there is none.
   const std::string& wrong() const { return wrong_; }
 
  private:
-  // Opening decides whether the write that failed half way is there.
+  // Determines after recovery whether the failed write took effect.
   void SettleFailedWrite() {
     write_failed_ = false;
     const Result<History::Content> content = ReadAll(engine_.engine());

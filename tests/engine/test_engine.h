@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An engine on simulated seams, for tests: files in memory that can be made to fail or be cloned as
-// a crash would leave them, and a scheduler that runs everything on the calling thread, in an order
-// that a seed decides. The same seed gives the same run.
+// An engine in a simulated environment. Its in-memory files support fault injection and crash
+// clones. Its scheduler runs all tasks on the calling thread in a seeded order, so runs are
+// reproducible.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -44,7 +44,7 @@ class TestEngine {
         memory_(memory != nullptr ? std::move(memory) : std::make_shared<MemoryFileSystem>()),
         files_(std::make_shared<FaultyFileSystem>(memory_)) {}
 
-  // The clock continues where the previous opening left it.
+  // The clock keeps its value across reopens.
   Result<void> Open(const Options& options, const MergeOperators& merge_operators = {}) {
     const auto elapsed = scheduler_ ? scheduler_->clock().Now() : std::chrono::nanoseconds(0);
     scheduler_ = std::make_shared<SteppedScheduler>(seed_);
@@ -74,9 +74,9 @@ class TestEngine {
     return closed;
   }
 
-  // The process ends: what it had not synced is still in the page cache.
+  // Simulates a kill. Unsynced data survives in the page cache.
   void CrashByKill() { Replace(memory_->CloneAfterKill()); }
-  // The power goes: of what was not synced, `survival_percent` in a hundred is on disk.
+  // Simulates power loss. `survival_percent` percent of the unsynced data survives.
   void CrashByPowerLoss(Random& random, std::optional<unsigned> survival_percent = std::nullopt) {
     Replace(memory_->CloneAfterPowerLoss(random, survival_percent));
   }
@@ -113,7 +113,7 @@ class TestEngine {
         engine_, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
   }
 
-  // From the next Open on.
+  // These take effect at the next Open.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
   void set_retention(std::function<Result<Retention>(const AppliedPoint&)> retention) {
     retention_ = std::move(retention);
@@ -132,8 +132,8 @@ class TestEngine {
   FaultyFileSystem& files() { return *files_; }
 
  private:
-  // After every change of the tree, where it has added tables; of a large tree after one in 16.
-  // Reads past the planted faults, and past what a test has damaged.
+  // Checks version order after each change that adds tables, or one in 16 for a large tree.
+  // Bypasses injected faults and tolerates damaged tables.
   static void CheckOrder(std::shared_ptr<MemoryFileSystem> memory, const Version& version,
                          const VersionEdit& change) {
     constexpr std::uint64_t kEntriesOfLarge = 10'000;
@@ -163,7 +163,7 @@ class TestEngine {
     EXPECT_TRUE(ordered.has_value()) << ordered.error().Describe() << "\n" << Describe(version);
   }
 
-  // The dead engine goes on with its own files, where nobody sees what its end does.
+  // The old engine shuts down on the old files, so it cannot affect the clone.
   void Replace(std::shared_ptr<MemoryFileSystem> memory) {
     engine_.reset();
     memory_ = std::move(memory);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What randomised tests share: seeds and lengths from the environment, and the line that tells how
-// to run a failed case again.
+// Helpers for randomised tests: they read seeds and durations from the environment and print how to
+// reproduce a failure.
 //
-//   FIRN_SEED=N          runs the case of this seed alone
-//   FIRN_SOAK_MINUTES=N  lets the tests labelled timed go on with new seeds for so long
+//   FIRN_SEED=N          runs only this seed
+//   FIRN_SOAK_MINUTES=N  runs the tests labelled timed with new seeds for N minutes
 #pragma once
 
 #include <gtest/gtest.h>
@@ -32,8 +32,8 @@ inline std::string HowToReproduce(std::uint64_t seed) {
          " <test program> --gtest_filter=" + test->test_suite_name() + "." + test->name();
 }
 
-// Calls `run(seed)` for `count` seeds from `first` on, or for the one of FIRN_SEED, until one
-// fails. A sanitized build runs a twelfth of them.
+// Calls `run(seed)` for `count` seeds starting at `first`, or only for FIRN_SEED, until one fails.
+// A sanitized build runs a twelfth of them.
 template <typename Run>
 void ForSeeds(std::uint64_t first, std::uint64_t count, Run&& run) {
   if (const auto seed = NumberFromEnvironment("FIRN_SEED")) {
@@ -51,7 +51,7 @@ void ForSeeds(std::uint64_t first, std::uint64_t count, Run&& run) {
   }
 }
 
-// Calls `run(seed)` with ever new seeds for FIRN_SOAK_MINUTES; skips the test without them.
+// Calls `run(seed)` with new seeds for FIRN_SOAK_MINUTES. Skips the test if that is unset.
 template <typename Run>
 void Soak(std::uint64_t first, Run&& run) {
   const auto minutes = NumberFromEnvironment("FIRN_SOAK_MINUTES");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where a user may have no more threads, as in a container with a limit on them: a database that
-// opened has all it needs, and one that did not says why.
+// Tests an exhausted thread limit, as in a container. An open database needs no more threads, and a
+// failed open reports the cause.
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -19,7 +19,7 @@ namespace {
 
 constexpr int kCannotTry = 77;
 
-// The limit on threads does not hold for root.
+// The thread limit does not apply to root.
 void BecomeNobody() {
   constexpr uid_t kNobody = 65534;
   if (::geteuid() == 0 && ::setuid(kNobody) != 0) {
@@ -27,7 +27,6 @@ void BecomeNobody() {
   }
 }
 
-// From here on this process gets no thread.
 void ForbidThreads() {
   const rlimit none = {0, 0};
   FIRN_CHECK(::setrlimit(RLIMIT_NPROC, &none) == 0);
@@ -52,7 +51,7 @@ class WithoutThreads : public testing::Test {
   const std::string path_ = directory_ / "db";
 };
 
-TEST_F(WithoutThreads, OpeningSaysWhatIsMissing) {
+TEST_F(WithoutThreads, OpenReportsTheCause) {
   Run([&] {
     ForbidThreads();
     const Result<Database> database = Database::Open(path_);
@@ -62,7 +61,7 @@ TEST_F(WithoutThreads, OpeningSaysWhatIsMissing) {
   });
 }
 
-TEST_F(WithoutThreads, AnOpenDatabaseIsWrittenFlushedMergedAndClosed) {
+TEST_F(WithoutThreads, AnOpenDatabaseCanWriteFlushCompactAndClose) {
   Run([&] {
     Options options;
     options.memory_budget_bytes = 4 << 20;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transactions: what they see, when they conflict, and that those that succeed might have run one
-// after the other.
+// Tests transaction isolation, conflict detection and serializability.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -36,7 +35,7 @@ class Transactions : public testing::Test {
   Database database_;
 };
 
-TEST_F(Transactions, SeeTheirOwnWritesAndNobodyElsesSinceTheyBegan) {
+TEST_F(Transactions, SeeTheirSnapshotAndTheirOwnWrites) {
   for (const char* key : {"a", "b", "c", "d"}) {
     database_.Put(key, "old").value();
   }
@@ -60,7 +59,7 @@ TEST_F(Transactions, SeeTheirOwnWritesAndNobodyElsesSinceTheyBegan) {
   EXPECT_EQ(database_.Get("b").value(), "old");
 }
 
-TEST_F(Transactions, ConflictWhenWhatTheyHaveReadWasChanged) {
+TEST_F(Transactions, ConflictWhenTheirReadSetChanges) {
   database_.Put("a", "1").value();
   const auto conflicts = [this](auto&& read, auto&& change) {
     Transaction transaction = database_.Begin();
@@ -104,8 +103,7 @@ TEST_F(Transactions, SpanKeyspaces) {
   EXPECT_EQ(transaction.Commit().error().code, ErrorCode::kInvalidArgument);
 }
 
-// Both read both and write one: each alone is right, together they would not be.
-TEST_F(Transactions, ThatScanTheDatabaseDoNotMeetWritesToKeyspaces) {
+TEST_F(Transactions, ScansDoNotConflictWithOtherKeyspaces) {
   Database orders = database_.Keyspace("orders").value();
   Transaction transaction = database_.Begin();
   EXPECT_EQ(ReadAll(transaction.Scan()).size(), 0u);
@@ -120,6 +118,7 @@ TEST_F(Transactions, ThatScanTheDatabaseDoNotMeetWritesToKeyspaces) {
   EXPECT_EQ(late.Commit().error().code, ErrorCode::kConflict);
 }
 
+// Each transaction reads all keys and writes one. Each is valid alone, but not all together.
 TEST_F(Transactions, WriteSkewIsImpossible) {
   constexpr int kThreads = 4;
   constexpr int kRounds = 200;
@@ -156,7 +155,7 @@ TEST_F(Transactions, WriteSkewIsImpossible) {
   EXPECT_EQ(database_.Get("changes").value(), std::to_string(kThreads * kRounds));
 }
 
-TEST_F(Transactions, ConflictOnlyWithThePartOfAScanThatTheyPassed) {
+TEST_F(Transactions, ConflictOnlyWithTheRangeActuallyScanned) {
   const auto conflicts = [this](auto&& move, std::string_view written) {
     database_.DeleteRange("", std::nullopt).value();
     for (const char* key : {"c", "e", "g"}) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A newer version of a key never lies below an older one (docs/invariants.md I-V3): the check of
-// it, and what once broke it. TestEngine checks it after every change of every tree.
+// A newer version of a key is never below an older one (docs/invariants.md I-V3). Tests the
+// checker, which TestEngine runs after tree changes, and past violations.
 #include "db/compaction/version_order.h"
 
 #include <gtest/gtest.h>
@@ -30,8 +30,8 @@ const Version& VersionOf(TestEngine& engine) {
   return *engine.engine().CurrentViewReference()->version;
 }
 
-// A database whose manifest has two tables of one key in the wrong order.
-TEST(VersionOrder, VerifyNamesWhatLiesInTheWrongOrder) {
+// Builds a manifest that lists two tables with the same key in the wrong order.
+TEST(VersionOrder, VerifyReportsMisorderedVersions) {
   const auto files = std::make_shared<MemoryFileSystem>();
   TestEngine engine(1, files);
   engine.Open(ManualOptions()).value();
@@ -62,8 +62,8 @@ TEST(VersionOrder, VerifyNamesWhatLiesInTheWrongOrder) {
   engine.engine().Verify().value();
 }
 
-// The range grows to the left by a table of level 2, and meets a table of level 1 that it did not.
-TEST(VersionOrder, CompactingARangeLeavesTheEmptyKeyAsItWas) {
+// A level 2 table extends the range to the left, so that it overlaps another level 1 table.
+TEST(VersionOrder, CompactRangePreservesTheEmptyKey) {
   TestEngine engine;
   engine.Open(ManualOptions()).value();
   engine.Put("", "old").value();
@@ -87,8 +87,8 @@ TEST(VersionOrder, CompactingARangeLeavesTheEmptyKeyAsItWas) {
   engine.engine().Verify().value();
 }
 
-// The same with a damaged table in level 1: what it hides stays hidden.
-TEST(VersionOrder, CompactingARangeBesideDamageShowsNothingOlder) {
+// As above, but the level 1 table is damaged. Older versions must stay hidden.
+TEST(VersionOrder, CompactRangeNearDamageExposesNoOlderValue) {
   TestEngine engine;
   engine.Open(ManualOptions()).value();
   engine.Put("a", "old").value();
@@ -133,7 +133,7 @@ TEST(VersionOrder, TablesOfTheEmptyKeyAreCompactedLikeOthers) {
   }
 }
 
-// A table of which nothing but the empty key was lost stays known for what it is.
+// A table that lost only the empty key must still be recognised as damaged.
 TEST(VersionOrder, ALostBlockOfTheEmptyKeyStaysDamaged) {
   TestEngine engine;
   engine.Open(ManualOptions()).value();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When readers see a write: one that is to survive power loss once it does, whatever flushes and
-// merges do meanwhile, and never when its sync has failed.
+// A synced write becomes visible once it is durable, regardless of concurrent flushes and
+// compactions. It never becomes visible if its sync fails.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -49,7 +49,7 @@ class Visibility : public testing::TestWithParam<WalAppend> {
   std::atomic<bool> was_called_{false};
 };
 
-TEST_P(Visibility, AWriteToDiskIsSeenOnceItIsThere) {
+TEST_P(Visibility, ASyncedWriteIsVisibleOnlyOnceDurable) {
   AtTheNextSync([this] {
     EXPECT_EQ(See(), "old");
     EXPECT_EQ(SeeByIterator(), "old");
@@ -69,8 +69,8 @@ TEST_P(Visibility, AWriteWhoseSyncFailedIsNeverSeen) {
   EXPECT_EQ(See(), "old");
 }
 
-// What readers see is older than the newest version of the key, as if a snapshot kept it.
-TEST_P(Visibility, FlushesAndMergesKeepWhatIsSeenMeanwhile) {
+// The visible version is not the newest, so it must be kept as if a snapshot pinned it.
+TEST_P(Visibility, FlushesAndCompactionsKeepTheVisibleVersion) {
   AtTheNextSync([this] {
     engine_.engine().Flush().value();
     engine_.engine().CompactRange({}).value();
@@ -83,8 +83,8 @@ TEST_P(Visibility, FlushesAndMergesKeepWhatIsSeenMeanwhile) {
   EXPECT_EQ(See(), "(nothing)");
 }
 
-// Sequences are seen in order, and who has written sees it.
-TEST_P(Visibility, AWriteBehindOneToDiskIsSeenByItsWriter) {
+// Sequences become visible in order, and a writer reads its own write.
+TEST_P(Visibility, AWriteQueuedBehindASyncIsVisibleToItsWriter) {
   std::atomic<bool> is_syncing{false};
   std::atomic<bool> may_end{false};
   AtTheNextSync([&] {
