@@ -79,6 +79,10 @@ class Server:
         except grpc.RpcError as error:
             return "user name is empty" in error.details()  # Users are enabled.
 
+    def wait(self):
+        """For a process that is ending by itself."""
+        self._process.wait(60)
+
     def check_alive(self):
         if self._process.poll() is not None:
             raise NotReady(f"{type(self).__name__} ended with {self._process.returncode}:\n"

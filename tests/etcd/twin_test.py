@@ -77,6 +77,8 @@ class Side:
         try:
             return self._relative(self._wire.call(method, self._absolute(fields)))
         except grpc.RpcError as error:
+            if error.code() == grpc.StatusCode.UNAVAILABLE:  # Its sockets close before it ends.
+                self.server.wait()
             self._check_server()
             return f"{error.code()} {error.details()}"
 
@@ -159,7 +161,8 @@ def test_firn_answers_as_etcd_does(sides):
         if number % WATCHED == 0:
             sequence.append(("Watch/Watch",
                              {**ALL, "start_revision": Revision(1), "prev_kv": True}))
-        if difference(sides, sequence):
+        if found := difference(sides, sequence):
+            assert difference(sides, sequence), f"seed {number} differs only at times: {found}"
             fewest = shrunk(sides, sequence)
             _, answers = difference(sides, fewest)
             text = "\n".join(f"  {method} {fields}" for method, fields in fewest)
