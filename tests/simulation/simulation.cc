@@ -383,7 +383,13 @@ class World {
               ", leader " + std::to_string(state.leader.value) + ", applied " +
               std::to_string(node.driver().applied().value) + ", log to " +
               std::to_string(node.durable_last().value) + ", " +
-              std::to_string(node.machine().state().membership.voters.size()) + " voters";
+              std::to_string(node.machine().state().membership.voters.size()) +
+              " voters, log from " + std::to_string(node.driver().raft().log().FirstIndex().value);
+      for (const PeerProgress& peer : node.driver().progress()) {
+        text += "\n    peer " + std::to_string(peer.id.value) + ": match " +
+                std::to_string(peer.match.value) + ", next " + std::to_string(peer.next.value) +
+                ", snapshot " + std::to_string(peer.pending_snapshot.value);
+      }
     }
     return text;
   }
