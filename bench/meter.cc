@@ -35,7 +35,7 @@ Meter::Meter(const std::string& directory) : device_counters_(CountersOfDevice(d
 }
 
 void Meter::Start() {
-  ForgetPeak(::getpid());
+  ResetPeakRss(::getpid());
   start_ = Look();
   start_.cpu_seconds = OwnCpuSeconds();
   start_.time = SteadyClock::now();

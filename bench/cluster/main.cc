@@ -110,7 +110,7 @@ int Main(int argc, char** argv) {
   // Debian's gRPC runs deadlock detection on every lock, which would skew the results.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   Report report;
-  cli::IsToldToStop();  // Installs the signal handlers for a clean shutdown.
+  cli::StopRequested();  // Installs the signal handlers for a clean shutdown.
   const Result<void> run = RunAll(options, report);
   if (!report.empty()) {
     std::printf("%s", report.Table().c_str());

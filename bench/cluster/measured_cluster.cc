@@ -77,7 +77,7 @@ Result<void> Await(const std::string& what, const std::function<Result<bool>()>&
 bool Pause(std::chrono::nanoseconds duration) {
   constexpr std::chrono::nanoseconds kStep = std::chrono::milliseconds(50);
   const auto end = std::chrono::steady_clock::now() + duration;
-  while (!cli::IsToldToStop()) {
+  while (!cli::StopRequested()) {
     const std::chrono::nanoseconds left = end - std::chrono::steady_clock::now();
     if (left.count() <= 0) {
       return true;

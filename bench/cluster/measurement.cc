@@ -205,7 +205,7 @@ Result<void> Measurement::MeasureLoad(Workload workload, std::size_t in_flight) 
     return Error{ErrorCode::kIo, "told to stop"};
   }
   for (int node = 0; node < cluster_.size(); ++node) {
-    ForgetPeak(cluster_.process(node));
+    ResetPeakRss(cluster_.process(node));
   }
   FIRN_TRY_ASSIGN(const Sample before, TakeSample());
   load.BeginCounting();
@@ -239,7 +239,7 @@ Result<void> Measurement::MeasureWatch(std::size_t watchers) {
   FIRN_TRY(load.Begin());
   FIRN_TRY(load.Run(Seconds(options_.warm_up_seconds)));
   for (int node = 0; node < cluster_.size(); ++node) {
-    ForgetPeak(cluster_.process(node));
+    ResetPeakRss(cluster_.process(node));
   }
   FIRN_TRY_ASSIGN(const Sample before, TakeSample());
   FIRN_TRY_ASSIGN(LoadFigures figures, load.Run(Seconds(options_.seconds)));

@@ -83,7 +83,7 @@ Result<ProcessFigures> ReadProcess(pid_t process) {
       .written_bytes = Field(io, "write_bytes")};
 }
 
-void ForgetPeak(pid_t process) {
+void ResetPeakRss(pid_t process) {
   std::ofstream("/proc/" + std::to_string(process) + "/clear_refs") << "5\n";
 }
 

@@ -23,7 +23,7 @@ struct ProcessFigures {
 // Returns kIo if the process has exited or belongs to another user.
 Result<ProcessFigures> ReadProcess(pid_t process);
 // Resets the process's peak RSS to its current RSS.
-void ForgetPeak(pid_t process);
+void ResetPeakRss(pid_t process);
 // Includes all threads of this process.
 double OwnCpuSeconds();
 

@@ -200,7 +200,7 @@ void KeepNewFilesAsPrivateAs(const std::string& directory) {
 }
 
 // Restricts the directory first, which immediately blocks access to its contents.
-Result<std::size_t> CloseToOthers(const std::string& directory) {
+Result<std::size_t> RestrictToOwner(const std::string& directory) {
   struct stat status{};
   if (::stat(directory.c_str(), &status) != 0) {
     return std::size_t{0};

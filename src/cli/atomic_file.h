@@ -65,6 +65,6 @@ void KeepNewFilesAsPrivateAs(const std::string& directory);
 // files owned by other users. Keeps group permissions if the directory is setgid, like Kubernetes
 // volumes with an fsGroup. A missing directory is not an error. If an entry cannot be changed,
 // processes the rest and then returns kIo.
-Result<std::size_t> CloseToOthers(const std::string& directory);
+Result<std::size_t> RestrictToOwner(const std::string& directory);
 
 }  // namespace firn::cli

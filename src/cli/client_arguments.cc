@@ -119,7 +119,7 @@ Result<client::ClientOptions> OptionsOf(const Connection& connection, std::FILE*
     }
   }
   if (!connection.certificate_file.empty() && !connection.key_file.empty() &&
-      !BelongTogether({.certificate = options.tls.certificate, .key = options.tls.key})) {
+      !KeyMatchesCertificate({.certificate = options.tls.certificate, .key = options.tls.key})) {
     return Error{ErrorCode::kInvalidArgument, connection.certificate_file + " and " +
                                                   connection.key_file +
                                                   " are no certificate with its key"};
@@ -131,7 +131,7 @@ int RunVerb(const std::string& verb, const Connection& connection, const ClientP
             const std::function<int(const Dialogue&)>& run) {
   const auto fail = [&](const Error& error) {
     std::fprintf(program.streams.err, "firn %s: %s\n", verb.c_str(), error.Describe().c_str());
-    return error.code == ErrorCode::kInvalidArgument ? kMakesNoSense : kOtherFailure;
+    return error.code == ErrorCode::kInvalidArgument ? kInvalidUsage : kOtherFailure;
   };
   Result<client::ClientOptions> options = OptionsOf(connection, program.streams.in);
   if (!options) {

@@ -19,7 +19,7 @@ using client::FailureKind;
 
 int ExitCodeOf(FailureKind kind) {
   switch (kind) {
-    case FailureKind::kInvalid: return kMakesNoSense;
+    case FailureKind::kInvalid: return kInvalidUsage;
     case FailureKind::kRefused: return kWasRefused;
     case FailureKind::kUnavailable: return kNotAvailable;
     case FailureKind::kUnknownOutcome: return kOutcomeUnknown;
@@ -72,7 +72,7 @@ int Dialogue::Fail(const client::Failure& failure) const {
 
 int Dialogue::Fail(const Error& error) const {
   std::fprintf(streams.err, "firn %s: %s\n", verb.c_str(), error.Describe().c_str());
-  return error.code == ErrorCode::kInvalidArgument ? kMakesNoSense : kOtherFailure;
+  return error.code == ErrorCode::kInvalidArgument ? kInvalidUsage : kOtherFailure;
 }
 
 void Dialogue::Say(const std::string& text) const {
@@ -110,7 +110,7 @@ int SayValue(const Dialogue& dialogue, const KeyArguments& arguments,
   } else {
     std::fprintf(dialogue.streams.err, "firn get: no such key\n");
   }
-  return response.found() ? kDone : kAnswerIsNo;
+  return response.found() ? kDone : kNotFoundOrMismatch;
 }
 
 Result<std::string> ValueOf(const Dialogue& dialogue, const PutArguments& arguments) {
@@ -201,7 +201,7 @@ int CompareAndSet(const Dialogue& dialogue, const CompareArguments& arguments) {
     } else {
       std::fprintf(dialogue.streams.err, "firn cas: the condition does not hold\n");
     }
-    return response->applied() ? kDone : kAnswerIsNo;
+    return response->applied() ? kDone : kNotFoundOrMismatch;
   });
 }
 

@@ -22,11 +22,11 @@ class App;
 namespace firn::cli {
 
 inline constexpr int kDone = 0;
-inline constexpr int kAnswerIsNo = 1;      // Key not found, or condition failed.
-inline constexpr int kMakesNoSense = 2;    // Invalid command line or request.
-inline constexpr int kNotAvailable = 3;    // Not applied. Retry later.
-inline constexpr int kWasRefused = 4;      // Not applied. The message says why.
-inline constexpr int kOutcomeUnknown = 5;  // May or may not have been applied.
+inline constexpr int kNotFoundOrMismatch = 1;  // Key not found, or condition failed.
+inline constexpr int kInvalidUsage = 2;        // Invalid command line or request.
+inline constexpr int kNotAvailable = 3;        // Not applied. Retry later.
+inline constexpr int kWasRefused = 4;          // Not applied. The message says why.
+inline constexpr int kOutcomeUnknown = 5;      // May or may not have been applied.
 inline constexpr int kOtherFailure = 6;
 
 struct Streams {

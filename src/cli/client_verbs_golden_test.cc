@@ -203,13 +203,13 @@ int Parse(const std::vector<std::string>& words, const ClientProgram& program) {
   Result<std::vector<std::string>> arranged = ArrangeWords(app, words);
   if (!arranged) {
     std::fprintf(program.streams.err, "%s\n", arranged.error().context.c_str());
-    return kMakesNoSense;
+    return kInvalidUsage;
   }
   try {
     app.parse(*std::move(arranged));
   } catch (const CLI::ParseError& error) {
     std::fprintf(program.streams.err, "%s\n", error.what());
-    return kMakesNoSense;
+    return kInvalidUsage;
   }
   return exit_code;
 }

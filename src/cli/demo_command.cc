@@ -73,7 +73,7 @@ Result<bool> Play(const DemoArguments& arguments) {
   FIRN_TRY_ASSIGN(std::vector<DemoStep> script, ParseDemoScript(arguments.script, arguments.nodes));
   FIRN_TRY_ASSIGN(const std::string program, OwnProgram());
   FIRN_TRY_ASSIGN(DemoDirectory directory, DemoDirectory::Make(arguments.directory));
-  if (IsToldToStop()) {  // Installs the signal handlers for a clean shutdown.
+  if (StopRequested()) {  // Installs the signal handlers for a clean shutdown.
     return true;
   }
   DemoCluster cluster(program, directory.path());

@@ -106,7 +106,7 @@ Result<bool> DemoPlay::StartNodes() {
 // Until all nodes are voters, losing a single one may break the quorum.
 Result<bool> DemoPlay::AwaitVotes() {
   const std::chrono::nanoseconds deadline = clock_.Now() + kStartMax;
-  while (!IsToldToStop()) {
+  while (!StopRequested()) {
     board_->Ask();
     const int leader = board_->Leader();
     const auto statuses = board_->Statuses();
@@ -128,7 +128,7 @@ Result<bool> DemoPlay::AwaitVotes() {
 
 Result<bool> DemoPlay::AwaitLast() {
   const std::chrono::nanoseconds deadline = clock_.Now() + kStartMax;
-  while (!IsToldToStop()) {
+  while (!StopRequested()) {
     FIRN_TRY_ASSIGN(const bool is_ready, cluster_.LastIsReady());
     if (is_ready) {
       return true;
@@ -176,7 +176,7 @@ Result<void> DemoPlay::Turn() {
 }
 
 bool DemoPlay::IsOver() const {
-  if (IsToldToStop() || quits_) {
+  if (StopRequested() || quits_) {
     return true;
   }
   if (arguments_.seconds > 0) {
@@ -296,7 +296,7 @@ std::string DemoPlay::Panel() const {
 Result<bool> DemoPlay::CheckAnswer() {
   load_->Stop();
   DemoLoad::Tally tally = load_->tally();
-  if (!IsToldToStop()) {
+  if (!StopRequested()) {
     for (int node = 0; node < cluster_.size(); ++node) {
       FIRN_TRY(DoTo({.deed = Deed::kRestart}, node));
     }
@@ -493,7 +493,7 @@ void NoteStop(int) { told_to_stop = 1; }
 
 }  // namespace
 
-bool IsToldToStop() {
+bool StopRequested() {
   static const bool is_installed = [] {
     struct sigaction action{};
     action.sa_handler = NoteStop;

@@ -145,7 +145,7 @@ class DemoTerminal {
 };
 
 // Whether SIGINT, SIGTERM or SIGHUP has arrived since the first call, which installs the handlers.
-bool IsToldToStop();
+bool StopRequested();
 
 // --- Driver.
 

@@ -71,7 +71,7 @@ int ChownTree(int parent, const char* name, const FileOwner& owner) {
     if (entry == nullptr) {
       break;
     }
-    error = IsPassedOver(entry->d_name) ? 0 : ChownTree(descriptor, entry->d_name, owner);
+    error = IsIgnoredEntry(entry->d_name) ? 0 : ChownTree(descriptor, entry->d_name, owner);
   }
   const bool is_ours = status.st_uid == 0 &&
                        (entries != nullptr || (S_ISREG(status.st_mode) && status.st_nlink == 1));

@@ -58,12 +58,12 @@ TEST_F(PrivateFilesTest, RestrictsADirectoryRecursively) {
   const std::string data = MakeFolder("data");
   const std::string store = MakeFolder("data/store-1");
   const std::string table = MakeFile(store + "/L0_001.sst");
-  EXPECT_EQ(CloseToOthers(data).value(), 3U);
+  EXPECT_EQ(RestrictToOwner(data).value(), 3U);
   EXPECT_EQ(ModeOf(data), 0700U);
   EXPECT_EQ(ModeOf(store), 0700U);
   EXPECT_EQ(ModeOf(table), 0600U);
-  EXPECT_EQ(CloseToOthers(data).value(), 0U) << "nothing is left to close";
-  EXPECT_EQ(CloseToOthers(directory_ / "absent").value(), 0U);
+  EXPECT_EQ(RestrictToOwner(data).value(), 0U) << "nothing is left to close";
+  EXPECT_EQ(RestrictToOwner(directory_ / "absent").value(), 0U);
 }
 
 TEST_F(PrivateFilesTest, SetgidDirectoryKeepsGroupPermissions) {
@@ -71,7 +71,7 @@ TEST_F(PrivateFilesTest, SetgidDirectoryKeepsGroupPermissions) {
   const std::string file = MakeFile(data + "/file");
   ASSERT_EQ(::chmod(data.c_str(), 02775), 0);
   ASSERT_EQ(::chmod(file.c_str(), 0664), 0);
-  EXPECT_EQ(CloseToOthers(data).value(), 2U);
+  EXPECT_EQ(RestrictToOwner(data).value(), 2U);
   EXPECT_EQ(ModeOf(data), 02770U);
   EXPECT_EQ(ModeOf(file), 0660U);
 }
@@ -82,7 +82,7 @@ TEST_F(PrivateFilesTest, SkipsSymlinkTargetsAndOtherUsersFiles) {
   ASSERT_EQ(::symlink(outside.c_str(), (data + "/link").c_str()), 0);
   const std::string foreign = MakeFile(data + "/foreign");
   const bool is_root = ::geteuid() == 0 && ::chown(foreign.c_str(), 65534, 65534) == 0;
-  CloseToOthers(data).value();
+  RestrictToOwner(data).value();
   EXPECT_EQ(ModeOf(outside), 0644U);
   EXPECT_EQ(ModeOf(foreign), is_root ? 0644U : 0600U);
 }

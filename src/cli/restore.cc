@@ -60,12 +60,12 @@ class Input {
   Result<std::string_view> Read() {
     pollfd awaited[] = {{.fd = number(), .events = POLLIN, .revents = 0},
                         {.fd = signals_->descriptor(), .events = POLLIN, .revents = 0}};
-    posix::Uninterrupted([&] { return ::poll(awaited, std::size(awaited), -1); });
+    posix::RetryOnEintr([&] { return ::poll(awaited, std::size(awaited), -1); });
     if (signals_->HasReason()) {
       return Error{ErrorCode::kClosed, "interrupted"};
     }
     const ssize_t count =
-        posix::Uninterrupted([&] { return ::read(number(), buffer_.data(), buffer_.size()); });
+        posix::RetryOnEintr([&] { return ::read(number(), buffer_.data(), buffer_.size()); });
     if (count < 0) {
       return posix::SystemError("read", name_, errno);
     }

@@ -223,7 +223,7 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
 
 // Earlier releases left the data world-readable.
 void CloseDataDirectory(const std::string& directory) {
-  const Result<std::size_t> closed = CloseToOthers(directory);
+  const Result<std::size_t> closed = RestrictToOwner(directory);
   if (!closed) {
     Log(LogLevel::kWarning, "other users may be able to read the data",
         {{"data", directory}, {"why", closed.error().context}});

@@ -19,7 +19,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // Maximum leader redirects without backoff, since two nodes may redirect to each other.
-constexpr int kHopsAtOnceMax = 3;
+constexpr int kImmediateRedirectsMax = 3;
 // For about the length of an election, backoff is capped so that the new leader is found quickly.
 constexpr milliseconds kElectionTime{1'500};
 constexpr milliseconds kElectionWaitMax{100};
@@ -83,7 +83,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     if (tag.error().kind != FailureKind::kUnavailable) {
       return Fail(tag.error().kind, problem_);
     }
-    if (caller_.NobodyIsThere(setup_.options.endpoint)) {
+    if (caller_.AllUnreachable(setup_.options.endpoint)) {
       return OutOfTime();
     }
     AwaitLeader();
@@ -140,10 +140,10 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     if (perhaps_done_ && !MayRepeat()) {
       return Fail(FailureKind::kUnknownOutcome, problem_);
     }
-    if (!attempt.was_sent && caller_.NobodyIsThere(setup_.options.endpoint)) {
+    if (!attempt.was_sent && caller_.AllUnreachable(setup_.options.endpoint)) {
       return OutOfTime();
     }
-    Remedied(diagnosis.remedy, attempt.detail);
+    ApplyRemedy(diagnosis.remedy, attempt.detail);
   }
 
   // Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a later
@@ -170,7 +170,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
     }
   }
 
-  void Remedied(Remedy remedy, const v1::ErrorDetail& detail) {
+  void ApplyRemedy(Remedy remedy, const v1::ErrorDetail& detail) {
     switch (remedy) {
       case Remedy::kAskLeader: return AskLeader(detail.leader_address());
       case Remedy::kAskOther: return AskOther();
@@ -190,7 +190,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       const MutexLock lock(caller_.mutex_);
       caller_.endpoints_.Leads(leader);
     }
-    if (leader != endpoint_ && hops_at_once_++ < kHopsAtOnceMax) {
+    if (leader != endpoint_ && hops_at_once_++ < kImmediateRedirectsMax) {
       return Send();
     }
     AwaitLeader();
@@ -370,7 +370,7 @@ Sessions& Caller::SessionsAt(const std::string& endpoint) {
   return *sessions;
 }
 
-bool Caller::NobodyIsThere(const std::string& endpoint) const {
+bool Caller::AllUnreachable(const std::string& endpoint) const {
   const MutexLock lock(mutex_);
   return options_.absence_timeout.count() > 0 &&
          endpoints_.AwayFor(endpoint, world_.clock->Now()) >= options_.absence_timeout;

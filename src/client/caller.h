@@ -192,7 +192,7 @@ class Caller {
   // one node must not depend on another for its id.
   Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
-  bool NobodyIsThere(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
+  bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
   void Run(CallSetup setup, Done done, bool has_id) FIRN_EXCLUDES(mutex_);
   void CallEnds() FIRN_EXCLUDES(mutex_);
 

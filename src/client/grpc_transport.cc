@@ -33,7 +33,7 @@ namespace firn::client {
 //
 // A server-streaming call whose responses are read on demand.
 
-std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsUnderWay> calls,
+std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsInFlight> calls,
                                                std::shared_ptr<grpc::GenericStub> stub,
                                                const Sending& sending);
 
@@ -48,7 +48,7 @@ using Reactor = grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
 
 class StreamCall final : public Reactor, public std::enable_shared_from_this<StreamCall> {
  public:
-  StreamCall(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub,
+  StreamCall(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub,
              const Sending& sending)
       : hold_(std::make_unique<CallHold>(std::move(calls), std::move(stub))) {
     const grpc::Slice slice(sending.request);
@@ -197,7 +197,7 @@ class GrpcStream final : public ResponseStream {
 
 }  // namespace
 
-std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsUnderWay> calls,
+std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsInFlight> calls,
                                                std::shared_ptr<grpc::GenericStub> stub,
                                                const Sending& sending) {
   auto call = std::make_shared<StreamCall>(std::move(calls), std::move(stub), sending);
@@ -212,7 +212,7 @@ namespace {
 // Owns itself until OnDone.
 class UnaryCall final : public grpc::ClientUnaryReactor {
  public:
-  UnaryCall(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub,
+  UnaryCall(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub,
             std::function<void(Attempt)> done)
       : hold_(std::in_place, std::move(calls), std::move(stub)), done_(std::move(done)) {}
 
@@ -323,7 +323,7 @@ class GrpcTransport final : public Transport {
   const std::shared_ptr<grpc::ChannelCredentials> credentials_;
   const std::string token_;
   const std::size_t connections_;
-  const std::shared_ptr<CallsUnderWay> calls_ = std::make_shared<CallsUnderWay>();
+  const std::shared_ptr<CallsInFlight> calls_ = std::make_shared<CallsInFlight>();
   Mutex mutex_;
   std::map<std::string, Node> nodes_ FIRN_GUARDED_BY(mutex_);
 };
@@ -429,7 +429,7 @@ void Explain(const grpc::Status& status, Attempt& attempt) {
 }  // namespace
 
 // The lock keeps the contexts alive. TryCancel only requests cancellation.
-void CallsUnderWay::CancelAll() {
+void CallsInFlight::CancelAll() {
   const MutexLock lock(mutex_);
   is_cancelled_ = true;
   for (grpc::ClientContext* context : contexts_) {
@@ -437,14 +437,14 @@ void CallsUnderWay::CancelAll() {
   }
 }
 
-void CallsUnderWay::AwaitNone() {
+void CallsInFlight::AwaitNone() {
   const MutexLock lock(mutex_);
   while (count_ > 0) {
     left_.Wait(mutex_);
   }
 }
 
-void CallsUnderWay::Enter(grpc::ClientContext& context) {
+void CallsInFlight::Enter(grpc::ClientContext& context) {
   const MutexLock lock(mutex_);
   ++count_;
   contexts_.insert(&context);
@@ -453,18 +453,18 @@ void CallsUnderWay::Enter(grpc::ClientContext& context) {
   }
 }
 
-void CallsUnderWay::Forget(grpc::ClientContext& context) {
+void CallsInFlight::Forget(grpc::ClientContext& context) {
   const MutexLock lock(mutex_);
   contexts_.erase(&context);
 }
 
-void CallsUnderWay::Leave() {
+void CallsInFlight::Leave() {
   const MutexLock lock(mutex_);
   --count_;
   left_.NotifyAll();
 }
 
-CallHold::CallHold(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub)
+CallHold::CallHold(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
     : calls_(std::move(calls)), stub_(std::move(stub)) {
   context_.emplace();
   calls_->Enter(*context_);

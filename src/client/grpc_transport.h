@@ -31,7 +31,7 @@ std::shared_ptr<Alarms> MakeGrpcAlarms();
 // It therefore waits for every CallHold first.
 
 // A transport's calls in flight. Thread-safe.
-class CallsUnderWay {
+class CallsInFlight {
  public:
   // Cancels all current and future calls.
   void CancelAll() FIRN_EXCLUDES(mutex_);
@@ -56,7 +56,7 @@ class CallsUnderWay {
 // Owns one call's context and stub, and releases them together.
 class CallHold {
  public:
-  CallHold(std::shared_ptr<CallsUnderWay> calls, std::shared_ptr<grpc::GenericStub> stub);
+  CallHold(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub);
   ~CallHold();
   CallHold(const CallHold&) = delete;
   CallHold& operator=(const CallHold&) = delete;
@@ -66,7 +66,7 @@ class CallHold {
   grpc::GenericStub& stub() { return *stub_; }
 
  private:
-  const std::shared_ptr<CallsUnderWay> calls_;
+  const std::shared_ptr<CallsInFlight> calls_;
   std::optional<grpc::ClientContext> context_;
   std::shared_ptr<grpc::GenericStub> stub_;
 };

@@ -131,24 +131,24 @@ Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::s
 Result<BackupInfo> Engine::Backup(const std::string& folder) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
   FileSystem& files = *setup_.copies();
-  const std::string whole_name = files.WholeName(folder);
-  if (Result<void> created = files.CreateDirectory(whole_name);
-      !created && !files.List(whole_name)) {
+  const std::string canonical_path = files.CanonicalPath(folder);
+  if (Result<void> created = files.CreateDirectory(canonical_path);
+      !created && !files.List(canonical_path)) {
     return std::move(created).error();
   }
-  FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(whole_name));
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(canonical_path));
   std::uint64_t last = 0;
   std::string previous;  // The latest complete backup.
   for (const std::string& name : names) {
     if (const auto number = NumberIn(name); number && *number > last) {
       last = *number;
-      const std::string directory = JoinPath(whole_name, name);
+      const std::string directory = JoinPath(canonical_path, name);
       DeleteIfAbandoned(files, directory);
       previous = Superblock::Read(files, directory) ? directory : previous;
     }
   }
   BackupInfo info;
-  FIRN_TRY_ASSIGN(info.directory, CreateNextDirectory(files, whole_name, last));
+  FIRN_TRY_ASSIGN(info.directory, CreateNextDirectory(files, canonical_path, last));
   // On a file system without locks the backup goes ahead, and nothing there counts as abandoned.
   const std::string lock_path = JoinPath(info.directory, kLockFileName);
   const auto lock = files.Lock(lock_path);
@@ -177,8 +177,8 @@ Result<BackupInfo> Engine::Backup(const std::string& folder) {
 
 Result<void> Database::Restore(const std::string& backup, const std::string& directory) {
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
-  const std::string from = files->WholeName(backup);
-  const std::string to = files->WholeName(directory);
+  const std::string from = files->CanonicalPath(backup);
+  const std::string to = files->CanonicalPath(directory);
   if (!files->OpenReadable(JoinPath(from, kSuperFileName))) {
     return Error{ErrorCode::kNotFound, from + ": no backup in it"};
   }
@@ -227,9 +227,10 @@ Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
 Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
   FIRN_TRY(CheckOpen());
   FileSystem& files = *setup_.copies();
-  const std::string whole_name = files.WholeName(directory);
-  if (files.List(whole_name)) {
-    return Error{ErrorCode::kAlreadyExists, whole_name + ": a checkpoint needs a new directory"};
+  const std::string canonical_path = files.CanonicalPath(directory);
+  if (files.List(canonical_path)) {
+    return Error{ErrorCode::kAlreadyExists,
+                 canonical_path + ": a checkpoint needs a new directory"};
   }
   const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
     if (&files == &setup_.files()) {
@@ -239,9 +240,9 @@ Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
     return {};
   };
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
-  FIRN_TRY(files.CreateDirectory(whole_name));
-  if (Result<void> copied = CopyTo(whole_name, *version, copy); !copied) {
-    DeleteCopy(files, whole_name);
+  FIRN_TRY(files.CreateDirectory(canonical_path));
+  if (Result<void> copied = CopyTo(canonical_path, *version, copy); !copied) {
+    DeleteCopy(files, canonical_path);
     return std::move(copied).error();
   }
   return version->applied();
@@ -315,7 +316,7 @@ Result<void> Engine::CheckInvariants() const {
 // Deletes only the database's own files. SUPER goes last, so that a failed call can be retried.
 Result<void> Database::Destroy(const std::string& directory) {
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
-  const std::string path = files->WholeName(directory);
+  const std::string path = files->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(*files, path));
   if (!listing.has_super) {
     return Error{ErrorCode::kNotFound, path + ": no database in it"};

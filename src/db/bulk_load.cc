@@ -78,7 +78,7 @@ Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumbe
       return DroppedKeyspace(*keyspace);
     }
     change.show_if = [&](const std::function<void()>& show) {
-      return snapshots_.ShowUnlessAnySince(sequence, show);
+      return snapshots_.PublishIfNoSnapshotSince(sequence, show);
     };
     std::vector<TableMeta> installed = std::exchange(tables, {});
     FIRN_TRY_ASSIGN(is_installed, tree_.Install(change));
@@ -109,7 +109,7 @@ Result<void> OpenBulkLoad::Put(std::string_view key, std::string_view value) {
   std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
   if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
       stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
-      (keyspace_ == nullptr && IsOfKeyspaces(key))) {
+      (keyspace_ == nullptr && IsKeyspaceKey(key))) {
     return Error{ErrorCode::kInvalidArgument,
                  "a bulk load takes keys in ascending order, within the limits of a put, until it "
                  "is finished"};

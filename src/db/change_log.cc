@@ -131,7 +131,7 @@ bool ChangeReader::IsHidden(const BatchOperation& operation) const {
   if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
     return true;
   }
-  if (!IsOfKeyspaces(operation.key)) {
+  if (!IsKeyspaceKey(operation.key)) {
     return false;
   }
   const std::uint32_t number = NumberOf(operation.key);
@@ -141,7 +141,7 @@ bool ChangeReader::IsHidden(const BatchOperation& operation) const {
 BatchEntry ChangeReader::EntryFor(const BatchOperation& operation) {
   BatchEntry entry = EntryOf(operation);
   entry.keyspace = "";
-  if (!IsOfKeyspaces(operation.key)) {
+  if (!IsKeyspaceKey(operation.key)) {
     return entry;
   }
   entry.key.remove_prefix(kKeyspacePrefixBytes);

@@ -49,8 +49,8 @@ struct CommitRequest {
   const ReplicaWrite* replica = nullptr;
   bool may_wait =
       true;  // Allows stalls and throttling. If false, memtables may exceed their limit.
-  bool is_for_disk = false;     // Invisible until the log is synced.
-  bool returns_unseen = false;  // The writer defers visibility (WritePath::HoldBack).
+  bool requires_log_sync = false;  // Invisible until the log is synced.
+  bool returns_unseen = false;     // The writer defers visibility (WritePath::HoldBack).
   const std::function<Result<void>()>* exclusive = nullptr;
 
   bool deletes_ranges = false;

@@ -354,7 +354,7 @@ void Compactor::LookForSpace() {
 // Under write load, flushes only for queue workloads, whose reads must skip the tombstones.
 bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
   const std::uint64_t tombstones = view.active->tombstone_count();
-  const bool is_queue = IsOfQueue(tombstones, view.active->entry_count());
+  const bool is_queue = IsQueueWorkload(tombstones, view.active->entry_count());
   return setup_.live->compact_when_idle && setup_.live->auto_compaction &&
          level0_.backoff.IsDue(setup_.Now()) && (idle || is_queue) &&
          IsFlushWorthwhile(*view.version, tombstones);
@@ -434,10 +434,10 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit),
                           .drops_oldest_frozen = false,
                           .oldest_readable = readers.latest()}));
-  controller_.NoteMerged(lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
-                         {.bytes_read = outcome.result.bytes_read,
-                          .bytes_written = outcome.result.bytes_written,
-                          .took = setup_.Now() - start - throttle.rested});
+  controller_.NoteCompactionDone(lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
+                                 {.bytes_read = outcome.result.bytes_read,
+                                  .bytes_written = outcome.result.bytes_written,
+                                  .took = setup_.Now() - start - throttle.rested});
   return outcome.result;
 }
 
@@ -508,7 +508,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
   if (auto planned = plan(); !planned) {
     result = std::move(planned).error();
   } else if (*planned) {
-    result = RunAsked(*std::exchange(*planned, std::nullopt));
+    result = RunManualCompaction(*std::exchange(*planned, std::nullopt));
   }
   DeleteInputs();
   {
@@ -522,7 +522,7 @@ Result<CompactionResult> Compactor::Run(const Planner& plan) {
 }
 
 // Runs a manual compaction. Proceeds in steps if space is short or a table is damaged.
-Result<CompactionResult> Compactor::RunAsked(CompactionPlan plan) {
+Result<CompactionResult> Compactor::RunManualCompaction(CompactionPlan plan) {
   const KeyRange range = plan.range();
   const int level = plan.inputs.front().level;
   const int target_level = plan.target_level;

@@ -96,7 +96,7 @@ class Compactor {
   std::optional<CompactionPlan> TakePlan(Lane lane);
   void PutBack(const std::vector<TableNumber>& inputs);
   Result<CompactionResult> RunPlan(CompactionPlan plan, Lane lane);
-  Result<CompactionResult> RunAsked(CompactionPlan plan);
+  Result<CompactionResult> RunManualCompaction(CompactionPlan plan);
   Result<CompactionResult> RunInSteps(const KeyRange& range, int level, int target_level);
   Result<void> RunStep(CompactionPlan plan, CompactionResult& sum);
   Result<void> RewriteDamaged();

@@ -337,7 +337,7 @@ class Placement {
       AddAroundKeyspaces(operation.Tombstone({}));
       return {};
     }
-    if (IsOfKeyspaces(operation.key)) {
+    if (IsKeyspaceKey(operation.key)) {
       return ReservedKey();
     }
     if (operation.kind == Kind::kDelete) {

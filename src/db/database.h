@@ -53,7 +53,7 @@ class DatabaseHandle {
   template <typename Use>
   auto WithKey(std::string_view key, Use&& use) const -> decltype(use(key)) {
     if (keyspace_ == nullptr) [[likely]] {
-      if (IsOfKeyspaces(key)) [[unlikely]] {
+      if (IsKeyspaceKey(key)) [[unlikely]] {
         return ReservedKey();
       }
       return use(key);

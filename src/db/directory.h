@@ -75,8 +75,8 @@ class OriginalFiles final : public FileSystem {
     return files_->List(directory);
   }
   Result<bool> IsLocked(const std::string& path) override { return files_->IsLocked(path); }
-  std::string WholeName(const std::string& directory) override {
-    return files_->WholeName(directory);
+  std::string CanonicalPath(const std::string& directory) override {
+    return files_->CanonicalPath(directory);
   }
   Result<std::uint64_t> FreeBytes(const std::string& path) override {
     return files_->FreeBytes(path);

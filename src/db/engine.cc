@@ -128,14 +128,14 @@ void Engine::EngineDeleter::operator()(Engine* engine) const {
 Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
                                              const Options& options) {
   FIRN_TRY(CheckOptions(options));
-  const std::string whole_name = environment.files->WholeName(directory);
+  const std::string canonical_path = environment.files->CanonicalPath(directory);
   // Writers depend on these lanes.
   constexpr std::array kLanes = {Lane::kFlush, Lane::kSync, Lane::kCompaction, Lane::kPrepare};
   FIRN_TRY(environment.scheduler->Start(kLanes));
   if (options.read_only) {
-    return OpenReadOnly(std::move(environment), whole_name, options);
+    return OpenReadOnly(std::move(environment), canonical_path, options);
   }
-  return Recover(std::move(environment), whole_name, options);
+  return Recover(std::move(environment), canonical_path, options);
 }
 
 void Engine::Begin(Start start) {
@@ -204,7 +204,7 @@ void Engine::Tick() {
   flusher_.LookForSpace();
   compactor_.LookForSpace();
   compactor_.WatchSpace();
-  write_path_.SyncSometimes();
+  write_path_.PeriodicSync();
   if (background_error_.no_space()) {
     flusher_.Schedule();
   }
@@ -396,7 +396,7 @@ Result<void> Engine::CheckOperations(CommitRequest& request) {
         if (operation.kind == Kind::kRangeDelete) {
           request.deletes_ranges = true;
           if (!operation.reaches_end && operation.value < operation.key) {
-            const std::size_t prefix = IsOfKeyspaces(operation.key) ? kKeyspacePrefixBytes : 0;
+            const std::size_t prefix = IsKeyspaceKey(operation.key) ? kKeyspacePrefixBytes : 0;
             return Error{ErrorCode::kInvalidArgument,
                          "the range to delete ends before it begins: from \"" +
                              Printable(operation.key.substr(prefix), 32) + "\" to \"" +

@@ -89,7 +89,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void SetRetention(Retention retention);
   // Reports that the replica now retains less history. Flushes its state soon, so that space is
   // reclaimed even without further writes.
-  void NotePastGivenUp() { gives_up_past_.store(true); }
+  void NoteHistoryTrimmed() { gives_up_past_.store(true); }
 
   // See Database.
   void LookForKeyspaces() { keyspaces_.LookFor(*this); }

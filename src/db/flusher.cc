@@ -66,7 +66,7 @@ void Flusher::WritePending() {
     // Tasks must be copyable, but Written is move-only.
     auto shared = std::make_shared<Written>(*std::move(written));
     setup_.scheduler().Submit(
-        Lane::kSync, [this, shared = std::move(shared)] { SyncAndShow(std::move(*shared)); });
+        Lane::kSync, [this, shared = std::move(shared)] { SyncAndInstall(std::move(*shared)); });
   }
 }
 
@@ -77,7 +77,7 @@ bool Flusher::IsOldest(std::uint64_t ticket) const {
   return tree_.view().Peek()->frozen_newest_first.back().ticket == ticket;
 }
 
-void Flusher::SyncAndShow(Written written) {
+void Flusher::SyncAndInstall(Written written) {
   const std::uint64_t ticket = written.frozen.ticket;
   if (!IsOldest(ticket)) {  // An earlier flush failed.
     written.tables.clear();
@@ -88,7 +88,7 @@ void Flusher::SyncAndShow(Written written) {
   }
   const std::uint64_t writes_before = WritesSoFar();
   Result<FlushResult> flushed = Install(std::move(written));
-  if (NobodyWritesSince(writes_before)) {
+  if (NoWritesSince(writes_before)) {
     memory_.ReleaseSpareChunks();  // Piggybacks on this background work.
   }
   if (!flushed) {
@@ -119,7 +119,7 @@ void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
 }
 
 // A busy writer either writes during the sync, is throttled, or is stalled on this flush.
-bool Flusher::NobodyWritesSince(std::uint64_t writes) const {
+bool Flusher::NoWritesSince(std::uint64_t writes) const {
   MutexLock lock(mutex_);
   return WritesSoFar() == writes && !controller_.under_pressure() && writers_waiting_ == 0;
 }

@@ -100,12 +100,12 @@ class Flusher {
                                                  const LiveSnapshots& readers,
                                                  const RangeSet& range_tombstones) const;
   // The second step, on the sync lane.
-  void SyncAndShow(Written written);
+  void SyncAndInstall(Written written);
   Result<FlushResult> Install(Written written);
   Result<void> KeepFiles(std::vector<UnsyncedTable>& tables) const;
   bool IsOldest(std::uint64_t ticket) const;
   void GiveUp(std::uint64_t ticket, const Error& error);
-  bool NobodyWritesSince(std::uint64_t writes) const;
+  bool NoWritesSince(std::uint64_t writes) const;
   std::uint64_t WritesSoFar() const;
   void NoteFailure(const Error& error);
   void DropOldEmptyTables(VersionEdit& edit) const;

@@ -204,7 +204,7 @@ Result<void> Keyspaces::Drop(Engine& engine, std::string_view name) {
 FilterVerdict Keyspaces::Filter(const Engine& engine, std::string_view key,
                                 std::string_view value) {
   const EntryFilter& filter = engine.options().callbacks.filter;
-  if (!IsOfKeyspaces(key)) {
+  if (!IsKeyspaceKey(key)) {
     return filter("", key, value);
   }
   const std::uint32_t number = NumberOf(key);

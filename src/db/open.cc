@@ -585,8 +585,8 @@ class FilesToRead final : public FileSystem {
     return base().List(directory);
   }
   Result<bool> IsLocked(const std::string& path) override { return base().IsLocked(path); }
-  std::string WholeName(const std::string& directory) override {
-    return base().WholeName(directory);
+  std::string CanonicalPath(const std::string& directory) override {
+    return base().CanonicalPath(directory);
   }
   Result<std::uint64_t> FreeBytes(const std::string& path) override {
     return base().FreeBytes(path);

@@ -17,7 +17,7 @@ namespace {
 using OpenTables = std::unordered_map<TableNumber, OpenTable>;
 
 // A flush and a compaction may both plan to remove the same empty table.
-VersionEdit WithoutWhatIsGone(VersionEdit edit, const Version& version) {
+VersionEdit WithoutStaleRemovals(VersionEdit edit, const Version& version) {
   std::erase_if(edit.removed, [&version](const VersionEdit::Removed& removed) {
     return removed.may_be_gone &&
            std::ranges::none_of(version.empty_tables(), [&removed](const auto& table) {
@@ -93,7 +93,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
     installing_ = true;
   }
   const std::shared_ptr<const Version> before = versions_->version();
-  const VersionEdit edit = WithoutWhatIsGone(change.edit, *before);
+  const VersionEdit edit = WithoutStaleRemovals(change.edit, *before);
   Result<bool> installed = true;
   if (Result<void> logged = versions_->Log(edit); logged) {
     HandOver(std::move(opened), *versions_->version());

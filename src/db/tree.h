@@ -147,7 +147,7 @@ class SnapshotList {
   }
   // Atomically calls `show` unless HasAnySince(sequence). Returns whether it did.
   template <typename Show>
-  bool ShowUnlessAnySince(SequenceNumber sequence, Show&& show) {
+  bool PublishIfNoSnapshotSince(SequenceNumber sequence, Show&& show) {
     MutexLock lock(mutex_);
     if (HasSince(sequence)) {
       return false;

@@ -45,12 +45,12 @@ void WritePath::Begin(Start start) {
 
 Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
   FIRN_TRY(background_error_.CheckWritable());
-  request.is_for_disk = durability == Durability::kDisk && log_ != nullptr;
+  request.requires_log_sync = durability == Durability::kDisk && log_ != nullptr;
   FIRN_TRY(CommitWithRoom(request));
   if (!request.result) [[unlikely]] {
     return request.result;
   }
-  if (request.is_for_disk) {
+  if (request.requires_log_sync) {
     FIRN_TRY(SyncLog());
   }
   if (request.visible_sequence > 0 && !request.returns_unseen &&
@@ -101,7 +101,7 @@ void WritePath::CommitGroup(Requests requests) {
 
 // Returns how many leading requests share one log record.
 std::size_t WritePath::CountForOneRecord(Requests requests) {
-  const bool is_for_disk = requests.front()->is_for_disk;
+  const bool requires_log_sync = requests.front()->requires_log_sync;
   std::size_t count = 0;
   std::size_t bytes = 0;
   for (const CommitRequest* request : requests) {
@@ -109,7 +109,7 @@ std::size_t WritePath::CountForOneRecord(Requests requests) {
     const bool has_asked = count == 0;  // The first precondition is already checked.
     if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
         (request->precondition != nullptr && !has_asked) ||
-        (request->is_for_disk && !is_for_disk) ||
+        (request->requires_log_sync && !requires_log_sync) ||
         (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
       break;
     }
@@ -160,7 +160,7 @@ void WritePath::PrefetchInsertions(Requests requests) {
 }
 
 void WritePath::Publish(Requests requests) {
-  if (requests.front()->is_for_disk) {
+  if (requests.front()->requires_log_sync) {
     publisher_.PublishWhenSynced(last_sequence_, log_->end_position());
   } else if (publisher_.Publish(last_sequence_)) [[likely]] {
     return;
@@ -409,7 +409,7 @@ Result<std::uint64_t> WritePath::AppliedIndex() {
   return index;
 }
 
-void WritePath::SyncSometimes() {
+void WritePath::PeriodicSync() {
   if (log_ == nullptr || background_error_.stopped()) {
     return;
   }

@@ -60,7 +60,7 @@ class WritePath {
   // Makes all acknowledged writes survive power loss.
   Result<void> Sync();
   // Called periodically. Syncs new writes, or marks an idle log as synced.
-  void SyncSometimes();
+  void PeriodicSync();
 
   // Makes the next write start a new memtable, and returns its sequence. Commit leader only.
   Result<SequenceNumber> BeginMemtable();

@@ -132,7 +132,7 @@ class FileSystem {
   virtual Result<bool> IsLocked(const std::string& path) = 0;
   // Returns the canonical path of a directory that exists or can be created. It stays valid when
   // the working directory changes.
-  virtual std::string WholeName(const std::string& directory) { return directory; }
+  virtual std::string CanonicalPath(const std::string& directory) { return directory; }
   // Returns the space available to unprivileged users on the file system of `path`.
   virtual Result<std::uint64_t> FreeBytes(const std::string& path) = 0;
 };

@@ -75,7 +75,7 @@ Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string&
   constexpr mode_t kMode = 0644;
   while (true) {
     const int number = OpenInTable([&] {
-      return Uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kMode); });
+      return RetryOnEintr([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kMode); });
     });
     if (number >= 0) {
       return Descriptor(number);
@@ -104,7 +104,7 @@ Result<void> WriteAt(int descriptor, const std::string& path, std::uint64_t offs
 }
 
 Result<void> SyncData(int descriptor, const std::string& path) {
-  if (Uninterrupted([&] { return ::fdatasync(descriptor); }) != 0) {
+  if (RetryOnEintr([&] { return ::fdatasync(descriptor); }) != 0) {
     return SyncError("sync", path, errno);
   }
   return {};
@@ -145,7 +145,7 @@ std::string ParentOf(const std::string& path) {
   return std::string(WithoutSlashes(name.substr(0, slash + 1)));
 }
 
-std::string WholeNameOf(const std::string& path) {
+std::string CanonicalPathOf(const std::string& path) {
   if (std::optional<std::string> name = Resolved(path)) {
     return *std::move(name);
   }
@@ -161,7 +161,7 @@ std::string WholeNameOf(const std::string& path) {
 // Some file systems, such as a virtual machine's shared folders, cannot sync a directory and return
 // EINVAL. There is no alternative, so that error is ignored.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path) {
-  if (Uninterrupted([&] { return ::fsync(directory.get()); }) != 0 && errno != EINVAL) {
+  if (RetryOnEintr([&] { return ::fsync(directory.get()); }) != 0 && errno != EINVAL) {
     return SyncError("sync directory", path, errno);
   }
   return {};
@@ -328,7 +328,7 @@ int CloseInTable(int number, const std::function<int()>& close) {
 
 std::size_t OpenDescriptorCount() { return open_numbers.size(); }
 
-void BetweenForks(const std::function<void()>& call) {
+void WithForksBlocked(const std::function<void()>& call) {
   Table& table = TheTable();
   BeginCall(table);
   call();

@@ -51,7 +51,7 @@ Error SyncError(std::string_view operation, std::string_view path, int error_num
 
 // Retries a system call on EINTR.
 template <typename Call>
-auto Uninterrupted(Call call) {
+auto RetryOnEintr(Call call) {
   auto result = call();
   while (result < 0 && errno == EINTR) {
     result = call();
@@ -65,7 +65,7 @@ template <typename Call>
 ssize_t TransferAll(std::size_t length, Call transfer) {
   std::size_t done = 0;
   while (done < length) {
-    const ssize_t moved = Uninterrupted([&] { return transfer(done); });
+    const ssize_t moved = RetryOnEintr([&] { return transfer(done); });
     if (moved < 0) {
       return -1;
     }
@@ -92,7 +92,7 @@ Result<std::uint64_t> SizeOf(int descriptor, const std::string& path);
 std::string ParentOf(const std::string& path);
 // Returns the canonical path of a directory that exists or can be created: absolute, without
 // symlinks, dots or extra slashes. On failure, such as a missing parent, returns `path` unchanged.
-std::string WholeNameOf(const std::string& path);
+std::string CanonicalPathOf(const std::string& path);
 
 // Makes the directory's entries durable, if the file system supports that.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path);
@@ -116,6 +116,6 @@ int CloseInTable(int number, const std::function<int()>& close);
 std::size_t OpenDescriptorCount();
 
 // Runs `call` with forks blocked, for resources that take several steps to make non-inheritable.
-void BetweenForks(const std::function<void()>& call);
+void WithForksBlocked(const std::function<void()>& call);
 
 }  // namespace firn::posix

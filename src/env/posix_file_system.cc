@@ -51,7 +51,7 @@ namespace {
 
 using SharedDescriptor = std::shared_ptr<const Descriptor>;
 
-struct flock FromFarBehind(short type) {
+struct flock LockRangeBeyondEof(short type) {
   struct flock request{};
   request.l_type = type;
   request.l_whence = SEEK_SET;
@@ -90,7 +90,7 @@ class PosixFileLock final : public FileLock {
   // still has it, but must not unlock.
   ~PosixFileLock() override {
     if (process_ == ::getpid()) {
-      struct flock request = FromFarBehind(F_UNLCK);
+      struct flock request = LockRangeBeyondEof(F_UNLCK);
       ::fcntl((*file_)->get(), F_OFD_SETLK, &request);  // On failure, closing the file unlocks it.
     }
   }
@@ -106,8 +106,8 @@ class PosixFileLock final : public FileLock {
 
 Result<std::unique_ptr<FileLock>> LockFile(const std::string& path) {
   FIRN_TRY_ASSIGN(Descriptor file, OpenDescriptor("lock", path, O_RDWR | O_CREAT));
-  struct flock request = FromFarBehind(F_WRLCK);
-  if (Uninterrupted([&] { return ::fcntl(file.get(), F_OFD_SETLK, &request); }) != 0) {
+  struct flock request = LockRangeBeyondEof(F_WRLCK);
+  if (RetryOnEintr([&] { return ::fcntl(file.get(), F_OFD_SETLK, &request); }) != 0) {
     if (errno == EAGAIN || errno == EACCES) {
       return Error{ErrorCode::kBusy, "lock " + path + ": held by another handle or process"};
     }
@@ -125,7 +125,7 @@ Result<bool> IsFileLocked(const std::string& path) {
   if (!file) {
     return file.error().code == ErrorCode::kNoSpace ? Result<bool>(std::move(file).error()) : false;
   }
-  struct flock request = FromFarBehind(F_RDLCK);
+  struct flock request = LockRangeBeyondEof(F_RDLCK);
   return ::fcntl(file->get(), F_OFD_GETLK, &request) == 0 && request.l_type != F_UNLCK;
 }
 
@@ -358,8 +358,8 @@ class PosixFiles final : public FileSystem {
   }
   Result<bool> IsLocked(const std::string& path) override { return posix::IsFileLocked(path); }
 
-  std::string WholeName(const std::string& directory) override {
-    return posix::WholeNameOf(directory);
+  std::string CanonicalPath(const std::string& directory) override {
+    return posix::CanonicalPathOf(directory);
   }
 
   Result<std::uint64_t> FreeBytes(const std::string& path) override {
@@ -371,7 +371,7 @@ class PosixFiles final : public FileSystem {
  private:
   template <typename Call>
   static int Repeat(Call call) {
-    return posix::Uninterrupted(call);
+    return posix::RetryOnEintr(call);
   }
   static Result<void> Check(int result, std::string_view operation, const std::string& path) {
     if (result != 0) {

@@ -477,14 +477,14 @@ TEST_F(PosixFiles, DirectoryHasOneCanonicalPath) {
   files_.CreateDirectory(directory_ / "there").value();
   std::filesystem::create_directory_symlink(directory_ / "there", directory_ / "link");
   for (const std::string name : {"there", "there//", "./there/.", "link/../there", "link"}) {
-    EXPECT_EQ(files_.WholeName(directory_ / name), whole + "/there") << name;
+    EXPECT_EQ(files_.CanonicalPath(directory_ / name), whole + "/there") << name;
   }
   for (const std::string name : {"new", "new/", "there/../new//", "link/../new"}) {
-    EXPECT_EQ(files_.WholeName(directory_ / name), whole + "/new") << name;
+    EXPECT_EQ(files_.CanonicalPath(directory_ / name), whole + "/new") << name;
   }
-  EXPECT_EQ(files_.WholeName(directory_ / "missing/new"), directory_ / "missing/new");
-  EXPECT_EQ(files_.WholeName("/"), "/");
-  EXPECT_EQ(files_.WholeName("new"), std::filesystem::current_path() / "new");
+  EXPECT_EQ(files_.CanonicalPath(directory_ / "missing/new"), directory_ / "missing/new");
+  EXPECT_EQ(files_.CanonicalPath("/"), "/");
+  EXPECT_EQ(files_.CanonicalPath("new"), std::filesystem::current_path() / "new");
 }
 
 TEST(ParentOf, IgnoresRedundantSlashes) {

@@ -155,7 +155,7 @@ class MappedLogFile final : public LogFile {
 
   void Prepare(std::uint64_t offset) override FIRN_EXCLUDES(mutex_) {
     const std::uint64_t end = std::min(offset + kReadyBytes, capacity());
-    while (IsWorthReadying(offset) && ReadyMore(end)) {
+    while (ShouldPrepare(offset) && ReadyMore(end)) {
     }
   }
 
@@ -166,7 +166,7 @@ class MappedLogFile final : public LogFile {
   void Take(std::uint64_t begin, std::uint64_t end) FIRN_EXCLUDES(mutex_) {
     FIRN_CHECK(end <= capacity(), begin, end);
     // At the start of the file, it is not yet known whether the workload syncs.
-    const bool wants_ready = !is_written_ && begin >= kPieceBytes && IsWorthReadying(begin);
+    const bool wants_ready = !is_written_ && begin >= kPieceBytes && ShouldPrepare(begin);
     std::uint64_t zeros = begin;
     std::uint64_t zeros_end = begin;
     {
@@ -210,14 +210,14 @@ class MappedLogFile final : public LogFile {
 
   // Returns false if the range may no longer be allocated.
   bool ZeroAgain(std::uint64_t begin, std::uint64_t end) {
-    return Uninterrupted([&] {
+    return RetryOnEintr([&] {
              return ::fallocate(by_calls_.descriptor(), FALLOC_FL_ZERO_RANGE,
                                 static_cast<off_t>(begin), static_cast<off_t>(end - begin));
            }) == 0 ||
            errno == EOPNOTSUPP || errno == ENOSYS;
   }
 
-  bool IsWorthReadying(std::uint64_t offset) const {
+  bool ShouldPrepare(std::uint64_t offset) const {
     return !was_synced_.load(std::memory_order_relaxed) &&
            offset >= unready_until_.load(std::memory_order_relaxed);
   }
@@ -301,7 +301,7 @@ class MappedLogFile final : public LogFile {
 // Maps the whole file. Returns nullptr on failure, such as an address space limit.
 char* Map(int descriptor, std::uint64_t capacity) {
   void* memory = MAP_FAILED;
-  posix::BetweenForks([&] {
+  posix::WithForksBlocked([&] {
     memory = ::mmap(nullptr, capacity, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
     if (memory != MAP_FAILED) {
       // Otherwise a forked child would keep the file's space allocated after deletion.
@@ -317,9 +317,9 @@ char* Map(int descriptor, std::uint64_t capacity) {
   return static_cast<char*>(memory);
 }
 
-bool AllocationIsAPromise(int descriptor) {
+bool GuaranteesAllocation(int descriptor) {
   struct statfs status;
-  if (Uninterrupted([&] { return ::fstatfs(descriptor, &status); }) != 0) {
+  if (RetryOnEintr([&] { return ::fstatfs(descriptor, &status); }) != 0) {
     return false;
   }
   const auto magic = static_cast<long>(status.f_type);
@@ -329,7 +329,7 @@ bool AllocationIsAPromise(int descriptor) {
 // Returns false if the file system does not support this fallocate mode.
 Result<bool> Allocate(int descriptor, const std::string& path, int mode, std::uint64_t capacity) {
   const int result =
-      Uninterrupted([&] { return ::fallocate(descriptor, mode, 0, static_cast<off_t>(capacity)); });
+      RetryOnEintr([&] { return ::fallocate(descriptor, mode, 0, static_cast<off_t>(capacity)); });
   if (result == 0) {
     return true;
   }
@@ -348,7 +348,7 @@ struct Allocated {
 
 std::unique_ptr<LogFile> Wrap(Allocated file, WalAppend way) {
   if (way == WalAppend::kMapped || (way == WalAppend::kAuto && file.by_fallocate &&
-                                    AllocationIsAPromise(file.descriptor.get()))) {
+                                    GuaranteesAllocation(file.descriptor.get()))) {
     if (char* const memory = Map(file.descriptor.get(), file.capacity); memory != nullptr) {
       return std::make_unique<MappedLogFile>(std::move(file.path), std::move(file.descriptor),
                                              file.capacity, memory);
@@ -370,7 +370,7 @@ Result<bool> Fill(int descriptor, const std::string& path, std::uint64_t capacit
 Result<bool> ZeroInPlace(int descriptor, const std::string& path, std::uint64_t capacity) {
   FIRN_TRY_ASSIGN(const std::uint64_t size, SizeOf(descriptor, path));
   if (size > capacity &&
-      Uninterrupted([&] { return ::ftruncate(descriptor, static_cast<off_t>(capacity)); }) != 0) {
+      RetryOnEintr([&] { return ::ftruncate(descriptor, static_cast<off_t>(capacity)); }) != 0) {
     return SystemError("truncate", path, errno);
   }
   FIRN_TRY_ASSIGN(const bool zeroed, Allocate(descriptor, path, FALLOC_FL_ZERO_RANGE, capacity));

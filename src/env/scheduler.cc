@@ -81,7 +81,7 @@ constexpr std::array<const char*, kLaneCount> kThreadNames = {
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
 // still hold after a resume.
-class WakefulClock final : public Clock {
+class BootTimeClock final : public Clock {
  public:
   std::chrono::milliseconds UnixNow() const override {
     timespec now{};
@@ -134,7 +134,7 @@ class ThreadScheduler final : public Scheduler {
   void RunTimers() FIRN_EXCLUDES(mutex_);
   bool LanesIdle() const FIRN_REQUIRES(mutex_);
 
-  const WakefulClock clock_{};
+  const BootTimeClock clock_{};
   Mutex mutex_;
   bool ending_ FIRN_GUARDED_BY(mutex_) = false;
   std::array<LaneState, kLaneCount> lanes_ FIRN_GUARDED_BY(mutex_);
@@ -357,10 +357,10 @@ class Threads final : public SharedThreads {
   std::vector<std::thread> threads_ FIRN_GUARDED_BY(mutex_);
 };
 
-class LanesOnThreads final : public Scheduler {
+class PooledScheduler final : public Scheduler {
  public:
-  explicit LanesOnThreads(std::shared_ptr<Threads> threads) : threads_(std::move(threads)) {}
-  ~LanesOnThreads() override { threads_->AwaitEnd(strands_); }
+  explicit PooledScheduler(std::shared_ptr<Threads> threads) : threads_(std::move(threads)) {}
+  ~PooledScheduler() override { threads_->AwaitEnd(strands_); }
 
   Result<void> Start(std::span<const Lane>) override {
     FIRN_TRY(threads_->Start());
@@ -405,7 +405,7 @@ Threads::~Threads() {
 }
 
 std::shared_ptr<Scheduler> Threads::MakeScheduler() {
-  return std::make_shared<LanesOnThreads>(std::static_pointer_cast<Threads>(shared_from_this()));
+  return std::make_shared<PooledScheduler>(std::static_pointer_cast<Threads>(shared_from_this()));
 }
 
 Result<void> Threads::Start() {

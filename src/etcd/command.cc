@@ -25,7 +25,7 @@ enum class CommandTag : std::uint8_t {
 };
 
 // Value of the `has_expired` byte that means: set, and followed by `expired_at`.
-constexpr std::uint8_t kExpiredAtMoment = 2;
+constexpr std::uint8_t kExpiredAtSequence = 2;
 
 Error BadCommand(std::string_view what) {
   return {ErrorCode::kCorruption, std::string("etcd command: ").append(what)};
@@ -73,7 +73,7 @@ struct CommandEncoder {
     Begin(CommandTag::kRevoke);
     PutVarint(out, revoke.lease);
     if (revoke.expired_at != 0) {
-      out.push_back(static_cast<char>(kExpiredAtMoment));
+      out.push_back(static_cast<char>(kExpiredAtSequence));
       PutVarint(out, revoke.expired_at);
     } else {
       out.push_back(revoke.has_expired ? '\1' : '\0');
@@ -120,7 +120,7 @@ Result<Command> TakeCommand(Decoder& in) {
       Revoke revoke{.lease = in.Varint()};
       const auto cause = in.Little<std::uint8_t>();
       revoke.has_expired = cause != 0;
-      revoke.expired_at = cause == kExpiredAtMoment ? in.Varint() : 0;
+      revoke.expired_at = cause == kExpiredAtSequence ? in.Varint() : 0;
       return Command(revoke);
     }
     case CommandTag::kCompact:

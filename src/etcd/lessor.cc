@@ -7,7 +7,7 @@ namespace firn::etcd {
 namespace {
 
 constexpr std::uint64_t kMsPerSecond = 1'000;
-constexpr std::uint64_t kNamedAgainMs = 3'000;
+constexpr std::uint64_t kRevokeRetryMs = 3'000;
 
 }  // namespace
 
@@ -54,12 +54,12 @@ std::vector<std::uint64_t> Lessor::TakeExpired(std::size_t count_max) {
     expired.push_back(lease);
     Leases::value_type& found = *leases_.find(lease);
     found.second.has_expired = true;
-    SetDue(found, NowMs() + kNamedAgainMs);
+    SetDue(found, NowMs() + kRevokeRetryMs);
   }
   return expired;
 }
 
-void Lessor::NoteRevokedInPart(std::uint64_t lease) {
+void Lessor::NotePartialRevoke(std::uint64_t lease) {
   if (const auto found = leases_.find(lease); found != leases_.end() && found->second.has_expired) {
     SetDue(*found, NowMs());
   }

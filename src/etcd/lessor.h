@@ -29,7 +29,7 @@ class Lessor {
   // revocation was lost.
   std::vector<std::uint64_t> TakeExpired(std::size_t count_max);
   // The lease had too many keys for one command. TakeExpired returns it again immediately.
-  void NoteRevokedInPart(std::uint64_t lease);
+  void NotePartialRevoke(std::uint64_t lease);
   // Does not renew an expired lease.
   LeaseAnswer Answer(const AskLease& question);
 

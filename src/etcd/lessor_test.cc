@@ -18,8 +18,8 @@ TEST(Lessor, ReportsExpiredLeaseUntilRevoked) {
   lessor.Pass(milliseconds(1));
   EXPECT_EQ(lessor.TakeExpired(9), Leases{2});
   EXPECT_EQ(lessor.TakeExpired(9), Leases{}) << "its revocation is on the way";
-  lessor.NoteRevokedInPart(2);
-  lessor.NoteRevokedInPart(1);
+  lessor.NotePartialRevoke(2);
+  lessor.NotePartialRevoke(1);
   EXPECT_EQ(lessor.TakeExpired(9), Leases{2});
   lessor.Pass(milliseconds(5'000));
   EXPECT_EQ(lessor.TakeExpired(1).size(), 1u);

@@ -25,7 +25,7 @@ std::string Describe(const Event& event) {
 
 class Listener final : public WatchReceiver {
  public:
-  void Take(WatchNews news) override {
+  void Take(WatchNotification news) override {
     heard += std::to_string(news.watch) + ":";
     for (const SharedEvent& event : news.events) {
       heard += " " + *event;

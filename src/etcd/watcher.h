@@ -30,7 +30,7 @@ namespace firn::etcd {
 using SharedEvent = std::shared_ptr<const std::string>;
 
 // One notification for a watcher.
-struct WatchNews {
+struct WatchNotification {
   std::int64_t watch = 0;             // Watch ID, or kAllWatches.
   std::uint64_t revision = 0;         // Store revision at delivery.
   std::vector<SharedEvent> events{};  // Empty in a progress notification.
@@ -44,7 +44,7 @@ class WatchReceiver {
  public:
   virtual ~WatchReceiver() = default;
   // Must not block or drop the notification.
-  virtual void Take(WatchNews news) = 0;
+  virtual void Take(WatchNotification news) = 0;
   // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
   virtual bool HasRoom() const = 0;
 };

@@ -115,13 +115,13 @@ void Memtable::Cursor::SeekToLast() {
 
 void Memtable::Cursor::PrefetchLeaf(std::string_view key) const { tree_->PrefetchLeafOf(key); }
 
-void Memtable::Cursor::PrefetchOnward() { AskAhead(kAskedEachStep); }
+void Memtable::Cursor::PrefetchOnward() { PrefetchForward(kAskedEachStep); }
 
 void Memtable::Cursor::FindRecord(std::string_view key) {
   slot_ = tree_->Locate(key, leaf_).index;
   asked_ = slot_;
   has_aimed_ = true;
-  AskAhead(1);
+  PrefetchForward(1);
 }
 
 void Memtable::Cursor::Seek(std::string_view key) {
@@ -141,7 +141,7 @@ void Memtable::Cursor::SeekForPrev(std::string_view key) {
 
 void Memtable::Cursor::Next() {
   ++slot_;
-  AskAhead(kAskedEachStep);
+  PrefetchForward(kAskedEachStep);
   ShowFromHere();
   if (record_ != nullptr) {
     PrefetchValue(state_.value);
@@ -149,7 +149,7 @@ void Memtable::Cursor::Next() {
 }
 
 void Memtable::Cursor::Prev() {
-  AskBehind(kAskedEachStep);
+  PrefetchBackward(kAskedEachStep);
   ShowBeforeHere();
   if (record_ != nullptr) {
     PrefetchValue(state_.value);
@@ -159,17 +159,17 @@ void Memtable::Cursor::Prev() {
 void Memtable::Cursor::EnterFront() {
   slot_ = 0;
   asked_ = 0;
-  AskAhead(kSlotsAhead);
+  PrefetchForward(kSlotsAhead);
 }
 
 void Memtable::Cursor::EnterBack() {
   slot_ = leaf_.count;
   asked_ = slot_;
-  AskBehind(kSlotsAhead);
+  PrefetchBackward(kSlotsAhead);
 }
 
-// AskAhead and AskBehind prefetch up to `more` additional records in their direction.
-void Memtable::Cursor::AskAhead(unsigned more) {
+// PrefetchForward and PrefetchBackward prefetch up to `more` additional records in their direction.
+void Memtable::Cursor::PrefetchForward(unsigned more) {
   asked_ = std::max(asked_, slot_);
   const unsigned end = std::min({leaf_.count, slot_ + kSlotsAhead, asked_ + more});
   for (; asked_ < end; ++asked_) {
@@ -180,7 +180,7 @@ void Memtable::Cursor::AskAhead(unsigned more) {
   }
 }
 
-void Memtable::Cursor::AskBehind(unsigned more) {
+void Memtable::Cursor::PrefetchBackward(unsigned more) {
   asked_ = std::min(asked_, slot_);
   const unsigned begin = slot_ - std::min(slot_, kSlotsAhead);
   for (; more > 0 && asked_ > begin; --more) {
@@ -283,7 +283,7 @@ void Memtable::Cursor::PrevOverTombstones(const std::optional<std::string_view>&
 // Moves to the first visible key at or after the slot.
 void Memtable::Cursor::ShowFromHere() {
   while (true) {
-    for (; slot_ < leaf_.count; ++slot_, AskAhead(kAskedEachStep)) {
+    for (; slot_ < leaf_.count; ++slot_, PrefetchForward(kAskedEachStep)) {
       if (Show()) {
         return;
       }
@@ -305,7 +305,7 @@ void Memtable::Cursor::ShowBeforeHere() {
       if (Show()) {
         return;
       }
-      AskBehind(kAskedEachStep);
+      PrefetchBackward(kAskedEachStep);
     }
     if (leaf_.prev == kNoRef) {
       record_ = nullptr;

@@ -120,8 +120,8 @@ class Memtable::Cursor {
   unsigned CountUpTo(std::string_view limit, unsigned begin, unsigned end, bool inclusive) const;
   void EnterFront();
   void EnterBack();
-  void AskAhead(unsigned more);
-  void AskBehind(unsigned more);
+  void PrefetchForward(unsigned more);
+  void PrefetchBackward(unsigned more);
   void ShowFromHere();
   void ShowBeforeHere();
   bool Show();

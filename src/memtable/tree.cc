@@ -114,13 +114,13 @@ std::optional<MemtableTree::Visit> MemtableTree::TryDescend(std::string_view key
 
 double MemtableTree::ApproximateFractionBefore(std::string_view key) const {
   for (;;) {
-    if (const auto share = TryShare(key)) {
+    if (const auto share = TryFractionBefore(key)) {
       return *share;
     }
   }
 }
 
-std::optional<double> MemtableTree::TryShare(std::string_view key) const {
+std::optional<double> MemtableTree::TryFractionBefore(std::string_view key) const {
   double share = 0;
   double width = 1;
   for (const Node* node = NodeAt(root_.load(std::memory_order_acquire));;) {

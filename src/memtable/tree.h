@@ -160,7 +160,7 @@ class MemtableTree {
   std::optional<Slot> SearchTies(const Node& node, std::uint32_t version, std::string_view key,
                                  unsigned first) const;
   std::optional<ArenaRef> TryChild(const Visit& inner, std::string_view key) const;
-  std::optional<double> TryShare(std::string_view key) const;
+  std::optional<double> TryFractionBefore(std::string_view key) const;
   std::optional<Visit> TryDescend(std::string_view key, unsigned level = 0) const;
   static bool TryView(const Visit& leaf, LeafView& view);
   // The child of an inner node that covers the key, and the marks that apply to the reader.

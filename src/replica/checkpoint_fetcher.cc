@@ -72,7 +72,7 @@ struct CheckpointFetcher::Fetch {
 
   KeptFiles finished;
   bool is_given_up = false;
-  bool is_in_the_way = false;  // The log needs the space: keep no files.
+  bool must_free_space = false;  // The log needs the space: keep no files.
 };
 
 CheckpointFetcher::CheckpointFetcher(Setup setup)
@@ -96,7 +96,7 @@ CheckpointFetcher::~CheckpointFetcher() = default;
 
 void CheckpointFetcher::Begin(NodeId from, std::string message, const StateSnapshot& state) {
   const Result<std::uint64_t> checkpoint = DecodeCheckpointId(state.data);
-  if (!checkpoint || preparing_.is_under_way() || writing_.is_under_way()) {
+  if (!checkpoint || preparing_.is_in_flight() || writing_.is_in_flight()) {
     return;
   }
   unneeded_ticks_ = 0;
@@ -217,7 +217,7 @@ void CheckpointFetcher::Tick() {
     return;
   }
   ++fetch_->idle_ticks;
-  if (fetch_->idle_ticks >= setup_.patience_ticks) {
+  if (fetch_->idle_ticks >= setup_.timeout_ticks) {
     GiveUp();
   } else if (fetch_->idle_ticks % setup_.resend_ticks == 0) {
     fetch_->asked = fetch_->written;
@@ -387,7 +387,7 @@ void CheckpointFetcher::Abandon() {
   if (lost->path.empty()) {
     return;
   }
-  if (lost->is_in_the_way || lost->finished.size() <= kept_.size()) {
+  if (lost->must_free_space || lost->finished.size() <= kept_.size()) {
     to_remove_.push_back(lost->store);
     return;
   }
@@ -398,7 +398,7 @@ void CheckpointFetcher::Abandon() {
 
 void CheckpointFetcher::MakeRoom() {
   if (fetch_) {
-    fetch_->is_in_the_way = true;
+    fetch_->must_free_space = true;
     GiveUp();
   }
   ForgetKept();
@@ -421,7 +421,7 @@ void CheckpointFetcher::Remove(std::uint64_t store) { to_remove_.push_back(store
 // If a removal fails, the store is cleaned up after the next restart.
 void CheckpointFetcher::RemoveUnused() {
   static_cast<void>(removing_.Take());
-  if (to_remove_.empty() || removing_.is_under_way()) {
+  if (to_remove_.empty() || removing_.is_in_flight()) {
     return;
   }
   const std::string path = StorePath(setup_.node, to_remove_.back());

@@ -29,10 +29,10 @@ class CheckpointFetcher {
   struct Setup {
     const NodeSetup& node;  // Outlives the fetcher.
     PeerSender& peers;
-    std::uint64_t first_store = 0;       // Stores are numbered from here.
-    std::uint64_t resend_ticks = 10;     // Retry interval for missing chunks.
-    std::uint64_t patience_ticks = 200;  // The fetch aborts after this long without a chunk.
-    std::uint64_t kept_ticks = 1'200;    // Unused leftovers of a fetch expire after this long.
+    std::uint64_t first_store = 0;      // Stores are numbered from here.
+    std::uint64_t resend_ticks = 10;    // Retry interval for missing chunks.
+    std::uint64_t timeout_ticks = 200;  // The fetch aborts after this long without a chunk.
+    std::uint64_t kept_ticks = 1'200;   // Unused leftovers of a fetch expire after this long.
     std::function<void()> wake;
   };
   // A store that holds the state of the snapshot.
@@ -77,7 +77,7 @@ class CheckpointFetcher {
   using KeptFiles = std::map<std::string, Kept>;  // By name.
 
   bool is_busy() const {
-    return writing_.is_under_way() || preparing_.is_under_way() || looking_.is_under_way();
+    return writing_.is_in_flight() || preparing_.is_in_flight() || looking_.is_in_flight();
   }
   void LookForKept();
   void Ask();

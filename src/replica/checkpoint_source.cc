@@ -18,7 +18,7 @@ namespace {
 
 // A peer has only a few requests in flight, so any beyond this limit can be dropped.
 constexpr std::size_t kQuestionsMax = 64;
-// Lifetime of an unused checkpoint, as a multiple of patience_ticks.
+// Lifetime of an unused checkpoint, as a multiple of timeout_ticks.
 constexpr std::uint64_t kUnusedPatience = 6;
 
 }  // namespace
@@ -41,7 +41,7 @@ std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>
     unused_ticks_ = 0;
     return current_->state;
   }
-  if (!making_.is_under_way()) {
+  if (!making_.is_in_flight()) {
     const std::uint64_t id = ++ids_;
     making_.Start(Lane::kTransfer, [this, engine, id] { return Make(engine, id); });
   }
@@ -117,7 +117,7 @@ void CheckpointSource::NoteProgress(const std::vector<PeerProgress>& peers, LogI
 std::vector<NodeId> CheckpointSource::Tick() {
   std::vector<NodeId> given_up;
   for (auto& [peer, served] : served_) {
-    if (++served.idle_ticks > setup_.patience_ticks) {
+    if (++served.idle_ticks > setup_.timeout_ticks) {
       given_up.push_back(peer);
     }
   }
@@ -129,7 +129,7 @@ std::vector<NodeId> CheckpointSource::Tick() {
     served_.erase(peer);
   }
   unused_ticks_ = served_.empty() ? unused_ticks_ + 1 : 0;
-  if (current_ && unused_ticks_ > kUnusedPatience * setup_.patience_ticks) {
+  if (current_ && unused_ticks_ > kUnusedPatience * setup_.timeout_ticks) {
     to_remove_.push_back(current_->id);
     current_.reset();
   }
@@ -140,7 +140,7 @@ std::vector<NodeId> CheckpointSource::Tick() {
 // If a removal fails, the next OpenNode cleans up.
 void CheckpointSource::RemoveUnused() {
   static_cast<void>(removing_.Take());
-  if (to_remove_.empty() || removing_.is_under_way() || answering_.is_under_way()) {
+  if (to_remove_.empty() || removing_.is_in_flight() || answering_.is_in_flight()) {
     return;
   }
   const std::string path = PathOf(to_remove_.back());
@@ -168,7 +168,7 @@ void CheckpointSource::Turn() {
 }
 
 void CheckpointSource::AnswerQuestions() {
-  while (!questions_.empty() && !answering_.is_under_way()) {
+  while (!questions_.empty() && !answering_.is_in_flight()) {
     const Question question = std::move(questions_.front());
     questions_.pop_front();
     const bool is_here = current_ && current_->id == question.request.checkpoint;

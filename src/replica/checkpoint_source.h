@@ -105,7 +105,7 @@ class CheckpointSource {
     std::string directory;  // The node's directory.
     PeerSender& peers;
     std::uint64_t first_id = 0;  // Ids count up from here and never repeat (DriverConfig::boot).
-    std::uint64_t patience_ticks = 100;
+    std::uint64_t timeout_ticks = 100;
     std::function<void()> wake;
   };
   explicit CheckpointSource(Setup setup);

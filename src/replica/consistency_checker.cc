@@ -71,7 +71,7 @@ void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
     to_announce_.push_back(
         {.kind = AuditSum::Kind::kHistory, .index = state.index, .sum = state.checksum});
   }
-  if (state.index.value % setup_.rows_interval == 0 && !hash_.is_under_way()) {
+  if (state.index.value % setup_.rows_interval == 0 && !hash_.is_in_flight()) {
     hashing_ = state.index;
     hash_.Start(Lane::kTransfer, [engine = machine.shared_engine(),
                                   hash = PrepareHashOfRows(machine.engine(), RetentionOf(state))] {

@@ -52,7 +52,7 @@ Result<bool> FitsOneEntry(const Command& command) {
 Driver::Driver(const DriverConfig& config, const DriverParts& parts)
     : config_(config),
       parts_(parts),
-      disk_(config.election_ticks, config.disk_patience_ticks),
+      disk_(config.election_ticks, config.disk_timeout_ticks),
       durable_vote_(parts.node.vote_file->record()),
       store_(durable_vote_.store),
       proposals_({.boot = config.boot,
@@ -62,7 +62,7 @@ Driver::Driver(const DriverConfig& config, const DriverParts& parts)
       reads_({.clock = parts.scheduler.clock(),
               .node = config.id,
               .boot = config.boot,
-              .patience_ticks = config.election_ticks,
+              .timeout_ticks = config.election_ticks,
               .reuses_contexts = IsPlanted(config.defect, PlantedDefect::kReadContextReused),
               .gathers = config.gathers}),
       forwarder_(
@@ -78,13 +78,13 @@ Driver::Driver(const DriverConfig& config, const DriverParts& parts)
                .directory = parts.setup.directory,
                .peers = parts.peers,
                .first_id = config.boot,
-               .patience_ticks = 10 * config.election_ticks,
+               .timeout_ticks = 10 * config.election_ticks,
                .wake = parts.wake}),
       fetcher_({.node = parts.setup,
                 .peers = parts.peers,
                 .first_store = durable_vote_.store + 1,
                 .resend_ticks = config.election_ticks,
-                .patience_ticks = 20 * config.election_ticks,
+                .timeout_ticks = 20 * config.election_ticks,
                 .wake = parts.wake}),
       write_(parts.scheduler, parts.wake),
       release_(parts.scheduler, parts.wake),
@@ -707,7 +707,7 @@ Result<void> Driver::TrimLog() {
     log().Trim(point);
     machine().SetMinLogSegment(log().min_live_segment());
   }
-  if (flushed.min_log_segment > released_ && !release_.is_under_way()) {
+  if (flushed.min_log_segment > released_ && !release_.is_in_flight()) {
     released_ = flushed.min_log_segment;
     release_.Start(Lane::kFlush,
                    [&log = log(), min_live = released_] { return log.ReleaseSegments(min_live); });
@@ -753,7 +753,7 @@ Result<void> Driver::SyncBehind() {
   if (std::optional<Result<void>> synced = sync_.Take()) {
     FIRN_TRY(*synced);
   }
-  if (is_unsynced_ && !sync_.is_under_way() && ticks_ % kSyncTicks == 0) {
+  if (is_unsynced_ && !sync_.is_in_flight() && ticks_ % kSyncTicks == 0) {
     is_unsynced_ = false;
     sync_.Start(Lane::kTransfer, [&log = log()] { return log.Sync(); });
   }
@@ -761,7 +761,7 @@ Result<void> Driver::SyncBehind() {
 }
 
 Result<void> Driver::WatchDisk() {
-  const DiskStallDetector::Advice advice = disk_.Tick(write_.is_under_way(), IsFull(), is_leader());
+  const DiskStallDetector::Advice advice = disk_.Tick(write_.is_in_flight(), IsFull(), is_leader());
   raft_->ReportDisk(disk_.is_stalled());
   switch (advice) {
     case DiskStallDetector::Advice::kGoOn: return {};

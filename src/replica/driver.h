@@ -56,16 +56,16 @@ namespace firn {
 
 class DiskStallDetector {
  public:
-  // `patience_ticks` is the longest a write may take.
-  DiskStallDetector(std::uint64_t election_ticks, std::uint64_t patience_ticks)
-      : election_ticks_(election_ticks), patience_ticks_(patience_ticks) {}
+  // `timeout_ticks` is the longest a write may take.
+  DiskStallDetector(std::uint64_t election_ticks, std::uint64_t timeout_ticks)
+      : election_ticks_(election_ticks), timeout_ticks_(timeout_ticks) {}
 
   enum class Advice : std::uint8_t { kGoOn, kHandOver, kGiveUp };
   // `is_writing`: a write is in flight. `is_full`: the node is waiting for disk space.
   Advice Tick(bool is_writing, bool is_full, bool is_leader) {
     write_ticks_ = is_writing ? write_ticks_ + 1 : 0;
     full_ticks_ = is_full ? full_ticks_ + 1 : 0;
-    if (write_ticks_ > patience_ticks_) {
+    if (write_ticks_ > timeout_ticks_) {
       return Advice::kGiveUp;
     }
     return is_leader && overdue_ticks() == election_ticks_ ? Advice::kHandOver : Advice::kGoOn;
@@ -91,7 +91,7 @@ class DiskStallDetector {
   std::uint64_t overdue_ticks() const { return std::max(write_ticks_, full_ticks_); }
 
   const std::uint64_t election_ticks_;
-  const std::uint64_t patience_ticks_;
+  const std::uint64_t timeout_ticks_;
   std::uint64_t write_ticks_ = 0;
   std::uint64_t full_ticks_ = 0;
   bool log_is_full_ = false;
@@ -117,7 +117,7 @@ class RetiredStores {
   // Closes stores and removes unreferenced ones. Closing waits for compactions, so it uses a lane.
   void Turn() {
     static_cast<void>(closing_.Take());
-    if (!to_close_.empty() && !closing_.is_under_way()) {
+    if (!to_close_.empty() && !closing_.is_in_flight()) {
       closing_.Start(Lane::kTransfer, [engine = std::move(to_close_.back())]() mutable {
         const Result<void> closed = engine->Close();
         engine.reset();
@@ -161,7 +161,7 @@ struct DriverConfig {
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
   // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
   bool gathers = false;
-  std::uint64_t disk_patience_ticks = 600;       // A write that takes longer stops the node.
+  std::uint64_t disk_timeout_ticks = 600;        // A write that takes longer stops the node.
   std::uint64_t audit_history_interval = 1'024;  // Entries between checksum comparisons.
   std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
   ReplicaTimings* timings = nullptr;                           // Optional. Must outlive the driver.

@@ -17,7 +17,7 @@ constexpr std::size_t kTakenMax = 16 << 10;
 constexpr std::size_t kWindowsMax = 64;
 
 // Grace period for replies from a former leader.
-constexpr std::uint64_t kFarewellTicks = 2;
+constexpr std::uint64_t kGraceTicks = 2;
 
 void PutId(std::string& out, const ForwardId& id) {
   PutLittle(out, id.boot);
@@ -201,7 +201,7 @@ void Forwarder::ReceiveReply(std::string_view bytes) {
 }
 
 void Forwarder::Hasten(Waiting& waiting) const {
-  waiting.ticks = std::max(waiting.ticks, setup_.patience_ticks - kFarewellTicks);
+  waiting.ticks = std::max(waiting.ticks, setup_.timeout_ticks - kGraceTicks);
 }
 
 void Forwarder::AbortPending(NodeId leader) {
@@ -222,7 +222,7 @@ void Forwarder::AbortPendingBefore(Term term) {
 
 void Forwarder::Tick() {
   for (auto waiting = waiting_.begin(); waiting != waiting_.end();) {
-    if (++waiting->second.ticks < setup_.patience_ticks) {
+    if (++waiting->second.ticks < setup_.timeout_ticks) {
       ++waiting;
       continue;
     }

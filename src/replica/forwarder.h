@@ -58,7 +58,7 @@ class Forwarder {
     PeerSender& peers;
     std::uint64_t boot = 0;  // DriverConfig::boot.
     Term born{};             // The term at startup.
-    std::uint64_t patience_ticks = 60;
+    std::uint64_t timeout_ticks = 60;
     // Limits on commands in flight. Any more are rejected, because the transport would drop them
     // silently.
     std::uint64_t waiting_max = 10'000;

@@ -28,11 +28,11 @@ class LaneTask {
   LaneTask(const LaneTask&) = delete;
   LaneTask& operator=(const LaneTask&) = delete;
 
-  bool is_under_way() const { return is_under_way_; }
+  bool is_in_flight() const { return is_in_flight_; }
 
   void Start(Lane lane, std::function<T()> work) {
-    FIRN_CHECK(!is_under_way_);
-    is_under_way_ = true;
+    FIRN_CHECK(!is_in_flight_);
+    is_in_flight_ = true;
     scheduler_.Submit(lane, [box = box_, work = std::move(work)]() mutable {
       T result = work();
       work = nullptr;  // Release its captures before the owner sees the result.
@@ -45,18 +45,18 @@ class LaneTask {
 
   // Returns the result once, after the job has finished.
   std::optional<T> Take() {
-    if (!is_under_way_) {
+    if (!is_in_flight_) {
       return std::nullopt;
     }
     MutexLock lock(box_->mutex);
     std::optional<T> result = std::exchange(box_->result, std::nullopt);
-    is_under_way_ = !result.has_value();
+    is_in_flight_ = !result.has_value();
     return result;
   }
 
   // Blocks until the job has finished, without taking its result.
   void Await() {
-    if (!is_under_way_) {
+    if (!is_in_flight_) {
       return;
     }
     MutexLock lock(box_->mutex);
@@ -74,7 +74,7 @@ class LaneTask {
 
   Scheduler& scheduler_;
   const std::shared_ptr<Box> box_;
-  bool is_under_way_ = false;
+  bool is_in_flight_ = false;
 };
 
 }  // namespace firn

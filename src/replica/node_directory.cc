@@ -85,12 +85,12 @@ Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
       return Error{ErrorCode::kAlreadyExists, directory + ": holds a node"};
     }
     if (!IsStoreOrCheckpoint(name) && name != kLogFolder && name != kJoinFileName &&
-        !IsPassedOver(name)) {
+        !IsIgnoredEntry(name)) {
       return Error{ErrorCode::kAlreadyExists, JoinPath(directory, name) + ": is not a node's"};
     }
   }
   for (const std::string& name : present) {
-    if (name != kJoinFileName && !IsPassedOver(name)) {
+    if (name != kJoinFileName && !IsIgnoredEntry(name)) {
       FIRN_TRY(RemoveFolder(files, JoinPath(directory, name)));
     }
   }
@@ -212,7 +212,7 @@ Result<std::vector<std::uint64_t>> StoresFrom(const NodeSetup& setup, std::uint6
   return numbers;
 }
 
-bool IsPassedOver(std::string_view name) { return name == "lost+found" || name.starts_with('.'); }
+bool IsIgnoredEntry(std::string_view name) { return name == "lost+found" || name.starts_with('.'); }
 
 Result<void> RemoveFolder(FileSystem& files, const std::string& path) {
   FIRN_TRY_ASSIGN(const auto names, files.List(path));
@@ -242,7 +242,7 @@ Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
   return BeginLog(setup, identity, initial);
 }
 
-Result<void> FoundOnStore(const NodeSetup& setup, const Identity& identity) {
+Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity) {
   ReplicaState state;
   {
     FIRN_TRY_ASSIGN(const auto machine, OpenStore(setup, kFirstStore));

@@ -64,7 +64,7 @@ Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
 // first store, and no log. Preserves values, revisions and sessions. The log index jumps far ahead,
 // so that later revisions the old cluster may have issued are never reused. The etcd revision jumps
 // too, and its history is marked as compacted.
-Result<void> FoundOnStore(const NodeSetup& setup, const Identity& identity);
+Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity);
 
 // kNotFound if there is no node. kCorruption if something is corrupt or missing, or if the machine
 // rebooted while the node ran at process durability and there are other voters. kBusy if another
@@ -83,7 +83,7 @@ Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uin
 
 // Whether a directory with only this entry still counts as empty: lost+found, and the dotfiles that
 // packages and version control use as placeholders.
-bool IsPassedOver(std::string_view name);
+bool IsIgnoredEntry(std::string_view name);
 
 // Removes a directory that has only files in it.
 Result<void> RemoveFolder(FileSystem& files, const std::string& path);

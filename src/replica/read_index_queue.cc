@@ -10,7 +10,7 @@
 namespace firn {
 namespace {
 
-// Timeout for reads while there is no leader. All timeouts are multiples of patience_ticks.
+// Timeout for reads while there is no leader. All timeouts are multiples of timeout_ticks.
 constexpr std::uint64_t kLeaderlessPatience = 3;
 // Timeout for reads that make no progress.
 constexpr std::uint64_t kStallPatience = 10;
@@ -45,7 +45,7 @@ void ReadIndexQueue::AwaitIndex(LogIndex index, Reply reply) {
 // After a leader change or a timeout, the round restarts with a new context.
 std::optional<std::string> ReadIndexQueue::StartRound(const LeaderInfo& leader_info) {
   if (round_ &&
-      (round_->ticks >= setup_.patience_ticks || round_->leader_info.leader != leader_info.leader ||
+      (round_->ticks >= setup_.timeout_ticks || round_->leader_info.leader != leader_info.leader ||
        round_->leader_info.term != leader_info.term)) {
     std::ranges::move(round_->replies, std::back_inserter(new_));
     round_.reset();
@@ -54,7 +54,7 @@ std::optional<std::string> ReadIndexQueue::StartRound(const LeaderInfo& leader_i
     return std::nullopt;
   }
   if (leader_info.leader == NodeId{}) {
-    if (new_ticks_ >= kLeaderlessPatience * setup_.patience_ticks) {
+    if (new_ticks_ >= kLeaderlessPatience * setup_.timeout_ticks) {
       for (const Reply& reply : std::exchange(new_, {})) {
         reply(CommandStatus::kUnknown);
       }
@@ -121,7 +121,7 @@ void ReadIndexQueue::GiveUp() {
 void ReadIndexQueue::Tick() {
   const bool is_waited_for = !new_.empty() || round_ || !confirmed_.empty();
   stalled_ticks_ = is_waited_for ? stalled_ticks_ + 1 : 0;
-  if (stalled_ticks_ >= kStallPatience * setup_.patience_ticks) {
+  if (stalled_ticks_ >= kStallPatience * setup_.timeout_ticks) {
     stalled_ticks_ = 0;
     GiveUp();
   }
@@ -130,7 +130,7 @@ void ReadIndexQueue::Tick() {
     ++round_->ticks;
   }
   for (auto awaited = awaited_.begin(); awaited != awaited_.end();) {
-    if (++awaited->second.ticks < kApplyPatience * setup_.patience_ticks) {
+    if (++awaited->second.ticks < kApplyPatience * setup_.timeout_ticks) {
       ++awaited;
       continue;
     }

@@ -33,9 +33,9 @@ class ReadIndexQueue {
     const Clock& clock;
     NodeId node;
     std::uint64_t boot = 0;
-    std::uint64_t patience_ticks = 10;  // Timeout before a round is retried.
-    bool reuses_contexts = false;       // A planted defect.
-    bool gathers = false;               // AdaptiveBatcher's `first_waits` (proposals.h).
+    std::uint64_t timeout_ticks = 10;  // Timeout before a round is retried.
+    bool reuses_contexts = false;      // A planted defect.
+    bool gathers = false;              // AdaptiveBatcher's `first_waits` (proposals.h).
   };
   // This node's view of the leader.
   struct LeaderInfo {

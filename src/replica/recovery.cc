@@ -184,7 +184,7 @@ Result<void> UnfinishedNode::Take(std::uint64_t former) {
   FIRN_TRY_ASSIGN(const auto present, std::move(names));
   const Error taken{ErrorCode::kAlreadyExists, setup_.directory + ": is not empty"};
   if (std::ranges::find(present, kRecoveredFileName) == present.end() &&
-      !std::ranges::all_of(present, IsPassedOver)) {
+      !std::ranges::all_of(present, IsIgnoredEntry)) {
     return taken;
   }
   FIRN_TRY_ASSIGN(lock_, files.Lock(mark));
@@ -228,7 +228,7 @@ Result<void> UnfinishedNode::Remove() {
 
 Result<Identity> UnfinishedNode::Found(NodeId node) {
   const Identity identity{.cluster = NewId(), .node = node, .directory = NewId()};
-  FIRN_TRY(FoundOnStore(setup_, identity));
+  FIRN_TRY(BootstrapFromStore(setup_, identity));
   is_done_ = true;
   return identity;
 }

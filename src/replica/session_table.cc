@@ -132,7 +132,7 @@ Result<SessionTable::TagState> SessionTable::Check(const RequestTag& tag) const 
   return TagState{.remembered = remembered->outcome};
 }
 
-bool SessionTable::IsOfAnother(std::uint64_t id, std::string_view user) const {
+bool SessionTable::IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const {
   const auto session = sessions_.find(id);
   return session != sessions_.end() && !session->second.owner.empty() &&
          session->second.owner != user;

@@ -66,7 +66,7 @@ class SessionTable {
   // Whether the command under this tag was applied before.
   Result<TagState> Check(const RequestTag& tag) const;
   // Whether the session exists and another user owns it. False if it has no owner.
-  bool IsOfAnother(std::uint64_t id, std::string_view user) const;
+  bool IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const;
 
   struct Use {
     std::string_view user{};  // Empty if anonymous.

@@ -106,7 +106,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   FIRN_CHECK(entry.index == state_.index.Next(), entry.index, state_.index);
   Applied applied;
   const std::uint64_t shift =
-      IsPlanted(defect_, PlantedDefect::kLocalRevisions) ? applied_in_this_life_ % 8 : 0;
+      IsPlanted(defect_, PlantedDefect::kLocalRevisions) ? applied_since_start_ % 8 : 0;
   Group group{.first_revision = FirstRevisionAfter(state_) + shift,
               .count = 0,
               .operations = {},
@@ -136,7 +136,7 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
       return {};
     };
     FIRN_TRY(VisitGroup(entry.data, run));
-    if (IsPlanted(defect_, PlantedDefect::kAppliedTwice) && applied_in_this_life_ == 0) {
+    if (IsPlanted(defect_, PlantedDefect::kAppliedTwice) && applied_since_start_ == 0) {
       applied.outcomes.clear();
       FIRN_TRY(VisitGroup(entry.data, run));
     }
@@ -201,7 +201,7 @@ bool StateMachine::IsPermittedNow(const Author& author) const {
 }
 
 bool StateMachine::MayUse(std::uint64_t session, const Author& author) const {
-  return !state_.etcd.auth_enabled || !sessions_.IsOfAnother(session, author.user);
+  return !state_.etcd.auth_enabled || !sessions_.IsOwnedByOtherUser(session, author.user);
 }
 
 Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
@@ -243,12 +243,12 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   if (result.refusal == etcd::TxnError::kNone) {
     TellLessor(request.command);
   } else if (revoke != nullptr && result.refusal == etcd::TxnError::kTooManyKeys) {
-    lessor_.NoteRevokedInPart(revoke->lease);
+    lessor_.NotePartialRevoke(revoke->lease);
   }
   if (before == etcd::StoreState{}) {
     engine_->SetRetention(RetentionOf(state_));
   } else if (state_.etcd.compacted != before.compacted) {
-    engine_->NotePastGivenUp();
+    engine_->NoteHistoryTrimmed();
   }
   // A follower derives the entry's index from this revision, so it must not run ahead.
   const std::uint64_t revision_max = (state_.index.Next().Next().value << kOrdinalBits) - 2;
@@ -367,7 +367,7 @@ void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
   if (state_.revision_floor <= entry.index.Next().value << kOrdinalBits) {
     state_.revision_floor = 0;
   }
-  ++applied_in_this_life_;
+  ++applied_since_start_;
 }
 
 // --- Replica state.

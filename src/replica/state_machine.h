@@ -128,7 +128,7 @@ class StateMachine {
 
   PlantedDefect defect_ = PlantedDefect::kNone;
   // For planted defects only.
-  std::uint64_t applied_in_this_life_ = 0;  // Entries.
+  std::uint64_t applied_since_start_ = 0;  // Entries.
   Membership membership_at_start_;
 };
 

@@ -58,7 +58,7 @@ class SortingTest : public testing::Test {
   posix::Descriptor Connect() {
     std::array<int, 2> ends{};
     EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()), 0);
-    sorter_.Add(std::make_shared<AcceptedSocket>(posix::Descriptor(ends[1])));
+    mux_.Add(std::make_shared<AcceptedSocket>(posix::Descriptor(ends[1])));
     loop_->PostAndWait([] {});
     return posix::Descriptor(ends[0]);
   }
@@ -72,9 +72,9 @@ class SortingTest : public testing::Test {
   std::promise<std::string> grpc_;
   std::promise<std::string> http_;
   const std::unique_ptr<EventLoop> loop_ = EventLoop::Start("firn-test", clock_).value();
-  ConnectionMux sorter_{{.loop = *loop_,
-                         .take_grpc = [this](const auto&) { grpc_.set_value("gRPC"); },
-                         .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};
+  ConnectionMux mux_{{.loop = *loop_,
+                      .take_grpc = [this](const auto&) { grpc_.set_value("gRPC"); },
+                      .take_http = [this](const auto&) { http_.set_value("HTTP"); }}};
 };
 
 TEST_F(SortingTest, RoutesConnectionsByProtocol) {

@@ -86,7 +86,7 @@ void ClientListener::Start(const Clock& clock, const ConnectionLimits& limits, S
 void ClientListener::Stop() {
   if (thread_) {
     const char byte = 0;
-    static_cast<void>(posix::Uninterrupted([&] { return ::write(wake_write_.get(), &byte, 1); }));
+    static_cast<void>(posix::RetryOnEintr([&] { return ::write(wake_write_.get(), &byte, 1); }));
     thread_.reset();
   }
   sockets_.clear();
@@ -201,7 +201,7 @@ namespace {
 
 constexpr std::string_view kHttp2Begin = "PRI";
 // Peek limit. A longer ClientHello is assumed to be gRPC.
-constexpr std::size_t kLookedAtMax = std::size_t{16} << 10;
+constexpr std::size_t kPeekBytesMax = std::size_t{16} << 10;
 
 struct Hello {
   bool has_come = false;
@@ -250,7 +250,7 @@ std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls) {
     return common == kHttp2Begin.size() ? std::optional(ClientProtocol::kGrpc) : std::nullopt;
   }
   const Hello hello = ReadHello(begin);
-  if (!hello.has_come && begin.size() < kLookedAtMax) {
+  if (!hello.has_come && begin.size() < kPeekBytesMax) {
     return std::nullopt;
   }
   return hello.has_come && hello.speaks_http1 ? ClientProtocol::kHttp : ClientProtocol::kGrpc;
@@ -279,8 +279,8 @@ class ConnectionMux::Newcomer final : public EventLoop::Connection {
 
  private:
   void Look() {
-    std::array<char, kLookedAtMax> begin;
-    const ssize_t size = posix::Uninterrupted(
+    std::array<char, kPeekBytesMax> begin;
+    const ssize_t size = posix::RetryOnEintr(
         [&] { return ::recv(descriptor(), begin.data(), begin.size(), MSG_PEEK); });
     const Setup& setup = state_->setup;
     const std::optional<ClientProtocol> protocol =

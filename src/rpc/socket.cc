@@ -44,7 +44,7 @@ StreamSocket::StreamSocket(std::shared_ptr<AcceptedSocket> socket, const TlsCont
 
 ssize_t StreamSocket::Read(std::span<char> buffer) {
   if (!tls_) {
-    return posix::Uninterrupted(
+    return posix::RetryOnEintr(
         [&] { return ::recv(descriptor(), buffer.data(), buffer.size(), 0); });
   }
   ERR_clear_error();
@@ -55,7 +55,7 @@ ssize_t StreamSocket::Read(std::span<char> buffer) {
 
 ssize_t StreamSocket::Write(std::string_view bytes) {
   if (!tls_) {
-    return posix::Uninterrupted(
+    return posix::RetryOnEintr(
         [&] { return ::send(descriptor(), bytes.data(), bytes.size(), MSG_NOSIGNAL); });
   }
   ERR_clear_error();
@@ -359,7 +359,7 @@ Result<void> CheckTlsFiles(const TlsFiles& tls) {
   PemPair pair;
   FIRN_TRY_ASSIGN(pair.key, ReadPem(tls.key));
   FIRN_TRY_ASSIGN(pair.certificate, ReadPem(tls.certificate));
-  if (!BelongTogether(pair)) {
+  if (!KeyMatchesCertificate(pair)) {
     return Error{ErrorCode::kInvalidArgument,
                  tls.certificate + " and " + tls.key +
                      " are no certificate with its key, both as PEM: name those of this node"};

@@ -79,7 +79,7 @@ Result<std::unique_ptr<PreJoinService>> PreJoinService::Open(Setup setup) {
     return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
   };
   const MethodMap methods = {{PathOf(Method::kGetStatus), reply({})},
-                             {"", reply(StatusOf(NotLetInYet(setup.why)))}};
+                             {"", reply(StatusOf(NotJoinedYet(setup.why)))}};
 
   const Config& config = setup.config;
   std::unique_ptr<PreJoinService> room(new PreJoinService(config.limits));
@@ -134,7 +134,7 @@ class Admitter {
   std::vector<ProbeResult> Meet(ClusterClient& others);
   Result<AdmittedNode> Join(ClusterClient& members, std::uint64_t cluster);
   Result<void> NoteAttempt(const std::string& through);
-  Result<void> OpenRoom(const std::string& why);
+  Result<void> StartPreJoinService(const std::string& why);
 
   bool IsStopping() const { return setup_.is_stopping && setup_.is_stopping(); }
 
@@ -195,7 +195,7 @@ Error Admitter::AwaitEnd(const std::string& caller) {
                           " is empty: if its disk is not mounted, mount it and start again; if it "
                           "is lost, start with --join and the client address of a member";
   Log(LogLevel::kError, "no cluster is founded here", {{"why", why}});
-  if (const Result<void> opened = OpenRoom(why); !opened) {
+  if (const Result<void> opened = StartPreJoinService(why); !opened) {
     return opened.error();
   }
   while (!IsStopping()) {
@@ -225,7 +225,7 @@ Result<AdmittedNode> Admitter::Enter(const std::string& through) {
   FIRN_TRY_ASSIGN(const auto others, setup_.ask(list_));
   Log(LogLevel::kInfo, "asking to be added to a cluster", {{"through", through}});
   if (list_.size() > 1) {  // Other listed nodes may probe this one first.
-    FIRN_TRY(OpenRoom("it asks " + through));
+    FIRN_TRY(StartPreJoinService("it asks " + through));
   }
   std::string caller;
   const std::chrono::nanoseconds patience = setup_.scheduler->clock().Now() + kPatience;
@@ -251,7 +251,7 @@ Result<AdmittedNode> Admitter::Enter(const std::string& through) {
     if (is_patience_over && !std::exchange(is_told, true)) {
       Log(LogLevel::kWarning, "nobody is found who belongs to a cluster", {{"met", Describe(met)}});
     }
-    FIRN_TRY(OpenRoom("it waits for a member of a cluster at " + through));
+    FIRN_TRY(StartPreJoinService("it waits for a member of a cluster at " + through));
     if (IsStopping() || !others->Pause()) {
       return Error{ErrorCode::kClosed,
                    "told to stop before a member of a cluster was found at " + through};
@@ -300,7 +300,7 @@ Result<AdmittedNode> Admitter::Join(ClusterClient& members, std::uint64_t cluste
   return AdmittedNode{.identity = identity, .arrival = Arrival::kJoined};
 }
 
-Result<void> Admitter::OpenRoom(const std::string& why) {
+Result<void> Admitter::StartPreJoinService(const std::string& why) {
   if (setup_.on_wait) {
     setup_.on_wait(why);
   }

@@ -22,7 +22,7 @@ namespace firn::server {
 namespace {
 
 constexpr std::chrono::milliseconds kAttemptMax{5'000};
-constexpr std::chrono::milliseconds kGlimpseMax{1'000};
+constexpr std::chrono::milliseconds kProbeTimeout{1'000};
 constexpr std::chrono::milliseconds kRetry{200};
 
 // Whether the code may mean a failed connection or a timeout rather than a server's reply.
@@ -89,7 +89,7 @@ bool ClusterClient::Pause() {
 Result<Neighbour> ClusterClient::Ask(const std::string& endpoint) {
   const auto stub = StubOf(endpoint, credentials_);
   grpc::ClientContext context;
-  EndWithin(context, kGlimpseMax);
+  EndWithin(context, kProbeTimeout);
   v1::GetStatusResponse response;
   const grpc::Status status = stub->GetStatus(&context, {}, &response);
   if (!status.ok()) {

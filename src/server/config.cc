@@ -41,7 +41,7 @@ struct Listener {
   std::string address;
   bool has_tls;
   // False for the status pages: they never had TLS or auth, and existing setups must still start.
-  bool has_to_be_asked_for;
+  bool requires_insecure;
   std::string_view permits;
 };
 
@@ -76,7 +76,7 @@ bool IsLoopback(std::string_view address) {
 
 Result<void> CheckExposure(const Config& config) {
   for (const Listener& listener : OpenListeners(config)) {
-    if (listener.has_to_be_asked_for && !config.insecure) {
+    if (listener.requires_insecure && !config.insecure) {
       return Error{ErrorCode::kInvalidArgument,
                    std::string(listener.setting) + " " + listener.address +
                        " can be reached from other machines without TLS: set up certificates, or "
@@ -278,8 +278,8 @@ Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
 }
 
 // A wildcard address cannot be advertised.
-Result<void> CheckTold(const std::string& name, const std::string& address,
-                       const std::string& advertised) {
+Result<void> CheckAdvertisedAddress(const std::string& name, const std::string& address,
+                                    const std::string& advertised) {
   const std::string host = address.substr(0, address.rfind(':'));
   if (advertised.empty() && (host == "0.0.0.0" || host == "[::]" || host == "*")) {
     const std::string kind = name.substr(0, name.size() - std::string_view("listen").size());
@@ -403,9 +403,9 @@ Result<void> CheckConfig(const Config& config) {
   if (config.listen.empty() || config.peer_listen.empty()) {
     return Bad("listen and peer-listen have to be host:port");
   }
-  FIRN_TRY(CheckTold("listen", config.listen, config.advertise));
-  FIRN_TRY(CheckTold("peer-listen", config.peer_listen, config.peer_advertise));
-  FIRN_TRY(CheckTold("etcd-listen", config.etcd_listen, config.etcd_advertise));
+  FIRN_TRY(CheckAdvertisedAddress("listen", config.listen, config.advertise));
+  FIRN_TRY(CheckAdvertisedAddress("peer-listen", config.peer_listen, config.peer_advertise));
+  FIRN_TRY(CheckAdvertisedAddress("etcd-listen", config.etcd_listen, config.etcd_advertise));
   FIRN_TRY(CheckTls(config.tls, "tls"));
   FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
   if (config.peer_tls.is_on() && config.peer_tls.authority.empty()) {

@@ -70,7 +70,7 @@ bool IsClosedByPeer(const posix::Descriptor& socket) {
   ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
   char byte = 0;
   for (;;) {
-    const ssize_t got = posix::Uninterrupted([&] { return ::read(socket.get(), &byte, 1); });
+    const ssize_t got = posix::RetryOnEintr([&] { return ::read(socket.get(), &byte, 1); });
     if (got <= 0) {
       return got == 0 || errno != EAGAIN;
     }
@@ -128,7 +128,7 @@ TEST_F(FloodTest, TheServerSendsItsSettingsWithoutWaitingForTheClient) {
   Start();
   const posix::Descriptor silent = ConnectTo(server_->addresses().client);
   char byte = 0;
-  EXPECT_EQ(posix::Uninterrupted([&] { return ::read(silent.get(), &byte, 1); }), 1);
+  EXPECT_EQ(posix::RetryOnEintr([&] { return ::read(silent.get(), &byte, 1); }), 1);
 }
 
 // The HTTP/2 preface is enough to keep a connection while there is room.

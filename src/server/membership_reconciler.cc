@@ -151,7 +151,7 @@ Result<void> MembershipReconciler::AwaitRemoval() {
     const bool may_be_removed =
         own != nullptr && !own->is_learner && status.raft.leader == NodeId{};
     silent = may_be_removed ? silent + 1 : 0;
-    if (is_told || (silent >= kSilentRounds && IsRemovedBySomebody(*others))) {
+    if (is_told || (silent >= kSilentRounds && PeerConfirmsRemoval(*others))) {
       setup_.on_removed();
       Log(LogLevel::kError, "this node was removed from its cluster",
           {{"advice", "delete " + setup_.directory +
@@ -166,7 +166,7 @@ Result<void> MembershipReconciler::AwaitRemoval() {
 
 // A peer that has applied at least as much as this voter and does not list it has applied its
 // removal.
-bool MembershipReconciler::IsRemovedBySomebody(ClusterClient& others) const {
+bool MembershipReconciler::PeerConfirmsRemoval(ClusterClient& others) const {
   const Identity& self = setup_.replica.identity();
   const ReplicaStatus status = setup_.replica.Status();
   return std::ranges::any_of(status.members, [&](const MemberStatus& member) {

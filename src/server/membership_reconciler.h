@@ -50,7 +50,7 @@ class MembershipReconciler {
   Result<void> SeekVote();
   Result<void> TellOfOtherClusters();
   Result<void> AwaitRemoval();
-  bool IsRemovedBySomebody(ClusterClient& others) const;
+  bool PeerConfirmsRemoval(ClusterClient& others) const;
   Result<std::unique_ptr<ClusterClient>> Ask(std::vector<std::string> endpoints) const;
 
   const Setup setup_;

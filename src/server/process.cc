@@ -82,7 +82,7 @@ Result<StopSignals> StopSignals::Install(Hangup hangup) {
 
 StopSignals::Reason StopSignals::Await() {
   char byte = 0;
-  static_cast<void>(posix::Uninterrupted([&] { return ::read(read_.get(), &byte, 1); }));
+  static_cast<void>(posix::RetryOnEintr([&] { return ::read(read_.get(), &byte, 1); }));
   return {.signal = byte};
 }
 
@@ -91,7 +91,7 @@ bool StopSignals::HasReason() const { return signals_seen.load() > 0 || is_raise
 void StopSignals::Raise() const {
   is_raised.store(true);
   const char byte = 0;
-  static_cast<void>(posix::Uninterrupted([&] { return ::write(write_.get(), &byte, 1); }));
+  static_cast<void>(posix::RetryOnEintr([&] { return ::write(write_.get(), &byte, 1); }));
 }
 
 // --- Process limits.
@@ -149,7 +149,7 @@ Result<void> NotifyServiceManager(std::string_view state) {
     return ::sendto(socket.get(), state.data(), state.size(), MSG_NOSIGNAL,
                     reinterpret_cast<const sockaddr*>(&address), length);
   };
-  if (!socket.valid() || posix::Uninterrupted(send) < 0) {
+  if (!socket.valid() || posix::RetryOnEintr(send) < 0) {
     return posix::SystemError("notify", path, errno);
   }
   return {};

@@ -73,7 +73,7 @@ constexpr std::chrono::seconds kSpaceAgain{10};
 constexpr milliseconds kLookInterval{5};
 // Grace period for clients to read the last responses and notice the shutdown.
 constexpr milliseconds kFarewell{250};
-constexpr milliseconds kFarewellOfStreams{1'000};
+constexpr milliseconds kStreamShutdownGrace{1'000};
 constexpr std::size_t kWorkersMin = 4;
 
 }  // namespace
@@ -116,7 +116,7 @@ class Server::Node {
   }
   Result<void> StartPages(const std::string& listen);
   NodeReport Report() const;
-  Result<void> CareForMembership();
+  Result<void> StartReconciler();
   void OnClaim(const std::string& by);
   void OnRemoved();
   void Watch();
@@ -145,7 +145,7 @@ class Server::Node {
   RpcCounts counts_;
   AccessLog access_log_{clock_};
   NodeTimings timings_;
-  RecentPast past_;
+  LatencyWindow past_;
   std::atomic<bool> stopping_{false};  // Reported by health checks.
   Availability availability_;
   ForeignClusterGuard claims_{config_.data, availability_};
@@ -163,8 +163,8 @@ class Server::Node {
   std::optional<ServiceContext> serving_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
-  std::unique_ptr<EtcdApi> etcd_;                // Null unless enabled.
-  std::atomic<EtcdApi*> told_of_etcd_{nullptr};  // etcd_, published to the replica's task.
+  std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
+  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the replica's task.
   std::unique_ptr<NodePages> http_;
   std::unique_ptr<MembershipReconciler> care_;
   std::vector<TimerId> timers_;
@@ -183,7 +183,7 @@ Server::Node::~Node() {
   }
   http_.reset();
   port_.reset();
-  told_of_etcd_ = nullptr;
+  published_etcd_ = nullptr;
   etcd_.reset();
   workers_.reset();
   maintenance_.reset();
@@ -229,7 +229,7 @@ Result<void> Server::Node::Start() {
                                              .peer = addresses_.peer,
                                              .http = addresses_.http,
                                              .etcd = addresses_.etcd}));
-  return CareForMembership();
+  return StartReconciler();
 }
 
 // Status pages are served meanwhile, and so are RPCs if the node has to wait.
@@ -293,7 +293,7 @@ Result<void> Server::Node::StartReplica(const NodeSetup& setup, const std::strin
   replica.on_failure = events_.on_failure;
   replica.driver.timings = &timings_.replica;
   replica.on_etcd = [this] {
-    if (EtcdApi* etcd = told_of_etcd_) {
+    if (EtcdApi* etcd = published_etcd_) {
       etcd->NoteChange();
     }
   };
@@ -385,7 +385,7 @@ Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listene
   port_->Listen(config_.limits);
   Watch();
   timers_.push_back(scheduler_->Every(kWatchInterval, [this] { Watch(); }));
-  timers_.push_back(scheduler_->Every(RecentPast::kStep, [this] {
+  timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
     past_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
   }));
   timers_.push_back(scheduler_->Every(kSweepInterval, [this] {
@@ -420,7 +420,7 @@ Result<void> Server::Node::StartEtcd(std::unique_ptr<ClientListener> listener) {
                                                   [this] { return stopping_.load(); });
                           },
                       .render_metrics = [this] { return RenderMetrics(Report()); }}));
-  told_of_etcd_ = etcd_.get();
+  published_etcd_ = etcd_.get();
   Watch();
   return {};
 }
@@ -446,7 +446,7 @@ NodeReport Server::Node::Report() const {
   const Measured times = Measure(timings_, engine->GetStatistics());
   ReplicaStatus replica = replica_->Status();
   std::vector<std::string> causes =
-      DiagnoseLatency(past_.Since(times), RecentPast::kLength, replica.needs_space);
+      DiagnoseLatency(past_.Since(times), LatencyWindow::kLength, replica.needs_space);
   return {.version = FIRN_VERSION,
           .durability = DurabilityName(),
           .identity = identity(),
@@ -466,7 +466,7 @@ NodeReport Server::Node::Report() const {
           .slow_because = std::move(causes)};
 }
 
-Result<void> Server::Node::CareForMembership() {
+Result<void> Server::Node::StartReconciler() {
   if (config_.learner) {
     FIRN_TRY(DeleteJoinFile(config_.data));
   }
@@ -497,7 +497,7 @@ void Server::Node::OnRemoved() {
   const MutexLock lock(ending_mutex_);
   if (etcd_) {
     etcd_->StopAccepting();
-    etcd_->Shutdown(kFarewellOfStreams);
+    etcd_->Shutdown(kStreamShutdownGrace);
   }
 }
 
@@ -509,7 +509,7 @@ void Server::Node::Watch() {
     health_ = serves;
     port_->health().SetServing(serves);
   }
-  if (EtcdApi* etcd = told_of_etcd_) {
+  if (EtcdApi* etcd = published_etcd_) {
     etcd->Poll(serves);
   }
   LogFullDisk(status.needs_space);
@@ -586,7 +586,7 @@ Result<void> Server::Node::Drain() {
   pins_.Clear();
   if (etcd_) {
     const MutexLock lock(ending_mutex_);
-    etcd_->Shutdown(kFarewellOfStreams);
+    etcd_->Shutdown(kStreamShutdownGrace);
   }
   port_->server().BeginDrain();
   AwaitCalls();

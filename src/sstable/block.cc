@@ -193,14 +193,14 @@ std::string_view Block::CheckKeys() const {
 
 std::string_view Block::CheckStamps() const {
   std::uint64_t largest = smallest_sequence_;
-  bool kinds_known = kind_bits_ != 0 || IsOfEntries(static_cast<Kind>(uniform_kind_));
+  bool kinds_known = kind_bits_ != 0 || IsStorableKind(static_cast<Kind>(uniform_kind_));
   for (std::uint32_t i = 0; i < count_ && stamp_width_ != 0; ++i) {
     const std::uint64_t stamp = Stamp(i);
     if ((stamp >> kind_bits_) > kSequenceMax.value) {
       return "a sequence out of range";
     }
     largest = std::max(largest, smallest_sequence_ + (stamp >> kind_bits_));
-    kinds_known &= IsOfEntries(kind(i));
+    kinds_known &= IsStorableKind(kind(i));
   }
   if (!kinds_known) {
     return "a kind of entry that this version does not know";

@@ -28,7 +28,7 @@ constexpr std::size_t kRetiredShare = 16;
 
 // on_growth fires once per step above the minimum size. Smaller caches grow page by page.
 constexpr std::size_t kGrowthStep = std::size_t{1} << 20;
-constexpr std::size_t kGrowthToldMin = std::size_t{16} << 20;
+constexpr std::size_t kGrowthCallbackBytesMin = std::size_t{16} << 20;
 
 // Filter and index pieces may stay unused this many times longer than blocks. An index piece covers
 // a hundred or more blocks and is smaller than any of them.
@@ -247,7 +247,7 @@ void BlockCache::KeepMemory(std::size_t bytes_min) {
   while (kept < bytes_min) {
     if (kept_bytes_.compare_exchange_weak(kept, bytes_min, std::memory_order_relaxed)) {
       block_memory::Keep(bytes_min - kept);
-      if (bytes_min >= kGrowthToldMin && bytes_min / kGrowthStep > kept / kGrowthStep) {
+      if (bytes_min >= kGrowthCallbackBytesMin && bytes_min / kGrowthStep > kept / kGrowthStep) {
         on_growth_();
       }
       return;
@@ -259,7 +259,7 @@ void BlockCache::LimitKeptMemory(std::size_t bytes_max) {
   std::size_t kept = kept_bytes_.load(std::memory_order_relaxed);
   while (kept > bytes_max) {
     if (kept_bytes_.compare_exchange_weak(kept, bytes_max, std::memory_order_relaxed)) {
-      block_memory::KeepNoMore(kept - bytes_max);
+      block_memory::ReduceRetained(kept - bytes_max);
       return;
     }
   }

@@ -294,7 +294,7 @@ TEST(BlockMemory, TrimsOneSizeClassWhileAnotherGrows) {
     ASSERT_LE(usage.live_bytes + usage.free_bytes,
               std::max(usage.live_bytes, kKept) / 8 * 9 + (std::size_t{4} << 20));
   }
-  block_memory::KeepNoMore(kKept);
+  block_memory::ReduceRetained(kKept);
   for (void* memory : first) {
     if (memory != nullptr) {
       block_memory::Free(memory, kFirst);
@@ -332,7 +332,7 @@ TEST(BlockMemory, WhatWasPreparedIsTakenFirst) {
     blocks.push_back(block_memory::Allocate(kBlockBytes));
   }
   EXPECT_EQ(held_bytes(), before + kChunkBytes);
-  block_memory::KeepNoMore(kKept);
+  block_memory::ReduceRetained(kKept);
   for (void* block : blocks) {
     block_memory::Free(block, kBlockBytes);
   }

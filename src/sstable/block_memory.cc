@@ -432,7 +432,7 @@ void Free(void* memory, std::size_t bytes) {
 
 void Keep(std::size_t bytes) { TheArena().kept_bytes.fetch_add(bytes, std::memory_order_relaxed); }
 
-void KeepNoMore(std::size_t bytes) {
+void ReduceRetained(std::size_t bytes) {
   TheArena().kept_bytes.fetch_sub(bytes, std::memory_order_relaxed);
 }
 

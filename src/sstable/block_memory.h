@@ -32,7 +32,7 @@ void Free(void* memory, std::size_t bytes);
 // Raise or lower the total memory retained for caches, which tracks their peak usage. Any excess is
 // released by a later Free, by allocations that grow the heap, or by Trim.
 void Keep(std::size_t bytes);
-void KeepNoMore(std::size_t bytes);
+void ReduceRetained(std::size_t bytes);
 // Returns excess free memory to the OS.
 void Trim();
 

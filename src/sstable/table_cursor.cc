@@ -60,7 +60,7 @@ bool Table::Cursor::EnterBlock(std::uint32_t number, Move move) {
     block_ = &holder_->block();
     number_ = number;
     beyond_.Stop();
-    values_before_expecting_ = 0;
+    values_until_prefetch_ = 0;
     if (move != Move::kSeek) {
       Expect(move, block_->count());
     }
@@ -174,8 +174,7 @@ void Table::Cursor::Seek(std::string_view key) {
     PrefetchBlock();
   }
   if (EnterBlock(std::exchange(next_block_, kNowhere), Move::kSeek)) {
-    values_before_expecting_ =
-        1 + kBytesBeforeExpecting * block_->count() / holder_->memory_bytes();
+    values_until_prefetch_ = 1 + kBytesBeforeExpecting * block_->count() / holder_->memory_bytes();
     position_ = block_->LowerBound(key, as_of_);
     SettleForward();
   }

@@ -86,7 +86,7 @@ class Table::Cursor {
   void LoadValue();
   // Like state().value, but also prefetches, since the caller is likely to read the next values.
   std::string_view value() const {
-    if (values_before_expecting_ > 0 && --values_before_expecting_ == 0) [[unlikely]] {
+    if (values_until_prefetch_ > 0 && --values_until_prefetch_ == 0) [[unlikely]] {
       Expect(Move::kForward, block_->count() - position_);
     }
     beyond_.Ask();
@@ -157,7 +157,7 @@ class Table::Cursor {
   mutable std::size_t key_bytes_ = 0;
   mutable KeyBuffer key_;             // Starts with the prefix of the block.
   mutable PiecewisePrefetch beyond_;  // Prefetches the next block.
-  mutable std::size_t values_before_expecting_ = 0;
+  mutable std::size_t values_until_prefetch_ = 0;
   std::string passed_key_;
   Result<void> status_;
   BlockWindow window_;

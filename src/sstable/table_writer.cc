@@ -49,7 +49,7 @@ bool TableWriter::CheckOrder(const Entry& entry) const {
   const int order = first ? -1 : std::string_view(last_key_).compare(entry.key);
   FIRN_CHECK(order < 0 || (order == 0 && entry.sequence < last_sequence_), last_sequence_,
              entry.sequence);
-  FIRN_CHECK(IsOfEntries(entry.kind) && entry.sequence <= kSequenceMax, entry.sequence);
+  FIRN_CHECK(IsStorableKind(entry.kind) && entry.sequence <= kSequenceMax, entry.sequence);
   return order != 0;
 }
 

@@ -634,7 +634,7 @@ void SegmentPool::GiveBack(WalNumber number) {
   }
 }
 
-std::optional<SegmentPool::Wanted> SegmentPool::BeginMaking(std::uint64_t bytes_min) {
+std::optional<SegmentPool::Wanted> SegmentPool::BeginSpare(std::uint64_t bytes_min) {
   MutexLock lock(mutex_);
   if (ready_ || making_ || BytesOfNext() < bytes_min) {
     return std::nullopt;
@@ -645,7 +645,7 @@ std::optional<SegmentPool::Wanted> SegmentPool::BeginMaking(std::uint64_t bytes_
   return Wanted{number, BytesOfNext()};
 }
 
-void SegmentPool::EndMaking(WalNumber number, std::shared_ptr<LogFile> file) {
+void SegmentPool::FinishSpare(WalNumber number, std::shared_ptr<LogFile> file) {
   MutexLock lock(mutex_);
   making_ = false;
   if (file == nullptr) {
@@ -659,22 +659,22 @@ void SegmentPool::EndMaking(WalNumber number, std::shared_ptr<LogFile> file) {
 }
 
 void SegmentPool::MakeReady() {
-  if (const std::optional<Wanted> wanted = BeginMaking()) {
+  if (const std::optional<Wanted> wanted = BeginSpare()) {
     auto file = Create(wanted->number, wanted->bytes, std::min(wanted->bytes, kBytesMin));
-    EndMaking(wanted->number, file ? *std::move(file) : nullptr);
+    FinishSpare(wanted->number, file ? *std::move(file) : nullptr);
   }
 }
 
 bool SegmentPool::Recycle(WalNumber victim) {
   // Recycle only into full-size segments; smaller ones are cheap to create on demand.
-  const std::optional<Wanted> wanted = BeginMaking(setup_.segment_bytes);
+  const std::optional<Wanted> wanted = BeginSpare(setup_.segment_bytes);
   if (!wanted) {
     return false;
   }
   auto file =
       setup_.files.RecycleLog(PathOf(victim), PathOf(wanted->number), wanted->bytes, setup_.way);
   const bool recycled = file.has_value();
-  EndMaking(wanted->number, recycled ? *std::move(file) : nullptr);
+  FinishSpare(wanted->number, recycled ? *std::move(file) : nullptr);
   return recycled;  // On failure the caller deletes it, which also helps a full disk.
 }
 

@@ -210,8 +210,8 @@ class SyncGroup {
     for (int i = 0; i < kPauses && !IsComplete(); ++i) {
       pause();
     }
-    in_vain_ = IsComplete() ? 0 : std::min(2 * in_vain_ + 1, kSyncsWithoutPauses);
-    without_pauses_ = in_vain_;
+    backoff_syncs_ = IsComplete() ? 0 : std::min(2 * backoff_syncs_ + 1, kSyncsWithoutPauses);
+    without_pauses_ = backoff_syncs_;
   }
 
   // Starts a sync that covers every writer that has joined.
@@ -230,7 +230,7 @@ class SyncGroup {
 
   // Owned by the sync leader.
   int expected_ = 0;
-  int in_vain_ = 0;  // Current backoff; grows with each wait that times out.
+  int backoff_syncs_ = 0;  // Current backoff; grows with each wait that times out.
   int without_pauses_ = 0;
 };
 
@@ -285,14 +285,14 @@ class SegmentPool {
   std::uint64_t BytesOfNext() const FIRN_REQUIRES(mutex_);
   // Tries to turn `victim` into the spare segment. Returns true if its file was reused.
   bool Recycle(WalNumber victim) FIRN_EXCLUDES(mutex_);
-  // The spare segment that the caller should create. BeginMaking returns nullopt if none is needed
+  // The spare segment that the caller should create. BeginSpare returns nullopt if none is needed
   // or it would be smaller than `bytes_min`.
   struct Wanted {
     WalNumber number;
     std::uint64_t bytes = 0;
   };
-  std::optional<Wanted> BeginMaking(std::uint64_t bytes_min = 0) FIRN_EXCLUDES(mutex_);
-  void EndMaking(WalNumber number, std::shared_ptr<LogFile> file) FIRN_EXCLUDES(mutex_);
+  std::optional<Wanted> BeginSpare(std::uint64_t bytes_min = 0) FIRN_EXCLUDES(mutex_);
+  void FinishSpare(WalNumber number, std::shared_ptr<LogFile> file) FIRN_EXCLUDES(mutex_);
   void AddExisting(WalNumber number) FIRN_REQUIRES(mutex_);
 
   const Setup setup_;

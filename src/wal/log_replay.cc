@@ -77,10 +77,10 @@ class LogReplay {
 
   // Returns kCorruption if later data says that the damaged position was synced; otherwise counts
   // the dropped bytes. Searches the damaged segment from `search_from`, then the rest of the chain.
-  // RuleOutLossBehindChain covers segments newer than the chain.
+  // CheckSegmentsAfterChain covers segments newer than the chain.
   Result<void> RuleOutLoss(const Damage& damage, std::uint64_t search_from);
   Result<void> RuleOutLossIn(const Segment& segment, const Damage& damage, std::uint64_t from);
-  Result<void> RuleOutLossBehindChain();
+  Result<void> CheckSegmentsAfterChain();
   static Error Lost(const Damage& damage, const std::string& witness);
 
   FileSystem& files_;
@@ -232,7 +232,7 @@ Result<void> LogReplay::RuleOutLossIn(const Segment& segment, const Damage& dama
 
 // Segments after the chain have no intact header, normally because it was never written. If a
 // record in one says that the file was synced, then the header was synced too.
-Result<void> LogReplay::RuleOutLossBehindChain() {
+Result<void> LogReplay::CheckSegmentsAfterChain() {
   const auto behind = chain_.empty() ? segments_.begin() : segments_.upper_bound(chain_.back());
   for (auto entry = behind; entry != segments_.end(); ++entry) {
     FIRN_TRY(RuleOutLossIn(
@@ -360,7 +360,7 @@ Result<ReplayReport> LogReplay::Run(ReplayRange range) {
     FIRN_TRY(ReadSegment(segments_[chain_[i]], next));
     segments_[chain_[i]].reader->DropWindow();
   }
-  FIRN_TRY(RuleOutLossBehindChain());
+  FIRN_TRY(CheckSegmentsAfterChain());
   report_.end = end_;
   return std::move(report_);
 }

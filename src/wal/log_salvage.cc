@@ -49,7 +49,7 @@ class LogSalvage {
   Result<void> LookInto(Segment& segment);
   // Lists the segments to read, newest first.
   Result<void> Link();
-  std::optional<WalNumber> NewestThatCounts();
+  std::optional<WalNumber> NewestUsedSegment();
   std::optional<WalNumber> LastBefore(WalNumber number) const;
 
   // Reports a gap for each misnamed file whose segment is missing under its real name.
@@ -61,7 +61,7 @@ class LogSalvage {
   Result<bool> StepOverDamagedHeader(SegmentReader& reader, const char* fields,
                                      std::uint64_t limit);
   // Passes an unverified payload to `behind_gap`.
-  Result<void> HandOverDoubtful(SegmentReader& reader, std::uint64_t length);
+  Result<void> EmitUnverifiedPayload(SegmentReader& reader, std::uint64_t length);
   // Returns whether the record's checksum continues running_crc_.
   Result<bool> IsWhole(SegmentReader& reader, const char* fields);
   Result<void> Accept(SegmentReader& reader, const RecordHeader& header);
@@ -147,12 +147,12 @@ std::optional<WalNumber> LogSalvage::LastBefore(WalNumber number) const {
   return std::nullopt;
 }
 
-std::optional<WalNumber> LogSalvage::NewestThatCounts() {
+std::optional<WalNumber> LogSalvage::NewestUsedSegment() {
   return LastBefore({std::numeric_limits<std::uint64_t>::max()});
 }
 
 Result<void> LogSalvage::Link() {
-  std::optional<WalNumber> next = NewestThatCounts();
+  std::optional<WalNumber> next = NewestUsedSegment();
   while (next) {
     const WalNumber number = *next;
     counted_.push_back(number);
@@ -204,7 +204,7 @@ Result<bool> LogSalvage::IsWhole(SegmentReader& reader, const char* fields) {
          Crc32c(payload, RunningCrcOfFields(fields, running_crc_)) == header.running_crc;
 }
 
-Result<void> LogSalvage::HandOverDoubtful(SegmentReader& reader, std::uint64_t length) {
+Result<void> LogSalvage::EmitUnverifiedPayload(SegmentReader& reader, std::uint64_t length) {
   if (receiver_.behind_gap) {
     FIRN_TRY_ASSIGN(const std::string_view payload,
                     reader.View(offset_ + kRecordHeaderBytes, length));
@@ -284,7 +284,7 @@ Result<bool> LogSalvage::StepOverDamagedHeader(SegmentReader& reader, const char
   if (next || end_is_known_) {
     BreakOff({reader.number(), offset_}, "record header checksum does not match");
     const std::uint64_t end = std::max(offset_ + kRecordHeaderBytes, next.value_or(limit));
-    FIRN_TRY(HandOverDoubtful(
+    FIRN_TRY(EmitUnverifiedPayload(
         reader, std::min<std::uint64_t>(header.length, end - offset_ - kRecordHeaderBytes)));
   }
   offset_ = next.value_or(limit);
@@ -311,7 +311,7 @@ Result<bool> LogSalvage::Step(SegmentReader& reader, std::uint64_t limit) {
   }
   if (header.kind != RecordKind::kMarker) {
     BreakOff({reader.number(), offset_}, "record checksum does not match");
-    FIRN_TRY(HandOverDoubtful(reader, header.length));
+    FIRN_TRY(EmitUnverifiedPayload(reader, header.length));
   }
   offset_ += RecordBytes(header.length);
   running_crc_ = header.running_crc;

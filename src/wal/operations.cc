@@ -141,7 +141,7 @@ Result<BatchOperation> DecodeOperation(std::string_view& rest) {
     kind = static_cast<std::uint8_t>(Kind::kMerge);
     value_bytes_max = kStoredValueBytesMax;
   }
-  if (!IsOfEntries(static_cast<Kind>(kind))) {
+  if (!IsStorableKind(static_cast<Kind>(kind))) {
     return UnknownKind(kind);
   }
   const bool has_value = static_cast<Kind>(kind) != Kind::kDelete;
@@ -242,7 +242,7 @@ void WriteBatch::Append(std::string_view key, std::string_view bytes) {
 }
 
 void WriteBatch::NoteKey(std::string_view key) {
-  meets_keyspaces_ = meets_keyspaces_ || IsOfKeyspaces(key);
+  meets_keyspaces_ = meets_keyspaces_ || IsKeyspaceKey(key);
   ++count_;
 }
 

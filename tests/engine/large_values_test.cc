@@ -44,7 +44,7 @@ class LargeValues : public testing::Test {
     CallEverythingOnce();
     ::malloc_trim(0);
     baseline_ = ResidentMemory().Bytes();
-    ResidentMemory::ForgetPeak();
+    ResidentMemory::ResetPeakRss();
   }
 
   void Open() {
@@ -98,7 +98,7 @@ class LargeValues : public testing::Test {
     const std::size_t peak = ResidentMemory::Peak() - baseline_;
     std::printf("%s: peak %zu MiB, budget %zu\n", when, peak / kMebi, kBudgetBytes / kMebi);
     EXPECT_LE(peak, kBudgetBytes + kBudgetBytes / 4) << when;
-    ResidentMemory::ForgetPeak();
+    ResidentMemory::ResetPeakRss();
   }
 
   std::string bytes_ = std::string(kValueBytesMax + kMebi, '\0');

@@ -150,7 +150,7 @@ class Run {
       if (load_.readers == 0 && count % 4 == 0) {
         Read(random);
       }
-      SampleNowAndThen(count);
+      MaybeSample(count);
     }
     writers_left_.fetch_sub(1);
   }
@@ -160,7 +160,7 @@ class Run {
     Random random(seed);
     for (std::uint64_t count = 0, rest = kReadsAfterwards; rest > 0; ++count) {
       Read(random);
-      SampleNowAndThen(count);
+      MaybeSample(count);
       rest -= writers_left_.load() == 0 ? 1 : 0;
     }
   }
@@ -182,7 +182,7 @@ class Run {
     Require(range.status());
   }
 
-  void SampleNowAndThen(std::uint64_t count) {
+  void MaybeSample(std::uint64_t count) {
     if (count % kOperationsBetweenSamples == 0) {
       watch_->Sample();
     }

@@ -29,7 +29,7 @@ class ResidentMemory {
   ResidentMemory(const ResidentMemory&) = delete;
   ResidentMemory& operator=(const ResidentMemory&) = delete;
 
-  // Returns the peak since ForgetPeak. Much slower than Bytes.
+  // Returns the peak since ResetPeakRss. Much slower than Bytes.
   static std::size_t Peak() {
     std::ifstream status("/proc/self/status");
     for (std::string line; std::getline(status, line);) {
@@ -39,7 +39,7 @@ class ResidentMemory {
     }
     FIRN_CHECK(false);
   }
-  static void ForgetPeak() {
+  static void ResetPeakRss() {
     std::ofstream file("/proc/self/clear_refs");
     file << "5" << std::flush;
     FIRN_CHECK(file.good());

@@ -21,7 +21,7 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
  public:
   explicit Watcher(EtcdWatchers& owner) : owner_(owner) {}
 
-  void Take(etcd::WatchNews news) override {
+  void Take(etcd::WatchNotification news) override {
     if (news.watch == etcd::kAllWatches && (!watcher_ || news.question != begun_)) {
       return;  // A progress reply for an earlier watch.
     }

@@ -252,7 +252,7 @@ namespace fs = std::filesystem;
 // Environment variable: comma-separated names of comparators that the user declares to be bytewise.
 constexpr const char* kBytewiseComparators = "FIRN_LEVELDB_BYTEWISE_COMPARATORS";
 
-bool IsVouchedFor(std::string_view name) {
+bool IsDeclaredBytewise(std::string_view name) {
   const char* const setting = std::getenv(kBytewiseComparators);
   std::string_view names = setting == nullptr ? "" : setting;
   while (!names.empty()) {
@@ -270,7 +270,7 @@ bool IsVouchedFor(std::string_view name) {
 Status CheckComparator(const std::string& place, const Comparator* comparator) {
   if (comparator == nullptr || comparator == BytewiseComparator() ||
       std::strcmp(comparator->Name(), BytewiseComparator()->Name()) == 0 ||
-      IsVouchedFor(comparator->Name())) {
+      IsDeclaredBytewise(comparator->Name())) {
     return Status::OK();
   }
   const std::string name = comparator->Name();

@@ -143,7 +143,7 @@ class EndlessLoad {
            .table = TableOf(job.plan.target_level, first + keys * i / outputs,
                             first + keys * (i + 1) / outputs - 1, bytes / outputs)});
     }
-    controller_.NoteMerged(
+    controller_.NoteCompactionDone(
         lane == kLevel0Lane ? DelayCause::kLevel0 : DelayCause::kDebt,
         {.bytes_read = bytes, .bytes_written = bytes, .took = job.end - job.begin});
     Install(edit);

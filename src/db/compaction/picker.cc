@@ -353,7 +353,7 @@ std::optional<CompactionPlan> PickIdleLevel0(const Version& version, const Level
   return cost <= kIdleLevel0CostMax * (level0 + deleted) ? std::move(merge) : std::nullopt;
 }
 
-bool IsOfQueue(std::uint64_t tombstones, std::uint64_t entries) {
+bool IsQueueWorkload(std::uint64_t tombstones, std::uint64_t entries) {
   return tombstones >= kManyTombstones && 3 * tombstones >= entries;
 }
 

@@ -100,7 +100,7 @@ std::optional<CompactionPlan> PickIdleVersions(const Version& version, const Ver
                                                const BusyTables& busy);
 
 // Whether the workload resembles a queue: about as many deletes as puts, and enough to slow reads.
-bool IsOfQueue(std::uint64_t tombstones, std::uint64_t entries);
+bool IsQueueWorkload(std::uint64_t tombstones, std::uint64_t entries);
 
 // Whether a memtable's tombstones justify a flush. They must delete an eighth of the entries in
 // tables, and either free a MiB or be very numerous.

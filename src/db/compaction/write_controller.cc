@@ -115,7 +115,7 @@ void WriteController::NoteFlushed(const Work& work) {
   Smooth(written_rate_, work.bytes_written, work.took);
 }
 
-void WriteController::NoteMerged(DelayCause part, const Work& work) {
+void WriteController::NoteCompactionDone(DelayCause part, const Work& work) {
   MutexLock lock(mutex_);
   Smooth(written_rate_, work.bytes_written, work.took);
   Smooth(read_rates_[static_cast<std::size_t>(part)], work.bytes_read, work.took);

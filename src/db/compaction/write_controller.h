@@ -60,7 +60,7 @@ class WriteController {
   };
   // Call after every flush or compaction. Rates are smoothed over about 5 s.
   void NoteFlushed(const Work& work);
-  void NoteMerged(DelayCause part, const Work& work);
+  void NoteCompactionDone(DelayCause part, const Work& work);
 
   bool under_pressure() const { return under_pressure_.load(std::memory_order_relaxed); }
   // Charges a write of `bytes` made at `now`; returns how long its writer has to pause, if at all.

@@ -116,7 +116,8 @@ TEST(WriteController, PaceFollowsFlushAndCompactionThroughput) {
   controller.SetPressure({.pace = 1, .pace_cause = DelayCause::kDebt});
   for (int i = 0; i < 100; ++i) {
     controller.NoteFlushed({.bytes_written = 10'000'000, .took = seconds(1)});
-    controller.NoteMerged(DelayCause::kLevel0, {.bytes_written = 10'000'000, .took = seconds(1)});
+    controller.NoteCompactionDone(DelayCause::kLevel0,
+                                  {.bytes_written = 10'000'000, .took = seconds(1)});
   }
   const auto delay = controller.Charge(75'000, nanoseconds(0));
   ASSERT_TRUE(delay.has_value());
@@ -129,10 +130,10 @@ TEST(WriteController, DrainRateIsShareOfCompactionReadRate) {
   controller.SetPressure(
       {.pace = 0.01, .level0 = {.value = 1, .share = 0.5}, .debt = {.value = 1, .share = 0.1}});
   for (int i = 0; i < 100; ++i) {
-    controller.NoteMerged(DelayCause::kLevel0,
-                          {.bytes_read = 20'000'000, .bytes_written = 1, .took = seconds(1)});
-    controller.NoteMerged(DelayCause::kDebt,
-                          {.bytes_read = 200'000'000, .bytes_written = 1, .took = seconds(1)});
+    controller.NoteCompactionDone(
+        DelayCause::kLevel0, {.bytes_read = 20'000'000, .bytes_written = 1, .took = seconds(1)});
+    controller.NoteCompactionDone(
+        DelayCause::kDebt, {.bytes_read = 200'000'000, .bytes_written = 1, .took = seconds(1)});
   }
   const auto delay = controller.Charge(25'000, nanoseconds(0));
   ASSERT_TRUE(delay.has_value());

@@ -36,7 +36,7 @@ enum class Kind : std::uint8_t {
 };
 
 // Whether a memtable or table can hold such an entry.
-constexpr bool IsOfEntries(Kind kind) {
+constexpr bool IsStorableKind(Kind kind) {
   return kind <= Kind::kPutWithExpiry && kind != Kind::kRangeDelete;
 }
 

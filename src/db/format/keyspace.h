@@ -26,11 +26,11 @@ inline constexpr std::string_view kKeyspaceMark("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE
 inline constexpr std::string_view kKeyspacesEnd("\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE5", 8);
 inline constexpr std::size_t kKeyspacePrefixBytes = 12;
 
-inline bool IsOfKeyspaces(std::string_view key) { return key.starts_with(kKeyspaceMark); }
+inline bool IsKeyspaceKey(std::string_view key) { return key.starts_with(kKeyspaceMark); }
 
 // Strips the keyspace prefix, if any.
 inline std::string_view UserKeyOf(std::string_view stored) {
-  return IsOfKeyspaces(stored) ? stored.substr(std::min(stored.size(), kKeyspacePrefixBytes))
+  return IsKeyspaceKey(stored) ? stored.substr(std::min(stored.size(), kKeyspacePrefixBytes))
                                : stored;
 }
 
@@ -42,7 +42,7 @@ inline std::string KeyspacePrefix(std::uint32_t number) {
   return prefix;
 }
 
-// Returns the keyspace number. Requires IsOfKeyspaces(key).
+// Returns the keyspace number. Requires IsKeyspaceKey(key).
 inline std::uint32_t NumberOf(std::string_view key) {
   std::uint32_t number = 0;
   for (std::size_t i = kKeyspaceMark.size(); i < kKeyspacePrefixBytes && i < key.size(); ++i) {
@@ -82,7 +82,7 @@ class KeyspaceCodecs {
     has_any_.store(true, std::memory_order_release);
   }
   Compression CodecFor(std::string_view key, Compression otherwise) const {
-    if (!has_any_.load(std::memory_order_acquire) || !IsOfKeyspaces(key)) {
+    if (!has_any_.load(std::memory_order_acquire) || !IsKeyspaceKey(key)) {
       return otherwise;
     }
     MutexLock lock(mutex_);

@@ -156,7 +156,7 @@ class MergeRegistry {
 
   // Returns null if the key's keyspace has none.
   const MergeOperator* FindOperator(std::string_view stored_key) const {
-    if (by_name_.empty() || !IsOfKeyspaces(stored_key)) {
+    if (by_name_.empty() || !IsKeyspaceKey(stored_key)) {
       return FindByName("");
     }
     MutexLock lock(mutex_);

@@ -26,8 +26,8 @@ enum class Field : std::uint8_t {
   kAppliedIndex = 6,
   kReplicaState = 7,
   kRangeTombstone = 8,
-  kCleanUpTo = 9,
-  kHalfIsOver = 10,
+  kRangeDeletesAppliedTo = 9,
+  kHalfExpiredAt = 10,
   kFeatures = 11,
   kChangeRetention = 12,
 };
@@ -139,13 +139,13 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
       ranges.push_back(tombstone);
       return {};
     }
-    case Field::kCleanUpTo:
+    case Field::kRangeDeletesAppliedTo:
       if (edit.added.empty()) {
         return Malformed("a table that is not there is clean");
       }
       edit.added.back().table.range_deletes_applied_to = {in.Varint()};
       return {};
-    case Field::kHalfIsOver:
+    case Field::kHalfExpiredAt:
       if (edit.added.empty()) {
         return Malformed("a table that is not there expires");
       }
@@ -264,10 +264,11 @@ void PutAddedTable(std::string& out, int level, const TableMeta& table) {
   PutTableName(out, table.name);
   PutProperties(out, table.properties);
   if (table.range_deletes_applied_to.value > 0) {
-    PutNumber(out, Field::kCleanUpTo, table.range_deletes_applied_to.value);
+    PutNumber(out, Field::kRangeDeletesAppliedTo, table.range_deletes_applied_to.value);
   }
   if (table.half_expired_at.count() > 0) {
-    PutNumber(out, Field::kHalfIsOver, static_cast<std::uint64_t>(table.half_expired_at.count()));
+    PutNumber(out, Field::kHalfExpiredAt,
+              static_cast<std::uint64_t>(table.half_expired_at.count()));
   }
   if (table.holds_operands) {
     PutNumber(out, Field::kFeatures, table_format::kMergeOperands);

@@ -94,8 +94,8 @@ class FaultyFileSystem final : public FileSystem {
   Result<void> SyncDirectory(const std::string& path) override;
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
   Result<bool> IsLocked(const std::string& path) override { return base_->IsLocked(path); }
-  std::string WholeName(const std::string& directory) override {
-    return base_->WholeName(directory);
+  std::string CanonicalPath(const std::string& directory) override {
+    return base_->CanonicalPath(directory);
   }
   Result<std::uint64_t> FreeBytes(const std::string& path) override;
 

@@ -117,14 +117,14 @@ Result<void> EtcdApi::Listen() {
            .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},
            .tls = setup_.server.tls,
            .client_certificates = setup_.server.client_certificates}));
-  sorter_ = std::make_unique<ConnectionMux>(
+  mux_ = std::make_unique<ConnectionMux>(
       ConnectionMux::Setup{.loop = loop,
                            .has_tls = setup_.server.tls.is_on(),
                            .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
                            .take_http = std::bind_front(&HttpServer::Serve, http_.get())});
   Limits limits = setup_.node.limits;
   limits.connections_max = kConnectionsMax + kHttpReserve;
-  port_->Listen(limits, std::bind_front(&ConnectionMux::Add, sorter_.get()));
+  port_->Listen(limits, std::bind_front(&ConnectionMux::Add, mux_.get()));
   return {};
 }
 
@@ -145,7 +145,7 @@ EtcdApi::~EtcdApi() {
   if (port_) {
     port_->listener().Stop();
   }
-  sorter_.reset();
+  mux_.reset();
   http_.reset();
   port_.reset();
 }

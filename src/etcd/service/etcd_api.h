@@ -79,7 +79,7 @@ class EtcdApi {
   JsonGateway gateway_;
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<ConnectionMux> sorter_;
+  std::unique_ptr<ConnectionMux> mux_;
   // Whether this node has published its client URL.
   std::atomic<bool> is_introduced_{false};
   std::atomic<bool> is_introducing_{false};

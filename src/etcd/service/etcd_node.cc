@@ -15,7 +15,7 @@ namespace {
 // etcd's default request timeout, which allows for two elections.
 constexpr std::chrono::seconds kPatience{7};
 // Outlasts a leadership transfer, during which proposals are rejected.
-constexpr std::chrono::seconds kHandOverPatience{2};
+constexpr std::chrono::seconds kTransferRetryTimeout{2};
 
 class Submission : public std::enable_shared_from_this<Submission> {
  public:
@@ -37,17 +37,18 @@ class Submission : public std::enable_shared_from_this<Submission> {
  private:
   // Runs in the node's task.
   void Take(const CommandReply& reply) {
-    if (node_.availability.is_open() && node_.clock.Now() < began_ + PatienceWith(reply.status)) {
+    if (node_.availability.is_open() &&
+        node_.clock.Now() < began_ + RetryTimeoutFor(reply.status)) {
       return AwaitLeader();
     }
     runner_.Post([own = shared_from_this(), reply] { own->End(reply); });
   }
 
   // How long to retry. Only commands that were definitely not applied are retried.
-  static std::chrono::nanoseconds PatienceWith(CommandStatus status) {
+  static std::chrono::nanoseconds RetryTimeoutFor(CommandStatus status) {
     switch (status) {
       case CommandStatus::kNotLeader: return kPatience;
-      case CommandStatus::kOverloaded: return kHandOverPatience;
+      case CommandStatus::kOverloaded: return kTransferRetryTimeout;
       default: return std::chrono::nanoseconds(0);
     }
   }

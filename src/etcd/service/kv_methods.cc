@@ -338,7 +338,7 @@ class KvAnswer {
   Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                       etcdserverpb::RangeResponse& response);
   Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
-  Result<std::uint64_t> MomentOf(std::int64_t revision) const;
+  Result<std::uint64_t> SequenceOfRevision(std::int64_t revision) const;
 
   const EtcdNow now_;
   const Reach reach_;
@@ -363,7 +363,7 @@ Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t sequenc
 }
 
 // Returns the sequence of the revision's last write, its history row.
-Result<std::uint64_t> KvAnswer::MomentOf(std::int64_t revision) const {
+Result<std::uint64_t> KvAnswer::SequenceOfRevision(std::int64_t revision) const {
   const auto number = static_cast<std::uint64_t>(revision);
   if (revision <= 0 || number == now_.state.revision) {
     return now_.state.sequence;
@@ -410,7 +410,7 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
 
 Result<void> KvAnswer::Show(const etcdserverpb::RangeRequest& request,
                             etcdserverpb::RangeResponse& response) {
-  FIRN_TRY_ASSIGN(const std::uint64_t sequence, MomentOf(request.revision()));
+  FIRN_TRY_ASSIGN(const std::uint64_t sequence, SequenceOfRevision(request.revision()));
   return ShowAt(request, sequence, response);
 }
 

@@ -44,7 +44,7 @@ class QueueMember final : public etcd::WatchReceiver,
   void Enter();
   void Leave() FIRN_EXCLUDES(mutex_);
 
-  void Take(etcd::WatchNews news) override;
+  void Take(etcd::WatchNotification news) override;
   bool HasRoom() const override { return true; }
   void Post(std::function<void()> task) override { node_.node.workers.Post(std::move(task)); }
 
@@ -208,7 +208,7 @@ void QueueMember::AwaitEndOf(const std::string& key, std::uint64_t revision) {
 }
 
 // Called when the preceding key is deleted.
-void QueueMember::Take(etcd::WatchNews) {
+void QueueMember::Take(etcd::WatchNotification) {
   Post([own = shared_from_this()] {
     etcd::WatcherPointer watcher;
     {
@@ -346,7 +346,7 @@ class LeaderObserver final : public StreamHandler,
       node_.hub.Remove(*watcher_);
     }
   }
-  void Take(etcd::WatchNews) override { Look(); }
+  void Take(etcd::WatchNotification) override { Look(); }
   bool HasRoom() const override { return outbox_->HasRoom(); }
   void HasRoomAgain() override { node_.hub.NoteRoom(); }
 

@@ -86,7 +86,7 @@ void WatchStream::Receive(const google::protobuf::Message& message, const Access
 }
 
 // Formats a status as Go does. The Go client matches this text to decide whether to log in again.
-std::string InGo(const RpcStatus& status) {
+std::string FormatAsGoError(const RpcStatus& status) {
   const auto code = [&status] {
     switch (status.code) {
       case RpcCode::kUnauthenticated: return "Unauthenticated";
@@ -101,7 +101,7 @@ std::string InGo(const RpcStatus& status) {
 
 // Rejects one watch and keeps the stream open.
 bool WatchStream::ReceiveRefused(const RpcStatus& status) {
-  Refuse(InGo(status));
+  Refuse(FormatAsGoError(status));
   return true;
 }
 
@@ -235,7 +235,7 @@ void WatchStream::Leave() {
 
 // The mutex prevents events after a watch's cancel response. Clients apply a progress response to
 // all their watches, so it is dropped if a watch was created after the request.
-void WatchStream::Take(etcd::WatchNews news) {
+void WatchStream::Take(etcd::WatchNotification news) {
   WatchResponse head;
   node_.Fill(*head.mutable_header(), news.revision);
   head.set_watch_id(news.watch);
@@ -246,7 +246,7 @@ void WatchStream::Take(etcd::WatchNews news) {
   }
   if (news.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
     return node_.node.workers.Post([own = shared_from_this(), id = news.watch] {
-      own->Cancel(id, InGo(StatusOf(EtcdError::kDenied)));
+      own->Cancel(id, FormatAsGoError(StatusOf(EtcdError::kDenied)));
     });
   }
   if (news.compacted != 0) {

@@ -29,7 +29,7 @@ class WatchStream final : public StreamHandler,
   void Leave() override FIRN_EXCLUDES(mutex_);
   void HasRoomAgain() override { node_.hub.NoteRoom(); }
 
-  void Take(etcd::WatchNews news) override FIRN_EXCLUDES(mutex_);
+  void Take(etcd::WatchNotification news) override FIRN_EXCLUDES(mutex_);
   bool HasRoom() const override { return outbox_->HasRoom(); }
 
  private:

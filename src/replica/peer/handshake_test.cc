@@ -147,7 +147,7 @@ TEST(Handshake, TruncatesLongReasons) {
 }
 
 TEST(Handshake, NamesEveryError) {
-  for (std::size_t i = 1; i <= kRefusalCount; ++i) {
+  for (std::size_t i = 1; i <= kHandshakeErrorCount; ++i) {
     EXPECT_NE(Name(static_cast<HandshakeError>(i)), "unknown") << i;
   }
 }

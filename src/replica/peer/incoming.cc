@@ -46,7 +46,7 @@ void IncomingConnection::Start() {
   });
   stream_.Prepare(core_.config.stall_max);
   timer_.expires_after(core_.config.handshake_timeout);
-  timer_.async_wait(Unended([this](const asio::error_code& error) {
+  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
     if (error || is_reading_) {
       return;
     }
@@ -57,7 +57,7 @@ void IncomingConnection::Start() {
       Refuse(HandshakeError::kTimeout, "no hello in " + waited);
     }
   }));
-  stream_.Secure(PeerStream::Side::kAcceptor, Unended([this](const asio::error_code& error) {
+  stream_.Secure(PeerStream::Side::kAcceptor, UnlessClosed([this](const asio::error_code& error) {
                    if (error) {
                      FailHandshake("TLS", error);
                    } else {
@@ -68,7 +68,7 @@ void IncomingConnection::Start() {
 
 void IncomingConnection::ReadHello() {
   heard_.resize(kPreambleBytes);
-  stream_.ReadAll(asio::buffer(heard_), Unended([this](const asio::error_code& error) {
+  stream_.ReadAll(asio::buffer(heard_), UnlessClosed([this](const asio::error_code& error) {
                     if (error) {
                       FailHandshake("wait for the hello", error);
                     } else {
@@ -86,7 +86,7 @@ void IncomingConnection::OnPreamble() {
   heard_.resize(preamble->body_bytes);
   stream_.ReadAll(
       asio::buffer(heard_),
-      Unended([this, version = preamble->version](const asio::error_code& error) {
+      UnlessClosed([this, version = preamble->version](const asio::error_code& error) {
         if (error) {
           FailHandshake("read the hello", error);
         } else if (version != kPeerVersion) {
@@ -143,7 +143,7 @@ void IncomingConnection::SendAnswer(const Answer& answer) {
     });
   }
   stream_.WriteAll(asio::buffer(spoken_),
-                   Unended([this, refused = answer.refused](const asio::error_code& error) {
+                   UnlessClosed([this, refused = answer.refused](const asio::error_code& error) {
                      if (refused) {
                        Refuse(refused->why, refused->text);
                      } else if (error) {
@@ -165,7 +165,7 @@ void IncomingConnection::Open() {
 
 void IncomingConnection::WatchForSilence() {
   timer_.expires_after(core_.config.silence_max);
-  timer_.async_wait(Unended([this](const asio::error_code& error) {
+  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
     if (error) {
       return;
     }
@@ -180,7 +180,7 @@ void IncomingConnection::WatchForSilence() {
 
 void IncomingConnection::Read() {
   stream_.ReadSome(asio::buffer(buffer_),
-                   Unended([this](const asio::error_code& error, std::size_t bytes) {
+                   UnlessClosed([this](const asio::error_code& error, std::size_t bytes) {
                      if (error) {
                        const bool is_cut = !decoder_.is_between_frames();
                        Lose(LossCause::kClosed,
@@ -456,7 +456,7 @@ void PeerAcceptor::Report(HandshakeError why, const std::string& text) {
   if (std::has_single_bit(count) && !is_closed_) {
     core_.Log("connection from " + text + " (" + std::string(Name(why)) + ", " +
                   std::to_string(count) + " so far)",
-              NeedsMending(why));
+              NeedsOperator(why));
   }
 }
 

@@ -48,7 +48,7 @@ class IncomingConnection : public std::enable_shared_from_this<IncomingConnectio
 
  private:
   template <typename Handler>
-  auto Unended(Handler handler) {
+  auto UnlessClosed(Handler handler) {
     return [self = shared_from_this(), handler = std::move(handler)](auto&&... arguments) {
       if (!self->has_ended_) {
         handler(std::forward<decltype(arguments)>(arguments)...);

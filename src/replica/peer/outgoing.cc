@@ -47,7 +47,7 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
 void OutgoingConnection::Dial() {
   core_.tally.Update([](PeerTransportStatistics& all) { ++all.dials; });
   timer_.expires_after(core_.config.handshake_timeout);
-  timer_.async_wait(Unended([this](const asio::error_code& error) {
+  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
     if (!error && !is_open_) {
       Refuse(HandshakeError::kTimeout,
              "no answer in " + std::to_string(core_.config.handshake_timeout.count()) + " ms");
@@ -65,27 +65,27 @@ void OutgoingConnection::Dial() {
                                                 address->host, std::to_string(address->port)));
     return;
   }
-  resolver_.async_resolve(
-      address->host, std::to_string(address->port),
-      Unended([this](const asio::error_code& error, const tcp::resolver::results_type& endpoints) {
-        if (error) {
-          FailHandshake("look up", error);
-        } else {
-          Connect(endpoints);
-        }
-      }));
+  resolver_.async_resolve(address->host, std::to_string(address->port),
+                          UnlessClosed([this](const asio::error_code& error,
+                                              const tcp::resolver::results_type& endpoints) {
+                            if (error) {
+                              FailHandshake("look up", error);
+                            } else {
+                              Connect(endpoints);
+                            }
+                          }));
 }
 
 void OutgoingConnection::Connect(const tcp::resolver::results_type& endpoints) {
   asio::async_connect(stream_.socket(), endpoints,
-                      Unended([this](const asio::error_code& error, const tcp::endpoint&) {
+                      UnlessClosed([this](const asio::error_code& error, const tcp::endpoint&) {
                         if (error) {
                           FailHandshake("connect", error);
                           return;
                         }
                         stream_.Prepare(core_.config.stall_max);
                         stream_.Secure(PeerStream::Side::kDialler,
-                                       Unended([this](const asio::error_code& failed) {
+                                       UnlessClosed([this](const asio::error_code& failed) {
                                          if (failed) {
                                            FailHandshake("TLS", failed);
                                          } else {
@@ -102,7 +102,7 @@ void OutgoingConnection::SayHello() {
     return;
   }
   spoken_ = Encode(hello_);
-  stream_.WriteAll(asio::buffer(spoken_), Unended([this](const asio::error_code& error) {
+  stream_.WriteAll(asio::buffer(spoken_), UnlessClosed([this](const asio::error_code& error) {
                      if (error) {
                        FailHandshake("say hello", error);
                      } else {
@@ -113,7 +113,7 @@ void OutgoingConnection::SayHello() {
 
 void OutgoingConnection::ReadAnswer() {
   heard_.resize(kPreambleBytes);
-  stream_.ReadAll(asio::buffer(heard_), Unended([this](const asio::error_code& error) {
+  stream_.ReadAll(asio::buffer(heard_), UnlessClosed([this](const asio::error_code& error) {
                     if (error) {
                       FailHandshake("wait for the answer", error);
                     } else {
@@ -134,7 +134,7 @@ void OutgoingConnection::OnPreamble() {
     return;
   }
   heard_.resize(preamble->body_bytes);
-  stream_.ReadAll(asio::buffer(heard_), Unended([this](const asio::error_code& error) {
+  stream_.ReadAll(asio::buffer(heard_), UnlessClosed([this](const asio::error_code& error) {
                     if (error) {
                       FailHandshake("read the answer", error);
                     } else {
@@ -167,10 +167,10 @@ void OutgoingConnection::Open() {
 void OutgoingConnection::WatchForEnd() {
   heard_.resize(1);
   stream_.ReadSome(asio::buffer(heard_),
-                   Unended([this](const asio::error_code& error, std::size_t) {
+                   UnlessClosed([this](const asio::error_code& error, std::size_t) {
                      if (error) {
                        // Let a failed write report first: only one gets the cause.
-                       asio::post(core_.io, Unended([this, error] { LoseBy(error); }));
+                       asio::post(core_.io, UnlessClosed([this, error] { LoseBy(error); }));
                      } else {
                        Lose(LossCause::kMalformed, "it spoke out of turn");
                      }
@@ -197,7 +197,8 @@ void OutgoingConnection::Write() {
     }
     buffers_.push_back(asio::buffer(frame) + std::exchange(skipped, 0));
   }
-  stream_.WriteSome(buffers_, Unended([this](const asio::error_code& error, std::size_t bytes) {
+  stream_.WriteSome(buffers_,
+                    UnlessClosed([this](const asio::error_code& error, std::size_t bytes) {
                       if (error) {
                         LoseBy(error);
                       } else {
@@ -229,7 +230,7 @@ void OutgoingConnection::OnWritten(std::size_t bytes) {
 
 void OutgoingConnection::BeatLater() {
   timer_.expires_after(core_.config.heartbeat);
-  timer_.async_wait(Unended([this](const asio::error_code& error) {
+  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
     if (!error) {
       Beat();
     }
@@ -259,7 +260,7 @@ void OutgoingConnection::FailHandshake(const std::string& doing, const asio::err
 
 void OutgoingConnection::Refuse(HandshakeError why, const std::string& text) {
   core_.tally.Update([&](PeerTransportStatistics& all) { ++all.Outgoing(why); });
-  End(text, NeedsMending(why));
+  End(text, NeedsOperator(why));
 }
 
 void OutgoingConnection::Lose(LossCause cause, const std::string& text) {

@@ -51,7 +51,7 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
  private:
   // Wraps a handler so that it does nothing once the connection has ended.
   template <typename Handler>
-  auto Unended(Handler handler) {
+  auto UnlessClosed(Handler handler) {
     return [self = shared_from_this(), handler = std::move(handler)](auto&&... arguments) {
       if (!self->has_ended_) {
         handler(std::forward<decltype(arguments)>(arguments)...);

@@ -71,8 +71,8 @@ struct PeerTransportStatistics {
   std::array<std::uint64_t, kDropCauseCount> drops{};
   std::array<std::uint64_t, kLossCauseCount> losses{};
   // Failed handshakes, indexed by HandshakeError minus one.
-  std::array<std::uint64_t, kRefusalCount> refused_incoming{};
-  std::array<std::uint64_t, kRefusalCount> refused_outgoing{};
+  std::array<std::uint64_t, kHandshakeErrorCount> refused_incoming{};
+  std::array<std::uint64_t, kHandshakeErrorCount> refused_outgoing{};
 
   std::uint64_t& Of(DropCause cause) { return drops.at(static_cast<std::size_t>(cause)); }
   std::uint64_t& Of(LossCause cause) { return losses.at(static_cast<std::size_t>(cause)); }

@@ -38,10 +38,10 @@ enum class HandshakeError : std::uint8_t {
   kTimeout = 11,     // The handshake did not finish in time.
   kUnreachable = 12  // The connection failed or was closed.
 };
-inline constexpr std::size_t kRefusalCount = 12;
+inline constexpr std::size_t kHandshakeErrorCount = 12;
 
 // Whether an operator must fix the error, as opposed to a transient one.
-constexpr bool NeedsMending(HandshakeError refusal) {
+constexpr bool NeedsOperator(HandshakeError refusal) {
   return refusal != HandshakeError::kUnreachable && refusal != HandshakeError::kTimeout &&
          refusal != HandshakeError::kTooMany;
 }

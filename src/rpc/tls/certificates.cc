@@ -227,7 +227,7 @@ Result<PemPair> Issue(const Request& request, const Signer* signer) {
 
 }  // namespace
 
-bool BelongTogether(const PemPair& pair) { return FromPem(pair).has_value(); }
+bool KeyMatchesCertificate(const PemPair& pair) { return FromPem(pair).has_value(); }
 
 Result<PemPair> MakeCertificateAuthority(const std::string& name) {
   return Issue({.common_name = name,
@@ -371,7 +371,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
 
 Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message) {
   const Error unfit = Unfit("the certificate and its key do not belong together");
-  if (!BelongTogether(signer)) {
+  if (!KeyMatchesCertificate(signer)) {
     return unfit;
   }
   const Bio text(BIO_new_mem_buf(signer.key.data(), static_cast<int>(signer.key.size())));

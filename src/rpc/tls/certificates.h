@@ -45,7 +45,7 @@ Result<PemPair> IssueClientCertificate(const PemPair& authority, const std::stri
                                        Validity validity = {});
 
 // Whether the key matches the certificate, or the first one in a chain.
-bool BelongTogether(const PemPair& pair);
+bool KeyMatchesCertificate(const PemPair& pair);
 
 // Writes STEM.pem and the owner-only STEM.key. If either exists, returns kAlreadyExists and changes
 // nothing.

@@ -75,7 +75,7 @@ std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::na
   return causes;
 }
 
-void RecentPast::Note(const Measured& measured) {
+void LatencyWindow::Note(const Measured& measured) {
   MutexLock lock(mutex_);
   notes_.push_back(measured);
   if (notes_.size() > static_cast<std::size_t>(kLength / kStep)) {
@@ -83,7 +83,7 @@ void RecentPast::Note(const Measured& measured) {
   }
 }
 
-Measured RecentPast::Since(const Measured& now) const {
+Measured LatencyWindow::Since(const Measured& now) const {
   MutexLock lock(mutex_);
   return notes_.empty() ? now : now.Since(notes_.front());
 }

@@ -56,7 +56,7 @@ std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::na
                                          bool needs_space = false);
 
 // Keeps a 30-second sliding window of measurements.
-class RecentPast {
+class LatencyWindow {
  public:
   // Call every kStep.
   void Note(const Measured& measured) FIRN_EXCLUDES(mutex_);

@@ -54,7 +54,7 @@ TEST(Slowness, ReportsFullDiskFirst) {
 
 TEST(Slowness, OnlyTheLastHalfMinuteCounts) {
   NodeTimings timings;
-  RecentPast past;
+  LatencyWindow past;
   timings.replica.log_writes.Add(200'000);
   past.Note(Measure(timings, {}));
   EXPECT_TRUE(DiagnoseLatency(past.Since(Measure(timings, {})), kTime).empty());

@@ -23,13 +23,13 @@ namespace {
 
 constexpr std::string_view kTokenContext = "user token";
 
-std::optional<std::string> UserOfFormerToken(const std::string& token,
+std::optional<std::string> UserOfLegacyToken(const std::string& token,
                                              const etcd::AuthState& state) {
   std::string user = token.substr(0, token.rfind('.'));
   if (!state.users.contains(user)) {
     return std::nullopt;
   }
-  const std::string expected = MakeFormerToken(state, user);
+  const std::string expected = MakeLegacyToken(state, user);
   const bool is_right = expected.size() == token.size() &&
                         CRYPTO_memcmp(expected.data(), token.data(), token.size()) == 0;
   return is_right ? std::optional(std::move(user)) : std::nullopt;
@@ -150,7 +150,7 @@ Result<std::optional<std::string>> AccessControl::UserOf(const std::string& toke
   }
   FIRN_TRY_ASSIGN(std::optional<std::string> user, Verify(token, known));
   if (!user && !basis.is_raised) {
-    user = UserOfFormerToken(token, *known.state);
+    user = UserOfLegacyToken(token, *known.state);
   }
   MutexLock lock(verified_mutex_);
   if (user && verified_.basis == basis) {
@@ -177,7 +177,7 @@ Result<std::optional<std::string>> AccessControl::Verify(const std::string& toke
 Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
                                               const std::string& user) const {
   if (!level_.is_raised() && !level_.Raise()) {
-    return MakeFormerToken(state, user);
+    return MakeLegacyToken(state, user);
   }
   FIRN_TRY_ASSIGN(std::string signature, keys_.Sign(kTokenContext, SignedBytes(state, user)));
   return Encode(
@@ -295,7 +295,7 @@ std::string SignedBytes(const etcd::AuthState& state, const std::string& user) {
   return bytes;
 }
 
-std::string MakeFormerToken(const etcd::AuthState& state, const std::string& user) {
+std::string MakeLegacyToken(const etcd::AuthState& state, const std::string& user) {
   const std::string sealed = state.users.find(user)->second.password_hash + '\0' + user;
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned int length = 0;

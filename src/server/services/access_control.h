@@ -157,6 +157,6 @@ std::string SignedBytes(const etcd::AuthState& state, const std::string& user);
 
 // Builds a legacy token, USER.MAC, keyed by a secret in the store. Used while any member runs a
 // release without node keys. The user must exist.
-std::string MakeFormerToken(const etcd::AuthState& state, const std::string& user);
+std::string MakeLegacyToken(const etcd::AuthState& state, const std::string& user);
 
 }  // namespace firn::server

@@ -183,7 +183,7 @@ TEST_F(UsersTest, TokenCannotBeForgedFromStoreContents) {
   Start();
   const std::string token = LogIn("root", "root");
   EXPECT_TRUE(IsRoots(*server_, token));
-  EXPECT_FALSE(IsRoots(*server_, MakeFormerToken(state, "root")));
+  EXPECT_FALSE(IsRoots(*server_, MakeLegacyToken(state, "root")));
 }
 
 TEST_F(UsersTest, IssuesLegacyTokensInMixedVersionCluster) {

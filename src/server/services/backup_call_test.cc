@@ -38,7 +38,7 @@ class BackupCallTest : public ServerTest {
         names, [](const std::string& name) { return name.starts_with("checkpoint-"); }));
   }
   // Takes a backup and returns the failure reason, or "" on success.
-  std::string RpcError() {
+  std::string RefusalReason() {
     grpc::ClientContext context;
     const Stream stream = storage_->Backup(&context, {});
     ReadOn(*stream);
@@ -96,13 +96,13 @@ TEST_F(BackupCallTest, CancelledBackupLeavesNoCheckpoint) {
     v1::BackupResponse response;
     ASSERT_TRUE(stream->Read(&response) && stream->Read(&response));
     EXPECT_EQ(Checkpoints(), 1u);
-    EXPECT_EQ(RpcError(), "OVERLOADED") << "there is one at a time here";
+    EXPECT_EQ(RefusalReason(), "OVERLOADED") << "there is one at a time here";
     Put("meanwhile", "1");
     context.TryCancel();
     EXPECT_EQ(stream->Finish().error_code(), StatusCode::CANCELLED);
   }
   Await([this] { return Checkpoints() == 0; });
-  EXPECT_EQ(RpcError(), "");
+  EXPECT_EQ(RefusalReason(), "");
 }
 
 TEST_F(BackupCallTest, AbortsBackupWhenReaderStalls) {

@@ -15,7 +15,7 @@ constexpr std::uint64_t kChoreRetryMs = 1'000;
 
 }  // namespace
 
-RpcError TooManyChores() {
+RpcError MaintenanceQueueFull() {
   return Overloaded("too many flushes and compactions wait", kChoreRetryMs);
 }
 

@@ -102,7 +102,7 @@ class TypedCall : public UnaryCall {
 };
 
 // The error returned when the maintenance queue is full.
-RpcError TooManyChores();
+RpcError MaintenanceQueueFull();
 
 // Runs as a single task on a thread pool.
 template <typename Request, typename Response>
@@ -126,7 +126,7 @@ class TaskCall final : public TypedCall<Request, Response> {
     } else if (this->IsClosed()) {
       this->Refuse(node.availability.WhyClosed());
     } else if (!node.maintenance.PostUnlessBusy(node.limits.maintenance_max, perform)) {
-      this->Refuse(TooManyChores());
+      this->Refuse(MaintenanceQueueFull());
     }
   }
 

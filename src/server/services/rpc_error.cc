@@ -180,7 +180,7 @@ RpcError Claimed(const std::string& by) {
                   "likely not what you look for; nothing was done, ask another node"};
 }
 
-RpcError NotLetInYet(const std::string& why) {
+RpcError NotJoinedYet(const std::string& why) {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::NO_LEADER,
           .text = "this node is in no cluster yet: " + why + "; nothing was done, ask another",

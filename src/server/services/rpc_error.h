@@ -51,7 +51,7 @@ RpcError Draining();
 // `by` names the foreign member that claims this node.
 RpcError Claimed(const std::string& by);
 // The node has not joined a cluster yet.
-RpcError NotLetInYet(const std::string& why);
+RpcError NotJoinedYet(const std::string& why);
 RpcError Cancelled();
 
 // The reason goes into the status details, and into plain trailers for clients that skip those.

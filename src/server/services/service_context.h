@@ -177,7 +177,7 @@ struct ServiceContext {
   RpcCounts& counts;
   const Clock& clock;
   NodeTimings& timings;
-  RecentPast& past;
+  LatencyWindow& past;
   const Availability& availability;
   const AccessControl& access;
   const NodeProofs& proofs;

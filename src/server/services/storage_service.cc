@@ -169,7 +169,7 @@ void DescribeTimes(const ServiceContext& node, v1::GetStorageStatsResponse& resp
   AddTiming("call that writes", all.writes, lately.writes, response);
   AddTiming("call that reads", all.reads, lately.reads, response);
   for (const std::string& cause :
-       DiagnoseLatency(lately, RecentPast::kLength, node.replica.Status().needs_space)) {
+       DiagnoseLatency(lately, LatencyWindow::kLength, node.replica.Status().needs_space)) {
     response.add_slow_because(cause);
   }
 }
