@@ -661,7 +661,7 @@ void RunAlone(const EtcdNode& node, CallContext& exchange, const Request& reques
     return exchange.End(status);
   }
   etcd::Txn txn;
-  txn.success.push_back(OperationOf(request));
+  txn.success.push_back(server::OperationOf(request));
   Submit(node, exchange, std::move(txn),
          [&node, &exchange, &request, &response,
           held = HoldStates(node, request.prev_kv())](const EtcdOutcome& outcome) {
