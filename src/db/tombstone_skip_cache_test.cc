@@ -99,5 +99,14 @@ TEST(TombstoneSkipCache, EvictsUnusedRanges) {
   EXPECT_LE(ranges.count(), 4u);
 }
 
+TEST(TombstoneSkipCache, ReplacingARangeFreesItsBytes) {
+  TombstoneSkipCache ranges;
+  const std::string queue(100, 'q');
+  for (std::uint64_t sequence = 1; sequence < 5'000; ++sequence) {
+    ranges.Add(Range(queue, queue + std::to_string(10'000 + sequence), sequence));
+    ASSERT_TRUE(ranges.Find(queue, At(sequence))) << sequence;
+  }
+}
+
 }  // namespace
 }  // namespace firn::tombstone_skip_cache_test

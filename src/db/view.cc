@@ -186,7 +186,7 @@ std::optional<EmptyRange> TombstoneSkipCache::CutOut(SequenceNumber reader,
   std::optional<EmptyRange> newest;
   auto [at, last] = Overlapping(reader, range);
   while (at != last) {
-    EmptyRange old = std::move(at->second.range);
+    EmptyRange old = at->second.range;  // Erase needs its size.
     at = Erase(at);
     if (old.lower < range.lower) {
       Insert(reader, {{.lower = old.lower, .upper = range.lower, .seen = old.seen}, {}});
