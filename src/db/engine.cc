@@ -338,7 +338,7 @@ Result<void> Engine::FlushBeforeClosing() {
   }
   if (!is_worth_it || CurrentViewReference()->active->empty()) {
     flusher_.AwaitRunning();
-    return {};
+    return wal ? Result<void>() : flusher_.AwaitFewerThan(1);
   }
   Result<void> flushed = FlushActive();
   return wal ? Result<void>() : std::move(flushed);

@@ -303,5 +303,19 @@ TEST_F(SmallVolume, AcceptsDeletesWhenFullAndReclaimsSpace) {
   EXPECT_TRUE(ReadAll(engine_.engine()).value() == written_);
 }
 
+TEST(CloseWithoutWal, FailsIfAFrozenMemtableFindsNoSpace) {
+  Options options = SmallOptions();
+  options.wal = false;
+  TestEngine test;
+  test.Open(options).value();
+  test.Put("k", "v").value();
+  test.files().Plant({.kind = OperationKind::kCreate,
+                      .name_part = ".sst",
+                      .for_ever = true,
+                      .code = ErrorCode::kNoSpace});
+  EXPECT_FALSE(test.engine().Flush());
+  EXPECT_FALSE(test.engine().Close());
+}
+
 }  // namespace
 }  // namespace firn::quota_test
