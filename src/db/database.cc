@@ -450,6 +450,9 @@ Result<std::vector<std::optional<std::string>>> DatabaseHandle::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
   FIRN_TRY(CheckKeyspace());
   if (keyspace_ == nullptr) {
+    if (std::ranges::any_of(keys, IsKeyspaceKey)) {
+      return ReservedKey();
+    }
     return engine_->MultiGet(keys, options);
   }
   std::vector<std::string> stored;

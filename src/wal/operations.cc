@@ -247,6 +247,9 @@ void WriteBatch::NoteKey(std::string_view key) {
 }
 
 void WriteBatch::Append(const WriteBatch& other) {
+  if (&other == this) {
+    return Append(WriteBatch(other));
+  }
   if (!sections_.empty() && (other.sections_.empty() || other.sections_.front().begin > 0)) {
     sections_.push_back({.begin = operations_.size(), .is_for_writer = true, .keyspace = nullptr});
   }

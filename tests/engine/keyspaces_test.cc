@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "db/format/keyspace.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 
@@ -302,6 +303,26 @@ TEST_F(KeyspacesTest, BulkLoadedValuesExpireLikePuts) {
     database_->Put("later", "").value();
     EXPECT_EQ(ReadAll(hits), Content());
   }
+}
+
+TEST_F(KeyspacesTest, ABatchCanBeAppendedToItself) {
+  Open();
+  Database users = database_->Keyspace("users").value();
+  WriteBatch batch;
+  batch.Append("k", "a");
+  batch.For(users).Append("k", "u");
+  batch.Append(batch);
+  database_->Write(batch).value();
+  EXPECT_EQ(database_->Get("k").value(), "aa");
+  EXPECT_EQ(users.Get("k").value(), "uu");
+}
+
+TEST_F(KeyspacesTest, MultiGetRefusesReservedKeysAsGetDoes) {
+  Open();
+  const std::string reserved = KeyspacePrefix(1) + "k";
+  const std::string_view keys[] = {"k", reserved};
+  EXPECT_FALSE(database_->Get(reserved));
+  EXPECT_FALSE(database_->MultiGet(keys));
 }
 
 }  // namespace
