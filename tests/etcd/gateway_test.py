@@ -202,3 +202,20 @@ def test_an_election_has_one_leader_who_can_be_observed(firn):
     assert post(connect(firn), "/v3/election/proclaim",
                 json.dumps({"leader": leader, "value": "Mw=="}))[1][0]["message"] == \
         "election: not leader"
+
+
+def test_a_lease_whose_id_is_a_prefix_of_the_holders_has_to_wait(firn):
+    def campaign(lease):
+        post(connect(firn), "/v3/lease/grant", json.dumps({"ID": lease, "TTL": 60}))
+        connection = connect(firn)
+        connection.request("POST", "/v3/election/campaign",
+                           json.dumps({"name": "cA==", "lease": lease}))
+        return connection
+
+    holder = json.loads(campaign(0x770).getresponse().read())["leader"]
+    waiter = campaign(0x77)
+    keys = '{"key":"cC8=","range_end":"cDA=","count_only":true}'
+    while post(connect(firn), "/v3/kv/range", keys)[1][0]["count"] != "2":
+        pass
+    post(connect(firn), "/v3/election/resign", json.dumps({"leader": holder}))
+    assert int(json.loads(waiter.getresponse().read())["leader"]["rev"]) > int(holder["rev"])

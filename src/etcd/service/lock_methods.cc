@@ -72,7 +72,8 @@ class QueueMember final : public etcd::WatchReceiver,
 // Returns the range end that covers all keys with `prefix`.
 std::string PrefixEnd(std::string prefix);
 // Returns the oldest (`first`) or newest key created before revision `before` (0: no bound).
-Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now, const std::string& prefix,
+Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
+                                                    const etcd::KeyInterval& keys,
                                                     std::uint64_t before, bool first);
 
 namespace {
@@ -103,12 +104,13 @@ std::string PrefixEnd(std::string prefix) {
   return prefix;
 }
 
-Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now, const std::string& prefix,
+Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
+                                                    const etcd::KeyInterval& keys,
                                                     std::uint64_t before, bool first) {
   using Found = std::optional<mvccpb::KeyValue>;
   const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, now.state.sequence);
   if (rows == nullptr) {
-    return Found();
+    return Error{ErrorCode::kBusy, "the revision was compacted while it was read; try again"};
   }
   Found found;
   etcd::RangeView view{
@@ -116,9 +118,8 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now, const st
       .order = first ? etcd::RangeView::Order::kAscending : etcd::RangeView::Order::kDescending,
       .target = etcd::RangeView::Target::kCreate};
   view.created.max = before == 0 ? 0 : static_cast<std::int64_t>(before) - 1;
-  const std::string end = PrefixEnd(prefix);
   FIRN_TRY(etcd::ReadRange(
-      *rows, {.key = prefix, .end = end}, view,
+      *rows, keys, view,
       [&found](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
         FillKey({.key = key, .row = row, .value = value}, found.emplace());
       }));
@@ -154,6 +155,9 @@ void QueueMember::Enter() {
 
 // A waiter that retries keeps its position.
 void QueueMember::PutKey() {
+  if (!IsWaiting()) {
+    return;
+  }
   etcd::Txn txn;
   txn.compares.push_back({.keys = {.key = place_.key}, .target = etcd::Compare::Target::kCreate});
   txn.success.push_back({etcd::Put{
@@ -168,7 +172,7 @@ void QueueMember::PutKey() {
 
 void QueueMember::FindPlace() {
   const Result<std::optional<mvccpb::KeyValue>> found =
-      FindInQueue(node_.node.replica.etcd(), place_.key, 0, true);
+      FindInQueue(node_.node.replica.etcd(), {.key = place_.key}, 0, true);
   if (!found) {
     return End(EtcdStatusOf(found.error()));
   }
@@ -183,8 +187,8 @@ void QueueMember::Look() {
     return;
   }
   const EtcdNow now = node_.node.replica.etcd();
-  const auto own = FindInQueue(now, place_.key, 0, true);
-  const auto before = FindInQueue(now, prefix_, place_.revision, false);
+  const auto own = FindInQueue(now, {.key = place_.key}, 0, true);
+  const auto before = FindInQueue(now, {prefix_, PrefixEnd(prefix_)}, place_.revision, false);
   if (!own || !before) {
     return End(EtcdStatusOf(own ? before.error() : own.error()));
   }
@@ -198,13 +202,11 @@ void QueueMember::Look() {
 }
 
 void QueueMember::AwaitEndOf(const std::string& key, std::uint64_t revision) {
-  etcd::WatcherPointer watcher = node_.hub.Add(
-      shared_from_this(), {.id = 0, .key = key, .start = revision + 1, .wants_puts = false});
-  MutexLock lock(mutex_);
-  if (then_ == nullptr) {
-    node_.hub.Remove(*watcher);
+  MutexLock lock(mutex_);  // Take must find the watcher, however soon it fires.
+  if (then_ != nullptr) {
+    watcher_ = node_.hub.Add(shared_from_this(),
+                             {.id = 0, .key = key, .start = revision + 1, .wants_puts = false});
   }
-  watcher_ = std::move(watcher);
 }
 
 // Called when the preceding key is deleted.
@@ -359,7 +361,8 @@ class LeaderObserver final : public StreamHandler,
       if (!permitted.ok()) {
         return own->outbox_->End(permitted);
       }
-      const auto leader = FindInQueue(own->node_.node.replica.etcd(), own->prefix_, 0, true);
+      const auto leader = FindInQueue(own->node_.node.replica.etcd(),
+                                      {own->prefix_, PrefixEnd(own->prefix_)}, 0, true);
       if (!leader) {
         return own->outbox_->End(EtcdStatusOf(leader.error()));
       }
@@ -468,7 +471,8 @@ void AnswerLeader(const EtcdNode& node, CallContext& exchange,
       if (status != CommandStatus::kDone) {
         return exchange.End(EtcdStatusOf(status));
       }
-      const auto leader = FindInQueue(node.node.replica.etcd(), request.name() + "/", 0, true);
+      const auto leader = FindInQueue(node.node.replica.etcd(),
+                                      {request.name() + "/", request.name() + "0"}, 0, true);
       if (!leader) {
         return exchange.End(EtcdStatusOf(leader.error()));
       }
