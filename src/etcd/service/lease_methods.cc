@@ -115,6 +115,9 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
       for (; keys->valid(); keys->Next()) {
         response.add_keys(std::string(etcd::KeyOfLeaseRow(keys->name())));
       }
+      if (const Result<void> read = keys->status(); !read) {
+        return exchange.End(EtcdStatusOf(read.error()));
+      }
     }
     exchange.End(RpcStatus{});
   };
@@ -140,8 +143,12 @@ void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
       }
       node.Fill(*response.mutable_header());
       std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
-      for (const auto rows = OpenNow(node, etcd::LeaseRows()); rows->valid(); rows->Next()) {
+      const auto rows = OpenNow(node, etcd::LeaseRows());
+      for (; rows->valid(); rows->Next()) {
         leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
+      }
+      if (const Result<void> read = rows->status(); !read) {
+        return exchange.End(EtcdStatusOf(read.error()));
       }
       std::ranges::sort(leases);
       for (const auto& [sequence, lease] : leases) {

@@ -362,7 +362,7 @@ Denial AccessQuery::MayUseLease(std::int64_t lease, Kind kind) const {
   for (; denial == Denial::kNone && keys->valid(); keys->Next()) {
     denial = access_.May(kind, {.key = etcd::KeyOfLeaseRow(keys->name())});
   }
-  return denial;
+  return keys->status() ? denial : Denial::kDenied;
 }
 
 bool IsReadOnly(const etcdserverpb::TxnRequest& request) {
@@ -391,7 +391,7 @@ Denial AccessQuery::MayReadAllLeases() const {
   for (; denial == Denial::kNone && leases->valid(); leases->Next()) {
     denial = MayUseLease(static_cast<std::int64_t>(etcd::LeaseOfRow(leases->name())), Kind::kRead);
   }
-  return denial;
+  return leases->status() ? denial : Denial::kDenied;
 }
 
 const AccessRule& RuleOf(Method method) { return kRules[static_cast<std::size_t>(method)]; }
