@@ -16,6 +16,9 @@ constexpr std::uint64_t kGatheredBytesMax = std::uint64_t{256} << 10;
 // An upper bound. A command that may delete many keys gets its own entry, so its limit is constant.
 // Revocations can share a wide group: one that does not fit is retried as a whole.
 std::uint64_t OperationsOf(const Command& command, bool is_wide) {
+  if (command.kind == Command::Kind::kCloseSession) {
+    return SessionTable::kResultsMax + 1;
+  }
   if (command.kind == Command::Kind::kEtcd && etcd::MayDeleteMany(command.operations) &&
       !(is_wide && etcd::IsRevoke(command.operations))) {
     return kGroupOperationsMax;
