@@ -163,6 +163,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   SequenceNumber LatestSequence() const { return snapshots_.latest(); }
   // Whether background work hit a full disk and has not succeeded since.
   bool lacks_space() const { return background_error_.no_space().has_value(); }
+  // kReadOnly once a write or sync has failed.
+  Result<void> CheckWritable() const { return background_error_.CheckWritable(); }
   const Options& options() const { return setup_.options; }
   const std::shared_ptr<FileSystem>& files() const { return setup_.environment.files; }
   const MemoryBudget& memory() const { return *memory_; }

@@ -473,7 +473,8 @@ ProposalStatus Raft::Propose(std::string data) {
   if (const ProposalStatus status = CheckLeadership(); status != ProposalStatus::kAppended) {
     return status;
   }
-  if (unapplied_bytes_ > 0 && unapplied_bytes_ + data.size() > config_.unapplied_bytes_max) {
+  if (std::min<std::uint64_t>(unapplied_bytes_, data.size()) > 0 &&
+      unapplied_bytes_ + data.size() > config_.unapplied_bytes_max) {
     return ProposalStatus::kThrottled;
   }
   AppendAsLeader(EntryKind::kData, std::move(data));
@@ -792,7 +793,6 @@ void Raft::SetMembership(Membership membership) {
   peers_ = std::move(peers);
 }
 
-// The last unapplied membership entry up to `index`, or the applied index if there is none.
 LogIndex Raft::LastChangeUpTo(LogIndex index) const {
   while (index > applied_ && log_.KindAt(index) == EntryKind::kData) {
     index = Previous(index);

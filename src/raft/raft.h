@@ -148,6 +148,8 @@ class Raft {
   LogIndex applied() const { return applied_; }
   const LogOverlay& log() const { return log_; }
   const Membership& membership() const { return membership_; }
+  // The last unapplied membership entry up to `index`, or the applied index if there is none.
+  LogIndex LastChangeUpTo(LogIndex index) const;
   // All members by id, this one included. Only a leader knows their progress.
   const std::vector<PeerProgress>& peers() const { return peers_; }
   NodeId transferee() const { return transferee_; }
@@ -214,7 +216,6 @@ class Raft {
 
   void SetMembership(Membership membership);
   void LeaveJointWhenDue();
-  LogIndex LastChangeUpTo(LogIndex index) const;
   PeerProgress* FindPeer(NodeId peer_id);
   std::uint64_t Quorum(std::uint64_t (*value_of)(const PeerProgress&));
   bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }

@@ -131,7 +131,12 @@ Driver::~Driver() {
 
 Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
   ++ticks_;
-  raft_->Tick();
+  FIRN_TRY(machine().engine().CheckWritable());
+  // The election timer waits for this node's vote, or a slow disk would lose every election.
+  if (state_.hard.vote == NodeId{} ||
+      (state_.hard.term == durable_vote_.term && state_.hard.vote == durable_vote_.vote)) {
+    raft_->Tick();
+  }
   FIRN_TRY(WatchDisk());
   NoteState();
   proposals_.Tick(elapsed_ms);
@@ -382,6 +387,7 @@ void Driver::NoteState() {
     forwarder_.AbortPendingBefore(state.hard.term);
   }
   if (begins) {
+    inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
     if (!Has(PlantedDefect::kLeasesNotExtended)) {
       AdvanceLeaseClock();
       machine().lessor().BeginToLead();
@@ -490,6 +496,12 @@ Result<void> Driver::Turn() {
 
 // While a write is in flight, only a large group is worth an entry.
 void Driver::ProposeGroup() {
+  // A leader appends nothing behind its own removal. With the longest log it would refuse the votes
+  // that the others need, and could not campaign itself.
+  const std::vector<NodeId>& voters = raft_->membership().voters;
+  if (applied() < inherited_change_ || !std::ranges::binary_search(voters, config_.id)) {
+    return;
+  }
   if (!is_leader() || !proposals_.IsGroupDue() ||
       (writing_ != nullptr && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
@@ -618,6 +630,10 @@ Result<void> Driver::ApplyEntry(const LogEntry& entry) {
     }
     proposals_.Answer(applied);
   }
+  if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
+    const PendingChange done = *std::exchange(change_, std::nullopt);
+    done.reply({.status = CommandStatus::kDone, .node = done.node, .reason = {}});
+  }
   proposals_.NoteApplied();
   checker_.NoteApplied(machine());
   return {};
@@ -643,14 +659,17 @@ Result<StateMachine::Applied> Driver::ApplyData(const LogEntry& entry) {
 // answered when its second entry is applied.
 Result<void> Driver::ApplyChange(const LogEntry& entry) {
   FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
+  const std::size_t members_before = replica_state().members.size();
   FIRN_TRY(machine().ApplyChange(entry, change));
   newest_change_ = entry.index;
   ShowStore();
   parts_.peers.SetMembers(replica_state().members);
   FIRN_TRY(raft_->ApplyChange(change));
-  if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
-    const PendingChange done = *std::exchange(change_, std::nullopt);
-    done.reply({.status = CommandStatus::kDone, .node = done.node, .reason = {}});
+  // The commit index reaches the disk only with a later entry. Without one, a restart would
+  // need the vote of a member that the operator has already switched off.
+  if (change_ && replica_state().members.size() < members_before) {
+    raft_->Propose({});
+    change_->index = raft_->log().LastIndex();
   }
   return {};
 }

@@ -253,7 +253,7 @@ class Driver final : private RaftHost {
   };
   struct PendingChange {
     NodeId node;
-    LogIndex index;
+    LogIndex index;  // The reply waits for this entry.
     std::function<void(const MembershipReply&)> reply;
     std::uint64_t ticks = 0;
   };
@@ -333,9 +333,10 @@ class Driver final : private RaftHost {
   DiskStallDetector disk_;
   bool retry_write_ = false;  // The disk was full; retry at the next tick.
   VoteRecord durable_vote_;
-  bool is_unsynced_ = false;  // Entries were written since SyncBehind last started a sync.
-  WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
-  LogIndex newest_change_;    // The last membership change applied in this run.
+  bool is_unsynced_ = false;   // Entries were written since SyncBehind last started a sync.
+  WalNumber released_;         // Segments of the log below this one are deleted, or being deleted.
+  LogIndex newest_change_;     // The last membership change applied in this run.
+  LogIndex inherited_change_;  // The last one in the log when this node became the leader.
   std::optional<PendingChange> change_;
   std::optional<CheckpointFetcher::Fetched> fetched_;  // To be installed.
   std::uint64_t store_ = 0;                            // The number of the active store.

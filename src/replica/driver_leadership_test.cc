@@ -185,5 +185,56 @@ TEST(Failover, IsNotCausedByOneFollowerThatLosesTheLeader) {
   EXPECT_EQ(follower.driver().state().hard.term, term);
 }
 
+TEST(RemovedLeader, AppendsNothingThatWouldBlockTheLastVoter) {
+  TestCluster cluster(2, 1);
+  TestReplica& last = ElectLeader(cluster);
+  cluster.Steps(50);
+  TestReplica& removed = cluster.node(last.id().value % 2 + 1);
+  cluster.cut = {{removed.id(), last.id()}};
+  last.driver().ChangeMembership(
+      {.kind = MembershipRequest::Kind::kRemove, .node = removed.id(), .member = {}},
+      [](const MembershipReply&) {});
+  cluster.Steps(5);
+  last.Kill();
+  cluster.Steps(20);
+  last.Start();
+  cluster.cut.clear();
+  removed.driver().PeerUnreachable(last.id());
+  ASSERT_TRUE(cluster.StepUntil([&] { return removed.driver().is_leader(); }));
+  cluster.Step();  // Its first entry arrives, and nothing after that.
+  cluster.cut = {{removed.id(), last.id()}};
+  Client client;
+  client.Put(removed, "k", "v");
+  ASSERT_TRUE(cluster.StepUntil([&] { return !removed.driver().is_leader(); }));
+  ASSERT_FALSE(removed.machine().state().membership.HasMember(removed.id()));
+  cluster.cut.clear();
+  EXPECT_TRUE(cluster.StepUntil([&] { return last.driver().is_leader(); }));
+}
+
+TEST(Removal, SurvivesACrashRightAfterItsAnswer) {
+  TestCluster cluster(2, 1);
+  TestReplica& leader = ElectLeader(cluster);
+  cluster.Steps(50);
+  TestReplica& removed = cluster.node(leader.id().value % 2 + 1);
+  bool is_done = false;
+  leader.driver().ChangeMembership(
+      {.kind = MembershipRequest::Kind::kRemove, .node = removed.id(), .member = {}},
+      [&](const MembershipReply& reply) { is_done = reply.status == CommandStatus::kDone; });
+  ASSERT_TRUE(cluster.StepUntil([&] { return is_done; }));
+  removed.Stop();
+  leader.Kill();
+  leader.Start();
+  EXPECT_TRUE(cluster.StepUntil([&] { return leader.driver().is_leader(); }));
+}
+
+TEST(Election, SucceedsOnADiskThatIsSlowerThanItsTimeout) {
+  TestCluster cluster(1, 1);
+  TestReplica& node = cluster.node(1);
+  EXPECT_TRUE(cluster.StepUntil([&] {
+    node.disk_is_stuck = cluster.now() % 150 != 0;
+    return node.driver().is_leader();
+  }));
+}
+
 }  // namespace
 }  // namespace firn::driver_leadership_test

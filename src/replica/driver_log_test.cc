@@ -122,5 +122,33 @@ TEST(DriverLog, AFollowerWithFullMemtablesAcknowledgesUpToABacklog) {
   EXPECT_EQ(client.writes().back().reply->status, CommandStatus::kDone);
 }
 
+// As a leader it could make no snapshot, and without a quorum it would never apply and notice.
+TEST(DriverLog, AnIdleNodeStopsWhenItsEngineHasFailed) {
+  TestCluster cluster(1, 2);
+  TestReplica& node = ElectLeader(cluster);
+  cluster.Steps(20);
+  node.files().Plant({.kind = OperationKind::kSync});
+  ASSERT_FALSE(node.machine().engine().Flush());
+  EXPECT_FALSE(node.driver().Tick(kTickMs));
+}
+
+TEST(DriverLog, ManyBusySessionsCanCloseAtOnce) {
+  TestCluster cluster(1, 2);
+  TestReplica& node = ElectLeader(cluster);
+  WriteBatch batch;
+  batch.Put("k", "v");
+  std::vector<std::uint64_t> sessions(70);
+  for (std::uint64_t& session : sessions) {
+    session = Execute(cluster, node, {.kind = Command::Kind::kOpenSession}).revision;
+    Execute(cluster, node,
+            {.tag = {session, SessionTable::kResultsMax}, .operations = batch.encoded()});
+  }
+  for (const std::uint64_t session : sessions) {
+    node.driver().Submit({.kind = Command::Kind::kCloseSession, .tag = {session, 0}}, false,
+                         [](const CommandReply&) {});
+  }
+  EXPECT_TRUE(cluster.StepUntil([&] { return node.machine().sessions().size() == 0; }));
+}
+
 }  // namespace
 }  // namespace firn::driver_log_test

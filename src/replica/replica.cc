@@ -70,6 +70,10 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   driver.on_store(*replica->parts_.machine);
   FIRN_TRY_ASSIGN(replica->driver_, Driver::Start(replica->setup_.driver, driver));
   replica->Publish(std::nullopt);
+  {
+    const MutexLock lock(replica->mutex_);
+    replica->has_ended_ = false;  // Only now is there a task for the destructor to wait for.
+  }
   replica->setup_.node.environment.scheduler->Submit(Lane::kReplica,
                                                      [own = replica.get()] { own->Run(); });
   return replica;
@@ -232,6 +236,11 @@ void Replica::Show(const StateMachine& machine) {
     etcd_ = machine.state().etcd;
     is_auth_enabled_ = etcd_.auth_enabled;
     cluster_level_ = machine.cluster_level();
+    if (membership_ != machine.state().membership) {  // Before any read that follows the change.
+      membership_ = machine.state().membership;
+      status_.members = DescribeMembers(
+          machine.state(), driver_ ? driver_->progress() : std::vector<PeerProgress>());
+    }
     is_sole_member_ = is_sole_member_ && HasOneMember(machine.state());
   }
   if (setup_.on_etcd) {

@@ -149,12 +149,13 @@ class Replica {
   bool woken_ FIRN_GUARDED_BY(mutex_) = false;
   Driver::Missing missing_ FIRN_GUARDED_BY(mutex_);  // Requests to collect before a wakeup.
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
-  bool stopped_ FIRN_GUARDED_BY(mutex_) = false;    // Inputs are refused.
-  bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;  // The task has exited.
+  bool stopped_ FIRN_GUARDED_BY(mutex_) = false;   // Inputs are refused.
+  bool has_ended_ FIRN_GUARDED_BY(mutex_) = true;  // The task has exited.
   std::vector<Input> inputs_ FIRN_GUARDED_BY(mutex_);
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
+  Membership membership_ FIRN_GUARDED_BY(mutex_);  // As of the last Show.
   etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.
