@@ -13,7 +13,7 @@ class DraftFile:
         self._replace = replace
         self._refuse_to_replace()
         self._draft = self._path.with_name(f"{self._path.name}.{secrets.token_hex(4)}.part")
-        self._file = self._draft.open("xb")
+        self._file = open(self._draft, "xb", opener=lambda name, flags: os.open(name, flags, 0o600))
 
     def __enter__(self):
         return self

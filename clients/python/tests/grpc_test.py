@@ -189,6 +189,7 @@ async def test_a_backup_is_a_file_when_it_is_whole(node, tmp_path):
         node.store.breaks = False
         await client.backup(path, endpoint=node.address)
         assert path.read_bytes() == b"onetwo"
+        assert path.stat().st_mode & 0o077 == 0
         with pytest.raises(FileExistsError):
             await client.backup(path, endpoint=node.address)
         await client.backup(path, replace=True, endpoint=node.address)
