@@ -122,7 +122,8 @@ def difference(sides, sequence):
             if answers[0] != answers[1]:
                 return number, answers
     except EtcdPanics:
-        sides[1].restart()
+        for side in sides:  # Only a store that was never compacted accepts a compaction to 0.
+            side.restart()
     return None
 
 
@@ -151,7 +152,8 @@ def _sides():
     with Firn() as firn, Etcd() as etcd:
         sides = Side(firn), Side(etcd)
         yield sides
-        sides[1].server.end()
+        for side in sides:
+            side.server.end()
 
 
 def test_firn_answers_as_etcd_does(sides):
