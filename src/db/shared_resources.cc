@@ -50,7 +50,7 @@ void SharedResources::Balance(std::chrono::nanoseconds now) {
   for (auto& [database, state] : members_) {
     const std::uint64_t operations = state.member.operations();
     const bool is_used = operations != std::exchange(state.operations, operations);
-    has_changed = has_changed || is_used != std::exchange(state.is_used, is_used);
+    has_changed = is_used != std::exchange(state.is_used, is_used) || has_changed;
   }
   if (has_changed) {
     Divide();

@@ -410,11 +410,10 @@ std::shared_ptr<Scheduler> Threads::MakeScheduler() {
 
 Result<void> Threads::Start() {
   MutexLock lock(mutex_);
-  if (!threads_.empty()) {
-    return {};
-  }
+  std::size_t wanted = 0;  // After a failure, the next call starts the missing threads.
   for (std::size_t group = 0; group < kThreadsOf.size(); ++group) {
-    for (int i = 0; i < kThreadsOf[group]; ++i) {
+    wanted += static_cast<std::size_t>(kThreadsOf[group]);
+    while (threads_.size() < wanted) {
       std::thread thread;
       FIRN_TRY(StartThread(thread, [this, group] { Run(static_cast<Group>(group)); }));
       threads_.push_back(std::move(thread));
@@ -468,10 +467,8 @@ void Threads::Run(Group group) {
 
 void Threads::AwaitEnd(std::array<Strand, kLaneCount>& strands) {
   MutexLock lock(mutex_);
-  for (Strand& strand : strands) {
-    while (strand.is_taken) {
-      task_ended_.Wait(mutex_);
-    }
+  while (std::ranges::any_of(strands, &Strand::is_taken)) {  // A task may submit to any lane.
+    task_ended_.Wait(mutex_);
   }
 }
 
