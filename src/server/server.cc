@@ -169,7 +169,8 @@ class Server::Node {
   std::unique_ptr<MembershipReconciler> care_;
   std::vector<TimerId> timers_;
   // Used by the timer thread.
-  std::optional<bool> health_;                            // Last reported value.
+  Mutex watch_mutex_;           // Startup calls Watch while its timer is running.
+  std::optional<bool> health_;  // Last reported value.
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
 };
 
@@ -502,6 +503,7 @@ void Server::Node::OnRemoved() {
 }
 
 void Server::Node::Watch() {
+  const MutexLock lock(watch_mutex_);
   const ReplicaStatus status = replica_->Status();
   const bool serves = !stopping_.load() && availability_.is_open() &&
                       status.raft.leader.value != 0 && !status.failure && !status.is_catching_up;
