@@ -32,6 +32,9 @@ std::string ValueOf(std::uint64_t number) { return "written as number " + std::t
 
 // The inverse of KeyOf.
 std::pair<std::size_t, std::uint64_t> PlaceOf(const std::string& key) {
+  if (key.size() < 9) {
+    return {SIZE_MAX, 0};  // Not one of ours.
+  }
   return {std::strtoull(key.c_str() + 5, nullptr, 10), std::strtoull(key.c_str() + 9, nullptr, 10)};
 }
 

@@ -47,10 +47,12 @@ std::string DescribeBatch(std::string_view payload) {
           text += " delete from " + Printable(operation.key, 32) +
                   (operation.reaches_end ? " on" : " to " + Printable(operation.value, 32));
         } else if (count <= kShown) {
-          const bool is_put = operation.kind == Kind::kPut;
-          text += is_put ? " put " : " delete ";
+          const bool has_value = operation.kind != Kind::kDelete;
+          const bool is_put =
+              operation.kind == Kind::kPut || operation.kind == Kind::kPutWithExpiry;
+          text += is_put ? " put " : has_value ? " merge " : " delete ";
           text += Printable(operation.key, 32);
-          text += is_put ? " (" + std::to_string(operation.value.size()) + " bytes)" : "";
+          text += has_value ? " (" + std::to_string(operation.value.size()) + " bytes)" : "";
         }
         return {};
       });
