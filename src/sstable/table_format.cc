@@ -4,6 +4,7 @@
 #include <lz4.h>
 #include <zstd.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstdio>
@@ -109,7 +110,7 @@ Result<void> TakeSection(std::string_view field, Description& description) {
 // Returns the field for a numeric tag, or null for any other tag.
 std::uint64_t* NumberOf(std::uint64_t tag, Description& description, std::uint64_t& probes) {
   TableProperties& properties = description.properties;
-  switch (static_cast<Tag>(tag)) {
+  switch (static_cast<Tag>(std::min<std::uint64_t>(tag, UINT8_MAX))) {
     case Tag::kEntryCount: return &properties.entry_count;
     case Tag::kTombstoneCount: return &properties.tombstone_count;
     case Tag::kKeyBytes: return &properties.key_bytes;
