@@ -7,7 +7,7 @@ import dataclasses
 from firn import failures
 from firn.caller import Caller, World
 from firn.diagnosis import AttemptFailed, diagnose
-from firn.draft_file import DraftFile
+from firn.atomic_file import AtomicFile
 from firn.endpoint_text import read_endpoint
 from firn.methods import METHODS
 from firn.options import Options
@@ -197,7 +197,7 @@ class Client:
     async def backup(self, path, *, replace=False, **how):
         """Writes a backup file for `firn restore`. The file is renamed into place once it is
         complete. An existing file is overwritten only if `replace` is set."""
-        with DraftFile(path, replace) as draft:
+        with AtomicFile(path, replace) as draft:
             async with contextlib.aclosing(self.Backup(**how)) as parts:
                 async for part in parts:
                     await asyncio.to_thread(draft.write, part)

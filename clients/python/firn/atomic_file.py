@@ -5,7 +5,7 @@ import pathlib
 import secrets
 
 
-class DraftFile:
+class AtomicFile:
     """Writes a temporary file next to `path`, and removes it unless `finish` is called."""
 
     def __init__(self, path, replace):
