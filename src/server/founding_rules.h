@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides whether a new node founds a cluster, joins one or waits, after probing the --join list
-// (docs/decisions/0027-the-first-of-a-list-founds.md), and persists the join state. All nodes may
+// (docs/decisions/0027-cluster-bootstrap.md), and persists the join state. All nodes may
 // share one list. Only its first node may found, so there are never two clusters. It does not found
 // while any listed node is in a cluster, so a lost disk does not start a new one.
 #pragma once

@@ -95,6 +95,8 @@ class Checker:
                               stderr=subprocess.PIPE)
         if done.returncode != 0:
             print(done.stdout + done.stderr, flush=True)
+        else:
+            print(done.stdout, end="", flush=True)  # Advice.
         return done.returncode == 0
 
     def changed_since(self, revision):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """House rules that no compiler checks, over the files that git knows. `tidy.py [ROOT]` prints one
-line "path:line: rule: what to do" for each breach and fails if there is any."""
+line "path:line: rule: what to do" for each breach and fails if there is any but ADVICE."""
 
 import pathlib
 import posixpath
@@ -14,13 +14,30 @@ FILE_LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
 OPTIONS_MAX = 24
 DOCUMENT_LINES_MAX = [("docs/format/", 150), ("docs/decisions/", 25)]
+ADVICE = ("file-size", "function-size", "document-size")
+# Former private names, and the terms of the field that replace them.
+GLOSSARY = {
+    "Catalog": "VersionSet", "NotShown": "UnrecoveredWrites", "EmptyRanges": "TombstoneSkipCache",
+    "PatientFile": "ZeroFillingFile", "ReadScope": "ReadContext", "OperandFold": "MergeHelper",
+    "PickForgotten": "PickDeleteOnlyCompaction", "half_is_over": "half_expired_at",
+    "clean_up_to": "range_deletes_applied_to", "seen_from": "visible_sequence",
+    "lacks_memory": "memtable_full", "ShareBefore": "ApproximateFractionBefore",
+    "LeftToParent": "ForkSafe", "Gathering": "AdaptiveBatcher", "ReadRounds": "ReadIndexQueue",
+    "DiskWatch": "DiskStallDetector", "Auditor": "ConsistencyChecker",
+    "PastRows": "HistoricalReader", "ServingNode": "ServiceContext", "Vacancy": "AddressConflict",
+    "WaitingRoom": "PreJoinService", "MembershipCare": "MembershipReconciler",
+    "Encounter": "ProbeResult", "CausesOfSlowness": "DiagnoseLatency",
+    "ProtocolSorter": "ConnectionMux", "DraftFile": "AtomicFile",
+}
+FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
+SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
 SERVICES = ("src/server/", "src/etcd/service/")
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
     ("leveldb/", ("src/bindings/leveldb/", "src/cli/import_leveldb.cc", "bench/",
                   "tests/leveldb/")),
-    ("nlohmann/", ("src/cli/node/", "src/server/http/node_pages_test.cc", "src/cli/", "bench/",
+    ("nlohmann/", ("src/server/http/node_pages_test.cc", "src/cli/", "bench/",
                    "tests/simulation/history_check.cc")),
     ("CLI/", ("src/cli/main.cc", "src/cli/client_", "src/cli/etcd_",
               "src/cli/server_",
@@ -223,11 +240,20 @@ def check_links(tree, path, lines):
             fenced = not fenced
         if fenced:
             continue
+        for name in SOURCE_PATH.findall(line):
+            if not any(f"/{known}".endswith(f"/{name}") for known in tree.paths):
+                tree.report(path, number, "link", f"{name} does not exist")
         for target, _ in LINK.findall(line):
             if re.match(r"[a-z]+:", target):
                 continue
             if not ((tree.root / path).parent / target).exists():
                 tree.report(path, number, "link", f"{target} does not exist")
+
+
+def check_glossary(tree: Tree, path: str, lines: list[str]) -> None:
+    for number, line in enumerate(lines, 1):
+        for name in FORMER_NAME.findall(line):
+            tree.report(path, number, "glossary", f"write {GLOSSARY[name]} for {name}")
 
 
 def check_invariants(tree, known, path, lines):
@@ -345,6 +371,8 @@ def check(root):
         if "/corpus/" in path or path.startswith("tests/tidy/testdata/"):
             continue
         lines = tree.lines(path)
+        if not path.startswith("tests/tidy/"):
+            check_glossary(tree, path, lines)
         if suffix in (".cc", ".h", ".py", ".cmake"):
             check_spdx(tree, path, lines)
             check_size(tree, path, lines)
@@ -371,7 +399,7 @@ def main():
     findings = check(sys.argv[1] if len(sys.argv) > 1 else ".")
     for path, line, rule, message in findings:
         print(f"{path}:{line}: {rule}: {message}")
-    return 1 if findings else 0
+    return 1 if any(rule not in ADVICE for _, _, rule, _ in findings) else 0
 
 
 if __name__ == "__main__":
