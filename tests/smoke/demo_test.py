@@ -35,14 +35,14 @@ class Demo(unittest.TestCase):
 
     def test_a_killed_leader_costs_no_write(self):
         done = run("demo", "--data", self.directory, "--nodes", "3", "--script",
-                   "wait 1; kill leader; wait 3; restart; pause follower; wait 1; restart; wait 1")
+                   "wait 1; kill leader; wait 2; restart; pause leader; wait 2; restart; wait 1")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"node \d, the leader, was killed\n")
         last = done.stdout.splitlines()[-1]
         figures = re.match(r"acknowledged (\d+), lost 0, unavailable (\d+) ms", last)
         self.assertIsNotNone(figures, last)
         self.assertGreater(int(figures[1]), 0)
-        self.assertGreater(int(figures[2]), 0)
+        self.assertGreater(int(figures[2]), 0)  # Replacing the paused leader takes a timeout.
 
     def test_an_interrupt_leaves_nothing_running(self):
         demo = subprocess.Popen([PROGRAM, "demo", "--data", self.directory, "--nodes", "3"],
