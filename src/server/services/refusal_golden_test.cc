@@ -62,7 +62,7 @@ std::string DescribeOwn() {
 }
 
 TEST(Refusals, MatchGoldenFile) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/server/services/testdata/refusals.golden",
+  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/refusals.golden",
                   [](const golden::Command& command) {
                     const LeaderHint leader{.node = {3}, .address = "10.0.0.3:7101"};
                     const bool has_leader = command.Get("leader") == "known";
