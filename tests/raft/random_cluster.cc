@@ -316,7 +316,7 @@ std::string RandomCluster::Receive(TestNode& node, const Action& action) {
     return "";
   }
   const auto chosen = link.begin() + static_cast<std::ptrdiff_t>(action.choice % link.size());
-  const std::string bytes = *chosen;
+  const std::string bytes = action.kind == ActionKind::kRepeat ? *chosen : std::move(*chosen);
   if (action.kind != ActionKind::kRepeat) {
     link.erase(chosen);
   }
