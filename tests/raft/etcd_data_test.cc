@@ -557,13 +557,14 @@ class InteractionRunner {
         write.messages.push_back(message);
       }
     }
-    std::ranges::stable_sort(outbox, {}, [](const std::string& bytes) {
-      const RaftMessageKind kind = DecodeRaftMessage(bytes).value().kind;
-      return kind == kAppendReply || kind == kVoteReply || kind == kPreVoteReply;
-    });
     std::string lines;
-    for (const std::string& bytes : outbox) {
-      lines += network_.emplace_back(LetterOf(bytes)).text;
+    for (const bool replies : {false, true}) {  // etcd prints requests first.
+      for (const std::string& bytes : outbox) {
+        const RaftMessageKind kind = DecodeRaftMessage(bytes).value().kind;
+        if (replies == (kind == kAppendReply || kind == kVoteReply || kind == kPreVoteReply)) {
+          lines += network_.emplace_back(LetterOf(bytes)).text;
+        }
+      }
     }
     return lines;
   }
