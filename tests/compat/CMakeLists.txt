@@ -7,6 +7,7 @@ target_compile_definitions(stored_test PRIVATE FIRN_CMAKE="${CMAKE_COMMAND}")
 add_executable(write_sample EXCLUDE_FROM_ALL write_sample.cc)
 target_include_directories(write_sample PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(write_sample PRIVATE firn_build_flags firn_db)
+firn_python_test(compat.c_api quick PYTEST c_api_test.py)
 
 if(FIRN_SERVER)
   firn_python_test(compat.server quick SCRIPT server_test.py

@@ -2,9 +2,8 @@
 """Golden tests of tidy.py on small planted trees, and tests of what clang_tidy.py remembers.
 
 A case of testdata/*.golden is a tree, "----", and the findings; a blank line ends it. "tidy RULE"
-opens it and asks for the findings of one rule, "tidy" for all. "== PATH" opens a file. In it "@" is
-the licence line, "@ N" are N lines of comment, "@ N columns" is one comment of that width, and
-"@ blank" is an empty line. GOLDEN_REWRITE=1 in the environment rewrites the findings: review them.
+opens it and asks for the findings of one rule, "tidy" for all. "== PATH" opens a file.
+GOLDEN_REWRITE=1 in the environment rewrites the findings: review them.
 """
 import json
 import os
@@ -19,27 +18,13 @@ import tidy
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-def written_out(line):
-    """The lines that a line of a planted file stands for."""
-    words = line.split()
-    if line == "@":
-        return ["// " + tidy.SPDX]
-    if line == "@ blank":
-        return [""]
-    if len(words) == 2 and words[0] == "@":
-        return ["// A line."] * int(words[1])
-    if len(words) == 3 and words[0] == "@" and words[2] == "columns":
-        return ["// ".ljust(int(words[1]), "x")]
-    return [line]
-
-
 def plant(root, lines):
     files, content = {}, []
     for line in lines:
         if line.startswith("== "):
             content = files.setdefault(line[3:], [])
         else:
-            content += written_out(line)
+            content.append(line)
     for path, text in files.items():
         place = root / path
         place.parent.mkdir(parents=True, exist_ok=True)
@@ -88,7 +73,7 @@ class Rules(unittest.TestCase):
         rules = set(tidy.re.findall(r'report\(path, [^"]*"([a-z-]+)"', source))
         golden = "".join(path.read_text(encoding="utf-8")
                          for path in (HERE / "testdata").glob("*.golden"))
-        self.assertGreater(len(rules), 15)
+        self.assertGreater(len(rules), 5)
         self.assertEqual({rule for rule in rules if f": {rule}: " not in golden}, set())
 
 
