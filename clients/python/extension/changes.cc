@@ -1,17 +1,263 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "changes.h"
-
-#include <pybind11/stl.h>
-
+//
+// Atomic writes (firn.Batch, firn.Transaction, firn.BulkLoad), and firn.ChangeStream, which
+// iterates over past writes.
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
+#include "database.h"
+#include "firn/bulk_load.h"
+#include "firn/change_stream.h"
 #include "options.h"
 
 namespace firn::python {
 namespace {
 
+// Lets Python threads share an engine object that is not thread-safe.
+template <typename T>
+class Synchronized {
+ public:
+  explicit Synchronized(T value) : value_(std::move(value)) {}
+  Synchronized(Synchronized&& other) noexcept : value_(std::move(other.value_)) {}
+
+  // Calls `work` without the GIL. Unlocks before reacquiring the GIL, which may block forever.
+  template <typename Work>
+  auto Do(const Work& work) {
+    return Value(WithoutGil([&] {
+      const std::scoped_lock lock(mutex_);
+      return work(value_);
+    }));
+  }
+
+ private:
+  std::mutex mutex_;
+  T value_;
+};
+
+class Batch {
+ public:
+  explicit Batch(const Database& database)
+      : state_(std::make_shared<State>(
+            State{.batch = {}, .target = nullptr, .writer = database.held()})),
+        keyspace_(database.held()) {}
+  Batch(const Batch& other, const Database& keyspace)
+      : state_(other.state_), keyspace_(keyspace.held()) {}
+
+  // Calls `write` on the batch, targeting this object's keyspace.
+  template <typename Write>
+  void Add(const Write& write) {
+    const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
+    if (std::exchange(state_->target, keyspace.get()) != keyspace.get()) {
+      state_->batch.For(**keyspace);
+    }
+    write(state_->batch);
+  }
+  void Commit(const WriteOptions& options = {}) {
+    const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
+    const WriteBatch batch = std::exchange(state_->batch, {});
+    state_->target = nullptr;
+    Value(WithoutGil([&] { return (*writer)->Write(batch, options); }));
+  }
+  void Discard() {
+    std::exchange(state_->batch, {});
+    state_->target = nullptr;
+  }
+  static bool has_ended() { return false; }  // A batch is reusable after a commit.
+  std::size_t size() const { return state_->batch.count(); }
+
+ private:
+  struct State {
+    WriteBatch batch;
+    const OpenDatabase* target;  // Keyspace of the last operation.
+    HeldDatabase writer;
+  };
+
+  std::shared_ptr<State> state_;
+  HeldDatabase keyspace_;
+};
+
+class HeldTransaction final : public Reader {
+ public:
+  explicit HeldTransaction(const Database& database)
+      : Reader(database.family()),
+        state_(family()->Add(Synchronized((*database.held()->Use())->Begin()), "transaction")),
+        keyspace_(database.held()) {}
+  HeldTransaction(const HeldTransaction& other, const Database& keyspace)
+      : Reader(other), state_(other.state_), keyspace_(keyspace.held()) {}
+
+  // Calls `work` on the transaction, targeting this object's keyspace.
+  template <typename Work>
+  auto Do(const Work& work) const {
+    const auto state = state_->Use();
+    const std::shared_ptr<OpenDatabase> keyspace = keyspace_->Use();
+    return state->Do([&](Transaction& transaction) { return work(transaction.For(**keyspace)); });
+  }
+
+  py::object Get(std::string_view key) const override {
+    return BytesOrNone(Do([&](Transaction& transaction) { return transaction.Get(key); }));
+  }
+  Iterator NewIterator(const ScanOptions& options) const override {
+    return Do([&](Transaction& transaction) { return Result(transaction.NewIterator(options)); });
+  }
+  // Prefetched entries can cause conflicts too.
+  std::size_t FirstFetch() const override { return 1; }
+
+  template <typename Write>
+  void Add(const Write& write) const {
+    Do([&](Transaction& transaction) {
+      write(transaction);
+      return Result<void>();
+    });
+  }
+  void Commit(const WriteOptions& options = {}) {
+    const auto state = state_->Use();
+    state_->End();
+    state->Do([&](Transaction& transaction) { return transaction.Commit(options); });
+  }
+  void Discard() { state_->End(); }
+  bool has_ended() const { return state_->has_ended(); }
+
+ private:
+  std::shared_ptr<Held<Synchronized<Transaction>>> state_;
+  HeldDatabase keyspace_;
+};
+
+// Runs `body` in a transaction, retrying on conflict. The transaction ends on return, even if the
+// application keeps a reference, for example in a generator.
+py::object Transact(const Database& self, const py::function& body) {
+  struct Ended {
+    ~Ended() { transaction.Discard(); }
+    HeldTransaction& transaction;
+  };
+  while (true) {
+    const py::object object = py::cast(std::make_unique<HeldTransaction>(self));
+    auto& transaction = object.cast<HeldTransaction&>();
+    const Ended ended{transaction};
+    py::object result = Call(body, object);
+    if (transaction.has_ended()) {
+      return result;
+    }
+    try {
+      transaction.Commit();
+      return result;
+    } catch (const Failure& failure) {
+      if (failure.error().code != ErrorCode::kConflict) {
+        throw;
+      }
+    }
+    CheckSignals();
+  }
+}
+
+class HeldBulkLoad {
+ public:
+  explicit HeldBulkLoad(const Database& database) {
+    auto load = database.Do([](firn::Database& opened) { return opened.BeginBulkLoad(); });
+    load_ = database.family()->Add(Synchronized(std::move(load)), "bulk load");
+  }
+
+  void Put(const Text& key, const Text& value) const {
+    load_->Use()->Do([&](BulkLoad& load) { return load.Put(key, value); });
+  }
+  void Commit() {
+    const auto state = load_->Use();
+    load_->End();
+    state->Do([](BulkLoad& load) { return load.Finish(); });
+  }
+  void Discard() { load_->End(); }
+  bool has_ended() const { return load_->has_ended(); }
+
+ private:
+  std::shared_ptr<Held<Synchronized<BulkLoad>>> load_;
+};
+
+// A Change's views are invalidated by the next read, which another thread may issue.
+struct CopiedChange {
+  explicit CopiedChange(const Change& change)
+      : sequence(change.sequence),
+        kind(change.entry.kind),
+        key(change.entry.key),
+        value(change.entry.value),
+        upper(change.entry.upper),
+        expires(change.entry.expires),
+        keyspace(change.entry.keyspace.value_or(std::string_view())),
+        ends_batch(change.ends_batch) {}
+
+  std::uint64_t sequence;
+  BatchEntry::Kind kind;
+  std::string key;
+  std::string value;
+  std::optional<std::string> upper;
+  std::optional<std::chrono::system_clock::time_point> expires;
+  std::string keyspace;
+  bool ends_batch;
+};
+
+py::object ObjectOf(const CopiedChange& change) {
+  // In the order of BatchEntry::Kind.
+  constexpr std::array kKinds = {"put", "delete", "delete_range", "merge", "add", "append"};
+  std::optional<double> expires;
+  if (change.expires) {
+    expires = std::chrono::duration<double>(change.expires->time_since_epoch()).count();
+  }
+  return Call(py::module_::import("firn.change").attr("Change"), change.sequence,
+              kKinds.at(static_cast<std::size_t>(change.kind)), BytesOf(change.key),
+              BytesOf(change.value), BytesOrNone(change.upper), expires, py::str(change.keyspace),
+              change.ends_batch);
+}
+
+// An iterator that can be resumed after exhaustion to get newer changes.
+class HeldChangeStream {
+ public:
+  HeldChangeStream(const Database& database, std::uint64_t sequence) {
+    auto stream =
+        database.Do([&](firn::Database& opened) { return opened.ChangesSince(sequence); });
+    stream_ = database.family()->Add(Synchronized(std::move(stream)), "change stream");
+  }
+
+  py::object Next() const {
+    std::optional<CopiedChange> change;
+    stream_->Use()->Do([&](ChangeStream& stream) {
+      Result<std::optional<Change>> next = stream.Next();
+      if (next && *next) {
+        change.emplace(**next);
+      }
+      return next;
+    });
+    if (!change) {
+      throw py::stop_iteration();
+    }
+    return ObjectOf(*change);
+  }
+
+ private:
+  std::shared_ptr<Held<Synchronized<ChangeStream>>> stream_;
+};
+
+// Defines a context manager that commits unless the block raises.
+template <typename Changes, typename... Bases>
+auto DefineContextManager(py::module_& module, const char* name) {
+  return py::class_<Changes, Bases...>(module, name, py::module_local())
+      .def("discard", &Changes::Discard)
+      .def("__enter__", [](py::object self) { return self; })
+      .def("__exit__", [](Changes& self, py::handle exception_type, py::handle, py::handle) {
+        if (!exception_type.is_none()) {
+          self.Discard();
+        } else if (!self.has_ended()) {
+          self.Commit();
+        }
+      });
+}
+
 template <typename Class>
-void DefineWrites(Class& type) {
+void DefineAtomicWrites(Class type) {
   using Changes = typename Class::type;
   const auto put = [](Changes& self, const Text& key, const Text& value) {
     self.Add([&](auto& target) { target.Put(key, value); });
@@ -26,9 +272,7 @@ void DefineWrites(Class& type) {
       .def(
           "delete_range",
           [](Changes& self, const Text& lower, const std::optional<Text>& upper) {
-            self.Add([&](auto& target) {
-              target.DeleteRange(lower, upper ? std::optional(upper->view) : std::nullopt);
-            });
+            self.Add([&](auto& target) { target.DeleteRange(lower, ViewOf(upper)); });
           },
           py::arg("lower"), py::arg("upper"))
       .def(
@@ -45,68 +289,36 @@ void DefineWrites(Class& type) {
           py::arg("key"), py::arg("bytes"))
       .def(
           "keyspace",
-          [](const Changes& self, const Database& keyspace) {
-            return std::make_unique<Changes>(self, keyspace);
-          },
+          [](const Changes& self, const Database& keyspace) { return Changes(self, keyspace); },
           py::arg("keyspace"))
       .def(
           "commit",
           [](Changes& self, const py::object& durability) {
-            self.Commit(WriteOptionsOf(durability, py::none()));
+            self.Commit(WriteOptionsOf(durability));
           },
-          py::kw_only(), py::arg("durability") = py::none())
-      .def("discard", &Changes::Discard)
-      .def("__enter__", [](py::object self) { return self; })
-      .def("__exit__", [](Changes& self, const py::object& type_of_exception, const py::object&,
-                          const py::object&) {
-        if (!type_of_exception.is_none()) {
-          self.Discard();
-        } else if (!self.has_ended()) {
-          self.Commit({});
-        }
-      });
+          py::kw_only(), py::arg("durability") = py::none());
 }
 
 }  // namespace
 
-void Batch::Commit(const WriteOptions& options) {
-  const std::shared_ptr<OpenDatabase> writer = state_->writer->Use();
-  const WriteBatch batch = std::exchange(state_->batch, {});
-  state_->target = nullptr;
-  Value(WithoutGil([&] { return (*writer)->Write(batch, options); }));
-}
-
-HeldTransaction::HeldTransaction(const Database& database)
-    : Reader(database.family()),
-      state_(family()->Add(State((*database.held()->Use())->Begin()), "transaction")),
-      keyspace_(database.held()) {}
-
-py::object HeldTransaction::Get(std::string_view key) const {
-  const auto found = Do([&](Transaction& transaction) { return transaction.Get(key); });
-  return found ? py::object(BytesOf(*found)) : py::none();
-}
-
-Iterator HeldTransaction::NewIterator(const ScanOptions& options) const {
-  return Do([&](Transaction& transaction) -> Result<Iterator> {
-    return transaction.NewIterator(options);
-  });
-}
-
-void HeldTransaction::Commit(const WriteOptions& options) {
-  const std::shared_ptr<State> state = state_->Use();
-  state_->End();
-  Value(WithoutGil([&] {
-    const std::scoped_lock lock(state->mutex);
-    return state->transaction.Commit(options);
-  }));
-}
-
-void DefineChanges(py::module_& module) {
-  py::class_<Batch> batch(module, "Batch", py::module_local());
-  DefineWrites(batch);
-  batch.def("__len__", &Batch::size);
-  py::class_<HeldTransaction, Reader> transaction(module, "Transaction", py::module_local());
-  DefineWrites(transaction);
+void DefineChanges(py::module_& module, DatabaseClass& database) {
+  DefineAtomicWrites(DefineContextManager<Batch>(module, "Batch").def("__len__", &Batch::size));
+  DefineAtomicWrites(DefineContextManager<HeldTransaction, Reader>(module, "Transaction"));
+  DefineContextManager<HeldBulkLoad>(module, "BulkLoad")
+      .def("__setitem__", &HeldBulkLoad::Put)
+      .def("put", &HeldBulkLoad::Put, py::arg("key"), py::arg("value"))
+      .def("finish", &HeldBulkLoad::Commit);
+  py::class_<HeldChangeStream>(module, "ChangeStream", py::module_local())
+      .def("__iter__", [](py::object self) { return self; })
+      .def("__next__", &HeldChangeStream::Next);
+  database.def("batch", [](const Database& self) { return Batch(self); })
+      .def("transaction", [](const Database& self) { return HeldTransaction(self); })
+      .def("transact", &Transact, py::arg("body"))
+      .def("bulk_load", [](const Database& self) { return HeldBulkLoad(self); })
+      .def(
+          "changes_since",
+          [](const Database& self, std::uint64_t since) { return HeldChangeStream(self, since); },
+          py::arg("sequence") = 0);
 }
 
 }  // namespace firn::python

@@ -1,27 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "database.h"
 
-#include <pybind11/stl.h>
-
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "changes.h"
+#include "firn/statistics.h"
 #include "options.h"
-#include "report.h"
-#include "streams.h"
 
 namespace firn::python {
 namespace {
 
-std::optional<std::string_view> End(const std::optional<Text>& upper) {
-  return upper ? std::optional(upper->view) : std::nullopt;
-}
+using py::literals::operator""_a;
 
 // Accepts str, bytes or any object with __fspath__.
 std::string PathOf(const py::object& path) {
@@ -75,38 +71,11 @@ py::list MultiGet(const Database& self, const py::object& keys) {
     for (const auto& value : self.Do([&](firn::Database& database) {
            return database.MultiGet(part, {.snapshot = &snapshot});
          })) {
-      values.append(value ? py::object(BytesOf(*value)) : py::none());
+      values.append(BytesOrNone(value));
     }
     CheckSignals();
   }
   return values;
-}
-
-// Runs `body` in a transaction, retrying on conflict. The transaction ends on return, even if the
-// application keeps a reference, for example in a generator.
-py::object Transact(const Database& self, const py::function& body) {
-  struct Ended {
-    ~Ended() { transaction.Discard(); }
-    HeldTransaction& transaction;
-  };
-  while (true) {
-    const py::object object = py::cast(std::make_unique<HeldTransaction>(self));
-    auto& transaction = object.cast<HeldTransaction&>();
-    const Ended ended{transaction};
-    py::object result = Call(body, object);
-    if (transaction.has_ended()) {
-      return result;
-    }
-    try {
-      transaction.Commit({});
-      return result;
-    } catch (const Failure& failure) {
-      if (failure.error().code != ErrorCode::kConflict) {
-        throw;
-      }
-    }
-    CheckSignals();
-  }
 }
 
 // Atomically deletes a key and returns its value, or nullopt if it does not exist.
@@ -142,16 +111,12 @@ py::object PopOr(const Database& self, const Text& key, py::object otherwise) {
 }
 
 py::tuple PopItem(const Database& self) {
-  while (true) {
-    const auto scan = self.NewScan({}, Scan::Yields::kKeys);
-    if (scan->done()) {
-      ThrowKeyError("the database is empty");
-    }
-    const py::object key = scan->Next();
-    if (const auto taken = Take(self, key.cast<Text>())) {
-      return py::make_tuple(key, BytesOf(*taken));
+  while (const std::optional<std::string> key = self.FirstKey()) {
+    if (const auto taken = Take(self, *key)) {
+      return py::make_tuple(BytesOf(*key), BytesOf(*taken));
     }
   }
+  ThrowKeyError("the database is empty");
 }
 
 py::bytes SetDefault(const Database& self, const Text& key, const Text& otherwise) {
@@ -177,11 +142,11 @@ void Update(const Database& self, const py::args& arguments, const py::kwargs& n
   if (arguments.size() > 1) {
     throw py::type_error("update takes one mapping, or one iterable of pairs");
   }
-  Batch batch(self);
+  WriteBatch batch;
+  batch.For(**self.held()->Use());
   const auto put = [&batch](const py::handle& key, const py::handle& value) {
     const Text key_text = TextOf(key);
-    const Text value_text = TextOf(value);
-    batch.Add([&](WriteBatch& writes) { writes.Put(key_text, value_text); });
+    batch.Put(key_text, TextOf(value));
   };
   const auto put_all = [&put](const py::handle& entries) {
     if (py::hasattr(entries, "keys") && !py::isinstance<Reader>(entries)) {
@@ -214,12 +179,73 @@ void Update(const Database& self, const py::args& arguments, const py::kwargs& n
       put(name, value);
     }
   }
-  batch.Commit({});
+  self.Do([&](firn::Database& database) { return database.Write(batch); });
 }
 
-using Class = py::class_<Database, Reader>;
+// Reports use the field names of firn/statistics.h.
+constexpr std::pair<const char*, std::uint64_t Statistics::*> kNumbers[] = {
+    {"writes", &Statistics::writes},
+    {"user_bytes", &Statistics::user_bytes},
+    {"wal_bytes", &Statistics::wal_bytes},
+    {"wal_syncs", &Statistics::wal_syncs},
+    {"memtable_bytes", &Statistics::memtable_bytes},
+    {"write_delays", &Statistics::write_delays},
+    {"flushes", &Statistics::flushes},
+    {"flush_bytes_written", &Statistics::flush_bytes_written},
+    {"compactions", &Statistics::compactions},
+    {"compactions_pending", &Statistics::compactions_pending},
+    {"compaction_bytes_read", &Statistics::compaction_bytes_read},
+    {"compaction_bytes_written", &Statistics::compaction_bytes_written},
+    {"compaction_entries_dropped", &Statistics::compaction_entries_dropped},
+    {"gets", &Statistics::gets},
+    {"gets_found", &Statistics::gets_found},
+    {"memtable_hits", &Statistics::memtable_hits},
+    {"filter_checks", &Statistics::filter_checks},
+    {"filter_useful", &Statistics::filter_useful},
+    {"filter_false_positives", &Statistics::filter_false_positives},
+    {"blocks_consulted", &Statistics::blocks_consulted},
+    {"cache_hits", &Statistics::cache_hits},
+    {"cache_misses", &Statistics::cache_misses},
+    {"cache_bytes", &Statistics::cache_bytes},
+    {"table_bytes_read", &Statistics::table_bytes_read},
+    {"damaged_tables", &Statistics::damaged_tables},
+    {"tables_to_delete", &Statistics::tables_to_delete},
+};
+// In seconds.
+constexpr std::pair<const char*, std::chrono::nanoseconds Statistics::*> kTimes[] = {
+    {"delay_memtables", &Statistics::delay_memtables},
+    {"delay_level0", &Statistics::delay_level0},
+    {"delay_debt", &Statistics::delay_debt},
+};
 
-void DefineWrites(Class& type) {
+py::dict ReportOf(const Statistics& statistics) {
+  py::dict report;
+  for (const auto& [name, member] : kNumbers) {
+    report[name] = statistics.*member;
+  }
+  for (const auto& [name, member] : kTimes) {
+    report[name] = std::chrono::duration<double>(statistics.*member).count();
+  }
+  return report;
+}
+
+py::list ReportOf(const std::vector<LevelInfo>& levels) {
+  py::list report;
+  for (const LevelInfo& level : levels) {
+    py::list tables;
+    for (const TableInfo& table : level.tables) {
+      tables.append(py::dict("name"_a = table.name, "size_bytes"_a = table.size_bytes,
+                             "entries"_a = table.entries, "min_key"_a = BytesOf(table.min_key),
+                             "max_key"_a = BytesOf(table.max_key)));
+    }
+    report.append(py::dict("level"_a = level.level, "tables"_a = tables,
+                           "total_bytes"_a = level.total_bytes, "max_bytes"_a = level.max_bytes,
+                           "sorted"_a = level.sorted));
+  }
+  return report;
+}
+
+void DefineWrites(DatabaseClass& type) {
   type.def("__setitem__",
            [](const Database& self, const Text& key, const Text& value) {
              self.Do([&](firn::Database& database) { return database.Put(key, value); });
@@ -245,7 +271,7 @@ void DefineWrites(Class& type) {
   define(
       "delete",
       [](const Database& self, const Text& key, const py::object& durability) {
-        const WriteOptions options = WriteOptionsOf(durability, py::none());
+        const WriteOptions options = WriteOptionsOf(durability);
         self.Do([&](firn::Database& database) { return database.Delete(key, options); });
       },
       py::arg("key"));
@@ -253,29 +279,29 @@ void DefineWrites(Class& type) {
       "delete_range",
       [](const Database& self, const Text& lower, const std::optional<Text>& upper,
          const py::object& durability) {
-        const WriteOptions options = WriteOptionsOf(durability, py::none());
+        const WriteOptions options = WriteOptionsOf(durability);
         self.Do([&](firn::Database& database) {
-          return database.DeleteRange(lower, End(upper), options);
+          return database.DeleteRange(lower, ViewOf(upper), options);
         });
       },
       py::arg("lower"), py::arg("upper"));
   define(
       "add",
       [](const Database& self, const Text& key, std::int64_t number, const py::object& durability) {
-        const WriteOptions options = WriteOptionsOf(durability, py::none());
+        const WriteOptions options = WriteOptionsOf(durability);
         self.Do([&](firn::Database& database) { return database.Add(key, number, options); });
       },
       py::arg("key"), py::arg("number"));
   define(
       "append",
       [](const Database& self, const Text& key, const Text& bytes, const py::object& durability) {
-        const WriteOptions options = WriteOptionsOf(durability, py::none());
+        const WriteOptions options = WriteOptionsOf(durability);
         self.Do([&](firn::Database& database) { return database.Append(key, bytes, options); });
       },
       py::arg("key"), py::arg("bytes"));
 }
 
-void DefineMaintenance(Class& type) {
+void DefineMaintenance(DatabaseClass& type) {
   type.def("flush",
            [](const Database& self) {
              self.DoInterruptibly([](firn::Database& database) { return database.Flush(); });
@@ -287,11 +313,9 @@ void DefineMaintenance(Class& type) {
       .def(
           "compact_range",
           [](const Database& self, const Text& lower, const std::optional<Text>& upper) {
-            self.DoInterruptibly([from = std::string(lower.view),
-                                  to = upper ? std::optional(std::string(upper->view))
-                                             : std::nullopt](firn::Database& database) {
-              return database.CompactRange(from, to);
-            });
+            self.DoInterruptibly(
+                [from = std::string(lower.view), to = std::optional<std::string>(ViewOf(upper))](
+                    firn::Database& database) { return database.CompactRange(from, to); });
           },
           py::arg("lower") = "", py::arg("upper") = py::none())
       .def(
@@ -319,8 +343,9 @@ void DefineMaintenance(Class& type) {
       .def(
           "estimate",
           [](const Database& self, const Text& lower, const std::optional<Text>& upper) {
-            return ReportOf(self.Do(
-                [&](firn::Database& database) { return database.Estimate(lower, End(upper)); }));
+            const RangeEstimate estimate = self.Do(
+                [&](firn::Database& database) { return database.Estimate(lower, ViewOf(upper)); });
+            return py::dict("bytes"_a = estimate.bytes, "entries"_a = estimate.entries);
           },
           py::arg("lower") = "", py::arg("upper") = py::none())
       .def("levels", [](const Database& self) { return ReportOf((*self.held()->Use())->Levels()); })
@@ -332,7 +357,7 @@ void DefineMaintenance(Class& type) {
       });
 }
 
-void DefineKeyspaces(Class& type) {
+void DefineKeyspaces(DatabaseClass& type) {
   type.def(
           "keyspace",
           [](const Database& self, const std::string& name, const py::kwargs& arguments) {
@@ -393,8 +418,8 @@ void Database::Close() {
   Interruptible([closed = database->shared()] { return closed->Close(); });
 }
 
-void DefineDatabase(py::module_& module) {
-  Class database(module, "Database", py::module_local());
+DatabaseClass DefineDatabase(py::module_& module) {
+  DatabaseClass database(module, "Database", py::module_local());
   database.def("close", &Database::Close)
       .def("__enter__", [](py::object self) { return self; })
       .def("__exit__", [](Database& self, const py::args&) { self.Close(); })
@@ -413,30 +438,7 @@ void DefineDatabase(py::module_& module) {
   DefineWrites(database);
   DefineKeyspaces(database);
   DefineMaintenance(database);
-  database.def("multi_get", &MultiGet, py::arg("keys"))
-      .def("snapshot", [](const Database& self) { return std::make_unique<HeldSnapshot>(self); })
-      .def("batch", [](const Database& self) { return std::make_unique<Batch>(self); })
-      .def("transaction",
-           [](const Database& self) { return std::make_unique<HeldTransaction>(self); })
-      .def("transact", &Transact, py::arg("body"))
-      .def("bulk_load", [](const Database& self) { return std::make_unique<HeldBulkLoad>(self); })
-      .def(
-          "changes_since",
-          [](const Database& self, std::uint64_t sequence) {
-            return std::make_unique<HeldChangeStream>(self, sequence);
-          },
-          py::arg("sequence") = 0);
-
-  py::class_<HeldSnapshot, Reader>(module, "Snapshot", py::module_local())
-      .def(
-          "keyspace",
-          [](const HeldSnapshot& self, const Database& keyspace) {
-            return std::make_unique<HeldSnapshot>(self, keyspace.held());
-          },
-          py::arg("keyspace"))
-      .def("close", &HeldSnapshot::Close)
-      .def("__enter__", [](py::object self) { return self; })
-      .def("__exit__", [](HeldSnapshot& self, const py::args&) { self.Close(); });
+  database.def("multi_get", &MultiGet, py::arg("keys"));
 
   module.def(
       "open",
@@ -459,6 +461,7 @@ void DefineDatabase(py::module_& module) {
         Interruptible([from, to] { return firn::Database::Restore(from, to); });
       },
       py::arg("backup"), py::arg("directory"));
+  return database;
 }
 
 }  // namespace firn::python

@@ -1,18 +1,114 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// firn.Database and firn.Snapshot.
+// A database, and handles for the objects that depend on it: keyspaces, scans, snapshots and
+// transactions. Closing the database releases them even if Python still references them, so that it
+// can be reopened. Everything here requires the GIL.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "firn/database.h"
-#include "interruptible.h"
-#include "reader.h"
+#include "values.h"
 
 namespace firn::python {
+
+class Dependent {
+ public:
+  Dependent() = default;
+  Dependent(const Dependent&) = delete;
+  Dependent& operator=(const Dependent&) = delete;
+  virtual ~Dependent() = default;
+  virtual void Release() = 0;
+};
+
+template <typename T>
+class Held final : public Dependent {
+ public:
+  Held(std::shared_ptr<T> value, const char* name) : value_(std::move(value)), name_(name) {}
+
+  // The returned pointer keeps the value alive across a concurrent Release.
+  std::shared_ptr<T> Use() const {
+    if (value_ == nullptr) {
+      throw Failure({ErrorCode::kClosed, std::string("the ") + name_ +
+                                             (has_ended_ ? " has ended: use it before its function "
+                                                           "returns or its block is left"
+                                                         : " was closed")});
+    }
+    return value_;
+  }
+  bool released() const { return value_ == nullptr; }
+  // Releases the value because its user has finished, rather than because it was closed early.
+  void End() {
+    has_ended_ = true;
+    Release();
+  }
+  bool has_ended() const { return has_ended_; }
+  void Release() override { value_.reset(); }
+
+ private:
+  std::shared_ptr<T> value_;
+  const char* const name_;
+  bool has_ended_ = false;
+};
+
+// The objects to release when one database closes.
+class Family {
+ public:
+  template <typename T>
+  std::shared_ptr<Held<T>> Add(T value, const char* name) {
+    if (members_.size() >= tidy_at_) {
+      std::erase_if(members_, [](const auto& member) { return member.expired(); });
+      tidy_at_ = std::max<std::size_t>(kTidyAtMin, 2 * members_.size());
+    }
+    auto held = std::make_shared<Held<T>>(std::make_shared<T>(std::move(value)), name);
+    members_.push_back(held);
+    return held;
+  }
+  void Release() {
+    for (const auto& member : std::exchange(members_, {})) {
+      if (const std::shared_ptr<Dependent> still_there = member.lock()) {
+        still_there->Release();
+      }
+    }
+  }
+
+ private:
+  static constexpr std::size_t kTidyAtMin = 64;
+
+  std::vector<std::weak_ptr<Dependent>> members_;
+  std::size_t tidy_at_ = kTidyAtMin;
+};
+
+// The read-only mapping interface shared by databases, keyspaces, snapshots and transactions.
+class Reader {
+ public:
+  explicit Reader(std::shared_ptr<Family> family) : family_(std::move(family)) {}
+  Reader(const Reader&) = default;
+  Reader& operator=(const Reader&) = delete;
+  virtual ~Reader() = default;
+
+  // Returns None if the key does not exist.
+  virtual py::object Get(std::string_view key) const = 0;
+  virtual Iterator NewIterator(const ScanOptions& options) const = 0;
+  // How many entries a scan reads before it yields the first. Each later fetch doubles that.
+  virtual std::size_t FirstFetch() const { return 16; }
+
+  std::optional<std::string> FirstKey() const;
+  const std::shared_ptr<Family>& family() const { return family_; }
+
+ private:
+  std::shared_ptr<Family> family_;
+};
+
+// Like Database::Get. Reads the latest state if `snapshot` is null.
+py::object ReadOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot);
 
 // Closing can be slow, so the last owner releases the GIL first.
 class OpenDatabase {
@@ -64,7 +160,6 @@ class Database final : public Reader {
 
   const HeldDatabase& held() const { return held_; }
   const std::string& name() const { return name_; }
-  using Reader::family;
 
  private:
   Database(std::shared_ptr<Family> family, firn::Database database, std::string name, bool is_root)
@@ -78,33 +173,12 @@ class Database final : public Reader {
   bool is_root_;
 };
 
-// A point-in-time view of a database and all its keyspaces.
-class HeldSnapshot final : public Reader {
- public:
-  explicit HeldSnapshot(const Database& database)
-      : Reader(database.family()),
-        snapshot_(family()->Add((*database.held()->Use())->TakeSnapshot(), "snapshot")),
-        database_(database.held()) {}
-  HeldSnapshot(const HeldSnapshot& other, HeldDatabase keyspace)
-      : Reader(other), snapshot_(other.snapshot_), database_(std::move(keyspace)) {}
+using DatabaseClass = py::class_<Database, Reader>;
 
-  py::object Get(std::string_view key) const override {
-    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
-    return ReadOne(**database_->Use(), key, snapshot.get());
-  }
-  Iterator NewIterator(const ScanOptions& options) const override {
-    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
-    ScanOptions of_snapshot = options;
-    of_snapshot.snapshot = snapshot.get();
-    return (*database_->Use())->NewIterator(of_snapshot);
-  }
-  void Close() { snapshot_->Release(); }
-
- private:
-  std::shared_ptr<Held<Snapshot>> snapshot_;
-  HeldDatabase database_;
-};
-
-void DefineDatabase(py::module_& module);
+void DefineReader(py::module_& module);
+DatabaseClass DefineDatabase(py::module_& module);
+// These also add the methods that create their objects to `database`.
+void DefineSnapshot(py::module_& module, DatabaseClass& database);
+void DefineChanges(py::module_& module, DatabaseClass& database);
 
 }  // namespace firn::python

@@ -6,10 +6,7 @@
 #include <exception>
 #include <string>
 
-#include "changes.h"
 #include "database.h"
-#include "reader.h"
-#include "streams.h"
 
 namespace firn::python {
 namespace {
@@ -57,9 +54,9 @@ void RefuseToPickle(const py::module_& module) {
 PYBIND11_MODULE(_engine, module) {
   pybind11::register_local_exception_translator(firn::python::Translate);
   firn::python::DefineReader(module);
-  firn::python::DefineDatabase(module);
-  firn::python::DefineChanges(module);
-  firn::python::DefineStreams(module);
+  auto database = firn::python::DefineDatabase(module);
+  firn::python::DefineSnapshot(module, database);
+  firn::python::DefineChanges(module, database);
   firn::python::RefuseToPickle(module);
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (values.h).
   for (const char* const used : {"firn.change", "firn.errors", "firn.views"}) {

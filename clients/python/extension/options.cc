@@ -14,29 +14,21 @@ namespace firn::python {
 namespace {
 
 template <typename T>
-struct Reading {
-  static T Of(const py::handle& value) { return value.cast<T>(); }
-};
-template <typename T>
-struct Reading<std::optional<T>> {
-  static std::optional<T> Of(const py::handle& value) {
-    return value.is_none() ? std::nullopt : std::optional<T>(Reading<T>::Of(value));
-  }
-};
+void Parse(const py::handle& value, T& field) {
+  field = value.cast<T>();
+}
+
 template <typename Count, typename Unit>
-struct Reading<std::chrono::duration<Count, Unit>> {
-  using Duration = std::chrono::duration<Count, Unit>;
-  static Duration Of(const py::handle& value) {
-    const double seconds = py::hasattr(value, "total_seconds")
-                               ? Call(value.attr("total_seconds")).cast<double>()
-                               : value.cast<double>();
-    const double count = std::ceil(seconds * Unit::den / Unit::num);
-    if (!(std::abs(count) < 9e18)) {
-      throw py::value_error("so many seconds are no time");
-    }
-    return Duration(static_cast<Count>(count));
+void Parse(const py::handle& value, std::chrono::duration<Count, Unit>& field) {
+  const double seconds = py::hasattr(value, "total_seconds")
+                             ? Call(value.attr("total_seconds")).cast<double>()
+                             : value.cast<double>();
+  const double count = std::ceil(seconds * Unit::den / Unit::num);
+  if (!(std::abs(count) < 9e18)) {
+    throw py::value_error("so many seconds are no time");
   }
-};
+  field = std::chrono::duration<Count, Unit>(static_cast<Count>(count));
+}
 
 template <typename T, std::size_t Size>
 T Named(const py::handle& value, const std::pair<std::string_view, T> (&names)[Size]) {
@@ -50,37 +42,36 @@ T Named(const py::handle& value, const std::pair<std::string_view, T> (&names)[S
   }
   throw Failure({ErrorCode::kInvalidArgument, "'" + name + "' is none of " + known});
 }
-template <>
-struct Reading<Compression> {
-  static Compression Of(const py::handle& value) {
-    return Named<Compression>(
-        value,
-        {{"none", Compression::kNone}, {"lz4", Compression::kLz4}, {"zstd", Compression::kZstd}});
+
+void Parse(const py::handle& value, Compression& field) {
+  using enum Compression;
+  field = Named<Compression>(value, {{"none", kNone}, {"lz4", kLz4}, {"zstd", kZstd}});
+}
+
+void Parse(const py::handle& value, Durability& field) {
+  using enum Durability;
+  field = Named<Durability>(value, {{"process", kProcess}, {"disk", kDisk}});
+}
+
+void Parse(const py::handle& value, WalAppend& field) {
+  using enum WalAppend;
+  field = Named<WalAppend>(value, {{"auto", kAuto}, {"write", kWrite}, {"mapped", kMapped}});
+}
+
+template <typename T>
+void Parse(const py::handle& value, std::optional<T>& field) {
+  field.reset();
+  if (!value.is_none()) {
+    Parse(value, field.emplace());
   }
-};
-template <>
-struct Reading<Durability> {
-  static Durability Of(const py::handle& value) {
-    return Named<Durability>(value,
-                             {{"process", Durability::kProcess}, {"disk", Durability::kDisk}});
-  }
-};
-template <>
-struct Reading<WalAppend> {
-  static WalAppend Of(const py::handle& value) {
-    return Named<WalAppend>(
-        value,
-        {{"auto", WalAppend::kAuto}, {"write", WalAppend::kWrite}, {"mapped", WalAppend::kMapped}});
-  }
-};
+}
 
 template <typename Options>
 using Setter = void (*)(Options&, const py::handle&);
 
 template <typename Options, auto Member>
 void Set(Options& options, const py::handle& value) {
-  using Type = std::remove_cvref_t<decltype(options.*Member)>;
-  options.*Member = Reading<Type>::Of(value);
+  Parse(value, options.*Member);
 }
 
 template <typename Options>
@@ -155,8 +146,10 @@ KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments) {
 }
 
 WriteOptions WriteOptionsOf(const py::handle& durability, const py::handle& expire_after) {
-  return {.durability = Reading<std::optional<Durability>>::Of(durability),
-          .expire_after = Reading<std::optional<std::chrono::milliseconds>>::Of(expire_after)};
+  WriteOptions options;
+  Parse(durability, options.durability);
+  Parse(expire_after, options.expire_after);
+  return options;
 }
 
 }  // namespace firn::python

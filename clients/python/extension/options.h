@@ -12,6 +12,7 @@ namespace firn::python {
 Options OptionsOf(const py::kwargs& arguments);
 ChangedOptions ChangedOptionsOf(const py::kwargs& arguments);
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments);
-WriteOptions WriteOptionsOf(const py::handle& durability, const py::handle& expire_after);
+WriteOptions WriteOptionsOf(const py::handle& durability,
+                            const py::handle& expire_after = py::none());
 
 }  // namespace firn::python

@@ -1,29 +1,152 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "reader.h"
-
-#include <pybind11/stl.h>
-
+//
+// firn.Reader, firn.Scan and firn.Snapshot.
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
-#include "interruptible.h"
+#include "database.h"
 
 namespace firn::python {
 namespace {
 
+// A Python iterator over entries, keys or values. It fetches in batches with the GIL released.
+class Scan {
+ public:
+  enum class Yields : std::uint8_t { kEntries, kKeys, kValues };
+
+  Scan(const Reader& reader, const ScanOptions& options, Yields yields)
+      : iterator_(reader.family()->Add(reader.NewIterator(options), "scan's database")),
+        reverse_(options.reverse),
+        yields_(yields),
+        fetches_(reader.FirstFetch()) {}
+
+  py::object Next() {
+    if (is_fetching_) {
+      throw py::value_error("another thread is using this iterator: take one for each");
+    }
+    if (next_ == entries_.size()) {
+      Fetch();
+    }
+    if (entries_.empty()) {
+      throw py::stop_iteration();
+    }
+    const Ends ends = entries_[next_++];
+    const std::string_view bytes = bytes_;
+    const std::string_view key = bytes.substr(begin_, ends.key - begin_);
+    const std::string_view value = bytes.substr(ends.key, ends.value - ends.key);
+    begin_ = ends.value;
+    switch (yields_) {
+      case Yields::kKeys: return BytesOf(key);
+      case Yields::kValues: return BytesOf(value);
+      case Yields::kEntries: break;
+    }
+    return py::make_tuple(BytesOf(key), BytesOf(value));
+  }
+
+ private:
+  static constexpr std::size_t kFetchMax = 1024;
+  static constexpr std::size_t kFetchBytes = std::size_t{256} << 10;
+
+  struct Ends {
+    std::size_t key;
+    std::size_t value;
+  };
+
+  void Fetch() {
+    entries_.clear();
+    next_ = begin_ = 0;
+    if (iterator_ == nullptr) {
+      return;
+    }
+    const std::shared_ptr<Iterator> iterator = iterator_->Use();
+    is_fetching_ = true;
+    const Result<void> fetched = WithoutGil([&] { return FetchFrom(*iterator); });
+    is_fetching_ = false;
+    if (!fetched || entries_.empty()) {
+      iterator_ = nullptr;  // It pins obsolete tables.
+      entries_.clear();
+    }
+    Value(fetched);
+  }
+
+  Result<void> FetchFrom(Iterator& iterator) {
+    bytes_.clear();
+    while (entries_.size() < fetches_ && bytes_.size() < kFetchBytes) {
+      if (!std::exchange(has_begun_, true)) {
+        reverse_ ? iterator.SeekToLast() : iterator.SeekToFirst();
+      } else if (iterator.valid()) {
+        reverse_ ? iterator.Prev() : iterator.Next();
+      }
+      if (!iterator.valid()) {
+        break;
+      }
+      bytes_.append(yields_ == Yields::kValues ? std::string_view() : iterator.key());
+      const std::size_t key = bytes_.size();
+      bytes_.append(yields_ == Yields::kKeys ? std::string_view() : iterator.value());
+      entries_.push_back({key, bytes_.size()});
+    }
+    fetches_ = std::min(2 * fetches_, kFetchMax);
+    // Entries read before an error are valid, so defer the error to the next fetch.
+    return entries_.empty() ? iterator.status() : Result<void>();
+  }
+
+  std::shared_ptr<Held<Iterator>> iterator_;
+  const bool reverse_;
+  const Yields yields_;
+  bool has_begun_ = false;
+  bool is_fetching_ = false;
+  std::size_t fetches_;  // Entries per fetch. Starts small for short scans, then grows.
+
+  // The fetched keys and values, concatenated.
+  std::string bytes_;
+  std::vector<Ends> entries_;
+  std::size_t next_ = 0;
+  std::size_t begin_ = 0;  // Offset of the next entry in bytes_.
+};
+
+// A point-in-time view of a database and all its keyspaces.
+class HeldSnapshot final : public Reader {
+ public:
+  explicit HeldSnapshot(const Database& database)
+      : Reader(database.family()),
+        snapshot_(family()->Add((*database.held()->Use())->TakeSnapshot(), "snapshot")),
+        database_(database.held()) {}
+  HeldSnapshot(const HeldSnapshot& other, const Database& keyspace)
+      : Reader(other), snapshot_(other.snapshot_), database_(keyspace.held()) {}
+
+  py::object Get(std::string_view key) const override {
+    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
+    return ReadOne(**database_->Use(), key, snapshot.get());
+  }
+  Iterator NewIterator(const ScanOptions& options) const override {
+    const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
+    ScanOptions of_snapshot = options;
+    of_snapshot.snapshot = snapshot.get();
+    return (*database_->Use())->NewIterator(of_snapshot);
+  }
+  void Close() { snapshot_->Release(); }
+
+ private:
+  std::shared_ptr<Held<Snapshot>> snapshot_;
+  HeldDatabase database_;
+};
+
 using Bound = std::optional<Text>;
 
-ScanOptions OptionsOf(const Bound& lower, const Bound& upper, const Bound& prefix, bool reverse) {
+ScanOptions ScanOptionsOf(const Bound& lower, const Bound& upper, const Bound& prefix,
+                          bool reverse) {
   ScanOptions options;
-  options.lower = lower ? std::string(lower->view) : "";
-  if (upper) {
-    options.upper.emplace(upper->view);
-  }
-  options.prefix = prefix ? std::string(prefix->view) : "";
+  options.lower = ViewOf(lower).value_or("");
+  options.upper = ViewOf(upper);
+  options.prefix = ViewOf(prefix).value_or("");
   options.reverse = reverse;
   return options;
 }
@@ -46,20 +169,13 @@ std::size_t Count(const Reader& reader, const ScanOptions& options) {
   });
 }
 
-bool HasAny(const Reader& reader) {
-  Iterator iterator = reader.NewIterator({});
-  return Value(WithoutGil([&]() -> Result<bool> {
-    iterator.SeekToFirst();
-    const Result<void> status = iterator.status();
-    return status ? Result<bool>(iterator.valid()) : status.error();
-  }));
-}
-
 }  // namespace
 
-std::unique_ptr<Scan> Reader::NewScan(const ScanOptions& options, Scan::Yields yields) const {
-  return std::make_unique<Scan>(family_->Add(NewIterator(options), "scan's database"),
-                                options.reverse, yields, FirstFetch());
+std::optional<std::string> Reader::FirstKey() const {
+  Iterator iterator = NewIterator({});
+  WithoutGil([&] { iterator.SeekToFirst(); });
+  Value(iterator.status());
+  return iterator.valid() ? std::optional(std::string(iterator.key())) : std::nullopt;
 }
 
 py::object ReadOne(const firn::Database& database, std::string_view key, const Snapshot* snapshot) {
@@ -92,18 +208,16 @@ void DefineReader(py::module_& module) {
             return found.is_none() ? std::move(otherwise) : found;
           },
           py::arg("key"), py::arg("default") = py::none())
-      .def("__iter__", [](const Reader& self) { return self.NewScan({}, Scan::Yields::kKeys); })
+      .def("__iter__", [](const Reader& self) { return Scan(self, {}, Scan::Yields::kKeys); })
       .def("__reversed__",
            [](const Reader& self) {
-             ScanOptions options;
-             options.reverse = true;
-             return self.NewScan(options, Scan::Yields::kKeys);
+             return Scan(self, ScanOptionsOf({}, {}, {}, true), Scan::Yields::kKeys);
            })
       .def("__len__", [](const Reader& self) { return Count(self, {}); })
-      .def("__bool__", &HasAny)
+      .def("__bool__", [](const Reader& self) { return self.FirstKey().has_value(); })
       .def("_count",
            [](const Reader& self, const Bound& lower, const Bound& upper, const Bound& prefix) {
-             return Count(self, OptionsOf(lower, upper, prefix, false));
+             return Count(self, ScanOptionsOf(lower, upper, prefix, false));
            });
   // Readers compare by content, like mappings, but keep the identity hash so that applications can
   // put them in sets.
@@ -116,7 +230,7 @@ void DefineReader(py::module_& module) {
         name,
         [yields](const Reader& self, const Bound& lower, const Bound& upper, const Bound& prefix,
                  bool reverse) {
-          return self.NewScan(OptionsOf(lower, upper, prefix, reverse), yields);
+          return Scan(self, ScanOptionsOf(lower, upper, prefix, reverse), yields);
         },
         py::arg("lower") = py::none(), py::arg("upper") = py::none(), py::kw_only(),
         py::arg("prefix") = py::none(), py::arg("reverse") = false);
@@ -136,6 +250,20 @@ void DefineReader(py::module_& module) {
         py::arg("lower") = py::none(), py::arg("upper") = py::none(), py::kw_only(),
         py::arg("prefix") = py::none(), py::arg("reverse") = false);
   }
+}
+
+void DefineSnapshot(py::module_& module, DatabaseClass& database) {
+  py::class_<HeldSnapshot, Reader>(module, "Snapshot", py::module_local())
+      .def(
+          "keyspace",
+          [](const HeldSnapshot& self, const Database& keyspace) {
+            return HeldSnapshot(self, keyspace);
+          },
+          py::arg("keyspace"))
+      .def("close", &HeldSnapshot::Close)
+      .def("__enter__", [](py::object self) { return self; })
+      .def("__exit__", [](HeldSnapshot& self, const py::args&) { self.Close(); });
+  database.def("snapshot", [](const Database& self) { return HeldSnapshot(self); });
 }
 
 }  // namespace firn::python

@@ -1,15 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Argument conversion, error propagation and GIL handling.
+// Argument conversion, error propagation, GIL handling and Ctrl-C.
 #pragma once
 
 #include <cxxabi.h>
 #include <pybind11/pybind11.h>
+#include <pybind11/stl.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <cstddef>
 #include <exception>
+#include <future>
+#include <memory>
+#include <optional>
 #include <string_view>
+#include <system_error>
+#include <thread>
 #include <type_traits>
 #include <utility>
 
@@ -97,6 +104,30 @@ auto WithoutGil(const Work& work) {
   return work();
 }
 
+// Runs `work`, which returns a Result, on a new thread while this one checks for signals. After a
+// KeyboardInterrupt the work continues in the background and its result is dropped, so `work` must
+// own everything it uses and hold no Python object.
+template <typename Work>
+auto Interruptible(Work work) {
+  using Outcome = std::invoke_result_t<Work&>;
+  constexpr std::chrono::milliseconds kSignalInterval{20};
+  const auto task = std::make_shared<std::packaged_task<Outcome()>>(
+      // Destroy the captures before publishing the result, so that the caller can immediately
+      // reopen what it has closed.
+      [given = std::move(work)]() mutable { return Work(std::move(given))(); });
+  std::future<Outcome> outcome = task->get_future();
+  try {
+    std::thread([task] { (*task)(); }).detach();
+  } catch (const std::system_error&) {  // Out of threads; run inline.
+    WithoutGil([&] { (*task)(); });
+  }
+  while (WithoutGil([&] { return outcome.wait_for(kSignalInterval); }) !=
+         std::future_status::ready) {
+    CheckSignals();
+  }
+  return Value(outcome.get());
+}
+
 // A key or value: bytes, a str as UTF-8, or a copy of any other buffer. It keeps the underlying
 // object alive, because sequences and generators may create their items on the fly.
 struct Text {
@@ -107,7 +138,15 @@ struct Text {
   operator std::string_view() const { return view; }
 };
 
+inline std::optional<std::string_view> ViewOf(const std::optional<Text>& text) {
+  return text ? std::optional(text->view) : std::nullopt;
+}
+
 inline py::bytes BytesOf(std::string_view text) { return {text.data(), text.size()}; }
+
+inline py::object BytesOrNone(std::optional<std::string_view> text) {
+  return text ? py::object(BytesOf(*text)) : py::none();
+}
 
 [[noreturn]] inline void ThrowKeyError(std::string_view key) {
   PyErr_SetObject(PyExc_KeyError, BytesOf(key).ptr());
