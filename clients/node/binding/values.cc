@@ -21,12 +21,6 @@ const char* CodeOf(ErrorCode code) {
   return "FIRN_ERROR";
 }
 
-Napi::Error NewError(Napi::Env env, const Error& error) {
-  Napi::Error made = Napi::Error::New(env, error.Describe());
-  made.Set("code", Napi::String::New(env, CodeOf(error.code)));
-  return made;
-}
-
 }  // namespace
 
 std::string BytesOf(const Napi::Value& value) {
@@ -44,26 +38,26 @@ Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text) {
   return Napi::Buffer<char>::Copy(env, bytes.data(), bytes.size());
 }
 
-Napi::Value ErrorOf(Napi::Env env, const Error& error) { return NewError(env, error).Value(); }
-
-void Check(Napi::Env env, const Result<void>& result) {
-  if (!result) {
-    throw NewError(env, result.error());
-  }
+Napi::Error ErrorOf(Napi::Env env, const Error& error) {
+  Napi::Error js_error = Napi::Error::New(env, error.Describe());
+  js_error.Set("code", Napi::String::New(env, CodeOf(error.code)));
+  return js_error;
 }
 
 // Appending a zero byte gives a key's immediate successor.
-Range::Range(const Napi::Object& options) {
+ScanOptions RangeOf(const Napi::Object& options) {
+  ScanOptions range;
   if (options.Has("gte")) {
-    lower = BytesOf(options.Get("gte"));
+    range.lower = BytesOf(options.Get("gte"));
   } else if (options.Has("gt")) {
-    lower = BytesOf(options.Get("gt")) + '\0';
+    range.lower = BytesOf(options.Get("gt")) + '\0';
   }
   if (options.Has("lte")) {
-    upper = BytesOf(options.Get("lte")) + '\0';
+    range.upper = BytesOf(options.Get("lte")) + '\0';
   } else if (options.Has("lt")) {
-    upper = BytesOf(options.Get("lt"));
+    range.upper = BytesOf(options.Get("lt"));
   }
+  return range;
 }
 
 }  // namespace firn::node

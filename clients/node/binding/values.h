@@ -5,10 +5,10 @@
 
 #include <napi.h>
 
-#include <optional>
 #include <string>
 #include <string_view>
 
+#include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn::node {
@@ -20,10 +20,7 @@ std::string BytesOf(const Napi::Value& value);
 Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text);
 
 // Uses abstract-level's error codes where they exist.
-Napi::Value ErrorOf(Napi::Env env, const Error& error);
-
-// Throws a JavaScript error if `result` failed.
-void Check(Napi::Env env, const Result<void>& result);
+Napi::Error ErrorOf(Napi::Env env, const Error& error);
 
 // Returns `held`, or throws a JavaScript error if it is empty (not yet open, or closed).
 template <typename Held>
@@ -36,13 +33,7 @@ const Held& Opened(Napi::Env env, const Held& held, const char* code) {
   return held;
 }
 
-// The range options of abstract-level.
-struct Range {
-  explicit Range(const Napi::Object& options);
-  bool Holds(std::string_view key) const { return key >= lower && (!upper || key < *upper); }
-
-  std::string lower;
-  std::optional<std::string> upper;
-};
+// Converts abstract-level's range options: gt, gte, lt and lte.
+ScanOptions RangeOf(const Napi::Object& options);
 
 }  // namespace firn::node

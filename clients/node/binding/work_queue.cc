@@ -18,7 +18,7 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
 
   void Execute() override {
     for (Pending& each : pending_) {
-      each.ended = each.task.run();
+      each.ended = each.run();
     }
   }
   // During environment teardown every call throws, which abandons this batch and all queued tasks.
@@ -35,11 +35,11 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
   // A result that JavaScript cannot represent rejects only its own promise.
   void Answer(const Pending& ended) const {
     if (!ended.ended) {
-      ended.promise.Reject(ErrorOf(Env(), ended.ended.error()));
+      ended.promise.Reject(ErrorOf(Env(), ended.ended.error()).Value());
       return;
     }
     try {
-      ended.promise.Resolve(ended.task.answer ? ended.task.answer(Env()) : Env().Undefined());
+      ended.promise.Resolve(ended.answer ? ended.answer(Env()) : Env().Undefined());
     } catch (const Napi::Error& error) {
       ended.promise.Reject(error.Value());
     }
@@ -49,8 +49,9 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
   std::vector<Pending> pending_;
 };
 
-Napi::Value WorkQueue::Add(Napi::Env env, Task task) {
-  waiting_.push_back({std::move(task), Napi::Promise::Deferred::New(env)});
+Napi::Value WorkQueue::Add(Napi::Env env, std::function<Result<void>()> run,
+                           std::function<Napi::Value(Napi::Env)> answer) {
+  waiting_.push_back({std::move(run), std::move(answer), Napi::Promise::Deferred::New(env)});
   const Napi::Promise promise = waiting_.back().promise.Promise();
   if (workers_ < workers_max_) {
     Start(env);

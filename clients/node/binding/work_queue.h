@@ -9,29 +9,44 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "firn/result.h"
 
 namespace firn::node {
 
-struct Task {
-  std::function<Result<void>()> run;             // Runs on a worker thread.
-  std::function<Napi::Value(Napi::Env)> answer;  // The promise's value; undefined if null.
-};
-
 class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
  public:
   explicit WorkQueue(int workers_max) : workers_max_(workers_max) {}
 
-  Napi::Value Add(Napi::Env env, Task task);
+  // Runs `run` on a worker thread and returns a promise. Its value is what `answer` returns on the
+  // JavaScript thread, or undefined.
+  Napi::Value Add(Napi::Env env, std::function<Result<void>()> run,
+                  std::function<Napi::Value(Napi::Env)> answer = nullptr);
+  // Like Add, but `run` returns a value, which `convert(env, value)` turns into the promise's.
+  template <typename Run, typename Convert>
+  Napi::Value AddWithValue(Napi::Env env, Run run, Convert convert) {
+    const auto slot = std::make_shared<std::optional<decltype(run())>>();
+    return Add(
+        env,
+        [slot, run = std::move(run)] {
+          const auto& result = slot->emplace(run());
+          return result ? Result<void>() : result.error();
+        },
+        [slot, convert = std::move(convert)](Napi::Env js) {
+          return convert(js, (*slot)->value());
+        });
+  }
   // Calls `then` once no task is in flight.
   void WhenIdle(std::function<void()> then);
 
  private:
   class Worker;
   struct Pending {
-    Task task;
+    std::function<Result<void>()> run;
+    std::function<Napi::Value(Napi::Env)> answer;
     Napi::Promise::Deferred promise;
     Result<void> ended{};
   };
