@@ -119,8 +119,12 @@ Options OptionsOf(const py::kwargs& arguments) {
       {"auto_compaction", Set<Options, &Options::auto_compaction>},
       {"compact_when_idle", Set<Options, &Options::compact_when_idle>},
       {"background_bytes_per_second", Set<Options, &Options::background_bytes_per_second>},
+      {"change_retention", Set<Options, &Options::keep_changes_for>},
       {"keep_changes_for", Set<Options, &Options::keep_changes_for>},
   };
+  if (arguments.contains("change_retention") && arguments.contains("keep_changes_for")) {
+    throw py::type_error("keep_changes_for is an alias of change_retention: pass only one");
+  }
   return Read(known, arguments);
 }
 

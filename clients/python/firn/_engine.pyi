@@ -87,7 +87,7 @@ class Database(Reader):
         ends with the call, so return values rather than a generator that reads them later."""
     def bulk_load(self) -> BulkLoad: ...
     def changes_since(self, sequence: int = 0) -> ChangeStream:
-        """Requires the keep_changes_for option. Reading the stream raises NotFound if some of the
+        """Requires the change_retention option. Reading the stream raises NotFound if some of the
         changes are no longer retained."""
     def keyspace(self, name: str, *, compression: _Compression | None = ...,
                  expire_after: _Time | None = ...) -> Database:
@@ -177,8 +177,9 @@ def open(directory: _Path, *, create_if_missing: bool = True, error_if_exists: b
          table_bytes: int = ..., level0_tables_max: int = ..., level0_bytes_max: int = ...,
          level1_bytes_max: int = ..., level_ratio: int = ..., auto_compaction: bool = True,
          compact_when_idle: bool = True, background_bytes_per_second: int = 0,
-         keep_changes_for: _Time = 0) -> Database:
-    """Opens the database in a directory, by default creating it if it is missing."""
+         change_retention: _Time = 0, keep_changes_for: _Time = 0) -> Database:
+    """Opens the database in a directory, by default creating it if it is missing.
+    `keep_changes_for` is an alias of `change_retention`."""
 
 def destroy(directory: _Path) -> None:
     """Deletes a database, which must not be open."""

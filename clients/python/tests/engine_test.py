@@ -231,8 +231,14 @@ def test_a_bulk_load_comes_all_at_once_or_not_at_all(database):
         load.put("c", "")
 
 
-def test_changes_are_shown_from_a_moment_on(tmp_path):
-    with firn.open(tmp_path / "changes", keep_changes_for=3600) as database:
+def test_rejects_change_retention_together_with_its_alias(tmp_path):
+    with pytest.raises(TypeError, match="pass only one"):
+        firn.open(tmp_path / "changes", change_retention=1, keep_changes_for=2)
+
+
+@pytest.mark.parametrize("option", ["change_retention", "keep_changes_for"])
+def test_changes_are_shown_from_a_moment_on(option, tmp_path):
+    with firn.open(tmp_path / "changes", **{option: 3600}) as database:
         database["a"] = "1"
         users = database.keyspace("users")
         with database.batch() as batch:
