@@ -35,8 +35,6 @@ if typing.TYPE_CHECKING:
     from firn.client import Client, find_leader
     from firn.options import BackOff, Options, Tls
 
-_ENGINE = ("Batch", "BulkLoad", "ChangeStream", "Database", "Reader", "Scan", "Snapshot",
-           "Transaction", "destroy", "open", "restore")
 _CLIENT = {"Client": "firn.client", "find_leader": "firn.client", "BackOff": "firn.options",
            "Options": "firn.options", "Tls": "firn.options"}
 
@@ -49,14 +47,10 @@ __all__ = ["AlreadyExists", "BackOff", "Batch", "BulkLoad", "Busy", "Change", "C
 
 
 def __getattr__(name: str) -> typing.Any:
-    if name in _ENGINE:
-        module = "firn._engine"
-    elif name in _CLIENT:
-        module = _CLIENT[name]
-    else:
+    if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     try:
-        value = getattr(importlib.import_module(module), name)
+        value = getattr(importlib.import_module(_CLIENT.get(name, "firn._engine")), name)
     except ModuleNotFoundError as error:
         needed = "'firn[cluster]'" if name in _CLIENT else "firn, which has the engine"
         raise ImportError(f"firn.{name} needs {error.name}: pip install {needed}") from error

@@ -186,17 +186,13 @@ class Caller:
         doublings = call.attempts // ATTEMPTS_A_ROUND - 1 if is_brief else call.timeouts
         return min(remaining, share * 2 ** min(doublings, DOUBLINGS_MAX))
 
-    async def _take_turn(self, call: Progress) -> None:
-        if not self._turns.locked():
-            await self._turns.acquire()
-            return
-        try:
-            await asyncio.wait_for(self._turns.acquire(), call.deadline - self.world.clock())
-        except TimeoutError:
-            raise self._out_of_time(call) from None
-
     async def _attempt(self, call):
-        await self._take_turn(call)
+        # Without a timeout, wait_for starts no task.
+        timeout = call.deadline - self.world.clock() if self._turns.locked() else None
+        try:
+            await asyncio.wait_for(self._turns.acquire(), timeout)
+        except TimeoutError:
+            raise self._failure(call, failures.Unavailable) from None
         try:
             return await self._send(call)
         finally:
@@ -206,7 +202,7 @@ class Caller:
         if self._closed.is_set():
             call.problem = "the client is closed"
         if call.deadline <= self.world.clock() or self._closed.is_set():
-            raise self._out_of_time(call)
+            raise self._failure(call, failures.Unavailable)
         call.asked = call.endpoint or self.endpoints.next()
         call.attempts += 1
         call.may_forward = call.attempts % ATTEMPTS_A_ROUND == 0
@@ -269,27 +265,20 @@ class Caller:
         await self._wait(call, 0, last)
 
     async def _wait(self, call, least, last):
-        """Sleeps for `least` seconds plus a random backoff of at most `last`."""
+        """Sleeps for `least` seconds plus a random backoff of at most `last`, or until closed."""
         bound = min(self.options.back_off.first * 2 ** min(call.waits, 20), last)
         call.waits += 1
         call.hops = 0
         wait = min(least, 60.0) + bound * self.world.random()
         if self.world.clock() + wait >= call.deadline or self._closed.is_set():
-            raise self._out_of_time(call)
-        await self._sleep(wait)
-
-    async def _sleep(self, seconds: float) -> None:
-        """Returns early if the client is closed."""
-        tasks = [asyncio.ensure_future(self.world.sleep(seconds)),
+            raise self._failure(call, failures.Unavailable)
+        tasks = [asyncio.ensure_future(self.world.sleep(wait)),
                  asyncio.ensure_future(self._closed.wait())]
         try:
             await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         finally:
             for task in tasks:
                 task.cancel()
-
-    def _out_of_time(self, call):
-        return self._failure(call, failures.Unavailable)
 
     def _failure(self, call: Progress, kind: type) -> failures.FirnError:
         """An earlier attempt may have been applied, regardless of how the last one failed."""

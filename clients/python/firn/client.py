@@ -3,11 +3,14 @@
 import asyncio
 import contextlib
 import dataclasses
+import os
+import pathlib
+import tempfile
+import typing
 
 from firn import failures
 from firn.caller import Caller, World
 from firn.diagnosis import AttemptFailed, diagnose
-from firn.atomic_file import AtomicFile
 from firn.endpoint_text import read_endpoint
 from firn.methods import METHODS
 from firn.options import Options
@@ -22,9 +25,7 @@ def _bytes(text):
 
 def _consistency(stale_ms):
     """None means linearizable. Otherwise the maximum staleness, with 0 for unbounded."""
-    if stale_ms is None:
-        return None
-    return kv_pb2.Consistency(stale=kv_pb2.Consistency.Stale(max_age_ms=stale_ms))
+    return None if stale_ms is None else kv_pb2.Consistency(stale={"max_age_ms": stale_ms})
 
 
 def _operation(operation):
@@ -33,10 +34,9 @@ def _operation(operation):
         return operation
     match tuple(operation):
         case ("put", key, value):
-            return kv_pb2.Operation(put=kv_pb2.Operation.PutOperation(key=_bytes(key),
-                                                                      value=_bytes(value)))
+            return kv_pb2.Operation(put={"key": _bytes(key), "value": _bytes(value)})
         case ("delete", key):
-            return kv_pb2.Operation(delete=kv_pb2.Operation.DeleteOperation(key=_bytes(key)))
+            return kv_pb2.Operation(delete={"key": _bytes(key)})
     raise ValueError('an operation is ("put", key, value) or ("delete", key)')
 
 
@@ -54,6 +54,23 @@ def _scan_request(*, start=b"", end=b"", prefix=None, limit=0, reverse=False, ke
     return kv_pb2.ScanRequest(start=_bytes(start), end=_bytes(end), limit=limit, reverse=reverse,
                               keys_only=keys_only, page_token=page_token,
                               consistency=_consistency(stale_ms))
+
+
+def _check_target(path: pathlib.Path, replace: bool) -> None:
+    if path.exists() and not replace:
+        raise FileExistsError(f"{path} already exists: pass replace=True to overwrite it")
+
+
+def _rename_durably(file: typing.IO[bytes], path: pathlib.Path, replace: bool) -> None:
+    file.flush()
+    os.fsync(file.fileno())
+    _check_target(path, replace)
+    os.rename(file.name, path)
+    directory = os.open(path.parent, os.O_RDONLY)
+    try:
+        os.fsync(directory)
+    finally:
+        os.close(directory)
 
 
 class Client:
@@ -91,53 +108,43 @@ class Client:
         """The address of the node that calls go to; empty while none is known."""
         return self._caller.endpoints.leader
 
-    async def _call(self, name, request, how):
-        response, _ = await self._caller.call(name, request, **how)
+    async def _call(self, name, how, **fields):
+        response, _ = await self._caller.call(name, METHODS[name].request(**fields), **how)
         return response
 
     # Keys.
 
     async def Get(self, *, key, stale_ms=None, **how):
-        return await self._call("Get", kv_pb2.GetRequest(key=_bytes(key),
-                                                         consistency=_consistency(stale_ms)), how)
+        return await self._call("Get", how, key=_bytes(key), consistency=_consistency(stale_ms))
 
     async def Put(self, *, key, value, **how):
-        return await self._call("Put", kv_pb2.PutRequest(key=_bytes(key), value=_bytes(value)), how)
+        return await self._call("Put", how, key=_bytes(key), value=_bytes(value))
 
     async def Delete(self, *, key, **how):
-        return await self._call("Delete", kv_pb2.DeleteRequest(key=_bytes(key)), how)
+        return await self._call("Delete", how, key=_bytes(key))
 
     async def BatchWrite(self, *, operations, **how):
         """Atomically applies ("put", key, value) and ("delete", key) operations."""
-        return await self._call("BatchWrite", kv_pb2.BatchWriteRequest(
-            operations=[_operation(operation) for operation in operations]), how)
+        return await self._call("BatchWrite", how, operations=list(map(_operation, operations)))
 
     async def CompareAndSet(self, *, key, absent=False, value=None, revision=None, new_value=None,
                             delete=False, **how):
         """Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value`
         or `delete`). The response says whether the action was applied."""
-        request = kv_pb2.CompareAndSetRequest(key=_bytes(key))
         if absent + (value is not None) + (revision is not None) != 1:
             raise ValueError("give one of absent, value and revision")
         if (new_value is not None) == delete:
             raise ValueError("give either new_value or delete")
-        if absent:
-            request.absent = True
-        elif value is not None:
-            request.value = _bytes(value)
-        else:
-            request.revision = revision
-        if delete:
-            request.delete = True
-        else:
-            request.new_value = _bytes(new_value)
-        return await self._call("CompareAndSet", request, how)
+        return await self._call(  # None leaves a field unset.
+            "CompareAndSet", how, key=_bytes(key), absent=True if absent else None,
+            value=None if value is None else _bytes(value), revision=revision,
+            new_value=None if delete else _bytes(new_value), delete=True if delete else None)
 
     async def Scan(self, *, endpoint="", timeout=None, **scan):
         """Returns one page. Takes start, end or prefix, limit, reverse, keys_only, page_token and
         stale_ms. Later pages must be requested from the same node; `scan` does that for you."""
-        return await self._call("Scan", _scan_request(**scan),
-                                {"endpoint": endpoint, "timeout": timeout})
+        request = _scan_request(**scan)
+        return (await self._caller.call("Scan", request, timeout=timeout, endpoint=endpoint))[0]
 
     async def scan(self, *, endpoint="", timeout=None, **scan):
         """Yields every entry from one snapshot. `timeout` applies to each page."""
@@ -174,17 +181,16 @@ class Client:
     # Storage of one node: the leader, or `endpoint` if given.
 
     async def FlushMemTable(self, **how):
-        return await self._call("FlushMemTable", storage_pb2.FlushMemTableRequest(), how)
+        return await self._call("FlushMemTable", how)
 
     async def TriggerCompaction(self, *, level=0, all=False, **how):
-        return await self._call("TriggerCompaction",
-                                storage_pb2.TriggerCompactionRequest(level=level, all=all), how)
+        return await self._call("TriggerCompaction", how, level=level, all=all)
 
     async def GetLevels(self, **how):
-        return await self._call("GetLevels", storage_pb2.GetLevelsRequest(), how)
+        return await self._call("GetLevels", how)
 
     async def GetStorageStats(self, **how):
-        return await self._call("GetStorageStats", storage_pb2.GetStorageStatsRequest(), how)
+        return await self._call("GetStorageStats", how)
 
     async def Backup(self, *, endpoint="", timeout=120):
         """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup
@@ -197,33 +203,35 @@ class Client:
     async def backup(self, path, *, replace=False, **how):
         """Writes a backup file for `firn restore`. The file is renamed into place once it is
         complete. An existing file is overwritten only if `replace` is set."""
-        with AtomicFile(path, replace) as draft:
-            async with contextlib.aclosing(self.Backup(**how)) as parts:
-                async for part in parts:
-                    await asyncio.to_thread(draft.write, part)
-            await asyncio.to_thread(draft.finish)
+        path = pathlib.Path(path)
+        _check_target(path, replace)
+        with tempfile.NamedTemporaryFile(dir=path.parent, prefix=f"{path.name}.", suffix=".part",
+                                         delete=False) as file:
+            try:
+                async with contextlib.aclosing(self.Backup(**how)) as parts:
+                    async for part in parts:
+                        await asyncio.to_thread(file.write, part)
+                await asyncio.to_thread(_rename_durably, file, path, replace)
+            finally:
+                pathlib.Path(file.name).unlink(missing_ok=True)
 
     # The cluster.
 
     async def GetStatus(self, **how):
-        return await self._call("GetStatus", cluster_pb2.GetStatusRequest(), how)
+        return await self._call("GetStatus", how)
 
     async def AddMember(self, *, peer_address, client_address, directory_id, node_id=0, **how):
-        return await self._call("AddMember", cluster_pb2.AddMemberRequest(
-            node_id=node_id, peer_address=peer_address, client_address=client_address,
-            directory_id=directory_id), how)
+        return await self._call("AddMember", how, node_id=node_id, peer_address=peer_address,
+                                client_address=client_address, directory_id=directory_id)
 
     async def PromoteMember(self, *, node_id, replaces=0, **how):
-        return await self._call("PromoteMember", cluster_pb2.PromoteMemberRequest(
-            node_id=node_id, replaces=replaces), how)
+        return await self._call("PromoteMember", how, node_id=node_id, replaces=replaces)
 
     async def RemoveMember(self, *, node_id, **how):
-        return await self._call("RemoveMember", cluster_pb2.RemoveMemberRequest(node_id=node_id),
-                                how)
+        return await self._call("RemoveMember", how, node_id=node_id)
 
     async def TransferLeadership(self, *, node_id=0, **how):
-        return await self._call("TransferLeadership",
-                                cluster_pb2.TransferLeadershipRequest(node_id=node_id), how)
+        return await self._call("TransferLeadership", how, node_id=node_id)
 
     async def follow_leader(self, timeout=None):
         """Waits until a leader is found and directs later calls to it. Raises Unavailable on

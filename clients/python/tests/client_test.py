@@ -238,6 +238,23 @@ async def test_batches_and_comparisons_hold_what_they_are_given():
             await client.BatchWrite(operations=[wrong])
 
 
+@pytest.mark.parametrize("fields", [{"absent": True, "new_value": b""},
+                                    {"revision": 0, "delete": True},
+                                    {"value": b"", "delete": True}])
+async def test_compare_and_set_sends_exactly_the_given_fields(fields):
+    world = ScriptedWorld(kv_pb2.CompareAndSetResponse())
+    await client_in(world, request_ids=False).CompareAndSet(key="k", **fields)
+    sent = {field.name: value for field, value in world.request(0).ListFields()}
+    assert sent == {"key": b"k", **fields}
+
+
+async def test_zero_staleness_requests_a_stale_read():
+    world = ScriptedWorld(FOUND, FOUND)
+    for stale_ms in (0, None):
+        await client_in(world).Get(key="k", stale_ms=stale_ms)
+    assert [world.request(i).consistency.HasField("stale") for i in (0, 1)] == [True, False]
+
+
 async def test_find_leader_asks_all_and_those_that_they_name():
     follower = cluster_pb2.GetStatusResponse(role=cluster_pb2.ROLE_FOLLOWER)
     world = ScriptedWorld(follower, fails_with(grpc.StatusCode.UNIMPLEMENTED),
