@@ -104,20 +104,20 @@ class FirnLevel extends AbstractLevel {
 
   // Estimates the bytes that the keys in [start, end) use on disk and in memory.
   async approximateSize (start, end, options) {
-    return this.#ofRange('estimate', start, end, options)
+    return this.#rangeOperation('estimate', start, end, options)
   }
 
   // Compacts the tables that overlap the range, to reclaim space and speed up reads.
   async compactRange (start, end, options) {
-    return this.#ofRange('compact', start, end, options)
+    return this.#rangeOperation('compact', start, end, options)
   }
 
-  async #ofRange (operation, start, end, options) {
+  async #rangeOperation (operation, start, end, options) {
     if (start === undefined || end === undefined) {
       throw new TypeError("The arguments 'start' and 'end' are required")
     }
     if (this.status === 'opening') {
-      return this.deferAsync(() => this.#ofRange(operation, start, end, options))
+      return this.deferAsync(() => this.#rangeOperation(operation, start, end, options))
     }
     this.#checkOpen()
     const encoding = this.keyEncoding(options?.keyEncoding)

@@ -3,14 +3,14 @@
 
 const { AbstractIterator } = require('abstract-level')
 
-const AT_ONCE_MAX = 1024
+const BATCH_SIZE_MAX = 1024
 
 // Prefetches in growing batches when next() is called repeatedly.
 class FirnIterator extends AbstractIterator {
   #scan
   #fetched = []
   #next = 0
-  #atOnce = 8
+  #batchSize = 8
 
   constructor (db, options, scan) {
     super(db, options)
@@ -19,8 +19,8 @@ class FirnIterator extends AbstractIterator {
 
   async _next () {
     if (this.#next === this.#fetched.length) {
-      this.#atOnce = Math.min(this.#atOnce * 2, AT_ONCE_MAX)
-      await this.#fetch(this.#atOnce)
+      this.#batchSize = Math.min(this.#batchSize * 2, BATCH_SIZE_MAX)
+      await this.#fetch(this.#batchSize)
     }
     return this.#fetched[this.#next++]
   }
@@ -36,11 +36,11 @@ class FirnIterator extends AbstractIterator {
 
   async _all (options) {
     const entries = []
-    const left = this.limit < 0 ? Infinity : this.limit - this.count
-    while (entries.length < left) {
-      const some = await this._nextv(Math.min(AT_ONCE_MAX, left - entries.length), options)
-      if (some.length === 0) break
-      for (const entry of some) entries.push(entry)
+    const remaining = this.limit < 0 ? Infinity : this.limit - this.count
+    while (entries.length < remaining) {
+      const batch = await this._nextv(Math.min(BATCH_SIZE_MAX, remaining - entries.length), options)
+      if (batch.length === 0) break
+      for (const entry of batch) entries.push(entry)
     }
     return entries
   }

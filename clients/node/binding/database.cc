@@ -39,7 +39,9 @@ class HeldSnapshot final : public Napi::ObjectWrap<HeldSnapshot> {
 
   void Take(const Database& database) { snapshot_.emplace(database.TakeSnapshot()); }
   bool is_open() const { return snapshot_.has_value(); }
-  const Snapshot& snapshot() const { return *Opened(Env(), snapshot_, "LEVEL_SNAPSHOT_NOT_OPEN"); }
+  const Snapshot& snapshot() const {
+    return *CheckOpen(Env(), snapshot_, "LEVEL_SNAPSHOT_NOT_OPEN");
+  }
 
  private:
   void Close(const Info& /*info*/) { snapshot_.reset(); }
@@ -90,21 +92,21 @@ class Scan final : public Napi::ObjectWrap<Scan> {
     bool reverse;
     bool keys;
     bool values;
-    bool has_begun = false;
+    bool started = false;
     std::optional<std::string> target{};  // Pending seek, applied before the next step.
   };
   using Entries = std::vector<std::pair<std::string, std::string>>;
 
   const std::shared_ptr<State>& Use() const {
-    return Opened(Env(), state_, "LEVEL_ITERATOR_NOT_OPEN");
+    return CheckOpen(Env(), state_, "LEVEL_ITERATOR_NOT_OPEN");
   }
 
   // Positions the iterator before a step. Step treats a seek outside the range as the end.
   static Result<void> Position(State& state) {
     if (const std::optional<std::string> target = std::exchange(state.target, {})) {
-      state.has_begun = true;
+      state.started = true;
       state.reverse ? state.iterator.SeekForPrev(*target) : state.iterator.Seek(*target);
-    } else if (!std::exchange(state.has_begun, true)) {
+    } else if (!std::exchange(state.started, true)) {
       state.reverse ? state.iterator.SeekToLast() : state.iterator.SeekToFirst();
     }
     return state.iterator.status();
@@ -222,7 +224,7 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
  private:
   const std::shared_ptr<Database>& database() const {
-    return Opened(Env(), database_, "LEVEL_DATABASE_NOT_OPEN");
+    return CheckOpen(Env(), database_, "LEVEL_DATABASE_NOT_OPEN");
   }
 
   Napi::Value Open(const Info& info) {

@@ -24,7 +24,7 @@ Napi::Error ErrorOf(Napi::Env env, const Error& error);
 
 // Returns `held`, or throws a JavaScript error if it is empty (not yet open, or closed).
 template <typename Held>
-const Held& Opened(Napi::Env env, const Held& held, const char* code) {
+const Held& CheckOpen(Napi::Env env, const Held& held, const char* code) {
   if (!held) {
     Napi::Error error = Napi::Error::New(env, "it is closed, or not open yet");
     error.Set("code", Napi::String::New(env, code));

@@ -17,15 +17,15 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
       : Napi::AsyncWorker(env), queue_(std::move(queue)), pending_(std::move(pending)) {}
 
   void Execute() override {
-    for (Pending& each : pending_) {
-      each.ended = each.run();
+    for (Pending& task : pending_) {
+      task.status = task.run();
     }
   }
   // During environment teardown every call throws, which abandons this batch and all queued tasks.
   void OnOK() override {
-    for (const Pending& each : pending_) {
+    for (const Pending& task : pending_) {
       const Napi::HandleScope scope(Env());
-      Answer(each);
+      Settle(task);
     }
     pending_.clear();
     queue_->End(Env());
@@ -33,15 +33,15 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
 
  private:
   // A result that JavaScript cannot represent rejects only its own promise.
-  void Answer(const Pending& ended) const {
-    if (!ended.ended) {
-      ended.promise.Reject(ErrorOf(Env(), ended.ended.error()).Value());
+  void Settle(const Pending& task) const {
+    if (!task.status) {
+      task.promise.Reject(ErrorOf(Env(), task.status.error()).Value());
       return;
     }
     try {
-      ended.promise.Resolve(ended.answer ? ended.answer(Env()) : Env().Undefined());
+      task.promise.Resolve(task.make_value ? task.make_value(Env()) : Env().Undefined());
     } catch (const Napi::Error& error) {
-      ended.promise.Reject(error.Value());
+      task.promise.Reject(error.Value());
     }
   }
 
@@ -50,8 +50,8 @@ class WorkQueue::Worker final : public Napi::AsyncWorker {
 };
 
 Napi::Value WorkQueue::Add(Napi::Env env, std::function<Result<void>()> run,
-                           std::function<Napi::Value(Napi::Env)> answer) {
-  waiting_.push_back({std::move(run), std::move(answer), Napi::Promise::Deferred::New(env)});
+                           std::function<Napi::Value(Napi::Env)> make_value) {
+  waiting_.push_back({std::move(run), std::move(make_value), Napi::Promise::Deferred::New(env)});
   const Napi::Promise promise = waiting_.back().promise.Promise();
   if (workers_ < workers_max_) {
     Start(env);

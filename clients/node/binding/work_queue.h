@@ -21,10 +21,10 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
  public:
   explicit WorkQueue(int workers_max) : workers_max_(workers_max) {}
 
-  // Runs `run` on a worker thread and returns a promise. Its value is what `answer` returns on the
-  // JavaScript thread, or undefined.
+  // Runs `run` on a worker thread and returns a promise. Its value is what `make_value` returns on
+  // the JavaScript thread, or undefined.
   Napi::Value Add(Napi::Env env, std::function<Result<void>()> run,
-                  std::function<Napi::Value(Napi::Env)> answer = nullptr);
+                  std::function<Napi::Value(Napi::Env)> make_value = nullptr);
   // Like Add, but `run` returns a value, which `convert(env, value)` turns into the promise's.
   template <typename Run, typename Convert>
   Napi::Value AddWithValue(Napi::Env env, Run run, Convert convert) {
@@ -46,9 +46,9 @@ class WorkQueue : public std::enable_shared_from_this<WorkQueue> {
   class Worker;
   struct Pending {
     std::function<Result<void>()> run;
-    std::function<Napi::Value(Napi::Env)> answer;
+    std::function<Napi::Value(Napi::Env)> make_value;
     Napi::Promise::Deferred promise;
-    Result<void> ended{};
+    Result<void> status{};
   };
 
   void Start(Napi::Env env);

@@ -86,8 +86,8 @@ class Batch {
 class HeldTransaction final : public Reader {
  public:
   explicit HeldTransaction(const Database& database)
-      : Reader(database.family()),
-        state_(family()->Add(Synchronized((*database.held()->Use())->Begin()), "transaction")),
+      : Reader(database.dependents()),
+        state_(dependents()->Add(Synchronized((*database.held()->Use())->Begin()), "transaction")),
         keyspace_(database.held()) {}
   HeldTransaction(const HeldTransaction& other, const Database& keyspace)
       : Reader(other), state_(other.state_), keyspace_(keyspace.held()) {}
@@ -107,7 +107,7 @@ class HeldTransaction final : public Reader {
     return Do([&](Transaction& transaction) { return Result(transaction.NewIterator(options)); });
   }
   // Prefetched entries can cause conflicts too.
-  std::size_t FirstFetch() const override { return 1; }
+  std::size_t InitialFetchSize() const override { return 1; }
 
   template <typename Write>
   void Add(const Write& write) const {
@@ -132,14 +132,14 @@ class HeldTransaction final : public Reader {
 // Runs `body` in a transaction, retrying on conflict. The transaction ends on return, even if the
 // application keeps a reference, for example in a generator.
 py::object Transact(const Database& self, const py::function& body) {
-  struct Ended {
-    ~Ended() { transaction.Discard(); }
+  struct DiscardGuard {
+    ~DiscardGuard() { transaction.Discard(); }
     HeldTransaction& transaction;
   };
   while (true) {
     const py::object object = py::cast(std::make_unique<HeldTransaction>(self));
     auto& transaction = object.cast<HeldTransaction&>();
-    const Ended ended{transaction};
+    const DiscardGuard ended{transaction};
     py::object result = Call(body, object);
     if (transaction.has_ended()) {
       return result;
@@ -160,7 +160,7 @@ class HeldBulkLoad {
  public:
   explicit HeldBulkLoad(const Database& database) {
     auto load = database.Do([](firn::Database& opened) { return opened.BeginBulkLoad(); });
-    load_ = database.family()->Add(Synchronized(std::move(load)), "bulk load");
+    load_ = database.dependents()->Add(Synchronized(std::move(load)), "bulk load");
   }
 
   void Put(const Text& key, const Text& value) const {
@@ -219,7 +219,7 @@ class HeldChangeStream {
   HeldChangeStream(const Database& database, std::uint64_t sequence) {
     auto stream =
         database.Do([&](firn::Database& opened) { return opened.ChangesSince(sequence); });
-    stream_ = database.family()->Add(Synchronized(std::move(stream)), "change stream");
+    stream_ = database.dependents()->Add(Synchronized(std::move(stream)), "change stream");
   }
 
   py::object Next() const {

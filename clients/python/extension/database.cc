@@ -57,7 +57,7 @@ void ForEach(const py::handle& iterable, const Visit& visit) {
 
 // Reads from one snapshot in chunks, checking for Ctrl-C between them.
 py::list MultiGet(const Database& self, const py::object& keys) {
-  constexpr std::size_t kPart = 1024;
+  constexpr std::size_t kChunkSize = 1024;
   if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
     throw py::type_error("multi_get takes several keys, such as a list of them, not one");
   }
@@ -66,8 +66,8 @@ py::list MultiGet(const Database& self, const py::object& keys) {
   const std::vector<std::string_view> views(held.begin(), held.end());
   const Snapshot snapshot = (*self.held()->Use())->TakeSnapshot();
   py::list values;
-  for (std::size_t begin = 0; begin < views.size(); begin += kPart) {
-    const auto part = std::span(views).subspan(begin, std::min(kPart, views.size() - begin));
+  for (std::size_t begin = 0; begin < views.size(); begin += kChunkSize) {
+    const auto part = std::span(views).subspan(begin, std::min(kChunkSize, views.size() - begin));
     for (const auto& value : self.Do([&](firn::Database& database) {
            return database.MultiGet(part, {.snapshot = &snapshot});
          })) {
@@ -79,7 +79,7 @@ py::list MultiGet(const Database& self, const py::object& keys) {
 }
 
 // Atomically deletes a key and returns its value, or nullopt if it does not exist.
-std::optional<std::string> Take(const Database& self, std::string_view key) {
+std::optional<std::string> GetAndDelete(const Database& self, std::string_view key) {
   std::optional<std::string> taken;
   self.Do([&](firn::Database& database) {
     return database.Transact([&](Transaction& transaction) -> Result<void> {
@@ -98,28 +98,28 @@ std::optional<std::string> Take(const Database& self, std::string_view key) {
 }
 
 py::bytes Pop(const Database& self, const Text& key) {
-  const std::optional<std::string> taken = Take(self, key);
+  const std::optional<std::string> taken = GetAndDelete(self, key);
   if (!taken) {
     ThrowKeyError(key);
   }
   return BytesOf(*taken);
 }
 
-py::object PopOr(const Database& self, const Text& key, py::object otherwise) {
-  const std::optional<std::string> taken = Take(self, key);
-  return taken ? py::object(BytesOf(*taken)) : std::move(otherwise);
+py::object PopOr(const Database& self, const Text& key, py::object fallback) {
+  const std::optional<std::string> taken = GetAndDelete(self, key);
+  return taken ? py::object(BytesOf(*taken)) : std::move(fallback);
 }
 
 py::tuple PopItem(const Database& self) {
   while (const std::optional<std::string> key = self.FirstKey()) {
-    if (const auto taken = Take(self, *key)) {
+    if (const auto taken = GetAndDelete(self, *key)) {
       return py::make_tuple(BytesOf(*key), BytesOf(*taken));
     }
   }
   ThrowKeyError("the database is empty");
 }
 
-py::bytes SetDefault(const Database& self, const Text& key, const Text& otherwise) {
+py::bytes SetDefault(const Database& self, const Text& key, const Text& fallback) {
   std::string value;
   self.Do([&](firn::Database& database) {
     return database.Transact([&](Transaction& transaction) -> Result<void> {
@@ -128,9 +128,9 @@ py::bytes SetDefault(const Database& self, const Text& key, const Text& otherwis
         return std::move(found).error();
       }
       if (!*found) {
-        transaction.Put(key, otherwise);
+        transaction.Put(key, fallback);
       }
-      value = (*found).value_or(std::string(otherwise.view));
+      value = (*found).value_or(std::string(fallback.view));
       return {};
     });
   });
@@ -183,7 +183,7 @@ void Update(const Database& self, const py::args& arguments, const py::kwargs& n
 }
 
 // Reports use the field names of firn/statistics.h.
-constexpr std::pair<const char*, std::uint64_t Statistics::*> kNumbers[] = {
+constexpr std::pair<const char*, std::uint64_t Statistics::*> kCounters[] = {
     {"writes", &Statistics::writes},
     {"user_bytes", &Statistics::user_bytes},
     {"wal_bytes", &Statistics::wal_bytes},
@@ -212,7 +212,7 @@ constexpr std::pair<const char*, std::uint64_t Statistics::*> kNumbers[] = {
     {"tables_to_delete", &Statistics::tables_to_delete},
 };
 // In seconds.
-constexpr std::pair<const char*, std::chrono::nanoseconds Statistics::*> kTimes[] = {
+constexpr std::pair<const char*, std::chrono::nanoseconds Statistics::*> kDurations[] = {
     {"delay_memtables", &Statistics::delay_memtables},
     {"delay_level0", &Statistics::delay_level0},
     {"delay_debt", &Statistics::delay_debt},
@@ -220,10 +220,10 @@ constexpr std::pair<const char*, std::chrono::nanoseconds Statistics::*> kTimes[
 
 py::dict ReportOf(const Statistics& statistics) {
   py::dict report;
-  for (const auto& [name, member] : kNumbers) {
+  for (const auto& [name, member] : kCounters) {
     report[name] = statistics.*member;
   }
-  for (const auto& [name, member] : kTimes) {
+  for (const auto& [name, member] : kDurations) {
     report[name] = std::chrono::duration<double>(statistics.*member).count();
   }
   return report;
@@ -252,7 +252,7 @@ void DefineWrites(DatabaseClass& type) {
            })
       .def("__delitem__",
            [](const Database& self, const Text& key) {
-             if (!Take(self, key)) {
+             if (!GetAndDelete(self, key)) {
                ThrowKeyError(key);
              }
            })
@@ -393,7 +393,7 @@ std::unique_ptr<Database> Database::Open(const std::string& directory, const Opt
     return database;
   });
   return std::unique_ptr<Database>(
-      new Database(std::make_shared<Family>(), std::move(opened), directory, true));
+      new Database(std::make_shared<Dependents>(), std::move(opened), directory, true));
 }
 
 std::unique_ptr<Database> Database::Keyspace(const std::string& name,
@@ -402,7 +402,7 @@ std::unique_ptr<Database> Database::Keyspace(const std::string& name,
     return options == nullptr ? database.Keyspace(name) : database.Keyspace(name, *options);
   });
   return std::unique_ptr<Database>(
-      new Database(family(), std::move(keyspace), name_ + "/" + name, false));
+      new Database(dependents(), std::move(keyspace), name_ + "/" + name, false));
 }
 
 // Idempotent.
@@ -412,7 +412,7 @@ void Database::Close() {
   }
   const std::shared_ptr<OpenDatabase> database = held_->Use();
   if (is_root_) {
-    family()->Release();
+    dependents()->Release();
   }
   held_->Release();
   Interruptible([closed = database->shared()] { return closed->Close(); });

@@ -38,7 +38,7 @@ class Held final : public Dependent {
     if (value_ == nullptr) {
       throw Failure({ErrorCode::kClosed, std::string("the ") + name_ +
                                              (has_ended_ ? " has ended: use it before its function "
-                                                           "returns or its block is left"
+                                                           "returns or its block exits"
                                                          : " was closed")});
     }
     return value_;
@@ -59,13 +59,13 @@ class Held final : public Dependent {
 };
 
 // The objects to release when one database closes.
-class Family {
+class Dependents {
  public:
   template <typename T>
   std::shared_ptr<Held<T>> Add(T value, const char* name) {
-    if (members_.size() >= tidy_at_) {
+    if (members_.size() >= prune_at_) {
       std::erase_if(members_, [](const auto& member) { return member.expired(); });
-      tidy_at_ = std::max<std::size_t>(kTidyAtMin, 2 * members_.size());
+      prune_at_ = std::max<std::size_t>(kPruneAtMin, 2 * members_.size());
     }
     auto held = std::make_shared<Held<T>>(std::make_shared<T>(std::move(value)), name);
     members_.push_back(held);
@@ -73,23 +73,23 @@ class Family {
   }
   void Release() {
     for (const auto& member : std::exchange(members_, {})) {
-      if (const std::shared_ptr<Dependent> still_there = member.lock()) {
-        still_there->Release();
+      if (const std::shared_ptr<Dependent> alive = member.lock()) {
+        alive->Release();
       }
     }
   }
 
  private:
-  static constexpr std::size_t kTidyAtMin = 64;
+  static constexpr std::size_t kPruneAtMin = 64;
 
   std::vector<std::weak_ptr<Dependent>> members_;
-  std::size_t tidy_at_ = kTidyAtMin;
+  std::size_t prune_at_ = kPruneAtMin;
 };
 
 // The read-only mapping interface shared by databases, keyspaces, snapshots and transactions.
 class Reader {
  public:
-  explicit Reader(std::shared_ptr<Family> family) : family_(std::move(family)) {}
+  explicit Reader(std::shared_ptr<Dependents> dependents) : dependents_(std::move(dependents)) {}
   Reader(const Reader&) = default;
   Reader& operator=(const Reader&) = delete;
   virtual ~Reader() = default;
@@ -98,13 +98,13 @@ class Reader {
   virtual py::object Get(std::string_view key) const = 0;
   virtual Iterator NewIterator(const ScanOptions& options) const = 0;
   // How many entries a scan reads before it yields the first. Each later fetch doubles that.
-  virtual std::size_t FirstFetch() const { return 16; }
+  virtual std::size_t InitialFetchSize() const { return 16; }
 
   std::optional<std::string> FirstKey() const;
-  const std::shared_ptr<Family>& family() const { return family_; }
+  const std::shared_ptr<Dependents>& dependents() const { return dependents_; }
 
  private:
-  std::shared_ptr<Family> family_;
+  std::shared_ptr<Dependents> dependents_;
 };
 
 // Like Database::Get. Reads the latest state if `snapshot` is null.
@@ -162,9 +162,10 @@ class Database final : public Reader {
   const std::string& name() const { return name_; }
 
  private:
-  Database(std::shared_ptr<Family> family, firn::Database database, std::string name, bool is_root)
-      : Reader(std::move(family)),
-        held_(Reader::family()->Add(OpenDatabase(std::move(database)), "database")),
+  Database(std::shared_ptr<Dependents> dependents, firn::Database database, std::string name,
+           bool is_root)
+      : Reader(std::move(dependents)),
+        held_(Reader::dependents()->Add(OpenDatabase(std::move(database)), "database")),
         name_(std::move(name)),
         is_root_(is_root) {}
 

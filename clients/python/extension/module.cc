@@ -33,7 +33,7 @@ void Translate(std::exception_ptr thrown) {
 
 // Database objects cannot cross processes. Applications hit this when they pass one as an argument
 // to a worker process.
-void RefuseToPickle(const py::module_& module) {
+void DisablePickling(const py::module_& module) {
   const auto refuse = [](const py::object& self) -> py::object {
     throw py::type_error("cannot pickle or copy a firn." +
                          py::type::of(self).attr("__name__").cast<std::string>() +
@@ -57,7 +57,7 @@ PYBIND11_MODULE(_engine, module) {
   auto database = firn::python::DefineDatabase(module);
   firn::python::DefineSnapshot(module, database);
   firn::python::DefineChanges(module, database);
-  firn::python::RefuseToPickle(module);
+  firn::python::DisablePickling(module);
   // Import eagerly: an import runs Python code, which may terminate a daemon thread (values.h).
   for (const char* const used : {"firn.change", "firn.errors", "firn.views"}) {
     pybind11::module_::import(used);

@@ -31,12 +31,12 @@ void Parse(const py::handle& value, std::chrono::duration<Count, Unit>& field) {
 }
 
 template <typename T, std::size_t Size>
-T Named(const py::handle& value, const std::pair<std::string_view, T> (&names)[Size]) {
+T ParseEnum(const py::handle& value, const std::pair<std::string_view, T> (&names)[Size]) {
   const auto name = value.cast<std::string>();
   std::string known;
-  for (const auto& [each, meaning] : names) {
+  for (const auto& [each, enumerator] : names) {
     if (name == each) {
-      return meaning;
+      return enumerator;
     }
     known.append(known.empty() ? "" : ", ").append(each);
   }
@@ -45,17 +45,17 @@ T Named(const py::handle& value, const std::pair<std::string_view, T> (&names)[S
 
 void Parse(const py::handle& value, Compression& field) {
   using enum Compression;
-  field = Named<Compression>(value, {{"none", kNone}, {"lz4", kLz4}, {"zstd", kZstd}});
+  field = ParseEnum<Compression>(value, {{"none", kNone}, {"lz4", kLz4}, {"zstd", kZstd}});
 }
 
 void Parse(const py::handle& value, Durability& field) {
   using enum Durability;
-  field = Named<Durability>(value, {{"process", kProcess}, {"disk", kDisk}});
+  field = ParseEnum<Durability>(value, {{"process", kProcess}, {"disk", kDisk}});
 }
 
 void Parse(const py::handle& value, WalAppend& field) {
   using enum WalAppend;
-  field = Named<WalAppend>(value, {{"auto", kAuto}, {"write", kWrite}, {"mapped", kMapped}});
+  field = ParseEnum<WalAppend>(value, {{"auto", kAuto}, {"write", kWrite}, {"mapped", kMapped}});
 }
 
 template <typename T>

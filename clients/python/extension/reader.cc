@@ -23,10 +23,10 @@ class Scan {
   enum class Yields : std::uint8_t { kEntries, kKeys, kValues };
 
   Scan(const Reader& reader, const ScanOptions& options, Yields yields)
-      : iterator_(reader.family()->Add(reader.NewIterator(options), "scan's database")),
+      : iterator_(reader.dependents()->Add(reader.NewIterator(options), "scan's database")),
         reverse_(options.reverse),
         yields_(yields),
-        fetches_(reader.FirstFetch()) {}
+        fetch_size_(reader.InitialFetchSize()) {}
 
   py::object Next() {
     if (is_fetching_) {
@@ -79,8 +79,8 @@ class Scan {
 
   Result<void> FetchFrom(Iterator& iterator) {
     bytes_.clear();
-    while (entries_.size() < fetches_ && bytes_.size() < kFetchBytes) {
-      if (!std::exchange(has_begun_, true)) {
+    while (entries_.size() < fetch_size_ && bytes_.size() < kFetchBytes) {
+      if (!std::exchange(started_, true)) {
         reverse_ ? iterator.SeekToLast() : iterator.SeekToFirst();
       } else if (iterator.valid()) {
         reverse_ ? iterator.Prev() : iterator.Next();
@@ -93,7 +93,7 @@ class Scan {
       bytes_.append(yields_ == Yields::kKeys ? std::string_view() : iterator.value());
       entries_.push_back({key, bytes_.size()});
     }
-    fetches_ = std::min(2 * fetches_, kFetchMax);
+    fetch_size_ = std::min(2 * fetch_size_, kFetchMax);
     // Entries read before an error are valid, so defer the error to the next fetch.
     return entries_.empty() ? iterator.status() : Result<void>();
   }
@@ -101,9 +101,9 @@ class Scan {
   std::shared_ptr<Held<Iterator>> iterator_;
   const bool reverse_;
   const Yields yields_;
-  bool has_begun_ = false;
+  bool started_ = false;
   bool is_fetching_ = false;
-  std::size_t fetches_;  // Entries per fetch. Starts small for short scans, then grows.
+  std::size_t fetch_size_;  // Entries per fetch. Starts small for short scans, then grows.
 
   // The fetched keys and values, concatenated.
   std::string bytes_;
@@ -116,8 +116,8 @@ class Scan {
 class HeldSnapshot final : public Reader {
  public:
   explicit HeldSnapshot(const Database& database)
-      : Reader(database.family()),
-        snapshot_(family()->Add((*database.held()->Use())->TakeSnapshot(), "snapshot")),
+      : Reader(database.dependents()),
+        snapshot_(dependents()->Add((*database.held()->Use())->TakeSnapshot(), "snapshot")),
         database_(database.held()) {}
   HeldSnapshot(const HeldSnapshot& other, const Database& keyspace)
       : Reader(other), snapshot_(other.snapshot_), database_(keyspace.held()) {}
@@ -128,9 +128,9 @@ class HeldSnapshot final : public Reader {
   }
   Iterator NewIterator(const ScanOptions& options) const override {
     const std::shared_ptr<Snapshot> snapshot = snapshot_->Use();
-    ScanOptions of_snapshot = options;
-    of_snapshot.snapshot = snapshot.get();
-    return (*database_->Use())->NewIterator(of_snapshot);
+    ScanOptions with_snapshot = options;
+    with_snapshot.snapshot = snapshot.get();
+    return (*database_->Use())->NewIterator(with_snapshot);
   }
   void Close() { snapshot_->Release(); }
 
@@ -154,14 +154,14 @@ ScanOptions ScanOptionsOf(const Bound& lower, const Bound& upper, const Bound& p
 // Runs interruptibly, because a single step over many tombstones can be slow.
 std::size_t Count(const Reader& reader, const ScanOptions& options) {
   struct Guard {
-    ~Guard() { *left = true; }
-    std::shared_ptr<std::atomic<bool>> left = std::make_shared<std::atomic<bool>>(false);
+    ~Guard() { *cancelled = true; }
+    std::shared_ptr<std::atomic<bool>> cancelled = std::make_shared<std::atomic<bool>>(false);
   };
   const Guard guard;
   const auto iterator = std::make_shared<Iterator>(reader.NewIterator(options));
-  return Interruptible([iterator, left = guard.left]() -> Result<std::size_t> {
+  return Interruptible([iterator, cancelled = guard.cancelled]() -> Result<std::size_t> {
     std::size_t count = 0;
-    for (iterator->SeekToFirst(); iterator->valid() && !*left; iterator->Next()) {
+    for (iterator->SeekToFirst(); iterator->valid() && !*cancelled; iterator->Next()) {
       ++count;
     }
     const Result<void> status = iterator->status();
@@ -203,9 +203,9 @@ void DefineReader(py::module_& module) {
            [](const Reader& self, const Text& key) { return !self.Get(key).is_none(); })
       .def(
           "get",
-          [](const Reader& self, const Text& key, py::object otherwise) {
+          [](const Reader& self, const Text& key, py::object fallback) {
             py::object found = self.Get(key);
-            return found.is_none() ? std::move(otherwise) : found;
+            return found.is_none() ? std::move(fallback) : found;
           },
           py::arg("key"), py::arg("default") = py::none())
       .def("__iter__", [](const Reader& self) { return Scan(self, {}, Scan::Yields::kKeys); })

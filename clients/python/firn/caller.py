@@ -54,10 +54,10 @@ class Endpoints:
     def next(self):
         return self.leader or self.addresses[self.turn]
 
-    def serves(self, address):
+    def on_success(self, address):
         self.leader = self.leader or address
 
-    def fails(self, address):
+    def on_failure(self, address):
         """Advances only if the failed node is the current one, so that many calls failing together
         advance by a single node."""
         if address == self.leader:
@@ -73,19 +73,19 @@ class Session:
         self.number = number
         self._last = 0
         self._in_use = {}  # An ordered set of sequences.
-        self._returned = asyncio.Event()
+        self._released = asyncio.Event()
 
-    async def take(self):
+    async def acquire(self):
         while self._in_use and self._last - next(iter(self._in_use)) + 1 >= WINDOW:
-            self._returned.clear()
-            await self._returned.wait()
+            self._released.clear()
+            await self._released.wait()
         self._last += 1
         self._in_use[self._last] = None
         return self._last
 
-    def give_back(self, sequence):
+    def release(self, sequence):
         self._in_use.pop(sequence, None)
-        self._returned.set()
+        self._released.set()
 
 
 @dataclasses.dataclass
@@ -94,18 +94,18 @@ class Progress:
     method: Method
     request: typing.Any
     endpoint: str  # Empty means the leader.
-    began: float
+    started: float
     deadline: float
     session: Session | None = None
     perhaps_done: bool = False
     problem: str = "no time was left"
-    why_busy: str = ""  # Set if the last reason a node gave was overload.
+    overload_reason: str = ""  # Set if the last reason a node gave was overload.
     attempts: int = 0
     may_forward: bool = False  # Whether the last attempt allowed forwarding.
     timeouts: int = 0
     hops: int = 0
     waits: int = 0
-    asked: str = ""  # Target of the last attempt.
+    target: str = ""  # Target of the last attempt.
 
 
 class Caller:
@@ -118,7 +118,7 @@ class Caller:
         self._sessions = {}
         self._opening = collections.defaultdict(asyncio.Lock)
         self._closed = asyncio.Event()
-        self._turns = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
+        self._slots = asyncio.Semaphore(ATTEMPTS_AT_ONCE_MAX)
 
     def close(self):
         """Makes calls fail at their next attempt or backoff."""
@@ -127,27 +127,27 @@ class Caller:
     async def call(self, name, request, *, timeout=None, endpoint=""):
         """Returns the response and the address of the responding node."""
         method = METHODS[name]
-        began = self.world.clock()
-        call = Progress(method, request, endpoint, began,
-                        began + (timeout or self.options.timeout))
+        started = self.world.clock()
+        call = Progress(method, request, endpoint, started,
+                        started + (timeout or self.options.timeout))
         has_id = method.repeat is Repeat.WITH_REQUEST_ID and self.options.request_ids
         try:
             while True:
                 if has_id and call.session is None:
-                    await self._identify(call)
+                    await self._assign_request_id(call)
                 try:
-                    return await self._attempt(call), call.asked
+                    return await self._attempt(call), call.target
                 except AttemptFailed as failed:
-                    await self._remedy(call, failed)
+                    await self._handle_failure(call, failed)
         finally:
             self._release(call)
 
     def _release(self, call):
         if call.session is not None:
-            call.session.give_back(call.request.request_id.sequence)
+            call.session.release(call.request.request_id.sequence)
             call.session = None
 
-    async def _identify(self, call):
+    async def _assign_request_id(self, call):
         """Assigns a request id. Opening a session uses a single attempt's timeout, so that a call
         with a short deadline is not stuck behind one with a long deadline."""
         session = None
@@ -157,7 +157,7 @@ class Caller:
             except failures.Unavailable as failure:
                 call.problem = f"no session could be opened: {failure}"
                 await self._await_leader(call)
-        sequence = await session.take()
+        sequence = await session.acquire()
         call.session = session
         call.request.request_id.session = session.number
         call.request.request_id.sequence = sequence
@@ -172,48 +172,48 @@ class Caller:
                 self._sessions[call.endpoint] = Session(response.session)
             return self._sessions[call.endpoint]
 
-    def _attempt_time(self, call: Progress) -> float:
+    def _attempt_timeout(self, call: Progress) -> float:
         """Returns the next attempt's timeout. The link may be slow or the response large, so the
         timeout doubles after each expiry. Forwarded attempts start with a short timeout, because
         the node may be waiting for a dead leader."""
         remaining = call.deadline - self.world.clock()
         if call.method.is_slow:
             return remaining
-        may_repeat = call.method.repeat is Repeat.FREELY or call.session is not None
-        is_brief = call.may_forward and may_repeat
-        share = (self.options.attempt_timeout / (4 if is_brief else 1)
+        may_retry = call.method.repeat is Repeat.FREELY or call.session is not None
+        is_short = call.may_forward and may_retry
+        share = (self.options.attempt_timeout / (4 if is_short else 1)
                  + call.request.ByteSize() / BYTES_PER_SECOND)
-        doublings = call.attempts // ATTEMPTS_A_ROUND - 1 if is_brief else call.timeouts
+        doublings = call.attempts // ATTEMPTS_A_ROUND - 1 if is_short else call.timeouts
         return min(remaining, share * 2 ** min(doublings, DOUBLINGS_MAX))
 
     async def _attempt(self, call):
         # Without a timeout, wait_for starts no task.
-        timeout = call.deadline - self.world.clock() if self._turns.locked() else None
+        timeout = call.deadline - self.world.clock() if self._slots.locked() else None
         try:
-            await asyncio.wait_for(self._turns.acquire(), timeout)
+            await asyncio.wait_for(self._slots.acquire(), timeout)
         except TimeoutError:
             raise self._failure(call, failures.Unavailable) from None
         try:
             return await self._send(call)
         finally:
-            self._turns.release()
+            self._slots.release()
 
     async def _send(self, call):
         if self._closed.is_set():
             call.problem = "the client is closed"
         if call.deadline <= self.world.clock() or self._closed.is_set():
             raise self._failure(call, failures.Unavailable)
-        call.asked = call.endpoint or self.endpoints.next()
+        call.target = call.endpoint or self.endpoints.next()
         call.attempts += 1
         call.may_forward = call.attempts % ATTEMPTS_A_ROUND == 0
-        response = await self.world.transport.send(call.asked, call.method, call.request,
-                                                   timeout=self._attempt_time(call),
+        response = await self.world.transport.send(call.target, call.method, call.request,
+                                                   timeout=self._attempt_timeout(call),
                                                    may_forward=call.may_forward)
         if not call.endpoint:
-            self.endpoints.serves(call.asked)
+            self.endpoints.on_success(call.target)
         return response
 
-    async def _remedy(self, call, failed):
+    async def _handle_failure(self, call, failed):
         """Returns when the next attempt is due, or raises the call's final error."""
         diagnosis = diagnose(failed)
         self._describe(call, failed, diagnosis)
@@ -230,11 +230,11 @@ class Caller:
                 raise self._failure(call, failures.Refused)
             self.endpoints.leader = failed.leader
             call.hops += 1
-            if failed.leader != call.asked and call.hops <= HOPS_AT_ONCE_MAX:
+            if failed.leader != call.target and call.hops <= HOPS_AT_ONCE_MAX:
                 return
             await self._await_leader(call)
         elif diagnosis.remedy is Remedy.ASK_OTHER:
-            self.endpoints.fails(call.asked)
+            self.endpoints.on_failure(call.target)
             await self._await_leader(call)
         else:
             if diagnosis.remedy is Remedy.RENEW_SESSION:
@@ -245,11 +245,11 @@ class Caller:
     def _describe(call: Progress, failed: AttemptFailed, diagnosis: Diagnosis) -> None:
         """Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a
         later attempt gets no response."""
-        call.problem = f"{call.asked}: {failed.text or failed.code.name.lower()}"
+        call.problem = f"{call.target}: {failed.text or failed.code.name.lower()}"
         if failed.reason:
-            call.why_busy = call.problem if diagnosis.remedy is Remedy.ASK_SAME else ""
-        elif call.why_busy:
-            call.problem += f"; before that, {call.why_busy}"
+            call.overload_reason = call.problem if diagnosis.remedy is Remedy.ASK_SAME else ""
+        elif call.overload_reason:
+            call.problem += f"; before that, {call.overload_reason}"
 
     def _expire(self, call):
         if self._sessions.get(call.endpoint) is call.session:
@@ -260,7 +260,7 @@ class Caller:
 
     async def _await_leader(self, call: Progress) -> None:
         last = self.options.back_off.last
-        if self.world.clock() - call.began < ELECTION_TIME:
+        if self.world.clock() - call.started < ELECTION_TIME:
             last = min(last, ELECTION_WAIT_MAX)
         await self._wait(call, 0, last)
 

@@ -81,11 +81,11 @@ class Client:
     exceptions in firn.failures. Any number of calls may run concurrently on one event loop.
     """
 
-    def __init__(self, endpoints, options=None, *, world=None, **changed):
+    def __init__(self, endpoints, options=None, *, world=None, **overrides):
         endpoints = [endpoints] if isinstance(endpoints, str) else list(endpoints)
         if not endpoints:
             raise ValueError("endpoints are a list of host:port, not empty")
-        self.options = dataclasses.replace(options or Options(), **changed)
+        self.options = dataclasses.replace(options or Options(), **overrides)
         endpoints = [read_endpoint(endpoint, bool(self.options.tls)) for endpoint in endpoints]
         self.endpoints = endpoints
         self._world = world or World(transport=GrpcTransport(self.options.tls,
@@ -108,27 +108,27 @@ class Client:
         """The address of the node that calls go to; empty while none is known."""
         return self._caller.endpoints.leader
 
-    async def _call(self, name, how, **fields):
-        response, _ = await self._caller.call(name, METHODS[name].request(**fields), **how)
+    async def _call(self, name, kwargs, **fields):
+        response, _ = await self._caller.call(name, METHODS[name].request(**fields), **kwargs)
         return response
 
     # Keys.
 
-    async def Get(self, *, key, stale_ms=None, **how):
-        return await self._call("Get", how, key=_bytes(key), consistency=_consistency(stale_ms))
+    async def Get(self, *, key, stale_ms=None, **kwargs):
+        return await self._call("Get", kwargs, key=_bytes(key), consistency=_consistency(stale_ms))
 
-    async def Put(self, *, key, value, **how):
-        return await self._call("Put", how, key=_bytes(key), value=_bytes(value))
+    async def Put(self, *, key, value, **kwargs):
+        return await self._call("Put", kwargs, key=_bytes(key), value=_bytes(value))
 
-    async def Delete(self, *, key, **how):
-        return await self._call("Delete", how, key=_bytes(key))
+    async def Delete(self, *, key, **kwargs):
+        return await self._call("Delete", kwargs, key=_bytes(key))
 
-    async def BatchWrite(self, *, operations, **how):
+    async def BatchWrite(self, *, operations, **kwargs):
         """Atomically applies ("put", key, value) and ("delete", key) operations."""
-        return await self._call("BatchWrite", how, operations=list(map(_operation, operations)))
+        return await self._call("BatchWrite", kwargs, operations=list(map(_operation, operations)))
 
     async def CompareAndSet(self, *, key, absent=False, value=None, revision=None, new_value=None,
-                            delete=False, **how):
+                            delete=False, **kwargs):
         """Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value`
         or `delete`). The response says whether the action was applied."""
         if absent + (value is not None) + (revision is not None) != 1:
@@ -136,7 +136,7 @@ class Client:
         if (new_value is not None) == delete:
             raise ValueError("give either new_value or delete")
         return await self._call(  # None leaves a field unset.
-            "CompareAndSet", how, key=_bytes(key), absent=True if absent else None,
+            "CompareAndSet", kwargs, key=_bytes(key), absent=True if absent else None,
             value=None if value is None else _bytes(value), revision=revision,
             new_value=None if delete else _bytes(new_value), delete=True if delete else None)
 
@@ -149,15 +149,15 @@ class Client:
     async def scan(self, *, endpoint="", timeout=None, **scan):
         """Yields every entry from one snapshot. `timeout` applies to each page."""
         request = _scan_request(**scan)
-        left = request.limit or None
+        remaining = request.limit or None
         while True:
             page, endpoint = await self._caller.call("Scan", request, timeout=timeout,
                                                      endpoint=endpoint)
-            for entry in page.entries[:left]:
+            for entry in page.entries[:remaining]:
                 yield entry
-            if left is not None:
-                left -= min(left, len(page.entries))
-            if not page.next_page_token or left == 0:
+            if remaining is not None:
+                remaining -= min(remaining, len(page.entries))
+            if not page.next_page_token or remaining == 0:
                 return
             request.page_token = page.next_page_token
 
@@ -180,17 +180,17 @@ class Client:
 
     # Storage of one node: the leader, or `endpoint` if given.
 
-    async def FlushMemTable(self, **how):
-        return await self._call("FlushMemTable", how)
+    async def FlushMemTable(self, **kwargs):
+        return await self._call("FlushMemTable", kwargs)
 
-    async def TriggerCompaction(self, *, level=0, all=False, **how):
-        return await self._call("TriggerCompaction", how, level=level, all=all)
+    async def TriggerCompaction(self, *, level=0, all=False, **kwargs):
+        return await self._call("TriggerCompaction", kwargs, level=level, all=all)
 
-    async def GetLevels(self, **how):
-        return await self._call("GetLevels", how)
+    async def GetLevels(self, **kwargs):
+        return await self._call("GetLevels", kwargs)
 
-    async def GetStorageStats(self, **how):
-        return await self._call("GetStorageStats", how)
+    async def GetStorageStats(self, **kwargs):
+        return await self._call("GetStorageStats", kwargs)
 
     async def Backup(self, *, endpoint="", timeout=120):
         """Yields a backup of all acknowledged writes in chunks, each within `timeout`. The backup
@@ -200,7 +200,7 @@ class Client:
             if response.part:
                 yield response.part
 
-    async def backup(self, path, *, replace=False, **how):
+    async def backup(self, path, *, replace=False, **kwargs):
         """Writes a backup file for `firn restore`. The file is renamed into place once it is
         complete. An existing file is overwritten only if `replace` is set."""
         path = pathlib.Path(path)
@@ -208,7 +208,7 @@ class Client:
         with tempfile.NamedTemporaryFile(dir=path.parent, prefix=f"{path.name}.", suffix=".part",
                                          delete=False) as file:
             try:
-                async with contextlib.aclosing(self.Backup(**how)) as parts:
+                async with contextlib.aclosing(self.Backup(**kwargs)) as parts:
                     async for part in parts:
                         await asyncio.to_thread(file.write, part)
                 await asyncio.to_thread(_rename_durably, file, path, replace)
@@ -217,21 +217,21 @@ class Client:
 
     # The cluster.
 
-    async def GetStatus(self, **how):
-        return await self._call("GetStatus", how)
+    async def GetStatus(self, **kwargs):
+        return await self._call("GetStatus", kwargs)
 
-    async def AddMember(self, *, peer_address, client_address, directory_id, node_id=0, **how):
-        return await self._call("AddMember", how, node_id=node_id, peer_address=peer_address,
+    async def AddMember(self, *, peer_address, client_address, directory_id, node_id=0, **kwargs):
+        return await self._call("AddMember", kwargs, node_id=node_id, peer_address=peer_address,
                                 client_address=client_address, directory_id=directory_id)
 
-    async def PromoteMember(self, *, node_id, replaces=0, **how):
-        return await self._call("PromoteMember", how, node_id=node_id, replaces=replaces)
+    async def PromoteMember(self, *, node_id, replaces=0, **kwargs):
+        return await self._call("PromoteMember", kwargs, node_id=node_id, replaces=replaces)
 
-    async def RemoveMember(self, *, node_id, **how):
-        return await self._call("RemoveMember", how, node_id=node_id)
+    async def RemoveMember(self, *, node_id, **kwargs):
+        return await self._call("RemoveMember", kwargs, node_id=node_id)
 
-    async def TransferLeadership(self, *, node_id=0, **how):
-        return await self._call("TransferLeadership", how, node_id=node_id)
+    async def TransferLeadership(self, *, node_id=0, **kwargs):
+        return await self._call("TransferLeadership", kwargs, node_id=node_id)
 
     async def follow_leader(self, timeout=None):
         """Waits until a leader is found and directs later calls to it. Raises Unavailable on
@@ -239,7 +239,7 @@ class Client:
         world, back_off = self._world, self.options.back_off
         deadline = world.clock() + (timeout or self.options.timeout)
         bound = back_off.first
-        while not await self._ask_who_leads():
+        while not await self._probe_leader():
             wait = bound * world.random()
             bound = min(2 * bound, back_off.last)
             if world.clock() + wait >= deadline:
@@ -247,7 +247,7 @@ class Client:
             await world.sleep(wait)
         return self
 
-    async def _ask_who_leads(self):
+    async def _probe_leader(self):
         """Queries the endpoints and follows their leader hints. Returns whether one is leader."""
         asked = set()
         nodes = list(self.endpoints)
@@ -269,10 +269,10 @@ class Client:
         return False
 
 
-async def find_leader(endpoints, options=None, **changed):
+async def find_leader(endpoints, options=None, **overrides):
     """Returns a client whose calls go to the leader. `endpoints` is a list of host:port, or an
     object with such a list as its `endpoints` attribute."""
-    client = Client(getattr(endpoints, "endpoints", endpoints), options, **changed)
+    client = Client(getattr(endpoints, "endpoints", endpoints), options, **overrides)
     try:
         return await client.follow_leader()
     except BaseException:

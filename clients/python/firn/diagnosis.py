@@ -38,7 +38,7 @@ class Diagnosis:
     failure: type = failures.Unavailable
 
 
-_OF_REASON = {
+_BY_REASON = {
     Reason.NOT_LEADER: Diagnosis(Remedy.ASK_LEADER),
     Reason.NO_LEADER: Diagnosis(Remedy.ASK_OTHER),
     Reason.DRAINING: Diagnosis(Remedy.ASK_OTHER),
@@ -56,8 +56,8 @@ _REFUSED = Diagnosis(Remedy.GIVE_UP, False, failures.Refused)
 # Errors from gRPC itself, such as a broken connection or memory exhaustion, are ambiguous. Only
 # errors that blame the request or the client guarantee that nothing was applied.
 _LOST = Diagnosis(Remedy.ASK_OTHER, True)
-_REFUSED_PERHAPS = Diagnosis(Remedy.GIVE_UP, True, failures.Refused)
-_OF_CODE = {
+_REFUSED_AMBIGUOUS = Diagnosis(Remedy.GIVE_UP, True, failures.Refused)
+_BY_CODE = {
     grpc.StatusCode.UNAVAILABLE: _LOST,
     grpc.StatusCode.DEADLINE_EXCEEDED: _LOST,
     grpc.StatusCode.CANCELLED: _LOST,
@@ -69,9 +69,9 @@ _OF_CODE = {
     grpc.StatusCode.RESOURCE_EXHAUSTED: Diagnosis(Remedy.ASK_SAME, True),
     grpc.StatusCode.PERMISSION_DENIED: _REFUSED,
     grpc.StatusCode.UNAUTHENTICATED: _REFUSED,
-    grpc.StatusCode.FAILED_PRECONDITION: _REFUSED_PERHAPS,
-    grpc.StatusCode.NOT_FOUND: _REFUSED_PERHAPS,
-    grpc.StatusCode.ALREADY_EXISTS: _REFUSED_PERHAPS,
+    grpc.StatusCode.FAILED_PRECONDITION: _REFUSED_AMBIGUOUS,
+    grpc.StatusCode.NOT_FOUND: _REFUSED_AMBIGUOUS,
+    grpc.StatusCode.ALREADY_EXISTS: _REFUSED_AMBIGUOUS,
     grpc.StatusCode.ABORTED: Diagnosis(Remedy.GIVE_UP, False, failures.ScanExpired),
 }
 
@@ -81,7 +81,7 @@ def diagnose(failed):
     if not failed.was_sent:
         return Diagnosis(Remedy.ASK_OTHER)
     if failed.reason == Reason.NOT_LEADER and not failed.leader:
-        return _OF_REASON[Reason.NO_LEADER]
-    if failed.reason in _OF_REASON:
-        return _OF_REASON[failed.reason]
-    return _OF_CODE.get(failed.code, Diagnosis(Remedy.GIVE_UP, True, failures.ServerFailure))
+        return _BY_REASON[Reason.NO_LEADER]
+    if failed.reason in _BY_REASON:
+        return _BY_REASON[failed.reason]
+    return _BY_CODE.get(failed.code, Diagnosis(Remedy.GIVE_UP, True, failures.ServerFailure))

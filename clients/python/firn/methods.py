@@ -21,9 +21,9 @@ class Method:
     is_slow: bool = False  # One attempt may use the whole call's timeout.
 
 
-def _methods(service, module, names, **how):
+def _methods(service, module, names, **policy):
     return {name: Method(f"/firn.v1.{service}/{name}", getattr(module, name + "Request"),
-                         getattr(module, name + "Response"), **how) for name in names}
+                         getattr(module, name + "Response"), **policy) for name in names}
 
 
 METHODS = {

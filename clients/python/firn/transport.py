@@ -22,14 +22,14 @@ _CHANNEL_OPTIONS = (
 
 
 # gRPC's error messages for a call that never got a connection.
-_NEVER_LEFT = ("failed to connect to all addresses", "DNS resolution failed")
+_NOT_SENT = ("failed to connect to all addresses", "DNS resolution failed")
 
 
 def _number(text):
     return int(text) if text.isascii() and text.isdigit() else 0
 
 
-def _explained(failed: AttemptFailed) -> AttemptFailed:
+def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     """Translates gRPC's error messages into actionable ones."""
     code, text = failed.code, failed.text
     if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "message larger than max" in text:
@@ -53,10 +53,10 @@ def failure_of(error):
     except ValueError:
         reason = Reason.REASON_UNSPECIFIED  # A reason from a newer version.
     text = error.details() or ""
-    return _explained(AttemptFailed(
+    return _add_hint(AttemptFailed(
         code=error.code(), text=text, reason=reason, leader=trailers.get("firn-leader", ""),
         retry_after=_number(trailers.get("firn-retry-after-ms", "")) / 1000,
-        was_sent=not text.startswith(_NEVER_LEFT)))
+        was_sent=not text.startswith(_NOT_SENT)))
 
 
 class GrpcTransport:
@@ -85,11 +85,11 @@ class GrpcTransport:
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
         call = call(request, timeout=timeout, metadata=self._metadata(may_forward))
-        with self._under_way(call), self._failures():
+        with self._track(call), self._translate_errors():
             return await call
 
     @contextlib.contextmanager
-    def _under_way(self, call):
+    def _track(self, call):
         self._calls.add(call)
         try:
             yield
@@ -98,7 +98,7 @@ class GrpcTransport:
             call.cancel()  # A no-op if the call has finished.
 
     @contextlib.contextmanager
-    def _failures(self):
+    def _translate_errors(self):
         """Converts every call failure to AttemptFailed. This includes a closed channel, which gRPC
         reports as if the caller's task had been cancelled."""
         try:
@@ -116,13 +116,13 @@ class GrpcTransport:
     async def stream(self, endpoint, method, request, *, timeout):
         """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the
         stream breaks."""
-        method_of_channel = self._channel(endpoint).unary_stream(
+        stub = self._channel(endpoint).unary_stream(
             method.path, request_serializer=type(request).SerializeToString,
             response_deserializer=method.response.FromString)
-        call = method_of_channel(request, metadata=self._metadata(False))
-        with self._under_way(call):
+        call = stub(request, metadata=self._metadata(False))
+        with self._track(call):
             while True:
-                with self._failures():
+                with self._translate_errors():
                     response = await asyncio.wait_for(call.read(), timeout)
                 if response is grpc.aio.EOF:
                     return

@@ -12,7 +12,7 @@ import struct
 
 Part = None | bool | int | float | str | bytes
 
-_NOTHING, _BYTES, _TEXT, _ZERO, _DOUBLE, _FALSE, _TRUE = 0x00, 0x01, 0x02, 0x14, 0x21, 0x26, 0x27
+_NULL, _BYTES, _TEXT, _ZERO, _DOUBLE, _FALSE, _TRUE = 0x00, 0x01, 0x02, 0x14, 0x21, 0x26, 0x27
 _INTEGER_BYTES_MAX = 8
 _ALL_BITS = (1 << 64) - 1
 _SIGN = 1 << 63
@@ -20,15 +20,15 @@ _SIGN = 1 << 63
 
 def _encode(part: Part) -> bytes:
     if part is None:
-        return bytes([_NOTHING])
+        return bytes([_NULL])
     if isinstance(part, bool):
         return bytes([_TRUE if part else _FALSE])
     if isinstance(part, int):
         size = (part.bit_length() + 7) // 8
         if size > _INTEGER_BYTES_MAX:
             raise ValueError(f"{part} has more than 64 bits")
-        turned = part if part >= 0 else part + (1 << 8 * size) - 1
-        return bytes([_ZERO + size if part >= 0 else _ZERO - size]) + turned.to_bytes(size, "big")
+        encoded = part if part >= 0 else part + (1 << 8 * size) - 1
+        return bytes([_ZERO + size if part >= 0 else _ZERO - size]) + encoded.to_bytes(size, "big")
     if isinstance(part, float):
         bits = int.from_bytes(struct.pack(">d", part), "big")
         return bytes([_DOUBLE]) + (bits ^ (_ALL_BITS if bits & _SIGN else _SIGN)).to_bytes(8, "big")
@@ -42,7 +42,7 @@ def _encode(part: Part) -> bytes:
 def _decode(key: bytes, at: int) -> tuple[Part, int]:
     """Returns the part that starts at `at`, and its end offset."""
     code, begin = key[at], at + 1
-    if code == _NOTHING:
+    if code == _NULL:
         return None, begin
     if code in (_FALSE, _TRUE):
         return code == _TRUE, begin

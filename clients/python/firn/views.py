@@ -29,13 +29,13 @@ class _View:
         self._range = (lower, upper)
         self._prefix = prefix
         self._reverse = reverse
-        self._running: "Scan[typing.Any] | None" = None
+        self._iterator: "Scan[typing.Any] | None" = None
 
     def _read(self, reverse: bool) -> "Scan[typing.Any]":
         return getattr(self._mapping, self._method)(*self._range, prefix=self._prefix,
                                                     reverse=reverse)
 
-    def _holds(self, key: bytes) -> bool:
+    def _in_range(self, key: bytes) -> bool:
         lower, upper = map(_bytes_of, self._range)
         return ((lower is None or lower <= key) and (upper is None or key < upper)
                 and key.startswith(_bytes_of(self._prefix) or b""))
@@ -43,21 +43,21 @@ class _View:
     def _value(self, key: typing.Any) -> bytes | None:
         """Returns None if the key is not in the view, whatever its type."""
         text = _bytes_of(key)
-        return None if text is None or not self._holds(text) else self._mapping.get(text)
+        return None if text is None or not self._in_range(text) else self._mapping.get(text)
 
     def __len__(self) -> int:
         return self._mapping._count(*self._range, self._prefix)  # pylint: disable=protected-access
 
     def __iter__(self) -> "Scan[typing.Any]":
-        return self._read(self._reverse) if self._running is None else self._running
+        return self._read(self._reverse) if self._iterator is None else self._iterator
 
     def __reversed__(self) -> "Scan[typing.Any]":
         return self._read(not self._reverse)
 
     def __next__(self) -> typing.Any:
-        if self._running is None:
-            self._running = self._read(self._reverse)
-        return next(self._running)
+        if self._iterator is None:
+            self._iterator = self._read(self._reverse)
+        return next(self._iterator)
 
 
 class Keys(_View, collections.abc.KeysView):

@@ -9,7 +9,7 @@ import firn
 from firn.caller import ATTEMPTS_AT_ONCE_MAX, World
 from firn.diagnosis import Reason, diagnose
 from firn.v1 import cluster_pb2, kv_pb2
-from scripted import LOST, NEVER_LEFT, NO_LEADER, ScriptedWorld, fails_because, fails_with
+from scripted import LOST, NOT_SENT, NO_LEADER, ScriptedWorld, fails_because, fails_with
 
 FOUND = kv_pb2.GetResponse(found=True, value=b"v")
 SESSION = kv_pb2.OpenSessionResponse(session=7)
@@ -106,7 +106,7 @@ async def test_a_membership_change_that_was_perhaps_done_is_not_repeated():
 
 async def test_a_membership_change_that_never_left_is_repeated():
     """This happens when the first endpoint is the dead node being removed."""
-    world = ScriptedWorld(NEVER_LEFT, fails_because(Reason.NOT_LEADER, "x:9"), NEVER_LEFT,
+    world = ScriptedWorld(NOT_SENT, fails_because(Reason.NOT_LEADER, "x:9"), NOT_SENT,
                           cluster_pb2.RemoveMemberResponse())
     await client_in(world).RemoveMember(node_id=3)
     assert world.asked == ["a:1", "b:2", "x:9", "b:2"]

@@ -18,7 +18,7 @@ def fails_with(code):
 
 NO_LEADER = fails_because(Reason.NO_LEADER)
 LOST = fails_with(grpc.StatusCode.UNAVAILABLE)
-NEVER_LEFT = AttemptFailed(grpc.StatusCode.UNAVAILABLE, "as scripted", was_sent=False)
+NOT_SENT = AttemptFailed(grpc.StatusCode.UNAVAILABLE, "as scripted", was_sent=False)
 
 
 class ScriptedWorld(World):

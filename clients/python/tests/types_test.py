@@ -7,7 +7,7 @@ import sys
 PACKAGE = pathlib.Path(__file__).parents[1] / "firn"
 SETTINGS = ["--config-file", str(PACKAGE.parents[2] / "pyproject.toml")]
 # Bound classes have pybind11's metaclass and marker attribute, and no public constructor.
-OF_PYBIND11 = r"firn\._engine\.\w+(\.__(init|pybind11_module_local_\w+)__)?"
+PYBIND11_ALLOWLIST = r"firn\._engine\.\w+(\.__(init|pybind11_module_local_\w+)__)?"
 
 
 def run(*words):
@@ -26,7 +26,7 @@ def test_the_linter_finds_nothing():
 
 def test_the_stub_names_what_there_is(tmp_path, monkeypatch):
     exceptions = tmp_path / "exceptions"
-    exceptions.write_text(OF_PYBIND11, encoding="utf-8")
+    exceptions.write_text(PYBIND11_ALLOWLIST, encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     run("mypy.stubtest", "firn._engine", "--allowlist", str(exceptions),
         "--ignore-unused-allowlist")
