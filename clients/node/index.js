@@ -15,7 +15,7 @@ function load () {
   try {
     return require(`./prebuilds/${PLATFORM}/firn.node`)
   } catch (cause) {
-    throw new Error(`firn-level has nothing built for ${PLATFORM}: run npm run build in a checkout of it`, { cause })
+    throw new Error(`firn-level has no native module for ${PLATFORM}: run npm run build in a source checkout`, { cause })
   }
 }
 

@@ -26,7 +26,7 @@ Napi::Error ErrorOf(Napi::Env env, const Error& error);
 template <typename Held>
 const Held& CheckOpen(Napi::Env env, const Held& held, const char* code) {
   if (!held) {
-    Napi::Error error = Napi::Error::New(env, "it is closed, or not open yet");
+    Napi::Error error = Napi::Error::New(env, "the handle is not open");
     error.Set("code", Napi::String::New(env, code));
     throw error;
   }

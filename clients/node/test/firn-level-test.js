@@ -10,7 +10,7 @@ const { FirnLevel } = require('..')
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'firn-level-'))
 test.onFinish(() => fs.rmSync(folder, { recursive: true }))
 
-test('writes that nobody waits for take effect in the order of their calls', async function (t) {
+test('unawaited writes are applied in call order', async function (t) {
   const db = new FirnLevel(path.join(folder, 'order'))
   const writes = []
   for (let i = 0; i < 3000; i++) writes.push(i % 3 === 2 ? db.del('key') : db.put('key', String(i)))
@@ -20,7 +20,7 @@ test('writes that nobody waits for take effect in the order of their calls', asy
   await db.close()
 })
 
-test('closing waits for what is under way, and what was written is there', async function (t) {
+test('close waits for pending operations and persists writes', async function (t) {
   const location = path.join(folder, 'closing')
   const db = new FirnLevel(location, { valueEncoding: 'buffer' })
   await db.put('a', Buffer.alloc(1000, 1))
@@ -39,7 +39,7 @@ test('closing waits for what is under way, and what was written is there', async
   t.notOk(fs.existsSync(location))
 })
 
-test('what stands behind refuses to be used once it is closed', async function (t) {
+test('native handles throw once closed', async function (t) {
   const { Database } = require(`../prebuilds/${process.platform}-${process.arch}/firn.node`)
   const db = new Database()
   const closed = { code: 'LEVEL_DATABASE_NOT_OPEN' }
@@ -60,7 +60,7 @@ test('what stands behind refuses to be used once it is closed', async function (
   for (const use of uses) t.throws(use, closed)
 })
 
-test('who comes second is told that the database is locked', async function (t) {
+test('a second open fails with LEVEL_LOCKED', async function (t) {
   const location = path.join(folder, 'locked')
   const db = new FirnLevel(location)
   await db.open()
@@ -74,7 +74,7 @@ test('who comes second is told that the database is locked', async function (t) 
   await db.close()
 })
 
-test('a program ends although it has closed nothing', async function (t) {
+test('an open database does not keep the process alive', async function (t) {
   const program = `const { FirnLevel } = require(${JSON.stringify(path.join(__dirname, '..'))})
     const db = new FirnLevel(${JSON.stringify(path.join(folder, 'left'))})
     db.put('a', '1').then(() => console.log(db.getSync('a')))`

@@ -62,16 +62,16 @@ function worker (operation, end) {
 const ENDS = {
   'worker.terminate()': '',
   'process.exit() of a worker': 'setImmediate(() => process.exit(0))',
-  'an error that a worker does not catch': 'setImmediate(() => { throw new Error("uncaught") })'
+  'an uncaught error in a worker': 'setImmediate(() => { throw new Error("uncaught") })'
 }
 
 for (const [name, end] of Object.entries(ENDS)) {
   const workers = Object.entries(OPERATIONS).map(([operation, code]) => [operation, worker(code, end)])
-  test(`${name} during any operation ends the worker alone`, (t) => run(t, `
+  test(`${name} during any operation stops only the worker`, (t) => run(t, `
     const { Worker } = require('worker_threads')
     async function main () {
       for (const [operation, code] of ${JSON.stringify(workers)}) {
-        console.error(operation) // The last one is that which ends the process.
+        console.error(operation) // After a crash, the last line names the culprit.
         const worker = new Worker(code, { eval: true, workerData: location })
         const exit = new Promise((resolve) => worker.once('exit', resolve))
         worker.on('error', (error) => { if (error.message !== 'uncaught') throw error })
@@ -87,7 +87,7 @@ for (const [name, end] of Object.entries(ENDS)) {
     main()`))
 }
 
-test('a process may exit while operations are under way', (t) => run(t, `
+test('a process may exit while operations are in flight', (t) => run(t, `
   const db = new FirnLevel(location)
   const uses = [${Object.values(OPERATIONS).map((code) => `async () => ${code}`).join(', ')}]
   db.put('a', '1').then(() => {
@@ -96,7 +96,7 @@ test('a process may exit while operations are under way', (t) => run(t, `
     process.exit(0)
   })`))
 
-test('what is kept longer than its database is closed or still answers', (t) => run(t, `
+test('handles that outlive their database finish or report that they are closed', (t) => run(t, `
   async function main () {
     let db = new FirnLevel(location)
     await db.put('a', '1')

@@ -28,7 +28,7 @@ Text TextOf(const py::handle& bytes) {
   try {
     return py::cast<Text>(bytes);
   } catch (const py::cast_error&) {
-    throw py::type_error("keys and values are bytes or str, not " +
+    throw py::type_error("keys and values must be bytes or str, not " +
                          py::repr(bytes).cast<std::string>());
   }
 }
@@ -59,7 +59,7 @@ void ForEach(const py::handle& iterable, const Visit& visit) {
 py::list MultiGet(const Database& self, const py::object& keys) {
   constexpr std::size_t kChunkSize = 1024;
   if (py::isinstance<py::str>(keys) || py::isinstance<py::bytes>(keys)) {
-    throw py::type_error("multi_get takes several keys, such as a list of them, not one");
+    throw py::type_error("multi_get takes an iterable of keys, not a single key");
   }
   std::vector<Text> held;
   ForEach(keys, [&held](const py::object& key) { held.push_back(TextOf(key)); });
@@ -161,7 +161,7 @@ void Update(const Database& self, const py::args& arguments, const py::kwargs& n
     ForEach(pairs, [&](const py::object& entry) {
       const py::object pair = CallPython(PySequence_Tuple, entry.ptr());
       if (py::len(pair) != 2) {
-        throw py::value_error("update takes pairs of a key and a value, not " +
+        throw py::value_error("update takes (key, value) pairs, not " +
                               py::repr(entry).cast<std::string>());
       }
       put(pair[py::int_(0)], pair[py::int_(1)]);
@@ -385,7 +385,7 @@ std::unique_ptr<Database> Database::Open(const std::string& directory, const Opt
     if (!database && database.error().code == ErrorCode::kBusy) {
       Error error = std::move(database).error();
       error.context +=
-          ". One process at a time can open a database to write: run a single worker process with "
+          ". Only one process can open a database for writing: run a single worker process with "
           "threads, let all processes open it with read_only=True, or start 'firn serve' and use "
           "firn.Client";
       return error;

@@ -25,7 +25,7 @@ void Parse(const py::handle& value, std::chrono::duration<Count, Unit>& field) {
                              : value.cast<double>();
   const double count = std::ceil(seconds * Unit::den / Unit::num);
   if (!(std::abs(count) < 9e18)) {
-    throw py::value_error("so many seconds are no time");
+    throw py::value_error("the duration in seconds is out of range");
   }
   field = std::chrono::duration<Count, Unit>(static_cast<Count>(count));
 }
@@ -40,7 +40,7 @@ T ParseEnum(const py::handle& value, const std::pair<std::string_view, T> (&name
     }
     known.append(known.empty() ? "" : ", ").append(each);
   }
-  throw Failure({ErrorCode::kInvalidArgument, "'" + name + "' is none of " + known});
+  throw Failure({ErrorCode::kInvalidArgument, "'" + name + "' is not one of " + known});
 }
 
 void Parse(const py::handle& value, Compression& field) {
@@ -82,7 +82,7 @@ Options Read(const std::map<std::string_view, Setter<Options>>& known,
     const auto text = py::cast<std::string>(name);
     const auto setter = known.find(text);
     if (setter == known.end()) {
-      throw py::type_error("there is no option '" + text + "'");
+      throw py::type_error("unknown option '" + text + "'");
     }
     try {
       setter->second(options, value);

@@ -30,7 +30,7 @@ class Scan {
 
   py::object Next() {
     if (is_fetching_) {
-      throw py::value_error("another thread is using this iterator: take one for each");
+      throw py::value_error("another thread is using this iterator: create one per thread");
     }
     if (next_ == entries_.size()) {
       Fetch();

@@ -98,7 +98,7 @@ class Progress:
     deadline: float
     session: Session | None = None
     perhaps_done: bool = False
-    problem: str = "no time was left"
+    problem: str = "timed out before the first attempt"
     overload_reason: str = ""  # Set if the last reason a node gave was overload.
     attempts: int = 0
     may_forward: bool = False  # Whether the last attempt allowed forwarding.
@@ -155,7 +155,7 @@ class Caller:
             try:
                 session = await self._open_session(call)
             except failures.Unavailable as failure:
-                call.problem = f"no session could be opened: {failure}"
+                call.problem = f"cannot open a session: {failure}"
                 await self._await_leader(call)
         sequence = await session.acquire()
         call.session = session

@@ -37,7 +37,7 @@ def _operation(operation):
             return kv_pb2.Operation(put={"key": _bytes(key), "value": _bytes(value)})
         case ("delete", key):
             return kv_pb2.Operation(delete={"key": _bytes(key)})
-    raise ValueError('an operation is ("put", key, value) or ("delete", key)')
+    raise ValueError('an operation must be ("put", key, value) or ("delete", key)')
 
 
 def _prefix_end(prefix):
@@ -84,7 +84,7 @@ class Client:
     def __init__(self, endpoints, options=None, *, world=None, **overrides):
         endpoints = [endpoints] if isinstance(endpoints, str) else list(endpoints)
         if not endpoints:
-            raise ValueError("endpoints are a list of host:port, not empty")
+            raise ValueError("endpoints must be a non-empty list of host:port")
         self.options = dataclasses.replace(options or Options(), **overrides)
         endpoints = [read_endpoint(endpoint, bool(self.options.tls)) for endpoint in endpoints]
         self.endpoints = endpoints
@@ -132,9 +132,9 @@ class Client:
         """Pass exactly one condition (`absent`, `value` or `revision`) and one action (`new_value`
         or `delete`). The response says whether the action was applied."""
         if absent + (value is not None) + (revision is not None) != 1:
-            raise ValueError("give one of absent, value and revision")
+            raise ValueError("pass exactly one of absent, value and revision")
         if (new_value is not None) == delete:
-            raise ValueError("give either new_value or delete")
+            raise ValueError("pass either new_value or delete")
         return await self._call(  # None leaves a field unset.
             "CompareAndSet", kwargs, key=_bytes(key), absent=True if absent else None,
             value=None if value is None else _bytes(value), revision=revision,
@@ -243,7 +243,7 @@ class Client:
             wait = bound * world.random()
             bound = min(2 * bound, back_off.last)
             if world.clock() + wait >= deadline:
-                raise failures.Unavailable(f"none of {', '.join(self.endpoints)} leads")
+                raise failures.Unavailable(f"no leader found via {', '.join(self.endpoints)}")
             await world.sleep(wait)
         return self
 

@@ -13,11 +13,11 @@ Reason = kv_pb2.ErrorDetail
 
 
 class Remedy(enum.Enum):
-    GIVE_UP = "asking again gives the same"
-    ASK_LEADER = "another node leads, and is named"
-    ASK_SAME = "the node is well but busy"
-    ASK_OTHER = "nothing is to be had from this node at present"
-    RENEW_SESSION = "with a new session, if nothing was done under the old one"
+    GIVE_UP = "a retry would fail the same way"
+    ASK_LEADER = "retry on the leader that the node named"
+    ASK_SAME = "back off and retry on the same node"
+    ASK_OTHER = "retry on another node"
+    RENEW_SESSION = "retry with a new session, unless the request may have been applied"
 
 
 @dataclasses.dataclass(eq=False)

@@ -13,7 +13,7 @@ def read_endpoint(text: str, has_tls: bool) -> str:
     scheme = _SCHEME.match(address)
     if scheme:
         if scheme[1] == "https" and not has_tls:
-            raise ValueError(f"endpoint {text!r} wants TLS, which is not switched on")
+            raise ValueError(f"endpoint {text!r} requires TLS: pass tls=firn.Tls(...)")
         address = address[scheme.end():]
     address = address.rstrip("/")
     found = _ADDRESS.fullmatch(address)

@@ -7,9 +7,9 @@ from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 
 
 class Repeat(enum.Enum):
-    FREELY = "doing it twice is doing it once"
-    WITH_REQUEST_ID = "doing it twice is doing it once, because it carries a request id"
-    IF_NOT_DONE = "only if the attempt before certainly did nothing"
+    FREELY = "idempotent"
+    WITH_REQUEST_ID = "deduplicated by its request id"
+    IF_NOT_DONE = "retried only if no earlier attempt can have been applied"
 
 
 @dataclasses.dataclass(frozen=True)

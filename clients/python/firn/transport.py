@@ -34,13 +34,13 @@ def _add_hint(failed: AttemptFailed) -> AttemptFailed:
     code, text = failed.code, failed.text
     if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "message larger than max" in text:
         failed.reason = Reason.REFUSED  # The node never received it.
-        failed.text = f"the request is larger than this node takes: {text}"
+        failed.text = f"the request exceeds the node's size limit: {text}"
     elif code is grpc.StatusCode.DEADLINE_EXCEEDED and "Deadline Exceeded" in text:
-        failed.text = "no answer in time"
+        failed.text = "timed out waiting for a response"
     elif not failed.was_sent and ("Socket closed" in text or "Connection reset" in text):
-        failed.text += "; the node may want TLS, or a certificate"
+        failed.text += "; the node may require TLS or a client certificate"
     elif not failed.was_sent and "wrong version number" in text:
-        failed.text += "; the node speaks without TLS"
+        failed.text += "; the node does not use TLS"
     return failed
 
 
@@ -111,7 +111,7 @@ class GrpcTransport:
             raise AttemptFailed(grpc.StatusCode.CANCELLED, "the client was closed") from error
         except (asyncio.TimeoutError, TimeoutError) as error:
             raise AttemptFailed(grpc.StatusCode.DEADLINE_EXCEEDED,
-                                "nothing came in time") from error
+                                "the stream timed out") from error
 
     async def stream(self, endpoint, method, request, *, timeout):
         """Yields responses as they arrive, each within the timeout. Raises AttemptFailed if the

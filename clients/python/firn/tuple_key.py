@@ -26,7 +26,7 @@ def _encode(part: Part) -> bytes:
     if isinstance(part, int):
         size = (part.bit_length() + 7) // 8
         if size > _INTEGER_BYTES_MAX:
-            raise ValueError(f"{part} has more than 64 bits")
+            raise ValueError(f"{part} does not fit in 64 bits")
         encoded = part if part >= 0 else part + (1 << 8 * size) - 1
         return bytes([_ZERO + size if part >= 0 else _ZERO - size]) + encoded.to_bytes(size, "big")
     if isinstance(part, float):
@@ -36,7 +36,7 @@ def _encode(part: Part) -> bytes:
         return bytes([_TEXT]) + part.encode().replace(b"\0", b"\0\xff") + b"\0"
     if isinstance(part, bytes):
         return bytes([_BYTES]) + part.replace(b"\0", b"\0\xff") + b"\0"
-    raise TypeError(f"a part of a key is None, bool, int, float, str or bytes, not {part!r}")
+    raise TypeError(f"a key part must be None, bool, int, float, str or bytes, not {part!r}")
 
 
 def _decode(key: bytes, at: int) -> tuple[Part, int]:
@@ -60,7 +60,7 @@ def _decode(key: bytes, at: int) -> tuple[Part, int]:
             end = key.index(b"\0", end + 2)
         content = key[begin:end].replace(b"\0\xff", b"\0")
         return content if code == _BYTES else content.decode(), end + 1
-    raise ValueError(f"no part of a key begins with {code:#04x}")
+    raise ValueError(f"malformed tuple key: unknown type code {code:#04x}")
 
 
 def tuple_key(*parts: Part) -> bytes:
@@ -82,5 +82,5 @@ def parse_tuple_key(key: bytes) -> tuple[Part, ...]:
         part, at = _decode(key, at)
         parts.append(part)
     if at > len(key):
-        raise ValueError("the key ends within a number")
+        raise ValueError("malformed tuple key: truncated number")
     return tuple(parts)

@@ -167,7 +167,7 @@ def test_options_are_named_as_in_the_engine(tmp_path):
         short = database.keyspace("short", expire_after=1e-9)
         short["a"] = "1"
         assert "a" in database
-    for wrong, error, text in (({"compresion": "lz4"}, TypeError, "no option 'compresion'"),
+    for wrong, error, text in (({"compresion": "lz4"}, TypeError, "unknown option 'compresion'"),
                                ({"compression": "lz5"}, firn.InvalidArgument, "none, lz4, zstd"),
                                ({"memtable_bytes": "many"}, TypeError, "memtable_bytes.*'many'"),
                                ({"sync_interval": float("nan")}, ValueError, "seconds"),

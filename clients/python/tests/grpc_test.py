@@ -124,7 +124,7 @@ async def test_a_stream_of_pages_is_read_to_its_end(node):
 async def test_a_stream_that_falls_silent_costs_one_timeout(node):
     pages = []
     async with firn.Client(node.address) as client:
-        with pytest.raises(firn.Unavailable, match="nothing came in time"):
+        with pytest.raises(firn.Unavailable, match="the stream timed out"):
             async for page in client.ScanStream(endpoint=node.address, start="silence",
                                                 timeout=0.2):
                 pages.append(page)
@@ -143,13 +143,13 @@ async def test_a_connection_that_is_closed_at_once_makes_one_think_of_tls():
     server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0)
     host, port = server.sockets[0].getsockname()
     async with server, firn.Client(f"{host}:{port}", timeout=0.2) as client:
-        with pytest.raises(firn.Unavailable, match="may want TLS"):
+        with pytest.raises(firn.Unavailable, match="may require TLS"):
             await client.Get(key="k")
 
 
 async def test_a_request_above_all_limits_is_told_at_once(node):
     async with firn.Client(node.address) as client:
-        with pytest.raises(firn.Refused, match="the request is larger than this node takes"):
+        with pytest.raises(firn.Refused, match="the request exceeds the node's size limit"):
             await client.Put(key="k", value=bytes(5 << 20))
 
 
