@@ -433,7 +433,7 @@ DatabaseClass DefineDatabase(py::module_& module) {
       .def("setdefault", &SetDefault, py::arg("key"), py::arg("default") = "")
       .def("update", &Update)
       .def("clear", [](const Database& self) {
-        self.Do([](firn::Database& database) { return database.DeleteRange({}, std::nullopt); });
+        self.Do([](firn::Database& opened) { return opened.DeleteRange({}, std::nullopt); });
       });
   DefineWrites(database);
   DefineKeyspaces(database);
