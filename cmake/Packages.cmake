@@ -55,10 +55,9 @@ set(CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${packaging}/debian/conffiles
   ${packaging}/debian/postinst ${packaging}/debian/prerm ${packaging}/debian/postrm
   ${packaging}/debian/templates)
 set(CPACK_DEBIAN_NODE_DESCRIPTION "ordered key-value store
-Firn keeps keys in their order, in a log-structured merge tree. This package
-has the program: a server that replicates the store by Raft and speaks gRPC,
-the client for it, and tools for the files of a database. The server comes as
-a service, which is started by whoever wants it.")
+Firn stores sorted keys in a log-structured merge tree. This package contains
+a gRPC server with Raft replication, its command-line client, and tools for
+database files. The systemd service is not started automatically.")
 
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME ${library_package})
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
@@ -67,22 +66,21 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "ordered key-value store, shared library
-Firn keeps keys in their order, in a log-structured merge tree. This package
-has the store as a library, for programs that embed it.")
+Firn stores sorted keys in a log-structured merge tree. This package contains
+the shared library, for programs that embed it.")
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libfirn-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "${library_package} (= ${PROJECT_VERSION}), liblz4-dev, libzstd-dev")
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "ordered key-value store, development files
-Firn keeps keys in their order, in a log-structured merge tree. This package
-has headers, the static library, and what CMake and pkg-config need to find
-them.")
+Firn stores sorted keys in a log-structured merge tree. This package contains
+the headers, the static library, and the CMake and pkg-config files.")
 
 set(CPACK_DEBIAN_LEVELDB_PACKAGE_NAME firn-leveldb)
 set(CPACK_DEBIAN_LEVELDB_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LEVELDB_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_LEVELDB_DESCRIPTION "ordered key-value store, for programs of LevelDB
-Programs that were built for LevelDB use Firn with this library, without being
-compiled again: LD_PRELOAD=libfirn-leveldb.so PROGRAM.")
+set(CPACK_DEBIAN_LEVELDB_DESCRIPTION "ordered key-value store, LevelDB compatibility library
+This library lets programs that were built for LevelDB use Firn without
+recompiling: LD_PRELOAD=libfirn-leveldb.so PROGRAM.")
 include(CPack)

@@ -74,9 +74,8 @@ function(firn_test name)
   endforeach()
 endfunction()
 
-# firn_python_test(NAME LABEL (PYTEST
-#  SCRIPT) ARGUMENT… [ENVIRONMENT …]): a Python test with access to the program, the client package
-# and the generated messages.
+# firn_python_test(NAME LABEL (PYTEST | SCRIPT) ARGUMENT… [ENVIRONMENT …]): a Python test with
+# access to the program, the client package and the generated messages.
 function(firn_python_test name label)
   cmake_parse_arguments(TEST "" "" "PYTEST;SCRIPT;ENVIRONMENT" ${ARGN})
   if(TEST_PYTEST)
@@ -89,7 +88,7 @@ function(firn_python_test name label)
   endif()
   add_test(NAME ${name} COMMAND ${FIRN_PYTHON} ${TEST_SCRIPT}
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  # Tests fork nodes while grpcio is at work. Its fork handlers can hang, and with epoll it crashes
+  # Tests fork nodes while grpcio is running. Its fork handlers can hang, and with epoll it crashes
   # on events of a closed socket that the child still holds.
   set_property(TEST ${name} PROPERTY ENVIRONMENT GRPC_ENABLE_FORK_SUPPORT=0 GRPC_POLL_STRATEGY=poll
     PYTHONDONTWRITEBYTECODE=1 FIRN_PROGRAM=${PROJECT_BINARY_DIR}/bin/firn

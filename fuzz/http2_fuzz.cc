@@ -20,7 +20,7 @@ void Intervene(TestSession& server, unsigned char event) {
     case 1: return server.Advance(std::chrono::seconds(event));
     case 2: return server.session().GoAway();
     case 3: return server.session().BeginDrain();
-    case 4: return;  // The input only arrives in two pieces.
+    case 4: return;  // No event: only splits the input.
     default: server.TakeOutput(std::size_t{event} * event);
   }
 }

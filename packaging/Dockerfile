@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A node in a container, from the packages that `./dev package` makes:
+# A container image for one node, built from the packages of `./dev package`:
 #   docker build -t firn -f packaging/Dockerfile build/package/debian
 FROM debian:12-slim
 COPY firn_*.deb /tmp/
@@ -10,10 +10,10 @@ RUN apt-get update \
 USER firn
 WORKDIR /var/lib/firn
 VOLUME /var/lib/firn
-# Clients, other nodes, status pages and metrics.
+# Clients, peers, and status pages with metrics.
 EXPOSE 7101 7201 7301
-# Every setting of `firn serve` can be given so. Who may reach the ports is decided where they are
-# published; certificates are settings too.
+# Every setting of `firn serve`, including certificates, has an environment variable. Restrict
+# access to the ports when you publish them.
 ENV FIRN_DATA=/var/lib/firn \
   FIRN_LISTEN=0.0.0.0:7101 \
   FIRN_PEER_LISTEN=0.0.0.0:7201 \
@@ -23,6 +23,6 @@ ENV FIRN_DATA=/var/lib/firn \
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
   CMD ["firn", "status", "--node", "127.0.0.1:7101"]
-# Others are told the container's host name, if nothing else is set.
+# Advertises the container's host name by default.
 ENTRYPOINT ["/bin/sh", "-c", "export FIRN_ADVERTISE=\"${FIRN_ADVERTISE:-$(hostname):7101}\" FIRN_PEER_ADVERTISE=\"${FIRN_PEER_ADVERTISE:-$(hostname):7201}\"; exec firn \"$@\"", "firn"]
 CMD ["serve"]

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The command line of firn as the program itself tells it: every verb with its arguments and
-options, read from --help. Manual pages, completions and the settings of the service are made from
-it."""
+"""Parses firn's --help into a tree of verbs, arguments and options. Man pages, shell completions
+and the service's config file are generated from it."""
 import dataclasses
 import re
 import subprocess
 
-COLUMN = 30  # Where --help begins to say what an option is about.
+COLUMN = 30  # The column where descriptions start in --help.
 # The left column: "--level UINT:INT in [0 - 5]=0 Excludes: --all", "KEY TEXT REQUIRED".
 PARTS = re.compile(
     r"(?P<names>\S+)"
@@ -19,9 +18,9 @@ PARTS = re.compile(
 class Entry:
     """An option, an argument or a verb: a line of --help."""
     names: list  # "-h", "--help"
-    value: str  # What stands for its value: "FILE"; "" where there is none.
+    value: str  # The value's placeholder, such as "FILE"; empty if it takes none.
     about: str
-    excludes: list = dataclasses.field(default_factory=list)  # Options that do not go with it.
+    excludes: list = dataclasses.field(default_factory=list)  # Conflicting options.
 
     @property
     def name(self):
@@ -29,23 +28,23 @@ class Entry:
 
     @property
     def takes_value(self):
-        """Whether the next word is its value, whatever that looks like."""
+        """Whether it always consumes the next word as its value."""
         return self.value not in ("", "[true|false]")
 
 
 @dataclasses.dataclass
 class Verb:
-    """What `firn WORDS --help` says."""
+    """The parsed output of `firn WORDS --help`."""
     words: list  # ["config", "show"]; [] is the program.
     about: str
     usage: str
-    footer: list  # Lines: examples, then what else there is to say.
+    footer: list  # Lines of examples, then notes.
     arguments: list = dataclasses.field(default_factory=list)
     options: list = dataclasses.field(default_factory=list)
     verbs: list = dataclasses.field(default_factory=list)
 
     def tree(self):
-        """This verb and all below it."""
+        """This verb and its descendants."""
         yield self
         for verb in self.verbs:
             yield from verb.tree()
@@ -64,7 +63,7 @@ def read_entry(left, about):
 
 
 def read_entries(lines):
-    """A section of --help: two columns, the first of which may need a line for itself."""
+    """Parses a two-column section of --help. A long first column takes a whole line."""
     entries = []
     rows = [line.encode() for line in lines]  # Columns are counted in bytes.
     while rows:
@@ -77,7 +76,7 @@ def read_entries(lines):
 
 
 def read_help(text, words):
-    """One answer to --help. Verbs below this one are entries yet."""
+    """Parses one --help page. Subcommands are left as entries."""
     lines = text.splitlines()
     usage = next(i for i, line in enumerate(lines) if line.startswith("Usage: "))
     verb = Verb(words=words, about=" ".join(lines[:usage]), usage=lines[usage][len("Usage: "):],
@@ -97,20 +96,20 @@ def read_help(text, words):
 
 
 def read_verb(program, words=()):
-    """What the program says of a verb and of all below it; None where the verb has no help."""
+    """Reads the help of a verb and its descendants. Returns None if the verb has no help."""
     done = subprocess.run([program, *words, "--help"], capture_output=True, encoding="utf-8",
                           check=False)
     if done.returncode != 0:
         return None
     verb = read_help(done.stdout, list(words))
     below = [read_verb(program, (*words, entry.name)) for entry in verb.verbs]
-    # The program for benchmarks is not installed, and `firn bench` has no help without it.
+    # `firn bench` has no help without the benchmark program, which is not installed.
     verb.verbs = [each for each in below if each is not None]
     return verb
 
 
 def read_program(program):
-    """The whole command line."""
+    """Reads the whole verb tree."""
     whole = read_verb(program)
     if whole is None or not whole.verbs:
         raise ValueError(f"{program} --help names no verbs")

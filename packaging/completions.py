@@ -68,7 +68,7 @@ def zsh_text(text):
 
 
 def zsh_function(verb):
-    """Completes behind the words of a verb."""
+    """Generates the function that completes a verb's arguments."""
     name = "-".join(["_firn", *verb.words])
     lines = [f"{name}() {{", "  local state", "  _arguments -C \\"]
     for option in verb.options:

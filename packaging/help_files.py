@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes what belongs to an installed program and is made from its own help: manual pages, and
-completion for shells.
+"""Generates man pages and shell completions from the program's --help.
 
 usage: help_files.py PROGRAM VERSION SHARE
 """

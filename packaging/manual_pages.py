@@ -7,13 +7,13 @@ FILES = [
     ("/var/lib/firn", "Data of the service."),
 ]
 
-# What roff takes for something else; the backslash comes first.
+# Characters that are special in roff. The backslash must come first.
 MARKS = [("\\", "\\e"), ("-", "\\-"), ("`", "\\(ga"), ("'", "\\(aq"), ("^", "\\(ha"),
          ("~", "\\(ti")]
 
 
 def escape(text):
-    """Text as roff takes it, wherever it stands in a line."""
+    """Escapes text for any position in a roff line."""
     for mark, name in MARKS:
         text = text.replace(mark, name)
     return "\\&" + text if text.startswith(".") else text
@@ -25,14 +25,14 @@ def paragraphs(lines):
 
 
 def parts_of(footer):
-    """Examples, what there is to say, and exit codes."""
+    """Splits the footer into examples, notes and exit codes."""
     examples, remarks, codes = [], [], []
     for block in paragraphs(footer):
         if block[0] == "Examples:":
             examples = block[1:]
             continue
         for i, line in enumerate(block):
-            if line.startswith("Exit codes:"):  # They may be the end of a paragraph.
+            if line.startswith("Exit codes:"):  # They may end a paragraph.
                 codes = [line.removeprefix("Exit codes: "), *block[i + 1:]]
                 block = block[:i]
                 break
@@ -51,7 +51,7 @@ def option_entry(option):
 
 
 def body(verb, title):
-    """Sections of one verb; those below it have subsections of their own."""
+    """Renders one verb's sections, with a subsection for each subcommand."""
     examples, remarks, codes = parts_of(verb.footer)
     lines = []
     if remarks:
@@ -109,7 +109,7 @@ def page_of_program(whole, version):
 
 
 def pages(whole, version):
-    """The text of each page by its name."""
+    """Maps each page's name to its text."""
     texts = {f"firn-{verb.words[0]}": page_of_verb(verb, version) for verb in whole.verbs}
     texts["firn"] = page_of_program(whole, version)
     return {name: "\n".join(lines) + "\n" for name, lines in texts.items()}

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the copyright file and the changelog that each Debian package has.
+"""Writes a Debian package's copyright file and changelog.
 
 usage: package_documents.py FOLDER PACKAGE VERSION MAINTAINER OTHERS…
 
-OTHERS are installed packages whose code is compiled in: their notices go along. The changelog has
-the time of SOURCE_DATE_EPOCH, so that the same source gives the same package.
+OTHERS are installed packages whose code is compiled in; their notices are included. The changelog
+is dated SOURCE_DATE_EPOCH, for reproducible builds.
 """
 import email.utils
 import gzip

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the settings of the service: every setting of `firn serve` with its default, as a comment,
-but for the data directory.
+"""Writes the service's config file. It sets the data directory, and lists the other settings of
+`firn serve` with their defaults, commented out.
 
 usage: settings_file.py PROGRAM FILE
 """
@@ -12,8 +12,8 @@ import textwrap
 import command_line
 
 HEAD = """\
-# Settings of the Firn service. Remove the # before a line to change what holds, then restart:
-# systemctl restart firn. What would hold is shown by: firn config show --config /etc/firn/firn.toml
+# Settings of the Firn service. Uncomment and edit a line to override its default, then restart:
+# systemctl restart firn. To see the effective values: firn config show --config /etc/firn/firn.toml
 """
 PLACES = {"data": "/var/lib/firn"}
 NO_SETTINGS = ("help", "config")
