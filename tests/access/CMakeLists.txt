@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Who may call what, and what protects the rest: files, passwords, logs, limits, joining.
+# Access control tests: authorization, file modes, passwords, logs, limits and joining.
 add_executable(access_rules_json access_rules_json.cc)
 target_link_libraries(access_rules_json PRIVATE firn_build_flags firn_services)
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Prints the rules of access as JSON, for the tests of this folder.
+// Prints the access rules as JSON, for the tests in this folder.
 #include <cstdio>
 
 #include "server/services/access_rules.h"

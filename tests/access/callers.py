@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who calls a server, over gRPC or in JSON: with a token, a certificate, both or neither."""
+"""gRPC and JSON clients that authenticate with a token, a certificate, both or neither."""
 import contextlib
 import http.client
 import re
@@ -14,16 +14,16 @@ from methods import METHODS
 from wire import fill
 
 SECONDS_MAX = 30
-# As the two interfaces word a refusal.
+# Matches the access errors of both APIs.
 REFUSAL = re.compile("permission denied|user name is empty|invalid auth token|token is not valid|"
                      "no role of the user|users are enabled|revision of auth store is old|"
                      "UNAUTHENTICATED|PERMISSION_DENIED")
-# These end when the client has said its last word.
+# These streams end when the client half-closes.
 CONVERSATIONS = ("/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive")
 
 
 class Answer(typing.NamedTuple):
-    """`code` is that of gRPC, or of HTTP; `said` holds the bytes of everything that came."""
+    """`code` is the gRPC or HTTP status; `said` holds all received bytes."""
     code: str
     text: str = ""
     said: bytes = b""
@@ -57,8 +57,8 @@ def _unchanged(raw):
 
 
 class Caller:
-    """`certificates` is a folder with ca.pem, and `certificate` the stem of two files in it. JSON
-    comes from the address `source`."""
+    """`certificates` is a folder with ca.pem, and `certificate` the stem of a key pair in it. JSON
+    requests are sent from the address `source`."""
 
     def __init__(self, token="", certificates=None, certificate="", source=""):
         self.token, self._certificates, self._certificate = token, certificates, certificate
@@ -91,7 +91,7 @@ class Caller:
         return [("token", self.token)] if self.token else []
 
     def call(self, address, path, *requests, seconds=SECONDS_MAX, wait_for_ready=False):
-        """With requests as dictionaries; a stream is heard until each has its answer."""
+        """Sends requests given as dicts. Reads a stream until each has a response."""
         method = METHODS[path]
         messages = [fill(method.request(), fields) for fields in requests or ({},)]
         channel = self.channel(address)
@@ -116,7 +116,7 @@ class Caller:
 
     @contextlib.contextmanager
     def watch(self, address, **create):
-        """Answers as they come, until the server ends the watch."""
+        """Yields responses until the server ends the watch."""
         method = METHODS["/etcdserverpb.Watch/Watch"]
         is_over = threading.Event()
         stream = self.channel(address).stream_stream(
@@ -130,7 +130,7 @@ class Caller:
             is_over.set()
 
     def call_raw(self, address, path, request, seconds=SECONDS_MAX):
-        """A method that METHODS does not have; of a stream the first answer."""
+        """Calls a method that is not in METHODS. Reads only the first response of a stream."""
         kind = "stream_stream" if path.endswith("Info") else "unary_unary"
         invoke = getattr(self.channel(address), kind)(path, _unchanged, _unchanged)
         try:
@@ -150,7 +150,7 @@ class Caller:
                          answers=len(requests) if path.endswith("/Watch") else 1)
 
     def http(self, address, verb, path, body=None, headers=None, answers=1):
-        """Of an answer that does not end, so many lines."""
+        """Sends an HTTP request. An endless response is cut off after the given line count."""
         host, port = address.rsplit(":", 1)
         connection = http.client.HTTPConnection(host, int(port), timeout=SECONDS_MAX,
                                                 source_address=self._source)
@@ -197,14 +197,14 @@ def _until_cancelled(stream):
 
 
 def _lines(response, answers):
-    """Of a watch so many that tell of a new one."""
+    """Reads the given number of lines. For a watch, lines with events do not count."""
     while answers > 0 and (line := response.readline()):
         yield line
         answers -= b'"events"' not in line
 
 
 def _hear(stream, method, answers):
-    """As _lines."""
+    """Like _lines, for gRPC."""
     said, messages = [], []
     for raw in stream:
         said.append(raw)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificates for clients with names, beside those that `firn cert dev` makes."""
+"""Named client certificates, in addition to those from `firn cert dev`."""
 import subprocess
 
 from servers import PROGRAM
@@ -9,8 +9,8 @@ NAMES = ("plain", "reader", "writer", "root", "stranger")
 
 
 class Certificates:
-    """A folder with ca.pem, node-1.pem and, for each of NAMES, a client's NAME.pem, each with its
-    .key; `nameless` has no common name, `foreign` is a root of another authority."""
+    """A folder with ca.pem, node-1.pem and a client certificate NAME.pem for each of NAMES, each
+    with its .key. `nameless` has no common name; `foreign` names root but is from another CA."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -34,13 +34,13 @@ class Certificates:
                   "-out", f"{stem}.pem")
 
     def settings(self, whether):
-        """Of a node that takes certificates of clients: required, optional or ignored."""
+        """Node settings that make client certificates required, optional or ignored."""
         return {"tls_certificate": self.folder / "node-1.pem",
                 "tls_key": self.folder / "node-1.key", "tls_client_ca": self.folder / "ca.pem",
                 "tls_ca": self.folder / "ca.pem", "tls_client_certificates": whether}
 
     def peer_settings(self):
-        """Of a node that knows other nodes by their certificates."""
+        """Node settings that authenticate peers by certificate."""
         return {"peer_tls_certificate": self.folder / "node-1.pem",
                 "peer_tls_key": self.folder / "node-1.key",
                 "peer_tls_ca": self.folder / "ca.pem"}

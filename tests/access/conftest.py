@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers that end with the test that started them."""
+"""Fixtures that start servers and stop them after the test."""
 import contextlib
 
 import pytest
@@ -11,7 +11,7 @@ from servers import Firn, until
 
 @pytest.fixture(name="start_server")
 def _start_server():
-    """Starts a server of a class; what the last ones wrote is shown if the test fails."""
+    """Starts a server of the given class. A failed test shows the latest servers' logs."""
     with contextlib.ExitStack() as servers:
         def start(kind, **settings):
             server = servers.enter_context(kind(**settings))
@@ -23,7 +23,7 @@ def _start_server():
 
 @pytest.fixture(name="start_node")
 def _start_node(start_server):
-    """A Firn with these settings; a short tick elects soon."""
+    """Starts a Firn node with these settings. A short tick speeds up the election."""
     def start(**settings):
         return start_server(Firn, **{"tick": "10ms", "memory": "64MiB",
                                      "http_listen": "127.0.0.1:0", **settings})
@@ -32,7 +32,7 @@ def _start_node(start_server):
 
 @pytest.fixture(name="start_guarded")
 def _start_guarded(start_node):
-    """A node of its own with users, roles and keys. `tls`: arguments of root's Caller."""
+    """Starts a node seeded with users, roles and keys. `tls` configures root's Caller."""
     def start(has_users=True, tls=None, **settings):
         return Guarded([start_node(**settings)], has_users, **tls or {})
     return start
@@ -40,7 +40,7 @@ def _start_guarded(start_node):
 
 @pytest.fixture(name="start_members")
 def _start_members(start_node):
-    """The same with three members."""
+    """Like start_guarded, with three members."""
     def start():
         first = start_node(tick="50ms")
         join = {"join": first.addresses["client"], "tick": "50ms"}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is open to everybody: pages, health and reflection tell no secret, and clients who have not
-logged in take nothing from others."""
+"""Tests unauthenticated access: pages, health and reflection leak no secrets, and anonymous clients
+cannot starve others."""
 import contextlib
 import re
 import resource
@@ -28,14 +28,14 @@ def connect(address):
 
 
 def status_of(connection):
-    """Of the next answer; empty where the server has hung up."""
+    """Returns the next response's status, or "" if the server closed the connection."""
     try:
         return connection.recv(64).decode(errors="replace")[9:12]
     except ConnectionError:
         return ""
 
 
-def test_pages_are_open_and_tell_no_secret(start_guarded):
+def test_pages_are_public_and_leak_no_secrets(start_guarded):
     guarded = start_guarded()
     before = guarded.state()
     for address, paths in ((guarded.nodes[0].addresses["http"], PAGES), (guarded.etcd, ETCDS_PAGES)):
@@ -52,7 +52,7 @@ def test_pages_are_open_and_tell_no_secret(start_guarded):
     assert guarded.state() == before
 
 
-def test_health_and_reflection_answer_everybody_unless_reflection_is_off(start_guarded, start_node):
+def test_health_is_public_and_so_is_reflection_unless_disabled(start_guarded, start_node):
     guarded = start_guarded()
     for address in (guarded.own, guarded.etcd):
         assert NOBODY.call_raw(address, HEALTH, b"").is_ok
@@ -63,8 +63,8 @@ def test_health_and_reflection_answer_everybody_unless_reflection_is_off(start_g
     assert NOBODY.call_raw(silent.addresses["client"], HEALTH, b"").is_ok
 
 
-def test_no_port_is_a_way_around_the_rules(start_guarded):
-    """Each method where it does not belong."""
+def test_no_port_bypasses_access_control(start_guarded):
+    """Calls each method on the wrong ports."""
     guarded = start_guarded()
     before = guarded.state()
     for path, method in METHODS.items():
@@ -79,7 +79,7 @@ def test_no_port_is_a_way_around_the_rules(start_guarded):
 
 
 @pytest.mark.parametrize("name", ("root", "reader"))
-def test_no_header_says_who_asks(name, start_guarded):
+def test_headers_cannot_spoof_a_user(name, start_guarded):
     guarded = start_guarded()
     for header in ("certificate name", "certificate-name", "Certificate-Name", "x-user", "user"):
         answer = NOBODY.http(guarded.etcd, "POST", "/v3/kv/range",
@@ -87,7 +87,7 @@ def test_no_header_says_who_asks(name, start_guarded):
         assert not answer.is_ok and not secrets_in(answer.said), header
 
 
-def test_the_body_of_a_request_is_no_request(start_node):
+def test_request_body_cannot_smuggle_a_request(start_node):
     node = start_node()
     hidden = (b"POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 15\r\n\r\n"
               b'{"key":"YQ=="}\n')
@@ -100,8 +100,8 @@ def test_the_body_of_a_request_is_no_request(start_node):
     assert not NOBODY.call(node.address, KV + "Range", {"key": b"a"}).messages[0].kvs
 
 
-def test_a_page_of_another_origin_writes_nothing(start_node):
-    """As a browser on this machine would let it, while users are disabled."""
+def test_rejects_cross_origin_writes(start_node):
+    """Mimics a local browser while authentication is disabled."""
     node = start_node()
     answer = NOBODY.http(node.address, "POST", "/v3/kv/put", b'{"key":"YQ=="}', {
         "Origin": "http://elsewhere.example", "Content-Type": "text/plain"})
@@ -110,7 +110,7 @@ def test_a_page_of_another_origin_writes_nothing(start_node):
 
 
 @pytest.mark.parametrize("port", ("http", "etcd"))
-def test_headers_without_end_are_refused(port, start_node):
+def test_rejects_unbounded_headers(port, start_node):
     with connect(start_node().addresses[port]) as connection:
         connection.sendall(b"GET /livez HTTP/1.1\r\nHost: x\r\n")
         with contextlib.suppress(ConnectionError):
@@ -123,7 +123,7 @@ def test_headers_without_end_are_refused(port, start_node):
         assert status_of(connection) in ("431", "400", "413", "")
 
 
-def test_clients_who_send_their_headers_slowly_do_not_hold_up_the_health_page(start_node):
+def test_slow_headers_do_not_block_the_health_page(start_node):
     address = start_node().addresses["http"]
     with contextlib.ExitStack() as connections:
         slow = [connections.enter_context(connect(address)) for _ in range(20)]
@@ -134,7 +134,7 @@ def test_clients_who_send_their_headers_slowly_do_not_hold_up_the_health_page(st
         for _ in range(20):
             if select.select([asking], [], [], 0.5)[0]:
                 break
-            for connection in slow:  # So that none of them is idle.
+            for connection in slow:  # Keep them all active.
                 with contextlib.suppress(ConnectionError):
                     connection.sendall(b"y")
         else:
@@ -142,7 +142,7 @@ def test_clients_who_send_their_headers_slowly_do_not_hold_up_the_health_page(st
         assert status_of(asking) == "200"
 
 
-def test_a_thousand_watches_in_json_hold_up_nobody(start_node):
+def test_a_thousand_json_watches_do_not_block_other_clients(start_node):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     address = start_node().address
@@ -160,8 +160,8 @@ def test_a_thousand_watches_in_json_hold_up_nobody(start_node):
             said += last.recv(1 << 16)
 
 
-def test_silent_connections_make_room_for_a_client_who_asks(start_guarded):
-    """They have all places there are."""
+def test_idle_connections_are_evicted_for_an_active_client(start_guarded):
+    """The idle connections fill every slot."""
     connections_max = 30
     guarded = start_guarded(connections_max=connections_max)
     guarded.root.close()
@@ -169,7 +169,7 @@ def test_silent_connections_make_room_for_a_client_who_asks(start_guarded):
         for _ in range(connections_max):
             connections.enter_context(connect(guarded.own)).sendall(HTTP2_PREFACE)
         root = Caller(guarded.tokens["root"])
-        for _ in range(10):  # A client comes again when it was turned away.
+        for _ in range(10):  # A rejected client retries.
             answer = root.call(guarded.own, OWN_KV + "Get", {"key": b"a/named"}, seconds=2,
                                wait_for_ready=True)
             if answer.is_ok:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A server with users, roles, keys and leases. Every key and value has a word that no request of a
-test contains, so that an answer with one of them has told it."""
+"""A server seeded with users, roles, keys and leases. Every key and value contains a marker that no
+test request does, so a marker in a response reveals a leak."""
 import base64
 import re
 
@@ -17,9 +17,9 @@ OWN_CLUSTER = "/firn.v1.ClusterService/"
 
 PASSWORD = "correct horse"
 READ, WRITE, READ_WRITE = 0, 1, 2
-# Each role permits one thing with the keys below a/.
+# Each role grants one permission on the prefix a/.
 ROLES = {"reads-a": READ, "writes-a": WRITE}
-# "spare" is there to be changed.
+# Tests may modify the user "spare".
 USERS = {"plain": [], "reader": ["reads-a"], "writer": ["writes-a"], "former": ["root"],
          "spare": ["reads-a"]}
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
@@ -33,8 +33,8 @@ OF_READERS = re.compile(rb"a/|value-(?:in|leased)-a")
 
 
 def secrets_in(said, asked=b"", user=""):
-    """What this user may not know, unless the request `asked` for it by name. JSON has bytes in
-    base64."""
+    """Finds secrets that this user must not see, except those named in the request `asked`. Also
+    checks base64, which JSON uses for bytes."""
     for text in re.findall(rb'"([A-Za-z0-9+/]{4,}={0,2})"', said):
         if len(text) % 4 == 0:
             said += b" " + base64.b64decode(text)
@@ -43,12 +43,12 @@ def secrets_in(said, asked=b"", user=""):
 
 
 class Failed(Exception):
-    """What root asked for, to prepare a test, was not done."""
+    """A setup request by root failed."""
 
 
 class Guarded:
-    """Seeds the first of these servers, which is empty. `etcd` and `own` are the addresses that it
-    asks, `own` that of firn.v1, None where there is none. `tls` are arguments of root's Caller."""
+    """Seeds the first of these servers, which must be empty. `etcd` and `own` are its addresses for
+    the etcd API and for firn.v1 (None if not served). `tls` configures root's Caller."""
 
     def __init__(self, nodes, has_users=True, **tls):
         self.nodes, self.has_users, self._tls = nodes, has_users, tls
@@ -74,7 +74,7 @@ class Guarded:
         for user in ("root", *USERS):
             self.tokens[user] = self.token_of(user)
         self.root.token = self.tokens["root"]
-        # Its token is of the password before.
+        # This user's token predates the password change.
         self.must(AUTH + "UserChangePassword", name="former", password="another one")
 
     def must(self, path, *requests, **fields):
@@ -111,7 +111,7 @@ class Guarded:
             self.add_user(user, *roles)
 
     def seed_keys(self):
-        """Whatever was there before."""
+        """Resets the keys, whatever their current state."""
         for lease in self.must(LEASE + "LeaseLeases").leases:
             self.must(LEASE + "LeaseRevoke", ID=lease.ID)
         for lease in LEASES:
@@ -130,12 +130,12 @@ class Guarded:
         return {entry.key: entry.value for entry in self.must(OWN_KV + "Scan").entries}
 
     def voters(self):
-        """How many there are."""
+        """Returns the number of voters."""
         return sum(not member.is_learner
                    for member in self.must(OWN_CLUSTER + "GetStatus").members)
 
     def state(self):
-        """All that a call can change, by name."""
+        """Returns all state that a call can change, by name."""
         auth = self.must(AUTH + "AuthStatus")
         found = {
             "keys": self.must(KV + "Range", **ALL_KEYS, count_only=True).header.revision,

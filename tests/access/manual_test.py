@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands of docs/security.md, run as they stand there, in a network of their own."""
+"""Runs the commands in docs/security.md verbatim, in a private network namespace."""
 import os
 import pathlib
 import re
@@ -16,7 +16,7 @@ SECONDS_MAX = 120
 @pytest.mark.skipif(os.getuid() != 0, reason="needs root, for a network of its own")
 @pytest.mark.skipif(shutil.which("etcdctl") is None,
                     reason="there is no etcdctl: apt-get install etcd-client")
-def test_the_commands_that_turn_users_on(tmp_path):
+def test_documented_commands_enable_authentication(tmp_path):
     [commands] = re.findall(r"```sh\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.S)
     script = tmp_path / "commands.sh"
     script.write_text("set -euo pipefail\nip link set lo up\n" + commands +

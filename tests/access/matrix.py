@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Asks every method as every caller, and says what is wrong: who is let in and should not be, or
-the other way round; what an answer tells that its caller may not know; what a refused call has
-changed.
+"""Calls every method as every caller. Reports calls that are wrongly allowed or denied, responses
+that leak secrets, and denied calls that change state.
 
-Those who are to be refused ask at once, since none of them may change anything. If something has
-changed then, they ask again one by one."""
+Calls that should be denied run together, since none may change anything. If the state does change,
+they are repeated one by one to find the culprit."""
 import concurrent.futures
 import re
 import typing
@@ -22,15 +21,15 @@ class Cell(typing.NamedTuple):
     probe: typing.Any
     wire: str  # "grpc", "json"
     caller: str
-    user: str  # Whom the server has to take the caller for; empty: nobody it knows.
+    user: str  # The user that the caller should authenticate as; empty if none.
 
     def __str__(self):
         return f"{self.probe.path} {self.probe.what} ({self.wire}) as {self.caller}"
 
 
 class Matrix:
-    """`renew` makes a Guarded, and is called again when a call has changed what others need.
-    `callers` gives, by what it is called, each Caller with the name of its user."""
+    """`renew` creates a Guarded, and is called again after a destructive call. `callers` maps each
+    label to a Caller and its user name."""
 
     def __init__(self, renew, callers):
         self._renew, self._callers_of = renew, callers
@@ -60,7 +59,7 @@ class Matrix:
         return self
 
     def check(self, expected=()):
-        """Fails with what is wrong, unless a regular expression of `expected` matches it."""
+        """Fails on any finding that matches no regular expression in `expected`."""
         faults = [fault for fault in self.faults
                   if not any(re.search(pattern, fault) for pattern in expected)]
         print(f"{self.cells_count} combinations, {len(faults)} faults")
@@ -116,7 +115,7 @@ class Matrix:
             elif changed:
                 self.guarded.seed_keys()
                 self._state = self.guarded.state()
-        except Failed:  # Root is no longer who it was, or the server is gone.
+        except Failed:  # Root lost access, or the server is down.
             self._begin()
 
     def _changed(self):
@@ -129,12 +128,12 @@ def _short(answer: Answer):
 
 
 def _altered(token):
-    """In the middle of its signature."""
+    """Corrupts the middle of a token's signature."""
     return token[:-9] + ("0" if token[-9] != "0" else "1") + token[-8:]
 
 
 def callers_by_token(guarded):
-    """Each with its user."""
+    """Returns the callers that use tokens, each with its user."""
     callers = {"nobody": (Caller(), "")}
     if guarded.has_users:
         callers["an altered token of root"] = (Caller(_altered(guarded.tokens["root"])), "")
@@ -145,7 +144,7 @@ def callers_by_token(guarded):
 
 
 def callers_by_certificate(folder, whether):
-    """The same for a server that takes certificates of clients as `whether` says."""
+    """Like callers_by_token, for a server whose client certificate mode is `whether`."""
     def callers(guarded):
         def caller(certificate="", token=""):
             return Caller(token, folder, certificate)

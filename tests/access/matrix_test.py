@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may call what: every method of every service, as every kind of caller."""
+"""Tests authorization for every method of every service and every kind of caller."""
 import pytest
 
 import probes
@@ -14,7 +14,7 @@ def test_each_method_has_a_rule_and_a_probe():
     assert set(METHODS) <= set(RULES)
 
 
-def test_a_rule_without_a_method_is_of_none_that_the_server_answers(start_node):
+def test_rules_without_a_method_match_nothing_that_is_served(start_node):
     node = start_node()
     for path in set(RULES) - set(METHODS):
         for address in (node.address, node.addresses["client"]):
@@ -22,6 +22,6 @@ def test_a_rule_without_a_method_is_of_none_that_the_server_answers(start_node):
 
 
 @pytest.mark.parametrize("has_users", (True, False), ids=("users", "no-users"))
-def test_every_caller_gets_what_the_rules_say_and_nothing_else(has_users, start_guarded):
+def test_enforces_the_rules_for_every_caller(has_users, start_guarded):
     matrix = Matrix(lambda: start_guarded(has_users=has_users), callers_by_token)
     matrix.run(probes.ETCDS + probes.OWN).check()

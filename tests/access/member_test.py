@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clusters of several members: who joins, and what holds on a member that was away."""
+"""Tests access control in a cluster: who may join, and what a lagging member enforces."""
 import base64
 import concurrent.futures
 import signal
@@ -21,14 +21,14 @@ def own_address(node):
     return node.addresses["client"]
 
 
-def test_lost_roles_and_former_passwords_do_not_count_on_a_member_that_was_away(start_members):
+def test_lagging_member_rejects_revoked_roles_and_old_passwords(start_members):
     guarded = start_members()
     leader = guarded.must(OWN_CLUSTER + "GetStatus").leader_address
     away = next(node for node in reversed(guarded.nodes) if own_address(node) != leader)
     callers = {user: Caller(guarded.tokens[user]) for user in ("reader", "writer")}
     asked = [(probe, user) for probe in probes.ETCDS + probes.OWN for user in callers
              if user in probe.users and len(probe.users) == 1]
-    for caller in callers.values():  # So that they are connected.
+    for caller in callers.values():  # Establish the connections.
         caller.call(away.address, KV + "Range", {"key": b"a/named"})
         caller.call(own_address(away), OWN_KV + "Get", {"key": b"a/named"})
 
@@ -49,7 +49,7 @@ def test_lost_roles_and_former_passwords_do_not_count_on_a_member_that_was_away(
                    for probe, user in asked for wire in probe.wires]
         login = pool.submit(Caller().call, away.address, AUTH + "Authenticate",
                             {"name": "spare", "password": PASSWORD})
-        # Whoever stands still answers nobody; meanwhile the requests arrive.
+        # The requests queue up while the member is paused.
         assert not concurrent.futures.wait([each[-1] for each in answers], timeout=0.5).done
         away.signal(signal.SIGCONT)
     faults = []
@@ -65,21 +65,21 @@ def test_lost_roles_and_former_passwords_do_not_count_on_a_member_that_was_away(
     assert guarded.state() == before
 
 
-def test_a_strangers_node_does_not_join(start_guarded, start_node):
+def test_unauthenticated_node_cannot_join(start_guarded, start_node):
     guarded = start_guarded()
     with pytest.raises(NotReady):
         start_node(join=guarded.own)
     assert guarded.voters() == 1
 
 
-def test_a_node_joins_with_the_token_of_root(start_guarded, start_node, tmp_path):
+def test_node_joins_with_a_root_token(start_guarded, start_node, tmp_path):
     guarded = start_guarded()
     (tmp_path / "token").write_text(guarded.tokens["root"] + "\n")
     start_node(join=guarded.own, join_token_file=tmp_path / "token")
     until(lambda: guarded.voters() == 2, "two voters")
 
 
-def test_a_node_joins_with_its_certificate_and_not_without(start_guarded, start_node, certificates):
+def test_node_joins_only_with_its_certificate(start_guarded, start_node, certificates):
     settings = certificates.peer_settings()
     guarded = start_guarded(**settings)
     with pytest.raises(NotReady):
@@ -88,7 +88,7 @@ def test_a_node_joins_with_its_certificate_and_not_without(start_guarded, start_
     until(lambda: guarded.voters() == 2, "two voters")
 
 
-def test_no_caller_sends_clients_and_their_tokens_to_another_address(start_guarded):
+def test_no_caller_can_redirect_clients_and_their_tokens(start_guarded):
     guarded = start_guarded()
     own = guarded.must(OWN_CLUSTER + "GetStatus").members[0]
     with socket.create_server(("127.0.0.1", 0)) as listening:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every method that a server answers, with its messages and its path in JSON, as the protocol files
-and the server's own tables have them; and the rule that says who may call it.
+"""Lists every served method with its messages, JSON path and access rule, taken from the .proto
+files and the server's tables.
 
 FIRN_ACCESS_RULES in the environment names the program that prints the rules."""
 import json
@@ -20,12 +20,12 @@ ETCDS_MESSAGES = {"etcdserverpb": rpc_pb2, "v3lockpb": lock_pb2, "v3electionpb":
 
 
 class Method(typing.NamedTuple):
-    """Of `streams`, either side may send more than one message."""
+    """If `streams` is set, either side may send several messages."""
     path: str  # "/etcdserverpb.KV/Range"
     request: type
     response: type
     streams: bool
-    json_path: str  # "/kv/range"; empty: it has none.
+    json_path: str  # Such as "/kv/range"; empty if there is none.
 
     @property
     def is_etcds(self):
@@ -40,7 +40,7 @@ def _paths_by_enumerator():
 
 
 def _etcds_methods(path_of):
-    """Their protocol files have messages and no services, so that the server's table counts."""
+    """Reads the server's method table, because the etcd .proto files define no services."""
     table = (SOURCES / "etcd/service/method_table.cc").read_text()
     for streams, request, response, enumerator, json_paths in re.findall(
             r"\bAdd(Streams)?<([\w:]+),\s*([\w:]+)>\(\s*Method::(\w+),\s*\{([^}]*)\}", table):

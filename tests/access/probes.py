@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is asked of each method. The rules of the server (methods.py) say who may call it; where it
-depends on the request, the probe says for whom it is permitted, besides root."""
+"""The test requests for each method. The server's rules (methods.py) say who may call it. If that
+depends on the request, the probe lists the permitted users besides root."""
 import socket
 import typing
 
@@ -12,7 +12,7 @@ from methods import METHODS
 LOCK, ELECTION = "/v3lockpb.Lock/", "/v3electionpb.Election/"
 PREFIX_A = {"key": b"a/", "range_end": b"a0"}
 BEYOND_A = {"key": b"a/", "range_end": b"c"}
-# Held by this process, and nobody listens there.
+# Reserves a port without listening on it.
 UNANSWERED = socket.socket()
 UNANSWERED.bind(("127.0.0.1", 0))
 NOBODYS_ADDRESS = "127.0.0.1:{}".format(UNANSWERED.getsockname()[1])
@@ -20,9 +20,8 @@ READER, WRITER, USERS = {"reader"}, {"writer"}, {"plain", "reader", "writer", "s
 
 
 class Probe(typing.NamedTuple):
-    """`request` is what to send, or a list for several, or a function that makes it for a Guarded.
-    `undo` puts users back after the call of somebody who may make it; None: that takes a new
-    server."""
+    """`request` is a request, a list of requests, or a function that builds one from a Guarded.
+    `undo` restores the users after a permitted call; None means that a new server is needed."""
     path: str
     what: str
     request: typing.Any = {}
@@ -209,13 +208,13 @@ ETCDS = [
     Probe(ELECTION + "Leader", "below foreign", {"name": b"b/queue"}),
     Probe(ELECTION + "Observe", "below own", {"name": b"a/queue"}, READER),
     Probe(ELECTION + "Observe", "below foreign", {"name": b"b/queue"}),
-    # Last: others read the past.
+    # Last, because other probes read old revisions.
     Probe(KV + "Compact", "", {"revision": 2}),
 ]
 
 
 def session(guarded):
-    """One of root's."""
+    """Opens a session as root."""
     return guarded.must(OWN_KV + "OpenSession").session
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Passwords, tokens and files: who can read them, guess them or find them in a log."""
+"""Tests that passwords, tokens and files cannot be read, guessed or found in a log."""
 import concurrent.futures
 import os
 import pathlib
@@ -17,7 +17,7 @@ NOBODY = Caller()
 
 
 def log_in(guarded, name, password, source="127.0.0.1"):
-    """Over JSON, from an address of this machine."""
+    """Logs in over JSON from a local address."""
     return Caller(source=source).json(guarded.etcd, AUTH + "Authenticate",
                                       {"name": name, "password": password})
 
@@ -30,14 +30,14 @@ def firn(guarded, *words):
 
 @pytest.fixture(name="usual_umask")
 def _usual_umask():
-    """Under which files are for everybody to read."""
+    """Sets a umask that leaves files world-readable."""
     before = os.umask(0o022)
     yield
     os.umask(before)
 
 
 @pytest.mark.usefixtures("usual_umask")
-def test_only_their_user_reads_data_backups_and_exports(start_guarded, tmp_path):
+def test_only_the_owner_can_read_data_backups_and_exports(start_guarded, tmp_path):
     guarded = start_guarded()
     guarded.must(OWN_STORAGE + "FlushMemTable")
     firn(guarded, "backup", tmp_path / "backup", "--endpoints", guarded.own)
@@ -52,7 +52,8 @@ def test_only_their_user_reads_data_backups_and_exports(start_guarded, tmp_path)
                 if path.stat().st_mode & OTHERS]
 
 
-def test_a_restored_backup_gives_no_token_for_its_cluster(start_guarded, start_node, tmp_path):
+def test_restored_backup_cannot_issue_tokens_for_the_original_cluster(
+        start_guarded, start_node, tmp_path):
     guarded = start_guarded()
     firn(guarded, "backup", tmp_path / "backup", "--endpoints", guarded.own)
     firn(guarded, "restore", tmp_path / "backup", "--data", tmp_path / "restored")
@@ -65,7 +66,7 @@ def test_a_restored_backup_gives_no_token_for_its_cluster(start_guarded, start_n
     assert Caller(token).call(guarded.etcd, AUTH + "UserList").is_refusal
 
 
-def test_all_of_a_password_counts(start_guarded):
+def test_passwords_are_not_truncated(start_guarded):
     guarded = start_guarded()
     for name, password, part in (("nul", "ab\0cd", "ab"), ("long", "x" * 72 + "A", "x" * 72)):
         guarded.root.call(guarded.etcd, AUTH + "UserAdd", {"name": name, "password": password})
@@ -73,13 +74,13 @@ def test_all_of_a_password_counts(start_guarded):
 
 
 def processor_ticks(guarded):
-    """That the server has used so far."""
+    """Returns the server's CPU time so far."""
     told = pathlib.Path(f"/proc/{guarded.nodes[0].pid}/stat").read_text()
     return sum(map(int, told.rsplit(")", 1)[1].split()[11:13]))
 
 
 def test_a_wrong_name_costs_as_much_as_a_wrong_password(start_guarded):
-    """So that the time of an answer does not tell which users there are."""
+    """Response times must not reveal which users exist."""
     guarded = start_guarded()
 
     def cost(name, source):
@@ -91,7 +92,7 @@ def test_a_wrong_name_costs_as_much_as_a_wrong_password(start_guarded):
     assert 2 * cost("nobody", "127.0.0.2") > cost("root", "127.0.0.3")
 
 
-def test_many_guesses_at_once_hold_up_nobody_else(start_guarded):
+def test_concurrent_password_guesses_do_not_block_other_clients(start_guarded):
     guarded = start_guarded()
     with concurrent.futures.ThreadPoolExecutor(50) as pool:
         guesses = [pool.submit(log_in, guarded, "root", "guess") for _ in range(50)]
@@ -103,7 +104,7 @@ def test_many_guesses_at_once_hold_up_nobody_else(start_guarded):
         assert not any(guess.result().is_ok for guess in guesses)
 
 
-def test_the_log_names_who_was_refused_what_and_who_changed_users_but_no_secret(start_guarded):
+def test_logs_denials_and_user_changes_without_secrets(start_guarded):
     guarded = start_guarded()
     Caller(guarded.tokens["reader"]).call(guarded.etcd, KV + "Put", {"key": b"b/named"})
     Caller(guarded.tokens["writer"]).call(guarded.own, OWN_STORAGE + "Backup")

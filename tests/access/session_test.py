@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What lasts longer than a call, and whom it belongs to."""
+"""Tests access control for state that outlives a call: sessions, watches and tokens."""
 from callers import Caller
 from guarded import ALL_KEYS, AUTH, KV, OWN_KV, READ
 
@@ -8,7 +8,7 @@ def put(key, value, session, sequence):
     return {"key": key, "value": value, "request_id": {"session": session, "sequence": sequence}}
 
 
-def test_a_session_is_used_and_closed_by_the_user_who_opened_it(start_guarded):
+def test_only_its_owner_can_use_or_close_a_session(start_guarded):
     guarded = start_guarded()
     writer, plain = (Caller(guarded.tokens[user]) for user in ("writer", "plain"))
     session = guarded.must(OWN_KV + "OpenSession").session
@@ -19,7 +19,7 @@ def test_a_session_is_used_and_closed_by_the_user_who_opened_it(start_guarded):
     guarded.must(OWN_KV + "Put", **put(b"b/new", b"later", session, 2))
 
 
-def test_whoever_may_read_every_key_may_scan_every_key(start_guarded):
+def test_read_access_to_all_keys_allows_a_full_scan(start_guarded):
     guarded = start_guarded()
     guarded.add_role("reads-all", READ, **ALL_KEYS)
     guarded.must(AUTH + "UserGrantRole", user="plain", role="reads-all")
@@ -29,7 +29,7 @@ def test_whoever_may_read_every_key_may_scan_every_key(start_guarded):
     assert plain.call(guarded.etcd, KV + "Range", ALL_KEYS).is_ok
 
 
-def test_an_open_watch_shows_nothing_more_once_its_role_is_taken_away(start_guarded):
+def test_revoking_a_role_stops_an_open_watch(start_guarded):
     guarded = start_guarded()
     with Caller(guarded.tokens["reader"]).watch(guarded.etcd, key=b"a/named") as answers:
         assert next(answers).created
@@ -41,7 +41,7 @@ def test_an_open_watch_shows_nothing_more_once_its_role_is_taken_away(start_guar
 
 
 def test_a_user_without_a_password_cannot_log_in(start_guarded):
-    """Its certificate says who it is."""
+    """Such a user authenticates by certificate."""
     guarded = start_guarded()
     guarded.must(AUTH + "UserAdd", name="certified", options={"no_password": True})
     for password in ("", "guess"):
@@ -52,7 +52,7 @@ def test_a_user_without_a_password_cannot_log_in(start_guarded):
                              {"name": "certified", "password": "guess"}).is_ok
 
 
-def test_tokens_come_in_each_header_that_clients_of_etcd_send(start_guarded):
+def test_accepts_every_token_header_that_etcd_clients_send(start_guarded):
     guarded = start_guarded()
     root = guarded.tokens["root"]
     for value in (root, f"Bearer {root}"):

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may call what: of callers with certificates, whose common name is the user; on one member of
-three that was away; and of etcd itself, which shows that the rules are right."""
+"""Runs the access matrix with client certificates (the common name is the user), on a lagging
+member of three, and against etcd itself, which validates the rules."""
 import signal
 
 import pytest
@@ -17,7 +17,7 @@ WAYS = ("required", "optional", "ignored")
 
 @pytest.fixture(name="start_with_tls")
 def _start_with_tls(start_guarded, certificates):
-    """Root has a token and a certificate of no user."""
+    """Root uses a token, and a certificate that names no user."""
     def start(whether):
         return start_guarded(tls={"certificates": certificates.folder, "certificate": "stranger"},
                              **certificates.settings(whether))
@@ -25,14 +25,14 @@ def _start_with_tls(start_guarded, certificates):
 
 
 @pytest.mark.parametrize("whether", WAYS)
-def test_every_caller_gets_what_the_rules_say(whether, start_with_tls, certificates):
+def test_enforces_the_rules_for_every_caller(whether, start_with_tls, certificates):
     matrix = Matrix(lambda: start_with_tls(whether),
                     callers_by_certificate(certificates.folder, whether))
     matrix.run(probes.ETCDS + probes.OWN).check()
 
 
 @pytest.mark.parametrize("whether", WAYS)
-def test_whoever_lacks_the_certificate_has_no_connection(whether, start_with_tls, certificates):
+def test_cannot_connect_without_a_required_certificate(whether, start_with_tls, certificates):
     guarded = start_with_tls(whether)
     callers = {"plain text": Caller(guarded.tokens["root"])}
     if whether != "ignored":
@@ -47,8 +47,8 @@ def test_whoever_lacks_the_certificate_has_no_connection(whether, start_with_tls
             assert answer.is_unreachable, f"{name}: {answer}"
 
 
-def test_every_caller_gets_what_the_rules_say_from_a_member_that_was_away(start_members):
-    """One user has lost his role meanwhile."""
+def test_lagging_member_enforces_the_rules_for_every_caller(start_members):
+    """One user loses a role while the member is away."""
     def renew():
         guarded = start_members()
         away = guarded.nodes[-1]
@@ -74,7 +74,7 @@ ETCDS_WAYS = {
 
 
 @pytest.mark.parametrize("has_users", (True, False), ids=("users", "no-users"))
-def test_etcd_itself_goes_by_the_same_rules(has_users, start_server):
+def test_etcd_enforces_the_same_rules(has_users, start_server):
     try:
         program = EtcdRelease().etcd
     except Unavailable as unavailable:

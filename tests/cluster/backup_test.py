@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Backups that are taken while a cluster works, and the clusters that are made of them."""
+"""Tests backing up a running cluster and restoring it."""
 import asyncio
 import itertools
 import os
@@ -17,11 +17,11 @@ import firn
 SECONDS_MAX = 60
 DONE, FAILED, NOT_AVAILABLE = 0, 1, 3
 WRITERS = 4
-WRITES = 300  # That have to be acknowledged before, during and after.
+WRITES = 300  # Acknowledged writes required before, during and after.
 
 
 def run(*arguments, exit_code=DONE, given=b""):
-    """The command line. Returns what it wrote."""
+    """Runs the CLI and returns its output."""
     done = subprocess.run([processes.PROGRAM, *map(str, arguments)], input=given,
                           capture_output=True, timeout=SECONDS_MAX, check=False)
     assert done.returncode == exit_code, (arguments, done.stdout[:1000], done.stderr)
@@ -40,13 +40,13 @@ def checkpoints(node):
 
 
 async def fill_with_much(cluster):
-    """More than pipes and connections hold while nobody reads."""
+    """Writes more data than pipes and sockets can buffer."""
     async with cluster.client(timeout=SECONDS_MAX) as client:
         for i in range(20):
             await client.Put(key=b"large%d" % i, value=os.urandom(1_000_000))
 
 
-async def test_under_load_it_has_all_that_was_acknowledged_before(grown, tmp_path):
+async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
     async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
         written = {}  # Key to value and revision.
 
@@ -74,7 +74,7 @@ async def test_under_load_it_has_all_that_was_acknowledged_before(grown, tmp_pat
         assert ": whole, " in run("restore", path, "--check")
 
         new = processes.Node(tmp_path / "new", {}, processes.Loopback())
-        cluster.nodes.append(new)  # To be ended with the others.
+        cluster.nodes.append(new)  # For cleanup.
         assert "firn serve --data" in run("restore", path, "--data", new.directory / "data")
         new.start()
         await new.ready()
@@ -91,7 +91,7 @@ async def test_under_load_it_has_all_that_was_acknowledged_before(grown, tmp_pat
         assert run("get", "new", "--node", other.client_address) == "value\n"
 
 
-async def test_it_goes_through_pipes_and_a_cut_one_is_refused(grown, tmp_path):
+async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
         await fill_with_much(cluster)
         node = cluster.nodes[0]
@@ -124,7 +124,7 @@ def has_file_open_in(pid: int, directory: pathlib.Path) -> bool:
         return False
 
 
-async def test_who_interrupts_it_finds_nothing(grown, tmp_path):
+async def test_interrupted_backup_leaves_no_files(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
         node = cluster.nodes[0]
         node.pause()
@@ -137,8 +137,8 @@ async def test_who_interrupts_it_finds_nothing(grown, tmp_path):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
-async def test_what_root_rebuilds_belongs_to_the_services_user(grown: Callable,
-                                                               tmp_path: pathlib.Path) -> None:
+async def test_data_rebuilt_by_root_belongs_to_the_service_user(
+        grown: Callable, tmp_path: pathlib.Path) -> None:
     service = (12345, 54321)
     async with grown(processes.Cluster(), 1) as cluster:
         run("backup", tmp_path / "backup", "--node", cluster.nodes[0].client_address)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of real processes: `firn serve` on loopback or on hosts of a network that can be cut,
-on ports that the system chose, in a temporary directory. Ends exactly what it started, also when a
-test fails; every wait has a limit; a node that outlives the test's process is killed by the kernel.
+"""A cluster of `firn serve` processes on loopback or a partitionable network, with ephemeral ports
+and a temporary directory. It stops exactly the processes that it started, even if a test fails.
+Every wait has a timeout, and the kernel kills any node that outlives the test process.
 
 FIRN_PROGRAM in the environment names the program."""
 import asyncio
@@ -19,19 +19,19 @@ import firn
 PROGRAM = os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")
 READY_SECONDS_MAX = 60
 STOP_SECONDS_MAX = 30
-KILLED_SECONDS_MAX = 180  # On a busy machine the kernel takes long to free what a process had.
+KILLED_SECONDS_MAX = 180  # A busy kernel can be slow to tear down a process.
 POLL_SECONDS = 0.02
 PR_SET_PDEATHSIG = 1
 _LIBC = ctypes.CDLL(None)
 
 
 def die_with_the_test():
-    """To be called in the child of a fork."""
+    """Call this in a forked child."""
     _LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
 class Loopback:
-    """The place of a node that shares the network of the test."""
+    """Places a node in the test's own network."""
     addresses = {"client": "127.0.0.1:0", "peer": "127.0.0.1:0", "http": "127.0.0.1:0"}
 
     def enter(self):
@@ -39,12 +39,12 @@ class Loopback:
 
 
 class NotReady(Exception):
-    """A node ended, or did not serve in time; the text holds what it wrote."""
+    """A node exited or was not ready in time. The message includes its log."""
 
 
 class Node:
-    """One process and its directory. The addresses are those of its first start, ever after; the
-    process enters its place before it becomes the node."""
+    """One process and its directory. It keeps the addresses from its first start. The process
+    enters its place (a network) before exec."""
 
     def __init__(self, directory, settings, place, program=PROGRAM):
         self.directory = pathlib.Path(directory)
@@ -90,7 +90,7 @@ class Node:
         self.place.enter()
 
     async def ready(self):
-        """Returns once the node serves."""
+        """Waits until the node is serving."""
         deadline = time.monotonic() + READY_SECONDS_MAX
         while not self._ready_file.exists():
             if self.process.poll() is not None:
@@ -102,7 +102,7 @@ class Node:
         return self
 
     def kill(self):
-        """As kill -9. Returns when the process is gone."""
+        """Sends SIGKILL and waits for the process to exit."""
         if self.is_running:
             self.process.kill()
         if self.process is not None:
@@ -115,15 +115,15 @@ class Node:
         self.process.send_signal(signal.SIGCONT)
 
     def stop(self):
-        """As its operator would stop it. Returns the exit code."""
+        """Shuts down gracefully and returns the exit code."""
         self.process.terminate()
         return self.process.wait(STOP_SECONDS_MAX)
 
 
 class Cluster:
-    """Nodes, of which the first began the cluster and the others joined it. Settings are those of
-    `firn serve`, with _ for -; `settings_of` gives those of the node with a number, from 1, `place`
-    where it lives. `tls` is what clients need, `program` what the nodes run."""
+    """The first node bootstraps the cluster and the others join. Settings are the flags of `firn
+    serve`, with _ for -. Given a node number from 1, `settings_of` returns its settings and `place`
+    its host. `tls` configures clients, and `program` is the server binary."""
 
     def __init__(self, *, place=Loopback, settings_of=lambda number: {}, tls=None,
                  program=PROGRAM, **settings):
@@ -143,19 +143,19 @@ class Cluster:
         return firn.Client(self.endpoints, tls=self._tls, **options)
 
     async def leader(self):
-        """The node that leads, as soon as one does."""
+        """Waits for a leader and returns it."""
         async with self.client(timeout=READY_SECONDS_MAX) as client:
             return self.node_at((await client.follow_leader()).leader)
 
     async def grow(self, size):
-        """Adds nodes, one after another, until there are so many and all have their votes."""
+        """Adds nodes one at a time up to the given size, and waits until all are voters."""
         while len(self.nodes) < size:
             await self.add()
         await self._all_vote()
         return self
 
     async def add(self, **settings):
-        """Starts one more node, and returns it once it serves."""
+        """Starts another node and returns it once it is serving."""
         number = len(self.nodes) + 1
         directory = pathlib.Path(self._parent.name) / f"node{number}"
         node = Node(directory, {**self.settings, **self._settings_of(number), **settings},
@@ -181,7 +181,7 @@ class Cluster:
         return next(node for node in self.nodes if node.client_address == client_address)
 
     def end(self):
-        """Kills what is left of it and removes its directories."""
+        """Kills the remaining nodes and removes their directories."""
         for node in self.nodes:
             node.kill()
         self._parent.cleanup()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the tests of this folder stand on. --nodes says of how many nodes a cluster is."""
+"""Fixtures for the cluster tests. --nodes sets the cluster size."""
 import contextlib
 
 import pytest
@@ -9,8 +9,8 @@ import firn
 import network
 from cluster import Cluster
 
-# The specification's memtable is 4 MiB; these make ten thousand small keys flush about twenty
-# times. Merging level 0 is left to the tests.
+# The specification's memtable is 4 MiB. With this one, ten thousand small keys cause about twenty
+# flushes. The tests compact level 0 themselves.
 SETTINGS = {"memtable": "64KiB", "auto_compaction": "false"}
 
 
@@ -20,7 +20,7 @@ def pytest_addoption(parser):
 
 @pytest.fixture(name="grown")
 def _grown(request):
-    """The cluster, with so many nodes. Ends it, and shows what they wrote if the test failed."""
+    """Grows a cluster to the given size and tears it down. A failed test shows the logs."""
     @contextlib.asynccontextmanager
     async def grown(cluster, size):
         try:
@@ -49,7 +49,7 @@ def _hosts():
 
 @pytest.fixture(name="net")
 def _net(hosts):  # pylint: disable=unused-argument
-    """A network that can be cut."""
+    """A network that can be partitioned."""
     net = network.Network()
     yield net
     net.end()
@@ -71,7 +71,7 @@ def pytest_runtest_makereport(item, call):
 
 @pytest_asyncio.fixture(name="find_leader")
 async def _find_leader():
-    """firn.find_leader, whose clients end with the test."""
+    """Like firn.find_leader, but closes its clients after the test."""
     clients = []
 
     async def find_leader(cluster):

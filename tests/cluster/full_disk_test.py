@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What real processes do when a disk is full: one node alone, then one of five. Nothing that was
-acknowledged is lost, what is there is read, and with space writing goes on by itself. How long
-nothing was acknowledged is printed, in milliseconds."""
+"""Tests a full disk on a single node, and on one of five. No acknowledged write is lost, reads keep
+working, and writes resume once there is space. Prints the write outage in milliseconds."""
 import asyncio
 import random
 import tempfile
@@ -20,9 +19,9 @@ from history import Workload
 MIB = 1 << 20
 DISK_BYTES, FREE_BYTES = 24 * MIB, 12 * MIB
 VALUE_BYTES = 10_000
-VALUES = 20  # Of a batch.
+VALUES = 20  # Per batch.
 SECONDS_MAX = 60
-FILLING_SECONDS_MAX = 180  # Until the disk is full and its node behind: what the test begins with.
+FILLING_SECONDS_MAX = 180  # Setup timeout, for the disk to fill and its node to fall behind.
 POLL_SECONDS = 0.02
 WRITES = 100
 SETTINGS = {"memtable": "1MiB", "memory": "16MiB", "log_segment": "1MiB", "log_kept": "2MiB"}
@@ -46,7 +45,7 @@ def _disk(mounts):  # pylint: disable=unused-argument
 
 @pytest.fixture(name="cluster_with")
 def _cluster_with(disk, grown):
-    """A cluster of which the node with this number has the small disk."""
+    """Creates a cluster in which the given node uses the small disk."""
     def cluster_with(number, size):
         return grown(Cluster(**SETTINGS, settings_of=lambda node: (
             {"data": str(disk.directory / "data")} if node == number else {})), size)
@@ -54,7 +53,7 @@ def _cluster_with(disk, grown):
 
 
 class Filler:
-    """Writes large values, and knows which were acknowledged."""
+    """Writes large values and tracks which were acknowledged."""
 
     def __init__(self, client):
         self.values = {}
@@ -91,7 +90,8 @@ async def _status_of_a_put(address):
     return grpc.StatusCode.OK, ""
 
 
-async def test_a_node_alone_says_so_is_read_and_goes_on_with_space(cluster_with, disk, capsys):
+async def test_single_node_reports_a_full_disk_serves_reads_and_recovers(
+        cluster_with, disk, capsys):
     async with cluster_with(1, 1) as cluster, cluster.client() as client:
         node = cluster.nodes[0]
         filler = Filler(client)
@@ -120,8 +120,7 @@ async def test_a_node_alone_says_so_is_read_and_goes_on_with_space(cluster_with,
 
 
 @pytest.mark.parametrize("number", [1, 2], ids=["leader", "follower"])
-async def test_five_nodes_go_on_without_the_one_whose_disk_is_full(cluster_with, disk, capsys,
-                                                                   number):
+async def test_five_nodes_tolerate_one_full_disk(cluster_with, disk, capsys, number):
     async with (cluster_with(number, 5) as cluster, Workload(cluster) as workload,
                 cluster.client(timeout=SECONDS_MAX) as client):
         full = cluster.nodes[number - 1]
@@ -146,7 +145,7 @@ async def test_five_nodes_go_on_without_the_one_whose_disk_is_full(cluster_with,
 
 
 async def _lags(client, cluster, full):
-    """Whether another node leads, and has much that the full one has not."""
+    """Whether another node is the leader and far ahead of the full one."""
     leader = await cluster.leader()
     if leader is full:
         return False

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients that write, compare and read a few keys at the same time, and note each call: when it
-began and ended on one clock, and what came of it. What they saw has to be what a single copy could
-have shown (linearizability), which the program history_check decides, key by key.
+"""Concurrent clients write, compare and read a few keys, and record each call's start, end and
+result on one clock. history_check then checks each key's history for linearizability.
 
 FIRN_HISTORY_CHECK in the environment names that program."""
 import asyncio
@@ -19,15 +18,15 @@ import firn
 PROGRAM = os.environ.get("FIRN_HISTORY_CHECK", "build/dev/tests/simulation/history_check")
 CHECK_SECONDS_MAX = 120
 KEYS = 3
-CALLS_OF_A_KEY = 150  # Then another takes its place: the search is short for short histories.
+CALLS_OF_A_KEY = 150  # Keys are rotated, because short histories are faster to check.
 ABSENT = 0
 CALL_SECONDS_MAX = 30
-READ_SECONDS_MAX = 1  # Of a read of one node, which may be cut off.
+READ_SECONDS_MAX = 1  # For a read pinned to one node, which may be partitioned.
 
 
 def check(lines):
-    """Nothing when the history is linearizable, else the shortest key's that is not. Each line is
-    an object, as history_check.cc describes it."""
+    """Reports the shortest non-linearizable history of any key, or nothing. Each line is an object
+    in the format that history_check.cc describes."""
     done = subprocess.run([PROGRAM], input="\n".join(map(json.dumps, lines)), text=True,
                           capture_output=True, timeout=CHECK_SECONDS_MAX, check=False)
     if done.returncode == 0:
@@ -36,11 +35,11 @@ def check(lines):
 
 
 class Workload:
-    """Writers ask whoever leads; each node has a reader that asks nobody else, so that a node that
-    is cut off gets its chance to answer with what is not true any more."""
+    """Writers follow the leader. Each node also has a reader pinned to it, so that a partitioned
+    node has the chance to serve a stale read."""
 
     def __init__(self, cluster, keys="key", writers=4):
-        """`keys` begins the names of keys, which nobody may have written before."""
+        """`keys` is a key prefix that must be unused."""
         self.lines = []
         self.writes = 0  # Acknowledged.
         self._cluster = cluster
@@ -77,7 +76,7 @@ class Workload:
         await asyncio.gather(*tasks)
 
     async def until(self, count):
-        """Returns when so many more writes were acknowledged."""
+        """Waits for the given number of additional acknowledged writes."""
         goal = self.writes + count
         while self.writes < goal:
             for task in self._tasks:
@@ -86,8 +85,7 @@ class Workload:
             await asyncio.sleep(0.01)
 
     async def check(self):
-        """Ends the work, looks once more at every key, through all nodes in turn, and has the
-        history checked."""
+        """Stops, rereads every key via the nodes in turn, and checks the history."""
         await self._stop()
         for key, endpoint in zip(sorted(self._calls), itertools.cycle(self._cluster.endpoints)):
             await self._look(self._clients[0], key, {"endpoint": endpoint})
@@ -98,7 +96,7 @@ class Workload:
         return sum(line["kind"] == "get" for line in self.lines)
 
     def gap_ms(self, since):
-        """The longest time after `since`, of time.monotonic_ns, without an acknowledged write."""
+        """The longest gap between acknowledged writes after `since` (time.monotonic_ns)."""
         times = [since] + [moment for moment in self._acknowledged_at if moment > since]
         return max(b - a for a, b in zip(times, times[1:])) / 1e6
 
@@ -112,7 +110,7 @@ class Workload:
         return key
 
     async def _write(self, client, chance):
-        seen = collections.defaultdict(int)  # What this client believes a key to hold.
+        seen = collections.defaultdict(int)  # The last value that this client saw for each key.
         while not self._is_over:
             key = self._key(chance)
             line = {"key": key, "value": next(self._values), "start": time.monotonic_ns()}
@@ -137,14 +135,14 @@ class Workload:
                     seen[key] = await self._look(client, key, {})
 
     async def _carry_out(self, line, call):
-        """Whether it was answered."""
+        """Returns whether the call got a response."""
         try:
             response = await call
         except firn.UnknownOutcome:
             self.lines.append(line)
             return False
         except (firn.Unavailable, firn.Refused):
-            return False  # Certainly not done: as if it had never been asked for.
+            return False  # Definitely not applied, so omit it from the history.
         line["end"] = time.monotonic_ns()
         if line["kind"] == "cas":
             line["applied"] = response.applied

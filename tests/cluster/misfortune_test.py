@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of five real processes under misfortunes of all kinds, several at a time, one round
-after another: a seed decides which. After each round all is well again and the cluster has to go
-on; after each episode of some rounds the history of it, which begins with new keys, is checked.
+"""Injects seeded random faults into a five-node cluster, several per round. After each round the
+faults are healed and the cluster must make progress. Each episode of a few rounds uses new keys and
+ends with a history check.
 
-A few rounds, or as many as fit into FIRN_SOAK_MINUTES. FIRN_MISFORTUNE_SEED repeats a run, as far
-as real processes can be repeated."""
+Runs a few rounds, or for FIRN_SOAK_MINUTES. FIRN_MISFORTUNE_SEED repeats the faults, though real
+processes are not deterministic."""
 import asyncio
 import contextlib
 import os
@@ -16,9 +16,9 @@ from history import Workload
 
 MINUTES = float(os.environ.get("FIRN_SOAK_MINUTES", "0"))
 SEED = int(os.environ.get("FIRN_MISFORTUNE_SEED", "0")) or random.SystemRandom().randrange(1 << 32)
-ROUNDS = 5  # Of an episode.
-WRITES = 60  # That have to be acknowledged after each round, and are waited for in it.
-ROUND_SECONDS_MAX = 4  # Of misfortune: there may be no majority.
+ROUNDS = 5  # Per episode.
+WRITES = 60  # Acknowledged writes awaited during each round, and required after it.
+ROUND_SECONDS_MAX = 4  # Bounds the wait under faults, when there may be no quorum.
 HEALING_SECONDS_MAX = 60
 
 MISFORTUNES = {
@@ -40,7 +40,7 @@ class Rounds:
 
     async def one(self, workload):
         struck = self._chance.sample(self._cluster.nodes, self._chance.randint(1, 3))
-        if self._chance.randrange(2):  # The leader is worth more than the others.
+        if self._chance.randrange(2):  # Prefer the leader.
             leader = await self._cluster.leader()
             struck = [leader] + [node for node in struck if node is not leader][:2]
         for node in struck:
@@ -64,7 +64,7 @@ class Rounds:
             await node.ready()
 
 
-async def test_a_cluster_keeps_its_promises_in_all_misfortunes(net, spread_cluster, capsys):
+async def test_cluster_stays_linearizable_under_random_faults(net, spread_cluster, capsys):
     rounds = Rounds(spread_cluster, net)
     deadline = time.monotonic() + 60 * MINUTES
     episodes = writes = reads = 0

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A network of hosts inside this machine that can be cut: every host is a network namespace with
-two links, one to where clients are and one to the other hosts, each through a bridge.
+"""A local network that can be partitioned. Each host is a network namespace with two bridged links,
+one to the clients and one to its peers.
 
             clients: this process (10.77.0.254)
     -------------------- bridge "clients" ----------
@@ -9,9 +9,9 @@ two links, one to where clients are and one to the other hosts, each through a b
      10.78.0.1  |          10.78.0.2  |
     -------------------- bridge "peers" ------------      "apart": a bridge for those split off
 
-Nothing of it has a name outside of this process: the bridges are in a namespace of the process,
-the hosts in namespaces of processes that die with it, so that all of it is gone when the test is,
-however it ends, and two of them never meet. Needs root, and `ip` and `tc` of iproute2."""
+All namespaces are anonymous: the bridges live in this process's, and the hosts in those of children
+that die with it. So nothing outlives the test, and concurrent tests cannot collide. Needs root, and
+`ip` and `tc` from iproute2."""
 import contextlib
 import ctypes
 import os
@@ -23,14 +23,13 @@ from cluster import die_with_the_test
 CLONE_NEWNET = 0x40000000
 SECONDS_MAX = 20
 CLIENTS, PEERS, APART = "clients", "peers", "apart"
-# A token bucket that is smaller than any packet: all are dropped, in the one direction that a
-# link's queue stands for.
+# A token bucket smaller than any packet drops all traffic in the queue's direction.
 NOTHING_PASSES = ("root", "tbf", "rate", "8bit", "burst", "1b", "limit", "1b")
 _LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 class Unavailable(Exception):
-    """This machine, or this user of it, makes no networks; the text says why."""
+    """Network namespaces cannot be created here. The message says why."""
 
 
 def _call(function, *arguments):
@@ -50,13 +49,13 @@ def _live_apart():
 
 
 class Host:
-    """A place for a node. A process enters it before it becomes the node."""
+    """A network namespace for one node, whose process enters it before exec."""
 
     def __init__(self, number):
         self.number = number
         client, peer = f"10.77.0.{number}", f"10.78.0.{number}"
         self.addresses = {"client": f"{client}:0", "peer": f"{peer}:0", "http": ""}
-        # What keeps the namespace; the pipe tells when it is made.
+        # This process keeps the namespace alive, and signals on the pipe once it exists.
         self._keeper = subprocess.Popen(["sh", "-c", "echo; exec cat"], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, preexec_fn=_live_apart)
         self._keeper.stdout.readline()
@@ -66,11 +65,11 @@ class Host:
         self._join(PEERS, peer)
 
     def enter(self):
-        """The calling process is on this host from now on."""
+        """Moves the calling process to this host."""
         _call(_LIBC.setns, self._namespace, CLONE_NEWNET)
 
     def link(self, bridge):
-        """The bridge's end of a link. It is called like the bridge in the host."""
+        """The bridge's end of a link. The host's end is named after the bridge."""
         return f"{bridge}{self.number}"
 
     def _join(self, bridge, address):
@@ -88,28 +87,28 @@ class Host:
             _run("ip", "link", "set", self.link(bridge), "down")
 
     def plug(self):
-        """All is well again, whatever was done to this host."""
+        """Heals all faults of this host."""
         for bridge in (CLIENTS, PEERS):
             _run("ip", "link", "set", self.link(bridge), "master", bridge, "up")
-            with contextlib.suppress(Unavailable):  # There is nothing to take away.
+            with contextlib.suppress(Unavailable):  # There may be nothing to remove.
                 _run("tc", "qdisc", "delete", "dev", self.link(bridge), "root")
             with contextlib.suppress(Unavailable):
                 self._inside("tc", "qdisc", "delete", "dev", bridge, "root")
 
     def split_off(self):
-        """Only hosts that are split off too are reached."""
+        """Partitions this host so that it reaches only other split-off hosts."""
         _run("ip", "link", "set", self.link(PEERS), "master", APART)
 
     def mute(self):
-        """Other hosts hear nothing of it any more, it hears them."""
+        """Drops outgoing peer traffic only."""
         self._inside("tc", "qdisc", "add", "dev", PEERS, *NOTHING_PASSES)
 
     def deafen(self):
-        """It hears nothing of other hosts any more, they hear it."""
+        """Drops incoming peer traffic only."""
         _run("tc", "qdisc", "add", "dev", self.link(PEERS), *NOTHING_PASSES)
 
     def end(self):
-        """The namespace goes when the last process in it does, and its links with it."""
+        """The namespace and its links disappear when its last process exits."""
         os.close(self._namespace)
         self._keeper.kill()
         self._keeper.communicate(timeout=SECONDS_MAX)
@@ -131,14 +130,14 @@ class Network:
         for host in self.hosts:
             host.end()
             for bridge in (CLIENTS, PEERS):
-                with contextlib.suppress(Unavailable):  # The kernel was faster.
+                with contextlib.suppress(Unavailable):  # The kernel may have removed it already.
                     _run("ip", "link", "delete", host.link(bridge))
         self.hosts.clear()
 
 
 def move_into_a_network():
-    """Takes this process, for good, into a namespace with bridges. To be done before it has other
-    threads, which would stay behind."""
+    """Permanently moves this process into a namespace with bridges. Call it before starting
+    threads, which would stay in the old namespace."""
     for program in ("ip", "tc", "nsenter"):
         if shutil.which(program) is None:
             raise Unavailable(f"there is no {program}: install iproute2 and util-linux")

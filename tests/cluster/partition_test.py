@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a cluster of five real processes does while its network is cut: each node is on a host of
-its own, and every client reaches every node all the time, so that those that are cut off from their
-peers get their chance to answer with what is not true any more. No history may tell of a lost write
-or of a stale read. How long nothing was acknowledged is printed, in milliseconds."""
+"""Tests a five-node cluster under network partitions. Clients can always reach every node, so an
+isolated node has the chance to serve stale data. No history may show a lost write or a stale read.
+Prints the write outage in milliseconds."""
 import pathlib
 import subprocess
 import tempfile
@@ -17,12 +16,12 @@ from cluster import PROGRAM, Cluster
 from history import Workload
 
 NODES = 5
-WRITES = 300  # That have to be acknowledged before, during and after a cut.
+WRITES = 300  # Acknowledged writes required before, during and after a partition.
 SECONDS_MAX = 60
 
 
 class Certificates:
-    """An authority of the test's own, and what it signed."""
+    """A test CA and the certificates that it issued."""
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
@@ -56,7 +55,7 @@ async def _tls_cluster(net, grown):
 
 @pytest.fixture(name="cut_and_heal")
 def _cut_and_heal(net, capsys):
-    """Cuts the network under load, heals it, and has the history checked."""
+    """Partitions the network under load, heals it and checks the history."""
     async def run(cluster, cut, what):
         async with Workload(cluster) as workload:
             await workload.until(WRITES)
@@ -74,26 +73,26 @@ def _cut_and_heal(net, capsys):
     return run
 
 
-async def test_a_leader_without_peers_tells_nothing_stale(spread_cluster, cut_and_heal):
+async def test_isolated_leader_serves_no_stale_reads(spread_cluster, cut_and_heal):
     await cut_and_heal(spread_cluster, lambda leader: leader.unplug(network.PEERS),
                        "leader without peers")
 
 
-async def test_a_leader_that_is_gone_is_replaced(spread_cluster, cut_and_heal):
+async def test_unreachable_leader_is_replaced(spread_cluster, cut_and_heal):
     await cut_and_heal(spread_cluster,
                        lambda leader: leader.unplug(network.PEERS, network.CLIENTS), "leader gone")
 
 
-async def test_a_leader_that_nobody_hears_is_replaced(spread_cluster, cut_and_heal):
+async def test_leader_that_cannot_send_is_replaced(spread_cluster, cut_and_heal):
     await cut_and_heal(spread_cluster, lambda leader: leader.mute(), "mute leader")
 
 
-async def test_a_leader_that_hears_nobody_gives_up(spread_cluster, cut_and_heal):
+async def test_leader_that_cannot_receive_steps_down(spread_cluster, cut_and_heal):
     await cut_and_heal(spread_cluster, lambda leader: leader.deafen(), "deaf leader")
 
 
 def _split(net):
-    """Two of five with the leader on one side, three on the other."""
+    """Separates the leader and one follower from the other three nodes."""
     def split(leader):
         other = next(host for host in net.hosts if host is not leader)
         leader.split_off()
@@ -101,9 +100,9 @@ def _split(net):
     return split
 
 
-async def test_the_larger_part_goes_on(net, spread_cluster, cut_and_heal):
+async def test_majority_makes_progress(net, spread_cluster, cut_and_heal):
     await cut_and_heal(spread_cluster, _split(net), "leader among two of five")
 
 
-async def test_the_larger_part_goes_on_under_tls(net, tls_cluster, cut_and_heal):
+async def test_majority_makes_progress_with_tls(net, tls_cluster, cut_and_heal):
     await cut_and_heal(tls_cluster, _split(net), "leader among two of five, TLS")

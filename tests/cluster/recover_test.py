@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster whose majority is lost for good begins anew with what a survivor has."""
+"""Tests recovery from one survivor after a permanent loss of quorum."""
 import asyncio
 import json
 import shutil
@@ -14,7 +14,7 @@ DONE, MAKES_NO_SENSE = 0, 2
 
 
 def run(*arguments, exit_code=DONE):
-    """The command line, without a terminal. Returns what it wrote."""
+    """Runs the CLI without a terminal and returns its output."""
     done = subprocess.run([processes.PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
                           capture_output=True, timeout=SECONDS_MAX, check=False)
     assert done.returncode == exit_code, (arguments, done.stdout, done.stderr)
@@ -36,14 +36,14 @@ async def fill(cluster, count):
 
 
 def recovered(cluster, survivor, directory):
-    """A node that is to begin with the data of the survivor, which has ended."""
+    """Prepares a node with data recovered from the stopped survivor."""
     node = processes.Node(directory, {}, processes.Loopback())
-    cluster.nodes.append(node)  # To be ended with the others.
+    cluster.nodes.append(node)  # For cleanup.
     run("recover", survivor.directory / "data", "--to", directory / "data", "--yes")
     return node
 
 
-async def test_the_last_of_three_begins_a_new_cluster(grown, tmp_path):
+async def test_last_survivor_of_three_bootstraps_a_new_cluster(grown, tmp_path):
     async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
         *lost, survivor = cluster.nodes
         revisions = await fill(cluster, 1000)
@@ -51,10 +51,10 @@ async def test_the_last_of_three_begins_a_new_cluster(grown, tmp_path):
             node.kill()
             shutil.rmtree(node.directory / "data")
         data = survivor.directory / "data"
-        run("recover", data, "--to", tmp_path / "no", "--yes", exit_code=1)  # It runs.
+        run("recover", data, "--to", tmp_path / "no", "--yes", exit_code=1)  # Still running.
         survivor.stop()
         before = content_of(data)
-        run("recover", data, "--to", tmp_path / "no", exit_code=MAKES_NO_SENSE)  # Nobody agreed.
+        run("recover", data, "--to", tmp_path / "no", exit_code=MAKES_NO_SENSE)  # Not confirmed.
         assert not (tmp_path / "no").exists()
         new = recovered(cluster, survivor, tmp_path / "new")
         assert content_of(data) == before
@@ -80,7 +80,7 @@ async def test_the_last_of_three_begins_a_new_cluster(grown, tmp_path):
         assert json.loads(run("get", "key999", *there))["revision"] == revisions[999]
 
 
-async def test_old_members_do_not_disturb_it(grown, tmp_path):
+async def test_old_members_do_not_disrupt_the_recovered_cluster(grown, tmp_path):
     async with grown(processes.Cluster(), 3) as cluster:
         _, old, survivor = cluster.nodes
         await fill(cluster, 10)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Nodes that come back without their disk or at another address, and one command line for all. A
-cluster is founded once, whatever is lost, and whoever returns is part of it again."""
+"""Tests nodes that return without their disk or at a new address, and nodes that share one command
+line. A cluster is bootstrapped only once, and returning nodes rejoin it."""
 import asyncio
 import itertools
 import shutil
@@ -18,7 +18,7 @@ SECONDS_MAX = 60
 
 
 def free_addresses(count):
-    """Of this machine, as the system chooses them."""
+    """Returns local addresses with ephemeral ports."""
     sockets = [socket.socket() for _ in range(count)]
     for one in sockets:
         one.bind(("127.0.0.1", 0))
@@ -34,7 +34,7 @@ def lose_disk(node):
 
 
 def move(node):
-    """To be started at other ports."""
+    """Makes the next start use different ports."""
     (node.directory / "data" / "ADDRESSES").unlink()
     node.addresses = dict(node.place.addresses)
 
@@ -58,7 +58,7 @@ def takes_connections(address):
 
 
 def readiness(node):
-    """What /readyz says."""
+    """Returns the response of /readyz."""
     try:
         answer = urllib.request.urlopen(f"http://{node.addresses['http']}/readyz",
                                         timeout=SECONDS_MAX)
@@ -74,7 +74,7 @@ async def write(endpoints, key):
         assert (await client.Get(key=key)).value == b"value"
 
 
-async def test_a_node_that_was_removed_says_so_and_lets_clients_of_etcd_go(grown):
+async def test_removed_node_reports_it_and_disconnects_etcd_clients(grown):
     async with grown(processes.Cluster(etcd_listen="127.0.0.1:0"), 3) as cluster:
         leader = await cluster.leader()
         removed = next(node for node in cluster.nodes if node is not leader)
@@ -85,7 +85,7 @@ async def test_a_node_that_was_removed_says_so_and_lets_clients_of_etcd_go(grown
         await until(lambda: not takes_connections(removed.addresses["etcd"]), removed.log)
 
 
-async def test_a_container_without_a_volume_starts_as_often_as_it_likes(grown):
+async def test_container_without_a_volume_can_restart_repeatedly(grown):
     async with grown(processes.Cluster(), 3) as cluster:
         first, second, third = cluster.nodes
         for restart in range(3):
@@ -95,7 +95,7 @@ async def test_a_container_without_a_volume_starts_as_often_as_it_likes(grown):
             await write([first.client_address, second.client_address], b"key%d" % restart)
 
 
-async def test_the_first_node_without_its_disk_founds_nothing(grown):
+async def test_first_node_does_not_bootstrap_again_after_disk_loss(grown):
     async with grown(processes.Cluster(), 3) as cluster:
         first = cluster.nodes[0]
         await write(cluster.endpoints, b"before")
@@ -117,7 +117,7 @@ async def test_the_first_node_without_its_disk_founds_nothing(grown):
         await write([first.client_address], b"back")
 
 
-async def test_a_cluster_founded_while_the_others_were_away_takes_no_requests(grown):
+async def test_cluster_bootstrapped_while_the_others_were_down_rejects_requests(grown):
     async with grown(processes.Cluster(), 3) as cluster:
         first, *others = cluster.nodes
         await write(cluster.endpoints, b"before")
@@ -125,7 +125,7 @@ async def test_a_cluster_founded_while_the_others_were_away_takes_no_requests(gr
             node.stop()
         shutil.rmtree(first.directory / "data")
         first.start()
-        await first.ready()  # Nobody can tell that it is not new.
+        await first.ready()  # It cannot know that the cluster already exists.
         for node in others:
             node.start()
             await node.ready()
@@ -138,7 +138,7 @@ async def test_a_cluster_founded_while_the_others_were_away_takes_no_requests(gr
         assert first.log().count(" error this node takes no requests") == 2
 
 
-async def test_one_command_line_does_for_all_nodes_in_any_order(tmp_path):
+async def test_one_command_line_starts_all_nodes_in_any_order(tmp_path):
     for order in itertools.permutations(range(3)):
         clients = free_addresses(3)
         nodes = [processes.Node(tmp_path / f"{order}-{i}", {}, processes.Loopback())
@@ -156,7 +156,7 @@ async def test_one_command_line_does_for_all_nodes_in_any_order(tmp_path):
                 node.kill()
 
 
-async def test_the_first_of_the_list_returns_to_its_cluster_without_its_disk(tmp_path):
+async def test_first_listed_node_rejoins_after_disk_loss(tmp_path):
     clients = free_addresses(3)
     nodes = [processes.Node(tmp_path / str(i), {}, processes.Loopback()) for i in range(3)]
     try:
@@ -180,7 +180,7 @@ async def test_the_first_of_the_list_returns_to_its_cluster_without_its_disk(tmp
             node.kill()
 
 
-async def test_members_that_move_are_found_again(grown):
+async def test_members_rejoin_at_new_addresses(grown):
     async with grown(processes.Cluster(), 3) as cluster:
         first, second, third = cluster.nodes
         await write(cluster.endpoints, b"before")

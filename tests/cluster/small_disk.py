@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Disks that fill up: a file system in memory of a few megabytes, with a file on it that stands for
-what others keep there and that can be removed to make space.
+"""A small in-memory file system for disk-full tests, with a ballast file that can be removed to
+free space.
 
-The file systems are mounted in a namespace of the test's process, so that nobody else sees them and
-they vanish with it. Needs root."""
+It is mounted in the test's private namespace, and disappears with the process. Needs root."""
 import ctypes
 import os
 import pathlib
@@ -15,7 +14,7 @@ _LIBC = ctypes.CDLL(None, use_errno=True)
 
 
 class Unavailable(Exception):
-    """This machine, or this user of it, mounts nothing; the text says why."""
+    """File systems cannot be mounted here. The message says why."""
 
 
 def _call(function, *arguments):
@@ -24,15 +23,15 @@ def _call(function, *arguments):
 
 
 def mount_apart():
-    """What this process mounts from now on is seen by it and its children alone. To be called
-    before it has other threads."""
+    """Makes later mounts private to this process and its children. Call it before starting
+    threads."""
     _call(_LIBC.unshare, CLONE_NEWNS)
     _call(_LIBC.mount, b"none", b"/", None, ctypes.c_ulong(MS_PRIVATE_AND_BELOW), None)
 
 
 class SmallDisk:
     def __init__(self, directory, size, free):
-        """All but `free` of `size` bytes are taken by the other file."""
+        """The ballast file fills all but `free` of `size` bytes."""
         self.directory = pathlib.Path(directory)
         self.directory.mkdir(exist_ok=True)
         _call(_LIBC.mount, b"tmpfs", str(self.directory).encode(), b"tmpfs", ctypes.c_ulong(0),
@@ -48,5 +47,5 @@ class SmallDisk:
         self._other.unlink()
 
     def end(self):
-        """Also while a process that was killed still holds a file there."""
+        """Unmounts, even if a killed process still has a file open."""
         _call(_LIBC.umount2, str(self.directory).encode(), MNT_DETACH)

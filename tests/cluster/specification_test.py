@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The tests of the specification, against a cluster of real processes. They are as it has them, but
-for the clients' ends and for a pause after TriggerCompaction, which returns when it is done."""
+"""The specification's tests, run against real processes. They differ from the original only in
+closing their clients and in not sleeping after TriggerCompaction, which is synchronous."""
 
 
 class TestLSMTree:
@@ -38,7 +38,7 @@ class TestLSMTree:
         assert len(levels_after.levels[0].sstables) < l0_count
         assert levels_after.levels[1].sstables
 
-        # Nothing was lost on the way
+        # No data was lost
         entries = [entry async for entry in leader.scan(prefix="key_")]
         assert [entry.key for entry in entries] == [f"key_{i:05d}".encode() for i in range(10000)]
         assert [entry.value for entry in entries] == [f"value_{i}".encode() for i in range(10000)]

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a cluster of real processes survives: its nodes killed, paused and stopped under load. No
-history may tell of a lost write or of a stale read. How long nothing was acknowledged is printed,
-in milliseconds."""
+"""Kills, pauses and stops nodes under load. No history may show a lost write or a stale read.
+Prints the write outage in milliseconds."""
 import asyncio
 import time
 
@@ -9,12 +8,12 @@ import pytest
 
 from history import Workload
 
-WRITES = 100  # That have to be acknowledged before, during and after.
+WRITES = 100  # Acknowledged writes required before, during and after.
 
 
 @pytest.fixture(name="disturb")
 def _disturb(cluster, capsys):
-    """Does something to a cluster under load, and has the history checked."""
+    """Injects a fault under load and checks the history."""
     async def run(disturbance, what):
         async with Workload(cluster) as workload:
             await workload.until(WRITES)
@@ -30,7 +29,7 @@ def _disturb(cluster, capsys):
     return run
 
 
-async def test_a_killed_leader_that_returns_loses_nothing(cluster, disturb):
+async def test_killing_and_restarting_the_leader_loses_no_writes(cluster, disturb):
     async def kill(leader, workload):
         leader.kill()
         if len(cluster.nodes) > 2:
@@ -40,7 +39,7 @@ async def test_a_killed_leader_that_returns_loses_nothing(cluster, disturb):
     await disturb(kill, "leader killed")
 
 
-async def test_two_of_five_killed_lose_nothing(cluster, disturb):
+async def test_killing_two_of_five_nodes_loses_no_writes(cluster, disturb):
     if len(cluster.nodes) < 5:
         pytest.skip("needs five nodes")
 
@@ -68,7 +67,7 @@ async def test_a_paused_leader_is_replaced(cluster, disturb):
     await disturb(pause, "leader paused")
 
 
-async def test_a_node_that_is_stopped_ends_well_and_returns(cluster, disturb):
+async def test_stopped_node_exits_cleanly_and_rejoins(cluster, disturb):
     async def stop(leader, workload):
         assert await asyncio.to_thread(leader.stop) == 0, leader.log()
         if len(cluster.nodes) > 2:

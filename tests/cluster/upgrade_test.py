@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A cluster of an earlier release becomes one of this tree, a node at a time, while clients write.
-FIRN_RELEASES in the environment is the folder where releases are built, once."""
+"""Tests a rolling upgrade from earlier releases while clients write. FIRN_RELEASES names the folder
+that caches their builds."""
 import asyncio
 import json
 import os
@@ -16,14 +16,14 @@ from firn.v1 import kv_pb2, kv_pb2_grpc
 
 SOURCE = pathlib.Path(__file__).parents[2]
 RELEASES = ("5de2ecf", "3a37f27")
-WITH_USERS = "3a37f27"  # The first of these that has them.
+WITH_USERS = "3a37f27"  # The first of these releases with authentication.
 USERS = ("root", "ann")
-# So little that who was away needs a snapshot of the leader's state.
+# The log is so short that a restarted node needs a snapshot from the leader.
 SETTINGS = {"memtable": "64KiB", "log_segment": "1MiB", "log_kept": "1MiB"}
 
 
 def build(release):
-    """The program of a commit."""
+    """Builds the program at a commit."""
     folder = pathlib.Path(os.environ["FIRN_RELEASES"], release)
     folder.mkdir(parents=True, exist_ok=True)
     if not (folder / "dev").exists():
@@ -38,7 +38,7 @@ def build(release):
 
 
 class Writer:
-    """Writes one key after another until it is told to stop; each has to be acknowledged."""
+    """Writes keys sequentially until stopped. Every write must be acknowledged."""
 
     def __init__(self, client):
         self.count = 0
@@ -52,7 +52,7 @@ class Writer:
             self.count += 1
 
     async def more(self, count):
-        """Returns when so many more are there."""
+        """Waits for the given number of additional writes."""
         wanted = self.count + count
         while self.count < wanted:
             assert not self._task.done(), await self._task
@@ -64,7 +64,7 @@ class Writer:
 
 
 def state(node):
-    """How far it is, and the checksum of that."""
+    """Returns the node's progress and its state checksum."""
     url = f"http://{node.addresses['http']}/api/v1/status"
     with urllib.request.urlopen(url, timeout=processes.READY_SECONDS_MAX) as answer:
         status = json.load(answer)
@@ -72,12 +72,12 @@ def state(node):
 
 
 def store(node):
-    """A snapshot makes another one."""
+    """Returns the store directories. Installing a snapshot creates a new one."""
     return {path.name for path in (node.directory / "data").glob("store-*")}
 
 
 async def restart(node, program, writer):
-    """It finds what it missed only in a snapshot."""
+    """Restarts a node so that it must catch up from a snapshot."""
     before = store(node)
     assert await asyncio.to_thread(node.stop) == 0, node.log()
     await writer.more(1_000)
@@ -90,14 +90,14 @@ async def restart(node, program, writer):
 
 
 async def replace_nodes(cluster, old, token=""):
-    """One by one, while a client writes. With a token the first node is left to the caller,
-    because tokens of the earlier release end with its last member."""
+    """Upgrades nodes one by one while a client writes. With a token, the caller upgrades the first
+    node, because an old release's tokens become invalid once its last member is gone."""
     async with cluster.client(timeout=processes.READY_SECONDS_MAX, token=token) as client:
         writer = Writer(client)
         first, second, third = cluster.nodes
         await restart(third, processes.PROGRAM, writer)
         await restart(second, processes.PROGRAM, writer)
-        await restart(first, old, writer)  # From one of the new.
+        await restart(first, old, writer)  # Catches up from an upgraded node.
         await restart(second, old, writer)  # A rollback, which gives the old release a majority.
         await restart(second, processes.PROGRAM, writer)
         if not token:
@@ -115,7 +115,7 @@ async def all_agree(cluster):
 
 
 @pytest.mark.parametrize("release", RELEASES)
-async def test_nodes_are_replaced_one_by_one_while_clients_write(grown, release):
+async def test_rolling_upgrade_while_clients_write(grown, release):
     old = await asyncio.to_thread(build, release)
     async with grown(processes.Cluster(program=old, **SETTINGS), 3) as cluster:
         await replace_nodes(cluster, old)
@@ -123,7 +123,7 @@ async def test_nodes_are_replaced_one_by_one_while_clients_write(grown, release)
 
 
 def post(node, path, fields):
-    """To etcd's API."""
+    """Posts to the etcd API."""
     request = urllib.request.Request(f"http://{node.addresses['etcd']}/v3/auth/{path}",
                                      json.dumps(fields).encode())
     with urllib.request.urlopen(request, timeout=processes.READY_SECONDS_MAX) as answer:
@@ -131,7 +131,7 @@ def post(node, path, fields):
 
 
 def enable_users(node):
-    """Returns a token of each; all may do everything."""
+    """Creates users with full access and returns a token for each."""
     post(node, "role/add", {"name": "root"})
     for user in USERS:
         post(node, "user/add", {"name": user, "password": "secret"})
@@ -146,7 +146,7 @@ def log_in(node):
 
 
 async def is_owned(node, owner, other):
-    """Whether the session of one user is unknown to another."""
+    """Whether one user's session is hidden from another."""
     async with grpc.aio.insecure_channel(node.client_address) as channel:
         service = kv_pb2_grpc.KVServiceStub(channel)
         opened = await service.OpenSession(kv_pb2.OpenSessionRequest(),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prints coverage by folder, from what `gcovr --json-summary` writes to standard input."""
+"""Prints coverage by folder. Reads the output of `gcovr --json-summary` from standard input."""
 import collections
 import json
 import pathlib

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What users install. The empty PYTHONPATH keeps the source tree out of their environments.
+# Installation tests. The empty PYTHONPATH keeps the source tree out of their environments.
 function(firn_install_test name label)
   firn_python_test(install.${name} ${label} SCRIPT ${ARGN} ENVIRONMENT PYTHONPATH=)
 endfunction()
@@ -20,7 +20,7 @@ if(NPM)
 endif()
 if(FIRN_SERVER)
   firn_install_test(packages quick packages_test.py ${PROJECT_BINARY_DIR})
-  # Installs what `./dev package` has made.
+  # Installs the packages built by `./dev package`.
   firn_install_test(bare_debian outside bare_debian_test.py
     ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/build/package/debian)
 endif()

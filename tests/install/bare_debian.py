@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A bare Debian 12 of the test's own, made by debootstrap from where apt gets packages here, and
-containers in it: with processes, users and a network of their own. systemd-nspawn runs them, also
-without a service manager on this machine. Needs root."""
+"""A minimal Debian 12, built by debootstrap from the host's apt mirror, and containers in it with
+private processes, users and network. systemd-nspawn runs them, even if the host has no service
+manager. Needs root."""
 import contextlib
 import os
 import pathlib
@@ -11,14 +11,14 @@ import socket
 import subprocess
 
 SUITE = "bookworm"
-SECONDS_MAX = 900  # For what fetches packages.
+SECONDS_MAX = 900  # For commands that download packages.
 PROGRAMS = ("debootstrap", "systemd-nspawn", "nsenter")
 HAS_SERVICE_MANAGER = pathlib.Path("/run/systemd/system").is_dir()
-ENVIRONMENT = {**os.environ, "SYSTEMD_NSPAWN_TMPFS_TMP": "0"}  # /tmp is the folder of the system.
+ENVIRONMENT = {**os.environ, "SYSTEMD_NSPAWN_TMPFS_TMP": "0"}  # Use the root file system's /tmp.
 
 
 class Unavailable(Exception):
-    """This machine, or this user of it, makes no bare Debian; the text says why."""
+    """A minimal Debian cannot be created here. The message says why."""
 
 
 def run(*words, **options):
@@ -31,7 +31,7 @@ def run(*words, **options):
 
 
 def mirror():
-    """Where apt gets the packages of the suite."""
+    """Returns apt's mirror for the suite."""
     form = "$(ORIGIN) $(CODENAME) $(COMPONENT) $(REPO_URI)"
     known = run("apt-get", "indextargets", "--format", form, "Identifier: Packages")
     for line in known.splitlines():
@@ -49,7 +49,7 @@ def check_available():
 
 
 class BareDebian:
-    """The files of a system, in a folder."""
+    """A root file system in a folder."""
 
     def __init__(self, root):
         self.root = pathlib.Path(root)
@@ -70,13 +70,13 @@ class BareDebian:
         return BareDebian(root)
 
     def words(self, *options):
-        """The start of a command line that runs something in the system."""
+        """Returns the command prefix that runs a program in this system."""
         own = [] if HAS_SERVICE_MANAGER else ["--keep-unit"]
         return ["systemd-nspawn", "--quiet", "--register=no", *own, "--resolv-conf=off",
                 "--timezone=off", f"--directory={self.root}", *options]
 
     def run(self, *words, environment=None, user="root"):
-        """Runs a command to its end, with this machine's network: for what fetches packages."""
+        """Runs a command with the host's network, so that it can download packages."""
         variables = [f"--setenv={name}={value}" for name, value in (environment or {}).items()]
         try:
             return run(*self.words("--pipe", f"--user={user}", *variables), *words, env=ENVIRONMENT)
@@ -88,7 +88,7 @@ class BareDebian:
                         environment={"DEBIAN_FRONTEND": "noninteractive"})
 
     def forget(self):
-        """Removes what systemd-nspawn leaves behind where no service manager does."""
+        """Cleans up after systemd-nspawn if there is no service manager to do so."""
         if HAS_SERVICE_MANAGER:
             return
         with contextlib.suppress(OSError):
@@ -99,13 +99,13 @@ class BareDebian:
                 continue
             for mounted in ("/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"):
                 for group, _, _ in os.walk(f"{mounted}{path.rstrip('/')}/payload", topdown=False):
-                    with contextlib.suppress(OSError):  # Somebody else's.
+                    with contextlib.suppress(OSError):  # Belongs to another process.
                         os.rmdir(group)
 
 
 class Container:
-    """A running process of a bare Debian, with a network that has loopback alone, and what else is
-    run beside it. Without words the system is booted. Ends with its block."""
+    """A context manager for a running container with only a loopback network. Boots the system if
+    no command is given."""
 
     def __init__(self, system, *words, options=()):
         self.system = system
@@ -137,7 +137,7 @@ class Container:
             try:
                 self.stop()
             except subprocess.TimeoutExpired:
-                # The container would outlive systemd-nspawn, but not its own first process.
+                # Kill the container's init. Killing systemd-nspawn would leave it running.
                 os.kill(int(self.leader), signal.SIGKILL)
                 self.process.wait()
         self.system.forget()
@@ -149,7 +149,7 @@ class Container:
                 "runuser", f"--user={user}", "--", *words]
 
     def run(self, *words, **where):
-        """Runs a command beside the process; it must succeed."""
+        """Runs a command in the container. It must succeed."""
         return run(*self.words(*words, **where), timeout=120)
 
     def succeeds(self, *words, **where):
@@ -158,6 +158,6 @@ class Container:
                               timeout=120, check=False).returncode == 0
 
     def stop(self):
-        """Tells the process to end and returns its exit code."""
+        """Stops the process gracefully and returns its exit code."""
         self.process.terminate()
         return self.process.wait(120)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs the packages on a bare Debian 12 and uses them as its users do: the program, its manual
-and completion, the service under systemd, the library, and the image of packaging/Dockerfile.
+"""Installs the packages on a minimal Debian 12. Tests the program, man pages, completion, systemd
+service and library, and the image of packaging/Dockerfile.
 
 usage: bare_debian_test.py SOURCE_FOLDER FOLDER_OF_PACKAGES
 """
@@ -16,11 +16,11 @@ from dockerfile import Image
 
 SOURCE = pathlib.Path(sys.argv[1])
 PACKAGES = sorted(pathlib.Path(sys.argv[2]).glob("*.deb"))
-EXPOSURE_MAX = 20  # Of 100, as `systemd-analyze security` counts.
+EXPOSURE_MAX = 20  # Out of 100, as scored by `systemd-analyze security`.
 SHELLS = ("bash-completion", "fish", "zsh")
 COMPILING = ("cmake", "g++", "make", "pkg-config")
 SERVICE = ("dbus", "man-db", "systemd-sysv")
-# Completes at a terminal of its own, and waits for what comes.
+# Triggers completion in a pseudo-terminal and waits for the output.
 ZSH = r"""
 zmodload zsh/zpty
 zpty shell zsh -f -i
@@ -57,12 +57,12 @@ class AnImage(unittest.TestCase):
         return container.run(*words, user=self.image.user, environment=self.image.environment)
 
     def wait_for_health(self, container):
-        for _ in range(30):  # Each asks for a second where nobody listens.
+        for _ in range(30):  # Each attempt takes a second until the node listens.
             if container.succeeds(*self.image.health, user=self.image.user):
                 return
         self.fail(container.log.read_text())
 
-    def test_a_container_serves_keeps_its_data_and_stops_when_told_to(self):
+    def test_a_container_serves_keeps_its_data_and_stops_gracefully(self):
         with self.image.start() as container:
             self.wait_for_health(container)
             self.enter(container, "firn", "put", "user:1", "Alice")
@@ -80,7 +80,7 @@ class AnImage(unittest.TestCase):
         return (f"exec 3<>/dev/tcp/127.0.0.1/7301; printf 'GET {path} HTTP/1.0\\r\\n\\r\\n' >&3;"
                 " cat <&3")
 
-    def test_arguments_are_those_of_the_program(self):
+    def test_arguments_are_passed_to_the_program(self):
         with self.image.start("put", "--timeout", "0.1", "user:1", "Alice") as container:
             self.assertEqual(container.process.wait(60), 3)
         self.assertIn("firn put: unavailable", container.log.read_text())
@@ -123,14 +123,14 @@ class Installed(unittest.TestCase):
     def property(self, name):
         return self.systemctl("show", "--value", f"--property={name}", "firn").strip()
 
-    def test_the_program_runs_where_there_is_nothing_else(self):
+    def test_the_program_runs_on_a_minimal_system(self):
         self.assertRegex(self.version, r"^firn \d+\.\d+\.\d+\n")
 
     def test_the_service_waits_until_it_is_started(self):
         self.assertEqual(self.property("UnitFileState"), "disabled")
         self.assertEqual(self.property("NRestarts"), "0")
 
-    def test_the_service_does_all_that_a_node_does(self):
+    def test_the_service_runs_a_fully_working_node(self):
         self.start_for_good()
         self.run_there("firn", "put", "user:1", "Alice", user="nobody")
         for verb in (["flush"], ["compact", "--all"], ["stats"], ["status"]):
@@ -139,7 +139,7 @@ class Installed(unittest.TestCase):
                          "firn:firn 700\n")
         self.systemctl("reload", "firn")
         self.systemctl("kill", "--signal=KILL", "firn")
-        # The client goes on asking until the service is back.
+        # The client retries until the service is back.
         self.assertEqual(self.run_there("firn", "get", "--timeout", "60", "user:1"), "Alice\n")
         self.assertEqual(self.property("NRestarts"), "1")
         self.systemctl("stop", "firn")
@@ -149,7 +149,7 @@ class Installed(unittest.TestCase):
         self.assertIn("stopped", log)
         self.assertNotRegex(log, "error|warning")
 
-    def test_settings_that_make_no_sense_are_not_tried_again(self):
+    def test_settings_errors_do_not_cause_a_restart_loop(self):
         settings = self.machine.system.root / "etc/firn/firn.toml"
         text = settings.read_text("utf-8")
         settings.write_text(text + "memory = \"much\"\n", "utf-8")
@@ -159,7 +159,7 @@ class Installed(unittest.TestCase):
         settings.write_text(text, "utf-8")
         self.systemctl("reset-failed", "firn")
 
-    def test_an_upgrade_restarts_what_runs_and_keeps_settings(self):
+    def test_an_upgrade_restarts_a_running_service_and_keeps_settings(self):
         settings = self.machine.system.root / "etc/firn/firn.toml"
         settings.write_text(settings.read_text("utf-8") + "memory = \"128MiB\"\n", "utf-8")
         self.systemctl("stop", "firn")
@@ -172,7 +172,7 @@ class Installed(unittest.TestCase):
         self.assertNotEqual(self.property("MainPID"), before)
         self.assertIn("128MiB", settings.read_text("utf-8"))
 
-    def test_data_outlives_the_package_and_ends_when_it_is_purged(self):
+    def test_data_survives_removal_but_not_purge(self):
         data = self.machine.system.root / "var/lib/firn"
         self.start_for_good()
         self.run_there("firn", "put", "user:2", "Bob")
@@ -193,7 +193,7 @@ class Installed(unittest.TestCase):
         self.assertFalse(data.exists())
         self.reinstall()
 
-    def test_systemd_finds_nothing_wrong_with_the_unit(self):
+    def test_systemd_accepts_the_unit(self):
         self.assertEqual(self.run_there("systemd-analyze", "verify", "firn.service"), "")
         self.run_there("systemd-analyze", "security", f"--threshold={EXPOSURE_MAX}", "firn.service")
 

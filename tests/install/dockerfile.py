@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Carries out a Dockerfile in a bare Debian, step by step, and runs what comes of it: so a test of
-it needs no engine. Knows the instructions that packaging/Dockerfile has, and refuses others."""
+"""Interprets a Dockerfile in a minimal Debian and runs the result, so that the test needs no
+container engine. Supports only the instructions that packaging/Dockerfile uses."""
 import json
 import pathlib
 import re
@@ -13,14 +13,14 @@ BASE = "debian:12-slim"
 
 
 def instructions(text):
-    """Pairs of instruction and rest; continued lines are one."""
+    """Parses (instruction, arguments) pairs, joining continued lines."""
     lines = [line for line in text.splitlines() if not line.lstrip().startswith("#")]
     joined = re.sub(r"\\\n\s*", " ", "\n".join(lines))
     return [tuple(line.split(maxsplit=1)) for line in joined.splitlines() if line.strip()]
 
 
 class Image:
-    """What the steps leave: files, and how a container starts."""
+    """The build result: files and the container's start configuration."""
 
     def __init__(self, dockerfile, context, system):
         self.context = pathlib.Path(context)
@@ -78,8 +78,8 @@ class Image:
         self.command = json.loads(rest)
 
     def start(self, *arguments, hostname="db1"):
-        """`docker run`, with arguments instead of the image's own if there are any."""
-        hosts = f"127.0.0.1 localhost {hostname}\n"  # Engines write this file too.
+        """Like `docker run`. Arguments, if any, replace the image's defaults."""
+        hosts = f"127.0.0.1 localhost {hostname}\n"  # Container engines write this file too.
         (self.system.root / "etc/hosts").write_text(hosts, encoding="utf-8")
         options = [f"--user={self.user}", f"--chdir={self.folder}", f"--hostname={hostname}",
                    f"--kill-signal={self.stop_signal}"]

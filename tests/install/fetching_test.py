@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fetches Firn from a git URL into another project, as its source folder stands, and builds a
-program of that project.
+"""Fetches the current source tree by git URL into another project, and builds that project.
 
 usage: fetching_test.py SOURCE_FOLDER CMAKE_ARGUMENTS…
 """
@@ -17,7 +16,7 @@ ARGUMENTS = sys.argv[2:]
 
 
 def repository(root):
-    """A git repository of one commit: all that the source folder has and git does not ignore."""
+    """Creates a git repository with one commit of all source files that are not ignored."""
     names = run("git", "-C", SOURCE, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
     for name in filter(None, names.split("\0")):
         if (SOURCE / name).is_file():
@@ -31,7 +30,7 @@ def repository(root):
 
 
 class Fetched(unittest.TestCase):
-    def test_the_library_alone_comes_and_the_project_stays_as_it_was(self):
+    def test_adds_only_the_library_and_leaves_the_project_unchanged(self):
         with tempfile.TemporaryDirectory() as folder:
             root = pathlib.Path(folder)
             url = repository(root / "repository").as_uri()
@@ -41,7 +40,7 @@ class Fetched(unittest.TestCase):
             self.assertIn("Firn brings tests '' and folders 'src'", said)
             built = run("cmake", "--build", build, "--verbose")
             self.assertNotIn("warning:", built)
-            self.assertEqual(list(build.rglob("libfirn.so*")), [])  # Nobody asked for it.
+            self.assertEqual(list(build.rglob("libfirn.so*")), [])  # Not requested.
             self.assertEqual(run(build / "consumer", root / "db"), "user:1=Alice\n")
             run("cmake", "--install", build, "--prefix", root / "prefix")
             self.assertFalse((root / "prefix").exists())  # The project has no install rules.

@@ -56,7 +56,7 @@ class Installed(unittest.TestCase):
         self.check(build / "consumer")
         self.check(build / "consumer_shared")
 
-    def test_the_shared_library_asks_for_no_package_of_the_codecs(self):
+    def test_shared_library_needs_no_codec_packages(self):
         nothing = {"PKG_CONFIG_LIBDIR": str(self.root)}
         self.assertIn("-lfirn", self.flags("--cflags", "--libs", **nothing))
         build = self.root / "build_without"
@@ -74,7 +74,7 @@ class Installed(unittest.TestCase):
                 self.check(self.compile(CONSUMER / "main.cc", f"static_{compiler}", *libraries,
                                         compiler=compiler))
 
-    def test_the_first_example_of_the_readme_runs_as_it_stands(self):
+    def test_first_readme_example_runs_verbatim(self):
         example = re.search(r"```cpp\n(.*?)```", (SOURCE / "README.md").read_text("utf-8"), re.S)
         source = self.root / "example.cc"
         source.write_text(example[1], "utf-8")
@@ -88,7 +88,7 @@ class Installed(unittest.TestCase):
             with self.subTest(program=source.name):
                 self.check(self.compile(source, source.stem, *self.flags("--libs")))
 
-    def test_what_earlier_releases_exported_is_still_there(self):
+    def test_symbols_of_earlier_releases_are_still_exported(self):
         names = set(exported(self.library, demangled=False))
         lists = sorted(COMPAT.glob("symbols_*.txt"))
         self.assertTrue(lists)
@@ -98,7 +98,7 @@ class Installed(unittest.TestCase):
                 self.assertTrue(promised)
                 self.assertEqual(sorted(promised - names), [])
 
-    def test_options_may_be_named_alone_with_all_warnings_on(self):
+    def test_partial_option_initializers_compile_without_warnings(self):
         include = self.prefix / "include"
         for compiler in COMPILERS:
             for standard in ("c++20", "c++23"):
@@ -106,7 +106,7 @@ class Installed(unittest.TestCase):
                     run(compiler, f"-std={standard}", *PEDANTIC, "-fsyntax-only", "-I", include,
                         CONSUMER / "options.cc")
 
-    def test_each_public_header_stands_alone_and_names_the_language_that_it_needs(self):
+    def test_each_public_header_is_self_contained_and_checks_the_standard(self):
         include = self.prefix / "include"
         for header in sorted(include.rglob("*.h")):
             command = ["g++", "-fsyntax-only", "-I", include, "-include", header, "-x", "c++",
@@ -119,7 +119,8 @@ class Installed(unittest.TestCase):
                 continue
             first, *others = re.findall(r"error: (.*)", older.stderr)
             self.assertIn("Firn needs C++20", first)
-            self.assertEqual(len(others), 1, older.stderr)  # That the compilation ends there.
+            # Only the note that compilation stopped.
+            self.assertEqual(len(others), 1, older.stderr)
 
 
 if __name__ == "__main__":

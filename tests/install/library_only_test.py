@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds and installs the library alone (-DFIRN_SERVER=OFF), with the packages of the server hidden
-from the configuration, and looks at what came: which files, which names, which other libraries.
+"""Builds and installs only the library (-DFIRN_SERVER=OFF), with the server's dependencies hidden
+from CMake. Checks the installed files, symbols and library dependencies.
 
 usage: library_only_test.py SOURCE_FOLDER CMAKE_ARGUMENTS…
 """
@@ -16,7 +16,7 @@ from shared_object import defined, dynamic, exported, run, words_of_headers
 SOURCE = pathlib.Path(sys.argv[1])
 ARGUMENTS = sys.argv[2:]
 SERVER_PACKAGES = ("CLI11", "nlohmann_json", "GTest", "Protobuf", "gRPC")
-# All that the shared library may need; xxHash is compiled in.
+# The shared library's allowed dependencies. xxHash is compiled in.
 MAY_NEED = r"lib(lz4|zstd|stdc\+\+|m|gcc_s|c)\.so\.\d+|ld-linux-[\w-]+\.so\.\d+"
 INSTALLED = r"""include/firn/\w+\.h
 |lib/libfirn\.(a|so|so\.\d+\.\d+|so\.\d+\.\d+\.\d+)
@@ -30,7 +30,7 @@ class LibraryOnly(unittest.TestCase):
         cls.folder = tempfile.TemporaryDirectory()
         root = pathlib.Path(cls.folder.name)
         build, cls.prefix = root / "build", root / "prefix"
-        # Sources joined: headers take most of the time. Optimised as a whole, like a release.
+        # A unity build, because headers dominate compile time. Uses LTO, like a release.
         run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
             "-DFIRN_TESTS=OFF", "-DCMAKE_INSTALL_LIBDIR=lib", "-DCMAKE_UNITY_BUILD=ON",
             "-DCMAKE_UNITY_BUILD_BATCH_SIZE=6",
@@ -63,7 +63,7 @@ class LibraryOnly(unittest.TestCase):
         names = exported(self.library)
         self.assertTrue(any(name.startswith("firn::Database::Open(") for name in names), names)
         for name in names:
-            if name.startswith("firn_"):  # C's.
+            if name.startswith("firn_"):  # The C API.
                 self.assertIn(name, declared)
                 continue
             match = re.fullmatch(r"firn::((?:~?\w+::)*~?\w+).*", name)
@@ -72,7 +72,7 @@ class LibraryOnly(unittest.TestCase):
                 if not word.startswith("operator"):
                     self.assertIn(word.lstrip("~"), declared, name)
 
-    def test_folders_outside_the_prefix_stay_where_they_are(self):
+    def test_honors_install_folders_outside_the_prefix(self):
         with tempfile.TemporaryDirectory() as build:
             run("cmake", "-S", SOURCE, "-B", build, "-G", "Ninja", "-DFIRN_SERVER=OFF",
                 "-DFIRN_TESTS=OFF", "-DCMAKE_INSTALL_PREFIX=/firn",
@@ -93,7 +93,7 @@ class LibraryOnly(unittest.TestCase):
                     "-o", program)
                 self.assertEqual(run(program, f"{program}.db"), "user:1=Alice\n")
 
-    def test_the_static_library_holds_no_test_seam(self):
+    def test_static_library_contains_no_test_hooks(self):
         names = defined(self.archive)
         self.assertIn("firn::PosixFileSystem()", names)
         seams = [name for name in names

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the package for Node, runs its tests, the suite of abstract-level among them, and installs
-it into an empty project, where the README's example runs.
+"""Builds the Node.js package and runs its tests, including abstract-level's suite. Then installs it
+into an empty project and runs the README's example.
 
 usage: node_package_test.py SOURCE_FOLDER
 """
@@ -18,7 +18,7 @@ SOURCE = pathlib.Path(sys.argv[1])
 
 class Installed(unittest.TestCase):
     def check_sources(self, package):
-        """The linter sees them here alone, where Node's headers are."""
+        """Lints the binding here, because it needs the Node.js headers."""
         headers = [f"-isystem{package}/node_modules/{name}"
                    for name in ("node-addon-api", "node-api-headers/include")]
         run("clang-tidy-19", "--quiet", *package.glob("binding/*.cc"), "--", "-std=c++20",

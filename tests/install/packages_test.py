@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes Debian's packages of a build and looks into them, without installing them: that the manual,
-the completion and the settings say what the program says, and that nothing is missing.
+"""Builds the Debian packages and inspects them without installing. They must be complete, and the
+man pages, completion and config file must match the program.
 
 usage: packages_test.py BUILD_FOLDER
 """
@@ -17,7 +17,7 @@ from shared_object import run
 BUILD = pathlib.Path(sys.argv[1])
 PACKAGES = ("firn", "firn-leveldb", "libfirn0.2", "libfirn-dev")
 OPTION = re.compile(r"^  (?:-\w,)?(--[\w-]+)", re.M)
-# What bash says when the last of the words is to be completed.
+# Prints bash's completions for the last word.
 COMPLETE = """source "$1"; shift; compopt() { :; }
 COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); _firn; printf '%s\\n' "${COMPREPLY[@]}" """
 
@@ -45,7 +45,7 @@ class Packages(unittest.TestCase):
         return run(self.program, *words, "--help")
 
     def verbs(self):
-        """The words of every verb that has help, with what it says."""
+        """Lists every verb that has help, with its help text."""
         verbs = [()]
         while verbs:
             words = verbs.pop()
@@ -57,7 +57,7 @@ class Packages(unittest.TestCase):
     def field(self, package, name):
         return run("dpkg-deb", "--field", self.paths[package], name).strip()
 
-    def test_each_part_has_one_that_names_what_it_needs(self):
+    def test_each_component_has_a_package_that_declares_its_dependencies(self):
         self.assertEqual(sorted(self.paths), sorted(PACKAGES))
         for library in ("libc6", "libgrpc++1.51", "libzstd1"):
             self.assertIn(f"{library} (>=", self.field("firn", "Depends"))
@@ -66,7 +66,7 @@ class Packages(unittest.TestCase):
         self.assertIn(f"libfirn0.2 (= {self.field('firn', 'Version')})",
                       self.field("libfirn-dev", "Depends"))
 
-    def test_each_file_is_where_debian_has_it(self):
+    def test_files_follow_the_debian_layout(self):
         files = "\n".join(str(path.relative_to(self.files)) for path in self.files.rglob("*")
                           if not path.is_dir())
         for pattern in ("usr/lib/.*libfirn-leveldb.so",
@@ -78,7 +78,7 @@ class Packages(unittest.TestCase):
         self.assertNotIn(".debug_info", run("readelf", "-SW", self.program))
         self.assertTrue((self.files / "var/lib/firn").is_dir())
 
-    def test_scripts_of_the_packages_are_understood_by_the_shell(self):
+    def test_maintainer_scripts_are_valid_shell(self):
         control = self.files.parent / "control"
         run("dpkg-deb", "--control", self.paths["firn"], control)
         for name in ("postinst", "prerm", "postrm"):
@@ -104,7 +104,7 @@ class Packages(unittest.TestCase):
             offered = run("bash", "-c", COMPLETE, "bash", script, "firn", *words, "").split()
             self.assertEqual(offered, [verb for verb in verbs if verb != "bench"], f"{words}")
 
-    def test_the_settings_are_the_defaults_but_for_the_data(self):
+    def test_config_file_has_the_defaults_except_for_the_data_directory(self):
         settings = self.files / "etc/firn/firn.toml"
         shown = run(self.program, "config", "show", "--config", settings)
         changed = [line.split()[0] for line in shown.splitlines() if "# default" not in line]
@@ -114,10 +114,11 @@ class Packages(unittest.TestCase):
         all_set.write_text(text, "utf-8")
         again = run(self.program, "config", "show", "--config", all_set)
         left = [line.split()[0] for line in again.splitlines() if "# default" in line]
-        self.assertEqual(left, ["join-token"])  # A secret: others may read the file.
+        # Omitted: it is a secret, and others can read the file.
+        self.assertEqual(left, ["join-token"])
         self.assertEqual(*[re.sub(r" *#.*", "", text) for text in (shown, again)])
 
-    def test_the_unit_starts_the_program_with_those_settings(self):
+    def test_unit_starts_the_program_with_the_config_file(self):
         unit = (self.files / "usr/lib/systemd/system/firn.service").read_text("utf-8")
         program, *words = re.search(r"(?m)^ExecStart=(.*)$", unit)[1].split()
         self.assertTrue((self.files / program.lstrip("/")).exists())

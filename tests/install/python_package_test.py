@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs the Python package as a stranger does, into an environment that has nothing, outside the
-checkout: from a git address, or from its source distribution.
+"""Installs the Python package from a git URL or its source distribution, into an empty environment
+outside the checkout.
 
 usage: python_package_test.py SOURCE_FOLDER git|sdist
 """
@@ -34,13 +34,13 @@ except ImportError as error:
 
 
 def environment(folder):
-    """The interpreter of a new one."""
+    """Creates a virtual environment and returns its interpreter."""
     run("/usr/bin/python3", "-m", "venv", folder)
     return folder / "bin/python"
 
 
 def has_wheel(pip, requirement, version):
-    """Whether pip finds one for that version of Python."""
+    """Whether pip finds a wheel for that Python version."""
     return subprocess.run(
         [*pip, "install", "--dry-run", "--quiet", "--no-deps", "--ignore-installed", "--target=x",
          "--only-binary=:all:", f"--python-version={version}", requirement],
@@ -66,7 +66,7 @@ class Requirements(unittest.TestCase):
 
 
 class Installed(unittest.TestCase):
-    def test_the_example_runs_and_the_client_is_there_for_those_who_ask(self):
+    def test_the_example_runs_and_the_cluster_extra_provides_the_client(self):
         with tempfile.TemporaryDirectory() as folder:
             root = pathlib.Path(folder)
             source = repository(root / "repository")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a built library says about itself, as binutils read it."""
+"""Inspects built libraries with binutils."""
 import pathlib
 import re
 import subprocess
@@ -11,7 +11,7 @@ def run(*command, **options):
     """Runs a command that must succeed and returns what it printed."""
     done = subprocess.run([str(word) for word in command], text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options)
-    # What went wrong is said last, and reports of failed tests are cut at their end.
+    # The cause comes last in the output, but long failure reports lose their end.
     assert done.returncode == 0, (
         f"{command} ended with {done.returncode}:\n{done.stdout[-MESSAGE_MAX:]}")
     return done.stdout
@@ -23,7 +23,7 @@ def dynamic(library, tag):
 
 
 def exported(library, demangled=True):
-    """The names that a program may bind to, without their versions."""
+    """Returns the exported symbols, without versions."""
     lines = run("nm", "-DC" if demangled else "-D", "--defined-only", library).splitlines()
     # A version itself is an absolute symbol.
     return [re.sub("@.*", "", line.split(maxsplit=2)[2]) for line in lines if " A " not in line]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The program as its users have it: processes, signals, real files. One CTest test a file.
+# End-to-end tests of the program, with real processes, signals and files. One CTest test per file.
 foreach(name cli lifecycle open serve tls)
   firn_python_test(smoke.${name} quick SCRIPT ${name}_test.py)
 endforeach()

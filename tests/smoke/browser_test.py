@@ -14,7 +14,7 @@ BROWSER = shutil.which("chromium")
 
 
 def seen(address):
-    """What the page's elements have become after four seconds of its own time."""
+    """Returns the page's DOM after four seconds of virtual time."""
     shown = subprocess.run(
         [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=4000",
          "--dump-dom", address], capture_output=True, text=True, timeout=120, check=True)
@@ -28,7 +28,7 @@ class Pages(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.folder = pathlib.Path(folder.name)
 
-    def test_a_node_shows_where_it_stands(self):
+    def test_node_page_shows_its_status(self):
         ready = self.folder / "ready"
         any_port = "127.0.0.1:0"
         with subprocess.Popen([PROGRAM, "serve", "--data", self.folder / "n", "--listen", any_port,

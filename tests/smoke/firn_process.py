@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The program under test as a process, and a client of its line protocol.
+"""Runs the program under test, and speaks its line protocol.
 
-FIRN_PROGRAM in the environment names the program. Every wait has a limit; a node that outlives its
-test is killed.
+FIRN_PROGRAM names the program. Every wait has a timeout, and a node that outlives its test is
+killed.
 """
 import contextlib
 import json
@@ -16,19 +16,19 @@ INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
 
 
 def run(*arguments, program=PROGRAM, **options):
-    """Runs the program to its end and returns what subprocess.run does, with text."""
+    """Runs the program and returns its CompletedProcess, with text output."""
     return subprocess.run([program, *arguments], capture_output=True, text=True,
                           timeout=SECONDS_MAX, check=False, **options)
 
 
 def line_of(body):
-    """The line that carries `body`, as bytes."""
+    """Encodes `body` as a protocol line."""
     message = {"src": "c1", "dest": "n1", "body": body}
     return json.dumps(message, separators=(",", ":")).encode() + b"\n"
 
 
 class Node:
-    """A running node. Its messages are numbered by this class."""
+    """A running node. This class assigns the message ids."""
 
     def __init__(self, directory=None, **environment):
         arguments = [PROGRAM, "node"] + (["--data", directory] if directory else [])
@@ -50,7 +50,7 @@ class Node:
         self.reports.close()
 
     def send(self, **body):
-        """Writes one message without waiting for its answer; returns its number."""
+        """Sends one message without waiting for the response, and returns its id."""
         self.next_id += 1
         self.process.stdin.write(line_of({"msg_id": self.next_id, **body}))
         return self.next_id

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Input that nobody should send: a clear answer or a report for each line, and the node lives on.
+"""Tests malformed input: each line gets a clear response or error report, and the node survives.
 
-Every line of standard output is also compared with what Python's json prints for it: separators,
-escapes and numbers are the same.
+Every output line must also match Python's json module in separators, escapes and numbers.
 """
 import json
 import random
@@ -12,9 +11,9 @@ from firn_process import INIT, Node, SECONDS_MAX, line_of
 
 
 def converse(data):
-    """Gives a fresh node `data`; returns the bodies of its answers and its reports."""
+    """Feeds `data` to a fresh node. Returns the response bodies and error reports."""
     with Node() as node:
-        # Small enough answers, so that one exchange without a second thread cannot block.
+        # The responses are small enough that a single-threaded exchange cannot block.
         output, _ = node.process.communicate(data, timeout=SECONDS_MAX)
         assert node.process.returncode == 0, node.report()
         lines = output.decode("ascii").splitlines()
@@ -31,7 +30,7 @@ END = line_of({"msg_id": 99, "type": "memtable_get", "key": "still there"})
 
 class HostileInput(unittest.TestCase):
     def answer_to(self, line):
-        """The answers and reports that a line gets between an init and a last message."""
+        """Returns the responses and reports for a line sent between init and a final message."""
         answers, reports = converse(START + line + b"\n" + END)
         self.assertEqual(answers[0]["type"], "init_ok")
         self.assertEqual(answers[-1]["in_reply_to"], 99)
@@ -51,7 +50,7 @@ class HostileInput(unittest.TestCase):
         self.assertTrue(reports[0].startswith("firn node: line 2: "), reports)
         self.assertIn(text, reports[0])
 
-    def test_a_line_of_16_mebibytes_is_a_line(self):
+    def test_accepts_a_line_of_16_mebibytes(self):
         value = "v" * (16 << 20)
         answers, reports = converse(
             START + line_of({"msg_id": 2, "type": "memtable_put", "key": "k", "value": value}) +
@@ -69,13 +68,13 @@ class HostileInput(unittest.TestCase):
                      b'{"src": "c1", "body": {"type": "stats"}}'):
             self.assert_reported(line, "skipped")
 
-    def test_text_that_is_not_unicode_is_refused(self):
+    def test_rejects_invalid_unicode(self):
         body = b'{"src": "c1", "dest": "n1", "body": {"type": "memtable_put", "msg_id": 2, '
         self.assert_refused(body + b'"key": "\xff", "value": ""}}', "not UTF-8 at byte")
         self.assert_refused(body + b'"key": "\xed\xa0\x80", "value": ""}}', "not UTF-8 at byte")
         self.assert_refused(body + b'"key": "\\ud800", "value": ""}}', "lone surrogate at byte")
 
-    def test_excess_and_ambiguity_are_refused(self):
+    def test_rejects_excessive_and_ambiguous_input(self):
         body = b'{"src": "c1", "dest": "n1", "body": {"type": "memtable_put", "msg_id": 2, '
         deep = b"[" * 500_000 + b"]" * 500_000
         self.assert_refused(body + b'"key": "k", "value": ' + deep + b"}}", "nested deeper")
@@ -83,7 +82,7 @@ class HostileInput(unittest.TestCase):
         self.assert_refused(body + b'"key": "k", "value": [' + b"1," * 300_000 + b"1]}}",
                             "more than 262144 values")
 
-    def test_noise_never_ends_it(self):
+    def test_survives_random_input(self):
         noise = random.Random(5)
         line = line_of({"msg_id": 2, "type": "memtable_put", "key": "k\u00fc", "value": "v"})
         data = bytearray()

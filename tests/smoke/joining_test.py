@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may join, move and remove members once users are enabled: nodes that prove who they are by a
-certificate or their own key, and root. No node passes on a token."""
+"""With authentication enabled, only root and nodes with a certificate or their own key may add,
+move and remove members. No node forwards a token."""
 import concurrent.futures
 import json
 import os
@@ -19,7 +19,7 @@ PASSWORD = {"name": "root", "password": "secret"}
 
 
 class FalseLeader(grpc.GenericRpcHandler):
-    """A server of somebody else. Notes the metadata of each call, and answers none."""
+    """An impostor that records each call's metadata and serves none."""
 
     def __init__(self):
         self.heard = []
@@ -43,7 +43,7 @@ class JoiningTest(unittest.TestCase):
         return Server(folder, "--etcd-listen", ANY_PORT, *arguments, **environment)
 
     def peer_certificate(self, name="certs"):
-        """For any node on this machine, by an authority of this name."""
+        """Issues a certificate for any local node, signed by the named CA."""
         folder = os.path.join(self.directory, name)
         if not os.path.exists(folder):
             subprocess.run([PROGRAM, "cert", "dev", "--directory", folder, "--nodes", "1"],
@@ -59,8 +59,8 @@ class JoiningTest(unittest.TestCase):
             return json.load(answer)
 
     def enable_users(self, server):
-        """Returns a token of root."""
-        server.put(b"key", b"value")  # There is a leader.
+        """Returns a root token."""
+        server.put(b"key", b"value")  # Waits for a leader.
         self.post(server, "auth/user/add", PASSWORD)
         self.post(server, "auth/role/add", {"name": "root"})
         self.post(server, "auth/user/grant", {"user": "root", "role": "root"})
@@ -81,7 +81,7 @@ class JoiningTest(unittest.TestCase):
         self.until(lambda: count == sum(not member.is_learner
                                         for member in self.members(servers[0])), *servers)
 
-    def test_a_certificate_of_a_node_is_enough_and_a_member_may_move(self):
+    def test_peer_certificate_allows_joining_and_moving(self):
         peer = self.peer_certificate()
         with self.server("one", *peer) as one:
             self.enable_users(one)
@@ -96,7 +96,7 @@ class JoiningTest(unittest.TestCase):
                 self.assertNotIn(former, [member.peer_address for member in self.members(one)])
                 self.assertEqual(len(self.members(one)), 2)
 
-    def test_a_token_of_root_lets_a_node_in_through_any_member(self):
+    def test_root_token_allows_joining_through_any_member(self):
         with self.server("one") as one:
             token = self.enable_users(one)
             with self.server("two", "--join", one.ready["client"], FIRN_JOIN_TOKEN=token) as two:
@@ -109,7 +109,7 @@ class JoiningTest(unittest.TestCase):
                     self.await_voters(3, one, two, three)
                     self.assertNotIn(token, one.report() + two.report() + three.report())
 
-    def test_a_stranger_is_refused_and_told_what_it_takes(self):
+    def test_unauthenticated_node_is_rejected_with_advice(self):
         with self.server("one") as one:
             self.enable_users(one)
             for environment in ({}, {"FIRN_JOIN_TOKEN": "root.0123"}):
@@ -118,7 +118,7 @@ class JoiningTest(unittest.TestCase):
                         pass
             self.assertEqual(len(self.members(one)), 1)
 
-    def test_a_certificate_of_another_authority_is_refused(self):
+    def test_rejects_a_certificate_from_another_ca(self):
         with self.server("one", *self.peer_certificate()) as one:
             self.enable_users(one)
             with self.assertRaisesRegex(AssertionError, "certificate does not count"):
@@ -127,7 +127,7 @@ class JoiningTest(unittest.TestCase):
                     pass
             self.assertEqual(len(self.members(one)), 1)
 
-    def test_who_poses_as_the_leader_hears_no_token(self):
+    def test_false_leader_receives_no_token(self):
         with self.server("one") as one:
             token = self.enable_users(one)
             join = {"FIRN_JOIN_TOKEN": token}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""kill -9 in the middle of a stream: every write that was answered is there after a start.
+"""Sends SIGKILL during a stream of writes. Every acknowledged write must survive the restart.
 
-FIRN_SOAK_MINUTES makes the rounds go on for so long.
+FIRN_SOAK_MINUTES sets how long to repeat.
 """
 import os
 import random
@@ -23,7 +23,7 @@ class Kill(unittest.TestCase):
         self.directory = os.path.join(parent.name, "data")
         self.seed = int(os.environ.get("FIRN_SEED", time.time_ns() % 2**32))
         self.random = random.Random(self.seed)
-        # What a key may hold: the last answered value and those sent after it. None: absent.
+        # Each key's possible values: the last acknowledged and any later ones. None means absent.
         self.possible = {}
 
     def stream(self, node):
@@ -61,7 +61,7 @@ class Kill(unittest.TestCase):
                 self.assertIn(node.receive()["type"], ("memtable_put_ok", "memtable_delete_ok"))
                 answered += 1
             node.process.kill()
-            # Answers that were on their way count too.
+            # Responses in flight count too.
             while node.receive() is not None:
                 answered += 1
             writer.join()
@@ -82,7 +82,7 @@ class Kill(unittest.TestCase):
             key = self.random.choice(sorted(found))
             self.assertEqual(node.ask(type="memtable_get", key=key)["value"], found[key])
 
-    def test_no_answered_write_is_lost(self):
+    def test_no_acknowledged_write_is_lost(self):
         end = time.monotonic() + 60 * float(os.environ.get("FIRN_SOAK_MINUTES", 0))
         rounds = answered = 0
         while rounds < ROUNDS or time.monotonic() < end:
@@ -95,7 +95,7 @@ class Kill(unittest.TestCase):
         print(f"{rounds} kills, {answered} answered writes, all there; seed {self.seed}")
         self.assertGreater(answered, 0)
 
-    def test_no_answered_log_entry_is_lost(self):
+    def test_no_acknowledged_log_entry_is_lost(self):
         offsets = {}
         for number in range(4):
             with Node(self.directory) as node:

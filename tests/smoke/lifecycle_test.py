@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a node begins and ends: end of input, signals, its temporary directory, answers at once."""
+"""Tests a node's lifecycle: end of input, signals, its temporary directory and prompt responses."""
 import os
 import signal
 import tempfile
@@ -17,7 +17,7 @@ class Lifecycle(unittest.TestCase):
     def temporary(self):
         return os.listdir(self.parent)
 
-    def test_the_end_of_input_is_the_end_and_leaves_nothing(self):
+    def test_exits_and_cleans_up_at_end_of_input(self):
         with Node(TMPDIR=self.parent) as node:
             node.init()
             node.ask(type="memtable_put", key="a", value="1")
@@ -27,7 +27,7 @@ class Lifecycle(unittest.TestCase):
             self.assertEqual(self.temporary(), [])
             self.assertEqual(node.report(), "")
 
-    def test_signals_end_it_cleanly(self):
+    def test_exits_cleanly_on_signals(self):
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             with self.subTest(signal=number), Node(TMPDIR=self.parent) as node:
                 node.init()
@@ -37,7 +37,7 @@ class Lifecycle(unittest.TestCase):
                 self.assertEqual(self.temporary(), [])
                 self.assertIsNone(node.receive())
 
-    def test_a_signal_in_mid_stream_keeps_what_was_answered(self):
+    def test_signal_in_mid_stream_keeps_acknowledged_writes(self):
         directory = os.path.join(self.parent, "data")
         with Node(directory) as node:
             node.init()
@@ -58,20 +58,20 @@ class Lifecycle(unittest.TestCase):
             self.assertEqual([entry["key"] for entry in entries],
                              [f"{i:04}" for i in range(answered)])
 
-    def test_a_signal_gets_through_while_nobody_reads_the_answers(self):
+    def test_handles_a_signal_while_output_is_blocked(self):
         with Node(TMPDIR=self.parent) as node:
             node.init()
             node.ask(type="memtable_put", key="large", value="v" * (4 << 20))
             node.send(type="memtable_get", key="large")
             node.process.stdin.flush()
-            # One byte shows that the node is in the middle of the answer, which no pipe holds.
+            # After one byte, the node is blocked on a response that exceeds the pipe buffer.
             self.assertEqual(node.process.stdout.read(1), b"{")
             node.process.send_signal(signal.SIGTERM)
             self.assertEqual(node.process.wait(SECONDS_MAX), 1)
             self.assertIn("answers that nobody read", node.report())
             self.assertEqual(self.temporary(), [])
 
-    def test_a_reader_that_goes_away_ends_it_with_an_error(self):
+    def test_exits_with_an_error_when_output_is_closed(self):
         with Node(TMPDIR=self.parent) as node:
             node.init()
             node.process.stdout.close()
@@ -90,7 +90,7 @@ class Lifecycle(unittest.TestCase):
                 self.assertIn("busy: ", second.report())
             self.assertEqual(first.ask(type="memtable_put", key="a", value="1")["size_bytes"], 2)
 
-    def test_a_named_directory_stays(self):
+    def test_keeps_an_explicit_directory(self):
         directory = os.path.join(self.parent, "data")
         for expected in (None, "1", "1"):
             with Node(directory) as node:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The alert rules and the dashboard: promtool understands them, and they ask for what a node tells.
-Left out where promtool is missing."""
+"""Checks that promtool accepts the alert rules and the dashboard, and that they use only exported
+metrics. Skipped without promtool."""
 import json
 import os
 import pathlib
@@ -19,7 +19,7 @@ POLL_SECONDS = 0.02
 
 
 def metrics_of_a_node():
-    """The names on the page of a node that leads and has taken a write."""
+    """Returns the metric names of a leader that has served a write."""
     with tempfile.TemporaryDirectory() as directory:
         ready = pathlib.Path(directory, "ready")
         environment = {name: value for name, value in os.environ.items()
@@ -57,7 +57,7 @@ class Monitoring(unittest.TestCase):
                               timeout=SECONDS_MAX, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def test_rules_and_dashboard_are_understood(self):
+    def test_rules_and_dashboard_are_valid(self):
         self.check(MONITORING / "alerts.yml")
         rules = [{"record": f"panel{number}", "expr": expression}
                  for number, expression in enumerate(dashboard_expressions())]
@@ -66,7 +66,7 @@ class Monitoring(unittest.TestCase):
             path.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
             self.check(path)
 
-    def test_they_ask_for_what_a_node_tells(self):
+    def test_queries_use_only_exported_metrics(self):
         told = metrics_of_a_node()
         asked = set(re.findall(r"firn_\w+", " ".join(dashboard_expressions())))
         for line in (MONITORING / "alerts.yml").read_text().splitlines():

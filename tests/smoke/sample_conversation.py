@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Plays a conversation with `firn node`: what is asked, what is answered, and what it shows.
+"""Plays a sample conversation with `firn node`, and explains each request and response.
 
 Usage: sample_conversation.py PROGRAM. Exits with 1 if an answer is an error or is missing.
 """

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`firn serve` as a process: how it starts, says so, stops when told to, and what it still knows
-after kill -9. Every wait has a limit; a server that outlives its test is killed."""
+"""Tests `firn serve` as a process: startup, readiness, shutdown, and recovery after kill -9. Every
+wait has a timeout, and a server that outlives its test is killed."""
 import json
 import os
 import pathlib
@@ -22,7 +22,7 @@ ANY_PORT = "127.0.0.1:0"
 
 
 def clean_environment(**more):
-    """Without the variables of the tests, which a server would take for settings."""
+    """Omits the tests' variables, which a server would read as settings."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("FIRN_")}
     return {**kept, **more}
 
@@ -30,7 +30,7 @@ def clean_environment(**more):
 class Server:
     """A running server in `directory`."""
 
-    prepare = None  # What its process does before it becomes the server.
+    prepare = None  # Runs in the child before exec.
 
     def __init__(self, directory, *arguments, **environment):
         self.ready_file = pathlib.Path(directory, "ready")
@@ -71,7 +71,7 @@ class Server:
         return self.reports.read().decode(errors="replace")
 
     def put(self, key, value):
-        """Once the node leads."""
+        """Writes a key once the node is the leader."""
         deadline = time.monotonic() + SECONDS_MAX
         while True:
             try:
@@ -118,14 +118,14 @@ class Serve(unittest.TestCase):
         self.addCleanup(parent.cleanup)
         self.directory = parent.name
 
-    def test_it_needs_no_standard_streams(self):
-        for _ in range(2):  # What is there has to open again.
+    def test_runs_without_standard_streams(self):
+        for _ in range(2):  # The second run must reopen the data.
             with ServerWithoutStreams(self.directory) as server:
                 server.put(b"hello", b"world")
                 self.assertEqual(server.get(b"hello").value, b"world")
                 self.assertEqual(server.stop(), 0)
 
-    def test_a_signal_that_is_ignored_at_the_start_stays_so(self):
+    def test_signal_ignored_at_startup_stays_ignored(self):
         with ServerOfNohup(self.directory) as server:
             server.process.send_signal(signal.SIGHUP)
             server.put(b"hello", b"world")
@@ -147,12 +147,12 @@ class Serve(unittest.TestCase):
             for path in paths:
                 self.assertEqual(os.stat(path).st_mode & 0o077, 0, path)
             self.assertEqual(os.stat(server.ready_file).st_mode & 0o444, 0o444)
-        os.chmod(data, 0o755)  # As earlier releases made it.
+        os.chmod(data, 0o755)  # The mode that earlier releases used.
         with Server(self.directory) as server:
             self.assertEqual(os.stat(data).st_mode & 0o777, 0o700)
             self.assertIn("was open to other users", server.report())
 
-    def test_a_hangup_reads_the_log_level_again(self):
+    def test_sighup_reloads_the_log_level(self):
         path = pathlib.Path(self.directory, "firn.toml")
         path.write_text('log-level = "info"\n')
         with Server(self.directory, "--config", str(path)) as server:
@@ -173,7 +173,7 @@ class Serve(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, server.report())
             time.sleep(POLL_SECONDS)
 
-    def test_the_commands_of_the_greeting_work_under_tls(self):
+    def test_commands_in_the_startup_banner_work_with_tls(self):
         subprocess.run([PROGRAM, "cert", "dev", "--directory", "certs", "--nodes", "1"], check=True,
                        capture_output=True, timeout=SECONDS_MAX, cwd=self.directory)
         certificate = os.path.join(self.directory, "certs", "node-1")
@@ -192,11 +192,11 @@ class Serve(unittest.TestCase):
             self.assertIn("--peer-tls-ca", commands[2])
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root, for a network without IPv6")
-    def test_one_of_the_addresses_of_a_name_is_enough(self):
+    def test_one_usable_address_of_a_host_name_is_enough(self):
         hosts = pathlib.Path(self.directory, "hosts")
         hosts.write_text("::1 localhost\n127.0.0.1 localhost\n127.0.0.1 localhost\n")
         ready = pathlib.Path(self.directory, "ready")
-        # A network and mounts of its own, which end with the server.
+        # Private network and mount namespaces, which disappear with the server.
         inside = (f"mount --bind {hosts} /etc/hosts && ip link set lo up && "
                   "echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6 && "
                   f"exec {os.path.abspath(PROGRAM)} serve --data {self.directory}/data "
@@ -216,7 +216,7 @@ class Serve(unittest.TestCase):
                 server.kill()
                 server.wait(SECONDS_MAX)
 
-    def test_what_was_put_is_there_after_a_clean_stop(self):
+    def test_writes_survive_a_clean_shutdown(self):
         for number in (signal.SIGTERM, signal.SIGINT):
             with self.subTest(signal=number):
                 with Server(self.directory) as server:
@@ -226,7 +226,7 @@ class Serve(unittest.TestCase):
                 with Server(self.directory) as server:
                     self.assertEqual(server.get(b"hello").value, b"world")
 
-    def test_process_durability_survives_kill_9_and_says_when_the_machine_has_not(self):
+    def test_process_durability_survives_kill_9_and_reports_a_machine_crash(self):
         process = ("--durability", "process")
         for number in range(2):
             with Server(self.directory, *process) as server:
@@ -244,7 +244,7 @@ class Serve(unittest.TestCase):
             self.assertIn("the machine has started again", server.report())
             self.assertEqual(list(data.glob("UNSYNCED-*")), [])
 
-    def test_every_acknowledged_put_is_there_after_kill_9(self):
+    def test_acknowledged_puts_survive_kill_9(self):
         written = 0
         for _ in range(3):
             with Server(self.directory) as server:
@@ -256,7 +256,7 @@ class Serve(unittest.TestCase):
                 server.process.kill()
                 server.process.wait(SECONDS_MAX)
 
-    def test_puts_under_way_at_a_stop_are_answered_or_refused_and_none_is_lost(self):
+    def test_puts_in_flight_at_shutdown_are_kept_or_rejected(self):
         with Server(self.directory) as server:
             server.put(b"warm", b"up")
             calls = [server.kv.Put.future(kv_pb2.PutRequest(key=b"k%d" % i, value=b"v"),
@@ -267,7 +267,7 @@ class Serve(unittest.TestCase):
             for i in acknowledged:
                 self.assertTrue(server.get(b"k%d" % i).found, i)
 
-    def test_the_same_node_comes_back_on_the_same_ports(self):
+    def test_node_restarts_with_the_same_identity_and_ports(self):
         with Server(self.directory) as first:
             self.assertEqual(first.stop(), 0)
             ready = first.ready
@@ -285,7 +285,7 @@ class Serve(unittest.TestCase):
             self.assertEqual(other.returncode, 1)
             self.assertIn("firn serve: ", other.stderr)
 
-    def test_settings_that_make_no_sense_are_a_matter_of_usage(self):
+    def test_invalid_settings_are_usage_errors(self):
         for arguments, environment, told in (
                 (["--lisen", "x"], {}, "--lisen"),
                 (["--memory", "lots"], {}, "64MiB"),
@@ -299,7 +299,7 @@ class Serve(unittest.TestCase):
                 self.assertIn(told, run.stderr)
         self.assertEqual(os.listdir(self.directory), [])
 
-    def test_config_show_tells_where_values_come_from(self):
+    def test_config_show_reports_the_source_of_each_value(self):
         path = pathlib.Path(self.directory, "firn.toml")
         path.write_text('memory = "1GiB"\n')
         run = subprocess.run([PROGRAM, "config", "show", "--config", str(path), "--data", "here"],
@@ -311,14 +311,14 @@ class Serve(unittest.TestCase):
         self.assertIn("environment FIRN_DRAIN", lines["drain"])
         self.assertIn("flag --data", lines["data"])
         self.assertIn("# default", lines["listen"])
-        path.write_text(run.stdout)  # The file takes back what was shown.
+        path.write_text(run.stdout)  # The output is a valid config file.
         again = subprocess.run([PROGRAM, "config", "show", "--config", str(path)],
                                env=clean_environment(), capture_output=True, text=True,
                                timeout=SECONDS_MAX, check=True)
         self.assertEqual([line.split("  #")[0].strip() for line in again.stdout.splitlines()],
                          [line.split("  #")[0].strip() for line in run.stdout.splitlines()])
 
-    def test_the_service_manager_is_told(self):
+    def test_notifies_the_service_manager(self):
         path = os.path.join(self.directory, "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             manager.bind(path)
@@ -328,13 +328,13 @@ class Serve(unittest.TestCase):
                 self.assertEqual(server.stop(), 0)
                 self.assertEqual(manager.recv(100), b"STOPPING=1")
 
-    def test_three_nodes_survive_the_kill_of_one(self):
+    def test_three_nodes_survive_one_being_killed(self):
         servers = []
         try:
             first = Server(self.directory).__enter__()
             servers.append(first)
             first.put(b"k", b"v")
-            proxy = socket.socket()  # Nobody listens there: nodes reach each other without it.
+            proxy = socket.socket()  # A dead proxy: nodes must connect to each other directly.
             self.addCleanup(proxy.close)
             proxy.bind(("127.0.0.1", 0))
             for name in ("second", "third"):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A million puts at full speed. The rate is printed, not judged: machines differ. Memory is judged.
+"""Streams a million puts and checks memory use. Throughput varies by machine, so it is only
+printed.
 
 FIRN_STREAM_LINES changes the number.
 """
@@ -13,12 +14,12 @@ import unittest
 from firn_process import INIT, PROGRAM, line_of
 
 LINES = int(os.environ.get("FIRN_STREAM_LINES", 1_000_000))
-# The node's budget is 256 MiB and a quarter more; sanitizers and mapped log pages take their share.
+# The node's budget is 256 MiB plus 25%. Sanitizers and mapped log pages add to that.
 RESIDENT_BYTES_MAX = 1 << 30
 
 
 class Stream(unittest.TestCase):
-    def test_streams_through_in_bounded_memory(self):
+    def test_streams_in_bounded_memory(self):
         with tempfile.TemporaryFile() as lines, tempfile.TemporaryFile() as answers:
             lines.write(line_of({"msg_id": 0, **INIT}))
             step = 7_368_787  # A prime: visits the keys in an order that looks random.

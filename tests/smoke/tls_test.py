@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificates of a running server: replaced while it serves, held against the right authority by
-a node that joins; and what gRPC has to say stands in the server's own log."""
+"""Tests certificate rotation on a running server, CA verification by a joining node, and that gRPC
+logs to the server's log."""
 import os
 import re
 import socket
@@ -18,14 +18,14 @@ class CertificatesTest(unittest.TestCase):
         self.directory = self.enterContext(tempfile.TemporaryDirectory(prefix="firn-tls-"))
 
     def authority(self, name):
-        """Of a new authority: the folder with its certificate and that of a node."""
+        """Creates a CA. Returns the folder with its certificate and a node's."""
         folder = os.path.join(self.directory, name)
         subprocess.run([PROGRAM, "cert", "dev", "--directory", folder, "--nodes", "1"], check=True,
                        capture_output=True, timeout=SECONDS_MAX)
         return folder
 
     def server(self, node, clients, peers, *arguments):
-        """Its own folder, the authority of what clients are shown, that of the peers."""
+        """Takes the server's folder, the CA for its client port, and the CA for its peers."""
         os.makedirs(os.path.join(self.directory, node), exist_ok=True)
         return Server(os.path.join(self.directory, node),
                       "--tls-certificate", f"{clients}/node-1.pem",
@@ -40,7 +40,7 @@ class CertificatesTest(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, server.report())
             time.sleep(POLL_SECONDS)
 
-    def test_clients_are_shown_a_replaced_certificate_without_a_restart(self):
+    def test_rotates_the_certificate_without_a_restart(self):
         old, new = self.authority("old"), self.authority("new")
         with self.server("node", old, old) as server:
             host, port = server.ready["client"].rsplit(":", 1)
@@ -61,8 +61,8 @@ class CertificatesTest(unittest.TestCase):
                                  timeout=SECONDS_MAX)
             self.assertEqual(ask.returncode, 0, ask.stderr)
 
-    def test_a_start_that_fails_founds_no_cluster(self):
-        """Else the next one, corrected and told whom to join, would go on with it."""
+    def test_failed_start_does_not_bootstrap_a_cluster(self):
+        """Otherwise a corrected start would keep that cluster instead of joining another."""
         one, other = self.authority("one"), self.authority("other")
         os.replace(f"{other}/node-1.key", f"{one}/node-1.key")
         with self.assertRaisesRegex(AssertionError, "are no certificate with its key"):
@@ -70,7 +70,7 @@ class CertificatesTest(unittest.TestCase):
                 pass
         self.assertFalse(os.path.exists(os.path.join(self.directory, "node", "data", "IDENTITY")))
 
-    def test_grpc_speaks_in_the_log_of_the_server(self):
+    def test_grpc_logs_to_the_server_log(self):
         authority = self.authority("authority")
         with self.server("node", authority, authority) as server:
             host, port = server.ready["client"].rsplit(":", 1)
@@ -80,7 +80,7 @@ class CertificatesTest(unittest.TestCase):
             line = re.compile(r"^\S+Z (info|warning) grpc what=.*andshake", re.MULTILINE)
             self.until(lambda: line.search(server.report()), server)
 
-    def test_a_node_that_joins_holds_the_servers_against_tls_ca(self):
+    def test_joining_node_verifies_servers_against_tls_ca(self):
         clients, peers = self.authority("clients"), self.authority("peers")
         with self.server("first", clients, peers) as first:
             join = ("--join", first.ready["client"])

@@ -31,7 +31,7 @@ async def test_keys_and_values_are_text_or_bytes():
     assert world.request(2).key == b"\xff"
 
 
-async def test_the_leader_is_followed_at_once_and_kept():
+async def test_follows_a_redirect_immediately_and_remembers_the_leader():
     world = ScriptedWorld(fails_because(Reason.NOT_LEADER, "x:9"), FOUND, FOUND)
     client = client_in(world)
     await client.Get(key="k")
@@ -41,7 +41,7 @@ async def test_the_leader_is_followed_at_once_and_kept():
     assert client.leader == "x:9"
 
 
-async def test_the_others_are_asked_in_turn_while_there_is_no_leader():
+async def test_tries_nodes_round_robin_without_a_leader():
     world = ScriptedWorld(NO_LEADER, LOST, fails_because(Reason.DRAINING), FOUND)
     await client_in(world).Get(key="k")
     assert world.asked == ["a:1", "b:2", "c:3", "a:1"]
@@ -49,28 +49,28 @@ async def test_the_others_are_asked_in_turn_while_there_is_no_leader():
     assert [may_forward for *_, may_forward in world.sent] == [False, False, False, True]
 
 
-async def test_nodes_that_name_each_other_are_not_followed_for_ever():
+async def test_backs_off_in_a_redirect_loop():
     world = ScriptedWorld(*(fails_because(Reason.NOT_LEADER, node) for node in ["x:9", "y:9"] * 2),
                           FOUND)
     await client_in(world).Get(key="k")
     assert len(world.waits) == 1
 
 
-async def test_time_runs_out():
+async def test_gives_up_at_the_deadline():
     world = ScriptedWorld()
     with pytest.raises(firn.Unavailable, match="as scripted"):
         await client_in(world).Get(key="k")
     assert 9 < world.now <= 10
 
 
-async def test_an_overloaded_node_is_given_the_time_it_asks_for():
+async def test_honors_retry_after():
     world = ScriptedWorld(fails_because(Reason.OVERLOADED, retry_after=0.7), FOUND)
     await client_in(world).Get(key="k")
     assert world.asked == ["a:1", "a:1"]
     assert world.waits[0] >= 0.7
 
 
-async def test_a_silent_attempt_does_not_hide_why_the_node_is_busy():
+async def test_error_keeps_the_overload_reason_after_a_lost_response():
     full = fails_because(Reason.OVERLOADED)
     full.text = "the disk is full"
     world = ScriptedWorld(SESSION, full, *[LOST] * 1000)
@@ -79,7 +79,7 @@ async def test_a_silent_attempt_does_not_hide_why_the_node_is_busy():
         await client_in(world).Put(key="k", value="v")
 
 
-async def test_a_write_is_sent_again_under_the_same_id():
+async def test_retried_write_keeps_its_request_id():
     world = ScriptedWorld(SESSION, fails_because(Reason.OUTCOME_UNKNOWN), LOST,
                           fails_because(Reason.NODE_STOPPED), WRITTEN, WRITTEN)
     client = client_in(world)
@@ -90,21 +90,21 @@ async def test_a_write_is_sent_again_under_the_same_id():
     assert ids == [(7, 1)] * 4 + [(7, 2)]
 
 
-async def test_a_write_without_id_that_was_perhaps_done_is_not_repeated():
+async def test_ambiguous_write_without_an_id_is_not_retried():
     world = ScriptedWorld(NO_LEADER, LOST)
     with pytest.raises(firn.UnknownOutcome):
         await client_in(world, request_ids=False).Put(key="k", value="v")
     assert len(world.sent) == 2
 
 
-async def test_a_membership_change_that_was_perhaps_done_is_not_repeated():
+async def test_ambiguous_membership_change_is_not_retried():
     world = ScriptedWorld(NO_LEADER, LOST)
     with pytest.raises(firn.UnknownOutcome):
         await client_in(world).RemoveMember(node_id=3)
     assert len(world.sent) == 2
 
 
-async def test_a_membership_change_that_never_left_is_repeated():
+async def test_unsent_membership_change_is_retried():
     """This happens when the first endpoint is the dead node being removed."""
     world = ScriptedWorld(NOT_SENT, fails_because(Reason.NOT_LEADER, "x:9"), NOT_SENT,
                           cluster_pb2.RemoveMemberResponse())
@@ -114,19 +114,19 @@ async def test_a_membership_change_that_never_left_is_repeated():
 
 @pytest.mark.parametrize("code", [grpc.StatusCode.INVALID_ARGUMENT,
                                   grpc.StatusCode.PERMISSION_DENIED])
-async def test_a_write_that_was_perhaps_done_is_unknown_whatever_is_said_of_it_later(code):
+async def test_ambiguous_write_stays_unknown_after_a_rejection(code):
     world = ScriptedWorld(SESSION, LOST, fails_with(code))
     with pytest.raises(firn.UnknownOutcome):
         await client_in(world).Put(key="k", value="v")
 
 
-async def test_a_write_that_was_perhaps_done_is_unknown_though_another_node_leads_now():
+async def test_ambiguous_write_stays_unknown_after_a_redirect():
     world = ScriptedWorld(SESSION, LOST, fails_because(Reason.NOT_LEADER, "x:9"))
     with pytest.raises(firn.UnknownOutcome):
         await client_in(world).Put(key="k", value="v", endpoint="a:1")
 
 
-async def test_a_write_to_a_node_that_is_named_has_its_session_from_there():
+async def test_pinned_write_opens_its_session_on_the_same_node():
     world = ScriptedWorld(SESSION, WRITTEN, kv_pb2.OpenSessionResponse(session=8), WRITTEN)
     client = client_in(world)
     await client.Put(key="k", value="v", endpoint="x:9")
@@ -135,14 +135,14 @@ async def test_a_write_to_a_node_that_is_named_has_its_session_from_there():
     assert [world.request(i).request_id.session for i in (1, 3)] == [7, 8]
 
 
-async def test_a_large_request_has_time_for_its_way():
+async def test_attempt_timeout_grows_with_request_size():
     slow = fails_with(grpc.StatusCode.DEADLINE_EXCEEDED)
     world = ScriptedWorld(SESSION, slow, WRITTEN)
     await client_in(world, timeout=60).Put(key="k", value=b"v" * 15_000_000)
     assert [round(timeout) for _, _, timeout, _ in world.sent[1:]] == [17, 34]
 
 
-async def test_a_node_that_forwards_is_not_waited_for_long():
+async def test_forwarded_attempt_has_a_short_timeout():
     """A forwarded request hangs if the node has not yet noticed that the leader died."""
     slow = fails_with(grpc.StatusCode.DEADLINE_EXCEEDED)
     world = ScriptedWorld(SESSION, LOST, LOST, LOST, slow, LOST, LOST, LOST, WRITTEN)
@@ -151,14 +151,14 @@ async def test_a_node_that_forwards_is_not_waited_for_long():
     assert [may_forward for *_, may_forward in world.sent[4:]] == [True, False, False, False, True]
 
 
-async def test_an_expired_session_is_renewed_if_nothing_was_done_under_it():
+async def test_expired_session_is_renewed_if_the_write_was_not_applied():
     world = ScriptedWorld(SESSION, fails_because(Reason.SESSION_EXPIRED),
                           kv_pb2.OpenSessionResponse(session=8), WRITTEN)
     await client_in(world).Put(key="k", value="v")
     assert world.request(3).request_id == kv_pb2.RequestId(session=8, sequence=1)
 
 
-async def test_what_was_perhaps_done_under_a_session_is_not_repeated_under_another():
+async def test_ambiguous_write_is_not_retried_in_a_new_session():
     world = ScriptedWorld(SESSION, LOST, fails_because(Reason.SESSION_EXPIRED))
     client = client_in(world)
     with pytest.raises(firn.UnknownOutcome):
@@ -167,7 +167,7 @@ async def test_what_was_perhaps_done_under_a_session_is_not_repeated_under_anoth
     await client.Put(key="k", value="v")
 
 
-async def test_a_session_is_asked_for_until_one_opens():
+async def test_retries_opening_a_session():
     world = ScriptedWorld(NO_LEADER, LOST, SESSION, WRITTEN)
     await client_in(world).Put(key="k", value="v")
     assert world.asked == ["a:1", "b:2", "c:3", "c:3"]
@@ -178,14 +178,14 @@ async def test_a_session_is_asked_for_until_one_opens():
     (grpc.StatusCode.UNAUTHENTICATED, firn.Refused),
     (grpc.StatusCode.DATA_LOSS, firn.ServerFailure),
     (grpc.StatusCode.ABORTED, firn.ScanExpired)])
-async def test_what_can_never_be_ends_at_once(code, failure):
+async def test_permanent_errors_fail_immediately(code, failure):
     world = ScriptedWorld(fails_with(code))
     with pytest.raises(failure):
         await client_in(world).Get(key="k")
     assert world.waits == []
 
 
-async def test_a_node_that_is_named_is_asked_alone():
+async def test_pinned_call_contacts_no_other_node():
     world = ScriptedWorld(NO_LEADER, cluster_pb2.GetStatusResponse(node_id=3),
                           fails_because(Reason.NOT_LEADER, "x:9"))
     client = client_in(world)
@@ -196,7 +196,7 @@ async def test_a_node_that_is_named_is_asked_alone():
     assert client.leader == ""
 
 
-async def test_a_scan_stays_with_its_node_and_ends_at_its_limit():
+async def test_scan_stays_on_one_node_and_stops_at_its_limit():
     def page(*keys, token=b""):
         return kv_pb2.ScanResponse(entries=[kv_pb2.KeyValue(key=key) for key in keys],
                                    next_page_token=token)
@@ -213,7 +213,7 @@ async def test_a_scan_stays_with_its_node_and_ends_at_its_limit():
     assert world.asked[-1] == "c:3"
 
 
-async def test_the_end_of_a_prefix_is_behind_all_its_keys():
+async def test_prefix_end_handles_trailing_ff_bytes():
     world = ScriptedWorld(kv_pb2.ScanResponse(), kv_pb2.ScanResponse())
     client = client_in(world)
     await client.Scan(prefix=b"a\xff\xff")
@@ -221,7 +221,7 @@ async def test_the_end_of_a_prefix_is_behind_all_its_keys():
     assert [world.request(i).end for i in (0, 1)] == [b"b", b""]
 
 
-async def test_batches_and_comparisons_hold_what_they_are_given():
+async def test_encodes_and_validates_batches_and_comparisons():
     world = ScriptedWorld(SESSION, kv_pb2.BatchWriteResponse(), kv_pb2.CompareAndSetResponse())
     client = client_in(world)
     await client.BatchWrite(operations=[("put", "a", "1"), ("delete", b"b")])
@@ -255,7 +255,7 @@ async def test_zero_staleness_requests_a_stale_read():
     assert [world.request(i).consistency.HasField("stale") for i in (0, 1)] == [True, False]
 
 
-async def test_find_leader_asks_all_and_those_that_they_name():
+async def test_find_leader_tries_all_endpoints_and_follows_hints():
     follower = cluster_pb2.GetStatusResponse(role=cluster_pb2.ROLE_FOLLOWER)
     world = ScriptedWorld(follower, fails_with(grpc.StatusCode.UNIMPLEMENTED),
                           cluster_pb2.GetStatusResponse(role=cluster_pb2.ROLE_FOLLOWER,
@@ -269,13 +269,13 @@ async def test_find_leader_asks_all_and_those_that_they_name():
         await firn.find_leader(["a:1", "b:2"], world=ScriptedWorld(), timeout=2)
 
 
-def test_only_what_a_node_says_was_not_done_counts_as_not_done():
+def test_classifies_ambiguous_reasons():
     perhaps = {name for name, reason in Reason.Reason.items()
                if diagnose(fails_because(reason)).perhaps_done}
     assert perhaps == {"REASON_UNSPECIFIED", "OUTCOME_UNKNOWN", "NODE_STOPPED", "RESULT_FORGOTTEN"}
 
 
-def test_of_what_a_node_does_not_explain_only_a_fault_of_the_request_counts_as_not_done():
+def test_status_without_a_reason_is_ambiguous_unless_it_blames_the_request():
     """When a node runs low on memory, gRPC may abort any call, even one that has committed."""
     certain = {code for code in grpc.StatusCode
                if code is not grpc.StatusCode.OK and not diagnose(fails_with(code)).perhaps_done}
@@ -285,18 +285,18 @@ def test_of_what_a_node_does_not_explain_only_a_fault_of_the_request_counts_as_n
 
 
 @pytest.mark.parametrize("endpoint", ["http://db1:7101/", " db1:7101\n", "'db1:7101'", "db1:7101"])
-def test_endpoints_are_read_as_people_write_them(endpoint):
+def test_normalizes_endpoints(endpoint):
     assert firn.Client(endpoint, world=ScriptedWorld()).endpoints == ["db1:7101"]
 
 
 @pytest.mark.parametrize("endpoints", [[], ["nowhere"], "nowhere", "db1:0", "db1:70000", "::1:7101",
                                        "https://db1:7101", "db1:7101/path", "ftp://db1:7101"])
-def test_endpoints_that_make_no_sense_are_refused(endpoints):
+def test_rejects_malformed_endpoints(endpoints):
     with pytest.raises(ValueError):
         firn.Client(endpoints)
 
 
-async def test_what_has_no_bytes_is_refused():
+async def test_rejects_keys_and_values_of_other_types():
     client = client_in(ScriptedWorld())
     for nothing in (42, True, 2.5, None, [1, 2]):
         with pytest.raises(TypeError):
@@ -320,7 +320,7 @@ class CountingTransport:
         return FOUND
 
 
-async def test_any_number_of_calls_is_sent_in_turns():
+async def test_limits_attempts_in_flight():
     transport = CountingTransport()
     client = client_in(World(transport=transport))
     answers = await asyncio.gather(*(client.Get(key="k") for _ in range(5_000)))
@@ -328,7 +328,7 @@ async def test_any_number_of_calls_is_sent_in_turns():
     assert transport.most == ATTEMPTS_AT_ONCE_MAX
 
 
-async def test_a_closed_client_says_so():
+async def test_closed_client_raises_unavailable():
     client = client_in(ScriptedWorld(FOUND))
     await client.close()
     with pytest.raises(firn.Unavailable, match="the client is closed"):

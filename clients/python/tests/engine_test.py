@@ -39,7 +39,7 @@ def test_a_database_is_a_mapping(database):
     assert database.multi_get(["b", "nothing"]) == [b"text", None]
 
 
-def test_a_database_has_what_a_mutable_mapping_has(database):
+def test_database_implements_mutable_mapping(database):
     assert isinstance(database, collections.abc.MutableMapping)
     assert all(hasattr(database, name) for name in dir(collections.abc.MutableMapping)
                if not name.startswith("_"))
@@ -76,7 +76,7 @@ def test_scans_are_iterators(database):
         list(database.scan("a", prefix="b"))
 
 
-def test_a_batch_takes_effect_as_a_whole_or_not_at_all(database):
+def test_batch_is_atomic(database):
     database["a"] = "1"
     users = database.keyspace("users")
     with pytest.raises(ZeroDivisionError), database.batch() as batch:
@@ -96,7 +96,7 @@ def test_a_batch_takes_effect_as_a_whole_or_not_at_all(database):
     assert not database and not users
 
 
-def test_snapshots_show_one_moment(database):
+def test_snapshot_ignores_later_writes(database):
     users = database.keyspace("users")
     database["a"] = users["a"] = "old"
     with database.snapshot() as snapshot:
@@ -117,7 +117,7 @@ def test_taking_the_first_job_does_not_conflict_with_a_producer(database):
     assert list(database) == [b"job:2"]
 
 
-def test_a_transaction_conflicts_with_whoever_changes_what_it_reads(database):
+def test_transaction_conflicts_with_a_write_to_its_read_set(database):
     database["seats"] = "2"
     with pytest.raises(firn.Conflict), database.transaction() as transaction:
         assert transaction["seats"] == b"2"
@@ -139,7 +139,7 @@ def test_a_transaction_conflicts_with_whoever_changes_what_it_reads(database):
     assert database.transact(book) == 10 and calls == [1, 10] and database["seats"] == b"9"
 
 
-def test_closing_ends_what_belongs_to_a_database(tmp_path):
+def test_close_invalidates_dependent_objects(tmp_path):
     database = firn.open(tmp_path / "a.db")
     users = database.keyspace("users")
     users["a"] = "1"
@@ -159,7 +159,7 @@ def test_closing_ends_what_belongs_to_a_database(tmp_path):
             firn.open(tmp_path / "a.db")
 
 
-def test_options_are_named_as_in_the_engine(tmp_path):
+def test_parses_and_validates_options(tmp_path):
     with firn.open(tmp_path / "a.db", compression="zstd", durability="disk", memtable_bytes=1 << 20,
                    sync_interval=datetime.timedelta(milliseconds=5)) as database:
         database.put("a", "1", durability="process", expire_after=3600)
@@ -179,7 +179,7 @@ def test_options_are_named_as_in_the_engine(tmp_path):
     assert issubclass(firn.NotFound, firn.FirnError)
 
 
-def test_other_threads_run_while_it_works(database):
+def test_threads_share_a_database(database):
     """All threads increment one counter concurrently."""
     def work(number):
         for step in range(200):
@@ -216,7 +216,7 @@ def test_backups_and_reports(database, tmp_path):
         assert not (tmp_path / copy).exists()
 
 
-def test_a_bulk_load_comes_all_at_once_or_not_at_all(database):
+def test_bulk_load_is_atomic(database):
     database["5"] = "old"
     with database.bulk_load() as load:
         for number in range(10):
@@ -237,7 +237,7 @@ def test_rejects_change_retention_together_with_its_alias(tmp_path):
 
 
 @pytest.mark.parametrize("option", ["change_retention", "keep_changes_for"])
-def test_changes_are_shown_from_a_moment_on(option, tmp_path):
+def test_streams_changes_since_a_sequence(option, tmp_path):
     with firn.open(tmp_path / "changes", **{option: 3600}) as database:
         database["a"] = "1"
         users = database.keyspace("users")
@@ -257,7 +257,7 @@ def test_changes_are_shown_from_a_moment_on(option, tmp_path):
         assert [change.key for change in database.changes_since(seen[-1].sequence)] == [b"c"]
 
 
-def test_tuple_keys_sort_as_their_parts():
+def test_tuple_keys_preserve_order():
     parts = [None, b"", b"\0", b"a", "", "a", "a\0", "a\0b", "b", -2**63, -65536, -256, -255, -1, 0,
              1, 255, 256, 2**64 - 1, float("-inf"), -1.5, -0.0, 0.0, 2.5, float("inf"), False, True]
     keys = [firn.tuple_key(part) for part in parts]
@@ -273,7 +273,7 @@ def test_tuple_keys_sort_as_their_parts():
         firn.tuple_key(2**64)
 
 
-def test_what_was_ended_within_a_with_block_stays_ended(database):
+def test_with_block_allows_an_explicit_commit_or_discard(database):
     with database.transaction() as transaction:
         transaction["a"] = "1"
         transaction.commit()
@@ -286,7 +286,7 @@ def test_what_was_ended_within_a_with_block_stays_ended(database):
     assert dict(database) == {b"a": b"1", b"b": b"3"}
 
 
-def test_a_keyspace_of_another_database_is_refused(database, tmp_path):
+def test_rejects_a_keyspace_of_another_database(database, tmp_path):
     with firn.open(tmp_path / "other") as other:
         for target in (other, other.keyspace("k")):
             with pytest.raises(firn.InvalidArgument), database.transaction() as transaction:
@@ -296,7 +296,7 @@ def test_a_keyspace_of_another_database_is_refused(database, tmp_path):
     assert not database
 
 
-def test_a_scan_that_threads_share_gives_right_entries_or_says_no(database):
+def test_shared_scan_yields_correct_entries_or_raises(database):
     database.update({f"{number:05}": f"{number:05}" * 50 for number in range(20_000)})
     wrong = []
 
@@ -316,7 +316,7 @@ def test_a_scan_that_threads_share_gives_right_entries_or_says_no(database):
     assert not wrong
 
 
-def test_a_program_ends_while_its_threads_are_at_work(tmp_path):
+def test_exits_cleanly_while_a_daemon_thread_writes(tmp_path):
     program = """if True:
         import sys, threading, firn
         database = firn.open(sys.argv[1])

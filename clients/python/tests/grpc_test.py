@@ -67,7 +67,7 @@ async def _node():
     await server.stop(None)
 
 
-async def test_a_write_whose_answer_is_lost_is_done_once(node):
+async def test_write_with_a_lost_response_is_applied_once(node):
     node.failures = [(grpc.StatusCode.UNAVAILABLE, ())] * 2
     async with firn.Client(node.address) as client:
         assert (await client.Put(key="k", value="v")).revision == 1
@@ -75,7 +75,7 @@ async def test_a_write_whose_answer_is_lost_is_done_once(node):
     assert len(node.results) == 2
 
 
-async def test_trailers_name_the_leader_and_nonsense_does_no_harm(node):
+async def test_follows_leader_trailer_and_ignores_malformed_trailers(node):
     node.failures = [(grpc.StatusCode.FAILED_PRECONDITION,
                       (("firn-reason", "NOT_LEADER"), ("firn-leader", node.address),
                        ("firn-retry-after-ms", "soon"))),
@@ -93,13 +93,13 @@ async def dead_address():
     return dead
 
 
-async def test_a_dead_node_is_passed_over(node):
+async def test_skips_a_dead_node(node):
     dead = await dead_address()
     async with firn.Client([dead, node.address]) as client:
         assert (await client.Put(key="k", value="v")).revision == 1
 
 
-async def test_a_silent_node_costs_one_attempt(node):
+async def test_unresponsive_node_times_out(node):
     async with firn.Client(node.address, attempt_timeout=0.02) as client:
         try:
             await client.Get(key="k", timeout=0.06)
@@ -108,20 +108,20 @@ async def test_a_silent_node_costs_one_attempt(node):
             pass
 
 
-async def test_many_writes_at_once_have_ids_of_their_own(node):
+async def test_concurrent_writes_get_distinct_ids(node):
     async with firn.Client(node.address, timeout=60) as client:
         await asyncio.gather(*(client.Put(key="k", value="v") for _ in range(1000)))
     assert len(node.results) == 1000
 
 
-async def test_a_stream_of_pages_is_read_to_its_end(node):
+async def test_scan_stream_yields_every_page(node):
     async with firn.Client(node.address) as client:
         pages = [page async for page in client.ScanStream(endpoint=node.address)]
     assert [page.entries[0].key for page in pages] == [b"a", b"b"]
     assert node.stream_time is None  # The timeout applies per page, not to the whole scan.
 
 
-async def test_a_stream_that_falls_silent_costs_one_timeout(node):
+async def test_stalled_stream_times_out(node):
     pages = []
     async with firn.Client(node.address) as client:
         with pytest.raises(firn.Unavailable, match="the stream timed out"):
@@ -131,7 +131,7 @@ async def test_a_stream_that_falls_silent_costs_one_timeout(node):
     assert len(pages) <= 2
 
 
-async def test_what_never_left_is_known_not_to_be_done():
+async def test_unsent_request_is_not_ambiguous():
     async with firn.Client(await dead_address(), timeout=0.1, request_ids=False) as client:
         with pytest.raises(firn.Unavailable, match="[Cc]onnect"):
             await client.RemoveMember(node_id=3)
@@ -139,7 +139,7 @@ async def test_what_never_left_is_known_not_to_be_done():
             await client.Put(key="k", value="v")
 
 
-async def test_a_connection_that_is_closed_at_once_makes_one_think_of_tls():
+async def test_immediate_disconnect_suggests_tls():
     server = await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0)
     host, port = server.sockets[0].getsockname()
     async with server, firn.Client(f"{host}:{port}", timeout=0.2) as client:
@@ -147,13 +147,13 @@ async def test_a_connection_that_is_closed_at_once_makes_one_think_of_tls():
             await client.Get(key="k")
 
 
-async def test_a_request_above_all_limits_is_told_at_once(node):
+async def test_oversized_request_fails_immediately(node):
     async with firn.Client(node.address) as client:
         with pytest.raises(firn.Refused, match="the request exceeds the node's size limit"):
             await client.Put(key="k", value=bytes(5 << 20))
 
 
-async def test_closing_ends_what_is_under_way_in_a_failure_of_its_own(node):
+async def test_close_fails_calls_in_flight_with_unavailable(node):
     async def stream(client):
         return [page async for page in client.ScanStream(endpoint=node.address, start="silence")]
 
@@ -170,7 +170,7 @@ async def test_closing_ends_what_is_under_way_in_a_failure_of_its_own(node):
             await client.Get(key="k")
 
 
-async def test_a_call_that_its_task_gives_up_is_cancelled(node):
+async def test_cancelling_a_task_cancels_its_call(node):
     async with firn.Client(node.address) as client:
         task = asyncio.ensure_future(client.Get(key="k"))
         await node.silence_began.wait()
@@ -179,7 +179,7 @@ async def test_a_call_that_its_task_gives_up_is_cancelled(node):
             await task
 
 
-async def test_a_backup_is_a_file_when_it_is_whole(node, tmp_path):
+async def test_backup_file_appears_only_when_complete(node, tmp_path):
     path = tmp_path / "monday"
     async with firn.Client(node.address) as client:
         node.store.breaks = True

@@ -39,7 +39,7 @@ def open_database(tmp_path):
         yield database
 
 
-def test_keys_may_be_made_while_they_are_read(tmp_path):
+def test_accepts_lazily_created_keys(tmp_path):
     run("""
         class Sequence:
             def __len__(self):
@@ -65,7 +65,7 @@ def test_keys_may_be_made_while_they_are_read(tmp_path):
     """, tmp_path / "a.db")
 
 
-def test_a_key_is_held_while_another_thread_frees_memory(tmp_path):
+def test_keys_stay_alive_while_another_thread_frees_memory(tmp_path):
     run("""
         ended = threading.Event()
         def work():
@@ -81,13 +81,13 @@ def test_a_key_is_held_while_another_thread_frees_memory(tmp_path):
     """, tmp_path / "a.db")
 
 
-def test_one_key_where_several_belong_is_a_type_error(database):
+def test_multi_get_requires_an_iterable_of_keys(database):
     for wrong in ("key", b"key", 7, None, [7], ["a", None]):
         with pytest.raises(TypeError):
             database.multi_get(wrong)
 
 
-def test_a_transaction_that_is_kept_has_ended(tmp_path):
+def test_escaped_transaction_raises_closed(tmp_path):
     run("""
         kept = []
         def fail(transaction):
@@ -119,7 +119,7 @@ def test_a_transaction_that_is_kept_has_ended(tmp_path):
     """, tmp_path / "a.db")
 
 
-def test_what_is_kept_longer_than_its_owner_answers_or_is_closed(tmp_path):
+def test_object_that_outlives_its_owner_works_or_raises_closed(tmp_path):
     run("""
         scan = database.transact(lambda transaction: transaction.scan())
         assert len(list(scan)) == 1000
@@ -167,7 +167,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("name", CALLS)
-def test_an_interpreter_ends_while_daemon_threads_call(name, tmp_path):
+def test_interpreter_exits_while_daemon_threads_are_in_calls(name, tmp_path):
     for end in ("", "database.close()", "sys.exit(0)"):
         run(f"""
         begun = threading.Semaphore(0)
@@ -187,7 +187,7 @@ def test_an_interpreter_ends_while_daemon_threads_call(name, tmp_path):
         """, tmp_path / "a.db")
 
 
-def test_objects_may_be_left_for_the_end_of_the_interpreter(tmp_path):
+def test_objects_may_live_until_interpreter_shutdown(tmp_path):
     run("""
         class Late:
             def __del__(self, database=database):
@@ -218,7 +218,7 @@ INTERRUPT = """
 
 
 @pytest.mark.parametrize("call", ("multi_get", "update"))
-def test_ctrl_c_ends_a_call_that_has_not_read_all_its_items(call, tmp_path):
+def test_ctrl_c_interrupts_a_long_iterable(call, tmp_path):
     run(INTERRUPT + f"""
         items = itertools.repeat("k1" if {call!r} == "multi_get" else ("k1", "new"), 20_000_000)
         thread.start()
@@ -232,7 +232,7 @@ def test_ctrl_c_ends_a_call_that_has_not_read_all_its_items(call, tmp_path):
     """, tmp_path / "a.db")
 
 
-def test_ctrl_c_ends_a_call_that_waits_for_the_disk(tmp_path):
+def test_ctrl_c_interrupts_blocked_io(tmp_path):
     """Opening a FIFO instead of a file blocks forever."""
     run(INTERRUPT + """
         blocked = pathlib.Path(sys.argv[1] + "-blocked")
@@ -251,7 +251,7 @@ def test_ctrl_c_ends_a_call_that_waits_for_the_disk(tmp_path):
 
 @pytest.mark.parametrize("call", ("len(database)", "database.verify()", "database.compact_range()",
                                   "database.backup(sys.argv[1] + '-backup')", "database.flush()"))
-def test_a_database_works_on_after_ctrl_c(call, tmp_path):
+def test_database_is_usable_after_ctrl_c(call, tmp_path):
     run(INTERRUPT + f"""
         thread.start()
         try:
@@ -288,7 +288,7 @@ def test_two_copies_of_the_library_work_in_one_process(tmp_path):
     """, tmp_path / "a.db")
 
 
-def test_who_pickles_or_copies_is_told_to_open_in_the_worker(database):
+def test_pickle_and_copy_errors_suggest_opening_in_the_worker(database):
     for held in (database, database.scan(), database.snapshot(), database.batch(),
                  database.transaction()):
         for use in (pickle.dumps, copy.copy, copy.deepcopy):
@@ -296,7 +296,7 @@ def test_who_pickles_or_copies_is_told_to_open_in_the_worker(database):
                 use(held)
 
 
-def test_a_second_process_is_told_what_to_do(database, tmp_path):
+def test_busy_error_suggests_alternatives(database, tmp_path):
     program = "import sys, firn; firn.open(sys.argv[1])"
     done = subprocess.run([sys.executable, "-c", program, tmp_path / "a.db"], capture_output=True,
                           text=True, check=False, timeout=TIMEOUT)
@@ -356,7 +356,7 @@ USES = (
 
 
 @pytest.mark.parametrize("use", USES, ids=range(len(USES)))
-def test_a_database_answers_as_a_mutable_mapping_does(use, database):
+def test_database_matches_a_reference_mapping(use, database):
     answers = []
     for mapping in (Dict(), database):
         mapping["b"] = "2"
@@ -368,7 +368,7 @@ def test_a_database_answers_as_a_mutable_mapping_does(use, database):
     assert answers[0] == answers[1]
 
 
-def test_views_may_be_of_a_range_and_backwards(database):
+def test_views_support_ranges_and_reverse_order(database):
     database.update((f"{number:03}", str(number)) for number in range(100))
     assert len(database.keys("010", "020")) == len(database.items(prefix="01")) == 10
     assert list(database.keys(prefix="01", reverse=True))[0] == b"019"
@@ -381,7 +381,7 @@ def test_views_may_be_of_a_range_and_backwards(database):
         assert len(view) == 100 and not database.keys()
 
 
-def test_a_view_is_an_iterator_for_programs_that_ask_it_for_the_next(database):
+def test_views_support_next(database):
     database.update(a="1", b="2", c="3")
     keys = database.keys()
     assert next(keys) == b"a" and list(keys) == [b"b", b"c"]

@@ -16,15 +16,15 @@ def run(*words):
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
 
-def test_the_type_checker_finds_nothing(tmp_path):
+def test_mypy_passes(tmp_path):
     run("mypy", "--cache-dir", str(tmp_path), *SETTINGS, str(PACKAGE))
 
 
-def test_the_linter_finds_nothing():
+def test_pyflakes_passes():
     run("pyflakes", str(PACKAGE), str(PACKAGE.parent / "tests"))
 
 
-def test_the_stub_names_what_there_is(tmp_path, monkeypatch):
+def test_stub_matches_the_extension(tmp_path, monkeypatch):
     exceptions = tmp_path / "exceptions"
     exceptions.write_text(PYBIND11_ALLOWLIST, encoding="utf-8")
     monkeypatch.chdir(tmp_path)

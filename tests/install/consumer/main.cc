@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A program that somebody else might write: it sees the installed headers and library only.
+// A third-party program that sees only the installed headers and library.
 #include <firn/database.h>
 
 #include <cstdio>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names one option of each kind, as callers do, and leaves out all others.
+// Sets one field of each options struct and omits the rest, as callers do.
 #include <firn/database.h>
 
 firn::Result<void> NameOneOption() {

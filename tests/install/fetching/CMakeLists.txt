@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Somebody's project that fetches Firn, and complains of what that does to the project.
+# A third-party project that fetches Firn and fails on any side effect.
 cmake_minimum_required(VERSION 3.25)
 project(fetching CXX)
 set(CMAKE_CXX_STANDARD 23)
