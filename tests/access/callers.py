@@ -19,7 +19,7 @@ REFUSAL = re.compile("permission denied|user name is empty|invalid auth token|to
                      "no role of the user|users are enabled|revision of auth store is old|"
                      "UNAUTHENTICATED|PERMISSION_DENIED")
 # These streams end when the client half-closes.
-CONVERSATIONS = ("/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive")
+BIDI_STREAMS = ("/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive")
 
 
 class Answer(typing.NamedTuple):
@@ -102,12 +102,12 @@ class Caller:
                     wait_for_ready=wait_for_ready)
                 return Answer("OK", "", said, (method.response.FromString(said),))
             if not method.is_etcds:
-                return _hear(channel.unary_stream(path, _serialize, _unchanged)(
+                return _read(channel.unary_stream(path, _serialize, _unchanged)(
                     messages[0], timeout=seconds, metadata=self._metadata()), method, 1)
             is_heard = threading.Event()
             try:
-                return _hear(channel.stream_stream(path, _serialize, _unchanged)(
-                    _speak(messages, is_heard if path in CONVERSATIONS else None),
+                return _read(channel.stream_stream(path, _serialize, _unchanged)(
+                    _send(messages, is_heard if path in BIDI_STREAMS else None),
                     timeout=seconds, metadata=self._metadata()), method, len(messages))
             finally:
                 is_heard.set()
@@ -121,7 +121,7 @@ class Caller:
         is_over = threading.Event()
         stream = self.channel(address).stream_stream(
             method.path, _serialize, method.response.FromString)(
-                _speak([fill(method.request(), {"create_request": create})], is_over),
+                _send([fill(method.request(), {"create_request": create})], is_over),
                 timeout=SECONDS_MAX, metadata=self._metadata())
         try:
             yield _until_cancelled(stream)
@@ -179,7 +179,7 @@ class Caller:
                       text, said)
 
 
-def _speak(messages, is_heard):
+def _send(messages, is_heard):
     yield from messages
     if is_heard:
         is_heard.wait()
@@ -203,7 +203,7 @@ def _lines(response, answers):
         answers -= b'"events"' not in line
 
 
-def _hear(stream, method, answers):
+def _read(stream, method, answers):
     """Like _lines, for gRPC."""
     said, messages = [], []
     for raw in stream:

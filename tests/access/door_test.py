@@ -15,7 +15,7 @@ from methods import METHODS, RULES
 
 NOBODY = Caller()
 PAGES = ("/", "/metrics", "/livez", "/readyz", "/api/v1/status")
-ETCDS_PAGES = ("/health", "/version", "/metrics", "/livez", "/readyz")
+ETCD_PAGES = ("/health", "/version", "/metrics", "/livez", "/readyz")
 HEALTH = "/grpc.health.v1.Health/Check"
 REFLECTION = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo"
 LIST_SERVICES = b":\0"  # list_services: ""
@@ -38,7 +38,7 @@ def status_of(connection):
 def test_pages_are_public_and_leak_no_secrets(start_guarded):
     guarded = start_guarded()
     before = guarded.state()
-    for address, paths in ((guarded.nodes[0].addresses["http"], PAGES), (guarded.etcd, ETCDS_PAGES)):
+    for address, paths in ((guarded.nodes[0].addresses["http"], PAGES), (guarded.etcd, ETCD_PAGES)):
         for path in paths:
             answer = NOBODY.http(address, "GET", path)
             assert answer.is_ok or path in ("/livez", "/readyz"), (path, answer)

@@ -52,9 +52,9 @@ class Matrix:
             cells = [Cell(probe, wire, name, user) for wire in probe.wires
                      for name, (_, user) in self._callers.items()]
             self.cells_count += len(cells)
-            self._refused([cell for cell in cells if not self._may(cell)])
+            self._refused([cell for cell in cells if not self._is_allowed(cell)])
             for cell in cells:
-                if self._may(cell):
+                if self._is_allowed(cell):
                     self._permitted(cell)
         return self
 
@@ -65,7 +65,7 @@ class Matrix:
         print(f"{self.cells_count} combinations, {len(faults)} faults")
         assert self.cells_count and not faults, "\n".join(faults)
 
-    def _may(self, cell):
+    def _is_allowed(self, cell):
         if not self.guarded.has_users or cell.user == "root":
             return True
         return {"everybody": True, "users": cell.user in LOGGED_IN,
@@ -127,7 +127,7 @@ def _short(answer: Answer):
     return f"{answer.code} {answer.text}"[:200].strip()
 
 
-def _altered(token):
+def _tampered(token):
     """Corrupts the middle of a token's signature."""
     return token[:-9] + ("0" if token[-9] != "0" else "1") + token[-8:]
 
@@ -136,7 +136,7 @@ def callers_by_token(guarded):
     """Returns the callers that use tokens, each with its user."""
     callers = {"nobody": (Caller(), "")}
     if guarded.has_users:
-        callers["an altered token of root"] = (Caller(_altered(guarded.tokens["root"])), "")
+        callers["an altered token of root"] = (Caller(_tampered(guarded.tokens["root"])), "")
         callers["a token of the password before"] = (Caller(guarded.tokens["former"]), "")
         for user in CALLERS:
             callers[user] = (Caller(guarded.tokens[user]), user)
@@ -155,7 +155,7 @@ def callers_by_certificate(folder, whether):
             "a certificate of a stranger": (caller("stranger"), "stranger" if counts else ""),
             "a certificate without a name": (caller("nameless"), ""),
             "a stranger with a token of reader": (caller("stranger", tokens["reader"]), "reader"),
-            "root with an altered token": (caller("root", _altered(tokens["root"])), "")}
+            "root with an altered token": (caller("root", _tampered(tokens["root"])), "")}
         if whether != "required":
             found["no certificate"] = (caller(), "")
         for user in CALLERS:

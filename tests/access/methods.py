@@ -39,7 +39,7 @@ def _paths_by_enumerator():
     return dict(zip(re.findall(r"k\w+", names), paths, strict=True))
 
 
-def _etcds_methods(path_of):
+def _etcd_methods(path_of):
     """Reads the server's method table, because the etcd .proto files define no services."""
     table = (SOURCES / "etcd/service/method_table.cc").read_text()
     for streams, request, response, enumerator, json_paths in re.findall(
@@ -51,7 +51,7 @@ def _etcds_methods(path_of):
                      next(iter(re.findall(r'"([^"]+)"', json_paths)), ""))
 
 
-def _own_methods():
+def _firn_methods():
     for module in OWN_SERVICES:
         for service in module.DESCRIPTOR.services_by_name.values():
             for method in service.methods:
@@ -68,5 +68,5 @@ def _rules():
 
 
 METHODS = {method.path: method
-           for method in (*_etcds_methods(_paths_by_enumerator()), *_own_methods())}
+           for method in (*_etcd_methods(_paths_by_enumerator()), *_firn_methods())}
 RULES = _rules()

@@ -73,7 +73,7 @@ def test_passwords_are_not_truncated(start_guarded):
         assert not log_in(guarded, name, part).is_ok, name
 
 
-def processor_ticks(guarded):
+def cpu_ticks(guarded):
     """Returns the server's CPU time so far."""
     told = pathlib.Path(f"/proc/{guarded.nodes[0].pid}/stat").read_text()
     return sum(map(int, told.rsplit(")", 1)[1].split()[11:13]))
@@ -84,10 +84,10 @@ def test_a_wrong_name_costs_as_much_as_a_wrong_password(start_guarded):
     guarded = start_guarded()
 
     def cost(name, source):
-        before = processor_ticks(guarded)
+        before = cpu_ticks(guarded)
         for _ in range(3):
             assert not log_in(guarded, name, "guess", source).is_ok
-        return processor_ticks(guarded) - before
+        return cpu_ticks(guarded) - before
 
     assert 2 * cost("nobody", "127.0.0.2") > cost("root", "127.0.0.3")
 

@@ -39,7 +39,7 @@ def checkpoints(node):
     return list((node.directory / "data").glob("checkpoint-*"))
 
 
-async def fill_with_much(cluster):
+async def write_bulk_data(cluster):
     """Writes more data than pipes and sockets can buffer."""
     async with cluster.client(timeout=SECONDS_MAX) as client:
         for i in range(20):
@@ -93,7 +93,7 @@ async def test_backup_under_load_contains_all_earlier_writes(grown, tmp_path):
 
 async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_path):
     async with grown(processes.Cluster(), 1) as cluster:
-        await fill_with_much(cluster)
+        await write_bulk_data(cluster)
         node = cluster.nodes[0]
         backup = [processes.PROGRAM, "backup", "-", "--node", node.client_address]
         with subprocess.Popen(backup, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as whole:

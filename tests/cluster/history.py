@@ -18,7 +18,7 @@ import firn
 PROGRAM = os.environ.get("FIRN_HISTORY_CHECK", "build/dev/tests/simulation/history_check")
 CHECK_SECONDS_MAX = 120
 KEYS = 3
-CALLS_OF_A_KEY = 150  # Keys are rotated, because short histories are faster to check.
+CALLS_PER_KEY = 150  # Keys are rotated, because short histories are faster to check.
 ABSENT = 0
 CALL_SECONDS_MAX = 30
 READ_SECONDS_MAX = 1  # For a read pinned to one node, which may be partitioned.
@@ -104,7 +104,7 @@ class Workload:
         place = chance.randrange(KEYS)
         key = self._keys[place]
         self._calls[key] += 1
-        if self._calls[key] == CALLS_OF_A_KEY:
+        if self._calls[key] == CALLS_PER_KEY:
             name, generation = key.split(".")
             self._keys[place] = f"{name}.{int(generation) + 1}"
         return key
@@ -126,7 +126,7 @@ class Workload:
                 case _:
                     line |= {"kind": "put"}
                     call = client.Put(key=key, value=str(line["value"]))
-            if not await self._carry_out(line, call):
+            if not await self._execute(line, call):
                 continue
             if line.get("applied", True):
                 seen[key] = line["value"]
@@ -134,7 +134,7 @@ class Workload:
                 with contextlib.suppress(firn.Unavailable):
                     seen[key] = await self._look(client, key, {})
 
-    async def _carry_out(self, line, call):
+    async def _execute(self, line, call):
         """Returns whether the call got a response."""
         try:
             response = await call

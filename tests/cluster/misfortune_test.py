@@ -36,15 +36,15 @@ class Rounds:
     def __init__(self, cluster, net):
         self.told = []
         self._cluster, self._net = cluster, net
-        self._chance = random.Random(SEED)
+        self._random = random.Random(SEED)
 
     async def one(self, workload):
-        struck = self._chance.sample(self._cluster.nodes, self._chance.randint(1, 3))
-        if self._chance.randrange(2):  # Prefer the leader.
+        struck = self._random.sample(self._cluster.nodes, self._random.randint(1, 3))
+        if self._random.randrange(2):  # Prefer the leader.
             leader = await self._cluster.leader()
             struck = [leader] + [node for node in struck if node is not leader][:2]
         for node in struck:
-            what = self._chance.choice(list(MISFORTUNES))
+            what = self._random.choice(list(MISFORTUNES))
             self.told.append(f"node {self._cluster.nodes.index(node) + 1} {what}")
             MISFORTUNES[what](node)
         with contextlib.suppress(asyncio.TimeoutError):

@@ -24,7 +24,7 @@ CLONE_NEWNET = 0x40000000
 SECONDS_MAX = 20
 CLIENTS, PEERS, APART = "clients", "peers", "apart"
 # A token bucket smaller than any packet drops all traffic in the queue's direction.
-NOTHING_PASSES = ("root", "tbf", "rate", "8bit", "burst", "1b", "limit", "1b")
+DROP_ALL = ("root", "tbf", "rate", "8bit", "burst", "1b", "limit", "1b")
 _LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -43,7 +43,7 @@ def _run(*words):
         raise Unavailable(f"{' '.join(words)}: {done.stderr.strip() or done.returncode}")
 
 
-def _live_apart():
+def _unshare_network():
     die_with_the_test()
     _call(_LIBC.unshare, CLONE_NEWNET)
 
@@ -57,7 +57,7 @@ class Host:
         self.addresses = {"client": f"{client}:0", "peer": f"{peer}:0", "http": ""}
         # This process keeps the namespace alive, and signals on the pipe once it exists.
         self._keeper = subprocess.Popen(["sh", "-c", "echo; exec cat"], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, preexec_fn=_live_apart)
+                                        stdout=subprocess.PIPE, preexec_fn=_unshare_network)
         self._keeper.stdout.readline()
         self._namespace = os.open(f"/proc/{self._keeper.pid}/ns/net", os.O_RDONLY)
         self._inside("ip", "link", "set", "lo", "up")
@@ -101,11 +101,11 @@ class Host:
 
     def mute(self):
         """Drops outgoing peer traffic only."""
-        self._inside("tc", "qdisc", "add", "dev", PEERS, *NOTHING_PASSES)
+        self._inside("tc", "qdisc", "add", "dev", PEERS, *DROP_ALL)
 
     def deafen(self):
         """Drops incoming peer traffic only."""
-        _run("tc", "qdisc", "add", "dev", self.link(PEERS), *NOTHING_PASSES)
+        _run("tc", "qdisc", "add", "dev", self.link(PEERS), *DROP_ALL)
 
     def end(self):
         """The namespace and its links disappear when its last process exits."""

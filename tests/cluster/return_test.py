@@ -48,7 +48,7 @@ async def until(holds, what):
 
 
 
-def takes_connections(address):
+def is_listening(address):
     host, port = address.split(":")
     try:
         socket.create_connection((host, int(port)), timeout=SECONDS_MAX).close()
@@ -82,7 +82,7 @@ async def test_removed_node_reports_it_and_disconnects_etcd_clients(grown):
             status = await client.GetStatus(endpoint=removed.client_address)
             await client.RemoveMember(node_id=status.node_id)
         await until(lambda: "was removed" in readiness(removed), removed.log)
-        await until(lambda: not takes_connections(removed.addresses["etcd"]), removed.log)
+        await until(lambda: not is_listening(removed.addresses["etcd"]), removed.log)
 
 
 async def test_container_without_a_volume_can_restart_repeatedly(grown):

@@ -12,8 +12,8 @@ import urllib.request
 
 import grpc
 
-from firn.v1 import cluster_pb2, cluster_pb2_grpc
-from serve_test import ANY_PORT, POLL_SECONDS, PROGRAM, SECONDS_MAX, Server, clean_environment
+from firn.v1 import cluster_pb2
+from serve_test import ANY_PORT, POLL_SECONDS, PROGRAM, SECONDS_MAX, Server
 
 PASSWORD = {"name": "root", "password": "secret"}
 
