@@ -58,38 +58,45 @@ Result<BoltReader> BoltReader::Open(std::shared_ptr<const ReadableFile> file) {
     return first.error();
   }
   const bool takes_second = second && (!first || second->txid > first->txid);
-  return BoltReader(std::move(file), takes_second ? *second : *first);
+  const Meta& meta = takes_second ? *second : *first;
+  FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
+  if (meta.pages > size / meta.page_bytes) {  // The page count bounds every allocation below.
+    return Damaged("the file is too short for its " + std::to_string(meta.pages) + " pages");
+  }
+  return BoltReader(std::move(file), meta);
 }
 
-Result<std::string> BoltReader::ReadPage(std::uint64_t id) const {
+Result<std::string> BoltReader::ReadPage(std::uint64_t id, std::vector<bool>& seen) const {
+  const auto damaged = [id](const char* how) {
+    return Damaged("page " + std::to_string(id) + how);
+  };
   if (id >= meta_.pages) {
-    return Damaged("page " + std::to_string(id) + " of " + std::to_string(meta_.pages));
+    return damaged(" is out of range");
   }
   std::string page(meta_.page_bytes, '\0');
   FIRN_TRY_ASSIGN(std::size_t size, file_->Read(id * meta_.page_bytes, page));
   const auto overflow = LoadLittle<std::uint32_t>(page.data() + 12);
-  if (size < page.size() || overflow >= meta_.pages - id) {
-    return Damaged("page " + std::to_string(id) + " goes beyond the end");
+  if (overflow >= meta_.pages - id) {
+    return damaged(" extends past the end of the file");
+  }
+  for (std::uint64_t part = id; part <= id + overflow; ++part) {
+    if (seen[part]) {
+      return damaged(" is referenced twice");
+    }
+    seen[part] = true;
   }
   if (overflow > 0) {
     page.resize(meta_.page_bytes * (std::uint64_t{1} + overflow));
     FIRN_TRY_ASSIGN(size, file_->Read(id * meta_.page_bytes, page));
   }
-  return size == page.size() ? Result<std::string>(std::move(page))
-                             : Damaged("page " + std::to_string(id) + " is cut");
+  return size == page.size() ? Result<std::string>(std::move(page)) : damaged(" is truncated");
 }
 
-Result<void> BoltReader::VisitPages(std::uint64_t root, int depth,
-                                    const VisitElement& visit) const {
-  if (depth > kTreeDepthMax) {
-    return Damaged("its pages lead in a circle");
-  }
-  FIRN_TRY_ASSIGN(const std::string page, ReadPage(root));
-  return VisitPage(page, depth, visit);
-}
-
-Result<void> BoltReader::VisitPage(std::string_view page, int depth,
+Result<void> BoltReader::VisitPage(std::string_view page, int depth, std::vector<bool>& seen,
                                    const VisitElement& visit) const {
+  if (depth > kTreeDepthMax) {
+    return Damaged("the page tree is too deep");
+  }
   const auto flags = LoadLittle<std::uint16_t>(page.data() + 8);
   const auto count = LoadLittle<std::uint16_t>(page.data() + 10);
   if ((flags & (kLeafPage | kBranchPage)) == 0 ||
@@ -100,7 +107,9 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth,
     const std::size_t at = kPageHeadBytes + i * kElementBytes;
     const char* element = page.data() + at;
     if ((flags & kBranchPage) != 0) {
-      FIRN_TRY(VisitPages(LoadLittle<std::uint64_t>(element + 8), depth + 1, visit));
+      FIRN_TRY_ASSIGN(const std::string child,
+                      ReadPage(LoadLittle<std::uint64_t>(element + 8), seen));
+      FIRN_TRY(VisitPage(child, depth + 1, seen, visit));
       continue;
     }
     const std::uint64_t key = at + LoadLittle<std::uint32_t>(element + 4);
@@ -119,8 +128,10 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth,
 Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) const {
   const VisitElement visit_key = [&visit](std::uint32_t, std::string_view key,
                                           std::string_view value) { return visit(key, value); };
-  return VisitPages(
-      meta_.root, 0,
+  std::vector<bool> seen(meta_.pages);
+  FIRN_TRY_ASSIGN(const std::string buckets, ReadPage(meta_.root, seen));
+  return VisitPage(
+      buckets, 0, seen,
       [&](std::uint32_t flags, std::string_view key, std::string_view value) -> Result<void> {
         if ((flags & kBucketElement) == 0 || key != name) {
           return {};
@@ -128,19 +139,16 @@ Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) 
         if (value.size() < kBucketBytes) {
           return Damaged("a bucket is cut");
         }
-        const auto root = LoadLittle<std::uint64_t>(value.data());
-        if (root != 0) {
-          return VisitPages(root, 1, visit_key);
+        std::string page(value.substr(kBucketBytes));
+        if (const auto root = LoadLittle<std::uint64_t>(value.data()); root != 0) {
+          FIRN_TRY_ASSIGN(page, ReadPage(root, seen));
         }
-        const std::string page(value.substr(kBucketBytes));
         return page.size() < kPageHeadBytes ? Damaged("a bucket is cut")
-                                            : VisitPage(page, 1, visit_key);
+                                            : VisitPage(page, 1, seen, visit_key);
       });
 }
 
 // --- Writer.
-
-using namespace bolt;
 
 Result<void> BoltWriter::BeginBucket(std::string_view name) {
   FIRN_TRY(EndBucket());

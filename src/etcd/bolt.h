@@ -53,14 +53,6 @@ inline std::uint64_t MetaSum(std::string_view bytes) {
   return sum;
 }
 
-// A key in the "key" bucket. Identifies one change within a revision.
-struct RevisionKey {
-  std::uint64_t revision = 0;
-  std::uint64_t change = 0;
-  bool is_delete = false;
-};
-inline constexpr std::size_t kRevisionKeyBytes = 17;  // Tombstones append a 't'.
-
 }  // namespace firn::etcd::bolt
 
 namespace firn::etcd {
@@ -93,9 +85,10 @@ class BoltReader {
       : file_(std::move(file)), meta_(meta) {}
 
   static Result<Meta> ReadMeta(const ReadableFile& file, std::uint64_t offset);
-  Result<std::string> ReadPage(std::uint64_t id) const;
-  Result<void> VisitPages(std::uint64_t root, int depth, const VisitElement& visit) const;
-  Result<void> VisitPage(std::string_view page, int depth, const VisitElement& visit) const;
+  // `seen` marks the pages read so far. A valid tree references each page once.
+  Result<std::string> ReadPage(std::uint64_t id, std::vector<bool>& seen) const;
+  Result<void> VisitPage(std::string_view page, int depth, std::vector<bool>& seen,
+                         const VisitElement& visit) const;
 
   std::shared_ptr<const ReadableFile> file_;
   Meta meta_;

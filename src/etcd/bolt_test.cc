@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include "base/coding.h"
 #include "base/random.h"
 #include "etcd/bolt.h"
 
@@ -93,6 +94,35 @@ TEST(BoltFile, HandlesCorruptionWithoutCrashing) {
     static_cast<void>(ReadBucket(damaged.substr(0, random.Below(damaged.size() + 1)), "some"));
     static_cast<void>(ReadBucket(damaged, "some"));
   }
+}
+
+template <typename Integer>
+void Overwrite(std::string& file, std::size_t offset, Integer value) {
+  std::string bytes;
+  PutLittle(bytes, value);
+  file.replace(offset, bytes.size(), bytes);
+}
+
+TEST(BoltFile, RejectsPageCountLargerThanFile) {
+  std::string file = Write({{"some", {{"a", "1"}}}});
+  const std::size_t meta = bolt::kPageBytes + bolt::kPageHeadBytes;
+  Overwrite(file, meta + 40, std::uint64_t{1} << 40);
+  Overwrite(file, meta + 56, bolt::MetaSum(file.substr(meta, 56)));
+  Overwrite(file, 3 * bolt::kPageBytes + 12, ~std::uint32_t{0});  // 16 TiB of overflow pages.
+  const Result<Pairs> read = ReadBucket(file, "some");
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().code, ErrorCode::kCorruption);
+}
+
+TEST(BoltFile, RejectsPageReferencedTwice) {
+  const std::string value(1'500, 'v');
+  std::string file = Write({{"some", {{"a", value}, {"b", value}, {"c", value}}}});
+  // Page 5 is the parent of leaves 3 and 4. Point its second element at the first leaf.
+  Overwrite(file, 5 * bolt::kPageBytes + bolt::kPageHeadBytes + bolt::kElementBytes + 8,
+            std::uint64_t{3});
+  const Result<Pairs> read = ReadBucket(file, "some");
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().code, ErrorCode::kCorruption);
 }
 
 }  // namespace
