@@ -52,6 +52,53 @@ def test_a_key_too_long_for_the_engine_is_refused() -> None:
         wire.call("KV/Put", {"key": longest, "lease": 7})
 
 
+def test_watch_is_canceled_at_the_first_event_it_may_not_see() -> None:
+    """Granting the permission again must not resume the watch after a gap."""
+    revoked, kept = "YQ==", "Yg=="
+    with Firn(workers=1) as server, contextlib.ExitStack() as connections:
+        def send(path: str, token: str, *requests: dict) -> http.client.HTTPConnection:
+            connection = http.client.HTTPConnection(server.address, timeout=60)
+            connections.callback(connection.close)
+            connection.request("POST", f"/v3/{path}", "".join(map(json.dumps, requests)),
+                               {"Authorization": token})
+            return connection
+
+        def call(path: str, token: str = "", **fields: object) -> dict:
+            response = send(path, token, fields).getresponse()
+            assert response.status == 200, response.read()
+            return json.load(response)
+
+        put_keys(server, [b"%04d" % number for number in range(512)], 128)
+        for name in ("root", "ann"):
+            call("auth/user/add", name=name, password="secret")
+            call("auth/role/add", name=name)
+            call("auth/user/grant", user=name, role=name)
+        for key in (revoked, kept):
+            call("auth/role/grant", name="ann", perm={"key": key})
+        call("auth/enable")
+        root, ann = (call("auth/authenticate", name=name, password="secret")["token"]
+                     for name in ("root", "ann"))
+        stream = send("watch", ann, {"create_request": {"key": revoked, "watch_id": 1}},
+                      {"create_request": {"key": kept, "watch_id": 2}}).getresponse()
+        responses = (json.loads(line)["result"] for line in stream)
+        assert next(responses)["created"] and next(responses)["created"]
+
+        call("auth/role/revoke", root, role="ann", key=revoked)
+        call("kv/range", root, key=kept)  # Caches the token, so that root needs no worker.
+        scan = {"request_range": {"key": "AA==", "range_end": "AA==", "count_only": True}}
+        send("kv/txn", root, {"success": [scan] * 128})  # Keeps the only worker busy.
+        call("kv/put", root, key="Yw==")
+        puts = [{"request_put": {"key": key}} for key in (revoked, kept)]
+        call("kv/txn", root, success=puts)
+        seen = [next(responses)]
+        call("auth/role/grant", root, name="ann", perm={"key": revoked})
+        call("kv/txn", root, success=puts)
+        seen += [next(responses), next(responses)]
+        assert [(each["watch_id"], "canceled" in each) for each in seen] == [
+            ("1", True), ("2", False), ("2", False)]
+        assert "permission denied" in seen[0]["cancel_reason"]
+
+
 def probes(server: Firn) -> list[int]:
     """The statuses of two liveness probes, then of two readiness probes."""
     statuses = []

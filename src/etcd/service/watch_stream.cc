@@ -79,6 +79,7 @@ void WatchStream::Receive(const google::protobuf::Message& message, const Access
   if (request.has_create_request()) {
     Create(request, access.revision());
   } else if (request.has_cancel_request()) {
+    MutexLock lock(mutex_);
     Cancel(request.cancel_request().watch_id());
   } else if (request.has_progress_request()) {
     AskProgress();
@@ -168,18 +169,12 @@ void WatchStream::Create(const etcdserverpb::WatchRequest& asked, std::uint64_t 
 }
 
 void WatchStream::Cancel(std::int64_t id, const std::string& why) {
-  Watch watch;
-  {
-    MutexLock lock(mutex_);
-    const auto found = watches_.find(id);
-    if (found == watches_.end()) {
-      return;
-    }
-    watch = std::move(found->second);
-    watches_.erase(found);
+  const auto watch = watches_.extract(id);
+  if (watch.empty()) {
+    return;
   }
-  if (watch.watcher != nullptr) {
-    node_.hub.Remove(*watch.watcher);
+  if (watch.mapped().watcher != nullptr) {
+    node_.hub.Remove(*watch.mapped().watcher);
   }
   WatchResponse response;
   node_.Fill(*response.mutable_header());
@@ -245,9 +240,8 @@ void WatchStream::Take(etcd::WatchNotification news) {
     return;
   }
   if (news.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
-    return node_.node.workers.Post([own = shared_from_this(), id = news.watch] {
-      own->Cancel(id, FormatAsGoError(StatusOf(EtcdError::kDenied)));
-    });
+    // Cancel before unlocking, so that no later event or progress response can hide the gap.
+    return Cancel(news.watch, FormatAsGoError(StatusOf(EtcdError::kDenied)));
   }
   if (news.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.

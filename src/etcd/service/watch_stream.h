@@ -45,7 +45,7 @@ class WatchStream final : public StreamHandler,
                                      std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
   bool IsStillPermitted(Watch& watch) const FIRN_REQUIRES(mutex_);
   void Refuse(const std::string& why);
-  void Cancel(std::int64_t id, const std::string& why = {}) FIRN_EXCLUDES(mutex_);
+  void Cancel(std::int64_t id, const std::string& why = {}) FIRN_REQUIRES(mutex_);
   void AskProgress() FIRN_EXCLUDES(mutex_);
   void Say(etcdserverpb::WatchResponse& response);
 
