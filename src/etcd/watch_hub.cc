@@ -19,12 +19,7 @@ constexpr int kLooksPerInterval = 10;
 
 }  // namespace
 
-WatchHub::WatchHub(Setup setup)
-    : setup_(std::move(setup)),
-      feed_(*setup_.scheduler, Lane::kWatch, [this] { Feed(); }),
-      catch_up_(
-          *setup_.scheduler, Lane::kCatchUp, [this] { CatchUp(); },
-          RepeatingTask::Again::kBehindOthers) {
+WatchHub::WatchHub(Setup setup) : setup_(std::move(setup)) {
   timer_ = setup_.scheduler->Every(setup_.progress_interval / kLooksPerInterval,
                                    [this] { NoteRevision(); });
 }
@@ -91,20 +86,6 @@ void WatchHub::HandToCatchUp(std::vector<WatcherPointer> watchers) {
   catch_up_.Schedule();
 }
 
-void WatchHub::Fail(const Error& error) const {
-  if (setup_.on_error) {
-    setup_.on_error(error);
-  }
-}
-
-// Delivers the watcher's gathered events.
-void WatchHub::Tell(Watcher& watcher, std::uint64_t revision) const {
-  watcher.told_at = setup_.scheduler->clock().Now();
-  watcher.receiver->Take({.watch = watcher.request.id,
-                          .revision = revision,
-                          .events = std::exchange(watcher.gathered, {})});
-}
-
 // --- Synced watchers.
 
 void WatchHub::Feed() {
@@ -133,22 +114,21 @@ void WatchHub::Feed() {
 // Moves watchers to the catch-up task if their receiver is full or the history is unavailable.
 void WatchHub::TellSynced(const WatchedStore& store) {
   while (position_ < store.state.revision && !synced_.empty()) {
-    std::vector<Watcher*> touched;
-    EventReader reader(setup_.encode, synced_);
-    const Result<std::uint64_t> reached =
-        reader.Gather(store, {.first = position_ + 1, .last = store.state.revision}, touched);
+    EventReader reader(store, setup_.encode, synced_);
+    const Result<std::uint64_t> reached = reader.ReadRevisions(position_ + 1, store.state.revision);
     std::vector<WatcherPointer> late;
     if (!reached || *reached == position_) {
-      synced_.VisitAll([&](const WatcherPointer& watcher) {
+      for (Watcher* watcher : synced_.All()) {
         watcher->next = std::max(watcher->next, position_ + 1);
-        late.push_back(watcher);
-      });
+        late.push_back(watcher->shared_from_this());
+      }
       LoseSync(std::move(late));
       break;
     }
-    for (Watcher* watcher : touched) {
+    const std::chrono::nanoseconds now = Now();
+    for (Watcher* watcher : reader.touched()) {
       if (watcher->receiver->HasRoom()) {
-        Tell(*watcher, store.state.revision);
+        watcher->receiver->Take(watcher->Drain(store.state.revision, now));
       } else {
         watcher->next = watcher->gathered_from;
         if (Has(PlantedDefect::kWatchSkipsRevision)) {
@@ -188,7 +168,7 @@ void WatchHub::Join(const WatchedStore& store, std::vector<WatcherPointer> arriv
       }
       if (watcher->next > position_) {
         watcher->is_synced = true;
-        watcher->told_at = setup_.scheduler->clock().Now();
+        watcher->told_at = Now();
         synced_.Add(std::move(watcher));
       } else if (position_ - watcher->next < kMissedMax && watcher->receiver->HasRoom()) {
         missed.push_back(std::move(watcher));
@@ -216,17 +196,17 @@ void WatchHub::AnswerProgress(const Question& question) const {
 }
 
 void WatchHub::TellProgressWhenDue() {
-  const std::chrono::nanoseconds now = setup_.scheduler->clock().Now();
+  const std::chrono::nanoseconds now = Now();
   if (now - progress_told_ < setup_.progress_interval / kLooksPerInterval) {
     return;
   }
   progress_told_ = now;
-  synced_.VisitAll([&](const WatcherPointer& watcher) {
+  for (Watcher* watcher : synced_.All()) {
     if (watcher->request.wants_progress && watcher->next <= position_ + 1 &&
         now - watcher->told_at >= setup_.progress_interval) {
-      Tell(*watcher, position_);
+      watcher->receiver->Take(watcher->Drain(position_, now));
     }
-  });
+  }
 }
 
 // --- Unsynced watchers.
@@ -294,20 +274,19 @@ void WatchHub::Lead(const WatchedStore& store, std::vector<WatcherPointer>& watc
   }
   first = std::max<std::uint64_t>(first, 2);  // Nothing was written at 1.
   const std::uint64_t last = std::min(first + kRevisionsAtOnce - 1, store.state.revision);
-  std::vector<Watcher*> touched;
+  EventReader reader(store, setup_.encode, index);
   const Result<std::uint64_t> reached =
-      first > last ? Result<std::uint64_t>(last)
-                   : EventReader(setup_.encode, index)
-                         .Gather(store, {.first = first, .last = last}, touched);
-  if (!reached) {
-    Fail(reached.error());
+      first > last ? Result<std::uint64_t>(last) : reader.ReadRevisions(first, last);
+  if (!reached && setup_.on_error) {
+    setup_.on_error(reached.error());
   }
   const bool is_lost = !reached || (*reached < first && first <= last);
-  for (Watcher* watcher : touched) {
+  const std::chrono::nanoseconds now = Now();
+  for (Watcher* watcher : reader.touched()) {
     if (is_lost) {
       watcher->gathered.clear();
     } else {
-      Tell(*watcher, store.state.revision);
+      watcher->receiver->Take(watcher->Drain(store.state.revision, now));
     }
   }
   std::erase_if(watchers, [&](const WatcherPointer& watcher) {

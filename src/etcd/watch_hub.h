@@ -77,8 +77,7 @@ class WatchHub {
   // Cancels a watcher whose next revision precedes `compacted`.
   void End(Watcher& watcher, std::uint64_t compacted, const WatchedStore& store);
 
-  void Tell(Watcher& watcher, std::uint64_t revision) const;
-  void Fail(const Error& error) const;
+  std::chrono::nanoseconds Now() const { return setup_.scheduler->clock().Now(); }
   bool Has(PlantedDefect defect) const { return IsPlanted(setup_.defect, defect); }
   void HandToFeed(std::vector<WatcherPointer> watchers) FIRN_EXCLUDES(mutex_);
   void HandToCatchUp(std::vector<WatcherPointer> watchers) FIRN_EXCLUDES(mutex_);
@@ -100,8 +99,9 @@ class WatchHub {
   std::vector<Question> questions_ FIRN_GUARDED_BY(mutex_);
   bool has_removed_ FIRN_GUARDED_BY(mutex_) = false;
 
-  RepeatingTask feed_;
-  RepeatingTask catch_up_;
+  RepeatingTask feed_{*setup_.scheduler, Lane::kWatch, [this] { Feed(); }};
+  RepeatingTask catch_up_{*setup_.scheduler, Lane::kCatchUp, [this] { CatchUp(); },
+                          RepeatingTask::Again::kBehindOthers};
   TimerId timer_ = 0;
 };
 

@@ -30,8 +30,9 @@ std::optional<std::string_view> PrefixOf(const WatchRequest& request) {
   return is_prefix ? std::optional(key) : std::nullopt;
 }
 
-bool Holds(const std::pair<std::string, std::string>& range, std::string_view key) {
-  return range.first <= key && (range.second == kUnboundedEnd || key < range.second);
+void AppendTo(std::vector<Watcher*>& out, const std::vector<WatcherPointer>& watchers) {
+  out.resize(out.size() + watchers.size());
+  std::ranges::transform(watchers, out.end() - std::ssize(watchers), &WatcherPointer::get);
 }
 
 }  // namespace
@@ -46,8 +47,23 @@ WatcherIndex::Watchers& WatcherIndex::PlaceOf(const WatchRequest& request) {
   return of_ranges_[{request.key, request.end}];
 }
 
-void WatcherIndex::EraseIfEmpty(const WatchRequest& request) {
-  if (!PlaceOf(request).empty()) {
+void WatcherIndex::Add(WatcherPointer watcher) {
+  Watchers& place = PlaceOf(watcher->request);
+  place.push_back(std::move(watcher));
+  ++size_;
+}
+
+void WatcherIndex::Remove(const Watcher& watcher) {
+  const auto keep_alive = watcher.shared_from_this();
+  const WatchRequest& request = watcher.request;
+  Watchers& place = PlaceOf(request);
+  const auto found = std::ranges::find(place, &watcher, &WatcherPointer::get);
+  if (found != place.end()) {
+    *found = std::move(place.back());
+    place.pop_back();
+    --size_;
+  }
+  if (!place.empty()) {
     return;
   }
   if (request.keys().is_one_key()) {
@@ -63,80 +79,51 @@ void WatcherIndex::EraseIfEmpty(const WatchRequest& request) {
   }
 }
 
-void WatcherIndex::Add(WatcherPointer watcher) {
-  Watchers& place = PlaceOf(watcher->request);
-  place.push_back(std::move(watcher));
-  ++size_;
-}
-
-void WatcherIndex::Remove(const Watcher& watcher) {
-  Watchers& place = PlaceOf(watcher.request);
-  const auto found = std::ranges::find(place, &watcher, &WatcherPointer::get);
-  if (found != place.end()) {
-    *found = std::move(place.back());
-    place.pop_back();
-    --size_;
-  }
-  EraseIfEmpty(watcher.request);
-}
-
 void WatcherIndex::DropRemoved() {
-  std::vector<WatcherPointer> removed;
-  VisitAll([&removed](const WatcherPointer& watcher) {
+  for (const Watcher* watcher : All()) {
     if (watcher->is_removed) {
-      removed.push_back(watcher);
+      Remove(*watcher);
     }
-  });
-  for (const WatcherPointer& watcher : removed) {
-    Remove(*watcher);
   }
 }
 
-void WatcherIndex::VisitWatchersOf(std::string_view key,
-                                   const std::function<void(Watcher&)>& visit) const {
-  const auto visit_at = [&visit](const ByText& watchers, std::string_view text) {
-    if (const auto found = watchers.find(text); found != watchers.end()) {
-      for (const WatcherPointer& watcher : found->second) {
-        visit(*watcher);
-      }
-    }
-  };
-  visit_at(of_keys_, key);
-  for (const auto& [length, watchers] : of_prefixes_) {
+std::vector<Watcher*> WatcherIndex::Find(std::string_view key) const {
+  std::vector<Watcher*> found;
+  if (const auto exact = of_keys_.find(key); exact != of_keys_.end()) {
+    AppendTo(found, exact->second);
+  }
+  for (const auto& [length, prefixes] : of_prefixes_) {
     if (length > key.size()) {
       break;
     }
-    visit_at(watchers, key.substr(0, length));
+    if (const auto prefix = prefixes.find(key.substr(0, length)); prefix != prefixes.end()) {
+      AppendTo(found, prefix->second);
+    }
   }
   for (const auto& [range, watchers] : of_ranges_) {
     if (range.first > key) {
       break;
     }
-    if (Holds(range, key)) {
-      for (const WatcherPointer& watcher : watchers) {
-        visit(*watcher);
-      }
+    if (range.second == kUnboundedEnd || key < range.second) {
+      AppendTo(found, watchers);
     }
   }
+  return found;
 }
 
-void WatcherIndex::VisitAll(const std::function<void(const WatcherPointer&)>& visit) const {
-  const auto visit_each = [&visit](const Watchers& watchers) {
-    for (const WatcherPointer& watcher : watchers) {
-      visit(watcher);
+std::vector<Watcher*> WatcherIndex::All() const {
+  std::vector<Watcher*> all;
+  const auto append = [&all](const auto& groups) {
+    for (const auto& [keys, watchers] : groups) {
+      AppendTo(all, watchers);
     }
   };
-  for (const auto& [key, watchers] : of_keys_) {
-    visit_each(watchers);
-  }
+  append(of_keys_);
   for (const auto& [length, prefixes] : of_prefixes_) {
-    for (const auto& [prefix, watchers] : prefixes) {
-      visit_each(watchers);
-    }
+    append(prefixes);
   }
-  for (const auto& [range, watchers] : of_ranges_) {
-    visit_each(watchers);
-  }
+  append(of_ranges_);
+  return all;
 }
 
 // --- Event reader.
@@ -172,13 +159,13 @@ Result<OwnedKey> Read(const RowReader& rows, std::string_view key) {
 
 // Tries the current state first, because most keys have not changed again.
 Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revision,
-                                        const Moments& sequences, bool with_previous) {
+                                        bool with_previous) {
   OwnedKey now{.key = std::string(change.key), .value = {}, .row = {.mod_revision = revision}};
   if (!change.is_delete) {
     FIRN_TRY_ASSIGN(now, Read(*rows_, change.key));
     if (!now.exists || now.row.mod_revision != revision || change.sequence != 0) {
       const std::unique_ptr<RowReader> then =
-          store_->history->At(change.sequence != 0 ? change.sequence : sequences.of);
+          history_.At(change.sequence != 0 ? change.sequence : sequence_);
       if (then == nullptr) {
         return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
       }
@@ -188,8 +175,8 @@ Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revi
   Event event{.is_delete = change.is_delete, .key = now.view()};
   OwnedKey previous;
   const bool is_created = !change.is_delete && now.row.create_revision == revision;
-  if (with_previous && !is_created && sequences.before != 0) {
-    if (const std::unique_ptr<RowReader> before = store_->history->At(sequences.before)) {
+  if (with_previous && !is_created && previous_sequence_ != 0) {
+    if (const std::unique_ptr<RowReader> before = history_.At(previous_sequence_)) {
       FIRN_TRY_ASSIGN(previous, Read(*before, change.key));
       if (previous.exists) {
         event.previous = previous.view();
@@ -199,65 +186,55 @@ Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revi
   return std::make_shared<const std::string>(encode_(event));
 }
 
-Result<void> EventReader::GatherChange(const Change& change, std::uint64_t revision,
-                                       const Moments& sequences) {
-  Encoded encoded;
-  Result<void> outcome;
-  watchers_.VisitWatchersOf(change.key, [&](Watcher& watcher) {
-    const WatchRequest& request = watcher.request;
+// Encodes the event at most twice, however many watchers share it.
+Result<void> EventReader::QueueEvent(const Change& change, std::uint64_t revision) {
+  SharedEvent plain;
+  SharedEvent with_previous;
+  for (Watcher* watcher : watchers_.Find(change.key)) {
+    const WatchRequest& request = watcher->request;
     const bool is_wanted = change.is_delete ? request.wants_deletes : request.wants_puts;
-    if (!is_wanted || watcher.next > revision || watcher.is_removed || !outcome) {
-      return;
+    if (!is_wanted || watcher->next > revision || watcher->is_removed) {
+      continue;
     }
-    SharedEvent& event = request.wants_previous ? encoded.with_previous : encoded.plain;
+    SharedEvent& event = request.wants_previous ? with_previous : plain;
     if (event == nullptr) {
-      Result<SharedEvent> made = Encode(change, revision, sequences, request.wants_previous);
-      if (!made) {
-        outcome = made.error();
-        return;
-      }
-      event = *std::move(made);
+      FIRN_TRY_ASSIGN(event, Encode(change, revision, request.wants_previous));
       bytes_ += event->size();
     }
-    if (watcher.gathered.empty()) {
-      watcher.gathered_from = revision;
-      touched_->push_back(&watcher);
+    if (watcher->gathered.empty()) {
+      watcher->gathered_from = revision;
+      touched_.push_back(watcher);
     }
-    watcher.gathered.push_back(event);
-  });
-  return outcome;
+    watcher->gathered.push_back(event);
+  }
+  return {};
 }
 
-Result<std::uint64_t> EventReader::Gather(const WatchedStore& store, const Revisions& revisions,
-                                          std::vector<Watcher*>& touched) {
-  store_ = &store;
-  touched_ = &touched;
-  bytes_ = 0;
-  rows_ = store.history->At(std::numeric_limits<std::uint64_t>::max());
+Result<std::uint64_t> EventReader::ReadRevisions(std::uint64_t first, std::uint64_t last) {
+  rows_ = history_.At(std::numeric_limits<std::uint64_t>::max());
   if (rows_ == nullptr) {
-    return revisions.first - 1;
+    return first - 1;
   }
-  const std::unique_ptr<RowCursor> row = rows_->Open(
-      {.from = HistoryRowName(revisions.first - 1), .to = HistoryRowName(revisions.last + 1)});
-  Moments sequences;
-  if (row->valid() && row->name() == HistoryRowName(revisions.first - 1)) {
-    sequences.of = row->sequence();
+  const std::unique_ptr<RowCursor> row =
+      rows_->Open({.from = HistoryRowName(first - 1), .to = HistoryRowName(last + 1)});
+  if (row->valid() && row->name() == HistoryRowName(first - 1)) {
+    sequence_ = row->sequence();
     row->Next();
   }
-  std::uint64_t revision = revisions.first;
+  std::uint64_t revision = first;
   // Pins the history from the first revision on.
   const std::unique_ptr<RowReader> held = row->valid() && row->name() == HistoryRowName(revision)
-                                              ? store.history->At(row->sequence())
+                                              ? history_.At(row->sequence())
                                               : nullptr;
-  for (; held != nullptr && revision <= revisions.last && bytes_ < kGatheredBytesMax;
+  for (; held != nullptr && revision <= last && bytes_ < kGatheredBytesMax;
        ++revision, row->Next()) {
     if (!row->valid() || row->name() != HistoryRowName(revision)) {
       break;
     }
-    sequences = {.before = sequences.of, .of = row->sequence()};
+    previous_sequence_ = std::exchange(sequence_, row->sequence());
     FIRN_TRY_ASSIGN(const std::vector<Change> changes, DecodeChanges(row->value()));
     for (const Change& change : changes) {
-      FIRN_TRY(GatherChange(change, revision, sequences));
+      FIRN_TRY(QueueEvent(change, revision));
     }
   }
   FIRN_TRY(row->status());

@@ -66,6 +66,12 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest asked)
       : receiver(std::move(to)), request(std::move(asked)), next(request.start) {}
 
+  // Moves the pending events into a notification.
+  WatchNotification Drain(std::uint64_t revision, std::chrono::nanoseconds now) {
+    told_at = now;
+    return {.watch = request.id, .revision = revision, .events = std::exchange(gathered, {})};
+  }
+
   const std::shared_ptr<WatchReceiver> receiver;
   const WatchRequest request;
   std::atomic<bool> is_removed{false};
@@ -74,7 +80,7 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   std::uint64_t next;      // The first undelivered revision.
   bool is_synced = false;  // Served by the feed task.
   std::vector<SharedEvent> gathered{};
-  std::uint64_t gathered_from = 0;  // The revision of the first gathered event.
+  std::uint64_t gathered_from = 0;  // The revision of the first pending event.
   std::chrono::nanoseconds told_at{0};
 };
 using WatcherPointer = std::shared_ptr<Watcher>;
@@ -91,10 +97,10 @@ class WatcherIndex {
   // Drops watchers marked `is_removed`.
   void DropRemoved();
 
-  void VisitWatchersOf(std::string_view key, const std::function<void(Watcher&)>& visit) const;
-  void VisitAll(const std::function<void(const WatcherPointer&)>& visit) const;
+  // The pointers are valid until the index changes.
+  std::vector<Watcher*> Find(std::string_view key) const;
+  std::vector<Watcher*> All() const;
 
-  std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
  private:
@@ -108,7 +114,6 @@ class WatcherIndex {
   using ByText = std::unordered_map<std::string, Watchers, Hash, std::equal_to<>>;
 
   Watchers& PlaceOf(const WatchRequest& request);
-  void EraseIfEmpty(const WatchRequest& request);
 
   std::size_t size_ = 0;
   ByText of_keys_;
@@ -143,40 +148,28 @@ struct WatchedStore {
 
 class EventReader {
  public:
-  // Both arguments must outlive the reader.
-  EventReader(const EncodeEvent& encode, const WatcherIndex& watchers)
-      : encode_(encode), watchers_(watchers) {}
+  // Reads one batch. The arguments must outlive the reader.
+  EventReader(const WatchedStore& store, const EncodeEvent& encode, const WatcherIndex& watchers)
+      : history_(*store.history), encode_(encode), watchers_(watchers) {}
 
-  struct Revisions {
-    std::uint64_t first = 0;
-    std::uint64_t last = 0;
-  };
-  // Appends undelivered events from `revisions`, which the store must have reached, to each
-  // watcher. Lists watchers that got events in `touched`. Returns the last revision read, stopping
-  // early at a compacted revision or when the batch is full.
-  Result<std::uint64_t> Gather(const WatchedStore& store, const Revisions& revisions,
-                               std::vector<Watcher*>& touched);
+  // Appends the undelivered events of revisions [first, last], which the store must have reached,
+  // to each watcher. Returns the last revision read, stopping early at a compacted revision or when
+  // the batch is full.
+  Result<std::uint64_t> ReadRevisions(std::uint64_t first, std::uint64_t last);
+  // The watchers that got events.
+  const std::vector<Watcher*>& touched() const { return touched_; }
 
  private:
-  struct Moments {
-    std::uint64_t before = 0;  // The previous revision's sequence, or 0 if unknown.
-    std::uint64_t of = 0;
-  };
-  // An event's encodings, each built on first use.
-  struct Encoded {
-    SharedEvent plain;
-    SharedEvent with_previous;
-  };
+  Result<void> QueueEvent(const Change& change, std::uint64_t revision);
+  Result<SharedEvent> Encode(const Change& change, std::uint64_t revision, bool with_previous);
 
-  Result<void> GatherChange(const Change& change, std::uint64_t revision, const Moments& sequences);
-  Result<SharedEvent> Encode(const Change& change, std::uint64_t revision, const Moments& sequences,
-                             bool with_previous);
-
+  const History& history_;
   const EncodeEvent& encode_;
   const WatcherIndex& watchers_;
-  const WatchedStore* store_ = nullptr;
-  std::unique_ptr<RowReader> rows_;  // Reads the current state.
-  std::vector<Watcher*>* touched_ = nullptr;
+  std::unique_ptr<RowReader> rows_;      // Reads the current state.
+  std::uint64_t sequence_ = 0;           // The sequence of the revision being read.
+  std::uint64_t previous_sequence_ = 0;  // 0 if unknown.
+  std::vector<Watcher*> touched_;
   std::size_t bytes_ = 0;
 };
 
