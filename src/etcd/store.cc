@@ -35,10 +35,6 @@ std::uint64_t NumberOf(const KeyRow& row, Compare::Target target) {
   return 0;
 }
 
-const std::vector<Operation>& ChosenOf(const Txn& txn, bool success) {
-  return success ? txn.success : txn.failure;
-}
-
 }  // namespace
 
 // --- Choosing branches. Every comparison sees the state before the whole command.
@@ -77,7 +73,7 @@ Result<bool> Store::Holds(const Compare& compare) const {
          Is(std::int64_t{0} <=> compare.number, compare.relation);
 }
 
-Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes) const {
+Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes, Path& path) const {
   bool success = true;
   for (const Compare& compare : txn.compares) {
     FIRN_TRY_ASSIGN(success, Holds(compare));
@@ -86,9 +82,11 @@ Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes) const {
     }
   }
   successes.push_back(success);
-  for (const Operation& operation : ChosenOf(txn, success)) {
+  for (const Operation& operation : success ? txn.success : txn.failure) {
     if (const auto* inner = std::get_if<Txn>(&operation.what)) {
-      FIRN_TRY(Choose(*inner, successes));
+      FIRN_TRY(Choose(*inner, successes, path));
+    } else {
+      path.push_back(&operation);
     }
   }
   return {};
@@ -139,48 +137,32 @@ Result<TxnError> Store::CheckPut(const Put& put, Room& room) const {
   return TxnError::kNone;
 }
 
-TxnError Store::CheckRange(const Range& range) const {
-  if (range.revision > state_.revision) {
+TxnError CheckRevision(std::uint64_t revision, const StoreState& state) {
+  if (revision > state.revision) {
     return TxnError::kFutureRevision;
   }
-  const auto revision = static_cast<std::int64_t>(range.revision);
-  return revision != 0 && revision < state_.compacted ? TxnError::kCompacted : TxnError::kNone;
+  const bool is_compacted = revision != 0 && static_cast<std::int64_t>(revision) < state.compacted;
+  return is_compacted ? TxnError::kCompacted : TxnError::kNone;
 }
 
-Result<TxnError> Store::Check(const Txn& txn, const std::vector<bool>& successes, std::size_t& next,
-                              const CheckOperation& check) {
-  for (const Operation& operation : ChosenOf(txn, successes[next++])) {
-    const auto* inner = std::get_if<Txn>(&operation.what);
-    FIRN_TRY_ASSIGN(const TxnError refusal,
-                    inner != nullptr ? Check(*inner, successes, next, check) : check(operation));
-    if (refusal != TxnError::kNone) {
-      return refusal;
+// Write errors take precedence, so that a request with two errors gets the same one as in etcd.
+Result<TxnError> Store::CheckAll(const Path& path) const {
+  Room room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
+  TxnError read_error = TxnError::kNone;
+  for (const Operation* operation : path) {
+    TxnError write_error = TxnError::kNone;
+    if (const auto* put = std::get_if<Put>(&operation->what)) {
+      FIRN_TRY_ASSIGN(write_error, CheckPut(*put, room));
+    } else if (const auto* deletion = std::get_if<Delete>(&operation->what)) {
+      FIRN_TRY_ASSIGN(write_error, CheckDelete(deletion->keys, room));
+    } else if (read_error == TxnError::kNone) {
+      read_error = CheckRevision(std::get<Range>(operation->what).revision, state_);
+    }
+    if (write_error != TxnError::kNone) {
+      return write_error;
     }
   }
-  return TxnError::kNone;
-}
-
-// Checks writes first, so that a request with two errors gets the same one as in etcd.
-Result<TxnError> Store::CheckAll(const Txn& txn, const std::vector<bool>& successes) const {
-  Room room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
-  std::size_t next = 0;
-  FIRN_TRY_ASSIGN(const TxnError of_writes,
-                  Check(txn, successes, next, [&](const Operation& operation) -> Result<TxnError> {
-                    if (const auto* put = std::get_if<Put>(&operation.what)) {
-                      return CheckPut(*put, room);
-                    }
-                    const auto* deletion = std::get_if<Delete>(&operation.what);
-                    return deletion == nullptr ? TxnError::kNone
-                                               : CheckDelete(deletion->keys, room);
-                  }));
-  if (of_writes != TxnError::kNone) {
-    return of_writes;
-  }
-  next = 0;
-  return Check(txn, successes, next, [&](const Operation& operation) -> Result<TxnError> {
-    const auto* range = std::get_if<Range>(&operation.what);
-    return range == nullptr ? TxnError::kNone : CheckRange(*range);
-  });
+  return read_error;
 }
 
 // --- Execution.
@@ -259,22 +241,15 @@ Result<void> Store::RunPut(const Put& put) {
   return {};
 }
 
-Result<void> Store::RunChosen(const Txn& txn, std::size_t& next, TxnResult& result) {
-  for (const Operation& operation : ChosenOf(txn, result.successes[next++])) {
-    if (const auto* inner = std::get_if<Txn>(&operation.what)) {
-      FIRN_TRY(RunChosen(*inner, next, result));
-      continue;
-    }
-    OperationResult own{.sequence = rows_.sequence(), .revision = 0, .deleted = 0};
-    if (const auto* put = std::get_if<Put>(&operation.what)) {
-      FIRN_TRY(RunPut(*put));
-    } else if (const auto* deletion = std::get_if<Delete>(&operation.what)) {
-      FIRN_TRY_ASSIGN(own.deleted, RunDelete(deletion->keys));
-    }
-    own.revision = RevisionNow();
-    result.operations.push_back(own);
+Result<OperationResult> Store::RunOperation(const Operation& operation) {
+  OperationResult result{.sequence = rows_.sequence()};
+  if (const auto* put = std::get_if<Put>(&operation.what)) {
+    FIRN_TRY(RunPut(*put));
+  } else if (const auto* deletion = std::get_if<Delete>(&operation.what)) {
+    FIRN_TRY_ASSIGN(result.deleted, RunDelete(deletion->keys));
   }
-  return {};
+  result.revision = state_.revision + (changes_.empty() ? 0 : 1);
+  return result;
 }
 
 // Writes the history row last, because its sequence identifies the revision's state.
@@ -297,11 +272,13 @@ void Store::Finish() {
 
 Result<TxnResult> Store::Run(const Txn& txn) {
   TxnResult result;
-  FIRN_TRY(Choose(txn, result.successes));
-  FIRN_TRY_ASSIGN(result.refusal, CheckAll(txn, result.successes));
+  Path path;
+  FIRN_TRY(Choose(txn, result.successes, path));
+  FIRN_TRY_ASSIGN(result.refusal, CheckAll(path));
   if (result.refusal == TxnError::kNone) {
-    std::size_t next = 0;
-    FIRN_TRY(RunChosen(txn, next, result));
+    for (const Operation* operation : path) {
+      FIRN_TRY_ASSIGN(result.operations.emplace_back(), RunOperation(*operation));
+    }
     Finish();
   }
   result.revision = state_.revision;

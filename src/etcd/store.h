@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <limits>
 #include <string>
 #include <string_view>
@@ -83,6 +82,9 @@ enum class TxnError : std::uint8_t {
   kRevisionExists = 17,  // Import only.
 };
 
+// Returns kFutureRevision or kCompacted if `revision` cannot be read. 0 is the current revision.
+TxnError CheckRevision(std::uint64_t revision, const StoreState& state);
+
 struct OperationResult {
   // The sequence just before the operation. Range results and previous values are read at it.
   std::uint64_t sequence = 0;
@@ -121,12 +123,10 @@ class Store {
  private:
   Result<bool> Holds(const Compare& compare) const;
   Result<bool> HoldsFor(const Compare& compare, std::string_view key, const KeyRow& row) const;
-  Result<void> Choose(const Txn& txn, std::vector<bool>& successes) const;
-  // Checks the chosen operations in order, including nested ones, until one is refused.
-  using CheckOperation = std::function<Result<TxnError>(const Operation&)>;
-  static Result<TxnError> Check(const Txn& txn, const std::vector<bool>& successes,
-                                std::size_t& next, const CheckOperation& check);
-  Result<TxnError> CheckAll(const Txn& txn, const std::vector<bool>& successes) const;
+  // The operations of the chosen branches in execution order, with nested transactions flattened.
+  using Path = std::vector<const Operation*>;
+  Result<void> Choose(const Txn& txn, std::vector<bool>& successes, Path& path) const;
+  Result<TxnError> CheckAll(const Path& path) const;
   // What a transaction may still write. The checks below deduct from it.
   struct Room {
     std::uint64_t rows = 0;
@@ -137,8 +137,7 @@ class Store {
   };
   Result<TxnError> CheckPut(const Put& put, Room& room) const;
   Result<TxnError> CheckDelete(const KeyInterval& keys, Room& room) const;
-  TxnError CheckRange(const Range& range) const;
-  Result<void> RunChosen(const Txn& txn, std::size_t& next, TxnResult& result);
+  Result<OperationResult> RunOperation(const Operation& operation);
   Result<void> RunPut(const Put& put);
   Result<std::uint64_t> RunDelete(const KeyInterval& keys);
   void DeleteKey(std::string_view key, const KeyRow& row);
@@ -146,8 +145,6 @@ class Store {
   std::uint64_t RoomForKeys() const {
     return rows_.room() - std::min(rows_.room(), std::uint64_t{2});
   }
-  // The store's revision if the command ended now.
-  std::uint64_t RevisionNow() const { return state_.revision + (changes_.empty() ? 0 : 1); }
   void Note(bool is_delete, std::string_view key);
   void Finish();
 

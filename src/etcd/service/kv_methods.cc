@@ -593,14 +593,6 @@ void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializabl
   });
 }
 
-std::optional<EtcdError> CheckRevision(std::int64_t revision, const etcd::StoreState& state) {
-  if (revision > static_cast<std::int64_t>(state.revision)) {
-    return EtcdError::kFutureRevision;
-  }
-  return revision > 0 && revision < state.compacted ? std::optional(EtcdError::kCompacted)
-                                                    : std::nullopt;
-}
-
 // Pins history against compaction until the response is built.
 std::shared_ptr<const Snapshot> HoldStates(const EtcdNode& node, bool is_needed) {
   return is_needed ? std::make_shared<const Snapshot>(node.node.replica.engine()->TakeSnapshot())
@@ -686,8 +678,10 @@ void AnswerRange(const EtcdNode& node, CallContext& exchange,
     return exchange.End(status);
   }
   AwaitFresh(node, exchange, request.serializable(), [&node, &exchange, &request, &response] {
-    if (const auto error = CheckRevision(request.revision(), node.node.replica.etcd().state)) {
-      return exchange.End(StatusOf(*error));
+    const auto revision = static_cast<std::uint64_t>(std::max<std::int64_t>(request.revision(), 0));
+    const etcd::TxnError error = etcd::CheckRevision(revision, node.node.replica.etcd().state);
+    if (error != etcd::TxnError::kNone) {
+      return exchange.End(StatusOf(error));
     }
     ShowAndEnd(node, exchange, Shown::kRead, response, [&node, &request, &response](Reach reach) {
       return ShowRange(node, reach, request, response);
