@@ -65,197 +65,96 @@ Result<Role> DecodeRole(std::string_view bytes) {
   return in.ok() ? Result<Role>(std::move(role)) : BadAuthRow();
 }
 
-// Applies one ChangeAuth command.
-class Changer {
- public:
-  Changer(const ChangeAuth& change, RowStore& rows, StoreState& state)
-      : change_(change), rows_(rows), state_(state) {}
+TxnError CommitAuthChange(StoreState& state) {
+  ++state.auth_revision;
+  return TxnError::kNone;
+}
 
-  Result<TxnError> Run() {
-    using enum ChangeAuth::Kind;
-    switch (change_.kind) {
-      case kEnable: return Enable();
-      case kDisable: return Disable();
-      case kAddUser: return AddUser();
-      case kDeleteUser: return DeleteUser();
-      case kChangePassword: return ChangePassword();
-      case kGrantRole: return GrantRole();
-      case kRevokeRole: return RevokeRole();
-      case kAddRole: return AddRole();
-      case kDeleteRole: return DeleteRole();
-      case kGrantPermission: return GrantPermission();
-      case kRevokePermission: return RevokePermission();
-    }
+Result<TxnError> SetEnabled(const ChangeAuth& change, RowStore& rows, StoreState& state) {
+  const bool enable = change.kind == ChangeAuth::Kind::kEnable;
+  if (state.auth_enabled == enable) {
     return TxnError::kNone;
   }
-
- private:
-  TxnError Done() {
-    ++state_.auth_revision;
-    return TxnError::kNone;
-  }
-  Result<std::optional<User>> FindUser(std::string_view name) const {
-    FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(UserRow(name)));
+  if (enable) {
+    FIRN_TRY_ASSIGN(const auto row, rows.Get(UserRow(kRootName)));
     if (!row) {
-      return std::optional<User>();
-    }
-    FIRN_TRY_ASSIGN(User user, DecodeUser(row->value));
-    return std::optional(std::move(user));
-  }
-  Result<std::optional<Role>> FindRole(std::string_view name) const {
-    FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows_.Get(RoleRow(name)));
-    if (!row) {
-      return std::optional<Role>();
-    }
-    FIRN_TRY_ASSIGN(Role role, DecodeRole(row->value));
-    return std::optional(std::move(role));
-  }
-
-  Result<TxnError> Enable() {
-    if (state_.auth_enabled) {
-      return TxnError::kNone;
-    }
-    FIRN_TRY_ASSIGN(const std::optional<User> root, FindUser(kRootName));
-    if (!root) {
       return TxnError::kNoRootUser;
     }
-    if (!root->HasRole(kRootName)) {
+    FIRN_TRY_ASSIGN(const User root, DecodeUser(row->value));
+    if (!root.HasRole(kRootName)) {
       return TxnError::kNoRootRole;
     }
-    state_.auth_enabled = true;
-    rows_.Put(NonceRow(), change_.text);
-    return Done();
+    rows.Put(NonceRow(), change.text);
   }
-  Result<TxnError> Disable() {
-    if (!state_.auth_enabled) {
-      return TxnError::kNone;
-    }
-    state_.auth_enabled = false;
-    return Done();
-  }
+  state.auth_enabled = enable;
+  return CommitAuthChange(state);
+}
 
-  Result<TxnError> AddUser() {
-    FIRN_TRY_ASSIGN(const std::optional<User> user, FindUser(change_.name));
-    if (user) {
-      return TxnError::kUserExists;
-    }
-    rows_.Put(UserRow(change_.name),
-              Encode(User{.password_hash = std::string(change_.text), .roles = {}}));
-    return Done();
+Result<TxnError> ChangeUser(const ChangeAuth& change, RowStore& rows, StoreState& state) {
+  using enum ChangeAuth::Kind;
+  FIRN_TRY_ASSIGN(const auto row, rows.Get(UserRow(change.name)));
+  if (row.has_value() == (change.kind == kAddUser)) {
+    return row ? TxnError::kUserExists : TxnError::kUserNotFound;
   }
-  Result<TxnError> DeleteUser() {
-    if (state_.auth_enabled && change_.name == kRootName) {
-      return TxnError::kInvalidAuthChange;
-    }
-    FIRN_TRY_ASSIGN(const std::optional<User> user, FindUser(change_.name));
-    if (!user) {
-      return TxnError::kUserNotFound;
-    }
-    rows_.Delete(UserRow(change_.name));
-    return Done();
+  FIRN_TRY_ASSIGN(User user, row ? DecodeUser(row->value) : Result<User>(User()));
+  if (change.kind == kDeleteUser) {
+    rows.Delete(UserRow(change.name));
+    return CommitAuthChange(state);
   }
-  Result<TxnError> ChangePassword() {
-    FIRN_TRY_ASSIGN(std::optional<User> user, FindUser(change_.name));
-    if (!user) {
-      return TxnError::kUserNotFound;
-    }
-    user->password_hash = change_.text;
-    rows_.Put(UserRow(change_.name), Encode(*user));
-    return Done();
-  }
-  Result<TxnError> GrantRole() {
-    FIRN_TRY_ASSIGN(std::optional<User> user, FindUser(change_.name));
-    if (!user) {
-      return TxnError::kUserNotFound;
-    }
-    FIRN_TRY_ASSIGN(const std::optional<Role> role, FindRole(change_.text));
-    if (!role && change_.text != kRootName) {
+  if (change.kind == kGrantRole) {
+    FIRN_TRY_ASSIGN(const auto role, rows.Get(RoleRow(change.text)));
+    if (!role && change.text != kRootName) {
       return TxnError::kRoleNotFound;
     }
-    if (user->HasRole(change_.text)) {
+    if (user.HasRole(change.text)) {
       return TxnError::kNone;
     }
-    user->roles.emplace_back(change_.text);
-    std::ranges::sort(user->roles);
-    rows_.Put(UserRow(change_.name), Encode(*user));
-    return Done();
-  }
-  Result<TxnError> RevokeRole() {
-    if (state_.auth_enabled && change_.name == kRootName && change_.text == kRootName) {
-      return TxnError::kInvalidAuthChange;
-    }
-    FIRN_TRY_ASSIGN(std::optional<User> user, FindUser(change_.name));
-    if (!user) {
-      return TxnError::kUserNotFound;
-    }
-    if (std::erase(user->roles, change_.text) == 0) {
+    user.roles.emplace_back(change.text);
+    std::ranges::sort(user.roles);
+  } else if (change.kind == kRevokeRole) {
+    if (std::erase(user.roles, change.text) == 0) {
       return TxnError::kRoleNotGranted;
     }
-    rows_.Put(UserRow(change_.name), Encode(*user));
-    return Done();
+  } else {
+    user.password_hash = change.text;
   }
+  rows.Put(UserRow(change.name), Encode(user));
+  return CommitAuthChange(state);
+}
 
-  Result<TxnError> AddRole() {
-    FIRN_TRY_ASSIGN(const std::optional<Role> role, FindRole(change_.name));
-    if (role) {
-      return TxnError::kRoleExists;
-    }
-    rows_.Put(RoleRow(change_.name), Encode(Role()));
-    return Done();
+Result<TxnError> ChangeRole(const ChangeAuth& change, RowStore& rows, StoreState& state) {
+  using enum ChangeAuth::Kind;
+  FIRN_TRY_ASSIGN(const auto row, rows.Get(RoleRow(change.name)));
+  if (row.has_value() == (change.kind == kAddRole)) {
+    return row ? TxnError::kRoleExists : TxnError::kRoleNotFound;
   }
-  // Also revokes the role from all users.
-  Result<TxnError> DeleteRole() {
-    if (state_.auth_enabled && change_.name == kRootName) {
-      return TxnError::kInvalidAuthChange;
-    }
-    FIRN_TRY_ASSIGN(const std::optional<Role> role, FindRole(change_.name));
-    if (!role) {
-      return TxnError::kRoleNotFound;
-    }
-    FIRN_TRY_ASSIGN(AuthState all, ReadAuth(rows_));
+  FIRN_TRY_ASSIGN(Role role, row ? DecodeRole(row->value) : Result<Role>(Role()));
+  if (change.kind == kDeleteRole) {  // Also revokes the role from all users.
+    FIRN_TRY_ASSIGN(AuthState all, ReadAuth(rows));
     for (auto& [name, user] : all.users) {
-      if (std::erase(user.roles, change_.name) != 0) {
-        rows_.Put(UserRow(name), Encode(user));
+      if (std::erase(user.roles, change.name) != 0) {
+        rows.Put(UserRow(name), Encode(user));
       }
     }
-    rows_.Delete(RoleRow(change_.name));
-    return Done();
+    rows.Delete(RoleRow(change.name));
+    return CommitAuthChange(state);
   }
-  bool IsAboutTheseKeys(const Permission& permission) const {
-    return permission.key == change_.keys.key && permission.end == change_.keys.end;
-  }
-  Result<TxnError> GrantPermission() {
-    FIRN_TRY_ASSIGN(std::optional<Role> role, FindRole(change_.name));
-    if (!role) {
-      return TxnError::kRoleNotFound;
-    }
-    std::vector<Permission>& permissions = role->permissions;
-    std::erase_if(permissions, [this](const Permission& each) { return IsAboutTheseKeys(each); });
-    const Permission granted{.kind = change_.permission,
-                             .key = std::string(change_.keys.key),
-                             .end = std::string(change_.keys.end)};
+  std::vector<Permission>& permissions = role.permissions;
+  const std::size_t erased = std::erase_if(permissions, [&change](const Permission& each) {
+    return each.key == change.keys.key && each.end == change.keys.end;
+  });
+  if (change.kind == kGrantPermission) {
+    const Permission granted{.kind = change.permission,
+                             .key = std::string(change.keys.key),
+                             .end = std::string(change.keys.end)};
     permissions.insert(std::ranges::upper_bound(permissions, granted.key, {}, &Permission::key),
                        granted);
-    rows_.Put(RoleRow(change_.name), Encode(*role));
-    return Done();
+  } else if (change.kind == kRevokePermission && erased == 0) {
+    return TxnError::kPermissionNotGranted;
   }
-  Result<TxnError> RevokePermission() {
-    FIRN_TRY_ASSIGN(std::optional<Role> role, FindRole(change_.name));
-    if (!role) {
-      return TxnError::kRoleNotFound;
-    }
-    if (std::erase_if(role->permissions,
-                      [this](const Permission& each) { return IsAboutTheseKeys(each); }) == 0) {
-      return TxnError::kPermissionNotGranted;
-    }
-    rows_.Put(RoleRow(change_.name), Encode(*role));
-    return Done();
-  }
-
-  const ChangeAuth& change_;
-  RowStore& rows_;
-  StoreState& state_;
-};
+  rows.Put(RoleRow(change.name), Encode(role));
+  return CommitAuthChange(state);
+}
 
 // The end of a range, possibly unbounded.
 struct RangeEnd {
@@ -303,7 +202,27 @@ Result<ChangeAuth> DecodeChangeAuth(Decoder& in) {
 }
 
 Result<TxnError> Run(const ChangeAuth& change, RowStore& rows, StoreState& state) {
-  return Changer(change, rows, state).Run();
+  using enum ChangeAuth::Kind;
+  const bool removes_root =
+      change.name == kRootName && (change.kind == kDeleteUser || change.kind == kDeleteRole ||
+                                   (change.kind == kRevokeRole && change.text == kRootName));
+  if (state.auth_enabled && removes_root) {
+    return TxnError::kInvalidAuthChange;
+  }
+  switch (change.kind) {
+    case kEnable:
+    case kDisable: return SetEnabled(change, rows, state);
+    case kAddUser:
+    case kDeleteUser:
+    case kChangePassword:
+    case kGrantRole:
+    case kRevokeRole: return ChangeUser(change, rows, state);
+    case kAddRole:
+    case kDeleteRole:
+    case kGrantPermission:
+    case kRevokePermission: return ChangeRole(change, rows, state);
+  }
+  return TxnError::kNone;
 }
 
 Result<AuthState> ReadAuth(const RowReader& rows) {
