@@ -10,8 +10,6 @@
 namespace firn::etcd {
 namespace {
 
-constexpr std::string_view kOpenEnd("\0", 1);
-
 std::string AuthRowName(std::string_view kind, std::string_view name = {}) {
   return std::string(kRowPrefix).append("a").append(kind).append(name);
 }

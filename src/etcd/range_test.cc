@@ -29,10 +29,9 @@ class RangeTest : public testing::Test {
   // Keys with the first byte of their value, "+" if there are more, and the count.
   std::string Read(const RangeView& view, const KeyInterval& keys = {.key = "a", .end = kOpen}) {
     std::string text;
-    const RangeSummary summary =
-        ReadRange(rows_, keys, view, [&](std::string_view key, const KeyRow&, std::string_view v) {
-          text.append(key).append(v.substr(0, 1)).append(" ");
-        }).value();
+    const RangeSummary summary = ReadRange(rows_, keys, view, [&](const KeyValue& kv) {
+                                   text.append(kv.key).append(kv.value.substr(0, 1)).append(" ");
+                                 }).value();
     return text + (summary.has_more ? "+" : "") + std::to_string(summary.count);
   }
 

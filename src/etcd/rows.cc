@@ -23,10 +23,16 @@ RowRange RowsOf(char kind, const KeyInterval& keys) {
   if (keys.is_one_key()) {
     return {.from = NameOf(kind, keys.key), .to = NameOf(kind, keys.key).append(1, '\0')};
   }
-  const bool is_open = keys.end == std::string_view("\0", 1);
+  const bool is_open = keys.end == kOpenEnd;
   return {.from = NameOf(kind, keys.key),
           .to = is_open ? NameOf(static_cast<char>(kind + 1)) : NameOf(kind, keys.end)};
 }
+
+Error BadRow(std::string_view what) {
+  return {ErrorCode::kCorruption, std::string("etcd row: bad ").append(what)};
+}
+
+}  // namespace
 
 std::string BigEndian(std::uint64_t value) {
   std::string bytes;
@@ -35,12 +41,6 @@ std::string BigEndian(std::uint64_t value) {
   }
   return bytes;
 }
-
-Error BadRow(std::string_view what) {
-  return {ErrorCode::kCorruption, std::string("etcd row: bad ").append(what)};
-}
-
-}  // namespace
 
 std::string Encode(const KeyRow& row) {
   std::string out;

@@ -77,6 +77,7 @@ Result<MemberRow> DecodeMemberRow(std::string_view bytes);
 std::string EncodeLeaseRow(std::uint64_t seconds);
 Result<std::uint64_t> DecodeLeaseRow(std::string_view bytes);
 
+std::string BigEndian(std::uint64_t value);
 std::string KeyRowName(std::string_view key);
 std::string ValueRowName(std::string_view key);
 std::string HistoryRowName(std::uint64_t revision);
@@ -98,6 +99,9 @@ struct KeyInterval {
   bool is_one_key() const { return end.empty(); }
   friend bool operator==(const KeyInterval&, const KeyInterval&) = default;
 };
+inline constexpr std::string_view kOpenEnd("\0", 1);
+inline constexpr KeyInterval kAllKeys{.key = kOpenEnd, .end = kOpenEnd};
+
 // The row names in [from, to).
 struct RowRange {
   std::string from;

@@ -37,8 +37,6 @@ KeyInterval TakeKeys(Decoder& in) {
   return keys;
 }
 
-void PutOperations(std::string& out, const std::vector<Operation>& operations);
-
 struct OperationEncoder {
   std::string& out;
 
@@ -209,21 +207,15 @@ struct Candidate {
   std::string value;
 };
 
-std::uint64_t NumberOf(const Candidate& candidate, RangeView::Target target) {
-  switch (target) {
-    case RangeView::Target::kVersion: return candidate.row.version;
-    case RangeView::Target::kCreate: return candidate.row.create_revision;
-    case RangeView::Target::kMod: return candidate.row.mod_revision;
-    default: return 0;
-  }
-}
-
 bool IsBefore(const Candidate& a, const Candidate& b, RangeView::Target target) {
   switch (target) {
     case RangeView::Target::kKey: return a.key < b.key;
     case RangeView::Target::kValue: return a.value < b.value;
-    default: return NumberOf(a, target) < NumberOf(b, target);
+    case RangeView::Target::kVersion: return a.row.version < b.row.version;
+    case RangeView::Target::kCreate: return a.row.create_revision < b.row.create_revision;
+    case RangeView::Target::kMod: return a.row.mod_revision < b.row.mod_revision;
   }
+  return false;
 }
 
 // Breaks ties by key.
@@ -255,7 +247,7 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
     if (row.has_value_row && !view.keys_only) {
       FIRN_TRY_ASSIGN(value, values.Of(KeyOfRow(name)));
     }
-    show(KeyOfRow(name), row, view.keys_only ? std::string_view() : value);
+    show({KeyOfRow(name), row, view.keys_only ? std::string_view() : value});
     return true;
   }));
   return summary;
@@ -302,20 +294,15 @@ Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
   for (const Candidate& candidate : candidates) {
     if (view.keys_only || !candidate.row.has_value_row ||
         view.target == RangeView::Target::kValue) {
-      show(candidate.key, candidate.row,
-           view.keys_only ? std::string_view() : std::string_view(candidate.value));
+      show({candidate.key, candidate.row,
+            view.keys_only ? std::string_view() : std::string_view(candidate.value)});
       continue;
     }
     ValueRows values(rows, {.key = candidate.key});
     FIRN_TRY_ASSIGN(const std::string_view value, values.Of(candidate.key));
-    show(candidate.key, candidate.row, value);
+    show({candidate.key, candidate.row, value});
   }
   return summary;
-}
-
-Result<bool> ReadKey(const RowReader& rows, std::string_view key, const ShowKey& show) {
-  FIRN_TRY_ASSIGN(const RangeSummary summary, ReadRange(rows, {.key = key}, {}, show));
-  return summary.count > 0;
 }
 
 }  // namespace firn::etcd

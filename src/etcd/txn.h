@@ -119,14 +119,15 @@ struct RangeSummary {
   bool has_more = false;   // The limit truncated the result.
 };
 
-// Receives each returned key. The value is empty if `keys_only` is set.
-using ShowKey =
-    std::function<void(std::string_view key, const KeyRow& row, std::string_view value)>;
+// A key as of a revision. The views are valid during the call that receives it.
+struct KeyValue {
+  std::string_view key;
+  KeyRow row{};
+  std::string_view value{};  // Empty if `keys_only` is set.
+};
+using ShowKey = std::function<void(const KeyValue&)>;
 
 Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
                                const RangeView& view, const ShowKey& show);
-
-// Reads one key and its value. Returns false if it does not exist.
-Result<bool> ReadKey(const RowReader& rows, std::string_view key, const ShowKey& show);
 
 }  // namespace firn::etcd

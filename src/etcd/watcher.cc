@@ -14,13 +14,11 @@ namespace firn::etcd {
 
 namespace {
 
-constexpr std::string_view kUnboundedEnd("\0", 1);
-
 // Returns the prefix if the request watches exactly the keys with one prefix.
 std::optional<std::string_view> PrefixOf(const WatchRequest& request) {
   const std::string_view key = request.key;
   const std::string_view end = request.end;
-  if (end == kUnboundedEnd && key == kUnboundedEnd) {
+  if (end == kOpenEnd && key == kOpenEnd) {
     return "";  // All keys: keys are never empty, so none sorts before "\0".
   }
   const bool is_prefix =
@@ -104,7 +102,7 @@ std::vector<Watcher*> WatcherIndex::Find(std::string_view key) const {
     if (range.first > key) {
       break;
     }
-    if (range.second == kUnboundedEnd || key < range.second) {
+    if (range.second == kOpenEnd || key < range.second) {
       AppendTo(found, watchers);
     }
   }
@@ -133,25 +131,24 @@ namespace {
 // A batch ends once its encoded events reach this size.
 constexpr std::size_t kGatheredBytesMax = std::size_t{1} << 20;
 
-// An EventKey that owns its bytes.
+// A KeyValue that owns its bytes.
 struct OwnedKey {
   std::string key;
   std::string value;
   KeyRow row;
   bool exists = false;
 
-  EventKey view() const { return {.key = key, .row = row, .value = value}; }
+  KeyValue view() const { return {.key = key, .row = row, .value = value}; }
 };
 
 Result<OwnedKey> Read(const RowReader& rows, std::string_view key) {
   OwnedKey owned{.key = std::string(key), .value = {}, .row = {}};
-  FIRN_TRY_ASSIGN(
-      owned.exists,
-      ReadKey(rows, key, [&owned](std::string_view, const KeyRow& row, std::string_view value) {
-        owned.row = row;
-        owned.row.value = {};
-        owned.value = value;
-      }));
+  FIRN_TRY(ReadRange(rows, {.key = key}, {}, [&owned](const KeyValue& kv) {
+    owned.exists = true;
+    owned.row = kv.row;
+    owned.row.value = {};
+    owned.value = kv.value;
+  }));
   return owned;
 }
 

@@ -127,16 +127,10 @@ class WatcherIndex {
 // is read as of that revision. Live and historical events share this path, so watches add no cost
 // to applying a write. Not thread-safe.
 
-// A key as of a revision. The views are valid while the event is being encoded.
-struct EventKey {
-  std::string_view key;
-  KeyRow row{};
-  std::string_view value{};
-};
 struct Event {
   bool is_delete = false;  // If set, only the key and its mod revision are valid.
-  EventKey key;
-  std::optional<EventKey> previous{};  // Before the revision.
+  KeyValue key;
+  std::optional<KeyValue> previous{};  // Before the revision.
 };
 using EncodeEvent = std::function<std::string(const Event&)>;
 

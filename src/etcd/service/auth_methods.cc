@@ -16,7 +16,6 @@ namespace {
 using Kind = etcd::ChangeAuth::Kind;
 
 constexpr std::size_t kNonceBytes = 32;
-constexpr std::string_view kOpenEnd("\0", 1);
 
 Method MethodOf(Kind kind) {
   switch (kind) {
@@ -192,7 +191,7 @@ void Show(const EtcdNode& node, CallContext& exchange, Response& response,
 
 // A permission must cover one key or a non-empty range.
 bool IsRange(std::string_view key, std::string_view end) {
-  return !key.empty() && (end.empty() || end == kOpenEnd || key < end);
+  return !key.empty() && (end.empty() || end == etcd::kOpenEnd || key < end);
 }
 
 }  // namespace
@@ -329,7 +328,7 @@ void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
     if (request.role() == etcd::kRootName) {  // Root's permissions are implicit.
       authpb::Permission& all = *response.add_perm();
       all.set_permtype(authpb::Permission::READWRITE);
-      all.set_range_end(std::string(kOpenEnd));
+      all.set_range_end(std::string(etcd::kOpenEnd));
       return RpcStatus{};
     }
     for (const etcd::Permission& permission : role->second.permissions) {

@@ -159,7 +159,7 @@ void AskLease(const EtcdNode& node, const etcd::AskLease& question,
 
 // --- Conversion of keys and events to protobuf.
 
-inline void FillKey(const etcd::EventKey& key, mvccpb::KeyValue& shown) {
+inline void FillKey(const etcd::KeyValue& key, mvccpb::KeyValue& shown) {
   shown.set_key(key.key.data(), key.key.size());
   shown.set_create_revision(static_cast<std::int64_t>(key.row.create_revision));
   shown.set_mod_revision(static_cast<std::int64_t>(key.row.mod_revision));

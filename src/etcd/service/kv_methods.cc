@@ -393,11 +393,8 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
   }
   FIRN_TRY_ASSIGN(
       const etcd::RangeSummary summary,
-      etcd::ReadRange(
-          *rows, {.key = request.key(), .end = request.range_end()}, view,
-          [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
-            FillKey({.key = key, .row = row, .value = value}, *response.add_kvs());
-          }));
+      etcd::ReadRange(*rows, {.key = request.key(), .end = request.range_end()}, view,
+                      [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.add_kvs()); }));
   response.set_count(summary.count);
   response.set_more(summary.has_more);
   if (is_page && summary.has_more && response.kvs_size() > 0) {
@@ -421,11 +418,9 @@ Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
     return {};
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
-  FIRN_TRY(etcd::ReadKey(
-      *rows, request.key(),
-      [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
-        FillKey({.key = key, .row = row, .value = value}, *response.mutable_prev_kv());
-      }));
+  FIRN_TRY(etcd::ReadRange(
+      *rows, {.key = request.key()}, {},
+      [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.mutable_prev_kv()); }));
   return {};
 }
 
@@ -442,9 +437,7 @@ Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
   FIRN_TRY(etcd::ReadRange(
       *rows, {.key = request.key(), .end = request.range_end()}, {},
-      [&response](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
-        FillKey({.key = key, .row = row, .value = value}, *response.add_prev_kvs());
-      }));
+      [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.add_prev_kvs()); }));
   return {};
 }
 

@@ -118,11 +118,8 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
       .order = first ? etcd::RangeView::Order::kAscending : etcd::RangeView::Order::kDescending,
       .target = etcd::RangeView::Target::kCreate};
   view.created.max = before == 0 ? 0 : static_cast<std::int64_t>(before) - 1;
-  FIRN_TRY(etcd::ReadRange(
-      *rows, keys, view,
-      [&found](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
-        FillKey({.key = key, .row = row, .value = value}, found.emplace());
-      }));
+  FIRN_TRY(etcd::ReadRange(*rows, keys, view,
+                           [&found](const etcd::KeyValue& kv) { FillKey(kv, found.emplace()); }));
   return found;
 }
 

@@ -47,13 +47,7 @@ Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::App
 
 namespace {
 
-std::string BigEndian(std::uint64_t value) {
-  std::string bytes;
-  for (int shift = 56; shift >= 0; shift -= 8) {
-    bytes.push_back(static_cast<char>(value >> shift));
-  }
-  return bytes;
-}
+using etcd::BigEndian;
 
 // Encodes a key for the "key" bucket.
 std::string RevisionKey(std::uint64_t revision, std::uint64_t change) {
@@ -91,22 +85,17 @@ Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& sta
 
 Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
   mvccpb::KeyValue shown;
-  FIRN_TRY(etcd::ReadKey(
-      rows, key, [&shown](std::string_view name, const etcd::KeyRow& row, std::string_view value) {
-        FillKey({.key = name, .row = row, .value = value}, shown);
-      }));
+  FIRN_TRY(etcd::ReadRange(rows, {.key = key}, {},
+                           [&shown](const etcd::KeyValue& kv) { FillKey(kv, shown); }));
   return shown.SerializeAsString();
 }
 
 // Exports the keys at one sequence in revision order, as etcd stores them.
 Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) {
   std::vector<std::pair<std::uint64_t, std::string>> keys;
-  const std::string_view all("\0", 1);
-  FIRN_TRY(
-      etcd::ReadRange(rows, {.key = all, .end = all}, {.keys_only = true},
-                      [&keys](std::string_view key, const etcd::KeyRow& row, std::string_view) {
-                        keys.emplace_back(row.mod_revision, key);
-                      }));
+  FIRN_TRY(etcd::ReadRange(
+      rows, etcd::kAllKeys, {.keys_only = true},
+      [&keys](const etcd::KeyValue& kv) { keys.emplace_back(kv.row.mod_revision, kv.key); }));
   std::ranges::sort(keys);
   std::uint64_t revision = 0;
   std::uint64_t change = 0;
@@ -243,14 +232,11 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
   if (rows == nullptr) {
     return Error{ErrorCode::kNotFound, "etcd row: a revision that is not kept"};
   }
-  const std::string_view all("\0", 1);
-  FIRN_TRY(etcd::ReadRange(
-      *rows, {.key = all, .end = all}, {},
-      [&hash](std::string_view key, const etcd::KeyRow& row, std::string_view value) {
-        mvccpb::KeyValue shown;
-        FillKey({.key = key, .row = row, .value = value}, shown);
-        hash = Crc32c(shown.SerializeAsString(), hash);
-      }));
+  FIRN_TRY(etcd::ReadRange(*rows, etcd::kAllKeys, {}, [&hash](const etcd::KeyValue& kv) {
+    mvccpb::KeyValue shown;
+    FillKey(kv, shown);
+    hash = Crc32c(shown.SerializeAsString(), hash);
+  }));
   return hash;
 }
 

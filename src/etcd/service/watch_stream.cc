@@ -42,7 +42,7 @@ etcd::WatchRequest RequestOf(const WatchCreateRequest& request, std::int64_t id,
 
 bool IsEmpty(const etcd::WatchRequest& request) {
   const std::string_view end = request.end;
-  return !end.empty() && end != std::string_view("\0", 1) && request.key >= end;
+  return !end.empty() && end != etcd::kOpenEnd && request.key >= end;
 }
 
 // Builds a response from a header and shared, pre-encoded events.
