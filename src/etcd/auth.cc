@@ -189,7 +189,7 @@ Result<ChangeAuth> DecodeChangeAuth(Decoder& in) {
   const auto permission = in.Little<std::uint8_t>();
   if (kind > static_cast<std::uint8_t>(ChangeAuth::Kind::kRevokePermission) ||
       permission > static_cast<std::uint8_t>(Permission::Kind::kBoth)) {
-    return Error{ErrorCode::kUnsupported, "etcd command: a change of users needs a newer version"};
+    return Error{ErrorCode::kUnsupported, "etcd command: unknown auth change; upgrade this node"};
   }
   ChangeAuth change{.kind = static_cast<ChangeAuth::Kind>(kind),
                     .permission = static_cast<Permission::Kind>(permission)};

@@ -19,7 +19,7 @@ constexpr int kTreeDepthMax = 32;
 constexpr std::uint64_t kPageBytesMax = std::uint64_t{64} << 10;
 
 Error Damaged(const std::string& what) {
-  return {ErrorCode::kCorruption, "snapshot of etcd: " + what + "; take another snapshot"};
+  return {ErrorCode::kCorruption, "corrupt etcd snapshot: " + what + "; take another snapshot"};
 }
 
 }  // namespace
@@ -28,7 +28,7 @@ Result<BoltReader::Meta> BoltReader::ReadMeta(const ReadableFile& file, std::uin
   std::string bytes(kPageHeadBytes + kMetaBytes, '\0');
   FIRN_TRY_ASSIGN(const std::size_t size, file.Read(offset, bytes));
   if (size < bytes.size()) {
-    return Damaged("it is too short");
+    return Damaged("the file is too short");
   }
   const std::string_view fields = std::string_view(bytes).substr(kPageHeadBytes);
   Decoder in(fields);
@@ -45,7 +45,7 @@ Result<BoltReader::Meta> BoltReader::ReadMeta(const ReadableFile& file, std::uin
   if (magic != kMagic || version != kVersion ||
       sum != MetaSum(fields.substr(0, kMetaBytes - sizeof sum)) ||
       meta.page_bytes < kPageHeadBytes + kMetaBytes || meta.page_bytes > kPageBytesMax) {
-    return Damaged("its head is none, or damaged");
+    return Damaged("no valid bbolt meta page");
   }
   return meta;
 }
@@ -101,7 +101,7 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth, std::vector
   const auto count = LoadLittle<std::uint16_t>(page.data() + 10);
   if ((flags & (kLeafPage | kBranchPage)) == 0 ||
       kPageHeadBytes + count * kElementBytes > page.size()) {
-    return Damaged("a page is of no known kind");
+    return Damaged("invalid page header");
   }
   for (std::size_t i = 0; i < count; ++i) {
     const std::size_t at = kPageHeadBytes + i * kElementBytes;
@@ -116,7 +116,7 @@ Result<void> BoltReader::VisitPage(std::string_view page, int depth, std::vector
     const std::uint64_t key_size = LoadLittle<std::uint32_t>(element + 8);
     const std::uint64_t value_size = LoadLittle<std::uint32_t>(element + 12);
     if (key + key_size + value_size > page.size()) {
-      return Damaged("a key goes beyond its page");
+      return Damaged("a key extends past the end of its page");
     }
     FIRN_TRY(visit(LoadLittle<std::uint32_t>(element), page.substr(key, key_size),
                    page.substr(key + key_size, value_size)));
@@ -137,13 +137,13 @@ Result<void> BoltReader::VisitBucket(std::string_view name, const Visit& visit) 
           return {};
         }
         if (value.size() < kBucketBytes) {
-          return Damaged("a bucket is cut");
+          return Damaged("truncated bucket");
         }
         std::string page(value.substr(kBucketBytes));
         if (const auto root = LoadLittle<std::uint64_t>(value.data()); root != 0) {
           FIRN_TRY_ASSIGN(page, ReadPage(root, seen));
         }
-        return page.size() < kPageHeadBytes ? Damaged("a bucket is cut")
+        return page.size() < kPageHeadBytes ? Damaged("truncated bucket")
                                             : VisitPage(page, 1, seen, visit_key);
       });
 }

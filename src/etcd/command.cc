@@ -197,7 +197,7 @@ Result<Request> DecodeRequest(std::string_view bytes) {
   const std::uint64_t auth_revision = in.Varint();
   return in.ok() && in.done() ? Result<Request>(Request{.command = std::move(command),
                                                         .auth_revision = auth_revision})
-                              : BadCommand("does not end where it should");
+                              : BadCommand("truncated or has trailing bytes");
 }
 
 std::string Encode(const TxnResult& result) {
@@ -231,7 +231,7 @@ Result<TxnResult> DecodeResult(std::string_view bytes) {
     result.operations.push_back(operation);
   }
   if (!in.ok() || refusal > static_cast<std::uint8_t>(TxnError::kRevisionExists)) {
-    return BadCommand("no result");
+    return BadCommand("malformed result");
   }
   result.refusal = static_cast<TxnError>(refusal);
   return result;
@@ -286,16 +286,17 @@ Result<LeaseAnswer> DecodeLeaseAnswer(std::string_view bytes) {
   LeaseAnswer answer{.exists = in.Little<std::uint8_t>() != 0};
   answer.granted_seconds = in.Varint();
   answer.remaining_seconds = in.Varint();
-  return in.ok() && in.done() ? Result<LeaseAnswer>(answer) : BadCommand("no word on a lease");
+  return in.ok() && in.done() ? Result<LeaseAnswer>(answer)
+                              : BadCommand("malformed lease response");
 }
 
 // Lease expiry and Introduce come from nodes, not clients, and skip the auth check.
 Result<TxnResult> Run(const Request& request, const Place& place) {
   Runner runner{.store = Store(place.rows, place.state), .place = place};
   const auto* revoke = std::get_if<Revoke>(&request.command);
-  const bool is_of_node = (revoke != nullptr && revoke->has_expired) ||
-                          std::holds_alternative<Introduce>(request.command);
-  if (place.state.auth_enabled && !is_of_node &&
+  const bool is_internal = (revoke != nullptr && revoke->has_expired) ||
+                           std::holds_alternative<Introduce>(request.command);
+  if (place.state.auth_enabled && !is_internal &&
       request.auth_revision != place.state.auth_revision) {
     return runner.End(TxnError::kAuthChanged);
   }
@@ -380,14 +381,14 @@ Result<Import> DecodeImport(Decoder& in) {
       key.lease = in.Varint();
       key.value = in.String();
       if (in.ok() && !key.is_delete && key.version == 0) {
-        return Error{ErrorCode::kCorruption, "etcd import: a key without a version"};
+        return Error{ErrorCode::kCorruption, "etcd import: key has no version"};
       }
       revision.keys.push_back(key);
     }
     import.revisions.push_back(std::move(revision));
   }
   return in.ok() ? Result<Import>(std::move(import))
-                 : Error{ErrorCode::kCorruption, "etcd import: ends too early"};
+                 : Error{ErrorCode::kCorruption, "etcd import: truncated"};
 }
 
 Result<TxnError> Run(const Import& import, RowStore& rows, StoreState& state) {

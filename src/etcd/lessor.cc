@@ -70,8 +70,8 @@ LeaseAnswer Lessor::Answer(const AskLease& question) {
   if (found == leases_.end()) {
     return {};
   }
-  const bool is_over = found->second.has_expired || found->second.due_ms <= NowMs();
-  if (question.renews && is_over) {
+  const bool is_expired = found->second.has_expired || found->second.due_ms <= NowMs();
+  if (question.renews && is_expired) {
     return {};
   }
   if (question.renews) {
@@ -79,7 +79,7 @@ LeaseAnswer Lessor::Answer(const AskLease& question) {
   }
   return {.exists = true,
           .granted_seconds = found->second.seconds,
-          .remaining_seconds = is_over ? 0 : (found->second.due_ms - NowMs()) / kMsPerSecond};
+          .remaining_seconds = is_expired ? 0 : (found->second.due_ms - NowMs()) / kMsPerSecond};
 }
 
 }  // namespace firn::etcd

@@ -27,9 +27,10 @@ class RangeTest : public testing::Test {
   }
 
   // Keys with the first byte of their value, "+" if there are more, and the count.
-  std::string Read(const RangeView& view, const KeyInterval& keys = {.key = "a", .end = kOpen}) {
+  std::string Read(const RangeOptions& options,
+                   const KeyInterval& keys = {.key = "a", .end = kOpen}) {
     std::string text;
-    const RangeSummary summary = ReadRange(rows_, keys, view, [&](const KeyValue& kv) {
+    const RangeSummary summary = ReadRange(rows_, keys, options, [&](const KeyValue& kv) {
                                    text.append(kv.key).append(kv.value.substr(0, 1)).append(" ");
                                  }).value();
     return text + (summary.has_more ? "+" : "") + std::to_string(summary.count);
@@ -53,13 +54,13 @@ TEST_F(RangeTest, CountsKeysBeyondTheLimit) {
   EXPECT_EQ(Read({.limit = 2}), "a7 bl +4");
   EXPECT_EQ(Read({.limit = 4}), "a7 bl c5 dl 4");
   EXPECT_EQ(Read({.limit = 2, .count = 9}), "a7 bl +9") << "it is believed";
-  EXPECT_EQ(Read({.limit = 1, .order = RangeView::Order::kDescending}), "dl +4");
+  EXPECT_EQ(Read({.limit = 1, .order = RangeOptions::Order::kDescending}), "dl +4");
 }
 
 TEST_F(RangeTest, SortsByRequestedTarget) {
-  using enum RangeView::Target;
+  using enum RangeOptions::Target;
   EXPECT_EQ(Read({.target = kValue}), "c5 a7 bl dl 4");
-  EXPECT_EQ(Read({.order = RangeView::Order::kDescending, .target = kMod}), "a7 dl bl c5 4");
+  EXPECT_EQ(Read({.order = RangeOptions::Order::kDescending, .target = kMod}), "a7 dl bl c5 4");
   EXPECT_EQ(Read({.target = kCreate}), "c5 a7 bl dl 4");
   EXPECT_EQ(Read({.target = kVersion}), "bl c5 dl a7 4") << "equal ones stay in order";
 }

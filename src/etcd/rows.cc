@@ -62,7 +62,7 @@ Result<KeyRow> DecodeKeyRow(std::string_view bytes) {
   row.lease = in.Varint();
   const auto has_value_row = in.Little<std::uint8_t>();
   if (!in.ok() || has_value_row > 1 || row.version == 0) {
-    return BadRow("state of a key");
+    return BadRow("key metadata");
   }
   row.has_value_row = has_value_row == 1;
   row.value = in.rest();
@@ -158,8 +158,8 @@ RowRange LeaseRows() { return {.from = NameOf('l'), .to = NameOf('l' + 1)}; }
 Result<void> RowReader::Scan(const RowRange& range, const Visit& visit) const {
   const std::unique_ptr<RowCursor> cursor = Open(range);
   for (; cursor->valid(); cursor->Next()) {
-    FIRN_TRY_ASSIGN(const bool goes_on, visit(cursor->name(), cursor->value()));
-    if (!goes_on) {
+    FIRN_TRY_ASSIGN(const bool keep_going, visit(cursor->name(), cursor->value()));
+    if (!keep_going) {
       return {};
     }
   }

@@ -14,7 +14,7 @@ namespace {
 constexpr std::uint64_t kRowsPerKey = 4;
 constexpr std::uint64_t kRowsPerLeasedKey = 3;  // Maximum written when deleting one.
 
-bool Is(std::strong_ordering order, Compare::Relation relation) {
+bool Satisfies(std::strong_ordering order, Compare::Relation relation) {
   switch (relation) {
     case Compare::Relation::kEqual: return order == 0;
     case Compare::Relation::kGreater: return order > 0;
@@ -39,44 +39,44 @@ std::uint64_t NumberOf(const KeyRow& row, Compare::Target target) {
 
 // --- Choosing branches. Every comparison sees the state before the whole command.
 
-Result<bool> Store::HoldsFor(const Compare& compare, std::string_view key,
-                             const KeyRow& row) const {
+Result<bool> Store::CompareKey(const Compare& compare, std::string_view key,
+                               const KeyRow& row) const {
   if (compare.target != Compare::Target::kValue) {
     const auto number = static_cast<std::int64_t>(NumberOf(row, compare.target));
-    return Is(number <=> compare.number, compare.relation);
+    return Satisfies(number <=> compare.number, compare.relation);
   }
   if (!row.has_value_row) {
-    return Is(row.value <=> compare.value, compare.relation);
+    return Satisfies(row.value <=> compare.value, compare.relation);
   }
   FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> value, rows_.Get(ValueRowName(key)));
   if (!value) {
     return Error{ErrorCode::kCorruption, "etcd row: the value of a key is missing"};
   }
-  return Is(std::string_view(value->value) <=> compare.value, compare.relation);
+  return Satisfies(std::string_view(value->value) <=> compare.value, compare.relation);
 }
 
 // A missing key compares as zeros, but fails every value comparison.
-Result<bool> Store::Holds(const Compare& compare) const {
+Result<bool> Store::ApplyCompare(const Compare& compare) const {
   bool is_any = false;
   bool holds = true;
   FIRN_TRY(rows_.ScanKeys(compare.keys,
                           [&](std::string_view name, std::string_view value) -> Result<bool> {
                             is_any = true;
                             FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(value));
-                            FIRN_TRY_ASSIGN(holds, HoldsFor(compare, KeyOfRow(name), row));
+                            FIRN_TRY_ASSIGN(holds, CompareKey(compare, KeyOfRow(name), row));
                             return holds;
                           }));
   if (is_any) {
     return holds;
   }
   return compare.target != Compare::Target::kValue &&
-         Is(std::int64_t{0} <=> compare.number, compare.relation);
+         Satisfies(std::int64_t{0} <=> compare.number, compare.relation);
 }
 
 Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes, Path& path) const {
   bool success = true;
   for (const Compare& compare : txn.compares) {
-    FIRN_TRY_ASSIGN(success, Holds(compare));
+    FIRN_TRY_ASSIGN(success, ApplyCompare(compare));
     if (!success) {
       break;
     }
@@ -94,7 +94,7 @@ Result<void> Store::Choose(const Txn& txn, std::vector<bool>& successes, Path& p
 
 // --- Validation. One invalid operation rejects the whole command.
 
-bool Store::Room::Deduct(const Room& cost) {
+bool Store::Budget::Deduct(const Budget& cost) {
   if (cost.rows > rows || cost.bytes > bytes) {
     return false;
   }
@@ -103,9 +103,9 @@ bool Store::Room::Deduct(const Room& cost) {
   return true;
 }
 
-Result<TxnError> Store::CheckDelete(const KeyInterval& keys, Room& room) const {
+Result<TxnError> Store::CheckDelete(const KeyInterval& keys, Budget& room) const {
   if (keys.is_one_key()) {
-    const Room cost{.rows = std::min(room.rows, kRowsPerKey), .bytes = BytesOfDelete(keys.key)};
+    const Budget cost{.rows = std::min(room.rows, kRowsPerKey), .bytes = BytesOfDelete(keys.key)};
     return room.Deduct(cost) ? TxnError::kNone : TxnError::kTooManyKeys;
   }
   bool fits = true;
@@ -118,7 +118,7 @@ Result<TxnError> Store::CheckDelete(const KeyInterval& keys, Room& room) const {
   return fits ? TxnError::kNone : TxnError::kTooManyKeys;
 }
 
-Result<TxnError> Store::CheckPut(const Put& put, Room& room) const {
+Result<TxnError> Store::CheckPut(const Put& put, Budget& room) const {
   if (!room.Deduct({.rows = kRowsPerKey, .bytes = BytesOfPut(put.key, put.value)})) {
     return TxnError::kTooManyKeys;
   }
@@ -147,7 +147,7 @@ TxnError CheckRevision(std::uint64_t revision, const StoreState& state) {
 
 // Write errors take precedence, so that a request with two errors gets the same one as in etcd.
 Result<TxnError> Store::CheckAll(const Path& path) const {
-  Room room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
+  Budget room{.rows = RoomForKeys(), .bytes = rows_.byte_budget().per_command};
   TxnError read_error = TxnError::kNone;
   for (const Operation* operation : path) {
     TxnError write_error = TxnError::kNone;
@@ -167,7 +167,7 @@ Result<TxnError> Store::CheckAll(const Path& path) const {
 
 // --- Execution.
 
-void Store::Note(bool is_delete, std::string_view key) {
+void Store::RecordChange(bool is_delete, std::string_view key) {
   changes_.push_back({.is_delete = is_delete,
                       .key = std::string(key),
                       .sequence = rows_.sequence(),
@@ -185,25 +185,25 @@ void Store::DeleteKey(std::string_view key, const KeyRow& row) {
   if (row.mod_revision > state_.revision) {  // Put earlier in this command.
     std::ranges::find(changes_, key, &Changed::key)->is_undone = true;
   }
-  Note(true, key);
+  RecordChange(true, key);
 }
 
 Result<std::uint64_t> Store::RunDelete(const KeyInterval& keys) {
-  struct Doomed {
+  struct Match {
     std::string key;
     KeyRow row;
   };
-  std::vector<Doomed> doomed;
+  std::vector<Match> matches;
   FIRN_TRY(rows_.ScanKeys(keys, [&](std::string_view name, std::string_view value) -> Result<bool> {
     FIRN_TRY_ASSIGN(KeyRow row, DecodeKeyRow(value));
     row.value = {};
-    doomed.push_back({.key = std::string(KeyOfRow(name)), .row = row});
+    matches.push_back({.key = std::string(KeyOfRow(name)), .row = row});
     return true;
   }));
-  for (const Doomed& each : doomed) {
+  for (const Match& each : matches) {
     DeleteKey(each.key, each.row);
   }
-  return doomed.size();
+  return matches.size();
 }
 
 Result<void> Store::RunPut(const Put& put) {
@@ -237,7 +237,7 @@ Result<void> Store::RunPut(const Put& put) {
     }
   }
   rows_.Put(KeyRowName(put.key), Encode(row));
-  Note(false, put.key);
+  RecordChange(false, put.key);
   return {};
 }
 
@@ -302,7 +302,7 @@ Result<TxnError> Store::Revoke(std::uint64_t lease, std::uint64_t as_of) {
     return TxnError::kLeaseNotFound;
   }
   const ByteBudget budget = rows_.byte_budget();
-  Room room{.rows = RoomForKeys(), .bytes = budget.per_command};
+  Budget room{.rows = RoomForKeys(), .bytes = budget.per_command};
   std::vector<std::string> keys;
   bool has_more = false;
   FIRN_TRY(rows_.Scan(LeaseKeyRowsOf(lease), [&](std::string_view row, std::string_view) {

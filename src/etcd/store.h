@@ -121,22 +121,22 @@ class Store {
   Result<TxnError> Compact(std::int64_t revision);
 
  private:
-  Result<bool> Holds(const Compare& compare) const;
-  Result<bool> HoldsFor(const Compare& compare, std::string_view key, const KeyRow& row) const;
+  Result<bool> ApplyCompare(const Compare& compare) const;
+  Result<bool> CompareKey(const Compare& compare, std::string_view key, const KeyRow& row) const;
   // The operations of the chosen branches in execution order, with nested transactions flattened.
   using Path = std::vector<const Operation*>;
   Result<void> Choose(const Txn& txn, std::vector<bool>& successes, Path& path) const;
   Result<TxnError> CheckAll(const Path& path) const;
   // What a transaction may still write. The checks below deduct from it.
-  struct Room {
+  struct Budget {
     std::uint64_t rows = 0;
     std::uint64_t bytes = 0;
 
     // Returns false if `cost` exceeds what remains.
-    bool Deduct(const Room& cost);
+    bool Deduct(const Budget& cost);
   };
-  Result<TxnError> CheckPut(const Put& put, Room& room) const;
-  Result<TxnError> CheckDelete(const KeyInterval& keys, Room& room) const;
+  Result<TxnError> CheckPut(const Put& put, Budget& room) const;
+  Result<TxnError> CheckDelete(const KeyInterval& keys, Budget& room) const;
   Result<OperationResult> RunOperation(const Operation& operation);
   Result<void> RunPut(const Put& put);
   Result<std::uint64_t> RunDelete(const KeyInterval& keys);
@@ -145,7 +145,7 @@ class Store {
   std::uint64_t RoomForKeys() const {
     return rows_.room() - std::min(rows_.room(), std::uint64_t{2});
   }
-  void Note(bool is_delete, std::string_view key);
+  void RecordChange(bool is_delete, std::string_view key);
   void Finish();
 
   struct Changed {

@@ -155,7 +155,7 @@ void Encode(std::string& out, const Txn& txn) {
 
 Result<Txn> DecodeTxn(Decoder& in) {
   FIRN_TRY_ASSIGN(Txn txn, TakeTxn(in, 0));
-  return in.ok() ? Result<Txn>(std::move(txn)) : BadTxn("ends too early");
+  return in.ok() ? Result<Txn>(std::move(txn)) : BadTxn("truncated");
 }
 
 // --- Range reads.
@@ -207,47 +207,47 @@ struct Candidate {
   std::string value;
 };
 
-bool IsBefore(const Candidate& a, const Candidate& b, RangeView::Target target) {
+bool IsBefore(const Candidate& a, const Candidate& b, RangeOptions::Target target) {
   switch (target) {
-    case RangeView::Target::kKey: return a.key < b.key;
-    case RangeView::Target::kValue: return a.value < b.value;
-    case RangeView::Target::kVersion: return a.row.version < b.row.version;
-    case RangeView::Target::kCreate: return a.row.create_revision < b.row.create_revision;
-    case RangeView::Target::kMod: return a.row.mod_revision < b.row.mod_revision;
+    case RangeOptions::Target::kKey: return a.key < b.key;
+    case RangeOptions::Target::kValue: return a.value < b.value;
+    case RangeOptions::Target::kVersion: return a.row.version < b.row.version;
+    case RangeOptions::Target::kCreate: return a.row.create_revision < b.row.create_revision;
+    case RangeOptions::Target::kMod: return a.row.mod_revision < b.row.mod_revision;
   }
   return false;
 }
 
 // Breaks ties by key.
-void Sort(std::vector<Candidate>& candidates, const RangeView& view) {
-  const bool descends = view.order == RangeView::Order::kDescending;
+void Sort(std::vector<Candidate>& candidates, const RangeOptions& options) {
+  const bool descends = options.order == RangeOptions::Order::kDescending;
   std::ranges::sort(candidates, [&](const Candidate& a, const Candidate& b) {
-    const bool is_less = IsBefore(a, b, view.target);
-    const bool is_greater = IsBefore(b, a, view.target);
+    const bool is_less = IsBefore(a, b, options.target);
+    const bool is_greater = IsBefore(b, a, options.target);
     return is_less == is_greater ? a.key < b.key : is_less != descends;
   });
 }
 
 Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
-                               const RangeView& view, const ShowKey& show) {
+                               const RangeOptions& options, const KeyVisitor& visit) {
   RangeSummary summary;
   ValueRows values(rows, keys);
   FIRN_TRY(rows.ScanKeys(keys, [&](std::string_view name, std::string_view bytes) -> Result<bool> {
     ++summary.count;
-    if (view.count_only) {
+    if (options.count_only) {
       return true;
     }
-    if (view.limit > 0 && summary.count > view.limit) {
+    if (options.limit > 0 && summary.count > options.limit) {
       summary.has_more = true;
-      summary.count = view.count.value_or(summary.count);
-      return !view.count.has_value();  // Keep counting unless the total is known.
+      summary.count = options.count.value_or(summary.count);
+      return !options.count.has_value();  // Keep counting unless the total is known.
     }
     FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(bytes));
     std::string_view value = row.value;
-    if (row.has_value_row && !view.keys_only) {
+    if (row.has_value_row && !options.keys_only) {
       FIRN_TRY_ASSIGN(value, values.Of(KeyOfRow(name)));
     }
-    show({KeyOfRow(name), row, view.keys_only ? std::string_view() : value});
+    visit({KeyOfRow(name), row, options.keys_only ? std::string_view() : value});
     return true;
   }));
   return summary;
@@ -255,14 +255,15 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
 
 // Rows that pass the filters.
 Result<std::vector<Candidate>> Collect(const RowReader& rows, const KeyInterval& keys,
-                                       const RangeView& view, std::int64_t& count) {
+                                       const RangeOptions& options, std::int64_t& count) {
   std::vector<Candidate> candidates;
-  const bool needs_values = view.target == RangeView::Target::kValue;
+  const bool needs_values = options.target == RangeOptions::Target::kValue;
   ValueRows values(rows, keys);
   FIRN_TRY(rows.ScanKeys(keys, [&](std::string_view name, std::string_view bytes) -> Result<bool> {
     ++count;
     FIRN_TRY_ASSIGN(KeyRow row, DecodeKeyRow(bytes));
-    if (!view.modified.Holds(row.mod_revision) || !view.created.Holds(row.create_revision)) {
+    if (!options.modified.Contains(row.mod_revision) ||
+        !options.created.Contains(row.create_revision)) {
       return true;
     }
     std::string_view value = row.value;
@@ -280,27 +281,27 @@ Result<std::vector<Candidate>> Collect(const RowReader& rows, const KeyInterval&
 }  // namespace
 
 Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
-                               const RangeView& view, const ShowKey& show) {
-  if (view.is_plain() || view.count_only) {
-    return ReadPlain(rows, keys, view, show);
+                               const RangeOptions& options, const KeyVisitor& visit) {
+  if (options.is_plain() || options.count_only) {
+    return ReadPlain(rows, keys, options, visit);
   }
   RangeSummary summary;
-  FIRN_TRY_ASSIGN(std::vector<Candidate> candidates, Collect(rows, keys, view, summary.count));
-  Sort(candidates, view);
-  if (view.limit > 0 && candidates.size() > static_cast<std::uint64_t>(view.limit)) {
+  FIRN_TRY_ASSIGN(std::vector<Candidate> candidates, Collect(rows, keys, options, summary.count));
+  Sort(candidates, options);
+  if (options.limit > 0 && candidates.size() > static_cast<std::uint64_t>(options.limit)) {
     summary.has_more = true;
-    candidates.resize(static_cast<std::size_t>(view.limit));
+    candidates.resize(static_cast<std::size_t>(options.limit));
   }
   for (const Candidate& candidate : candidates) {
-    if (view.keys_only || !candidate.row.has_value_row ||
-        view.target == RangeView::Target::kValue) {
-      show({candidate.key, candidate.row,
-            view.keys_only ? std::string_view() : std::string_view(candidate.value)});
+    if (options.keys_only || !candidate.row.has_value_row ||
+        options.target == RangeOptions::Target::kValue) {
+      visit({candidate.key, candidate.row,
+             options.keys_only ? std::string_view() : std::string_view(candidate.value)});
       continue;
     }
     ValueRows values(rows, {.key = candidate.key});
     FIRN_TRY_ASSIGN(const std::string_view value, values.Of(candidate.key));
-    show({candidate.key, candidate.row, value});
+    visit({candidate.key, candidate.row, value});
   }
   return summary;
 }

@@ -82,7 +82,7 @@ Result<Txn> DecodeTxn(Decoder& in);
 //
 // Filters, sorts, limits and counts the keys at one sequence, as etcd does.
 
-struct RangeView {
+struct RangeOptions {
   enum class Order : std::uint8_t { kNone = 0, kAscending = 1, kDescending = 2 };
   enum class Target : std::uint8_t { kKey = 0, kVersion = 1, kCreate = 2, kMod = 3, kValue = 4 };
   // Inclusive revision bounds; 0 means unbounded.
@@ -90,7 +90,7 @@ struct RangeView {
     std::int64_t min = 0;
     std::int64_t max = 0;
 
-    bool Holds(std::uint64_t revision) const {
+    bool Contains(std::uint64_t revision) const {
       const auto number = static_cast<std::int64_t>(revision);
       return (min == 0 || number >= min) && (max == 0 || number <= max);
     }
@@ -125,9 +125,9 @@ struct KeyValue {
   KeyRow row{};
   std::string_view value{};  // Empty if `keys_only` is set.
 };
-using ShowKey = std::function<void(const KeyValue&)>;
+using KeyVisitor = std::function<void(const KeyValue&)>;
 
 Result<RangeSummary> ReadRange(const RowReader& rows, const KeyInterval& keys,
-                               const RangeView& view, const ShowKey& show);
+                               const RangeOptions& options, const KeyVisitor& visit);
 
 }  // namespace firn::etcd

@@ -12,15 +12,15 @@ namespace {
 // The feed task itself catches up watchers that lag by fewer revisions.
 constexpr std::uint64_t kMissedMax = 1'000;
 // Limits for one catch-up batch.
-constexpr std::uint64_t kRevisionsAtOnce = 1'000;
-constexpr std::size_t kWatchersAtOnce = 512;
+constexpr std::uint64_t kBatchRevisionsMax = 1'000;
+constexpr std::size_t kBatchWatchersMax = 512;
 // Checks for idle watchers per progress interval.
-constexpr int kLooksPerInterval = 10;
+constexpr int kChecksPerInterval = 10;
 
 }  // namespace
 
 WatchHub::WatchHub(Setup setup) : setup_(std::move(setup)) {
-  timer_ = setup_.scheduler->Every(setup_.progress_interval / kLooksPerInterval,
+  timer_ = setup_.scheduler->Every(setup_.progress_interval / kChecksPerInterval,
                                    [this] { NoteRevision(); });
 }
 
@@ -58,7 +58,7 @@ void WatchHub::AskProgress(std::shared_ptr<WatchReceiver> receiver,
                            std::vector<WatcherPointer> watchers, std::uint64_t question) {
   {
     MutexLock lock(mutex_);
-    questions_.push_back(
+    progress_requests_.push_back(
         {.receiver = std::move(receiver), .watchers = std::move(watchers), .number = question});
   }
   feed_.Schedule();
@@ -90,39 +90,39 @@ void WatchHub::HandToCatchUp(std::vector<WatcherPointer> watchers) {
 
 void WatchHub::Feed() {
   std::vector<WatcherPointer> arrived;
-  std::vector<Question> questions;
+  std::vector<ProgressRequest> progress_requests;
   bool has_removed = false;
   {
     MutexLock lock(mutex_);
     arrived = std::exchange(to_feed_, {});
-    questions = std::exchange(questions_, {});
+    progress_requests = std::exchange(progress_requests_, {});
     has_removed = std::exchange(has_removed_, false);
   }
   if (has_removed) {
     synced_.DropRemoved();
   }
   const WatchedStore store = setup_.store();
-  TellSynced(store);
-  Join(store, std::move(arrived));
-  held_ = synced_.empty() ? nullptr : store.history->At(store.state.sequence);
-  for (const Question& question : questions) {
-    AnswerProgress(question);
+  NotifySynced(store);
+  AdmitWatchers(store, std::move(arrived));
+  pin_ = synced_.empty() ? nullptr : store.history->At(store.state.sequence);
+  for (const ProgressRequest& question : progress_requests) {
+    SendProgress(question);
   }
-  TellProgressWhenDue();
+  SendPeriodicProgress();
 }
 
 // Moves watchers to the catch-up task if their receiver is full or the history is unavailable.
-void WatchHub::TellSynced(const WatchedStore& store) {
+void WatchHub::NotifySynced(const WatchedStore& store) {
   while (position_ < store.state.revision && !synced_.empty()) {
     EventReader reader(store, setup_.encode, synced_);
     const Result<std::uint64_t> reached = reader.ReadRevisions(position_ + 1, store.state.revision);
-    std::vector<WatcherPointer> late;
+    std::vector<WatcherPointer> unsynced;
     if (!reached || *reached == position_) {
       for (Watcher* watcher : synced_.All()) {
         watcher->next = std::max(watcher->next, position_ + 1);
-        late.push_back(watcher->shared_from_this());
+        unsynced.push_back(watcher->shared_from_this());
       }
-      LoseSync(std::move(late));
+      MarkUnsynced(std::move(unsynced));
       break;
     }
     const std::chrono::nanoseconds now = Now();
@@ -130,24 +130,24 @@ void WatchHub::TellSynced(const WatchedStore& store) {
       if (watcher->receiver->HasRoom()) {
         watcher->receiver->Take(watcher->Drain(store.state.revision, now));
       } else {
-        watcher->next = watcher->gathered_from;
+        watcher->next = watcher->pending_from;
         if (Has(PlantedDefect::kWatchSkipsRevision)) {
           watcher->next = *reached + 1;
         } else if (Has(PlantedDefect::kWatchRepeatsRevision)) {
           watcher->next -= 1;
         }
-        late.push_back(watcher->shared_from_this());
+        unsynced.push_back(watcher->shared_from_this());
       }
     }
     position_ = *reached;
-    LoseSync(std::move(late));
+    MarkUnsynced(std::move(unsynced));
   }
   position_ = store.state.revision;
 }
 
-void WatchHub::LoseSync(std::vector<WatcherPointer> watchers) {
+void WatchHub::MarkUnsynced(std::vector<WatcherPointer> watchers) {
   for (const WatcherPointer& watcher : watchers) {
-    watcher->gathered.clear();
+    watcher->pending.clear();
     watcher->is_synced = false;
     synced_.Remove(*watcher);
   }
@@ -158,8 +158,8 @@ void WatchHub::LoseSync(std::vector<WatcherPointer> watchers) {
 
 // The store advances during catch-up, so the last few revisions are delivered here, where
 // `position_` cannot move.
-void WatchHub::Join(const WatchedStore& store, std::vector<WatcherPointer> arrived) {
-  std::vector<WatcherPointer> late;
+void WatchHub::AdmitWatchers(const WatchedStore& store, std::vector<WatcherPointer> arrived) {
+  std::vector<WatcherPointer> unsynced;
   while (!arrived.empty()) {
     std::vector<WatcherPointer> missed;
     for (WatcherPointer& watcher : arrived) {
@@ -168,23 +168,23 @@ void WatchHub::Join(const WatchedStore& store, std::vector<WatcherPointer> arriv
       }
       if (watcher->next > position_) {
         watcher->is_synced = true;
-        watcher->told_at = Now();
+        watcher->notified_at = Now();
         synced_.Add(std::move(watcher));
       } else if (position_ - watcher->next < kMissedMax && watcher->receiver->HasRoom()) {
         missed.push_back(std::move(watcher));
       } else {
-        late.push_back(std::move(watcher));
+        unsynced.push_back(std::move(watcher));
       }
     }
-    Lead(store, missed);
+    SyncWatchers(store, missed);
     arrived = std::move(missed);
   }
-  if (!late.empty()) {
-    HandToCatchUp(std::move(late));
+  if (!unsynced.empty()) {
+    HandToCatchUp(std::move(unsynced));
   }
 }
 
-void WatchHub::AnswerProgress(const Question& question) const {
+void WatchHub::SendProgress(const ProgressRequest& question) const {
   const bool all_synced =
       std::ranges::all_of(question.watchers, [this](const WatcherPointer& watcher) {
         return watcher->is_removed || (watcher->is_synced && watcher->next <= position_ + 1);
@@ -195,15 +195,15 @@ void WatchHub::AnswerProgress(const Question& question) const {
   }
 }
 
-void WatchHub::TellProgressWhenDue() {
+void WatchHub::SendPeriodicProgress() {
   const std::chrono::nanoseconds now = Now();
-  if (now - progress_told_ < setup_.progress_interval / kLooksPerInterval) {
+  if (now - progress_checked_at_ < setup_.progress_interval / kChecksPerInterval) {
     return;
   }
-  progress_told_ = now;
+  progress_checked_at_ = now;
   for (Watcher* watcher : synced_.All()) {
     if (watcher->request.wants_progress && watcher->next <= position_ + 1 &&
-        now - watcher->told_at >= setup_.progress_interval) {
+        now - watcher->notified_at >= setup_.progress_interval) {
       watcher->receiver->Take(watcher->Drain(position_, now));
     }
   }
@@ -214,34 +214,36 @@ void WatchHub::TellProgressWhenDue() {
 void WatchHub::CatchUp() {
   {
     MutexLock lock(mutex_);
-    std::ranges::move(std::exchange(to_catch_up_, {}), std::back_inserter(behind_));
+    std::ranges::move(std::exchange(to_catch_up_, {}), std::back_inserter(unsynced_));
   }
-  std::erase_if(behind_, [](const WatcherPointer& watcher) { return watcher->is_removed.load(); });
-  std::vector<WatcherPointer> led;
+  std::erase_if(unsynced_,
+                [](const WatcherPointer& watcher) { return watcher->is_removed.load(); });
+  std::vector<WatcherPointer> batch;
   std::vector<WatcherPointer> waiting;
-  for (WatcherPointer& watcher : behind_) {
-    const bool has_turn = led.size() < kWatchersAtOnce && watcher->receiver->HasRoom();
-    (has_turn ? led : waiting).push_back(std::move(watcher));
+  for (WatcherPointer& watcher : unsynced_) {
+    const bool in_batch = batch.size() < kBatchWatchersMax && watcher->receiver->HasRoom();
+    (in_batch ? batch : waiting).push_back(std::move(watcher));
   }
-  behind_ = std::move(waiting);
-  if (led.empty()) {
+  unsynced_ = std::move(waiting);
+  if (batch.empty()) {
     return;
   }
   const WatchedStore store = setup_.store();
-  Lead(store, led);
+  SyncWatchers(store, batch);
   std::vector<WatcherPointer> caught_up;
-  for (WatcherPointer& watcher : led) {
-    (watcher->next > store.state.revision ? caught_up : behind_).push_back(std::move(watcher));
+  for (WatcherPointer& watcher : batch) {
+    (watcher->next > store.state.revision ? caught_up : unsynced_).push_back(std::move(watcher));
   }
   if (!caught_up.empty()) {
     HandToFeed(std::move(caught_up));
   }
-  if (!behind_.empty()) {
+  if (!unsynced_.empty()) {
     catch_up_.Schedule();
   }
 }
 
-void WatchHub::End(Watcher& watcher, std::uint64_t compacted, const WatchedStore& store) {
+void WatchHub::CancelCompacted(Watcher& watcher, std::uint64_t compacted,
+                               const WatchedStore& store) {
   if (!watcher.is_removed.exchange(true)) {
     watcher_count_.fetch_sub(1);
     watcher.receiver->Take(
@@ -249,7 +251,7 @@ void WatchHub::End(Watcher& watcher, std::uint64_t compacted, const WatchedStore
   }
 }
 
-void WatchHub::Lead(const WatchedStore& store, std::vector<WatcherPointer>& watchers) {
+void WatchHub::SyncWatchers(const WatchedStore& store, std::vector<WatcherPointer>& watchers) {
   const auto compacted =
       static_cast<std::uint64_t>(std::max<std::int64_t>(store.state.compacted, 0));
   std::erase_if(watchers, [&](const WatcherPointer& watcher) {
@@ -260,7 +262,7 @@ void WatchHub::Lead(const WatchedStore& store, std::vector<WatcherPointer>& watc
       watcher->next = compacted;
       return false;
     }
-    End(*watcher, compacted, store);
+    CancelCompacted(*watcher, compacted, store);
     return true;
   });
   if (watchers.empty()) {
@@ -273,7 +275,7 @@ void WatchHub::Lead(const WatchedStore& store, std::vector<WatcherPointer>& watc
     index.Add(watcher);
   }
   first = std::max<std::uint64_t>(first, 2);  // Nothing was written at 1.
-  const std::uint64_t last = std::min(first + kRevisionsAtOnce - 1, store.state.revision);
+  const std::uint64_t last = std::min(first + kBatchRevisionsMax - 1, store.state.revision);
   EventReader reader(store, setup_.encode, index);
   const Result<std::uint64_t> reached =
       first > last ? Result<std::uint64_t>(last) : reader.ReadRevisions(first, last);
@@ -284,14 +286,14 @@ void WatchHub::Lead(const WatchedStore& store, std::vector<WatcherPointer>& watc
   const std::chrono::nanoseconds now = Now();
   for (Watcher* watcher : reader.touched()) {
     if (is_lost) {
-      watcher->gathered.clear();
+      watcher->pending.clear();
     } else {
       watcher->receiver->Take(watcher->Drain(store.state.revision, now));
     }
   }
   std::erase_if(watchers, [&](const WatcherPointer& watcher) {
     if (is_lost && watcher->next <= first) {  // Compacted meanwhile, or unreadable.
-      End(*watcher, std::max(compacted, first + 1), store);
+      CancelCompacted(*watcher, std::max(compacted, first + 1), store);
       return true;
     }
     watcher->next = std::max(watcher->next, is_lost ? first : *reached + 1);

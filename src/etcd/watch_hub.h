@@ -57,25 +57,25 @@ class WatchHub {
   void Stop();
 
  private:
-  struct Question {
+  struct ProgressRequest {
     std::shared_ptr<WatchReceiver> receiver;
     std::vector<WatcherPointer> watchers;
     std::uint64_t number = 0;
   };
 
   void Feed() FIRN_EXCLUDES(mutex_);
-  void TellSynced(const WatchedStore& store);
-  void LoseSync(std::vector<WatcherPointer> watchers);
-  void Join(const WatchedStore& store, std::vector<WatcherPointer> arrived);
-  void AnswerProgress(const Question& question) const;
-  void TellProgressWhenDue();
+  void NotifySynced(const WatchedStore& store);
+  void MarkUnsynced(std::vector<WatcherPointer> watchers);
+  void AdmitWatchers(const WatchedStore& store, std::vector<WatcherPointer> arrived);
+  void SendProgress(const ProgressRequest& question) const;
+  void SendPeriodicProgress();
 
   void CatchUp() FIRN_EXCLUDES(mutex_);
   // Delivers one batch of missed events to `watchers`, which must have room. Cancels and removes
   // those that cannot continue.
-  void Lead(const WatchedStore& store, std::vector<WatcherPointer>& watchers);
+  void SyncWatchers(const WatchedStore& store, std::vector<WatcherPointer>& watchers);
   // Cancels a watcher whose next revision precedes `compacted`.
-  void End(Watcher& watcher, std::uint64_t compacted, const WatchedStore& store);
+  void CancelCompacted(Watcher& watcher, std::uint64_t compacted, const WatchedStore& store);
 
   std::chrono::nanoseconds Now() const { return setup_.scheduler->clock().Now(); }
   bool Has(PlantedDefect defect) const { return IsPlanted(setup_.defect, defect); }
@@ -87,16 +87,16 @@ class WatchHub {
 
   // Owned by the feed task.
   WatcherIndex synced_;
-  std::uint64_t position_ = 0;       // All synced watchers have reached this revision.
-  std::unique_ptr<RowReader> held_;  // Pins the history from `position_` on.
-  std::chrono::nanoseconds progress_told_{0};
+  std::uint64_t position_ = 0;      // All synced watchers have reached this revision.
+  std::unique_ptr<RowReader> pin_;  // Pins the history from `position_` on.
+  std::chrono::nanoseconds progress_checked_at_{0};
 
-  std::vector<WatcherPointer> behind_;  // Owned by the catch-up task.
+  std::vector<WatcherPointer> unsynced_;  // Owned by the catch-up task.
 
   Mutex mutex_;
   std::vector<WatcherPointer> to_feed_ FIRN_GUARDED_BY(mutex_);
   std::vector<WatcherPointer> to_catch_up_ FIRN_GUARDED_BY(mutex_);
-  std::vector<Question> questions_ FIRN_GUARDED_BY(mutex_);
+  std::vector<ProgressRequest> progress_requests_ FIRN_GUARDED_BY(mutex_);
   bool has_removed_ FIRN_GUARDED_BY(mutex_) = false;
 
   RepeatingTask feed_{*setup_.scheduler, Lane::kWatch, [this] { Feed(); }};

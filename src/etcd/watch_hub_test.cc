@@ -25,15 +25,15 @@ std::string Describe(const Event& event) {
 
 class Listener final : public WatchReceiver {
  public:
-  void Take(WatchNotification news) override {
-    heard += std::to_string(news.watch) + ":";
-    for (const SharedEvent& event : news.events) {
+  void Take(WatchNotification notification) override {
+    heard += std::to_string(notification.watch) + ":";
+    for (const SharedEvent& event : notification.events) {
       heard += " " + *event;
     }
-    if (news.compacted != 0) {
-      heard += " compacted " + std::to_string(news.compacted);
-    } else if (news.events.empty()) {
-      heard += " progress " + std::to_string(news.revision);
+    if (notification.compacted != 0) {
+      heard += " compacted " + std::to_string(notification.compacted);
+    } else if (notification.events.empty()) {
+      heard += " progress " + std::to_string(notification.revision);
     }
     heard += "\n";
   }

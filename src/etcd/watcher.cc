@@ -35,45 +35,45 @@ void AppendTo(std::vector<Watcher*>& out, const std::vector<WatcherPointer>& wat
 
 }  // namespace
 
-WatcherIndex::Watchers& WatcherIndex::PlaceOf(const WatchRequest& request) {
+WatcherIndex::Watchers& WatcherIndex::GroupOf(const WatchRequest& request) {
   if (request.keys().is_one_key()) {
-    return of_keys_[request.key];
+    return by_key_[request.key];
   }
   if (const auto prefix = PrefixOf(request)) {
-    return of_prefixes_[prefix->size()][std::string(*prefix)];
+    return by_prefix_[prefix->size()][std::string(*prefix)];
   }
-  return of_ranges_[{request.key, request.end}];
+  return by_range_[{request.key, request.end}];
 }
 
 void WatcherIndex::Add(WatcherPointer watcher) {
-  Watchers& place = PlaceOf(watcher->request);
-  place.push_back(std::move(watcher));
+  Watchers& group = GroupOf(watcher->request);
+  group.push_back(std::move(watcher));
   ++size_;
 }
 
 void WatcherIndex::Remove(const Watcher& watcher) {
   const auto keep_alive = watcher.shared_from_this();
   const WatchRequest& request = watcher.request;
-  Watchers& place = PlaceOf(request);
-  const auto found = std::ranges::find(place, &watcher, &WatcherPointer::get);
-  if (found != place.end()) {
-    *found = std::move(place.back());
-    place.pop_back();
+  Watchers& group = GroupOf(request);
+  const auto found = std::ranges::find(group, &watcher, &WatcherPointer::get);
+  if (found != group.end()) {
+    *found = std::move(group.back());
+    group.pop_back();
     --size_;
   }
-  if (!place.empty()) {
+  if (!group.empty()) {
     return;
   }
   if (request.keys().is_one_key()) {
-    of_keys_.erase(request.key);
+    by_key_.erase(request.key);
   } else if (const auto prefix = PrefixOf(request)) {
-    const auto same_length = of_prefixes_.find(prefix->size());
+    const auto same_length = by_prefix_.find(prefix->size());
     same_length->second.erase(std::string(*prefix));
     if (same_length->second.empty()) {
-      of_prefixes_.erase(same_length);
+      by_prefix_.erase(same_length);
     }
   } else {
-    of_ranges_.erase({request.key, request.end});
+    by_range_.erase({request.key, request.end});
   }
 }
 
@@ -87,10 +87,10 @@ void WatcherIndex::DropRemoved() {
 
 std::vector<Watcher*> WatcherIndex::Find(std::string_view key) const {
   std::vector<Watcher*> found;
-  if (const auto exact = of_keys_.find(key); exact != of_keys_.end()) {
+  if (const auto exact = by_key_.find(key); exact != by_key_.end()) {
     AppendTo(found, exact->second);
   }
-  for (const auto& [length, prefixes] : of_prefixes_) {
+  for (const auto& [length, prefixes] : by_prefix_) {
     if (length > key.size()) {
       break;
     }
@@ -98,7 +98,7 @@ std::vector<Watcher*> WatcherIndex::Find(std::string_view key) const {
       AppendTo(found, prefix->second);
     }
   }
-  for (const auto& [range, watchers] : of_ranges_) {
+  for (const auto& [range, watchers] : by_range_) {
     if (range.first > key) {
       break;
     }
@@ -116,11 +116,11 @@ std::vector<Watcher*> WatcherIndex::All() const {
       AppendTo(all, watchers);
     }
   };
-  append(of_keys_);
-  for (const auto& [length, prefixes] : of_prefixes_) {
+  append(by_key_);
+  for (const auto& [length, prefixes] : by_prefix_) {
     append(prefixes);
   }
-  append(of_ranges_);
+  append(by_range_);
   return all;
 }
 
@@ -129,7 +129,7 @@ std::vector<Watcher*> WatcherIndex::All() const {
 namespace {
 
 // A batch ends once its encoded events reach this size.
-constexpr std::size_t kGatheredBytesMax = std::size_t{1} << 20;
+constexpr std::size_t kBatchBytesMax = std::size_t{1} << 20;
 
 // A KeyValue that owns its bytes.
 struct OwnedKey {
@@ -164,7 +164,7 @@ Result<SharedEvent> EventReader::Encode(const Change& change, std::uint64_t revi
       const std::unique_ptr<RowReader> then =
           history_.At(change.sequence != 0 ? change.sequence : sequence_);
       if (then == nullptr) {
-        return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
+        return Error{ErrorCode::kCorruption, "etcd row: a pinned revision is missing"};
       }
       FIRN_TRY_ASSIGN(now, Read(*then, change.key));
     }
@@ -198,11 +198,11 @@ Result<void> EventReader::QueueEvent(const Change& change, std::uint64_t revisio
       FIRN_TRY_ASSIGN(event, Encode(change, revision, request.wants_previous));
       bytes_ += event->size();
     }
-    if (watcher->gathered.empty()) {
-      watcher->gathered_from = revision;
+    if (watcher->pending.empty()) {
+      watcher->pending_from = revision;
       touched_.push_back(watcher);
     }
-    watcher->gathered.push_back(event);
+    watcher->pending.push_back(event);
   }
   return {};
 }
@@ -220,11 +220,10 @@ Result<std::uint64_t> EventReader::ReadRevisions(std::uint64_t first, std::uint6
   }
   std::uint64_t revision = first;
   // Pins the history from the first revision on.
-  const std::unique_ptr<RowReader> held = row->valid() && row->name() == HistoryRowName(revision)
-                                              ? history_.At(row->sequence())
-                                              : nullptr;
-  for (; held != nullptr && revision <= last && bytes_ < kGatheredBytesMax;
-       ++revision, row->Next()) {
+  const std::unique_ptr<RowReader> pin = row->valid() && row->name() == HistoryRowName(revision)
+                                             ? history_.At(row->sequence())
+                                             : nullptr;
+  for (; pin != nullptr && revision <= last && bytes_ < kBatchBytesMax; ++revision, row->Next()) {
     if (!row->valid() || row->name() != HistoryRowName(revision)) {
       break;
     }

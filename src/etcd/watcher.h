@@ -44,7 +44,7 @@ class WatchReceiver {
  public:
   virtual ~WatchReceiver() = default;
   // Must not block or drop the notification.
-  virtual void Take(WatchNotification news) = 0;
+  virtual void Take(WatchNotification notification) = 0;
   // While false, the receiver's watchers fall behind. WatchHub::NoteRoom resumes them.
   virtual bool HasRoom() const = 0;
 };
@@ -63,13 +63,13 @@ struct WatchRequest {
 };
 
 struct Watcher : std::enable_shared_from_this<Watcher> {
-  Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest asked)
-      : receiver(std::move(to)), request(std::move(asked)), next(request.start) {}
+  Watcher(std::shared_ptr<WatchReceiver> to, WatchRequest watch)
+      : receiver(std::move(to)), request(std::move(watch)), next(request.start) {}
 
   // Moves the pending events into a notification.
   WatchNotification Drain(std::uint64_t revision, std::chrono::nanoseconds now) {
-    told_at = now;
-    return {.watch = request.id, .revision = revision, .events = std::exchange(gathered, {})};
+    notified_at = now;
+    return {.watch = request.id, .revision = revision, .events = std::exchange(pending, {})};
   }
 
   const std::shared_ptr<WatchReceiver> receiver;
@@ -79,9 +79,9 @@ struct Watcher : std::enable_shared_from_this<Watcher> {
   // Only the task that currently owns the watcher may access the fields below.
   std::uint64_t next;      // The first undelivered revision.
   bool is_synced = false;  // Served by the feed task.
-  std::vector<SharedEvent> gathered{};
-  std::uint64_t gathered_from = 0;  // The revision of the first pending event.
-  std::chrono::nanoseconds told_at{0};
+  std::vector<SharedEvent> pending{};
+  std::uint64_t pending_from = 0;  // The revision of the first pending event.
+  std::chrono::nanoseconds notified_at{0};
 };
 using WatcherPointer = std::shared_ptr<Watcher>;
 
@@ -113,12 +113,12 @@ class WatcherIndex {
   using Watchers = std::vector<WatcherPointer>;
   using ByText = std::unordered_map<std::string, Watchers, Hash, std::equal_to<>>;
 
-  Watchers& PlaceOf(const WatchRequest& request);
+  Watchers& GroupOf(const WatchRequest& request);
 
   std::size_t size_ = 0;
-  ByText of_keys_;
-  std::map<std::size_t, ByText> of_prefixes_;  // By prefix length.
-  std::map<std::pair<std::string, std::string>, Watchers> of_ranges_;
+  ByText by_key_;
+  std::map<std::size_t, ByText> by_prefix_;  // By prefix length.
+  std::map<std::pair<std::string, std::string>, Watchers> by_range_;
 };
 
 // --- Event reader.

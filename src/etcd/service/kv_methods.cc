@@ -38,7 +38,7 @@ etcd::Operation OperationOf(const etcdserverpb::PutRequest& request);
 etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request);
 etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request);
 
-etcd::RangeView ViewOf(const etcdserverpb::RangeRequest& request);
+etcd::RangeOptions OptionsOf(const etcdserverpb::RangeRequest& request);
 
 // Whether the response includes keys, so that history must be pinned until it is built.
 bool ShowsKeys(const etcdserverpb::TxnRequest& request);
@@ -285,12 +285,12 @@ etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request) {
   return txn;
 }
 
-etcd::RangeView ViewOf(const etcdserverpb::RangeRequest& request) {
+etcd::RangeOptions OptionsOf(const etcdserverpb::RangeRequest& request) {
   return {.limit = std::max<std::int64_t>(request.limit(), 0),
           .keys_only = request.keys_only(),
           .count_only = request.count_only(),
-          .order = static_cast<etcd::RangeView::Order>(request.sort_order()),
-          .target = static_cast<etcd::RangeView::Target>(request.sort_target()),
+          .order = static_cast<etcd::RangeOptions::Order>(request.sort_order()),
+          .target = static_cast<etcd::RangeOptions::Target>(request.sort_target()),
           .created = {.min = request.min_create_revision(), .max = request.max_create_revision()},
           .modified = {.min = request.min_mod_revision(), .max = request.max_mod_revision()}};
 }
@@ -385,7 +385,7 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(sequence));
-  etcd::RangeView view = ViewOf(request);
+  etcd::RangeOptions view = OptionsOf(request);
   const bool is_page = view.is_plain() && view.limit > 0 && !request.range_end().empty();
   if (is_page) {
     view.count =

@@ -113,10 +113,10 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
     return Error{ErrorCode::kBusy, "the revision was compacted while it was read; try again"};
   }
   Found found;
-  etcd::RangeView view{
-      .limit = 1,
-      .order = first ? etcd::RangeView::Order::kAscending : etcd::RangeView::Order::kDescending,
-      .target = etcd::RangeView::Target::kCreate};
+  etcd::RangeOptions view{.limit = 1,
+                          .order = first ? etcd::RangeOptions::Order::kAscending
+                                         : etcd::RangeOptions::Order::kDescending,
+                          .target = etcd::RangeOptions::Target::kCreate};
   view.created.max = before == 0 ? 0 : static_cast<std::int64_t>(before) - 1;
   FIRN_TRY(etcd::ReadRange(*rows, keys, view,
                            [&found](const etcd::KeyValue& kv) { FillKey(kv, found.emplace()); }));
