@@ -127,8 +127,7 @@ void LogIn(const EtcdNode& node, CallContext& exchange,
   if (!IsPassword(request.password(), hash)) {
     node.throttle.NoteFailure(request.name(), address);
     node.node.access_log.NoteLogin(request.name(), address, false);
-    return exchange.End(
-        StatusOf(is_known && hash.empty() ? EtcdError::kNoPasswordUser : EtcdError::kAuthFailed));
+    return exchange.End(is_known && hash.empty() ? kErrNoPasswordUser : kErrAuthFailed);
   }
   const Result<std::string> token = node.access.IssueToken(**state, request.name());
   if (!token) {
@@ -228,7 +227,7 @@ void AnswerAuthenticate(const EtcdNode& node, CallContext& exchange,
   RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const RpcStatus& turn) {
     if (turn.ok()) {
       return node.access.is_on() ? LogInWhenDue(node, exchange, request, response)
-                                 : exchange.End(StatusOf(EtcdError::kAuthNotEnabled));
+                                 : exchange.End(kErrAuthNotEnabled);
     }
     node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(),
                                      exchange.GetCredentials().address,
@@ -243,7 +242,7 @@ void AnswerUserAdd(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserAddRequest& request,
                    etcdserverpb::AuthUserAddResponse& response) {
   if (request.name().empty()) {
-    return exchange.End(StatusOf(EtcdError::kEmptyUser));
+    return exchange.End(kErrEmptyUser);
   }
   if (request.options().no_password()) {
     return Change(node, exchange, {.kind = Kind::kAddUser, .name = request.name()}, response);
@@ -312,7 +311,7 @@ void AnswerRoleAdd(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleAddRequest& request,
                    etcdserverpb::AuthRoleAddResponse& response) {
   if (request.name().empty()) {
-    return exchange.End(StatusOf(EtcdError::kEmptyRole));
+    return exchange.End(kErrEmptyRole);
   }
   Change(node, exchange, {.kind = Kind::kAddRole, .name = request.name()}, response);
 }
@@ -363,7 +362,7 @@ void AnswerRoleGrantPermission(const EtcdNode& node, CallContext& exchange,
                                etcdserverpb::AuthRoleGrantPermissionResponse& response) {
   const authpb::Permission& permission = request.perm();
   if (!request.has_perm() || !authpb::Permission::Type_IsValid(permission.permtype())) {
-    return exchange.End(StatusOf(EtcdError::kNoPermissionGiven));
+    return exchange.End(kErrNoPermissionGiven);
   }
   if (!IsRange(permission.key(), permission.range_end())) {
     return exchange.End(StatusOf(etcd::TxnError::kInvalidAuthChange));

@@ -34,22 +34,22 @@ Result<void> List(const EtcdNode& node, Members& members) {
   return {};
 }
 
-EtcdError ErrorOf(const MembershipRequest& request, const ReplicaStatus& status) {
+RpcStatus ErrorOf(const MembershipRequest& request, const ReplicaStatus& status) {
   const MemberStatus* member = FindMember(status, request.node);
   if (member == nullptr) {
-    return EtcdError::kMemberNotFound;
+    return kErrMemberNotFound;
   }
   if (request.kind == MembershipRequest::Kind::kPromote) {
-    return member->is_learner ? EtcdError::kLearnerNotReady : EtcdError::kMemberNotLearner;
+    return member->is_learner ? kErrLearnerNotReady : kErrMemberNotLearner;
   }
-  return EtcdError::kTooFewMembers;
+  return kErrTooFewMembers;
 }
 
 template <typename Response>
 void EndChange(const EtcdNode& node, CallContext& exchange, const MembershipRequest& request,
                CommandStatus status, Response& response) {
   if (status == CommandStatus::kRefused) {
-    return exchange.End(StatusOf(ErrorOf(request, node.node.replica.Status())));
+    return exchange.End(ErrorOf(request, node.node.replica.Status()));
   }
   if (status != CommandStatus::kDone) {
     return exchange.End(EtcdStatusOf(status));
@@ -127,7 +127,7 @@ void AnswerMemberRemove(const EtcdNode& node, CallContext& exchange,
   const MembershipRequest change{
       .kind = MembershipRequest::Kind::kRemove, .node = {request.id()}, .member = {}};
   if (FindMember(node.node.replica.Status(), change.node) == nullptr) {
-    return exchange.End(StatusOf(EtcdError::kMemberNotFound));
+    return exchange.End(kErrMemberNotFound);
   }
   Change(node, exchange, change, response);
 }
@@ -138,7 +138,7 @@ void AnswerMemberPromote(const EtcdNode& node, CallContext& exchange,
   const ReplicaStatus status = node.node.replica.Status();
   const MemberStatus* member = FindMember(status, {request.id()});
   if (member != nullptr && !member->is_learner) {
-    return exchange.End(StatusOf(EtcdError::kMemberNotLearner));
+    return exchange.End(kErrMemberNotLearner);
   }
   Change(node, exchange,
          {.kind = MembershipRequest::Kind::kPromote, .node = {request.id()}, .member = {}},

@@ -94,7 +94,7 @@ Result<void> EtcdApi::OpenPort() {
   server.session.streams_max = kStreamsMax;
   server.session.renews_connections = false;
   server.session.enforces_deadlines = false;
-  server.session.overloaded = StatusOf(EtcdError::kTooManyRequests);
+  server.session.overloaded = kErrTooManyRequests;
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
                                              .server = std::move(server),
                                              .health_of = {}}));
@@ -160,7 +160,7 @@ void EtcdApi::StopAccepting() {
 // connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
   const TimerId ending =
-      setup_.scheduler->Every(kGoodbye, [this] { streams_.EndAll(StatusOf(EtcdError::kStopped)); });
+      setup_.scheduler->Every(kGoodbye, [this] { streams_.EndAll(kErrStopped); });
   port_->server().Shutdown(drain);
   setup_.scheduler->Cancel(ending);
 }
@@ -169,7 +169,7 @@ void EtcdApi::Poll(bool serves) {
   port_->health().SetServing(serves);
   gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
   passwords_.Poll();
-  streams_.NoteLeader(setup_.node.replica.etcd().leader.value != 0, StatusOf(EtcdError::kNoLeader));
+  streams_.NoteLeader(setup_.node.replica.etcd().leader.value != 0, kErrNoLeader);
   CompactWhenDue();
   if (serves && !is_introduced_ && !is_introducing_.exchange(true)) {
     Introduce();

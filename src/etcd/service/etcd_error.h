@@ -6,8 +6,6 @@
 
 #include <google/protobuf/message_lite.h>
 
-#include <cstdint>
-
 #include "etcd/store.h"
 #include "firn/result.h"
 #include "replica/requests.h"
@@ -16,47 +14,65 @@
 
 namespace firn::server {
 
-enum class EtcdError : std::uint8_t {
-  kEmptyKey,
-  kKeyNotFound,
-  kValueProvided,
-  kLeaseProvided,
-  kTooManyOperations,
-  kDuplicateKey,
-  kInvalidSort,
-  kInvalidCompare,
-  kRequestTooLarge,
-  kTooManyKeys,
-  kCompacted,
-  kFutureRevision,
-  kLeaseNotFound,
-  kLeaseExists,
-  kLeaseTtlTooLarge,
-  kNoSpace,
-  kTooManyRequests,
-  kNoLeader,
-  kTimeout,
-  kStopped,
-  kNotLeader,
-  kBadTransferee,
-  kMemberNotFound,
-  kPeerUrlExists,
-  kBadMemberUrls,
-  kMemberNotLearner,
-  kTooFewMembers,
-  kLearnerNotReady,
-  kUnhealthy,
-  kEmptyUser,
-  kEmptyRole,
-  kBadToken,
-  kDenied,
-  kAuthFailed,
-  kNoPasswordUser,
-  kAuthNotEnabled,
-  kNoPermissionGiven,
+// A compile-time RpcStatus. Errors that the store reports are etcd::TxnError instead.
+struct ConstStatus {
+  RpcCode code;
+  const char* message;
+
+  operator RpcStatus() const { return {code, message}; }
 };
 
-RpcStatus StatusOf(EtcdError error);
+inline constexpr ConstStatus kErrEmptyKey{RpcCode::kInvalidArgument,
+                                          "etcdserver: key is not provided"};
+inline constexpr ConstStatus kErrValueProvided{RpcCode::kInvalidArgument,
+                                               "etcdserver: value is provided"};
+inline constexpr ConstStatus kErrLeaseProvided{RpcCode::kInvalidArgument,
+                                               "etcdserver: lease is provided"};
+inline constexpr ConstStatus kErrTooManyOperations{
+    RpcCode::kInvalidArgument, "etcdserver: too many operations in txn request"};
+inline constexpr ConstStatus kErrDuplicateKey{RpcCode::kInvalidArgument,
+                                              "etcdserver: duplicate key given in txn request"};
+inline constexpr ConstStatus kErrInvalidSort{RpcCode::kInvalidArgument,
+                                             "etcdserver: invalid sort option"};
+inline constexpr ConstStatus kErrInvalidCompare{RpcCode::kInvalidArgument,
+                                                "etcdserver: invalid comparison in txn request"};
+inline constexpr ConstStatus kErrRequestTooLarge{RpcCode::kInvalidArgument,
+                                                 "etcdserver: request is too large"};
+inline constexpr ConstStatus kErrLeaseTtlTooLarge{RpcCode::kOutOfRange,
+                                                  "etcdserver: too large lease TTL"};
+inline constexpr ConstStatus kErrTooManyRequests{RpcCode::kResourceExhausted,
+                                                 "etcdserver: too many requests"};
+inline constexpr ConstStatus kErrNoLeader{RpcCode::kUnavailable, "etcdserver: no leader"};
+inline constexpr ConstStatus kErrTimeout{RpcCode::kUnavailable, "etcdserver: request timed out"};
+inline constexpr ConstStatus kErrStopped{RpcCode::kUnavailable, "etcdserver: server stopped"};
+inline constexpr ConstStatus kErrNotLeader{RpcCode::kFailedPrecondition, "etcdserver: not leader"};
+inline constexpr ConstStatus kErrBadTransferee{RpcCode::kFailedPrecondition,
+                                               "etcdserver: bad leader transferee"};
+inline constexpr ConstStatus kErrMemberNotFound{RpcCode::kNotFound, "etcdserver: member not found"};
+inline constexpr ConstStatus kErrMemberNotLearner{RpcCode::kFailedPrecondition,
+                                                  "etcdserver: can only promote a learner member"};
+inline constexpr ConstStatus kErrTooFewMembers{
+    RpcCode::kFailedPrecondition,
+    "etcdserver: re-configuration failed due to not enough started members"};
+inline constexpr ConstStatus kErrLearnerNotReady{
+    RpcCode::kFailedPrecondition,
+    "etcdserver: can only promote a learner member which is in sync with leader"};
+inline constexpr ConstStatus kErrUnhealthy{RpcCode::kUnavailable, "etcdserver: unhealthy cluster"};
+inline constexpr ConstStatus kErrEmptyUser{RpcCode::kInvalidArgument,
+                                           "etcdserver: user name is empty"};
+inline constexpr ConstStatus kErrEmptyRole{RpcCode::kInvalidArgument,
+                                           "etcdserver: role name is empty"};
+inline constexpr ConstStatus kErrDenied{RpcCode::kPermissionDenied,
+                                        "etcdserver: permission denied"};
+inline constexpr ConstStatus kErrAuthFailed{
+    RpcCode::kInvalidArgument, "etcdserver: authentication failed, invalid user ID or password"};
+inline constexpr ConstStatus kErrNoPasswordUser{
+    RpcCode::kUnknown, "auth: authentication failed, password was given for no password user"};
+inline constexpr ConstStatus kErrAuthNotEnabled{RpcCode::kFailedPrecondition,
+                                                "etcdserver: authentication is not enabled"};
+inline constexpr ConstStatus kErrNoPermissionGiven{RpcCode::kInvalidArgument,
+                                                   "etcdserver: permission not given"};
+
 // Maps kNone to OK.
 RpcStatus StatusOf(etcd::TxnError refusal);
 // Maps kNone to OK.

@@ -96,10 +96,10 @@ void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& comma
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then) {
   std::string bytes = etcd::Encode(command, auth_revision);
   if (!node.node.availability.is_open()) {
-    return then({.status = StatusOf(EtcdError::kStopped)});
+    return then({.status = kErrStopped});
   }
   if (bytes.size() > node.node.limits.etcd_request_bytes_max) {
-    return then({.status = StatusOf(EtcdError::kRequestTooLarge)});
+    return then({.status = kErrRequestTooLarge});
   }
   if (const std::size_t longest = etcd::LongestStoredKey(command);
       longest > etcd::kEtcdKeyBytesMax) {

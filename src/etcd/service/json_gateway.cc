@@ -352,7 +352,7 @@ class JsonCalls::Stream final : public Caller, public std::enable_shared_from_th
   void SendAll() {
     while (!has_ended_) {
       if (is_cancelled_) {
-        return End(StatusOf(EtcdError::kStopped));
+        return End(kErrStopped);
       }
       if (!call_.writer().HasRoom()) {
         return;

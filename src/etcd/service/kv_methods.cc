@@ -60,22 +60,22 @@ RpcStatus CheckOperation(const RequestOp& operation, int operations_max) {
     case RequestOp::kRequestTxn: return CheckTxn(operation.request_txn(), operations_max);
     case RequestOp::REQUEST_NOT_SET: break;
   }
-  return StatusOf(EtcdError::kKeyNotFound);
+  return StatusOf(etcd::TxnError::kKeyNotFound);
 }
 
 RpcStatus CheckTxn(const TxnRequest& request, int operations_max) {
   const int count =
       std::max({request.compare_size(), request.success_size(), request.failure_size()});
   if (count > operations_max) {
-    return StatusOf(EtcdError::kTooManyOperations);
+    return kErrTooManyOperations;
   }
   for (const etcdserverpb::Compare& compare : request.compare()) {
     if (compare.key().empty()) {
-      return StatusOf(EtcdError::kEmptyKey);
+      return kErrEmptyKey;
     }
     if (!etcdserverpb::Compare::CompareResult_IsValid(compare.result()) ||
         !etcdserverpb::Compare::CompareTarget_IsValid(compare.target())) {
-      return StatusOf(EtcdError::kInvalidCompare);
+      return kErrInvalidCompare;
     }
   }
   for (const auto* operations : {&request.success(), &request.failure()}) {
@@ -216,30 +216,30 @@ bool ShowsKeys(const Operations& operations) {
 
 RpcStatus Check(const etcdserverpb::RangeRequest& request) {
   if (request.key().empty()) {
-    return StatusOf(EtcdError::kEmptyKey);
+    return kErrEmptyKey;
   }
   if (!etcdserverpb::RangeRequest::SortOrder_IsValid(request.sort_order()) ||
       !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
-    return StatusOf(EtcdError::kInvalidSort);
+    return kErrInvalidSort;
   }
   return RpcStatus{};
 }
 
 RpcStatus Check(const etcdserverpb::PutRequest& request) {
   if (request.key().empty()) {
-    return StatusOf(EtcdError::kEmptyKey);
+    return kErrEmptyKey;
   }
   if (request.ignore_value() && !request.value().empty()) {
-    return StatusOf(EtcdError::kValueProvided);
+    return kErrValueProvided;
   }
   if (request.ignore_lease() && request.lease() != 0) {
-    return StatusOf(EtcdError::kLeaseProvided);
+    return kErrLeaseProvided;
   }
   return RpcStatus{};
 }
 
 RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request) {
-  return request.key().empty() ? StatusOf(EtcdError::kEmptyKey) : RpcStatus{};
+  return request.key().empty() ? kErrEmptyKey : RpcStatus{};
 }
 
 RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max) {
@@ -250,7 +250,7 @@ RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max) {
   WrittenKeys failure;
   return Collect(request.success(), success) && Collect(request.failure(), failure)
              ? RpcStatus{}
-             : StatusOf(EtcdError::kDuplicateKey);
+             : kErrDuplicateKey;
 }
 
 etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request) {
@@ -551,7 +551,7 @@ void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Respons
     if (shown) {
       return exchange.End(RpcStatus{});
     }
-    exchange.End(shown.error().code == ErrorCode::kNotFound ? StatusOf(EtcdError::kCompacted)
+    exchange.End(shown.error().code == ErrorCode::kNotFound ? StatusOf(etcd::TxnError::kCompacted)
                                                             : EtcdStatusOf(shown.error()));
   };
   const Result<void> shown = show(Reach::kMemory);
@@ -568,7 +568,7 @@ void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Respons
 void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializable,
                 std::function<void()> then) {
   if (!node.node.availability.is_open()) {
-    return exchange.End(StatusOf(EtcdError::kStopped));
+    return exchange.End(kErrStopped);
   }
   if (is_serializable || exchange.is_fresh()) {
     return then();

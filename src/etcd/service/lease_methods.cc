@@ -68,7 +68,7 @@ void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response) {
   if (request.ttl() > kTtlMax) {
-    return exchange.End(StatusOf(EtcdError::kLeaseTtlTooLarge));
+    return exchange.End(kErrLeaseTtlTooLarge);
   }
   const std::int64_t seconds = std::max(request.ttl(), kTtlMin);
   const std::int64_t lease = request.id() != 0 ? request.id() : node.ids.Next();

@@ -248,12 +248,12 @@ void HashAndEnd(const EtcdNode& node, CallContext& exchange, std::int64_t revisi
     const std::uint64_t chosen =
         revision <= 0 ? now.state.revision : static_cast<std::uint64_t>(revision);
     if (chosen > now.state.revision) {
-      return exchange.End(StatusOf(EtcdError::kFutureRevision));
+      return exchange.End(StatusOf(etcd::TxnError::kFutureRevision));
     }
     const Result<std::uint32_t> hash = HashAt(now, chosen);
     if (!hash) {
       return exchange.End(hash.error().code == ErrorCode::kNotFound
-                              ? StatusOf(EtcdError::kCompacted)
+                              ? StatusOf(etcd::TxnError::kCompacted)
                               : EtcdStatusOf(hash.error()));
     }
     node.Fill(*response.mutable_header(), now.state.revision);
@@ -342,10 +342,10 @@ void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
   const NodeId to{request.targetid()};
   const MemberStatus* heir = FindMember(status, to);
   if (status.raft.role != RaftRole::kLeader) {
-    return exchange.End(StatusOf(EtcdError::kNotLeader));
+    return exchange.End(kErrNotLeader);
   }
   if (heir == nullptr || heir->is_learner) {
-    return exchange.End(StatusOf(EtcdError::kBadTransferee));
+    return exchange.End(kErrBadTransferee);
   }
   node.node.status_watch.Await(
       {.holds = [to](const ReplicaStatus& now) { return now.raft.leader == to; },
@@ -354,7 +354,7 @@ void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
            [&node, &exchange, &response](bool holds, const ReplicaStatus&) {
              exchange.Post([&node, &exchange, &response, holds] {
                node.Fill(*response.mutable_header());
-               exchange.End(holds ? RpcStatus{} : StatusOf(EtcdError::kTimeout));
+               exchange.End(holds ? RpcStatus{} : kErrTimeout);
              });
            }});
   node.node.replica.TransferLeadership(to);

@@ -70,7 +70,7 @@ void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool ans
     const bool needs_leader = WantsLeader(caller);
     if (needs_leader && node.node.replica.etcd().leader.value == 0 &&
         node.streams.has_had_leader()) {
-      outbox->End(StatusOf(EtcdError::kNoLeader));
+      outbox->End(kErrNoLeader);
       return std::shared_ptr<RequestListener>();
     }
     node.streams.Add(outbox, needs_leader);

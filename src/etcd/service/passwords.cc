@@ -89,9 +89,7 @@ PasswordWork::PasswordWork(const Clock& clock, std::size_t threads_max)
 
 void PasswordWork::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
-  const auto run = [this, shared] {
-    (*shared)(is_stopping_ ? StatusOf(EtcdError::kStopped) : RpcStatus{});
-  };
+  const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : RpcStatus{}); };
   if (!threads_.PostUnlessBusy(kQueuedMax, run)) {
     (*shared)(TooManyPasswords());
   }
@@ -102,7 +100,7 @@ void PasswordWork::RunAfter(std::chrono::nanoseconds delay, Task task) {
   {
     MutexLock lock(mutex_);
     if (is_stopping_) {
-      refusal = StatusOf(EtcdError::kStopped);
+      refusal = kErrStopped;
     } else if (delayed_.size() < kDelayedMax) {
       delayed_.emplace(clock_.Now() + delay, std::move(task));
       return;
@@ -134,7 +132,7 @@ void PasswordWork::Stop() {
     delayed.swap(delayed_);
   }
   for (const auto& [due, task] : delayed) {
-    task(StatusOf(EtcdError::kStopped));
+    task(kErrStopped);
   }
 }
 

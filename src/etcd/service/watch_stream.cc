@@ -241,7 +241,7 @@ void WatchStream::Take(etcd::WatchNotification news) {
   }
   if (news.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
-    return Cancel(news.watch, FormatAsGoError(StatusOf(EtcdError::kDenied)));
+    return Cancel(news.watch, FormatAsGoError(kErrDenied));
   }
   if (news.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.
