@@ -50,16 +50,15 @@ void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth&
   Submit(node, exchange, change, revision.value_or(exchange.access().revision()),
          [&node, &exchange, &response, held, method = MethodOf(change.kind),
           subject = SubjectOf(change)](const EtcdOutcome& outcome) {
-           const etcd::TxnError refusal = outcome.result.refusal;
-           if (outcome.status.ok() && refusal == etcd::TxnError::kAuthChanged) {
+           if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
              return exchange.Restart();
            }
            node.Fill(*response.mutable_header(), outcome.result.revision);
-           if (outcome.status.ok() && refusal == etcd::TxnError::kNone) {
+           if (outcome.status.ok()) {
              node.node.access_log.NoteChange(method, exchange.access().user(),
                                              exchange.GetCredentials().address, subject);
            }
-           exchange.End(outcome.status.ok() ? StatusOf(refusal) : outcome.status);
+           exchange.End(outcome.status);
          });
 }
 
@@ -165,26 +164,9 @@ void LogInWhenDue(const EtcdNode& node, CallContext& exchange,
 template <typename Response>
 void Show(const EtcdNode& node, CallContext& exchange, Response& response,
           const std::function<RpcStatus(const etcd::AuthState&)>& show) {
-  const auto answer = [&node, &exchange, &response, show] {
-    node.node.workers.Post([&node, &exchange, &response, show] {
-      const auto state = node.access.State();
-      if (!state) {
-        return exchange.End(EtcdStatusOf(state.error()));
-      }
-      node.Fill(*response.mutable_header());
-      exchange.End(show(**state));
-    });
-  };
-  if (exchange.is_fresh()) {
-    return answer();
-  }
-  node.node.replica.Read([&exchange, answer](CommandStatus read) {
-    exchange.Post([&exchange, answer, read] {
-      if (read != CommandStatus::kDone) {
-        return exchange.End(EtcdStatusOf(read));
-      }
-      exchange.NeedsRestart() ? exchange.Restart() : answer();
-    });
+  ReadAndEnd(node, exchange, *response.mutable_header(), [&node, show] {
+    const auto state = node.access.State();
+    return state ? show(**state) : EtcdStatusOf(state.error());
   });
 }
 

@@ -69,7 +69,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
     if (!result) {
       return then_({.status = EtcdStatusOf(result.error())});
     }
-    then_({.status = RpcStatus{}, .result = *std::move(result)});
+    then_({.status = StatusOf(result->refusal), .result = *std::move(result)});
   }
 
   const ServiceContext& node_;
@@ -115,11 +115,43 @@ void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& co
             std::function<void(const EtcdOutcome&)> then) {
   Submit(node, exchange, command, exchange.access().revision(),
          [&exchange, then = std::move(then)](const EtcdOutcome& outcome) {
-           if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kAuthChanged) {
+           if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
              return exchange.Restart();
            }
            then(outcome);
          });
+}
+
+void SubmitAndEnd(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+                  etcdserverpb::ResponseHeader& header) {
+  Submit(node, exchange, command, [&node, &exchange, &header](const EtcdOutcome& outcome) {
+    node.Fill(header, outcome.result.revision);
+    exchange.End(outcome.status);
+  });
+}
+
+void AwaitLinearizable(const EtcdNode& node, CallContext& exchange, std::function<void()> then) {
+  if (exchange.is_fresh()) {
+    return then();
+  }
+  node.node.replica.Read([&exchange, then = std::move(then)](CommandStatus status) {
+    exchange.Post([&exchange, then, status] {
+      if (exchange.NeedsRestart()) {
+        return exchange.Restart();
+      }
+      status == CommandStatus::kDone ? then() : exchange.End(EtcdStatusOf(status));
+    });
+  });
+}
+
+void ReadAndEnd(const EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
+                std::function<RpcStatus()> read) {
+  AwaitLinearizable(node, exchange, [&node, &exchange, &header, read = std::move(read)] {
+    node.node.workers.Post([&node, &exchange, &header, read] {
+      node.Fill(header);
+      exchange.End(read());
+    });
+  });
 }
 
 void AskLease(const EtcdNode& node, const etcd::AskLease& question,

@@ -141,8 +141,8 @@ struct EtcdNode {
 };
 
 struct EtcdOutcome {
-  RpcStatus status;  // If OK, `result` is valid and this node has applied the command.
-  etcd::TxnResult result{};
+  RpcStatus status;          // Covers both replication failures and `result.refusal`.
+  etcd::TxnResult result{};  // Set if this node has applied the command.
 };
 
 // Proposes a command authorized at `auth_revision` and calls `then` on `runner`, which must live
@@ -152,6 +152,17 @@ void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& comma
 // As above, but restarts the call if permissions have changed.
 void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then);
+
+// As above, then fills `header` and ends the call with the command's status.
+void SubmitAndEnd(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+                  etcdserverpb::ResponseHeader& header);
+
+// Calls `then` on the call's thread once this node has applied all previously acknowledged writes.
+// Restarts the call instead if permissions have changed, and ends it if there is no quorum.
+void AwaitLinearizable(const EtcdNode& node, CallContext& exchange, std::function<void()> then);
+// As above, then runs `read` on a worker and ends the call with its status.
+void ReadAndEnd(const EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
+                std::function<RpcStatus()> read);
 
 // Queries the leader about a lease. Thread-safe.
 void AskLease(const EtcdNode& node, const etcd::AskLease& question,

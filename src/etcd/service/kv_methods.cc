@@ -307,34 +307,23 @@ class KvAnswer {
  public:
   enum class Reach : std::uint8_t { kMemory, kDisk };
 
-  // With kMemory, slow reads and disk reads fail with kBusy. `counts` must outlive this object.
-  KvAnswer(EtcdNow now, Reach reach, PageCounts& counts)
-      : now_(std::move(now)), reach_(reach), counts_(counts) {}
+  // With kMemory, slow reads and disk reads fail with kBusy. `counts` and `result` must outlive
+  // this object. Only a range request has no result.
+  KvAnswer(EtcdNow now, Reach reach, PageCounts& counts, const etcd::TxnResult* result = nullptr)
+      : now_(std::move(now)), reach_(reach), counts_(counts), result_(result) {}
 
   // Reads at the current revision or an already validated one, and fills all but the header.
   // Returns kNotFound if the revision has since been compacted.
   Result<void> Show(const etcdserverpb::RangeRequest& request,
                     etcdserverpb::RangeResponse& response);
-  // Fill the response to an applied request.
-  Result<void> Show(const etcdserverpb::PutRequest& request, const etcd::OperationResult& result,
-                    etcdserverpb::PutResponse& response);
+  // Fill the response to an applied request, consuming its results in order.
+  Result<void> Show(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse& response);
   Result<void> Show(const etcdserverpb::DeleteRangeRequest& request,
-                    const etcd::OperationResult& result,
                     etcdserverpb::DeleteRangeResponse& response);
-  Result<void> Show(const etcdserverpb::TxnRequest& request, const etcd::TxnResult& result,
-                    etcdserverpb::TxnResponse& response);
+  Result<void> Show(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response);
 
  private:
-  // A position in a transaction's results.
-  struct Progress {
-    const etcd::TxnResult& result;
-    std::size_t transaction = 0;
-    std::size_t operation = 0;
-  };
-  Result<void> Show(const etcdserverpb::TxnRequest& request, Progress& progress,
-                    etcdserverpb::TxnResponse& response);
-  Result<void> Show(const etcdserverpb::RequestOp& request, Progress& progress,
-                    etcdserverpb::ResponseOp& response);
+  Result<void> Show(const etcdserverpb::RequestOp& request, etcdserverpb::ResponseOp& response);
   Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                       etcdserverpb::RangeResponse& response);
   Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
@@ -343,6 +332,9 @@ class KvAnswer {
   const EtcdNow now_;
   const Reach reach_;
   PageCounts& counts_;
+  const etcd::TxnResult* const result_;
+  std::size_t next_txn_ = 0;
+  std::size_t next_operation_ = 0;
 };
 
 namespace {
@@ -412,8 +404,8 @@ Result<void> KvAnswer::Show(const etcdserverpb::RangeRequest& request,
 }
 
 Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
-                            const etcd::OperationResult& result,
                             etcdserverpb::PutResponse& response) {
+  const etcd::OperationResult& result = result_->operations.at(next_operation_++);
   if (!request.prev_kv()) {
     return {};
   }
@@ -425,8 +417,8 @@ Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
 }
 
 Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
-                            const etcd::OperationResult& result,
                             etcdserverpb::DeleteRangeResponse& response) {
+  const etcd::OperationResult& result = result_->operations.at(next_operation_++);
   response.set_deleted(static_cast<std::int64_t>(result.deleted));
   if (!request.prev_kv() || result.deleted == 0) {
     return {};
@@ -441,41 +433,36 @@ Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
   return {};
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::TxnRequest& request, const etcd::TxnResult& result,
+Result<void> KvAnswer::Show(const etcdserverpb::TxnRequest& request,
                             etcdserverpb::TxnResponse& response) {
-  Progress progress{.result = result};
-  return Show(request, progress, response);
-}
-
-Result<void> KvAnswer::Show(const etcdserverpb::TxnRequest& request, Progress& progress,
-                            etcdserverpb::TxnResponse& response) {
-  const bool success = progress.result.successes.at(progress.transaction++);
+  const bool success = result_->successes.at(next_txn_++);
   response.set_succeeded(success);
   for (const etcdserverpb::RequestOp& operation : success ? request.success() : request.failure()) {
-    FIRN_TRY(Show(operation, progress, *response.add_responses()));
+    FIRN_TRY(Show(operation, *response.add_responses()));
   }
   return {};
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::RequestOp& request, Progress& progress,
+Result<void> KvAnswer::Show(const etcdserverpb::RequestOp& request,
                             etcdserverpb::ResponseOp& response) {
   if (request.has_request_txn()) {
     etcdserverpb::TxnResponse& inner = *response.mutable_response_txn();
     inner.mutable_header();
-    return Show(request.request_txn(), progress, inner);
+    return Show(request.request_txn(), inner);
   }
-  const etcd::OperationResult& result = progress.result.operations.at(progress.operation++);
+  const etcd::OperationResult& result = result_->operations.at(next_operation_);
   const auto revision = static_cast<std::int64_t>(result.revision);
   if (request.has_request_put()) {
     etcdserverpb::PutResponse& put = *response.mutable_response_put();
     put.mutable_header()->set_revision(revision);
-    return Show(request.request_put(), result, put);
+    return Show(request.request_put(), put);
   }
   if (request.has_request_delete_range()) {
     etcdserverpb::DeleteRangeResponse& deletion = *response.mutable_response_delete_range();
     deletion.mutable_header()->set_revision(revision);
-    return Show(request.request_delete_range(), result, deletion);
+    return Show(request.request_delete_range(), deletion);
   }
+  ++next_operation_;
   const etcdserverpb::RangeRequest& range = request.request_range();
   etcdserverpb::RangeResponse& shown = *response.mutable_response_range();
   shown.mutable_header()->set_revision(revision);
@@ -528,11 +515,6 @@ namespace {
 
 using Reach = KvAnswer::Reach;
 
-// Whether a memory-only read must be retried on a worker.
-bool IsForWorker(const Result<void>& shown) {
-  return !shown && shown.error().code == ErrorCode::kBusy;
-}
-
 enum class Shown : std::uint8_t { kRead, kWrite };
 
 // Fills the response with `show`, trying memory first, and ends the call. A read restarts if users
@@ -555,7 +537,7 @@ void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Respons
                                                             : EtcdStatusOf(shown.error()));
   };
   const Result<void> shown = show(Reach::kMemory);
-  if (!IsForWorker(shown)) {
+  if (shown || shown.error().code != ErrorCode::kBusy) {
     return end(shown);
   }
   exchange.PostRead(node.node.workers, [&response, end, show = std::move(show)] {
@@ -564,32 +546,13 @@ void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Respons
   });
 }
 
-// Calls `then` once this node has applied all previously acknowledged writes.
+// Calls `then` once this node may serve a read with the requested consistency.
 void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializable,
                 std::function<void()> then) {
   if (!node.node.availability.is_open()) {
     return exchange.End(kErrStopped);
   }
-  if (is_serializable || exchange.is_fresh()) {
-    return then();
-  }
-  node.node.replica.Read([&exchange, then = std::move(then)](CommandStatus status) {
-    exchange.Post([&exchange, then, status] {
-      if (exchange.NeedsRestart()) {
-        return exchange.Restart();
-      }
-      if (status != CommandStatus::kDone) {
-        return exchange.End(EtcdStatusOf(status));
-      }
-      then();
-    });
-  });
-}
-
-// Pins history against compaction until the response is built.
-std::shared_ptr<const Snapshot> HoldStates(const EtcdNode& node, bool is_needed) {
-  return is_needed ? std::make_shared<const Snapshot>(node.node.replica.engine()->TakeSnapshot())
-                   : nullptr;
+  is_serializable ? then() : AwaitLinearizable(node, exchange, std::move(then));
 }
 
 // Read-only transactions bypass the log.
@@ -615,7 +578,7 @@ void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::Tx
       return exchange.End(StatusOf(result->refusal));
     }
     const Result<void> shown =
-        KvAnswer(now, Reach::kDisk, node.counts).Show(request, *result, response);
+        KvAnswer(now, Reach::kDisk, node.counts, &*result).Show(request, response);
     if (!shown) {
       return exchange.End(EtcdStatusOf(shown.error()));
     }
@@ -638,29 +601,38 @@ Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::Ra
   }
 }
 
+// Proposes `txn`, which was made from `request`, and responds once it is applied. If the response
+// includes keys, history stays pinned against compaction until it is built.
+template <typename Request, typename Response>
+void Write(const EtcdNode& node, CallContext& exchange, const Request& request, Response& response,
+           etcd::Txn txn, bool returns_keys) {
+  const auto pin =
+      returns_keys ? std::make_shared<const Snapshot>(node.node.replica.engine()->TakeSnapshot())
+                   : nullptr;
+  Submit(node, exchange, std::move(txn),
+         [&node, &exchange, &request, &response, pin](const EtcdOutcome& outcome) {
+           if (!outcome.status.ok()) {
+             return exchange.End(outcome.status);
+           }
+           ShowAndEnd(node, exchange, Shown::kWrite, response,
+                      [&node, &request, &response, pin, result = outcome.result](Reach reach) {
+                        node.Fill(*response.mutable_header(), result.revision);
+                        return KvAnswer(node.node.replica.etcd(), reach, node.counts, &result)
+                            .Show(request, response);
+                      });
+         });
+}
+
 // Runs a put or delete as a single-operation transaction.
 template <typename Request, typename Response>
-void RunAlone(const EtcdNode& node, CallContext& exchange, const Request& request,
-              Response& response) {
+void AnswerWrite(const EtcdNode& node, CallContext& exchange, const Request& request,
+                 Response& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
   }
   etcd::Txn txn;
   txn.success.push_back(server::OperationOf(request));
-  Submit(node, exchange, std::move(txn),
-         [&node, &exchange, &request, &response,
-          held = HoldStates(node, request.prev_kv())](const EtcdOutcome& outcome) {
-           if (!outcome.status.ok() || outcome.result.refusal != etcd::TxnError::kNone) {
-             return exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal)
-                                                     : outcome.status);
-           }
-           ShowAndEnd(node, exchange, Shown::kWrite, response,
-                      [&node, &request, &response, held, result = outcome.result](Reach reach) {
-                        node.Fill(*response.mutable_header(), result.revision);
-                        return KvAnswer(node.node.replica.etcd(), reach, node.counts)
-                            .Show(request, result.operations.at(0), response);
-                      });
-         });
+  Write(node, exchange, request, response, std::move(txn), request.prev_kv());
 }
 
 }  // namespace
@@ -684,13 +656,13 @@ void AnswerRange(const EtcdNode& node, CallContext& exchange,
 
 void AnswerPut(const EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
                etcdserverpb::PutResponse& response) {
-  RunAlone(node, exchange, request, response);
+  AnswerWrite(node, exchange, request, response);
 }
 
 void AnswerDeleteRange(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::DeleteRangeRequest& request,
                        etcdserverpb::DeleteRangeResponse& response) {
-  RunAlone(node, exchange, request, response);
+  AnswerWrite(node, exchange, request, response);
 }
 
 void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
@@ -704,31 +676,15 @@ void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::
         node, exchange, IsSerializable(request),
         [&node, &exchange, &request, &response] { ReadTxn(node, exchange, request, response); });
   }
-  Submit(node, exchange, TxnOf(request),
-         [&node, &exchange, &request, &response,
-          held = HoldStates(node, ShowsKeys(request))](const EtcdOutcome& outcome) {
-           if (!outcome.status.ok() || outcome.result.refusal != etcd::TxnError::kNone) {
-             return exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal)
-                                                     : outcome.status);
-           }
-           ShowAndEnd(node, exchange, Shown::kWrite, response,
-                      [&node, &request, &response, held, result = outcome.result](Reach reach) {
-                        node.Fill(*response.mutable_header(), result.revision);
-                        return KvAnswer(node.node.replica.etcd(), reach, node.counts)
-                            .Show(request, result, response);
-                      });
-         });
+  Write(node, exchange, request, response, TxnOf(request), ShowsKeys(request));
 }
 
 // Does not wait for space to be reclaimed; background table compactions do that.
 void AnswerCompact(const EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response) {
-  Submit(node, exchange, etcd::Compact{.revision = request.revision()},
-         [&node, &exchange, &response](const EtcdOutcome& outcome) {
-           node.Fill(*response.mutable_header(), outcome.result.revision);
-           exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
-         });
+  SubmitAndEnd(node, exchange, etcd::Compact{.revision = request.revision()},
+               *response.mutable_header());
 }
 
 }  // namespace firn::server

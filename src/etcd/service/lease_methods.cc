@@ -18,11 +18,6 @@ namespace {
 constexpr std::int64_t kTtlMin = 2;
 constexpr std::int64_t kTtlMax = 9'000'000'000;
 
-// Opens a cursor on the current state.
-std::unique_ptr<etcd::RowCursor> OpenNow(const EtcdNode& node, const etcd::RowRange& range) {
-  return OpenRows(*node.node.replica.engine(), range);
-}
-
 class Renewals final : public StreamHandler, public std::enable_shared_from_this<Renewals> {
  public:
   Renewals(const EtcdNode& node, std::shared_ptr<Outbox> outbox)
@@ -72,15 +67,12 @@ void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
   }
   const std::int64_t seconds = std::max(request.ttl(), kTtlMin);
   const std::int64_t lease = request.id() != 0 ? request.id() : node.ids.Next();
-  Submit(node, exchange,
-         etcd::Grant{.lease = static_cast<std::uint64_t>(lease),
-                     .seconds = static_cast<std::uint64_t>(seconds)},
-         [&node, &exchange, &response, seconds, lease](const EtcdOutcome& outcome) {
-           node.Fill(*response.mutable_header(), outcome.result.revision);
-           response.set_id(lease);
-           response.set_ttl(seconds);
-           exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
-         });
+  response.set_id(lease);
+  response.set_ttl(seconds);
+  SubmitAndEnd(node, exchange,
+               etcd::Grant{.lease = static_cast<std::uint64_t>(lease),
+                           .seconds = static_cast<std::uint64_t>(seconds)},
+               *response.mutable_header());
 }
 
 // A lease with too many keys takes several commands to revoke.
@@ -89,11 +81,11 @@ void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
                        etcdserverpb::LeaseRevokeResponse& response) {
   Submit(node, exchange, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
          [&node, &exchange, &request, &response](const EtcdOutcome& outcome) {
-           if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kTooManyKeys) {
+           if (outcome.result.refusal == etcd::TxnError::kTooManyKeys) {
              return AnswerLeaseRevoke(node, exchange, request, response);
            }
            node.Fill(*response.mutable_header(), outcome.result.revision);
-           exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
+           exchange.End(outcome.status);
          });
 }
 
@@ -111,7 +103,7 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
     response.set_ttl(answer.exists ? static_cast<std::int64_t>(answer.remaining_seconds) : -1);
     response.set_grantedttl(static_cast<std::int64_t>(answer.granted_seconds));
     if (request.keys() && answer.exists) {
-      const auto keys = OpenNow(node, etcd::LeaseKeyRowsOf(lease));
+      const auto keys = OpenRows(*node.node.replica.engine(), etcd::LeaseKeyRowsOf(lease));
       for (; keys->valid(); keys->Next()) {
         response.add_keys(std::string(etcd::KeyOfLeaseRow(keys->name())));
       }
@@ -136,26 +128,20 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
 void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseLeasesRequest&,
                        etcdserverpb::LeaseLeasesResponse& response) {
-  node.node.replica.Read([&node, &exchange, &response](CommandStatus status) {
-    node.node.workers.Post([&node, &exchange, &response, status] {
-      if (status != CommandStatus::kDone) {
-        return exchange.End(EtcdStatusOf(status));
-      }
-      node.Fill(*response.mutable_header());
-      std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
-      const auto rows = OpenNow(node, etcd::LeaseRows());
-      for (; rows->valid(); rows->Next()) {
-        leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
-      }
-      if (const Result<void> read = rows->status(); !read) {
-        return exchange.End(EtcdStatusOf(read.error()));
-      }
-      std::ranges::sort(leases);
-      for (const auto& [sequence, lease] : leases) {
-        response.add_leases()->set_id(static_cast<std::int64_t>(lease));
-      }
-      exchange.End(RpcStatus{});
-    });
+  ReadAndEnd(node, exchange, *response.mutable_header(), [&node, &response]() -> RpcStatus {
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
+    const auto rows = OpenRows(*node.node.replica.engine(), etcd::LeaseRows());
+    for (; rows->valid(); rows->Next()) {
+      leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
+    }
+    if (const Result<void> read = rows->status(); !read) {
+      return EtcdStatusOf(read.error());
+    }
+    std::ranges::sort(leases);
+    for (const auto& [sequence, lease] : leases) {
+      response.add_leases()->set_id(static_cast<std::int64_t>(lease));
+    }
+    return RpcStatus{};
   });
 }
 

@@ -142,8 +142,8 @@ void QueueMember::Enter() {
       node_, *this,
       etcd::Grant{.lease = static_cast<std::uint64_t>(place_.lease), .seconds = kOwnLeaseSeconds},
       auth_revision_, [own = shared_from_this()](const EtcdOutcome& outcome) {
-        if (!outcome.status.ok() || outcome.result.refusal != etcd::TxnError::kNone) {
-          return own->End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
+        if (!outcome.status.ok()) {
+          return own->End(outcome.status);
         }
         own->KeepLease();
         own->PutKey();
@@ -161,9 +161,7 @@ void QueueMember::PutKey() {
       .key = place_.key, .value = value_, .lease = static_cast<std::uint64_t>(place_.lease)}});
   txn.failure.push_back({etcd::Put{.key = place_.key, .value = value_, .keeps_lease = true}});
   Submit(node_, *this, txn, auth_revision_, [own = shared_from_this()](const EtcdOutcome& outcome) {
-    const RpcStatus status =
-        outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status;
-    status.ok() ? own->FindPlace() : own->End(status);
+    outcome.status.ok() ? own->FindPlace() : own->End(outcome.status);
   });
 }
 
@@ -400,13 +398,11 @@ void ChangeAsLeader(const EtcdNode& node, CallContext& exchange,
                           .number = leader.rev()});
   txn.success.push_back(change);
   Submit(node, exchange, txn, [&node, &exchange, &response](const EtcdOutcome& outcome) {
-    const RpcStatus status =
-        outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status;
-    if (status.ok() && !outcome.result.successes.at(0)) {
+    if (outcome.status.ok() && !outcome.result.successes.at(0)) {
       return exchange.End({RpcCode::kUnknown, "election: not leader"});
     }
     node.Fill(*response.mutable_header(), outcome.result.revision);
-    exchange.End(status);
+    exchange.End(outcome.status);
   });
 }
 
@@ -445,10 +441,7 @@ void AnswerUnlock(const EtcdNode& node, CallContext& exchange,
                   const v3lockpb::UnlockRequest& request, v3lockpb::UnlockResponse& response) {
   etcd::Txn txn;
   txn.success.push_back({etcd::Delete{.keys = {.key = request.key()}}});
-  Submit(node, exchange, txn, [&node, &exchange, &response](const EtcdOutcome& outcome) {
-    node.Fill(*response.mutable_header(), outcome.result.revision);
-    exchange.End(outcome.status.ok() ? StatusOf(outcome.result.refusal) : outcome.status);
-  });
+  SubmitAndEnd(node, exchange, txn, *response.mutable_header());
 }
 
 void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
@@ -463,24 +456,20 @@ void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
 void AnswerLeader(const EtcdNode& node, CallContext& exchange,
                   const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response) {
-  node.node.replica.Read([&node, &exchange, &request, &response](CommandStatus status) {
-    node.node.workers.Post([&node, &exchange, &request, &response, status] {
-      if (status != CommandStatus::kDone) {
-        return exchange.End(EtcdStatusOf(status));
-      }
-      const auto leader = FindInQueue(node.node.replica.etcd(),
-                                      {request.name() + "/", request.name() + "0"}, 0, true);
-      if (!leader) {
-        return exchange.End(EtcdStatusOf(leader.error()));
-      }
-      if (!*leader) {
-        return exchange.End({RpcCode::kUnknown, "election: no leader"});
-      }
-      node.Fill(*response.mutable_header());
-      *response.mutable_kv() = **leader;
-      exchange.End(RpcStatus{});
-    });
-  });
+  ReadAndEnd(node, exchange, *response.mutable_header(),
+             [&node, &request, &response]() -> RpcStatus {
+               const auto leader = FindInQueue(
+                   node.node.replica.etcd(), {request.name() + "/", request.name() + "0"}, 0, true);
+               if (!leader) {
+                 return EtcdStatusOf(leader.error());
+               }
+               if (!*leader) {
+                 return {RpcCode::kUnknown, "election: no leader"};
+               }
+               node.Fill(*response.mutable_header());  // Must not be older than the key.
+               *response.mutable_kv() = **leader;
+               return RpcStatus{};
+             });
 }
 
 void AnswerResign(const EtcdNode& node, CallContext& exchange,

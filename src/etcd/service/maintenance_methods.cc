@@ -507,8 +507,9 @@ void AnswerImport(const EtcdNode& node, CallContext& exchange, const v1::ImportR
         {RpcCode::kInvalidArgument, "this is no part of an import: use `firn etcd import`"});
   }
   Submit(node, exchange, decoded->command, [&exchange, &response](const EtcdOutcome& outcome) {
-    if (outcome.status.ok() && outcome.result.refusal != etcd::TxnError::kNone) {
-      response.set_refusal(StatusOf(outcome.result.refusal).message);
+    if (outcome.result.refusal != etcd::TxnError::kNone) {
+      response.set_refusal(outcome.status.message);
+      return exchange.End(RpcStatus{});
     }
     exchange.End(outcome.status);
   });
