@@ -44,7 +44,7 @@ std::string SubjectOf(const etcd::ChangeAuth& change) {
 // authorized, by default the one at which the call was admitted.
 template <typename Response>
 // NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
-void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
+void Change(EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
             Response& response, const std::shared_ptr<const std::string>& held = nullptr,
             std::optional<std::uint64_t> revision = std::nullopt) {
   Submit(node, exchange, change, revision.value_or(exchange.access().revision()),
@@ -63,7 +63,7 @@ void Change(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth&
 }
 
 // Runs `task` on a password thread after a linearizable read, so users and roles are current.
-void RunWhenFresh(const EtcdNode& node, CallContext& exchange, PasswordWork::Task task) {
+void RunWhenFresh(EtcdNode& node, CallContext& exchange, PasswordWork::Task task) {
   node.node.replica.Read([&node, &exchange, task = std::move(task)](CommandStatus read) {
     exchange.Post([&node, &exchange, task, read] {
       read == CommandStatus::kDone ? node.passwords.Run(task) : exchange.End(EtcdStatusOf(read));
@@ -89,18 +89,18 @@ std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state
 // `change.text` is the password. Users may change during hashing, so the caller is authorized again
 // afterwards.
 template <typename Response>
-void ChangePassword(const EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
+void ChangePassword(EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
                     Response& response) {
   if (const std::string_view why = WhyUnusable(change.text); !why.empty()) {
     return exchange.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
   }
   RunWhenFresh(node, exchange, [&node, &exchange, change, &response](const RpcStatus& turn) {
-    const auto state = node.access.State();
+    const auto state = node.node.access.State();
     if (!turn.ok() || !state) {
       return exchange.End(turn.ok() ? EtcdStatusOf(state.error()) : turn);
     }
     const auto hash = std::make_shared<const std::string>(HashFor(change, **state));
-    const Result<Access> access = node.access.Identify(exchange.GetCredentials());
+    const Result<Access> access = node.node.access.Identify(exchange.GetCredentials());
     if (!access || access->MayAdminister() != Access::Denial::kNone) {
       return exchange.Post([&exchange] { exchange.Restart(); });  // Reports the denial.
     }
@@ -112,10 +112,9 @@ void ChangePassword(const EtcdNode& node, CallContext& exchange, const etcd::Cha
 // --- Logging in.
 
 // Runs on a password thread.
-void LogIn(const EtcdNode& node, CallContext& exchange,
-           const etcdserverpb::AuthenticateRequest& request,
+void LogIn(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthenticateRequest& request,
            etcdserverpb::AuthenticateResponse& response) {
-  const auto state = node.access.State();
+  const auto state = node.node.access.State();
   if (!state) {
     return exchange.End(EtcdStatusOf(state.error()));
   }
@@ -128,7 +127,7 @@ void LogIn(const EtcdNode& node, CallContext& exchange,
     node.node.access_log.NoteLogin(request.name(), address, false);
     return exchange.End(is_known && hash.empty() ? kErrNoPasswordUser : kErrAuthFailed);
   }
-  const Result<std::string> token = node.access.IssueToken(**state, request.name());
+  const Result<std::string> token = node.node.access.IssueToken(**state, request.name());
   if (!token) {
     return exchange.End(EtcdStatusOf(token.error()));
   }
@@ -139,7 +138,7 @@ void LogIn(const EtcdNode& node, CallContext& exchange,
 }
 
 // Also runs on a password thread, so that the first failures of a burst throttle the rest.
-void LogInWhenDue(const EtcdNode& node, CallContext& exchange,
+void LogInWhenDue(EtcdNode& node, CallContext& exchange,
                   const etcdserverpb::AuthenticateRequest& request,
                   etcdserverpb::AuthenticateResponse& response) {
   const std::string address = exchange.GetCredentials().address;
@@ -162,10 +161,10 @@ void LogInWhenDue(const EtcdNode& node, CallContext& exchange,
 
 // Responds from a linearizable read of users and roles.
 template <typename Response>
-void Show(const EtcdNode& node, CallContext& exchange, Response& response,
+void Show(EtcdNode& node, CallContext& exchange, Response& response,
           const std::function<RpcStatus(const etcd::AuthState&)>& show) {
   ReadAndEnd(node, exchange, *response.mutable_header(), [&node, show] {
-    const auto state = node.access.State();
+    const auto state = node.node.access.State();
     return state ? show(**state) : EtcdStatusOf(state.error());
   });
 }
@@ -177,8 +176,7 @@ bool IsRange(std::string_view key, std::string_view end) {
 
 }  // namespace
 
-void AnswerAuthEnable(const EtcdNode& node, CallContext& exchange,
-                      const etcdserverpb::AuthEnableRequest&,
+void AnswerAuthEnable(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
   node.node.workers.Post([&node, &exchange, &response] {
     node.node.level.Raise();  // Signs even the first tokens, if all members support it.
@@ -187,14 +185,13 @@ void AnswerAuthEnable(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerAuthDisable(const EtcdNode& node, CallContext& exchange,
+void AnswerAuthDisable(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::AuthDisableRequest&,
                        etcdserverpb::AuthDisableResponse& response) {
   Change(node, exchange, {.kind = Kind::kDisable}, response);
 }
 
-void AnswerAuthStatus(const EtcdNode& node, CallContext& exchange,
-                      const etcdserverpb::AuthStatusRequest&,
+void AnswerAuthStatus(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthStatusRequest&,
                       etcdserverpb::AuthStatusResponse& response) {
   const etcd::StoreState state = node.node.replica.etcd().state;
   node.Fill(*response.mutable_header(), state.revision);
@@ -203,13 +200,13 @@ void AnswerAuthStatus(const EtcdNode& node, CallContext& exchange,
   exchange.End(RpcStatus{});
 }
 
-void AnswerAuthenticate(const EtcdNode& node, CallContext& exchange,
+void AnswerAuthenticate(EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response) {
   RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const RpcStatus& turn) {
     if (turn.ok()) {
-      return node.access.is_on() ? LogInWhenDue(node, exchange, request, response)
-                                 : exchange.End(kErrAuthNotEnabled);
+      return node.node.access.is_on() ? LogInWhenDue(node, exchange, request, response)
+                                      : exchange.End(kErrAuthNotEnabled);
     }
     node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(),
                                      exchange.GetCredentials().address,
@@ -220,7 +217,7 @@ void AnswerAuthenticate(const EtcdNode& node, CallContext& exchange,
 
 // --- Users.
 
-void AnswerUserAdd(const EtcdNode& node, CallContext& exchange,
+void AnswerUserAdd(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserAddRequest& request,
                    etcdserverpb::AuthUserAddResponse& response) {
   if (request.name().empty()) {
@@ -234,7 +231,7 @@ void AnswerUserAdd(const EtcdNode& node, CallContext& exchange,
                  response);
 }
 
-void AnswerUserChangePassword(const EtcdNode& node, CallContext& exchange,
+void AnswerUserChangePassword(EtcdNode& node, CallContext& exchange,
                               const etcdserverpb::AuthUserChangePasswordRequest& request,
                               etcdserverpb::AuthUserChangePasswordResponse& response) {
   ChangePassword(
@@ -243,7 +240,7 @@ void AnswerUserChangePassword(const EtcdNode& node, CallContext& exchange,
       response);
 }
 
-void AnswerUserGet(const EtcdNode& node, CallContext& exchange,
+void AnswerUserGet(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserGetRequest& request,
                    etcdserverpb::AuthUserGetResponse& response) {
   Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
@@ -256,8 +253,7 @@ void AnswerUserGet(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerUserList(const EtcdNode& node, CallContext& exchange,
-                    const etcdserverpb::AuthUserListRequest&,
+void AnswerUserList(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthUserListRequest&,
                     etcdserverpb::AuthUserListResponse& response) {
   Show(node, exchange, response, [&response](const etcd::AuthState& state) {
     for (const auto& [name, user] : state.users) {
@@ -267,20 +263,20 @@ void AnswerUserList(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerUserDelete(const EtcdNode& node, CallContext& exchange,
+void AnswerUserDelete(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthUserDeleteRequest& request,
                       etcdserverpb::AuthUserDeleteResponse& response) {
   Change(node, exchange, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
 }
 
-void AnswerUserGrantRole(const EtcdNode& node, CallContext& exchange,
+void AnswerUserGrantRole(EtcdNode& node, CallContext& exchange,
                          const etcdserverpb::AuthUserGrantRoleRequest& request,
                          etcdserverpb::AuthUserGrantRoleResponse& response) {
   Change(node, exchange, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
          response);
 }
 
-void AnswerUserRevokeRole(const EtcdNode& node, CallContext& exchange,
+void AnswerUserRevokeRole(EtcdNode& node, CallContext& exchange,
                           const etcdserverpb::AuthUserRevokeRoleRequest& request,
                           etcdserverpb::AuthUserRevokeRoleResponse& response) {
   Change(node, exchange,
@@ -289,7 +285,7 @@ void AnswerUserRevokeRole(const EtcdNode& node, CallContext& exchange,
 
 // --- Roles.
 
-void AnswerRoleAdd(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleAdd(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleAddRequest& request,
                    etcdserverpb::AuthRoleAddResponse& response) {
   if (request.name().empty()) {
@@ -298,7 +294,7 @@ void AnswerRoleAdd(const EtcdNode& node, CallContext& exchange,
   Change(node, exchange, {.kind = Kind::kAddRole, .name = request.name()}, response);
 }
 
-void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleGet(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleGetRequest& request,
                    etcdserverpb::AuthRoleGetResponse& response) {
   Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
@@ -322,8 +318,7 @@ void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerRoleList(const EtcdNode& node, CallContext& exchange,
-                    const etcdserverpb::AuthRoleListRequest&,
+void AnswerRoleList(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthRoleListRequest&,
                     etcdserverpb::AuthRoleListResponse& response) {
   Show(node, exchange, response, [&response](const etcd::AuthState& state) {
     for (const auto& [name, role] : state.roles) {
@@ -333,13 +328,13 @@ void AnswerRoleList(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerRoleDelete(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleDelete(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthRoleDeleteRequest& request,
                       etcdserverpb::AuthRoleDeleteResponse& response) {
   Change(node, exchange, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
 }
 
-void AnswerRoleGrantPermission(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleGrantPermission(EtcdNode& node, CallContext& exchange,
                                const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                etcdserverpb::AuthRoleGrantPermissionResponse& response) {
   const authpb::Permission& permission = request.perm();
@@ -357,7 +352,7 @@ void AnswerRoleGrantPermission(const EtcdNode& node, CallContext& exchange,
          response);
 }
 
-void AnswerRoleRevokePermission(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleRevokePermission(EtcdNode& node, CallContext& exchange,
                                 const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                                 etcdserverpb::AuthRoleRevokePermissionResponse& response) {
   Change(node, exchange,

@@ -8,57 +8,57 @@
 
 namespace firn::server {
 
-void AnswerAuthEnable(const EtcdNode& node, CallContext& exchange,
+void AnswerAuthEnable(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthEnableRequest& request,
                       etcdserverpb::AuthEnableResponse& response);
-void AnswerAuthDisable(const EtcdNode& node, CallContext& exchange,
+void AnswerAuthDisable(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::AuthDisableRequest& request,
                        etcdserverpb::AuthDisableResponse& response);
-void AnswerAuthStatus(const EtcdNode& node, CallContext& exchange,
+void AnswerAuthStatus(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthStatusRequest& request,
                       etcdserverpb::AuthStatusResponse& response);
-void AnswerAuthenticate(const EtcdNode& node, CallContext& exchange,
+void AnswerAuthenticate(EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response);
 
-void AnswerUserAdd(const EtcdNode& node, CallContext& exchange,
+void AnswerUserAdd(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserAddRequest& request,
                    etcdserverpb::AuthUserAddResponse& response);
-void AnswerUserGet(const EtcdNode& node, CallContext& exchange,
+void AnswerUserGet(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthUserGetRequest& request,
                    etcdserverpb::AuthUserGetResponse& response);
-void AnswerUserList(const EtcdNode& node, CallContext& exchange,
+void AnswerUserList(EtcdNode& node, CallContext& exchange,
                     const etcdserverpb::AuthUserListRequest& request,
                     etcdserverpb::AuthUserListResponse& response);
-void AnswerUserDelete(const EtcdNode& node, CallContext& exchange,
+void AnswerUserDelete(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthUserDeleteRequest& request,
                       etcdserverpb::AuthUserDeleteResponse& response);
-void AnswerUserChangePassword(const EtcdNode& node, CallContext& exchange,
+void AnswerUserChangePassword(EtcdNode& node, CallContext& exchange,
                               const etcdserverpb::AuthUserChangePasswordRequest& request,
                               etcdserverpb::AuthUserChangePasswordResponse& response);
-void AnswerUserGrantRole(const EtcdNode& node, CallContext& exchange,
+void AnswerUserGrantRole(EtcdNode& node, CallContext& exchange,
                          const etcdserverpb::AuthUserGrantRoleRequest& request,
                          etcdserverpb::AuthUserGrantRoleResponse& response);
-void AnswerUserRevokeRole(const EtcdNode& node, CallContext& exchange,
+void AnswerUserRevokeRole(EtcdNode& node, CallContext& exchange,
                           const etcdserverpb::AuthUserRevokeRoleRequest& request,
                           etcdserverpb::AuthUserRevokeRoleResponse& response);
 
-void AnswerRoleAdd(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleAdd(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleAddRequest& request,
                    etcdserverpb::AuthRoleAddResponse& response);
-void AnswerRoleGet(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleGet(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::AuthRoleGetRequest& request,
                    etcdserverpb::AuthRoleGetResponse& response);
-void AnswerRoleList(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleList(EtcdNode& node, CallContext& exchange,
                     const etcdserverpb::AuthRoleListRequest& request,
                     etcdserverpb::AuthRoleListResponse& response);
-void AnswerRoleDelete(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleDelete(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::AuthRoleDeleteRequest& request,
                       etcdserverpb::AuthRoleDeleteResponse& response);
-void AnswerRoleGrantPermission(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleGrantPermission(EtcdNode& node, CallContext& exchange,
                                const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                etcdserverpb::AuthRoleGrantPermissionResponse& response);
-void AnswerRoleRevokePermission(const EtcdNode& node, CallContext& exchange,
+void AnswerRoleRevokePermission(EtcdNode& node, CallContext& exchange,
                                 const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                                 etcdserverpb::AuthRoleRevokePermissionResponse& response);
 

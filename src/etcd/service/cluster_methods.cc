@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "etcd/service/cluster_methods.h"
 
-#include <algorithm>
 #include <chrono>
+#include <memory>
 #include <string>
 
 #include "base/check.h"
@@ -16,10 +16,13 @@ constexpr std::chrono::seconds kMembersMax{2};
 using Members = google::protobuf::RepeatedPtrField<etcdserverpb::Member>;
 
 // A member that has not published its client URL has no name, like an unstarted etcd member.
-Result<void> List(const EtcdNode& node, Members& members) {
+Result<void> List(EtcdNode& node, Members& members, NodeId except = {}) {
   const ReplicaStatus status = node.node.replica.Status();
   const std::shared_ptr<Engine> engine = node.node.replica.engine();
   for (const MemberStatus& member : status.members) {
+    if (member.id == except) {
+      continue;
+    }
     etcdserverpb::Member& shown = *members.Add();
     shown.set_id(member.id.value);
     shown.add_peerurls("http://" + member.member.peer_address);
@@ -46,38 +49,26 @@ RpcStatus ErrorOf(const MembershipRequest& request, const ReplicaStatus& status)
 }
 
 template <typename Response>
-void EndChange(const EtcdNode& node, CallContext& exchange, const MembershipRequest& request,
-               CommandStatus status, Response& response) {
-  if (status == CommandStatus::kRefused) {
-    return exchange.End(ErrorOf(request, node.node.replica.Status()));
-  }
-  if (status != CommandStatus::kDone) {
-    return exchange.End(EtcdStatusOf(status));
-  }
-  node.Fill(*response.mutable_header());
-  const Result<void> listed = List(node, *response.mutable_members());
-  const auto removed = [&request](const etcdserverpb::Member& member) {
-    return request.kind == MembershipRequest::Kind::kRemove && member.id() == request.node.value;
-  };
-  Members& members = *response.mutable_members();
-  members.erase(std::remove_if(members.begin(), members.end(), removed), members.end());
-  exchange.End(listed ? RpcStatus{} : EtcdStatusOf(listed.error()));
-}
-
-template <typename Response>
-void Change(const EtcdNode& node, CallContext& exchange, const MembershipRequest& request,
+void Change(EtcdNode& node, CallContext& exchange, const MembershipRequest& request,
             Response& response) {
-  const EtcdNode* const own = &node;
+  const auto finish = [&node, request, &response](CommandStatus status) {
+    if (status == CommandStatus::kNotLeader) {
+      status = node.change_at_leader(request) ? CommandStatus::kDone : CommandStatus::kRefused;
+    }
+    if (status != CommandStatus::kDone) {
+      return status == CommandStatus::kRefused ? ErrorOf(request, node.node.replica.Status())
+                                               : EtcdStatusOf(status);
+    }
+    node.Fill(*response.mutable_header());
+    const NodeId removed =
+        request.kind == MembershipRequest::Kind::kRemove ? request.node : NodeId{};
+    const Result<void> listed = List(node, *response.mutable_members(), removed);
+    return listed ? RpcStatus{} : EtcdStatusOf(listed.error());
+  };
   node.node.replica.ChangeMembership(
-      request, [own, &exchange, request, &response](const MembershipReply& reply) {
-        own->node.workers.Post([own, &exchange, request, &response, status = reply.status] {
-          if (status != CommandStatus::kNotLeader) {
-            return EndChange(*own, exchange, request, status, response);
-          }
-          const Result<void> changed = own->change_at_leader(request);
-          EndChange(*own, exchange, request,
-                    changed ? CommandStatus::kDone : CommandStatus::kRefused, response);
-        });
+      request, [&node, &exchange, finish](const MembershipReply& reply) {
+        node.node.workers.Post(
+            [&exchange, finish, status = reply.status] { exchange.End(finish(status)); });
       });
 }
 
@@ -85,8 +76,7 @@ void Change(const EtcdNode& node, CallContext& exchange, const MembershipRequest
 
 // Linearizable, but falls back to the local view without a leader. A node that has just joined
 // waits briefly to learn the membership.
-void AnswerMemberList(const EtcdNode& node, CallContext& exchange,
-                      const etcdserverpb::MemberListRequest&,
+void AnswerMemberList(EtcdNode& node, CallContext& exchange, const etcdserverpb::MemberListRequest&,
                       etcdserverpb::MemberListResponse& response) {
   const auto end = [&node, &exchange, &response] {
     node.Fill(*response.mutable_header());
@@ -110,18 +100,17 @@ void AnswerMemberList(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerMemberAdd(const EtcdNode&, CallContext& exchange, const etcdserverpb::MemberAddRequest&,
+void AnswerMemberAdd(EtcdNode&, CallContext& exchange, const etcdserverpb::MemberAddRequest&,
                      etcdserverpb::MemberAddResponse&) {
   exchange.End(NotImplemented("member add: start the new node with --join, and it is a member"));
 }
 
-void AnswerMemberUpdate(const EtcdNode&, CallContext& exchange,
-                        const etcdserverpb::MemberUpdateRequest&,
+void AnswerMemberUpdate(EtcdNode&, CallContext& exchange, const etcdserverpb::MemberUpdateRequest&,
                         etcdserverpb::MemberUpdateResponse&) {
   exchange.End(NotImplemented("member update: a node that has moved tells the others by itself"));
 }
 
-void AnswerMemberRemove(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberRemove(EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::MemberRemoveRequest& request,
                         etcdserverpb::MemberRemoveResponse& response) {
   const MembershipRequest change{
@@ -132,7 +121,7 @@ void AnswerMemberRemove(const EtcdNode& node, CallContext& exchange,
   Change(node, exchange, change, response);
 }
 
-void AnswerMemberPromote(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberPromote(EtcdNode& node, CallContext& exchange,
                          const etcdserverpb::MemberPromoteRequest& request,
                          etcdserverpb::MemberPromoteResponse& response) {
   const ReplicaStatus status = node.node.replica.Status();

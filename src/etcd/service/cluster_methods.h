@@ -8,19 +8,19 @@
 
 namespace firn::server {
 
-void AnswerMemberList(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberList(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::MemberListRequest& request,
                       etcdserverpb::MemberListResponse& response);
-void AnswerMemberAdd(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberAdd(EtcdNode& node, CallContext& exchange,
                      const etcdserverpb::MemberAddRequest& request,
                      etcdserverpb::MemberAddResponse& response);
-void AnswerMemberUpdate(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberUpdate(EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::MemberUpdateRequest& request,
                         etcdserverpb::MemberUpdateResponse& response);
-void AnswerMemberRemove(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberRemove(EtcdNode& node, CallContext& exchange,
                         const etcdserverpb::MemberRemoveRequest& request,
                         etcdserverpb::MemberRemoveResponse& response);
-void AnswerMemberPromote(const EtcdNode& node, CallContext& exchange,
+void AnswerMemberPromote(EtcdNode& node, CallContext& exchange,
                          const etcdserverpb::MemberPromoteRequest& request,
                          etcdserverpb::MemberPromoteResponse& response);
 

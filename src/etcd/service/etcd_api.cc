@@ -51,27 +51,21 @@ etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
 
 EtcdApi::EtcdApi(Setup setup)
     : setup_(std::move(setup)),
-      hub_(HubOf(setup_)),
-      ids_(setup_.seed),
-      streams_(setup_.node.clock),
-      passwords_(setup_.node.clock, setup_.server.loops),
-      throttle_(setup_.node.clock),
       compaction_(setup_.retention),
       node_{.node = setup_.node,
-            .hub = hub_,
-            .ids = ids_,
-            .access = setup_.node.access,
-            .streams = streams_,
-            .counts = counts_,
-            .passwords = passwords_,
-            .throttle = throttle_,
             .change_at_leader = setup_.change_at_leader,
-            .snapshot_directory = setup_.directory},
+            .snapshot_directory = setup_.directory,
+            .hub = etcd::WatchHub(HubOf(setup_)),
+            .ids = LeaseIds(setup_.seed),
+            .streams = OpenStreams(setup_.node.clock),
+            .throttle = LoginThrottle(setup_.node.clock),
+            .passwords = PasswordWork(setup_.node.clock, setup_.server.loops)},
       methods_(node_),
       gateway_(node_, methods_, gate_, setup_.render_metrics) {}
 
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
+  api->DeleteLeftFiles();
   FIRN_TRY(api->Listen());
   return api;
 }
@@ -87,7 +81,7 @@ void EtcdApi::DeleteLeftFiles() const {
   }
 }
 
-Result<void> EtcdApi::OpenPort() {
+Result<void> EtcdApi::Listen() {
   RpcServer::Options server = setup_.server;
   server.session = SessionOptionsFor(setup_.node.limits, methods_.grpc_methods());
   server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
@@ -98,12 +92,6 @@ Result<void> EtcdApi::OpenPort() {
   FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
                                              .server = std::move(server),
                                              .health_of = {}}));
-  return {};
-}
-
-Result<void> EtcdApi::Listen() {
-  DeleteLeftFiles();
-  FIRN_TRY(OpenPort());
   EventLoop& loop = port_->server().first_loop();
   FIRN_TRY_ASSIGN(
       http_,
@@ -140,8 +128,8 @@ void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
 // Stops notifications first, then the listener, the mux and the servers, in that order.
 EtcdApi::~EtcdApi() {
   gate_.Abandon();
-  hub_.Stop();
-  passwords_.Stop();
+  node_.hub.Stop();
+  node_.passwords.Stop();
   if (port_) {
     port_->listener().Stop();
   }
@@ -153,14 +141,14 @@ EtcdApi::~EtcdApi() {
 void EtcdApi::StopAccepting() {
   gate_.Abandon();
   port_->listener().Stop();
-  passwords_.Stop();
+  node_.passwords.Stop();
 }
 
 // Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
 // connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
   const TimerId ending =
-      setup_.scheduler->Every(kGoodbye, [this] { streams_.EndAll(kErrStopped); });
+      setup_.scheduler->Every(kGoodbye, [this] { node_.streams.EndAll(kErrStopped); });
   port_->server().Shutdown(drain);
   setup_.scheduler->Cancel(ending);
 }
@@ -168,8 +156,8 @@ void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
 void EtcdApi::Poll(bool serves) {
   port_->health().SetServing(serves);
   gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
-  passwords_.Poll();
-  streams_.NoteLeader(setup_.node.replica.etcd().leader.value != 0, kErrNoLeader);
+  node_.passwords.Poll();
+  node_.streams.NoteLeader(setup_.node.replica.etcd().leader.value != 0);
   CompactWhenDue();
   if (serves && !is_introduced_ && !is_introducing_.exchange(true)) {
     Introduce();

@@ -47,7 +47,7 @@ class EtcdApi {
   EtcdApi& operator=(const EtcdApi&) = delete;
 
   // Call when the store changes. Cheap and thread-safe.
-  void NoteChange() { hub_.NoteRevision(); }
+  void NoteChange() { node_.hub.NoteRevision(); }
   // Call periodically. `serves` is whether the node is ready for requests.
   void Poll(bool serves);
 
@@ -60,20 +60,13 @@ class EtcdApi {
   explicit EtcdApi(Setup setup);
   void DeleteLeftFiles() const;
   Result<void> Listen();
-  Result<void> OpenPort();
   void ServeGrpc(std::shared_ptr<AcceptedSocket> socket);
   void Introduce();
   void CompactWhenDue();
 
   Setup setup_;
-  etcd::WatchHub hub_;
-  LeaseIds ids_;
-  PageCounts counts_;
-  OpenStreams streams_;
-  PasswordWork passwords_;
-  LoginThrottle throttle_;
   AutoCompaction compaction_;  // Used only by Poll.
-  const EtcdNode node_;
+  EtcdNode node_;
   MethodTable methods_;
   CatchUpGate gate_{setup_.node.clock};
   JsonGateway gateway_;

@@ -21,7 +21,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
  public:
   using Then = std::function<void(const EtcdOutcome&)>;
 
-  Submission(const EtcdNode& node, TaskRunner& runner, std::string command, Then then)
+  Submission(EtcdNode& node, TaskRunner& runner, std::string command, Then then)
       : node_(node.node),
         runner_(runner),
         command_(std::move(command)),
@@ -92,7 +92,7 @@ void EtcdNode::Fill(etcdserverpb::ResponseHeader& header) const {
   Fill(header, node.replica.etcd().state.revision);
 }
 
-void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
+void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then) {
   std::string bytes = etcd::Encode(command, auth_revision);
   if (!node.node.availability.is_open()) {
@@ -111,7 +111,7 @@ void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& comma
   std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
 }
 
-void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void Submit(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then) {
   Submit(node, exchange, command, exchange.access().revision(),
          [&exchange, then = std::move(then)](const EtcdOutcome& outcome) {
@@ -122,7 +122,7 @@ void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& co
          });
 }
 
-void SubmitAndEnd(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void SubmitAndEnd(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
                   etcdserverpb::ResponseHeader& header) {
   Submit(node, exchange, command, [&node, &exchange, &header](const EtcdOutcome& outcome) {
     node.Fill(header, outcome.result.revision);
@@ -130,7 +130,7 @@ void SubmitAndEnd(const EtcdNode& node, CallContext& exchange, const etcd::Comma
   });
 }
 
-void AwaitLinearizable(const EtcdNode& node, CallContext& exchange, std::function<void()> then) {
+void AwaitLinearizable(EtcdNode& node, CallContext& exchange, std::function<void()> then) {
   if (exchange.is_fresh()) {
     return then();
   }
@@ -144,7 +144,7 @@ void AwaitLinearizable(const EtcdNode& node, CallContext& exchange, std::functio
   });
 }
 
-void ReadAndEnd(const EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
+void ReadAndEnd(EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
                 std::function<RpcStatus()> read) {
   AwaitLinearizable(node, exchange, [&node, &exchange, &header, read = std::move(read)] {
     node.node.workers.Post([&node, &exchange, &header, read] {
@@ -154,7 +154,7 @@ void ReadAndEnd(const EtcdNode& node, CallContext& exchange, etcdserverpb::Respo
   });
 }
 
-void AskLease(const EtcdNode& node, const etcd::AskLease& question,
+void AskLease(EtcdNode& node, const etcd::AskLease& question,
               std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) {
   const auto command = std::make_shared<const std::string>(etcd::Encode(question));
   node.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
@@ -201,7 +201,7 @@ void OpenStreams::EndAll(const RpcStatus& status) {
   }
 }
 
-void OpenStreams::NoteLeader(bool has_leader, const RpcStatus& without) {
+void OpenStreams::NoteLeader(bool has_leader) {
   std::vector<std::weak_ptr<Outbox>> ended;
   {
     MutexLock lock(mutex_);
@@ -223,7 +223,7 @@ void OpenStreams::NoteLeader(bool has_leader, const RpcStatus& without) {
   }
   for (const std::weak_ptr<Outbox>& stream : ended) {
     if (const std::shared_ptr<Outbox> outbox = stream.lock()) {
-      outbox->End(without);
+      outbox->End(kErrNoLeader);
     }
   }
 }

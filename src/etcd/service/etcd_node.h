@@ -11,7 +11,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "base/clock.h"
@@ -46,8 +45,8 @@ class OpenStreams {
     MutexLock lock(mutex_);
     return has_had_leader_;
   }
-  // Call periodically. Streams that time out waiting for a leader end with `without`.
-  void NoteLeader(bool has_leader, const RpcStatus& without) FIRN_EXCLUDES(mutex_);
+  // Call periodically. Streams that time out waiting for a leader end with kErrNoLeader.
+  void NoteLeader(bool has_leader) FIRN_EXCLUDES(mutex_);
 
  private:
   struct Stream {
@@ -123,16 +122,15 @@ class LeaseIds {
 
 struct EtcdNode {
   const ServiceContext& node;
-  etcd::WatchHub& hub;
-  LeaseIds& ids;
-  const AccessControl& access;
-  OpenStreams& streams;
-  PageCounts& counts;
-  PasswordWork& passwords;
-  LoginThrottle& throttle;
   // Forwards a membership change to the leader. Blocks.
-  std::function<Result<void>(const MembershipRequest&)> change_at_leader{};
-  std::string snapshot_directory{};  // Where snapshots are written before they are sent.
+  const std::function<Result<void>(const MembershipRequest&)> change_at_leader;
+  const std::string snapshot_directory;  // Where snapshots are written before they are sent.
+  etcd::WatchHub hub;
+  LeaseIds ids;
+  OpenStreams streams;
+  PageCounts counts{};
+  LoginThrottle throttle;
+  PasswordWork passwords;  // Destroyed first: its threads use the members above.
 
   // Sets the cluster ID, member ID, term and the given revision.
   void Fill(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const;
@@ -147,25 +145,25 @@ struct EtcdOutcome {
 
 // Proposes a command authorized at `auth_revision` and calls `then` on `runner`, which must live
 // until then. Retries while there is no leader, because etcd clients do not retry writes.
-void Submit(const EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
+void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then);
 // As above, but restarts the call if permissions have changed.
-void Submit(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void Submit(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then);
 
 // As above, then fills `header` and ends the call with the command's status.
-void SubmitAndEnd(const EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void SubmitAndEnd(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
                   etcdserverpb::ResponseHeader& header);
 
 // Calls `then` on the call's thread once this node has applied all previously acknowledged writes.
 // Restarts the call instead if permissions have changed, and ends it if there is no quorum.
-void AwaitLinearizable(const EtcdNode& node, CallContext& exchange, std::function<void()> then);
+void AwaitLinearizable(EtcdNode& node, CallContext& exchange, std::function<void()> then);
 // As above, then runs `read` on a worker and ends the call with its status.
-void ReadAndEnd(const EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
+void ReadAndEnd(EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
                 std::function<RpcStatus()> read);
 
 // Queries the leader about a lease. Thread-safe.
-void AskLease(const EtcdNode& node, const etcd::AskLease& question,
+void AskLease(EtcdNode& node, const etcd::AskLease& question,
               std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then);
 
 // --- Conversion of keys and events to protobuf.

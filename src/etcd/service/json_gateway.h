@@ -55,7 +55,7 @@ class JsonCalls {
 class JsonGateway {
  public:
   // The arguments must outlive the gateway, which must outlive its HTTP server.
-  JsonGateway(const EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
+  JsonGateway(EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
               std::function<std::string()> render_metrics)
       : node_(node), methods_(methods), gate_(gate), render_metrics_(std::move(render_metrics)) {}
 
@@ -68,7 +68,7 @@ class JsonGateway {
   HttpResponse Health(Probe probe) const;
   std::string Metrics() const;
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const MethodTable& methods_;
   CatchUpGate& gate_;
   const std::function<std::string()> render_metrics_;

@@ -520,7 +520,7 @@ enum class Shown : std::uint8_t { kRead, kWrite };
 // Fills the response with `show`, trying memory first, and ends the call. A read restarts if users
 // or roles have changed, because it may have seen data written after that change.
 template <typename Response>
-void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Response& response,
+void ShowAndEnd(EtcdNode& node, CallContext& exchange, Shown kind, Response& response,
                 std::function<Result<void>(Reach)> show) {
   if (exchange.IsAbandoned()) {
     return exchange.End({RpcCode::kCancelled});
@@ -547,7 +547,7 @@ void ShowAndEnd(const EtcdNode& node, CallContext& exchange, Shown kind, Respons
 }
 
 // Calls `then` once this node may serve a read with the requested consistency.
-void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializable,
+void AwaitFresh(EtcdNode& node, CallContext& exchange, bool is_serializable,
                 std::function<void()> then) {
   if (!node.node.availability.is_open()) {
     return exchange.End(kErrStopped);
@@ -556,7 +556,7 @@ void AwaitFresh(const EtcdNode& node, CallContext& exchange, bool is_serializabl
 }
 
 // Read-only transactions bypass the log.
-void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
+void ReadTxn(EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
              etcdserverpb::TxnResponse& response) {
   exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
     EtcdNow now = node.node.replica.etcd();
@@ -588,7 +588,7 @@ void ReadTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::Tx
 }
 
 // Retries a read of the current revision if it races with a compaction.
-Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::RangeRequest& request,
+Result<void> ShowRange(EtcdNode& node, Reach reach, const etcdserverpb::RangeRequest& request,
                        etcdserverpb::RangeResponse& response) {
   for (;;) {
     const EtcdNow now = node.node.replica.etcd();
@@ -604,7 +604,7 @@ Result<void> ShowRange(const EtcdNode& node, Reach reach, const etcdserverpb::Ra
 // Proposes `txn`, which was made from `request`, and responds once it is applied. If the response
 // includes keys, history stays pinned against compaction until it is built.
 template <typename Request, typename Response>
-void Write(const EtcdNode& node, CallContext& exchange, const Request& request, Response& response,
+void Write(EtcdNode& node, CallContext& exchange, const Request& request, Response& response,
            etcd::Txn txn, bool returns_keys) {
   const auto pin =
       returns_keys ? std::make_shared<const Snapshot>(node.node.replica.engine()->TakeSnapshot())
@@ -625,7 +625,7 @@ void Write(const EtcdNode& node, CallContext& exchange, const Request& request, 
 
 // Runs a put or delete as a single-operation transaction.
 template <typename Request, typename Response>
-void AnswerWrite(const EtcdNode& node, CallContext& exchange, const Request& request,
+void AnswerWrite(EtcdNode& node, CallContext& exchange, const Request& request,
                  Response& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
@@ -637,8 +637,8 @@ void AnswerWrite(const EtcdNode& node, CallContext& exchange, const Request& req
 
 }  // namespace
 
-void AnswerRange(const EtcdNode& node, CallContext& exchange,
-                 const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) {
+void AnswerRange(EtcdNode& node, CallContext& exchange, const etcdserverpb::RangeRequest& request,
+                 etcdserverpb::RangeResponse& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
     return exchange.End(status);
   }
@@ -654,18 +654,18 @@ void AnswerRange(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerPut(const EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
+void AnswerPut(EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
                etcdserverpb::PutResponse& response) {
   AnswerWrite(node, exchange, request, response);
 }
 
-void AnswerDeleteRange(const EtcdNode& node, CallContext& exchange,
+void AnswerDeleteRange(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::DeleteRangeRequest& request,
                        etcdserverpb::DeleteRangeResponse& response) {
   AnswerWrite(node, exchange, request, response);
 }
 
-void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
+void AnswerTxn(EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response) {
   const int operations_max = node.node.limits.etcd_operations_max;
   if (const RpcStatus status = Check(request, operations_max); !status.ok()) {
@@ -680,7 +680,7 @@ void AnswerTxn(const EtcdNode& node, CallContext& exchange, const etcdserverpb::
 }
 
 // Does not wait for space to be reclaimed; background table compactions do that.
-void AnswerCompact(const EtcdNode& node, CallContext& exchange,
+void AnswerCompact(EtcdNode& node, CallContext& exchange,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response) {
   SubmitAndEnd(node, exchange, etcd::Compact{.revision = request.revision()},

@@ -20,7 +20,7 @@ constexpr std::int64_t kTtlMax = 9'000'000'000;
 
 class Renewals final : public StreamHandler, public std::enable_shared_from_this<Renewals> {
  public:
-  Renewals(const EtcdNode& node, std::shared_ptr<Outbox> outbox)
+  Renewals(EtcdNode& node, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
 
   // Fills the header before renewing, so that a renewal never reports a revision at which the lease
@@ -53,13 +53,13 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
   }
 
   std::atomic<int> open_{1};
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
 };
 
 }  // namespace
 
-void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseGrant(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response) {
   if (request.ttl() > kTtlMax) {
@@ -76,7 +76,7 @@ void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
 }
 
 // A lease with too many keys takes several commands to revoke.
-void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseRevoke(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response) {
   Submit(node, exchange, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
@@ -89,7 +89,7 @@ void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
          });
 }
 
-void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseTimeToLive(EtcdNode& node, CallContext& exchange,
                            const etcdserverpb::LeaseTimeToLiveRequest& request,
                            etcdserverpb::LeaseTimeToLiveResponse& response) {
   const auto lease = static_cast<std::uint64_t>(request.id());
@@ -125,7 +125,7 @@ void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseLeases(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseLeasesRequest&,
                        etcdserverpb::LeaseLeasesResponse& response) {
   ReadAndEnd(node, exchange, *response.mutable_header(), [&node, &response]() -> RpcStatus {
@@ -145,7 +145,7 @@ void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
   });
 }
 
-std::shared_ptr<StreamHandler> KeepLeasesAlive(const EtcdNode& node, const Credentials&,
+std::shared_ptr<StreamHandler> KeepLeasesAlive(EtcdNode& node, const Credentials&,
                                                std::shared_ptr<Outbox> outbox) {
   return std::make_shared<Renewals>(node, std::move(outbox));
 }

@@ -9,20 +9,20 @@
 
 namespace firn::server {
 
-void AnswerLeaseGrant(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseGrant(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response);
-void AnswerLeaseRevoke(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseRevoke(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response);
-void AnswerLeaseTimeToLive(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseTimeToLive(EtcdNode& node, CallContext& exchange,
                            const etcdserverpb::LeaseTimeToLiveRequest& request,
                            etcdserverpb::LeaseTimeToLiveResponse& response);
-void AnswerLeaseLeases(const EtcdNode& node, CallContext& exchange,
+void AnswerLeaseLeases(EtcdNode& node, CallContext& exchange,
                        const etcdserverpb::LeaseLeasesRequest& request,
                        etcdserverpb::LeaseLeasesResponse& response);
 // A stream of renewals.
-std::shared_ptr<StreamHandler> KeepLeasesAlive(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> KeepLeasesAlive(EtcdNode& node, const Credentials& credentials,
                                                std::shared_ptr<Outbox> outbox);
 
 }  // namespace firn::server

@@ -39,7 +39,7 @@ class QueueMember final : public etcd::WatchReceiver,
 
   // If `lease` is 0, grants a one-minute lease and renews it while waiting. The caller was
   // authorized at `auth_revision`.
-  QueueMember(const EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
+  QueueMember(EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
               std::int64_t lease, std::string value, Then then);
   void Enter();
   void Leave() FIRN_EXCLUDES(mutex_);
@@ -58,7 +58,7 @@ class QueueMember final : public etcd::WatchReceiver,
   void KeepLease();
   bool IsWaiting() const FIRN_EXCLUDES(mutex_);
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const std::uint64_t auth_revision_;
   const std::string prefix_;
   const std::string value_;
@@ -123,8 +123,8 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
   return found;
 }
 
-QueueMember::QueueMember(const EtcdNode& node, std::uint64_t auth_revision,
-                         const std::string& queue, std::int64_t lease, std::string value, Then then)
+QueueMember::QueueMember(EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
+                         std::int64_t lease, std::string value, Then then)
     : node_(node),
       auth_revision_(auth_revision),
       prefix_(queue + "/"),
@@ -278,7 +278,7 @@ class TurnListener final : public StreamHandler {
  public:
   using Fill = void (*)(const Request&, const QueueMember::Place&, Response&);
 
-  TurnListener(const EtcdNode& node, std::shared_ptr<Outbox> outbox, Fill fill)
+  TurnListener(EtcdNode& node, std::shared_ptr<Outbox> outbox, Fill fill)
       : node_(node), outbox_(std::move(outbox)), fill_(fill) {}
 
   void Receive(const google::protobuf::Message& message, const Access& access) override {
@@ -312,7 +312,7 @@ class TurnListener final : public StreamHandler {
     return request.value();
   }
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
   const Fill fill_;
   std::shared_ptr<QueueMember> member_;
@@ -322,7 +322,7 @@ class LeaderObserver final : public StreamHandler,
                              public etcd::WatchReceiver,
                              public std::enable_shared_from_this<LeaderObserver> {
  public:
-  LeaderObserver(const EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
+  LeaderObserver(EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
       : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
 
   void Receive(const google::protobuf::Message& message, const Access&) override {
@@ -373,7 +373,7 @@ class LeaderObserver final : public StreamHandler,
     });
   }
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const Credentials credentials_;
   const std::shared_ptr<Outbox> outbox_;
   v3electionpb::LeaderRequest request_;
@@ -385,9 +385,8 @@ class LeaderObserver final : public StreamHandler,
 
 // Changes the leader's key, provided that its create revision still matches.
 template <typename Response>
-void ChangeAsLeader(const EtcdNode& node, CallContext& exchange,
-                    const v3electionpb::LeaderKey& leader, const etcd::Operation& change,
-                    Response& response) {
+void ChangeAsLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::LeaderKey& leader,
+                    const etcd::Operation& change, Response& response) {
   if (leader.key().empty()) {
     return exchange.End({RpcCode::kUnknown, "\"leader\" field must be provided"});
   }
@@ -408,7 +407,7 @@ void ChangeAsLeader(const EtcdNode& node, CallContext& exchange,
 
 }  // namespace
 
-std::shared_ptr<StreamHandler> Lock(const EtcdNode& node, const Credentials&,
+std::shared_ptr<StreamHandler> Lock(EtcdNode& node, const Credentials&,
                                     std::shared_ptr<Outbox> outbox) {
   using Listener = TurnListener<v3lockpb::LockRequest, v3lockpb::LockResponse>;
   return std::make_shared<Listener>(
@@ -417,7 +416,7 @@ std::shared_ptr<StreamHandler> Lock(const EtcdNode& node, const Credentials&,
          v3lockpb::LockResponse& response) { response.set_key(place.key); });
 }
 
-std::shared_ptr<StreamHandler> Campaign(const EtcdNode& node, const Credentials&,
+std::shared_ptr<StreamHandler> Campaign(EtcdNode& node, const Credentials&,
                                         std::shared_ptr<Outbox> outbox) {
   using Listener = TurnListener<v3electionpb::CampaignRequest, v3electionpb::CampaignResponse>;
   return std::make_shared<Listener>(
@@ -432,19 +431,19 @@ std::shared_ptr<StreamHandler> Campaign(const EtcdNode& node, const Credentials&
       });
 }
 
-std::shared_ptr<StreamHandler> Observe(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> Observe(EtcdNode& node, const Credentials& credentials,
                                        std::shared_ptr<Outbox> outbox) {
   return std::make_shared<LeaderObserver>(node, credentials, std::move(outbox));
 }
 
-void AnswerUnlock(const EtcdNode& node, CallContext& exchange,
-                  const v3lockpb::UnlockRequest& request, v3lockpb::UnlockResponse& response) {
+void AnswerUnlock(EtcdNode& node, CallContext& exchange, const v3lockpb::UnlockRequest& request,
+                  v3lockpb::UnlockResponse& response) {
   etcd::Txn txn;
   txn.success.push_back({etcd::Delete{.keys = {.key = request.key()}}});
   SubmitAndEnd(node, exchange, txn, *response.mutable_header());
 }
 
-void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
+void AnswerProclaim(EtcdNode& node, CallContext& exchange,
                     const v3electionpb::ProclaimRequest& request,
                     v3electionpb::ProclaimResponse& response) {
   ChangeAsLeader(
@@ -453,8 +452,7 @@ void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
       response);
 }
 
-void AnswerLeader(const EtcdNode& node, CallContext& exchange,
-                  const v3electionpb::LeaderRequest& request,
+void AnswerLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response) {
   ReadAndEnd(node, exchange, *response.mutable_header(),
              [&node, &request, &response]() -> RpcStatus {
@@ -472,8 +470,7 @@ void AnswerLeader(const EtcdNode& node, CallContext& exchange,
              });
 }
 
-void AnswerResign(const EtcdNode& node, CallContext& exchange,
-                  const v3electionpb::ResignRequest& request,
+void AnswerResign(EtcdNode& node, CallContext& exchange, const v3electionpb::ResignRequest& request,
                   v3electionpb::ResignResponse& response) {
   ChangeAsLeader(node, exchange, request.leader(),
                  {etcd::Delete{.keys = {.key = request.leader().key()}}}, response);

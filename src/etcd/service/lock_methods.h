@@ -12,24 +12,22 @@
 namespace firn::server {
 
 // These respond once the caller holds the lock or wins the election.
-std::shared_ptr<StreamHandler> Lock(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> Lock(EtcdNode& node, const Credentials& credentials,
                                     std::shared_ptr<Outbox> outbox);
-std::shared_ptr<StreamHandler> Campaign(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> Campaign(EtcdNode& node, const Credentials& credentials,
                                         std::shared_ptr<Outbox> outbox);
 // Responds whenever the leader or its value changes.
-std::shared_ptr<StreamHandler> Observe(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> Observe(EtcdNode& node, const Credentials& credentials,
                                        std::shared_ptr<Outbox> outbox);
 
-void AnswerUnlock(const EtcdNode& node, CallContext& exchange,
-                  const v3lockpb::UnlockRequest& request, v3lockpb::UnlockResponse& response);
-void AnswerProclaim(const EtcdNode& node, CallContext& exchange,
+void AnswerUnlock(EtcdNode& node, CallContext& exchange, const v3lockpb::UnlockRequest& request,
+                  v3lockpb::UnlockResponse& response);
+void AnswerProclaim(EtcdNode& node, CallContext& exchange,
                     const v3electionpb::ProclaimRequest& request,
                     v3electionpb::ProclaimResponse& response);
-void AnswerLeader(const EtcdNode& node, CallContext& exchange,
-                  const v3electionpb::LeaderRequest& request,
+void AnswerLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response);
-void AnswerResign(const EtcdNode& node, CallContext& exchange,
-                  const v3electionpb::ResignRequest& request,
+void AnswerResign(EtcdNode& node, CallContext& exchange, const v3electionpb::ResignRequest& request,
                   v3electionpb::ResignResponse& response);
 
 }  // namespace firn::server

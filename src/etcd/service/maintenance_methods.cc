@@ -241,8 +241,8 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
 }
 
 template <typename Response>
-void HashAndEnd(const EtcdNode& node, CallContext& exchange, std::int64_t revision,
-                Response& response, const std::function<void(const etcd::StoreState&)>& fill) {
+void HashAndEnd(EtcdNode& node, CallContext& exchange, std::int64_t revision, Response& response,
+                const std::function<void(const etcd::StoreState&)>& fill) {
   node.node.workers.Post([&node, &exchange, revision, &response, fill] {
     const EtcdNow now = node.node.replica.etcd();
     const std::uint64_t chosen =
@@ -273,7 +273,7 @@ std::int64_t StoredBytes(const Engine& engine) {
   return static_cast<std::int64_t>(bytes);
 }
 
-void AnswerStatus(const EtcdNode& node, CallContext& exchange, const etcdserverpb::StatusRequest&,
+void AnswerStatus(EtcdNode& node, CallContext& exchange, const etcdserverpb::StatusRequest&,
                   etcdserverpb::StatusResponse& response) {
   node.node.workers.Post([&node, &exchange, &response] {
     const ReplicaStatus status = node.node.replica.Status();
@@ -300,7 +300,7 @@ void AnswerStatus(const EtcdNode& node, CallContext& exchange, const etcdserverp
 }
 
 // A full disk is the only alarm. It clears automatically once there is space.
-void AnswerAlarm(const EtcdNode& node, CallContext& exchange, const etcdserverpb::AlarmRequest&,
+void AnswerAlarm(EtcdNode& node, CallContext& exchange, const etcdserverpb::AlarmRequest&,
                  etcdserverpb::AlarmResponse& response) {
   node.Fill(*response.mutable_header());
   if (node.node.replica.Status().needs_space) {
@@ -311,20 +311,18 @@ void AnswerAlarm(const EtcdNode& node, CallContext& exchange, const etcdserverpb
   exchange.End(RpcStatus{});
 }
 
-void AnswerDefragment(const EtcdNode& node, CallContext& exchange,
-                      const etcdserverpb::DefragmentRequest&,
+void AnswerDefragment(EtcdNode& node, CallContext& exchange, const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
   node.Fill(*response.mutable_header());
   exchange.End(RpcStatus{});
 }
 
-void AnswerHash(const EtcdNode& node, CallContext& exchange, const etcdserverpb::HashRequest&,
+void AnswerHash(EtcdNode& node, CallContext& exchange, const etcdserverpb::HashRequest&,
                 etcdserverpb::HashResponse& response) {
   HashAndEnd(node, exchange, 0, response, [](const etcd::StoreState&) {});
 }
 
-void AnswerHashKV(const EtcdNode& node, CallContext& exchange,
-                  const etcdserverpb::HashKVRequest& request,
+void AnswerHashKV(EtcdNode& node, CallContext& exchange, const etcdserverpb::HashKVRequest& request,
                   etcdserverpb::HashKVResponse& response) {
   HashAndEnd(node, exchange, request.revision(), response,
              [&request, &response](const etcd::StoreState& state) {
@@ -335,7 +333,7 @@ void AnswerHashKV(const EtcdNode& node, CallContext& exchange,
              });
 }
 
-void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
+void AnswerMoveLeader(EtcdNode& node, CallContext& exchange,
                       const etcdserverpb::MoveLeaderRequest& request,
                       etcdserverpb::MoveLeaderResponse& response) {
   const ReplicaStatus status = node.node.replica.Status();
@@ -360,7 +358,7 @@ void AnswerMoveLeader(const EtcdNode& node, CallContext& exchange,
   node.node.replica.TransferLeadership(to);
 }
 
-void AnswerDowngrade(const EtcdNode&, CallContext& exchange, const etcdserverpb::DowngradeRequest&,
+void AnswerDowngrade(EtcdNode&, CallContext& exchange, const etcdserverpb::DowngradeRequest&,
                      etcdserverpb::DowngradeResponse&) {
   exchange.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }
@@ -390,7 +388,7 @@ class Sha256 {
 class SnapshotSender final : public StreamHandler,
                              public std::enable_shared_from_this<SnapshotSender> {
  public:
-  SnapshotSender(const EtcdNode& node, std::shared_ptr<Outbox> outbox)
+  SnapshotSender(EtcdNode& node, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
   ~SnapshotSender() override {
     if (!path_.empty()) {
@@ -470,7 +468,7 @@ class SnapshotSender final : public StreamHandler,
     }
   }
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
   bool has_begun_ = false;
   std::atomic<bool> has_left_{false};
@@ -494,12 +492,12 @@ bool IsOfImport(const etcd::Command& command) {
 
 }  // namespace
 
-std::shared_ptr<StreamHandler> SendSnapshot(const EtcdNode& node, const Credentials&,
+std::shared_ptr<StreamHandler> SendSnapshot(EtcdNode& node, const Credentials&,
                                             std::shared_ptr<Outbox> outbox) {
   return std::make_shared<SnapshotSender>(node, std::move(outbox));
 }
 
-void AnswerImport(const EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
+void AnswerImport(EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
   if (!decoded || !IsOfImport(decoded->command)) {

@@ -93,7 +93,7 @@ void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool ans
   }
 }
 
-MethodTable::MethodTable(const EtcdNode& node) : node_(node) {
+MethodTable::MethodTable(EtcdNode& node) : node_(node) {
   AddKv();
   AddLeaseAndWatch();
   AddCluster();

@@ -33,7 +33,7 @@ struct MethodHandler {
 class MethodTable {
  public:
   // `node` outlives the table and its service.
-  explicit MethodTable(const EtcdNode& node);
+  explicit MethodTable(EtcdNode& node);
 
   const MethodMap& grpc_methods() const { return grpc_; }
   // Returns null for an unknown path.
@@ -42,8 +42,8 @@ class MethodTable {
  private:
   using Paths = std::initializer_list<const char*>;
   template <typename Request, typename Response>
-  using Answer = void (*)(const EtcdNode&, CallContext&, const Request&, Response&);
-  using Handle = std::shared_ptr<StreamHandler> (*)(const EtcdNode&, const Credentials&,
+  using Answer = void (*)(EtcdNode&, CallContext&, const Request&, Response&);
+  using Handle = std::shared_ptr<StreamHandler> (*)(EtcdNode&, const Credentials&,
                                                     std::shared_ptr<Outbox>);
 
   void AddKv();
@@ -59,7 +59,7 @@ class MethodTable {
   template <typename Request, typename Response>
   void AddStreams(Method method, Paths paths, Handle handle, bool answers_once = false);
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   std::deque<MethodHandler> unary_;
   MethodMap grpc_;
   std::map<std::string, MethodHandler, std::less<>> json_;

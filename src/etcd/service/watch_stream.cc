@@ -271,7 +271,7 @@ void WatchStream::Take(etcd::WatchNotification news) {
   }
 }
 
-std::shared_ptr<StreamHandler> Watch(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> Watch(EtcdNode& node, const Credentials& credentials,
                                      std::shared_ptr<Outbox> outbox) {
   return std::make_shared<WatchStream>(node, credentials, std::move(outbox));
 }

@@ -21,7 +21,7 @@ class WatchStream final : public StreamHandler,
                           public etcd::WatchReceiver,
                           public std::enable_shared_from_this<WatchStream> {
  public:
-  WatchStream(const EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
+  WatchStream(EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
       : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
 
   void Receive(const google::protobuf::Message& request, const Access& access) override;
@@ -49,7 +49,7 @@ class WatchStream final : public StreamHandler,
   void AskProgress() FIRN_EXCLUDES(mutex_);
   void Say(etcdserverpb::WatchResponse& response);
 
-  const EtcdNode& node_;
+  EtcdNode& node_;
   const Credentials credentials_;
   const std::shared_ptr<Outbox> outbox_;
 
@@ -60,7 +60,7 @@ class WatchStream final : public StreamHandler,
   bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
-std::shared_ptr<StreamHandler> Watch(const EtcdNode& node, const Credentials& credentials,
+std::shared_ptr<StreamHandler> Watch(EtcdNode& node, const Credentials& credentials,
                                      std::shared_ptr<Outbox> outbox);
 
 }  // namespace firn::server
