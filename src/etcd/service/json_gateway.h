@@ -19,50 +19,24 @@
 
 namespace firn::server {
 
-// --- JSON calls.
-//
-// Runs calls and streams asynchronously. Each uses a thread from a small pool only while it has
-// work to do. Thread-safe.
-
-class JsonCalls {
- public:
-  JsonCalls() = default;
-  // Waits for all calls to end. Destroy the HTTP server first, which cancels the streams.
-  ~JsonCalls();
-  JsonCalls(const JsonCalls&) = delete;
-  JsonCalls& operator=(const JsonCalls&) = delete;
-
-  // `method` outlives the call.
-  void Start(const MethodHandler& method, HttpRequest request,
-             std::shared_ptr<ResponseWriter> writer);
-
- private:
-  class Call;
-  class Once;
-  class Stream;
-
-  void Add() FIRN_EXCLUDES(mutex_);
-  void Remove() FIRN_EXCLUDES(mutex_);
-
-  Mutex mutex_;
-  ConditionVariable changed_;
-  std::size_t under_way_ FIRN_GUARDED_BY(mutex_) = 0;
-  WorkerPool threads_{"firn-json", WorkerPool::OnDemand{.threads_max = 4}};  // Destroyed first.
-};
-
-// --- Routing and monitoring endpoints.
-
 class JsonGateway {
  public:
   // The arguments must outlive the gateway, which must outlive its HTTP server.
   JsonGateway(EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
               std::function<std::string()> render_metrics)
       : node_(node), methods_(methods), gate_(gate), render_metrics_(std::move(render_metrics)) {}
+  // Waits for all calls to end. Destroying the HTTP server cancels the streams.
+  ~JsonGateway();
 
   // Does not block: other threads do the work.
   void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
 
  private:
+  template <typename Interface>
+  class Call;
+  class Once;
+  class Stream;
+
   HttpResponse Page(const std::string& path, const std::string& query) const;
   enum class Probe : std::uint8_t { kLiveness, kReadiness };
   HttpResponse Health(Probe probe) const;
@@ -73,7 +47,11 @@ class JsonGateway {
   CatchUpGate& gate_;
   const std::function<std::string()> render_metrics_;
   WorkerPool pages_{"firn-health", 1};  // Separate, so that calls cannot starve monitoring.
-  JsonCalls calls_;
+  Mutex mutex_;
+  ConditionVariable idle_;
+  std::size_t open_calls_ FIRN_GUARDED_BY(mutex_) = 0;
+  // A call uses a thread only while it has work to do. Destroyed first.
+  WorkerPool threads_{"firn-json", WorkerPool::OnDemand{.threads_max = 4}};
 };
 
 }  // namespace firn::server
