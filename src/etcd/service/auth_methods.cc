@@ -303,16 +303,12 @@ void AnswerRoleGet(EtcdNode& node, CallContext& exchange,
       return StatusOf(etcd::TxnError::kRoleNotFound);
     }
     if (request.role() == etcd::kRootName) {  // Root's permissions are implicit.
-      authpb::Permission& all = *response.add_perm();
-      all.set_permtype(authpb::Permission::READWRITE);
-      all.set_range_end(std::string(etcd::kOpenEnd));
+      FillPermission({etcd::Permission::Kind::kBoth, "", std::string(etcd::kOpenEnd)},
+                     *response.add_perm());
       return RpcStatus{};
     }
     for (const etcd::Permission& permission : role->second.permissions) {
-      authpb::Permission& shown = *response.add_perm();
-      shown.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
-      shown.set_key(permission.key);
-      shown.set_range_end(permission.end);
+      FillPermission(permission, *response.add_perm());
     }
     return RpcStatus{};
   });

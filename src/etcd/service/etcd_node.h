@@ -166,7 +166,13 @@ void ReadAndEnd(EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHea
 void AskLease(EtcdNode& node, const etcd::AskLease& question,
               std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then);
 
-// --- Conversion of keys and events to protobuf.
+// --- Conversion to protobuf.
+
+inline void FillPermission(const etcd::Permission& permission, authpb::Permission& shown) {
+  shown.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
+  shown.set_key(permission.key);
+  shown.set_range_end(permission.end);
+}
 
 inline void FillKey(const etcd::KeyValue& key, mvccpb::KeyValue& shown) {
   shown.set_key(key.key.data(), key.key.size());

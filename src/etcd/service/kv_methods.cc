@@ -25,30 +25,40 @@
 
 namespace firn::server {
 
-// --- Request validation and conversion.
-
-RpcStatus Check(const etcdserverpb::RangeRequest& request);
-RpcStatus Check(const etcdserverpb::PutRequest& request);
-RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request);
-RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max);
-
-// The request must have passed Check. The results point into it.
-etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request);
-etcd::Operation OperationOf(const etcdserverpb::PutRequest& request);
-etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request);
-etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request);
-
-etcd::RangeOptions OptionsOf(const etcdserverpb::RangeRequest& request);
-
-// Whether the response includes keys, so that history must be pinned until it is built.
-bool ShowsKeys(const etcdserverpb::TxnRequest& request);
+// --- Request validation.
 
 namespace {
 
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 
-// --- Per-operation checks.
+RpcStatus Check(const etcdserverpb::RangeRequest& request) {
+  if (request.key().empty()) {
+    return kErrEmptyKey;
+  }
+  if (!etcdserverpb::RangeRequest::SortOrder_IsValid(request.sort_order()) ||
+      !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
+    return kErrInvalidSort;
+  }
+  return RpcStatus{};
+}
+
+RpcStatus Check(const etcdserverpb::PutRequest& request) {
+  if (request.key().empty()) {
+    return kErrEmptyKey;
+  }
+  if (request.ignore_value() && !request.value().empty()) {
+    return kErrValueProvided;
+  }
+  if (request.ignore_lease() && request.lease() != 0) {
+    return kErrLeaseProvided;
+  }
+  return RpcStatus{};
+}
+
+RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request) {
+  return request.key().empty() ? kErrEmptyKey : RpcStatus{};
+}
 
 RpcStatus CheckTxn(const TxnRequest& request, int operations_max);
 
@@ -170,8 +180,37 @@ bool Collect(const Operations& operations, WrittenKeys& written) {
   });
 }
 
-etcd::KeyInterval KeysOf(std::string_view key, std::string_view end) {
-  return {.key = key, .end = end};
+RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max) {
+  if (RpcStatus status = CheckTxn(request, operations_max); !status.ok()) {
+    return status;
+  }
+  WrittenKeys success;
+  WrittenKeys failure;
+  return Collect(request.success(), success) && Collect(request.failure(), failure)
+             ? RpcStatus{}
+             : kErrDuplicateKey;
+}
+
+// --- Conversion. The request must have passed Check, and the result points into it.
+
+etcd::Txn TxnOf(const TxnRequest& request);
+
+etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request) {
+  return {etcd::Range{
+      .keys = {request.key(), request.range_end()},
+      .revision = static_cast<std::uint64_t>(std::max<std::int64_t>(request.revision(), 0))}};
+}
+
+etcd::Operation OperationOf(const etcdserverpb::PutRequest& request) {
+  return {etcd::Put{.key = request.key(),
+                    .value = request.value(),
+                    .lease = static_cast<std::uint64_t>(request.lease()),
+                    .keeps_value = request.ignore_value(),
+                    .keeps_lease = request.ignore_lease()}};
+}
+
+etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request) {
+  return {etcd::Delete{.keys = {request.key(), request.range_end()}}};
 }
 
 std::int64_t NumberOf(const etcdserverpb::Compare& compare) {
@@ -185,7 +224,7 @@ std::int64_t NumberOf(const etcdserverpb::Compare& compare) {
 }
 
 etcd::Compare CompareOf(const etcdserverpb::Compare& compare) {
-  return {.keys = KeysOf(compare.key(), compare.range_end()),
+  return {.keys = {compare.key(), compare.range_end()},
           .target = static_cast<etcd::Compare::Target>(compare.target()),
           .relation = static_cast<etcd::Compare::Relation>(compare.result()),
           .number = NumberOf(compare),
@@ -194,81 +233,13 @@ etcd::Compare CompareOf(const etcdserverpb::Compare& compare) {
 
 etcd::Operation OperationOf(const RequestOp& operation) {
   switch (operation.request_case()) {
-    case RequestOp::kRequestRange: return server::OperationOf(operation.request_range());
-    case RequestOp::kRequestPut: return server::OperationOf(operation.request_put());
-    case RequestOp::kRequestDeleteRange:
-      return server::OperationOf(operation.request_delete_range());
+    case RequestOp::kRequestRange: return OperationOf(operation.request_range());
+    case RequestOp::kRequestPut: return OperationOf(operation.request_put());
+    case RequestOp::kRequestDeleteRange: return OperationOf(operation.request_delete_range());
     case RequestOp::kRequestTxn: return {TxnOf(operation.request_txn())};
     case RequestOp::REQUEST_NOT_SET: break;
   }
   return {};
-}
-
-bool ShowsKeys(const Operations& operations) {
-  return std::ranges::any_of(operations, [](const RequestOp& operation) {
-    return operation.has_request_range() || operation.request_put().prev_kv() ||
-           operation.request_delete_range().prev_kv() ||
-           (operation.has_request_txn() && server::ShowsKeys(operation.request_txn()));
-  });
-}
-
-}  // namespace
-
-RpcStatus Check(const etcdserverpb::RangeRequest& request) {
-  if (request.key().empty()) {
-    return kErrEmptyKey;
-  }
-  if (!etcdserverpb::RangeRequest::SortOrder_IsValid(request.sort_order()) ||
-      !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
-    return kErrInvalidSort;
-  }
-  return RpcStatus{};
-}
-
-RpcStatus Check(const etcdserverpb::PutRequest& request) {
-  if (request.key().empty()) {
-    return kErrEmptyKey;
-  }
-  if (request.ignore_value() && !request.value().empty()) {
-    return kErrValueProvided;
-  }
-  if (request.ignore_lease() && request.lease() != 0) {
-    return kErrLeaseProvided;
-  }
-  return RpcStatus{};
-}
-
-RpcStatus Check(const etcdserverpb::DeleteRangeRequest& request) {
-  return request.key().empty() ? kErrEmptyKey : RpcStatus{};
-}
-
-RpcStatus Check(const etcdserverpb::TxnRequest& request, int operations_max) {
-  if (RpcStatus status = CheckTxn(request, operations_max); !status.ok()) {
-    return status;
-  }
-  WrittenKeys success;
-  WrittenKeys failure;
-  return Collect(request.success(), success) && Collect(request.failure(), failure)
-             ? RpcStatus{}
-             : kErrDuplicateKey;
-}
-
-etcd::Operation OperationOf(const etcdserverpb::RangeRequest& request) {
-  return {etcd::Range{
-      .keys = KeysOf(request.key(), request.range_end()),
-      .revision = static_cast<std::uint64_t>(std::max<std::int64_t>(request.revision(), 0))}};
-}
-
-etcd::Operation OperationOf(const etcdserverpb::PutRequest& request) {
-  return {etcd::Put{.key = request.key(),
-                    .value = request.value(),
-                    .lease = static_cast<std::uint64_t>(request.lease()),
-                    .keeps_value = request.ignore_value(),
-                    .keeps_lease = request.ignore_lease()}};
-}
-
-etcd::Operation OperationOf(const etcdserverpb::DeleteRangeRequest& request) {
-  return {etcd::Delete{.keys = KeysOf(request.key(), request.range_end())}};
 }
 
 etcd::Txn TxnOf(const etcdserverpb::TxnRequest& request) {
@@ -295,9 +266,17 @@ etcd::RangeOptions OptionsOf(const etcdserverpb::RangeRequest& request) {
           .modified = {.min = request.min_mod_revision(), .max = request.max_mod_revision()}};
 }
 
-bool ShowsKeys(const etcdserverpb::TxnRequest& request) {
-  return ShowsKeys(request.success()) || ShowsKeys(request.failure());
+bool ShowsKeys(const TxnRequest& request) {
+  const auto returns_keys = [](const RequestOp& operation) {
+    return operation.has_request_range() || operation.request_put().prev_kv() ||
+           operation.request_delete_range().prev_kv() ||
+           (operation.has_request_txn() && ShowsKeys(operation.request_txn()));
+  };
+  return std::ranges::any_of(request.success(), returns_keys) ||
+         std::ranges::any_of(request.failure(), returns_keys);
 }
+
+}  // namespace
 
 // --- Building responses.
 //
@@ -631,7 +610,7 @@ void AnswerWrite(EtcdNode& node, CallContext& exchange, const Request& request,
     return exchange.End(status);
   }
   etcd::Txn txn;
-  txn.success.push_back(server::OperationOf(request));
+  txn.success.push_back(OperationOf(request));
   Write(node, exchange, request, response, std::move(txn), request.prev_kv());
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "etcd/service/lock_methods.h"
 
+#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -69,41 +70,25 @@ class QueueMember final : public etcd::WatchReceiver,
   etcd::WatcherPointer watcher_ FIRN_GUARDED_BY(mutex_);
 };
 
-// Returns the range end that covers all keys with `prefix`.
-std::string PrefixEnd(std::string prefix);
-// Returns the oldest (`first`) or newest key created before revision `before` (0: no bound).
-Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
-                                                    const etcd::KeyInterval& keys,
-                                                    std::uint64_t before, bool first);
-
 namespace {
 
 constexpr std::uint64_t kOwnLeaseSeconds = 60;
 constexpr std::chrono::seconds kRenewal{20};
 
 std::string Hex(std::int64_t number) {
-  auto rest = static_cast<std::uint64_t>(number);
-  std::string text;
-  do {
-    text.insert(text.begin(), "0123456789abcdef"[rest & 15]);
-    rest >>= 4;
-  } while (rest != 0);
-  return text;
+  char text[16];
+  return {text, std::to_chars(text, std::end(text), static_cast<std::uint64_t>(number), 16).ptr};
 }
 
 }  // namespace
 
+// Returns the range end that covers all keys with `prefix`, which ends in '/'.
 std::string PrefixEnd(std::string prefix) {
-  while (!prefix.empty() && static_cast<unsigned char>(prefix.back()) == 0xff) {
-    prefix.pop_back();
-  }
-  if (prefix.empty()) {
-    return std::string(1, '\0');
-  }
   ++prefix.back();
   return prefix;
 }
 
+// Returns the oldest (`first`) or newest key created before revision `before` (0: no bound).
 Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
                                                     const etcd::KeyInterval& keys,
                                                     std::uint64_t before, bool first) {
@@ -276,10 +261,8 @@ namespace {
 template <typename Request, typename Response>
 class TurnListener final : public StreamHandler {
  public:
-  using Fill = void (*)(const Request&, const QueueMember::Place&, Response&);
-
-  TurnListener(EtcdNode& node, std::shared_ptr<Outbox> outbox, Fill fill)
-      : node_(node), outbox_(std::move(outbox)), fill_(fill) {}
+  TurnListener(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
+      : node_(node), outbox_(std::move(outbox)) {}
 
   void Receive(const google::protobuf::Message& message, const Access& access) override {
     const auto& request = static_cast<const Request&>(message);
@@ -288,12 +271,12 @@ class TurnListener final : public StreamHandler {
     }
     member_ = std::make_shared<QueueMember>(
         node_, access.revision(), request.name(), request.lease(), ValueOf(request),
-        [&node = node_, outbox = outbox_, fill = fill_, request](const RpcStatus& status,
-                                                                 const QueueMember::Place& place) {
+        [&node = node_, outbox = outbox_, request](const RpcStatus& status,
+                                                   const QueueMember::Place& place) {
           if (status.ok()) {
             Response response;
             node.Fill(*response.mutable_header());
-            fill(request, place, response);
+            FillOwner(request, place, response);
             outbox->Put(Encode(response));
           }
           outbox->End(status);
@@ -311,10 +294,21 @@ class TurnListener final : public StreamHandler {
   static std::string ValueOf(const v3electionpb::CampaignRequest& request) {
     return request.value();
   }
+  static void FillOwner(const Request&, const QueueMember::Place& place,
+                        v3lockpb::LockResponse& response) {
+    response.set_key(place.key);
+  }
+  static void FillOwner(const Request& request, const QueueMember::Place& place,
+                        v3electionpb::CampaignResponse& response) {
+    v3electionpb::LeaderKey& leader = *response.mutable_leader();
+    leader.set_name(request.name());
+    leader.set_key(place.key);
+    leader.set_rev(static_cast<std::int64_t>(place.revision));
+    leader.set_lease(place.lease);
+  }
 
   EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
-  const Fill fill_;
   std::shared_ptr<QueueMember> member_;
 };
 
@@ -410,25 +404,13 @@ void ChangeAsLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::L
 std::shared_ptr<StreamHandler> Lock(EtcdNode& node, const Credentials&,
                                     std::shared_ptr<Outbox> outbox) {
   using Listener = TurnListener<v3lockpb::LockRequest, v3lockpb::LockResponse>;
-  return std::make_shared<Listener>(
-      node, std::move(outbox),
-      [](const v3lockpb::LockRequest&, const QueueMember::Place& place,
-         v3lockpb::LockResponse& response) { response.set_key(place.key); });
+  return std::make_shared<Listener>(node, Credentials{}, std::move(outbox));
 }
 
 std::shared_ptr<StreamHandler> Campaign(EtcdNode& node, const Credentials&,
                                         std::shared_ptr<Outbox> outbox) {
   using Listener = TurnListener<v3electionpb::CampaignRequest, v3electionpb::CampaignResponse>;
-  return std::make_shared<Listener>(
-      node, std::move(outbox),
-      [](const v3electionpb::CampaignRequest& request, const QueueMember::Place& place,
-         v3electionpb::CampaignResponse& response) {
-        v3electionpb::LeaderKey& leader = *response.mutable_leader();
-        leader.set_name(request.name());
-        leader.set_key(place.key);
-        leader.set_rev(static_cast<std::int64_t>(place.revision));
-        leader.set_lease(place.lease);
-      });
+  return std::make_shared<Listener>(node, Credentials{}, std::move(outbox));
 }
 
 std::shared_ptr<StreamHandler> Observe(EtcdNode& node, const Credentials& credentials,

@@ -38,12 +38,6 @@ struct HeldStore {
   std::unique_ptr<HistoricalReader> first{};   // At the last compaction; null if empty.
   std::unique_ptr<etcd::RowCursor> changes{};  // The history rows since then.
 };
-// Returns kBusy if every attempt races with a compaction.
-Result<HeldStore> HoldStore(const Replica& replica);
-
-// Holds the name and revision of every key live at the last compaction in memory. Returns the file
-// header (bolt.h).
-Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append);
 
 namespace {
 
@@ -64,10 +58,7 @@ Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& sta
     authpb::Role shown;
     shown.set_name(name);
     for (const etcd::Permission& permission : role.permissions) {
-      authpb::Permission& held = *shown.add_keypermission();
-      held.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
-      held.set_key(permission.key);
-      held.set_range_end(permission.end);
+      FillPermission(permission, *shown.add_keypermission());
     }
     FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
   }
@@ -169,6 +160,7 @@ Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer
 
 }  // namespace
 
+// Returns kBusy if every attempt races with a compaction.
 Result<HeldStore> HoldStore(const Replica& replica) {
   constexpr int kTriesMax = 100;
   for (int tries = 0; tries < kTriesMax; ++tries) {
@@ -192,6 +184,8 @@ Result<HeldStore> HoldStore(const Replica& replica) {
   return Error{ErrorCode::kBusy, "the past is compacted again and again: try again"};
 }
 
+// Holds the name and revision of every key live at the last compaction in memory. Returns the file
+// header (bolt.h).
 Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append) {
   const EtcdNow& now = store.now;
   const HistoricalReader rows(now.engine, now.engine->TakeSnapshot());

@@ -2,6 +2,7 @@
 #include "etcd/service/watch_stream.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -46,31 +47,22 @@ bool IsEmpty(const etcd::WatchRequest& request) {
 }
 
 // Builds a response from a header and shared, pre-encoded events.
-class EventsMessage {
- public:
-  explicit EventsMessage(const WatchResponse& head) : bytes_(head.SerializeAsString()) {}
-
-  void Add(const etcd::SharedEvent& event) {
-    bytes_.push_back(kEventsTag);
+Rope EncodeEvents(const WatchResponse& head, std::span<const etcd::SharedEvent> events) {
+  Rope message;
+  std::string bytes = head.SerializeAsString();
+  for (const etcd::SharedEvent& event : events) {
+    bytes.push_back(kEventsTag);
+    PutVarint(bytes, event->size());
     if (event->size() < kSharedBytesMin) {
-      PutString(bytes_, *event);
-      return;
+      bytes += *event;
+    } else {
+      message.Append(Rope(std::exchange(bytes, {})));
+      message.AppendShared(event);
     }
-    PutVarint(bytes_, event->size());
-    Cut();
-    message_.AppendShared(event);
   }
-  Rope Take() {
-    Cut();
-    return std::move(message_);
-  }
-
- private:
-  void Cut() { message_.Append(Rope(std::exchange(bytes_, {}))); }
-
-  std::string bytes_;
-  Rope message_;
-};
+  message.Append(Rope(std::move(bytes)));
+  return message;
+}
 
 }  // namespace
 
@@ -106,8 +98,6 @@ bool WatchStream::ReceiveRefused(const RpcStatus& status) {
   return true;
 }
 
-void WatchStream::Say(WatchResponse& response) { outbox_->Put(Encode(response)); }
-
 void WatchStream::Refuse(const std::string& why) {
   WatchResponse response;
   node_.Fill(*response.mutable_header());
@@ -115,7 +105,7 @@ void WatchStream::Refuse(const std::string& why) {
   response.set_created(true);
   response.set_canceled(true);
   response.set_cancel_reason(why);
-  Say(response);
+  outbox_->Put(Encode(response));
 }
 
 // The server picks the ID if the request's is 0. Returns nullopt for a duplicate ID.
@@ -156,7 +146,7 @@ void WatchStream::Create(const etcdserverpb::WatchRequest& asked, std::uint64_t 
   node_.Fill(*response.mutable_header(), revision);
   response.set_watch_id(*id);
   response.set_created(true);
-  Say(response);
+  outbox_->Put(Encode(response));
   etcd::WatcherPointer watcher =
       node_.hub.Add(shared_from_this(), RequestOf(request, *id, revision));
   MutexLock lock(mutex_);
@@ -181,23 +171,18 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
   response.set_watch_id(id);
   response.set_canceled(true);
   response.set_cancel_reason(why);
-  Say(response);
+  outbox_->Put(Encode(response));
 }
 
 // Users and roles may have changed since the watch was made.
 bool WatchStream::IsStillPermitted(Watch& watch) const {
   const AccessGuard& guard = node_.node.guard;
   const std::uint64_t revision = guard.revision();
-  if (revision != watch.permitted_at) {
-    if (!guard
-             .CheckNow({.method = Method::kEtcdWatch,
-                        .credentials = credentials_,
-                        .request = *watch.request})
-             .ok()) {
-      return false;
-    }
-    watch.permitted_at = revision;
+  if (revision != watch.permitted_at &&
+      !guard.CheckNow({Method::kEtcdWatch, credentials_, *watch.request}).ok()) {
+    return false;
   }
+  watch.permitted_at = revision;
   return true;
 }
 
@@ -215,13 +200,9 @@ void WatchStream::AskProgress() {
 }
 
 void WatchStream::Leave() {
-  std::map<std::int64_t, Watch> watches;
-  {
-    MutexLock lock(mutex_);
-    has_left_ = true;
-    watches = std::exchange(watches_, {});
-  }
-  for (const auto& [id, watch] : watches) {
+  MutexLock lock(mutex_);
+  has_left_ = true;
+  for (const auto& [id, watch] : std::exchange(watches_, {})) {
     if (watch.watcher != nullptr) {
       node_.hub.Remove(*watch.watcher);
     }
@@ -248,26 +229,21 @@ void WatchStream::Take(etcd::WatchNotification news) {
     head.set_canceled(true);
     head.set_compact_revision(static_cast<std::int64_t>(news.compacted));
     watches_.erase(watch);
-    return Say(head);
+    return outbox_->Put(Encode(head));
   }
   if (news.events.empty()) {
-    return Say(head);
+    return outbox_->Put(Encode(head));
   }
   const bool may_fragment = watch->second.request->create_request().fragment();
-  WatchResponse part = head;
-  part.set_fragment(true);
-  for (std::size_t next = 0; next < news.events.size();) {
-    std::size_t end = next;
-    std::size_t bytes = 0;
-    while (end < news.events.size() &&
-           (!may_fragment || end == next || bytes + news.events[end]->size() < kFragmentBytesMax)) {
-      bytes += news.events[end++]->size();
+  for (std::span<const etcd::SharedEvent> rest = news.events; !rest.empty();) {
+    std::size_t count = may_fragment ? 1 : rest.size();
+    std::size_t bytes = rest.front()->size();
+    while (count < rest.size() && bytes + rest[count]->size() < kFragmentBytesMax) {
+      bytes += rest[count++]->size();
     }
-    EventsMessage message(end < news.events.size() ? part : head);
-    for (; next < end; ++next) {
-      message.Add(news.events[next]);
-    }
-    outbox_->Put(message.Take());
+    head.set_fragment(count < rest.size());
+    outbox_->Put(EncodeEvents(head, rest.first(count)));
+    rest = rest.subspan(count);
   }
 }
 

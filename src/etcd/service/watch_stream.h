@@ -47,7 +47,6 @@ class WatchStream final : public StreamHandler,
   void Refuse(const std::string& why);
   void Cancel(std::int64_t id, const std::string& why = {}) FIRN_REQUIRES(mutex_);
   void AskProgress() FIRN_EXCLUDES(mutex_);
-  void Say(etcdserverpb::WatchResponse& response);
 
   EtcdNode& node_;
   const Credentials credentials_;
