@@ -40,33 +40,33 @@ std::string SubjectOf(const etcd::ChangeAuth& change) {
   return std::string(change.name) + (names_role ? ": " + std::string(change.text) : "");
 }
 
-// `change` must point into the request or `held`. `revision` is the auth revision at which it was
-// authorized, by default the one at which the call was admitted.
+// `change` must point into the request or `storage`. `revision` is the auth revision at which it
+// was authorized, by default the one at which the call was admitted.
 template <typename Response>
 // NOLINTNEXTLINE(readability-function-size): the last two parameters are optional.
-void Change(EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
-            Response& response, const std::shared_ptr<const std::string>& held = nullptr,
+void Change(EtcdNode& node, CallContext& call, const etcd::ChangeAuth& change, Response& response,
+            const std::shared_ptr<const std::string>& storage = nullptr,
             std::optional<std::uint64_t> revision = std::nullopt) {
-  Submit(node, exchange, change, revision.value_or(exchange.access().revision()),
-         [&node, &exchange, &response, held, method = MethodOf(change.kind),
+  Submit(node, call, change, revision.value_or(call.access().revision()),
+         [&node, &call, &response, storage, method = MethodOf(change.kind),
           subject = SubjectOf(change)](const EtcdOutcome& outcome) {
            if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
-             return exchange.Restart();
+             return call.Restart();
            }
-           node.Fill(*response.mutable_header(), outcome.result.revision);
+           node.FillHeader(*response.mutable_header(), outcome.result.revision);
            if (outcome.status.ok()) {
-             node.node.access_log.NoteChange(method, exchange.access().user(),
-                                             exchange.GetCredentials().address, subject);
+             node.server.access_log.NoteChange(method, call.access().user(),
+                                               call.GetCredentials().address, subject);
            }
-           exchange.End(outcome.status);
+           call.End(outcome.status);
          });
 }
 
 // Runs `task` on a password thread after a linearizable read, so users and roles are current.
-void RunWhenFresh(EtcdNode& node, CallContext& exchange, PasswordWork::Task task) {
-  node.node.replica.Read([&node, &exchange, task = std::move(task)](CommandStatus read) {
-    exchange.Post([&node, &exchange, task, read] {
-      read == CommandStatus::kDone ? node.passwords.Run(task) : exchange.End(EtcdStatusOf(read));
+void RunWhenFresh(EtcdNode& node, CallContext& call, PasswordWorkers::Task task) {
+  node.server.replica.Read([&node, &call, task = std::move(task)](CommandStatus read) {
+    call.Post([&node, &call, task, read] {
+      read == CommandStatus::kDone ? node.passwords.Run(task) : call.End(EtcdStatusOf(read));
     });
   });
 }
@@ -89,83 +89,83 @@ std::string HashFor(const etcd::ChangeAuth& change, const etcd::AuthState& state
 // `change.text` is the password. Users may change during hashing, so the caller is authorized again
 // afterwards.
 template <typename Response>
-void ChangePassword(EtcdNode& node, CallContext& exchange, const etcd::ChangeAuth& change,
+void ChangePassword(EtcdNode& node, CallContext& call, const etcd::ChangeAuth& change,
                     Response& response) {
-  if (const std::string_view why = WhyUnusable(change.text); !why.empty()) {
-    return exchange.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
+  if (const std::string_view why = ValidatePassword(change.text); !why.empty()) {
+    return call.End({RpcCode::kInvalidArgument, "etcdserver: " + std::string(why)});
   }
-  RunWhenFresh(node, exchange, [&node, &exchange, change, &response](const RpcStatus& turn) {
-    const auto state = node.node.access.State();
-    if (!turn.ok() || !state) {
-      return exchange.End(turn.ok() ? EtcdStatusOf(state.error()) : turn);
+  RunWhenFresh(node, call, [&node, &call, change, &response](const RpcStatus& status) {
+    const auto state = node.server.access.State();
+    if (!status.ok() || !state) {
+      return call.End(status.ok() ? EtcdStatusOf(state.error()) : status);
     }
     const auto hash = std::make_shared<const std::string>(HashFor(change, **state));
-    const Result<Access> access = node.node.access.Identify(exchange.GetCredentials());
+    const Result<Access> access = node.server.access.Identify(call.GetCredentials());
     if (!access || access->MayAdminister() != Access::Denial::kNone) {
-      return exchange.Post([&exchange] { exchange.Restart(); });  // Reports the denial.
+      return call.Post([&call] { call.Restart(); });  // Reports the denial.
     }
-    Change(node, exchange, {.kind = change.kind, .name = change.name, .text = *hash}, response,
-           hash, access->revision());
+    Change(node, call, {.kind = change.kind, .name = change.name, .text = *hash}, response, hash,
+           access->revision());
   });
 }
 
 // --- Logging in.
 
 // Runs on a password thread.
-void LogIn(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthenticateRequest& request,
+void LogIn(EtcdNode& node, CallContext& call, const etcdserverpb::AuthenticateRequest& request,
            etcdserverpb::AuthenticateResponse& response) {
-  const auto state = node.node.access.State();
+  const auto state = node.server.access.State();
   if (!state) {
-    return exchange.End(EtcdStatusOf(state.error()));
+    return call.End(EtcdStatusOf(state.error()));
   }
-  const std::string address = exchange.GetCredentials().address;
+  const std::string address = call.GetCredentials().address;
   const auto user = (*state)->users.find(request.name());
   const bool is_known = user != (*state)->users.end();
   const std::string hash = is_known ? user->second.password_hash : "";
-  if (!IsPassword(request.password(), hash)) {
+  if (!CheckPassword(request.password(), hash)) {
     node.throttle.NoteFailure(request.name(), address);
-    node.node.access_log.NoteLogin(request.name(), address, false);
-    return exchange.End(is_known && hash.empty() ? kErrNoPasswordUser : kErrAuthFailed);
+    node.server.access_log.NoteLogin(request.name(), address, false);
+    return call.End(is_known && hash.empty() ? kErrNoPasswordUser : kErrAuthFailed);
   }
-  const Result<std::string> token = node.node.access.IssueToken(**state, request.name());
+  const Result<std::string> token = node.server.access.IssueToken(**state, request.name());
   if (!token) {
-    return exchange.End(EtcdStatusOf(token.error()));
+    return call.End(EtcdStatusOf(token.error()));
   }
-  node.node.access_log.NoteLogin(request.name(), address, true);
-  node.Fill(*response.mutable_header());
+  node.server.access_log.NoteLogin(request.name(), address, true);
+  node.FillHeader(*response.mutable_header());
   response.set_token(*token);
-  exchange.End(RpcStatus{});
+  call.End(RpcStatus{});
 }
 
 // Also runs on a password thread, so that the first failures of a burst throttle the rest.
-void LogInWhenDue(EtcdNode& node, CallContext& exchange,
+void LogInWhenDue(EtcdNode& node, CallContext& call,
                   const etcdserverpb::AuthenticateRequest& request,
                   etcdserverpb::AuthenticateResponse& response) {
-  const std::string address = exchange.GetCredentials().address;
+  const std::string address = call.GetCredentials().address;
   const std::optional<std::chrono::nanoseconds> delay =
       node.throttle.Reserve(request.name(), address);
   if (!delay) {
-    node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(), address,
-                                     refusal_reason::kTooManyFailedLogins);
-    return exchange.End({RpcCode::kResourceExhausted,
-                         "etcdserver: too many requests: logins from this address have failed, and "
-                         "others of it wait already; try again later"});
+    node.server.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(), address,
+                                       refusal_reason::kTooManyFailedLogins);
+    return call.End({RpcCode::kResourceExhausted,
+                     "etcdserver: too many requests: logins from this address have failed, and "
+                     "others of it wait already; try again later"});
   }
   if (delay->count() == 0) {
-    return LogIn(node, exchange, request, response);
+    return LogIn(node, call, request, response);
   }
-  node.passwords.RunAfter(*delay, [&node, &exchange, &request, &response](const RpcStatus& turn) {
-    turn.ok() ? LogIn(node, exchange, request, response) : exchange.End(turn);
+  node.passwords.RunAfter(*delay, [&node, &call, &request, &response](const RpcStatus& status) {
+    status.ok() ? LogIn(node, call, request, response) : call.End(status);
   });
 }
 
 // Responds from a linearizable read of users and roles.
 template <typename Response>
-void Show(EtcdNode& node, CallContext& exchange, Response& response,
-          const std::function<RpcStatus(const etcd::AuthState&)>& show) {
-  ReadAndEnd(node, exchange, *response.mutable_header(), [&node, show] {
-    const auto state = node.node.access.State();
-    return state ? show(**state) : EtcdStatusOf(state.error());
+void ReadAuthAndEnd(EtcdNode& node, CallContext& call, Response& response,
+                    const std::function<RpcStatus(const etcd::AuthState&)>& build) {
+  ReadAndEnd(node, call, *response.mutable_header(), [&node, build] {
+    const auto state = node.server.access.State();
+    return state ? build(**state) : EtcdStatusOf(state.error());
   });
 }
 
@@ -176,74 +176,72 @@ bool IsRange(std::string_view key, std::string_view end) {
 
 }  // namespace
 
-void AnswerAuthEnable(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthEnableRequest&,
+void AnswerAuthEnable(EtcdNode& node, CallContext& call, const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
-  node.node.workers.Post([&node, &exchange, &response] {
-    node.node.level.Raise();  // Signs even the first tokens, if all members support it.
+  node.server.workers.Post([&node, &call, &response] {
+    node.server.level.Raise();  // Signs even the first tokens, if all members support it.
     const auto nonce = std::make_shared<const std::string>(RandomBytes(kNonceBytes));
-    Change(node, exchange, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
+    Change(node, call, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
   });
 }
 
-void AnswerAuthDisable(EtcdNode& node, CallContext& exchange,
-                       const etcdserverpb::AuthDisableRequest&,
+void AnswerAuthDisable(EtcdNode& node, CallContext& call, const etcdserverpb::AuthDisableRequest&,
                        etcdserverpb::AuthDisableResponse& response) {
-  Change(node, exchange, {.kind = Kind::kDisable}, response);
+  Change(node, call, {.kind = Kind::kDisable}, response);
 }
 
-void AnswerAuthStatus(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthStatusRequest&,
+void AnswerAuthStatus(EtcdNode& node, CallContext& call, const etcdserverpb::AuthStatusRequest&,
                       etcdserverpb::AuthStatusResponse& response) {
-  const etcd::StoreState state = node.node.replica.etcd().state;
-  node.Fill(*response.mutable_header(), state.revision);
+  const etcd::StoreState state = node.server.replica.etcd().state;
+  node.FillHeader(*response.mutable_header(), state.revision);
   response.set_enabled(state.auth_enabled);
   response.set_authrevision(state.auth_revision);
-  exchange.End(RpcStatus{});
+  call.End(RpcStatus{});
 }
 
-void AnswerAuthenticate(EtcdNode& node, CallContext& exchange,
+void AnswerAuthenticate(EtcdNode& node, CallContext& call,
                         const etcdserverpb::AuthenticateRequest& request,
                         etcdserverpb::AuthenticateResponse& response) {
-  RunWhenFresh(node, exchange, [&node, &exchange, &request, &response](const RpcStatus& turn) {
-    if (turn.ok()) {
-      return node.node.access.is_on() ? LogInWhenDue(node, exchange, request, response)
-                                      : exchange.End(kErrAuthNotEnabled);
+  RunWhenFresh(node, call, [&node, &call, &request, &response](const RpcStatus& status) {
+    if (status.ok()) {
+      return node.server.access.is_on() ? LogInWhenDue(node, call, request, response)
+                                        : call.End(kErrAuthNotEnabled);
     }
-    node.node.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(),
-                                     exchange.GetCredentials().address,
-                                     refusal_reason::kOverloaded);
-    exchange.End(turn);
+    node.server.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(),
+                                       call.GetCredentials().address, refusal_reason::kOverloaded);
+    call.End(status);
   });
 }
 
 // --- Users.
 
-void AnswerUserAdd(EtcdNode& node, CallContext& exchange,
+void AnswerUserAdd(EtcdNode& node, CallContext& call,
                    const etcdserverpb::AuthUserAddRequest& request,
                    etcdserverpb::AuthUserAddResponse& response) {
   if (request.name().empty()) {
-    return exchange.End(kErrEmptyUser);
+    return call.End(kErrEmptyUser);
   }
   if (request.options().no_password()) {
-    return Change(node, exchange, {.kind = Kind::kAddUser, .name = request.name()}, response);
+    return Change(node, call, {.kind = Kind::kAddUser, .name = request.name()}, response);
   }
-  ChangePassword(node, exchange,
+  ChangePassword(node, call,
                  {.kind = Kind::kAddUser, .name = request.name(), .text = request.password()},
                  response);
 }
 
-void AnswerUserChangePassword(EtcdNode& node, CallContext& exchange,
+void AnswerUserChangePassword(EtcdNode& node, CallContext& call,
                               const etcdserverpb::AuthUserChangePasswordRequest& request,
                               etcdserverpb::AuthUserChangePasswordResponse& response) {
   ChangePassword(
-      node, exchange,
+      node, call,
       {.kind = Kind::kChangePassword, .name = request.name(), .text = request.password()},
       response);
 }
 
-void AnswerUserGet(EtcdNode& node, CallContext& exchange,
+void AnswerUserGet(EtcdNode& node, CallContext& call,
                    const etcdserverpb::AuthUserGetRequest& request,
                    etcdserverpb::AuthUserGetResponse& response) {
-  Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(node, call, response, [&request, &response](const etcd::AuthState& state) {
     const auto user = state.users.find(request.name());
     if (user == state.users.end()) {
       return StatusOf(etcd::TxnError::kUserNotFound);
@@ -253,9 +251,9 @@ void AnswerUserGet(EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerUserList(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthUserListRequest&,
+void AnswerUserList(EtcdNode& node, CallContext& call, const etcdserverpb::AuthUserListRequest&,
                     etcdserverpb::AuthUserListResponse& response) {
-  Show(node, exchange, response, [&response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(node, call, response, [&response](const etcd::AuthState& state) {
     for (const auto& [name, user] : state.users) {
       response.add_users(name);
     }
@@ -263,41 +261,41 @@ void AnswerUserList(EtcdNode& node, CallContext& exchange, const etcdserverpb::A
   });
 }
 
-void AnswerUserDelete(EtcdNode& node, CallContext& exchange,
+void AnswerUserDelete(EtcdNode& node, CallContext& call,
                       const etcdserverpb::AuthUserDeleteRequest& request,
                       etcdserverpb::AuthUserDeleteResponse& response) {
-  Change(node, exchange, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
+  Change(node, call, {.kind = Kind::kDeleteUser, .name = request.name()}, response);
 }
 
-void AnswerUserGrantRole(EtcdNode& node, CallContext& exchange,
+void AnswerUserGrantRole(EtcdNode& node, CallContext& call,
                          const etcdserverpb::AuthUserGrantRoleRequest& request,
                          etcdserverpb::AuthUserGrantRoleResponse& response) {
-  Change(node, exchange, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
+  Change(node, call, {.kind = Kind::kGrantRole, .name = request.user(), .text = request.role()},
          response);
 }
 
-void AnswerUserRevokeRole(EtcdNode& node, CallContext& exchange,
+void AnswerUserRevokeRole(EtcdNode& node, CallContext& call,
                           const etcdserverpb::AuthUserRevokeRoleRequest& request,
                           etcdserverpb::AuthUserRevokeRoleResponse& response) {
-  Change(node, exchange,
-         {.kind = Kind::kRevokeRole, .name = request.name(), .text = request.role()}, response);
+  Change(node, call, {.kind = Kind::kRevokeRole, .name = request.name(), .text = request.role()},
+         response);
 }
 
 // --- Roles.
 
-void AnswerRoleAdd(EtcdNode& node, CallContext& exchange,
+void AnswerRoleAdd(EtcdNode& node, CallContext& call,
                    const etcdserverpb::AuthRoleAddRequest& request,
                    etcdserverpb::AuthRoleAddResponse& response) {
   if (request.name().empty()) {
-    return exchange.End(kErrEmptyRole);
+    return call.End(kErrEmptyRole);
   }
-  Change(node, exchange, {.kind = Kind::kAddRole, .name = request.name()}, response);
+  Change(node, call, {.kind = Kind::kAddRole, .name = request.name()}, response);
 }
 
-void AnswerRoleGet(EtcdNode& node, CallContext& exchange,
+void AnswerRoleGet(EtcdNode& node, CallContext& call,
                    const etcdserverpb::AuthRoleGetRequest& request,
                    etcdserverpb::AuthRoleGetResponse& response) {
-  Show(node, exchange, response, [&request, &response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(node, call, response, [&request, &response](const etcd::AuthState& state) {
     const auto role = state.roles.find(request.role());
     if (role == state.roles.end()) {
       return StatusOf(etcd::TxnError::kRoleNotFound);
@@ -314,9 +312,9 @@ void AnswerRoleGet(EtcdNode& node, CallContext& exchange,
   });
 }
 
-void AnswerRoleList(EtcdNode& node, CallContext& exchange, const etcdserverpb::AuthRoleListRequest&,
+void AnswerRoleList(EtcdNode& node, CallContext& call, const etcdserverpb::AuthRoleListRequest&,
                     etcdserverpb::AuthRoleListResponse& response) {
-  Show(node, exchange, response, [&response](const etcd::AuthState& state) {
+  ReadAuthAndEnd(node, call, response, [&response](const etcd::AuthState& state) {
     for (const auto& [name, role] : state.roles) {
       response.add_roles(name);
     }
@@ -324,23 +322,23 @@ void AnswerRoleList(EtcdNode& node, CallContext& exchange, const etcdserverpb::A
   });
 }
 
-void AnswerRoleDelete(EtcdNode& node, CallContext& exchange,
+void AnswerRoleDelete(EtcdNode& node, CallContext& call,
                       const etcdserverpb::AuthRoleDeleteRequest& request,
                       etcdserverpb::AuthRoleDeleteResponse& response) {
-  Change(node, exchange, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
+  Change(node, call, {.kind = Kind::kDeleteRole, .name = request.role()}, response);
 }
 
-void AnswerRoleGrantPermission(EtcdNode& node, CallContext& exchange,
+void AnswerRoleGrantPermission(EtcdNode& node, CallContext& call,
                                const etcdserverpb::AuthRoleGrantPermissionRequest& request,
                                etcdserverpb::AuthRoleGrantPermissionResponse& response) {
   const authpb::Permission& permission = request.perm();
   if (!request.has_perm() || !authpb::Permission::Type_IsValid(permission.permtype())) {
-    return exchange.End(kErrNoPermissionGiven);
+    return call.End(kErrNoPermissionGiven);
   }
   if (!IsRange(permission.key(), permission.range_end())) {
-    return exchange.End(StatusOf(etcd::TxnError::kInvalidAuthChange));
+    return call.End(StatusOf(etcd::TxnError::kInvalidAuthChange));
   }
-  Change(node, exchange,
+  Change(node, call,
          {.kind = Kind::kGrantPermission,
           .name = request.name(),
           .keys = {.key = permission.key(), .end = permission.range_end()},
@@ -348,10 +346,10 @@ void AnswerRoleGrantPermission(EtcdNode& node, CallContext& exchange,
          response);
 }
 
-void AnswerRoleRevokePermission(EtcdNode& node, CallContext& exchange,
+void AnswerRoleRevokePermission(EtcdNode& node, CallContext& call,
                                 const etcdserverpb::AuthRoleRevokePermissionRequest& request,
                                 etcdserverpb::AuthRoleRevokePermissionResponse& response) {
-  Change(node, exchange,
+  Change(node, call,
          {.kind = Kind::kRevokePermission,
           .name = request.role(),
           .keys = {.key = request.key(), .end = request.range_end()}},

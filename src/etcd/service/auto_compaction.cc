@@ -23,13 +23,13 @@ std::optional<std::uint64_t> AutoCompaction::Next(std::chrono::nanoseconds now,
   if (retention_.time.count() == 0) {
     return std::nullopt;
   }
-  if (sequences_.empty() || now - sequences_.back().at >= retention_.time / kParts) {
-    sequences_.push_back({.at = now, .revision = revision});
+  if (samples_.empty() || now - samples_.back().at >= retention_.time / kParts) {
+    samples_.push_back({.at = now, .revision = revision});
   }
   std::optional<std::uint64_t> old;
-  while (now - sequences_.front().at >= retention_.time) {
-    old = sequences_.front().revision;
-    sequences_.pop_front();
+  while (now - samples_.front().at >= retention_.time) {
+    old = samples_.front().revision;
+    samples_.pop_front();
   }
   return old && *old > done && *old > 1 ? old : std::nullopt;
 }

@@ -27,13 +27,13 @@ class AutoCompaction {
                                     std::int64_t compacted);
 
  private:
-  struct Moment {
+  struct Sample {
     std::chrono::nanoseconds at{0};
     std::uint64_t revision = 0;
   };
 
   const EtcdRetention retention_;
-  std::deque<Moment> sequences_;  // Samples within the retention period.
+  std::deque<Sample> samples_;  // Samples within the retention period.
 };
 
 }  // namespace firn::server

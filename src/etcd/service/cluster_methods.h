@@ -8,19 +8,19 @@
 
 namespace firn::server {
 
-void AnswerMemberList(EtcdNode& node, CallContext& exchange,
+void AnswerMemberList(EtcdNode& node, CallContext& call,
                       const etcdserverpb::MemberListRequest& request,
                       etcdserverpb::MemberListResponse& response);
-void AnswerMemberAdd(EtcdNode& node, CallContext& exchange,
+void AnswerMemberAdd(EtcdNode& node, CallContext& call,
                      const etcdserverpb::MemberAddRequest& request,
                      etcdserverpb::MemberAddResponse& response);
-void AnswerMemberUpdate(EtcdNode& node, CallContext& exchange,
+void AnswerMemberUpdate(EtcdNode& node, CallContext& call,
                         const etcdserverpb::MemberUpdateRequest& request,
                         etcdserverpb::MemberUpdateResponse& response);
-void AnswerMemberRemove(EtcdNode& node, CallContext& exchange,
+void AnswerMemberRemove(EtcdNode& node, CallContext& call,
                         const etcdserverpb::MemberRemoveRequest& request,
                         etcdserverpb::MemberRemoveResponse& response);
-void AnswerMemberPromote(EtcdNode& node, CallContext& exchange,
+void AnswerMemberPromote(EtcdNode& node, CallContext& call,
                          const etcdserverpb::MemberPromoteRequest& request,
                          etcdserverpb::MemberPromoteResponse& response);
 

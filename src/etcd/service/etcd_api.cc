@@ -16,7 +16,7 @@ namespace {
 // Watches are long-lived, and one connection carries thousands of them.
 constexpr int kStreamsMax = 1'000'000;
 // Time for clients to receive GOAWAY.
-constexpr std::chrono::milliseconds kGoodbye{50};
+constexpr std::chrono::milliseconds kGoAwayDelay{50};
 constexpr int kConnectionsMax = 10'000;
 // gRPC clients leave this many connections to health probes and metrics.
 constexpr int kHttpReserve = 64;
@@ -38,7 +38,7 @@ etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
                     .history = std::make_shared<const EtcdHistory>(std::move(now.engine)),
                     .state = now.state};
               },
-          .encode = EncodeForWire,
+          .encode = EncodeWatchEvent,
           .progress_interval = setup.progress_interval,
           .on_error =
               [](const Error& error) {
@@ -52,26 +52,26 @@ etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
 EtcdApi::EtcdApi(Setup setup)
     : setup_(std::move(setup)),
       compaction_(setup_.retention),
-      node_{.node = setup_.node,
+      node_{.server = setup_.node,
             .change_at_leader = setup_.change_at_leader,
             .snapshot_directory = setup_.directory,
             .hub = etcd::WatchHub(HubOf(setup_)),
             .ids = LeaseIds(setup_.seed),
             .streams = OpenStreams(setup_.node.clock),
             .throttle = LoginThrottle(setup_.node.clock),
-            .passwords = PasswordWork(setup_.node.clock, setup_.server.loops)},
+            .passwords = PasswordWorkers(setup_.node.clock, setup_.server.loops)},
       methods_(node_),
       gateway_(node_, methods_, gate_, setup_.render_metrics) {}
 
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
-  api->DeleteLeftFiles();
+  api->DeleteStaleSnapshots();
   FIRN_TRY(api->Listen());
   return api;
 }
 
 // Deletes snapshot files left behind by a crash.
-void EtcdApi::DeleteLeftFiles() const {
+void EtcdApi::DeleteStaleSnapshots() const {
   const std::shared_ptr<FileSystem> files = setup_.node.replica.engine()->files();
   const Result<std::vector<std::string>> names = files->List(setup_.directory);
   for (const std::string& name : names ? *names : std::vector<std::string>()) {
@@ -148,7 +148,7 @@ void EtcdApi::StopAccepting() {
 // connection and be cancelled permanently.
 void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
   const TimerId ending =
-      setup_.scheduler->Every(kGoodbye, [this] { node_.streams.EndAll(kErrStopped); });
+      setup_.scheduler->Every(kGoAwayDelay, [this] { node_.streams.EndAll(kErrStopped); });
   port_->server().Shutdown(drain);
   setup_.scheduler->Cancel(ending);
 }
@@ -159,8 +159,8 @@ void EtcdApi::Poll(bool serves) {
   node_.passwords.Poll();
   node_.streams.NoteLeader(setup_.node.replica.etcd().leader.value != 0);
   CompactWhenDue();
-  if (serves && !is_introduced_ && !is_introducing_.exchange(true)) {
-    Introduce();
+  if (serves && !is_published_ && !is_publishing_.exchange(true)) {
+    Publish();
   }
 }
 
@@ -178,14 +178,14 @@ void EtcdApi::CompactWhenDue() {
 }
 
 // Runs on every start, because the name or URL may have changed.
-void EtcdApi::Introduce() {
+void EtcdApi::Publish() {
   const auto command = std::make_shared<const std::string>(etcd::Encode(
       etcd::Introduce{.node = setup_.node.id().value,
                       .member = {.name = setup_.name, .client_url = setup_.client_url}}));
   setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
                              [this, command](const CommandReply& reply) {
-                               is_introduced_ = reply.status == CommandStatus::kDone;
-                               is_introducing_ = false;
+                               is_published_ = reply.status == CommandStatus::kDone;
+                               is_publishing_ = false;
                              });
 }
 

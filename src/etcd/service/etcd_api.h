@@ -58,10 +58,10 @@ class EtcdApi {
 
  private:
   explicit EtcdApi(Setup setup);
-  void DeleteLeftFiles() const;
+  void DeleteStaleSnapshots() const;
   Result<void> Listen();
   void ServeGrpc(std::shared_ptr<AcceptedSocket> socket);
-  void Introduce();
+  void Publish();
   void CompactWhenDue();
 
   Setup setup_;
@@ -74,8 +74,8 @@ class EtcdApi {
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<ConnectionMux> mux_;
   // Whether this node has published its client URL.
-  std::atomic<bool> is_introduced_{false};
-  std::atomic<bool> is_introducing_{false};
+  std::atomic<bool> is_published_{false};
+  std::atomic<bool> is_publishing_{false};
 };
 
 }  // namespace firn::server

@@ -13,7 +13,7 @@ namespace firn::server {
 namespace {
 
 // etcd's default request timeout, which allows for two elections.
-constexpr std::chrono::seconds kPatience{7};
+constexpr std::chrono::seconds kRequestTimeout{7};
 // Outlasts a leadership transfer, during which proposals are rejected.
 constexpr std::chrono::seconds kTransferRetryTimeout{2};
 
@@ -22,7 +22,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   using Then = std::function<void(const EtcdOutcome&)>;
 
   Submission(EtcdNode& node, TaskRunner& runner, std::string command, Then then)
-      : node_(node.node),
+      : node_(node.server),
         runner_(runner),
         command_(std::move(command)),
         then_(std::move(then)),
@@ -31,7 +31,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   void Start() {
     node_.replica.Submit(
         {.kind = Command::Kind::kEtcd, .operations = command_}, true,
-        [own = shared_from_this()](const CommandReply& reply) { own->Take(reply); });
+        [self = shared_from_this()](const CommandReply& reply) { self->Take(reply); });
   }
 
  private:
@@ -41,13 +41,13 @@ class Submission : public std::enable_shared_from_this<Submission> {
         node_.clock.Now() < began_ + RetryTimeoutFor(reply.status)) {
       return AwaitLeader();
     }
-    runner_.Post([own = shared_from_this(), reply] { own->End(reply); });
+    runner_.Post([self = shared_from_this(), reply] { self->End(reply); });
   }
 
   // How long to retry. Only commands that were definitely not applied are retried.
   static std::chrono::nanoseconds RetryTimeoutFor(CommandStatus status) {
     switch (status) {
-      case CommandStatus::kNotLeader: return kPatience;
+      case CommandStatus::kNotLeader: return kRequestTimeout;
       case CommandStatus::kOverloaded: return kTransferRetryTimeout;
       default: return std::chrono::nanoseconds(0);
     }
@@ -57,8 +57,8 @@ class Submission : public std::enable_shared_from_this<Submission> {
   void AwaitLeader() {
     node_.status_watch.Await(
         {.holds = [](const ReplicaStatus& status) { return status.raft.leader.value != 0; },
-         .limit = began_ + kPatience - node_.clock.Now(),
-         .done = [own = shared_from_this()](bool, const ReplicaStatus&) { own->Start(); }});
+         .limit = began_ + kRequestTimeout - node_.clock.Now(),
+         .done = [self = shared_from_this()](bool, const ReplicaStatus&) { self->Start(); }});
   }
 
   void End(const CommandReply& reply) {
@@ -81,24 +81,24 @@ class Submission : public std::enable_shared_from_this<Submission> {
 
 }  // namespace
 
-void EtcdNode::Fill(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const {
-  header.set_cluster_id(node.replica.identity().cluster);
-  header.set_member_id(node.id().value);
+void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const {
+  header.set_cluster_id(server.replica.identity().cluster);
+  header.set_member_id(server.id().value);
   header.set_revision(static_cast<std::int64_t>(revision));
-  header.set_raft_term(node.replica.etcd().term.value);
+  header.set_raft_term(server.replica.etcd().term.value);
 }
 
-void EtcdNode::Fill(etcdserverpb::ResponseHeader& header) const {
-  Fill(header, node.replica.etcd().state.revision);
+void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header) const {
+  FillHeader(header, server.replica.etcd().state.revision);
 }
 
 void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then) {
   std::string bytes = etcd::Encode(command, auth_revision);
-  if (!node.node.availability.is_open()) {
+  if (!node.server.availability.is_open()) {
     return then({.status = kErrStopped});
   }
-  if (bytes.size() > node.node.limits.etcd_request_bytes_max) {
+  if (bytes.size() > node.server.limits.etcd_request_bytes_max) {
     return then({.status = kErrRequestTooLarge});
   }
   if (const std::size_t longest = etcd::LongestStoredKey(command);
@@ -111,45 +111,45 @@ void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
   std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
 }
 
-void Submit(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void Submit(EtcdNode& node, CallContext& call, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then) {
-  Submit(node, exchange, command, exchange.access().revision(),
-         [&exchange, then = std::move(then)](const EtcdOutcome& outcome) {
+  Submit(node, call, command, call.access().revision(),
+         [&call, then = std::move(then)](const EtcdOutcome& outcome) {
            if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
-             return exchange.Restart();
+             return call.Restart();
            }
            then(outcome);
          });
 }
 
-void SubmitAndEnd(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void SubmitAndEnd(EtcdNode& node, CallContext& call, const etcd::Command& command,
                   etcdserverpb::ResponseHeader& header) {
-  Submit(node, exchange, command, [&node, &exchange, &header](const EtcdOutcome& outcome) {
-    node.Fill(header, outcome.result.revision);
-    exchange.End(outcome.status);
+  Submit(node, call, command, [&node, &call, &header](const EtcdOutcome& outcome) {
+    node.FillHeader(header, outcome.result.revision);
+    call.End(outcome.status);
   });
 }
 
-void AwaitLinearizable(EtcdNode& node, CallContext& exchange, std::function<void()> then) {
-  if (exchange.is_fresh()) {
+void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> then) {
+  if (call.is_fresh()) {
     return then();
   }
-  node.node.replica.Read([&exchange, then = std::move(then)](CommandStatus status) {
-    exchange.Post([&exchange, then, status] {
-      if (exchange.NeedsRestart()) {
-        return exchange.Restart();
+  node.server.replica.Read([&call, then = std::move(then)](CommandStatus status) {
+    call.Post([&call, then, status] {
+      if (call.NeedsRestart()) {
+        return call.Restart();
       }
-      status == CommandStatus::kDone ? then() : exchange.End(EtcdStatusOf(status));
+      status == CommandStatus::kDone ? then() : call.End(EtcdStatusOf(status));
     });
   });
 }
 
-void ReadAndEnd(EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
+void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader& header,
                 std::function<RpcStatus()> read) {
-  AwaitLinearizable(node, exchange, [&node, &exchange, &header, read = std::move(read)] {
-    node.node.workers.Post([&node, &exchange, &header, read] {
-      node.Fill(header);
-      exchange.End(read());
+  AwaitLinearizable(node, call, [&node, &call, &header, read = std::move(read)] {
+    node.server.workers.Post([&node, &call, &header, read] {
+      node.FillHeader(header);
+      call.End(read());
     });
   });
 }
@@ -157,15 +157,15 @@ void ReadAndEnd(EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHea
 void AskLease(EtcdNode& node, const etcd::AskLease& question,
               std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) {
   const auto command = std::make_shared<const std::string>(etcd::Encode(question));
-  node.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-                           [command, then = std::move(then)](const CommandReply& reply) {
-                             const Result<etcd::LeaseAnswer> answer =
-                                 reply.status == CommandStatus::kDone
-                                     ? etcd::DecodeLeaseAnswer(reply.outcome.details)
-                                     : Result<etcd::LeaseAnswer>(etcd::LeaseAnswer());
-                             then(answer ? reply.status : CommandStatus::kUnknown,
-                                  answer ? *answer : etcd::LeaseAnswer());
-                           });
+  node.server.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                             [command, then = std::move(then)](const CommandReply& reply) {
+                               const Result<etcd::LeaseAnswer> answer =
+                                   reply.status == CommandStatus::kDone
+                                       ? etcd::DecodeLeaseAnswer(reply.outcome.details)
+                                       : Result<etcd::LeaseAnswer>(etcd::LeaseAnswer());
+                               then(answer ? reply.status : CommandStatus::kUnknown,
+                                    answer ? *answer : etcd::LeaseAnswer());
+                             });
 }
 
 // --- Open streams.

@@ -121,7 +121,7 @@ class LeaseIds {
 };
 
 struct EtcdNode {
-  const ServiceContext& node;
+  const ServiceContext& server;
   // Forwards a membership change to the leader. Blocks.
   const std::function<Result<void>(const MembershipRequest&)> change_at_leader;
   const std::string snapshot_directory;  // Where snapshots are written before they are sent.
@@ -130,12 +130,12 @@ struct EtcdNode {
   OpenStreams streams;
   PageCounts counts{};
   LoginThrottle throttle;
-  PasswordWork passwords;  // Destroyed first: its threads use the members above.
+  PasswordWorkers passwords;  // Destroyed first: its threads use the members above.
 
   // Sets the cluster ID, member ID, term and the given revision.
-  void Fill(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const;
+  void FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const;
   // Uses the current revision.
-  void Fill(etcdserverpb::ResponseHeader& header) const;
+  void FillHeader(etcdserverpb::ResponseHeader& header) const;
 };
 
 struct EtcdOutcome {
@@ -148,18 +148,18 @@ struct EtcdOutcome {
 void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
             std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then);
 // As above, but restarts the call if permissions have changed.
-void Submit(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void Submit(EtcdNode& node, CallContext& call, const etcd::Command& command,
             std::function<void(const EtcdOutcome&)> then);
 
 // As above, then fills `header` and ends the call with the command's status.
-void SubmitAndEnd(EtcdNode& node, CallContext& exchange, const etcd::Command& command,
+void SubmitAndEnd(EtcdNode& node, CallContext& call, const etcd::Command& command,
                   etcdserverpb::ResponseHeader& header);
 
 // Calls `then` on the call's thread once this node has applied all previously acknowledged writes.
 // Restarts the call instead if permissions have changed, and ends it if there is no quorum.
-void AwaitLinearizable(EtcdNode& node, CallContext& exchange, std::function<void()> then);
+void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> then);
 // As above, then runs `read` on a worker and ends the call with its status.
-void ReadAndEnd(EtcdNode& node, CallContext& exchange, etcdserverpb::ResponseHeader& header,
+void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader& header,
                 std::function<RpcStatus()> read);
 
 // Queries the leader about a lease. Thread-safe.
@@ -168,29 +168,29 @@ void AskLease(EtcdNode& node, const etcd::AskLease& question,
 
 // --- Conversion to protobuf.
 
-inline void FillPermission(const etcd::Permission& permission, authpb::Permission& shown) {
-  shown.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
-  shown.set_key(permission.key);
-  shown.set_range_end(permission.end);
+inline void FillPermission(const etcd::Permission& permission, authpb::Permission& proto) {
+  proto.set_permtype(static_cast<authpb::Permission::Type>(permission.kind));
+  proto.set_key(permission.key);
+  proto.set_range_end(permission.end);
 }
 
-inline void FillKey(const etcd::KeyValue& key, mvccpb::KeyValue& shown) {
-  shown.set_key(key.key.data(), key.key.size());
-  shown.set_create_revision(static_cast<std::int64_t>(key.row.create_revision));
-  shown.set_mod_revision(static_cast<std::int64_t>(key.row.mod_revision));
-  shown.set_version(static_cast<std::int64_t>(key.row.version));
-  shown.set_lease(static_cast<std::int64_t>(key.row.lease));
-  shown.set_value(key.value.data(), key.value.size());
+inline void FillKey(const etcd::KeyValue& key, mvccpb::KeyValue& proto) {
+  proto.set_key(key.key.data(), key.key.size());
+  proto.set_create_revision(static_cast<std::int64_t>(key.row.create_revision));
+  proto.set_mod_revision(static_cast<std::int64_t>(key.row.mod_revision));
+  proto.set_version(static_cast<std::int64_t>(key.row.version));
+  proto.set_lease(static_cast<std::int64_t>(key.row.lease));
+  proto.set_value(key.value.data(), key.value.size());
 }
 
-inline std::string EncodeForWire(const etcd::Event& event) {
-  mvccpb::Event shown;
-  shown.set_type(event.is_delete ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
-  FillKey(event.key, *shown.mutable_kv());
+inline std::string EncodeWatchEvent(const etcd::Event& event) {
+  mvccpb::Event proto;
+  proto.set_type(event.is_delete ? mvccpb::Event::DELETE : mvccpb::Event::PUT);
+  FillKey(event.key, *proto.mutable_kv());
   if (event.previous) {
-    FillKey(*event.previous, *shown.mutable_prev_kv());
+    FillKey(*event.previous, *proto.mutable_prev_kv());
   }
-  return shown.SerializeAsString();
+  return proto.SerializeAsString();
 }
 
 }  // namespace firn::server

@@ -153,18 +153,18 @@ class JsonGateway::Call : public Interface {
 };
 
 // One request and one response.
-class JsonGateway::Once final : public Call<CallContext>,
-                                public std::enable_shared_from_this<Once> {
+class JsonGateway::Unary final : public Call<CallContext>,
+                                 public std::enable_shared_from_this<Unary> {
  public:
   using Call::Call;
 
   void Begin() {
-    if (const RpcStatus parsed = FromJson(http_.body, *asked_); !parsed.ok()) {
+    if (const RpcStatus parsed = FromJson(http_.body, *message_); !parsed.ok()) {
       return writer_->Send(Failure(parsed));
     }
-    const std::shared_ptr<Once> held = shared_from_this();  // It may end before this returns.
+    const std::shared_ptr<Unary> held = shared_from_this();  // It may end before this returns.
     until_end_ = held;
-    handler_.answer(*this, *asked_, *response_);
+    handler_.answer(*this, *message_, *response_);
   }
 
   void Post(std::function<void()> task) override { gateway_.threads_.Post(std::move(task)); }
@@ -176,9 +176,9 @@ class JsonGateway::Once final : public Call<CallContext>,
   }
 
  private:
-  const std::unique_ptr<Message> asked_{handler_.request->New()};
+  const std::unique_ptr<Message> message_{handler_.request->New()};
   const std::unique_ptr<Message> response_{handler_.response->New()};
-  std::shared_ptr<Once> until_end_;
+  std::shared_ptr<Unary> until_end_;
 };
 
 // A streaming call. All requests arrive in one body, and responses may continue afterwards. One
@@ -199,7 +199,7 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
         return writer_->Send(Failure(parsed));
       }
     }
-    if (!handler_.answers_once) {
+    if (!handler_.has_single_response) {
       writer_->Begin({});
     }
     Listen();
@@ -269,7 +269,7 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
   }
 
   void SendOne(std::string json) {
-    if (handler_.answers_once) {
+    if (handler_.has_single_response) {
       writer_->Send({.body = std::move(json)});
       return Leave();
     }
@@ -277,7 +277,7 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
   }
 
   void End(const RpcStatus& status) {
-    if (handler_.answers_once) {
+    if (handler_.has_single_response) {
       writer_->Send(Failure(status));
     } else {
       writer_->Write(status.ok() ? "" : StreamFailure(status));
@@ -349,8 +349,8 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
           std::make_shared<Stream>(*this, *method, std::move(request), std::move(writer))));
     } else {
       threads_.Post(std::bind_front(
-          &Once::Begin,
-          std::make_shared<Once>(*this, *method, std::move(request), std::move(writer))));
+          &Unary::Begin,
+          std::make_shared<Unary>(*this, *method, std::move(request), std::move(writer))));
     }
   });
 }
@@ -374,7 +374,7 @@ HttpResponse JsonGateway::Page(const std::string& path, const std::string& query
 
 // Liveness ignores the quorum: restarting a healthy survivor would not bring it back.
 HttpResponse JsonGateway::Health(Probe probe) const {
-  const ReplicaStatus status = node_.node.replica.Status();
+  const ReplicaStatus status = node_.server.replica.Status();
   const std::string reason = status.failure                  ? status.failure->Describe()
                              : probe == Probe::kLiveness     ? ""
                              : status.raft.leader.value == 0 ? "RAFT NO LEADER"
@@ -386,7 +386,7 @@ HttpResponse JsonGateway::Health(Probe probe) const {
 
 // Firn's metrics, plus the etcd metrics that alerts commonly use.
 std::string JsonGateway::Metrics() const {
-  const ReplicaStatus status = node_.node.replica.Status();
+  const ReplicaStatus status = node_.server.replica.Status();
   const auto gauge = [](const std::string& name, const std::string& help, std::int64_t value) {
     return "# HELP " + name + " " + help + "\n# TYPE " + name + " gauge\n" + name + " " +
            std::to_string(value) + "\n";
@@ -397,7 +397,7 @@ std::string JsonGateway::Metrics() const {
          gauge("etcd_server_is_leader", "Whether this node leads.",
                status.raft.role == RaftRole::kLeader ? 1 : 0) +
          gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes in tables and memtables.",
-               StoredBytes(*node_.node.replica.engine()));
+               StoredBytes(*node_.server.replica.engine()));
 }
 
 }  // namespace firn::server

@@ -34,7 +34,7 @@ class JsonGateway {
  private:
   template <typename Interface>
   class Call;
-  class Once;
+  class Unary;
   class Stream;
 
   HttpResponse Page(const std::string& path, const std::string& query) const;

@@ -112,7 +112,7 @@ class KeyRanges {
       Insert(from, end);
     }
   }
-  bool Holds(const std::string& key) const {
+  bool Contains(const std::string& key) const {
     const auto after = ranges_.upper_bound(key);
     return after != ranges_.begin() && key < std::prev(after)->second;
   }
@@ -142,7 +142,9 @@ struct WrittenKeys {
   std::set<std::string> puts;
   KeyRanges deletes;
 
-  bool MayPut(const std::string& key) const { return !deletes.Holds(key) && !puts.contains(key); }
+  bool MayPut(const std::string& key) const {
+    return !deletes.Contains(key) && !puts.contains(key);
+  }
 };
 
 using Operations = google::protobuf::RepeatedPtrField<RequestOp>;
@@ -266,11 +268,11 @@ etcd::RangeOptions OptionsOf(const etcdserverpb::RangeRequest& request) {
           .modified = {.min = request.min_mod_revision(), .max = request.max_mod_revision()}};
 }
 
-bool ShowsKeys(const TxnRequest& request) {
+bool ReturnsKeys(const TxnRequest& request) {
   const auto returns_keys = [](const RequestOp& operation) {
     return operation.has_request_range() || operation.request_put().prev_kv() ||
            operation.request_delete_range().prev_kv() ||
-           (operation.has_request_txn() && ShowsKeys(operation.request_txn()));
+           (operation.has_request_txn() && ReturnsKeys(operation.request_txn()));
   };
   return std::ranges::any_of(request.success(), returns_keys) ||
          std::ranges::any_of(request.failure(), returns_keys);
@@ -282,34 +284,35 @@ bool ShowsKeys(const TxnRequest& request) {
 //
 // Reads response data at the sequences in a command's result, or at the requested revision.
 
-class KvAnswer {
+class ResponseBuilder {
  public:
-  enum class Reach : std::uint8_t { kMemory, kDisk };
+  enum class ReadTier : std::uint8_t { kMemory, kDisk };
 
   // With kMemory, slow reads and disk reads fail with kBusy. `counts` and `result` must outlive
   // this object. Only a range request has no result.
-  KvAnswer(EtcdNow now, Reach reach, PageCounts& counts, const etcd::TxnResult* result = nullptr)
-      : now_(std::move(now)), reach_(reach), counts_(counts), result_(result) {}
+  ResponseBuilder(EtcdNow now, ReadTier tier, PageCounts& counts,
+                  const etcd::TxnResult* result = nullptr)
+      : now_(std::move(now)), tier_(tier), counts_(counts), result_(result) {}
 
   // Reads at the current revision or an already validated one, and fills all but the header.
   // Returns kNotFound if the revision has since been compacted.
-  Result<void> Show(const etcdserverpb::RangeRequest& request,
-                    etcdserverpb::RangeResponse& response);
+  Result<void> Build(const etcdserverpb::RangeRequest& request,
+                     etcdserverpb::RangeResponse& response);
   // Fill the response to an applied request, consuming its results in order.
-  Result<void> Show(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse& response);
-  Result<void> Show(const etcdserverpb::DeleteRangeRequest& request,
-                    etcdserverpb::DeleteRangeResponse& response);
-  Result<void> Show(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response);
+  Result<void> Build(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse& response);
+  Result<void> Build(const etcdserverpb::DeleteRangeRequest& request,
+                     etcdserverpb::DeleteRangeResponse& response);
+  Result<void> Build(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response);
 
  private:
-  Result<void> Show(const etcdserverpb::RequestOp& request, etcdserverpb::ResponseOp& response);
-  Result<void> ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
-                      etcdserverpb::RangeResponse& response);
+  Result<void> Build(const etcdserverpb::RequestOp& request, etcdserverpb::ResponseOp& response);
+  Result<void> BuildAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
+                       etcdserverpb::RangeResponse& response);
   Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
   Result<std::uint64_t> SequenceOfRevision(std::int64_t revision) const;
 
   const EtcdNow now_;
-  const Reach reach_;
+  const ReadTier tier_;
   PageCounts& counts_;
   const etcd::TxnResult* const result_;
   std::size_t next_txn_ = 0;
@@ -322,19 +325,19 @@ Error Compacted() { return {ErrorCode::kNotFound, "etcd row: a moment that is no
 
 }  // namespace
 
-Result<std::unique_ptr<HistoricalReader>> KvAnswer::RowsOf(std::uint64_t sequence) const {
+Result<std::unique_ptr<HistoricalReader>> ResponseBuilder::RowsOf(std::uint64_t sequence) const {
   std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, sequence);
   if (rows == nullptr) {
     return Compacted();
   }
-  if (reach_ == Reach::kMemory) {
+  if (tier_ == ReadTier::kMemory) {
     rows->StayInMemory();
   }
   return rows;
 }
 
 // Returns the sequence of the revision's last write, its history row.
-Result<std::uint64_t> KvAnswer::SequenceOfRevision(std::int64_t revision) const {
+Result<std::uint64_t> ResponseBuilder::SequenceOfRevision(std::int64_t revision) const {
   const auto number = static_cast<std::uint64_t>(revision);
   if (revision <= 0 || number == now_.state.revision) {
     return now_.state.sequence;
@@ -347,24 +350,25 @@ Result<std::uint64_t> KvAnswer::SequenceOfRevision(std::int64_t revision) const 
   return row ? Result<std::uint64_t>(row->sequence) : Compacted();
 }
 
-Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
-                              etcdserverpb::RangeResponse& response) {
+Result<void> ResponseBuilder::BuildAt(const etcdserverpb::RangeRequest& request,
+                                      std::uint64_t sequence,
+                                      etcdserverpb::RangeResponse& response) {
   if (sequence == 0 || now_.state.revision == 1) {  // The store is empty.
     return {};
   }
-  if (reach_ == Reach::kMemory && !request.range_end().empty()) {
+  if (tier_ == ReadTier::kMemory && !request.range_end().empty()) {
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(sequence));
-  etcd::RangeOptions view = OptionsOf(request);
-  const bool is_page = view.is_plain() && view.limit > 0 && !request.range_end().empty();
+  etcd::RangeOptions options = OptionsOf(request);
+  const bool is_page = options.is_plain() && options.limit > 0 && !request.range_end().empty();
   if (is_page) {
-    view.count =
+    options.count =
         counts_.Find({.sequence = sequence, .from = request.key(), .end = request.range_end()});
   }
   FIRN_TRY_ASSIGN(
       const etcd::RangeSummary summary,
-      etcd::ReadRange(*rows, {.key = request.key(), .end = request.range_end()}, view,
+      etcd::ReadRange(*rows, {.key = request.key(), .end = request.range_end()}, options,
                       [&response](const etcd::KeyValue& kv) { FillKey(kv, *response.add_kvs()); }));
   response.set_count(summary.count);
   response.set_more(summary.has_more);
@@ -376,14 +380,14 @@ Result<void> KvAnswer::ShowAt(const etcdserverpb::RangeRequest& request, std::ui
   return {};
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::RangeRequest& request,
-                            etcdserverpb::RangeResponse& response) {
+Result<void> ResponseBuilder::Build(const etcdserverpb::RangeRequest& request,
+                                    etcdserverpb::RangeResponse& response) {
   FIRN_TRY_ASSIGN(const std::uint64_t sequence, SequenceOfRevision(request.revision()));
-  return ShowAt(request, sequence, response);
+  return BuildAt(request, sequence, response);
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
-                            etcdserverpb::PutResponse& response) {
+Result<void> ResponseBuilder::Build(const etcdserverpb::PutRequest& request,
+                                    etcdserverpb::PutResponse& response) {
   const etcd::OperationResult& result = result_->operations.at(next_operation_++);
   if (!request.prev_kv()) {
     return {};
@@ -395,14 +399,14 @@ Result<void> KvAnswer::Show(const etcdserverpb::PutRequest& request,
   return {};
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
-                            etcdserverpb::DeleteRangeResponse& response) {
+Result<void> ResponseBuilder::Build(const etcdserverpb::DeleteRangeRequest& request,
+                                    etcdserverpb::DeleteRangeResponse& response) {
   const etcd::OperationResult& result = result_->operations.at(next_operation_++);
   response.set_deleted(static_cast<std::int64_t>(result.deleted));
   if (!request.prev_kv() || result.deleted == 0) {
     return {};
   }
-  if (reach_ == Reach::kMemory && !request.range_end().empty()) {
+  if (tier_ == ReadTier::kMemory && !request.range_end().empty()) {
     return Error{ErrorCode::kBusy, "etcd range: more than one key"};
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(result.sequence));
@@ -412,43 +416,43 @@ Result<void> KvAnswer::Show(const etcdserverpb::DeleteRangeRequest& request,
   return {};
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::TxnRequest& request,
-                            etcdserverpb::TxnResponse& response) {
+Result<void> ResponseBuilder::Build(const etcdserverpb::TxnRequest& request,
+                                    etcdserverpb::TxnResponse& response) {
   const bool success = result_->successes.at(next_txn_++);
   response.set_succeeded(success);
   for (const etcdserverpb::RequestOp& operation : success ? request.success() : request.failure()) {
-    FIRN_TRY(Show(operation, *response.add_responses()));
+    FIRN_TRY(Build(operation, *response.add_responses()));
   }
   return {};
 }
 
-Result<void> KvAnswer::Show(const etcdserverpb::RequestOp& request,
-                            etcdserverpb::ResponseOp& response) {
+Result<void> ResponseBuilder::Build(const etcdserverpb::RequestOp& request,
+                                    etcdserverpb::ResponseOp& response) {
   if (request.has_request_txn()) {
     etcdserverpb::TxnResponse& inner = *response.mutable_response_txn();
     inner.mutable_header();
-    return Show(request.request_txn(), inner);
+    return Build(request.request_txn(), inner);
   }
   const etcd::OperationResult& result = result_->operations.at(next_operation_);
   const auto revision = static_cast<std::int64_t>(result.revision);
   if (request.has_request_put()) {
     etcdserverpb::PutResponse& put = *response.mutable_response_put();
     put.mutable_header()->set_revision(revision);
-    return Show(request.request_put(), put);
+    return Build(request.request_put(), put);
   }
   if (request.has_request_delete_range()) {
     etcdserverpb::DeleteRangeResponse& deletion = *response.mutable_response_delete_range();
     deletion.mutable_header()->set_revision(revision);
-    return Show(request.request_delete_range(), deletion);
+    return Build(request.request_delete_range(), deletion);
   }
   ++next_operation_;
   const etcdserverpb::RangeRequest& range = request.request_range();
-  etcdserverpb::RangeResponse& shown = *response.mutable_response_range();
-  shown.mutable_header()->set_revision(revision);
+  etcdserverpb::RangeResponse& built = *response.mutable_response_range();
+  built.mutable_header()->set_revision(revision);
   if (range.revision() > 0) {
-    return Show(range, shown);
+    return Build(range, built);
   }
-  return ShowAt(range, result.sequence, shown);
+  return BuildAt(range, result.sequence, built);
 }
 
 // --- Read-only transactions.
@@ -492,89 +496,89 @@ class ReadOnlyRows final : public etcd::RowStore {
 
 namespace {
 
-using Reach = KvAnswer::Reach;
+using ReadTier = ResponseBuilder::ReadTier;
 
-enum class Shown : std::uint8_t { kRead, kWrite };
+enum class KvCall : std::uint8_t { kRead, kWrite };
 
-// Fills the response with `show`, trying memory first, and ends the call. A read restarts if users
+// Fills the response with `build`, trying memory first, and ends the call. A read restarts if users
 // or roles have changed, because it may have seen data written after that change.
 template <typename Response>
-void ShowAndEnd(EtcdNode& node, CallContext& exchange, Shown kind, Response& response,
-                std::function<Result<void>(Reach)> show) {
-  if (exchange.IsAbandoned()) {
-    return exchange.End({RpcCode::kCancelled});
+void BuildAndEnd(EtcdNode& node, CallContext& call, KvCall kind, Response& response,
+                 std::function<Result<void>(ReadTier)> build) {
+  if (call.IsAbandoned()) {
+    return call.End({RpcCode::kCancelled});
   }
-  const auto end = [&exchange, &response, kind](const Result<void>& shown) {
-    if (kind == Shown::kRead && exchange.NeedsRestart()) {
+  const auto end = [&call, &response, kind](const Result<void>& built) {
+    if (kind == KvCall::kRead && call.NeedsRestart()) {
       response.Clear();
-      return exchange.Post([&exchange] { exchange.Restart(); });
+      return call.Post([&call] { call.Restart(); });
     }
-    if (shown) {
-      return exchange.End(RpcStatus{});
+    if (built) {
+      return call.End(RpcStatus{});
     }
-    exchange.End(shown.error().code == ErrorCode::kNotFound ? StatusOf(etcd::TxnError::kCompacted)
-                                                            : EtcdStatusOf(shown.error()));
+    call.End(built.error().code == ErrorCode::kNotFound ? StatusOf(etcd::TxnError::kCompacted)
+                                                        : EtcdStatusOf(built.error()));
   };
-  const Result<void> shown = show(Reach::kMemory);
-  if (shown || shown.error().code != ErrorCode::kBusy) {
-    return end(shown);
+  const Result<void> built = build(ReadTier::kMemory);
+  if (built || built.error().code != ErrorCode::kBusy) {
+    return end(built);
   }
-  exchange.PostRead(node.node.workers, [&response, end, show = std::move(show)] {
+  call.PostRead(node.server.workers, [&response, end, build = std::move(build)] {
     response.Clear();
-    end(show(Reach::kDisk));
+    end(build(ReadTier::kDisk));
   });
 }
 
 // Calls `then` once this node may serve a read with the requested consistency.
-void AwaitFresh(EtcdNode& node, CallContext& exchange, bool is_serializable,
-                std::function<void()> then) {
-  if (!node.node.availability.is_open()) {
-    return exchange.End(kErrStopped);
+void AwaitReadable(EtcdNode& node, CallContext& call, bool is_serializable,
+                   std::function<void()> then) {
+  if (!node.server.availability.is_open()) {
+    return call.End(kErrStopped);
   }
-  is_serializable ? then() : AwaitLinearizable(node, exchange, std::move(then));
+  is_serializable ? then() : AwaitLinearizable(node, call, std::move(then));
 }
 
 // Read-only transactions bypass the log.
-void ReadTxn(EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
+void ReadTxn(EtcdNode& node, CallContext& call, const etcdserverpb::TxnRequest& request,
              etcdserverpb::TxnResponse& response) {
-  exchange.PostRead(node.node.workers, [&node, &exchange, &request, &response] {
-    EtcdNow now = node.node.replica.etcd();
-    std::unique_ptr<HistoricalReader> past = RowsAt(now.engine, now.state.sequence);
-    while (past == nullptr && now.state.revision != 1) {  // Raced with a compaction.
-      now = node.node.replica.etcd();
-      past = RowsAt(now.engine, now.state.sequence);
+  call.PostRead(node.server.workers, [&node, &call, &request, &response] {
+    EtcdNow now = node.server.replica.etcd();
+    std::unique_ptr<HistoricalReader> reader = RowsAt(now.engine, now.state.sequence);
+    while (reader == nullptr && now.state.revision != 1) {  // Raced with a compaction.
+      now = node.server.replica.etcd();
+      reader = RowsAt(now.engine, now.state.sequence);
     }
-    if (exchange.NeedsRestart()) {
-      return exchange.Post([&exchange] { exchange.Restart(); });
+    if (call.NeedsRestart()) {
+      return call.Post([&call] { call.Restart(); });
     }
     etcd::StoreState state = now.state;
-    ReadOnlyRows rows(past.get(), state.sequence);
+    ReadOnlyRows rows(reader.get(), state.sequence);
     const Result<etcd::TxnResult> result = etcd::Store(rows, state).Run(TxnOf(request));
     if (!result) {
-      return exchange.End(EtcdStatusOf(result.error()));
+      return call.End(EtcdStatusOf(result.error()));
     }
     if (result->refusal != etcd::TxnError::kNone) {
-      return exchange.End(StatusOf(result->refusal));
+      return call.End(StatusOf(result->refusal));
     }
-    const Result<void> shown =
-        KvAnswer(now, Reach::kDisk, node.counts, &*result).Show(request, response);
-    if (!shown) {
-      return exchange.End(EtcdStatusOf(shown.error()));
+    const Result<void> built =
+        ResponseBuilder(now, ReadTier::kDisk, node.counts, &*result).Build(request, response);
+    if (!built) {
+      return call.End(EtcdStatusOf(built.error()));
     }
-    node.Fill(*response.mutable_header(), state.revision);
-    exchange.End(RpcStatus{});
+    node.FillHeader(*response.mutable_header(), state.revision);
+    call.End(RpcStatus{});
   });
 }
 
 // Retries a read of the current revision if it races with a compaction.
-Result<void> ShowRange(EtcdNode& node, Reach reach, const etcdserverpb::RangeRequest& request,
-                       etcdserverpb::RangeResponse& response) {
+Result<void> BuildRange(EtcdNode& node, ReadTier tier, const etcdserverpb::RangeRequest& request,
+                        etcdserverpb::RangeResponse& response) {
   for (;;) {
-    const EtcdNow now = node.node.replica.etcd();
-    node.Fill(*response.mutable_header(), now.state.revision);
-    const Result<void> shown = KvAnswer(now, reach, node.counts).Show(request, response);
-    if (shown || shown.error().code != ErrorCode::kNotFound || request.revision() > 0) {
-      return shown;
+    const EtcdNow now = node.server.replica.etcd();
+    node.FillHeader(*response.mutable_header(), now.state.revision);
+    const Result<void> built = ResponseBuilder(now, tier, node.counts).Build(request, response);
+    if (built || built.error().code != ErrorCode::kNotFound || request.revision() > 0) {
+      return built;
     }
     response.Clear();
   }
@@ -583,86 +587,86 @@ Result<void> ShowRange(EtcdNode& node, Reach reach, const etcdserverpb::RangeReq
 // Proposes `txn`, which was made from `request`, and responds once it is applied. If the response
 // includes keys, history stays pinned against compaction until it is built.
 template <typename Request, typename Response>
-void Write(EtcdNode& node, CallContext& exchange, const Request& request, Response& response,
+void Write(EtcdNode& node, CallContext& call, const Request& request, Response& response,
            etcd::Txn txn, bool returns_keys) {
   const auto pin =
-      returns_keys ? std::make_shared<const Snapshot>(node.node.replica.engine()->TakeSnapshot())
+      returns_keys ? std::make_shared<const Snapshot>(node.server.replica.engine()->TakeSnapshot())
                    : nullptr;
-  Submit(node, exchange, std::move(txn),
-         [&node, &exchange, &request, &response, pin](const EtcdOutcome& outcome) {
+  Submit(node, call, std::move(txn),
+         [&node, &call, &request, &response, pin](const EtcdOutcome& outcome) {
            if (!outcome.status.ok()) {
-             return exchange.End(outcome.status);
+             return call.End(outcome.status);
            }
-           ShowAndEnd(node, exchange, Shown::kWrite, response,
-                      [&node, &request, &response, pin, result = outcome.result](Reach reach) {
-                        node.Fill(*response.mutable_header(), result.revision);
-                        return KvAnswer(node.node.replica.etcd(), reach, node.counts, &result)
-                            .Show(request, response);
-                      });
+           BuildAndEnd(node, call, KvCall::kWrite, response,
+                       [&node, &request, &response, pin, result = outcome.result](ReadTier tier) {
+                         node.FillHeader(*response.mutable_header(), result.revision);
+                         return ResponseBuilder(node.server.replica.etcd(), tier, node.counts,
+                                                &result)
+                             .Build(request, response);
+                       });
          });
 }
 
 // Runs a put or delete as a single-operation transaction.
 template <typename Request, typename Response>
-void AnswerWrite(EtcdNode& node, CallContext& exchange, const Request& request,
-                 Response& response) {
+void AnswerWrite(EtcdNode& node, CallContext& call, const Request& request, Response& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
-    return exchange.End(status);
+    return call.End(status);
   }
   etcd::Txn txn;
   txn.success.push_back(OperationOf(request));
-  Write(node, exchange, request, response, std::move(txn), request.prev_kv());
+  Write(node, call, request, response, std::move(txn), request.prev_kv());
 }
 
 }  // namespace
 
-void AnswerRange(EtcdNode& node, CallContext& exchange, const etcdserverpb::RangeRequest& request,
+void AnswerRange(EtcdNode& node, CallContext& call, const etcdserverpb::RangeRequest& request,
                  etcdserverpb::RangeResponse& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
-    return exchange.End(status);
+    return call.End(status);
   }
-  AwaitFresh(node, exchange, request.serializable(), [&node, &exchange, &request, &response] {
+  AwaitReadable(node, call, request.serializable(), [&node, &call, &request, &response] {
     const auto revision = static_cast<std::uint64_t>(std::max<std::int64_t>(request.revision(), 0));
-    const etcd::TxnError error = etcd::CheckRevision(revision, node.node.replica.etcd().state);
+    const etcd::TxnError error = etcd::CheckRevision(revision, node.server.replica.etcd().state);
     if (error != etcd::TxnError::kNone) {
-      return exchange.End(StatusOf(error));
+      return call.End(StatusOf(error));
     }
-    ShowAndEnd(node, exchange, Shown::kRead, response, [&node, &request, &response](Reach reach) {
-      return ShowRange(node, reach, request, response);
+    BuildAndEnd(node, call, KvCall::kRead, response, [&node, &request, &response](ReadTier tier) {
+      return BuildRange(node, tier, request, response);
     });
   });
 }
 
-void AnswerPut(EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
+void AnswerPut(EtcdNode& node, CallContext& call, const etcdserverpb::PutRequest& request,
                etcdserverpb::PutResponse& response) {
-  AnswerWrite(node, exchange, request, response);
+  AnswerWrite(node, call, request, response);
 }
 
-void AnswerDeleteRange(EtcdNode& node, CallContext& exchange,
+void AnswerDeleteRange(EtcdNode& node, CallContext& call,
                        const etcdserverpb::DeleteRangeRequest& request,
                        etcdserverpb::DeleteRangeResponse& response) {
-  AnswerWrite(node, exchange, request, response);
+  AnswerWrite(node, call, request, response);
 }
 
-void AnswerTxn(EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
+void AnswerTxn(EtcdNode& node, CallContext& call, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response) {
-  const int operations_max = node.node.limits.etcd_operations_max;
+  const int operations_max = node.server.limits.etcd_operations_max;
   if (const RpcStatus status = Check(request, operations_max); !status.ok()) {
-    return exchange.End(status);
+    return call.End(status);
   }
   if (IsReadOnly(request)) {
-    return AwaitFresh(
-        node, exchange, IsSerializable(request),
-        [&node, &exchange, &request, &response] { ReadTxn(node, exchange, request, response); });
+    return AwaitReadable(node, call, IsSerializable(request), [&node, &call, &request, &response] {
+      ReadTxn(node, call, request, response);
+    });
   }
-  Write(node, exchange, request, response, TxnOf(request), ShowsKeys(request));
+  Write(node, call, request, response, TxnOf(request), ReturnsKeys(request));
 }
 
 // Does not wait for space to be reclaimed; background table compactions do that.
-void AnswerCompact(EtcdNode& node, CallContext& exchange,
+void AnswerCompact(EtcdNode& node, CallContext& call,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response) {
-  SubmitAndEnd(node, exchange, etcd::Compact{.revision = request.revision()},
+  SubmitAndEnd(node, call, etcd::Compact{.revision = request.revision()},
                *response.mutable_header());
 }
 

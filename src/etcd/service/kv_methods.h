@@ -9,16 +9,16 @@
 
 namespace firn::server {
 
-void AnswerRange(EtcdNode& node, CallContext& exchange, const etcdserverpb::RangeRequest& request,
+void AnswerRange(EtcdNode& node, CallContext& call, const etcdserverpb::RangeRequest& request,
                  etcdserverpb::RangeResponse& response);
-void AnswerPut(EtcdNode& node, CallContext& exchange, const etcdserverpb::PutRequest& request,
+void AnswerPut(EtcdNode& node, CallContext& call, const etcdserverpb::PutRequest& request,
                etcdserverpb::PutResponse& response);
-void AnswerDeleteRange(EtcdNode& node, CallContext& exchange,
+void AnswerDeleteRange(EtcdNode& node, CallContext& call,
                        const etcdserverpb::DeleteRangeRequest& request,
                        etcdserverpb::DeleteRangeResponse& response);
-void AnswerTxn(EtcdNode& node, CallContext& exchange, const etcdserverpb::TxnRequest& request,
+void AnswerTxn(EtcdNode& node, CallContext& call, const etcdserverpb::TxnRequest& request,
                etcdserverpb::TxnResponse& response);
-void AnswerCompact(EtcdNode& node, CallContext& exchange,
+void AnswerCompact(EtcdNode& node, CallContext& call,
                    const etcdserverpb::CompactionRequest& request,
                    etcdserverpb::CompactionResponse& response);
 

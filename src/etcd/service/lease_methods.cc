@@ -18,9 +18,10 @@ namespace {
 constexpr std::int64_t kTtlMin = 2;
 constexpr std::int64_t kTtlMax = 9'000'000'000;
 
-class Renewals final : public StreamHandler, public std::enable_shared_from_this<Renewals> {
+class KeepAliveHandler final : public StreamHandler,
+                               public std::enable_shared_from_this<KeepAliveHandler> {
  public:
-  Renewals(EtcdNode& node, std::shared_ptr<Outbox> outbox)
+  KeepAliveHandler(EtcdNode& node, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
 
   // Fills the header before renewing, so that a renewal never reports a revision at which the lease
@@ -28,18 +29,18 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
   void Receive(const google::protobuf::Message& message, const Access&) override {
     const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(message);
     auto response = std::make_shared<etcdserverpb::LeaseKeepAliveResponse>();
-    node_.Fill(*response->mutable_header());
+    node_.FillHeader(*response->mutable_header());
     response->set_id(request.id());
     Count(1);
     AskLease(node_, {.lease = static_cast<std::uint64_t>(request.id()), .renews = true},
-             [own = shared_from_this(), response](CommandStatus status,
-                                                  const etcd::LeaseAnswer& answer) {
+             [self = shared_from_this(), response](CommandStatus status,
+                                                   const etcd::LeaseAnswer& answer) {
                if (status != CommandStatus::kDone) {
-                 return own->outbox_->End(EtcdStatusOf(status));
+                 return self->outbox_->End(EtcdStatusOf(status));
                }
                response->set_ttl(static_cast<std::int64_t>(answer.granted_seconds));
-               own->outbox_->Put(Encode(*response));
-               own->Count(-1);
+               self->outbox_->Put(Encode(*response));
+               self->Count(-1);
              });
   }
   void ReceiveEnd() override { Count(-1); }
@@ -59,78 +60,77 @@ class Renewals final : public StreamHandler, public std::enable_shared_from_this
 
 }  // namespace
 
-void AnswerLeaseGrant(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseGrant(EtcdNode& node, CallContext& call,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response) {
   if (request.ttl() > kTtlMax) {
-    return exchange.End(kErrLeaseTtlTooLarge);
+    return call.End(kErrLeaseTtlTooLarge);
   }
   const std::int64_t seconds = std::max(request.ttl(), kTtlMin);
   const std::int64_t lease = request.id() != 0 ? request.id() : node.ids.Next();
   response.set_id(lease);
   response.set_ttl(seconds);
-  SubmitAndEnd(node, exchange,
+  SubmitAndEnd(node, call,
                etcd::Grant{.lease = static_cast<std::uint64_t>(lease),
                            .seconds = static_cast<std::uint64_t>(seconds)},
                *response.mutable_header());
 }
 
 // A lease with too many keys takes several commands to revoke.
-void AnswerLeaseRevoke(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseRevoke(EtcdNode& node, CallContext& call,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response) {
-  Submit(node, exchange, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
-         [&node, &exchange, &request, &response](const EtcdOutcome& outcome) {
+  Submit(node, call, etcd::Revoke{.lease = static_cast<std::uint64_t>(request.id())},
+         [&node, &call, &request, &response](const EtcdOutcome& outcome) {
            if (outcome.result.refusal == etcd::TxnError::kTooManyKeys) {
-             return AnswerLeaseRevoke(node, exchange, request, response);
+             return AnswerLeaseRevoke(node, call, request, response);
            }
-           node.Fill(*response.mutable_header(), outcome.result.revision);
-           exchange.End(outcome.status);
+           node.FillHeader(*response.mutable_header(), outcome.result.revision);
+           call.End(outcome.status);
          });
 }
 
-void AnswerLeaseTimeToLive(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseTimeToLive(EtcdNode& node, CallContext& call,
                            const etcdserverpb::LeaseTimeToLiveRequest& request,
                            etcdserverpb::LeaseTimeToLiveResponse& response) {
   const auto lease = static_cast<std::uint64_t>(request.id());
-  const auto end = [&node, &exchange, &request, &response, lease](CommandStatus status,
-                                                                  const etcd::LeaseAnswer& answer) {
+  const auto end = [&node, &call, &request, &response, lease](CommandStatus status,
+                                                              const etcd::LeaseAnswer& answer) {
     if (status != CommandStatus::kDone) {
-      return exchange.End(EtcdStatusOf(status));
+      return call.End(EtcdStatusOf(status));
     }
-    node.Fill(*response.mutable_header());
+    node.FillHeader(*response.mutable_header());
     response.set_id(request.id());
     response.set_ttl(answer.exists ? static_cast<std::int64_t>(answer.remaining_seconds) : -1);
     response.set_grantedttl(static_cast<std::int64_t>(answer.granted_seconds));
     if (request.keys() && answer.exists) {
-      const auto keys = OpenRows(*node.node.replica.engine(), etcd::LeaseKeyRowsOf(lease));
+      const auto keys = OpenRows(*node.server.replica.engine(), etcd::LeaseKeyRowsOf(lease));
       for (; keys->valid(); keys->Next()) {
         response.add_keys(std::string(etcd::KeyOfLeaseRow(keys->name())));
       }
       if (const Result<void> read = keys->status(); !read) {
-        return exchange.End(EtcdStatusOf(read.error()));
+        return call.End(EtcdStatusOf(read.error()));
       }
     }
-    exchange.End(RpcStatus{});
+    call.End(RpcStatus{});
   };
   // The keys are read locally, so this node must be up to date.
-  node.node.replica.Read([&node, &exchange, lease, end](CommandStatus status) {
+  node.server.replica.Read([&node, &call, lease, end](CommandStatus status) {
     if (status != CommandStatus::kDone) {
-      return exchange.Post([&exchange, status] { exchange.End(EtcdStatusOf(status)); });
+      return call.Post([&call, status] { call.End(EtcdStatusOf(status)); });
     }
     AskLease(node, {.lease = lease},
-             [&node, end](CommandStatus said, const etcd::LeaseAnswer& answer) {
-               node.node.workers.Post([end, said, answer] { end(said, answer); });
+             [&node, end](CommandStatus lease_status, const etcd::LeaseAnswer& answer) {
+               node.server.workers.Post([end, lease_status, answer] { end(lease_status, answer); });
              });
   });
 }
 
-void AnswerLeaseLeases(EtcdNode& node, CallContext& exchange,
-                       const etcdserverpb::LeaseLeasesRequest&,
+void AnswerLeaseLeases(EtcdNode& node, CallContext& call, const etcdserverpb::LeaseLeasesRequest&,
                        etcdserverpb::LeaseLeasesResponse& response) {
-  ReadAndEnd(node, exchange, *response.mutable_header(), [&node, &response]() -> RpcStatus {
+  ReadAndEnd(node, call, *response.mutable_header(), [&node, &response]() -> RpcStatus {
     std::vector<std::pair<std::uint64_t, std::uint64_t>> leases;  // Sorted into grant order.
-    const auto rows = OpenRows(*node.node.replica.engine(), etcd::LeaseRows());
+    const auto rows = OpenRows(*node.server.replica.engine(), etcd::LeaseRows());
     for (; rows->valid(); rows->Next()) {
       leases.emplace_back(rows->sequence(), etcd::LeaseOfRow(rows->name()));
     }
@@ -147,7 +147,7 @@ void AnswerLeaseLeases(EtcdNode& node, CallContext& exchange,
 
 std::shared_ptr<StreamHandler> KeepLeasesAlive(EtcdNode& node, const Credentials&,
                                                std::shared_ptr<Outbox> outbox) {
-  return std::make_shared<Renewals>(node, std::move(outbox));
+  return std::make_shared<KeepAliveHandler>(node, std::move(outbox));
 }
 
 }  // namespace firn::server

@@ -9,16 +9,16 @@
 
 namespace firn::server {
 
-void AnswerLeaseGrant(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseGrant(EtcdNode& node, CallContext& call,
                       const etcdserverpb::LeaseGrantRequest& request,
                       etcdserverpb::LeaseGrantResponse& response);
-void AnswerLeaseRevoke(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseRevoke(EtcdNode& node, CallContext& call,
                        const etcdserverpb::LeaseRevokeRequest& request,
                        etcdserverpb::LeaseRevokeResponse& response);
-void AnswerLeaseTimeToLive(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseTimeToLive(EtcdNode& node, CallContext& call,
                            const etcdserverpb::LeaseTimeToLiveRequest& request,
                            etcdserverpb::LeaseTimeToLiveResponse& response);
-void AnswerLeaseLeases(EtcdNode& node, CallContext& exchange,
+void AnswerLeaseLeases(EtcdNode& node, CallContext& call,
                        const etcdserverpb::LeaseLeasesRequest& request,
                        etcdserverpb::LeaseLeasesResponse& response);
 // A stream of renewals.

@@ -26,37 +26,37 @@ namespace firn::server {
 // Implements etcd's lock and election recipe. Each waiter puts a leased key under the queue's
 // prefix and waits until all older keys are gone. A waiter that leaves early deletes its key.
 
-class QueueMember final : public etcd::WatchReceiver,
-                          public TaskRunner,
-                          public std::enable_shared_from_this<QueueMember> {
+class LockWaiter final : public etcd::WatchReceiver,
+                         public TaskRunner,
+                         public std::enable_shared_from_this<LockWaiter> {
  public:
-  struct Place {
+  struct WaiterKey {
     std::string key;
     std::uint64_t revision = 0;  // The key's create revision.
     std::int64_t lease = 0;
   };
   // Called once, on a worker, when the waiter reaches the front or fails. Not called after Leave.
-  using Then = std::function<void(const RpcStatus&, const Place&)>;
+  using Then = std::function<void(const RpcStatus&, const WaiterKey&)>;
 
   // If `lease` is 0, grants a one-minute lease and renews it while waiting. The caller was
   // authorized at `auth_revision`.
-  QueueMember(EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
-              std::int64_t lease, std::string value, Then then);
+  LockWaiter(EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
+             std::int64_t lease, std::string value, Then then);
   void Enter();
   void Leave() FIRN_EXCLUDES(mutex_);
 
-  void Take(etcd::WatchNotification news) override;
+  void Take(etcd::WatchNotification notification) override;
   bool HasRoom() const override { return true; }
-  void Post(std::function<void()> task) override { node_.node.workers.Post(std::move(task)); }
+  void Post(std::function<void()> task) override { node_.server.workers.Post(std::move(task)); }
 
  private:
   void PutKey();
-  void FindPlace();
-  void Look() FIRN_EXCLUDES(mutex_);
+  void ReadCreateRevision();
+  void CheckOwner() FIRN_EXCLUDES(mutex_);
 
-  void AwaitEndOf(const std::string& key, std::uint64_t revision) FIRN_EXCLUDES(mutex_);
+  void WaitDelete(const std::string& key, std::uint64_t revision) FIRN_EXCLUDES(mutex_);
   void End(const RpcStatus& status) FIRN_EXCLUDES(mutex_);
-  void KeepLease();
+  void KeepAlive();
   bool IsWaiting() const FIRN_EXCLUDES(mutex_);
 
   EtcdNode& node_;
@@ -64,7 +64,7 @@ class QueueMember final : public etcd::WatchReceiver,
   const std::string prefix_;
   const std::string value_;
   const bool owns_lease_;
-  Place place_;  // Owned by the current step's task.
+  WaiterKey entry_;  // Owned by the current step's task.
   mutable Mutex mutex_;
   Then then_ FIRN_GUARDED_BY(mutex_);  // Null once it was called.
   etcd::WatcherPointer watcher_ FIRN_GUARDED_BY(mutex_);
@@ -98,90 +98,91 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
     return Error{ErrorCode::kBusy, "the revision was compacted while it was read; try again"};
   }
   Found found;
-  etcd::RangeOptions view{.limit = 1,
-                          .order = first ? etcd::RangeOptions::Order::kAscending
-                                         : etcd::RangeOptions::Order::kDescending,
-                          .target = etcd::RangeOptions::Target::kCreate};
-  view.created.max = before == 0 ? 0 : static_cast<std::int64_t>(before) - 1;
-  FIRN_TRY(etcd::ReadRange(*rows, keys, view,
+  etcd::RangeOptions options{.limit = 1,
+                             .order = first ? etcd::RangeOptions::Order::kAscending
+                                            : etcd::RangeOptions::Order::kDescending,
+                             .target = etcd::RangeOptions::Target::kCreate};
+  options.created.max = before == 0 ? 0 : static_cast<std::int64_t>(before) - 1;
+  FIRN_TRY(etcd::ReadRange(*rows, keys, options,
                            [&found](const etcd::KeyValue& kv) { FillKey(kv, found.emplace()); }));
   return found;
 }
 
-QueueMember::QueueMember(EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
-                         std::int64_t lease, std::string value, Then then)
+LockWaiter::LockWaiter(EtcdNode& node, std::uint64_t auth_revision, const std::string& queue,
+                       std::int64_t lease, std::string value, Then then)
     : node_(node),
       auth_revision_(auth_revision),
       prefix_(queue + "/"),
       value_(std::move(value)),
       owns_lease_(lease == 0),
-      place_{.key = {}, .lease = lease == 0 ? node.ids.Next() : lease},
+      entry_{.key = {}, .lease = lease == 0 ? node.ids.Next() : lease},
       then_(std::move(then)) {}
 
-void QueueMember::Enter() {
-  place_.key = prefix_ + Hex(place_.lease);
+void LockWaiter::Enter() {
+  entry_.key = prefix_ + Hex(entry_.lease);
   if (!owns_lease_) {
     return PutKey();
   }
   Submit(
       node_, *this,
-      etcd::Grant{.lease = static_cast<std::uint64_t>(place_.lease), .seconds = kOwnLeaseSeconds},
-      auth_revision_, [own = shared_from_this()](const EtcdOutcome& outcome) {
+      etcd::Grant{.lease = static_cast<std::uint64_t>(entry_.lease), .seconds = kOwnLeaseSeconds},
+      auth_revision_, [self = shared_from_this()](const EtcdOutcome& outcome) {
         if (!outcome.status.ok()) {
-          return own->End(outcome.status);
+          return self->End(outcome.status);
         }
-        own->KeepLease();
-        own->PutKey();
+        self->KeepAlive();
+        self->PutKey();
       });
 }
 
 // A waiter that retries keeps its position.
-void QueueMember::PutKey() {
+void LockWaiter::PutKey() {
   if (!IsWaiting()) {
     return;
   }
   etcd::Txn txn;
-  txn.compares.push_back({.keys = {.key = place_.key}, .target = etcd::Compare::Target::kCreate});
+  txn.compares.push_back({.keys = {.key = entry_.key}, .target = etcd::Compare::Target::kCreate});
   txn.success.push_back({etcd::Put{
-      .key = place_.key, .value = value_, .lease = static_cast<std::uint64_t>(place_.lease)}});
-  txn.failure.push_back({etcd::Put{.key = place_.key, .value = value_, .keeps_lease = true}});
-  Submit(node_, *this, txn, auth_revision_, [own = shared_from_this()](const EtcdOutcome& outcome) {
-    outcome.status.ok() ? own->FindPlace() : own->End(outcome.status);
-  });
+      .key = entry_.key, .value = value_, .lease = static_cast<std::uint64_t>(entry_.lease)}});
+  txn.failure.push_back({etcd::Put{.key = entry_.key, .value = value_, .keeps_lease = true}});
+  Submit(node_, *this, txn, auth_revision_,
+         [self = shared_from_this()](const EtcdOutcome& outcome) {
+           outcome.status.ok() ? self->ReadCreateRevision() : self->End(outcome.status);
+         });
 }
 
-void QueueMember::FindPlace() {
+void LockWaiter::ReadCreateRevision() {
   const Result<std::optional<mvccpb::KeyValue>> found =
-      FindInQueue(node_.node.replica.etcd(), {.key = place_.key}, 0, true);
+      FindInQueue(node_.server.replica.etcd(), {.key = entry_.key}, 0, true);
   if (!found) {
     return End(EtcdStatusOf(found.error()));
   }
-  place_.revision =
+  entry_.revision =
       *found ? static_cast<std::uint64_t>((*found)->create_revision()) : std::uint64_t{0};
-  Look();
+  CheckOwner();
 }
 
 // Checks whether the waiter's key still exists and has reached the front.
-void QueueMember::Look() {
+void LockWaiter::CheckOwner() {
   if (!IsWaiting()) {
     return;
   }
-  const EtcdNow now = node_.node.replica.etcd();
-  const auto own = FindInQueue(now, {.key = place_.key}, 0, true);
-  const auto before = FindInQueue(now, {prefix_, PrefixEnd(prefix_)}, place_.revision, false);
-  if (!own || !before) {
-    return End(EtcdStatusOf(own ? before.error() : own.error()));
+  const EtcdNow now = node_.server.replica.etcd();
+  const auto mine = FindInQueue(now, {.key = entry_.key}, 0, true);
+  const auto before = FindInQueue(now, {prefix_, PrefixEnd(prefix_)}, entry_.revision, false);
+  if (!mine || !before) {
+    return End(EtcdStatusOf(mine ? before.error() : mine.error()));
   }
-  if (!*own || (*own)->create_revision() != static_cast<std::int64_t>(place_.revision)) {
+  if (!*mine || (*mine)->create_revision() != static_cast<std::int64_t>(entry_.revision)) {
     return End({RpcCode::kUnknown, "mutex: session is expired"});
   }
   if (!*before) {
     return End(RpcStatus{});
   }
-  AwaitEndOf((*before)->key(), now.state.revision);
+  WaitDelete((*before)->key(), now.state.revision);
 }
 
-void QueueMember::AwaitEndOf(const std::string& key, std::uint64_t revision) {
+void LockWaiter::WaitDelete(const std::string& key, std::uint64_t revision) {
   MutexLock lock(mutex_);  // Take must find the watcher, however soon it fires.
   if (then_ != nullptr) {
     watcher_ = node_.hub.Add(shared_from_this(),
@@ -190,37 +191,37 @@ void QueueMember::AwaitEndOf(const std::string& key, std::uint64_t revision) {
 }
 
 // Called when the preceding key is deleted.
-void QueueMember::Take(etcd::WatchNotification) {
-  Post([own = shared_from_this()] {
+void LockWaiter::Take(etcd::WatchNotification) {
+  Post([self = shared_from_this()] {
     etcd::WatcherPointer watcher;
     {
-      MutexLock lock(own->mutex_);
-      watcher = std::exchange(own->watcher_, nullptr);
+      MutexLock lock(self->mutex_);
+      watcher = std::exchange(self->watcher_, nullptr);
     }
     if (watcher != nullptr) {
-      own->node_.hub.Remove(*watcher);
-      own->Look();
+      self->node_.hub.Remove(*watcher);
+      self->CheckOwner();
     }
   });
 }
 
-bool QueueMember::IsWaiting() const {
+bool LockWaiter::IsWaiting() const {
   MutexLock lock(mutex_);
   return then_ != nullptr;
 }
 
-void QueueMember::End(const RpcStatus& status) {
+void LockWaiter::End(const RpcStatus& status) {
   Then then;
   {
     MutexLock lock(mutex_);
     then = std::exchange(then_, nullptr);
   }
   if (then) {
-    then(status, place_);
+    then(status, entry_);
   }
 }
 
-void QueueMember::Leave() {
+void LockWaiter::Leave() {
   etcd::WatcherPointer watcher;
   {
     MutexLock lock(mutex_);
@@ -233,22 +234,22 @@ void QueueMember::Leave() {
     node_.hub.Remove(*watcher);
   }
   etcd::Txn txn;
-  txn.success.push_back({etcd::Delete{.keys = {.key = place_.key}}});
-  Submit(node_, *this, txn, node_.node.replica.etcd().state.auth_revision,
-         [own = shared_from_this()](const EtcdOutcome&) {});
+  txn.success.push_back({etcd::Delete{.keys = {.key = entry_.key}}});
+  Submit(node_, *this, txn, node_.server.replica.etcd().state.auth_revision,
+         [self = shared_from_this()](const EtcdOutcome&) {});
 }
 
-void QueueMember::KeepLease() {
-  node_.node.status_watch.Await(
+void LockWaiter::KeepAlive() {
+  node_.server.status_watch.Await(
       {.holds = [](const ReplicaStatus&) { return false; },
        .limit = kRenewal,
        .done =
-           [own = shared_from_this()](bool, const ReplicaStatus&) {
-             if (own->IsWaiting() && own->node_.node.availability.is_open()) {
-               AskLease(own->node_,
-                        {.lease = static_cast<std::uint64_t>(own->place_.lease), .renews = true},
+           [self = shared_from_this()](bool, const ReplicaStatus&) {
+             if (self->IsWaiting() && self->node_.server.availability.is_open()) {
+               AskLease(self->node_,
+                        {.lease = static_cast<std::uint64_t>(self->entry_.lease), .renews = true},
                         [](CommandStatus, const etcd::LeaseAnswer&) {});
-               own->KeepLease();
+               self->KeepAlive();
              }
            }});
 }
@@ -259,33 +260,33 @@ namespace {
 
 // Handles one request and responds when the caller reaches the front of the queue.
 template <typename Request, typename Response>
-class TurnListener final : public StreamHandler {
+class AcquireHandler final : public StreamHandler {
  public:
-  TurnListener(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
+  AcquireHandler(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
 
   void Receive(const google::protobuf::Message& message, const Access& access) override {
     const auto& request = static_cast<const Request&>(message);
-    if (member_ != nullptr) {
+    if (waiter_ != nullptr) {
       return outbox_->End(RpcStatus{});
     }
-    member_ = std::make_shared<QueueMember>(
+    waiter_ = std::make_shared<LockWaiter>(
         node_, access.revision(), request.name(), request.lease(), ValueOf(request),
         [&node = node_, outbox = outbox_, request](const RpcStatus& status,
-                                                   const QueueMember::Place& place) {
+                                                   const LockWaiter::WaiterKey& entry) {
           if (status.ok()) {
             Response response;
-            node.Fill(*response.mutable_header());
-            FillOwner(request, place, response);
+            node.FillHeader(*response.mutable_header());
+            FillOwner(request, entry, response);
             outbox->Put(Encode(response));
           }
           outbox->End(status);
         });
-    member_->Enter();
+    waiter_->Enter();
   }
   void Leave() override {
-    if (member_ != nullptr) {
-      member_->Leave();
+    if (waiter_ != nullptr) {
+      waiter_->Leave();
     }
   }
 
@@ -294,22 +295,22 @@ class TurnListener final : public StreamHandler {
   static std::string ValueOf(const v3electionpb::CampaignRequest& request) {
     return request.value();
   }
-  static void FillOwner(const Request&, const QueueMember::Place& place,
+  static void FillOwner(const Request&, const LockWaiter::WaiterKey& entry,
                         v3lockpb::LockResponse& response) {
-    response.set_key(place.key);
+    response.set_key(entry.key);
   }
-  static void FillOwner(const Request& request, const QueueMember::Place& place,
+  static void FillOwner(const Request& request, const LockWaiter::WaiterKey& entry,
                         v3electionpb::CampaignResponse& response) {
     v3electionpb::LeaderKey& leader = *response.mutable_leader();
     leader.set_name(request.name());
-    leader.set_key(place.key);
-    leader.set_rev(static_cast<std::int64_t>(place.revision));
-    leader.set_lease(place.lease);
+    leader.set_key(entry.key);
+    leader.set_rev(static_cast<std::int64_t>(entry.revision));
+    leader.set_lease(entry.lease);
   }
 
   EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
-  std::shared_ptr<QueueMember> member_;
+  std::shared_ptr<LockWaiter> waiter_;
 };
 
 class LeaderObserver final : public StreamHandler,
@@ -325,45 +326,46 @@ class LeaderObserver final : public StreamHandler,
     }
     request_ = static_cast<const v3electionpb::LeaderRequest&>(message);
     prefix_ = request_.name() + "/";
-    watcher_ =
-        node_.hub.Add(shared_from_this(), {.id = 0,
-                                           .key = prefix_,
-                                           .end = PrefixEnd(prefix_),
-                                           .start = node_.node.replica.etcd().state.revision + 1});
-    Look();
+    watcher_ = node_.hub.Add(shared_from_this(),
+                             {.id = 0,
+                              .key = prefix_,
+                              .end = PrefixEnd(prefix_),
+                              .start = node_.server.replica.etcd().state.revision + 1});
+    CheckOwner();
   }
   void Leave() override {
     if (watcher_ != nullptr) {
       node_.hub.Remove(*watcher_);
     }
   }
-  void Take(etcd::WatchNotification) override { Look(); }
+  void Take(etcd::WatchNotification) override { CheckOwner(); }
   bool HasRoom() const override { return outbox_->HasRoom(); }
   void HasRoomAgain() override { node_.hub.NoteRoom(); }
 
  private:
-  void Look() {
-    node_.node.workers.Post([own = shared_from_this()] {
-      const RpcStatus permitted = own->node_.node.guard.CheckNow({.method = Method::kEtcdObserve,
-                                                                  .credentials = own->credentials_,
-                                                                  .request = own->request_});
+  void CheckOwner() {
+    node_.server.workers.Post([self = shared_from_this()] {
+      const RpcStatus permitted =
+          self->node_.server.guard.CheckNow({.method = Method::kEtcdObserve,
+                                             .credentials = self->credentials_,
+                                             .request = self->request_});
       if (!permitted.ok()) {
-        return own->outbox_->End(permitted);
+        return self->outbox_->End(permitted);
       }
-      const auto leader = FindInQueue(own->node_.node.replica.etcd(),
-                                      {own->prefix_, PrefixEnd(own->prefix_)}, 0, true);
+      const auto leader = FindInQueue(self->node_.server.replica.etcd(),
+                                      {self->prefix_, PrefixEnd(self->prefix_)}, 0, true);
       if (!leader) {
-        return own->outbox_->End(EtcdStatusOf(leader.error()));
+        return self->outbox_->End(EtcdStatusOf(leader.error()));
       }
-      MutexLock lock(own->mutex_);
-      if (!*leader || (*leader)->mod_revision() <= own->told_) {
+      MutexLock lock(self->mutex_);
+      if (!*leader || (*leader)->mod_revision() <= self->sent_revision_) {
         return;
       }
-      own->told_ = (*leader)->mod_revision();
+      self->sent_revision_ = (*leader)->mod_revision();
       v3electionpb::LeaderResponse response;
-      own->node_.Fill(*response.mutable_header());
+      self->node_.FillHeader(*response.mutable_header());
       *response.mutable_kv() = **leader;
-      own->outbox_->Put(Encode(response));
+      self->outbox_->Put(Encode(response));
     });
   }
 
@@ -374,15 +376,15 @@ class LeaderObserver final : public StreamHandler,
   std::string prefix_;
   etcd::WatcherPointer watcher_;
   Mutex mutex_;
-  std::int64_t told_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::int64_t sent_revision_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
 // Changes the leader's key, provided that its create revision still matches.
 template <typename Response>
-void ChangeAsLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::LeaderKey& leader,
+void ChangeAsLeader(EtcdNode& node, CallContext& call, const v3electionpb::LeaderKey& leader,
                     const etcd::Operation& change, Response& response) {
   if (leader.key().empty()) {
-    return exchange.End({RpcCode::kUnknown, "\"leader\" field must be provided"});
+    return call.End({RpcCode::kUnknown, "\"leader\" field must be provided"});
   }
   etcd::Txn txn;
   txn.compares.push_back({.keys = {.key = leader.key()},
@@ -390,12 +392,12 @@ void ChangeAsLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::L
                           .relation = etcd::Compare::Relation::kEqual,
                           .number = leader.rev()});
   txn.success.push_back(change);
-  Submit(node, exchange, txn, [&node, &exchange, &response](const EtcdOutcome& outcome) {
+  Submit(node, call, txn, [&node, &call, &response](const EtcdOutcome& outcome) {
     if (outcome.status.ok() && !outcome.result.successes.at(0)) {
-      return exchange.End({RpcCode::kUnknown, "election: not leader"});
+      return call.End({RpcCode::kUnknown, "election: not leader"});
     }
-    node.Fill(*response.mutable_header(), outcome.result.revision);
-    exchange.End(outcome.status);
+    node.FillHeader(*response.mutable_header(), outcome.result.revision);
+    call.End(outcome.status);
   });
 }
 
@@ -403,13 +405,13 @@ void ChangeAsLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::L
 
 std::shared_ptr<StreamHandler> Lock(EtcdNode& node, const Credentials&,
                                     std::shared_ptr<Outbox> outbox) {
-  using Listener = TurnListener<v3lockpb::LockRequest, v3lockpb::LockResponse>;
+  using Listener = AcquireHandler<v3lockpb::LockRequest, v3lockpb::LockResponse>;
   return std::make_shared<Listener>(node, Credentials{}, std::move(outbox));
 }
 
 std::shared_ptr<StreamHandler> Campaign(EtcdNode& node, const Credentials&,
                                         std::shared_ptr<Outbox> outbox) {
-  using Listener = TurnListener<v3electionpb::CampaignRequest, v3electionpb::CampaignResponse>;
+  using Listener = AcquireHandler<v3electionpb::CampaignRequest, v3electionpb::CampaignResponse>;
   return std::make_shared<Listener>(node, Credentials{}, std::move(outbox));
 }
 
@@ -418,43 +420,41 @@ std::shared_ptr<StreamHandler> Observe(EtcdNode& node, const Credentials& creden
   return std::make_shared<LeaderObserver>(node, credentials, std::move(outbox));
 }
 
-void AnswerUnlock(EtcdNode& node, CallContext& exchange, const v3lockpb::UnlockRequest& request,
+void AnswerUnlock(EtcdNode& node, CallContext& call, const v3lockpb::UnlockRequest& request,
                   v3lockpb::UnlockResponse& response) {
   etcd::Txn txn;
   txn.success.push_back({etcd::Delete{.keys = {.key = request.key()}}});
-  SubmitAndEnd(node, exchange, txn, *response.mutable_header());
+  SubmitAndEnd(node, call, txn, *response.mutable_header());
 }
 
-void AnswerProclaim(EtcdNode& node, CallContext& exchange,
-                    const v3electionpb::ProclaimRequest& request,
+void AnswerProclaim(EtcdNode& node, CallContext& call, const v3electionpb::ProclaimRequest& request,
                     v3electionpb::ProclaimResponse& response) {
   ChangeAsLeader(
-      node, exchange, request.leader(),
+      node, call, request.leader(),
       {etcd::Put{.key = request.leader().key(), .value = request.value(), .keeps_lease = true}},
       response);
 }
 
-void AnswerLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::LeaderRequest& request,
+void AnswerLeader(EtcdNode& node, CallContext& call, const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response) {
-  ReadAndEnd(node, exchange, *response.mutable_header(),
-             [&node, &request, &response]() -> RpcStatus {
-               const auto leader = FindInQueue(
-                   node.node.replica.etcd(), {request.name() + "/", request.name() + "0"}, 0, true);
-               if (!leader) {
-                 return EtcdStatusOf(leader.error());
-               }
-               if (!*leader) {
-                 return {RpcCode::kUnknown, "election: no leader"};
-               }
-               node.Fill(*response.mutable_header());  // Must not be older than the key.
-               *response.mutable_kv() = **leader;
-               return RpcStatus{};
-             });
+  ReadAndEnd(node, call, *response.mutable_header(), [&node, &request, &response]() -> RpcStatus {
+    const auto leader = FindInQueue(node.server.replica.etcd(),
+                                    {request.name() + "/", request.name() + "0"}, 0, true);
+    if (!leader) {
+      return EtcdStatusOf(leader.error());
+    }
+    if (!*leader) {
+      return {RpcCode::kUnknown, "election: no leader"};
+    }
+    node.FillHeader(*response.mutable_header());  // Must not be older than the key.
+    *response.mutable_kv() = **leader;
+    return RpcStatus{};
+  });
 }
 
-void AnswerResign(EtcdNode& node, CallContext& exchange, const v3electionpb::ResignRequest& request,
+void AnswerResign(EtcdNode& node, CallContext& call, const v3electionpb::ResignRequest& request,
                   v3electionpb::ResignResponse& response) {
-  ChangeAsLeader(node, exchange, request.leader(),
+  ChangeAsLeader(node, call, request.leader(),
                  {etcd::Delete{.keys = {.key = request.leader().key()}}}, response);
 }
 

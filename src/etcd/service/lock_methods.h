@@ -20,14 +20,13 @@ std::shared_ptr<StreamHandler> Campaign(EtcdNode& node, const Credentials& crede
 std::shared_ptr<StreamHandler> Observe(EtcdNode& node, const Credentials& credentials,
                                        std::shared_ptr<Outbox> outbox);
 
-void AnswerUnlock(EtcdNode& node, CallContext& exchange, const v3lockpb::UnlockRequest& request,
+void AnswerUnlock(EtcdNode& node, CallContext& call, const v3lockpb::UnlockRequest& request,
                   v3lockpb::UnlockResponse& response);
-void AnswerProclaim(EtcdNode& node, CallContext& exchange,
-                    const v3electionpb::ProclaimRequest& request,
+void AnswerProclaim(EtcdNode& node, CallContext& call, const v3electionpb::ProclaimRequest& request,
                     v3electionpb::ProclaimResponse& response);
-void AnswerLeader(EtcdNode& node, CallContext& exchange, const v3electionpb::LeaderRequest& request,
+void AnswerLeader(EtcdNode& node, CallContext& call, const v3electionpb::LeaderRequest& request,
                   v3electionpb::LeaderResponse& response);
-void AnswerResign(EtcdNode& node, CallContext& exchange, const v3electionpb::ResignRequest& request,
+void AnswerResign(EtcdNode& node, CallContext& call, const v3electionpb::ResignRequest& request,
                   v3electionpb::ResignResponse& response);
 
 }  // namespace firn::server

@@ -63,7 +63,7 @@ TEST_F(LoginThrottleTest, FailuresAreForgotten) {
   for (int i = 0; i < 50; ++i) {
     Guess("root", "10.0.0.9");
   }
-  clock_.Advance(LoginThrottle::kForgetting * 10);
+  clock_.Advance(LoginThrottle::kDecayInterval * 10);
   EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), nanoseconds(0));
   EXPECT_EQ(Guess("root", "10.0.0.9").count(), 0);
 }

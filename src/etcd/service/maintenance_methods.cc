@@ -33,7 +33,7 @@ namespace firn::server {
 // and roles.
 
 // Pins a store's history against concurrent compactions.
-struct HeldStore {
+struct PinnedStore {
   EtcdNow now;
   std::unique_ptr<HistoricalReader> first{};   // At the last compaction; null if empty.
   std::unique_ptr<etcd::RowCursor> changes{};  // The history rows since then.
@@ -55,30 +55,30 @@ Result<void> ExportAuth(const etcd::AuthState& auth, const etcd::StoreState& sta
   FIRN_TRY(writer.Add("authRevision", BigEndian(state.auth_revision)));
   FIRN_TRY(writer.BeginBucket("authRoles"));
   for (const auto& [name, role] : auth.roles) {
-    authpb::Role shown;
-    shown.set_name(name);
+    authpb::Role proto;
+    proto.set_name(name);
     for (const etcd::Permission& permission : role.permissions) {
-      FillPermission(permission, *shown.add_keypermission());
+      FillPermission(permission, *proto.add_keypermission());
     }
-    FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
+    FIRN_TRY(writer.Add(name, proto.SerializeAsString()));
   }
   FIRN_TRY(writer.BeginBucket("authUsers"));
   for (const auto& [name, user] : auth.users) {
-    authpb::User shown;
-    shown.set_name(name);
-    shown.set_password(user.password_hash);
-    shown.mutable_roles()->Assign(user.roles.begin(), user.roles.end());
-    shown.mutable_options()->set_no_password(user.password_hash.empty());
-    FIRN_TRY(writer.Add(name, shown.SerializeAsString()));
+    authpb::User proto;
+    proto.set_name(name);
+    proto.set_password(user.password_hash);
+    proto.mutable_roles()->Assign(user.roles.begin(), user.roles.end());
+    proto.mutable_options()->set_no_password(user.password_hash.empty());
+    FIRN_TRY(writer.Add(name, proto.SerializeAsString()));
   }
   return {};
 }
 
 Result<std::string> KeyAt(const etcd::RowReader& rows, std::string_view key) {
-  mvccpb::KeyValue shown;
+  mvccpb::KeyValue proto;
   FIRN_TRY(etcd::ReadRange(rows, {.key = key}, {},
-                           [&shown](const etcd::KeyValue& kv) { FillKey(kv, shown); }));
-  return shown.SerializeAsString();
+                           [&proto](const etcd::KeyValue& kv) { FillKey(kv, proto); }));
+  return proto.SerializeAsString();
 }
 
 // Exports the keys at one sequence in revision order, as etcd stores them.
@@ -93,8 +93,8 @@ Result<void> ExportKeys(const HistoricalReader& rows, etcd::BoltWriter& writer) 
   for (const auto& [modified, key] : keys) {
     change = modified == revision ? change + 1 : 0;
     revision = modified;
-    FIRN_TRY_ASSIGN(const std::string shown, KeyAt(rows, key));
-    FIRN_TRY(writer.Add(RevisionKey(revision, change), shown));
+    FIRN_TRY_ASSIGN(const std::string proto, KeyAt(rows, key));
+    FIRN_TRY(writer.Add(RevisionKey(revision, change), proto));
   }
   return {};
 }
@@ -107,17 +107,17 @@ Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const et
   for (const etcd::Change& change : changes) {
     const std::string name = RevisionKey(revision, number++);
     if (change.is_delete) {
-      mvccpb::KeyValue shown;
-      shown.set_key(change.key.data(), change.key.size());
-      FIRN_TRY(writer.Add(name + "t", shown.SerializeAsString()));
+      mvccpb::KeyValue proto;
+      proto.set_key(change.key.data(), change.key.size());
+      FIRN_TRY(writer.Add(name + "t", proto.SerializeAsString()));
       continue;
     }
     const auto rows = RowsAt(now.engine, change.sequence != 0 ? change.sequence : row.sequence());
     if (rows == nullptr) {
       return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
     }
-    FIRN_TRY_ASSIGN(const std::string shown, KeyAt(*rows, change.key));
-    FIRN_TRY(writer.Add(name, shown));
+    FIRN_TRY_ASSIGN(const std::string proto, KeyAt(*rows, change.key));
+    FIRN_TRY(writer.Add(name, proto));
   }
   return {};
 }
@@ -127,7 +127,7 @@ std::uint64_t FirstRevision(const etcd::StoreState& state) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(1, state.compacted));
 }
 
-Result<void> ExportPast(const HeldStore& store, etcd::BoltWriter& writer) {
+Result<void> ExportHistory(const PinnedStore& store, etcd::BoltWriter& writer) {
   if (store.first == nullptr) {
     return {};
   }
@@ -150,10 +150,10 @@ Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer
   return rows.Scan(
       etcd::LeaseRows(), [&writer](std::string_view name, std::string_view value) -> Result<bool> {
         FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(value));
-        leasepb::Lease shown;
-        shown.set_id(static_cast<std::int64_t>(etcd::LeaseOfRow(name)));
-        shown.set_ttl(static_cast<std::int64_t>(seconds));
-        FIRN_TRY(writer.Add(BigEndian(etcd::LeaseOfRow(name)), shown.SerializeAsString()));
+        leasepb::Lease proto;
+        proto.set_id(static_cast<std::int64_t>(etcd::LeaseOfRow(name)));
+        proto.set_ttl(static_cast<std::int64_t>(seconds));
+        FIRN_TRY(writer.Add(BigEndian(etcd::LeaseOfRow(name)), proto.SerializeAsString()));
         return true;
       });
 }
@@ -161,10 +161,10 @@ Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer
 }  // namespace
 
 // Returns kBusy if every attempt races with a compaction.
-Result<HeldStore> HoldStore(const Replica& replica) {
+Result<PinnedStore> PinStore(const Replica& replica) {
   constexpr int kTriesMax = 100;
   for (int tries = 0; tries < kTriesMax; ++tries) {
-    HeldStore store{.now = replica.etcd()};
+    PinnedStore store{.now = replica.etcd()};
     const etcd::StoreState& state = store.now.state;
     if (state.revision == 1) {
       return store;
@@ -186,14 +186,14 @@ Result<HeldStore> HoldStore(const Replica& replica) {
 
 // Holds the name and revision of every key live at the last compaction in memory. Returns the file
 // header (bolt.h).
-Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::Append append) {
+Result<std::string> ExportSnapshot(const PinnedStore& store, etcd::BoltWriter::Append append) {
   const EtcdNow& now = store.now;
   const HistoricalReader rows(now.engine, now.engine->TakeSnapshot());
   etcd::BoltWriter writer(std::move(append));
   FIRN_TRY_ASSIGN(const etcd::AuthState auth, etcd::ReadAuth(rows));
   FIRN_TRY(ExportAuth(auth, now.state, writer));
   FIRN_TRY(writer.BeginBucket("key"));
-  FIRN_TRY(ExportPast(store, writer));
+  FIRN_TRY(ExportHistory(store, writer));
   FIRN_TRY(ExportLeases(rows, writer));
   FIRN_TRY(writer.BeginBucket("meta"));
   if (now.state.compacted > 0) {
@@ -208,7 +208,7 @@ Result<std::string> ExportSnapshot(const HeldStore& store, etcd::BoltWriter::App
 
 namespace {
 
-constexpr std::chrono::seconds kTransferMax{5};
+constexpr std::chrono::seconds kTransferTimeout{5};
 
 // Hashes all keys at a revision, identically on every node. An empty store's hash is nonzero,
 // because clients treat 0 as missing.
@@ -227,33 +227,33 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
     return Error{ErrorCode::kNotFound, "etcd row: a revision that is not kept"};
   }
   FIRN_TRY(etcd::ReadRange(*rows, etcd::kAllKeys, {}, [&hash](const etcd::KeyValue& kv) {
-    mvccpb::KeyValue shown;
-    FillKey(kv, shown);
-    hash = Crc32c(shown.SerializeAsString(), hash);
+    mvccpb::KeyValue proto;
+    FillKey(kv, proto);
+    hash = Crc32c(proto.SerializeAsString(), hash);
   }));
   return hash;
 }
 
 template <typename Response>
-void HashAndEnd(EtcdNode& node, CallContext& exchange, std::int64_t revision, Response& response,
+void HashAndEnd(EtcdNode& node, CallContext& call, std::int64_t revision, Response& response,
                 const std::function<void(const etcd::StoreState&)>& fill) {
-  node.node.workers.Post([&node, &exchange, revision, &response, fill] {
-    const EtcdNow now = node.node.replica.etcd();
+  node.server.workers.Post([&node, &call, revision, &response, fill] {
+    const EtcdNow now = node.server.replica.etcd();
     const std::uint64_t chosen =
         revision <= 0 ? now.state.revision : static_cast<std::uint64_t>(revision);
     if (chosen > now.state.revision) {
-      return exchange.End(StatusOf(etcd::TxnError::kFutureRevision));
+      return call.End(StatusOf(etcd::TxnError::kFutureRevision));
     }
     const Result<std::uint32_t> hash = HashAt(now, chosen);
     if (!hash) {
-      return exchange.End(hash.error().code == ErrorCode::kNotFound
-                              ? StatusOf(etcd::TxnError::kCompacted)
-                              : EtcdStatusOf(hash.error()));
+      return call.End(hash.error().code == ErrorCode::kNotFound
+                          ? StatusOf(etcd::TxnError::kCompacted)
+                          : EtcdStatusOf(hash.error()));
     }
-    node.Fill(*response.mutable_header(), now.state.revision);
+    node.FillHeader(*response.mutable_header(), now.state.revision);
     response.set_hash(*hash);
     fill(now.state);
-    exchange.End(RpcStatus{});
+    call.End(RpcStatus{});
   });
 }
 
@@ -267,12 +267,12 @@ std::int64_t StoredBytes(const Engine& engine) {
   return static_cast<std::int64_t>(bytes);
 }
 
-void AnswerStatus(EtcdNode& node, CallContext& exchange, const etcdserverpb::StatusRequest&,
+void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusRequest&,
                   etcdserverpb::StatusResponse& response) {
-  node.node.workers.Post([&node, &exchange, &response] {
-    const ReplicaStatus status = node.node.replica.Status();
-    const std::int64_t bytes = StoredBytes(*node.node.replica.engine());
-    node.Fill(*response.mutable_header());
+  node.server.workers.Post([&node, &call, &response] {
+    const ReplicaStatus status = node.server.replica.Status();
+    const std::int64_t bytes = StoredBytes(*node.server.replica.engine());
+    node.FillHeader(*response.mutable_header());
     response.set_version(kEtcdVersion);
     response.set_storageversion(kEtcdClusterVersion);
     response.set_dbsize(bytes);
@@ -281,44 +281,44 @@ void AnswerStatus(EtcdNode& node, CallContext& exchange, const etcdserverpb::Sta
     response.set_raftindex(status.raft.hard.commit.value);
     response.set_raftterm(status.raft.hard.term.value);
     response.set_raftappliedindex(status.applied.value);
-    const MemberStatus* own = FindMember(status, node.node.id());
-    response.set_islearner(own == nullptr || own->is_learner);
+    const MemberStatus* self = FindMember(status, node.server.id());
+    response.set_islearner(self == nullptr || self->is_learner);
     if (status.raft.leader.value == 0) {
       response.add_errors("etcdserver: no leader");
     }
     if (status.needs_space) {
       response.add_errors("the disk is full");
     }
-    exchange.End(RpcStatus{});
+    call.End(RpcStatus{});
   });
 }
 
 // A full disk is the only alarm. It clears automatically once there is space.
-void AnswerAlarm(EtcdNode& node, CallContext& exchange, const etcdserverpb::AlarmRequest&,
+void AnswerAlarm(EtcdNode& node, CallContext& call, const etcdserverpb::AlarmRequest&,
                  etcdserverpb::AlarmResponse& response) {
-  node.Fill(*response.mutable_header());
-  if (node.node.replica.Status().needs_space) {
+  node.FillHeader(*response.mutable_header());
+  if (node.server.replica.Status().needs_space) {
     etcdserverpb::AlarmMember& alarm = *response.add_alarms();
-    alarm.set_memberid(node.node.id().value);
+    alarm.set_memberid(node.server.id().value);
     alarm.set_alarm(etcdserverpb::NOSPACE);
   }
-  exchange.End(RpcStatus{});
+  call.End(RpcStatus{});
 }
 
-void AnswerDefragment(EtcdNode& node, CallContext& exchange, const etcdserverpb::DefragmentRequest&,
+void AnswerDefragment(EtcdNode& node, CallContext& call, const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
-  node.Fill(*response.mutable_header());
-  exchange.End(RpcStatus{});
+  node.FillHeader(*response.mutable_header());
+  call.End(RpcStatus{});
 }
 
-void AnswerHash(EtcdNode& node, CallContext& exchange, const etcdserverpb::HashRequest&,
+void AnswerHash(EtcdNode& node, CallContext& call, const etcdserverpb::HashRequest&,
                 etcdserverpb::HashResponse& response) {
-  HashAndEnd(node, exchange, 0, response, [](const etcd::StoreState&) {});
+  HashAndEnd(node, call, 0, response, [](const etcd::StoreState&) {});
 }
 
-void AnswerHashKV(EtcdNode& node, CallContext& exchange, const etcdserverpb::HashKVRequest& request,
+void AnswerHashKV(EtcdNode& node, CallContext& call, const etcdserverpb::HashKVRequest& request,
                   etcdserverpb::HashKVResponse& response) {
-  HashAndEnd(node, exchange, request.revision(), response,
+  HashAndEnd(node, call, request.revision(), response,
              [&request, &response](const etcd::StoreState& state) {
                response.set_compact_revision(state.compacted);
                response.set_hash_revision(request.revision() > 0
@@ -327,41 +327,41 @@ void AnswerHashKV(EtcdNode& node, CallContext& exchange, const etcdserverpb::Has
              });
 }
 
-void AnswerMoveLeader(EtcdNode& node, CallContext& exchange,
+void AnswerMoveLeader(EtcdNode& node, CallContext& call,
                       const etcdserverpb::MoveLeaderRequest& request,
                       etcdserverpb::MoveLeaderResponse& response) {
-  const ReplicaStatus status = node.node.replica.Status();
+  const ReplicaStatus status = node.server.replica.Status();
   const NodeId to{request.targetid()};
-  const MemberStatus* heir = FindMember(status, to);
+  const MemberStatus* transferee = FindMember(status, to);
   if (status.raft.role != RaftRole::kLeader) {
-    return exchange.End(kErrNotLeader);
+    return call.End(kErrNotLeader);
   }
-  if (heir == nullptr || heir->is_learner) {
-    return exchange.End(kErrBadTransferee);
+  if (transferee == nullptr || transferee->is_learner) {
+    return call.End(kErrBadTransferee);
   }
-  node.node.status_watch.Await(
+  node.server.status_watch.Await(
       {.holds = [to](const ReplicaStatus& now) { return now.raft.leader == to; },
-       .limit = kTransferMax,
+       .limit = kTransferTimeout,
        .done =
-           [&node, &exchange, &response](bool holds, const ReplicaStatus&) {
-             exchange.Post([&node, &exchange, &response, holds] {
-               node.Fill(*response.mutable_header());
-               exchange.End(holds ? RpcStatus{} : kErrTimeout);
+           [&node, &call, &response](bool holds, const ReplicaStatus&) {
+             call.Post([&node, &call, &response, holds] {
+               node.FillHeader(*response.mutable_header());
+               call.End(holds ? RpcStatus{} : kErrTimeout);
              });
            }});
-  node.node.replica.TransferLeadership(to);
+  node.server.replica.TransferLeadership(to);
 }
 
-void AnswerDowngrade(EtcdNode&, CallContext& exchange, const etcdserverpb::DowngradeRequest&,
+void AnswerDowngrade(EtcdNode&, CallContext& call, const etcdserverpb::DowngradeRequest&,
                      etcdserverpb::DowngradeResponse&) {
-  exchange.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
+  call.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }
 
 // --- Snapshot and import handlers.
 
 namespace {
 
-constexpr std::size_t kPartBytes = std::size_t{32} << 10;  // etcd's chunk size.
+constexpr std::size_t kChunkBytes = std::size_t{32} << 10;  // etcd's chunk size.
 
 class Sha256 {
  public:
@@ -394,21 +394,21 @@ class SnapshotSender final : public StreamHandler,
     if (std::exchange(has_begun_, true)) {
       return outbox_->End({RpcCode::kInvalidArgument, "one request for each snapshot"});
     }
-    node_.node.copying.Post([own = shared_from_this()] {
-      if (const Result<void> written = own->WriteFile(); !written) {
-        return own->outbox_->End(EtcdStatusOf(written.error()));
+    node_.server.copying.Post([self = shared_from_this()] {
+      if (const Result<void> written = self->WriteFile(); !written) {
+        return self->outbox_->End(EtcdStatusOf(written.error()));
       }
-      own->SendSome();
+      self->SendSome();
     });
   }
   void HasRoomAgain() override {
-    node_.node.copying.Post([own = shared_from_this()] { own->SendSome(); });
+    node_.server.copying.Post([self = shared_from_this()] { self->SendSome(); });
   }
   void Leave() override { has_left_ = true; }
 
  private:
   Result<void> WriteFile() {
-    FIRN_TRY_ASSIGN(const HeldStore store, HoldStore(node_.node.replica));
+    FIRN_TRY_ASSIGN(const PinnedStore store, PinStore(node_.server.replica));
     now_ = store.now;
     files_ = now_.engine->files();
     const std::string path = JoinPath(
@@ -428,9 +428,9 @@ class SnapshotSender final : public StreamHandler,
 
   Result<std::string> Read(std::uint64_t offset) const {
     if (offset < head_.size()) {
-      return head_.substr(offset, kPartBytes);
+      return head_.substr(offset, kChunkBytes);
     }
-    std::string part(kPartBytes, '\0');
+    std::string part(kChunkBytes, '\0');
     FIRN_TRY_ASSIGN(const std::size_t size, file_->Read(offset - head_.size(), part));
     part.resize(size);
     return part;
@@ -438,7 +438,7 @@ class SnapshotSender final : public StreamHandler,
 
   void Send(const std::string& part, std::uint64_t remaining) {
     etcdserverpb::SnapshotResponse response;
-    node_.Fill(*response.mutable_header(), now_.state.revision);
+    node_.FillHeader(*response.mutable_header(), now_.state.revision);
     response.set_remaining_bytes(remaining);
     response.set_blob(part);
     outbox_->Put(Encode(response));
@@ -478,7 +478,7 @@ class SnapshotSender final : public StreamHandler,
 };
 
 // What `firn etcd import` sends.
-bool IsOfImport(const etcd::Command& command) {
+bool IsImportCommand(const etcd::Command& command) {
   return std::holds_alternative<etcd::Import>(command) ||
          std::holds_alternative<etcd::Grant>(command) ||
          std::holds_alternative<etcd::ChangeAuth>(command);
@@ -491,19 +491,19 @@ std::shared_ptr<StreamHandler> SendSnapshot(EtcdNode& node, const Credentials&,
   return std::make_shared<SnapshotSender>(node, std::move(outbox));
 }
 
-void AnswerImport(EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
+void AnswerImport(EtcdNode& node, CallContext& call, const v1::ImportRequest& request,
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
-  if (!decoded || !IsOfImport(decoded->command)) {
-    return exchange.End(
+  if (!decoded || !IsImportCommand(decoded->command)) {
+    return call.End(
         {RpcCode::kInvalidArgument, "this is no part of an import: use `firn etcd import`"});
   }
-  Submit(node, exchange, decoded->command, [&exchange, &response](const EtcdOutcome& outcome) {
+  Submit(node, call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
     if (outcome.result.refusal != etcd::TxnError::kNone) {
       response.set_refusal(outcome.status.message);
-      return exchange.End(RpcStatus{});
+      return call.End(RpcStatus{});
     }
-    exchange.End(outcome.status);
+    call.End(outcome.status);
   });
 }
 

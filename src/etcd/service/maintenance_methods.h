@@ -19,21 +19,21 @@ inline constexpr const char* kEtcdClusterVersion = "3.6.0";
 // The total size of tables and memtables.
 std::int64_t StoredBytes(const Engine& engine);
 
-void AnswerStatus(EtcdNode& node, CallContext& exchange, const etcdserverpb::StatusRequest& request,
+void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusRequest& request,
                   etcdserverpb::StatusResponse& response);
-void AnswerAlarm(EtcdNode& node, CallContext& exchange, const etcdserverpb::AlarmRequest& request,
+void AnswerAlarm(EtcdNode& node, CallContext& call, const etcdserverpb::AlarmRequest& request,
                  etcdserverpb::AlarmResponse& response);
-void AnswerDefragment(EtcdNode& node, CallContext& exchange,
+void AnswerDefragment(EtcdNode& node, CallContext& call,
                       const etcdserverpb::DefragmentRequest& request,
                       etcdserverpb::DefragmentResponse& response);
-void AnswerHash(EtcdNode& node, CallContext& exchange, const etcdserverpb::HashRequest& request,
+void AnswerHash(EtcdNode& node, CallContext& call, const etcdserverpb::HashRequest& request,
                 etcdserverpb::HashResponse& response);
-void AnswerHashKV(EtcdNode& node, CallContext& exchange, const etcdserverpb::HashKVRequest& request,
+void AnswerHashKV(EtcdNode& node, CallContext& call, const etcdserverpb::HashKVRequest& request,
                   etcdserverpb::HashKVResponse& response);
-void AnswerMoveLeader(EtcdNode& node, CallContext& exchange,
+void AnswerMoveLeader(EtcdNode& node, CallContext& call,
                       const etcdserverpb::MoveLeaderRequest& request,
                       etcdserverpb::MoveLeaderResponse& response);
-void AnswerDowngrade(EtcdNode& node, CallContext& exchange,
+void AnswerDowngrade(EtcdNode& node, CallContext& call,
                      const etcdserverpb::DowngradeRequest& request,
                      etcdserverpb::DowngradeResponse& response);
 
@@ -47,7 +47,7 @@ inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
 
 std::shared_ptr<StreamHandler> SendSnapshot(EtcdNode& node, const Credentials& credentials,
                                             std::shared_ptr<Outbox> outbox);
-void AnswerImport(EtcdNode& node, CallContext& exchange, const v1::ImportRequest& request,
+void AnswerImport(EtcdNode& node, CallContext& call, const v1::ImportRequest& request,
                   v1::ImportResponse& response);
 
 }  // namespace firn::server

@@ -43,20 +43,20 @@ void MethodTable::Add(Method method, Paths paths, Answer<Request, Response> answ
   AddUnary(method, paths,
            {.request = &Request::default_instance(),
             .response = &Response::default_instance(),
-            .answer = [&node = node_, answer](CallContext& exchange, const Message& request,
+            .answer = [&node = node_, answer](CallContext& call, const Message& request,
                                               Message& response) {
-              answer(node, exchange, static_cast<const Request&>(request),
+              answer(node, call, static_cast<const Request&>(request),
                      static_cast<Response&>(response));
             }});
 }
 
 void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
   const MethodHandler& unguarded = unary_.emplace_back(handler);
-  AddMethod<EtcdCall>(grpc_, node_.node, method, &unguarded);  // UnaryCall runs the guard.
-  handler.answer = [this, method, &unguarded](CallContext& exchange, const Message& request,
+  AddMethod<EtcdCall>(grpc_, node_.server, method, &unguarded);  // UnaryCall runs the guard.
+  handler.answer = [this, method, &unguarded](CallContext& call, const Message& request,
                                               Message& response) {
-    node_.node.guard.Run(method, exchange, request,
-                         [&] { unguarded.answer(exchange, request, response); });
+    node_.server.guard.Run(method, call, request,
+                           [&] { unguarded.answer(call, request, response); });
   };
   for (const char* path : paths) {
     json_[path] = handler;
@@ -64,11 +64,11 @@ void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
 }
 
 template <typename Request, typename Response>
-void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool answers_once) {
+void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool has_single_response) {
   const MakeListener bound = [&node = node_, method, handle](
                                  const Caller& caller, const std::shared_ptr<Outbox>& outbox) {
     const bool needs_leader = WantsLeader(caller);
-    if (needs_leader && node.node.replica.etcd().leader.value == 0 &&
+    if (needs_leader && node.server.replica.etcd().leader.value == 0 &&
         node.streams.has_had_leader()) {
       outbox->End(kErrNoLeader);
       return std::shared_ptr<RequestListener>();
@@ -76,20 +76,20 @@ void MethodTable::AddStreams(Method method, Paths paths, Handle handle, bool ans
     node.streams.Add(outbox, needs_leader);
     const Credentials credentials = caller.GetCredentials();
     return std::shared_ptr<RequestListener>(std::make_shared<GuardedStream>(
-        GuardedStream::Setup{.guard = node.node.guard,
-                             .workers = node.node.workers,
+        GuardedStream::Setup{.guard = node.server.guard,
+                             .workers = node.server.workers,
                              .method = method,
                              .credentials = credentials,
                              .outbox = outbox,
                              .handler = handle(node, credentials, outbox)}));
   };
   const Message* prototype = &Request::default_instance();
-  AddMethod<DuplexCall>(grpc_, node_.node, method, prototype, bound);
+  AddMethod<DuplexCall>(grpc_, node_.server, method, prototype, bound);
   for (const char* path : paths) {
     json_[path] = {.request = &Request::default_instance(),
                    .response = &Response::default_instance(),
                    .listen = bound,
-                   .answers_once = answers_once};
+                   .has_single_response = has_single_response};
   }
 }
 

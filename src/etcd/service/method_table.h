@@ -27,7 +27,7 @@ struct MethodHandler {
   std::function<void(CallContext&, const google::protobuf::Message&, google::protobuf::Message&)>
       answer{};
   MakeListener listen{};
-  bool answers_once = false;  // With `listen`: the stream has only one response.
+  bool has_single_response = false;  // With `listen`: the stream has only one response.
 };
 
 class MethodTable {
@@ -57,7 +57,7 @@ class MethodTable {
   void Add(Method method, Paths paths, Answer<Request, Response> answer);
   void AddUnary(Method method, Paths paths, MethodHandler handler);
   template <typename Request, typename Response>
-  void AddStreams(Method method, Paths paths, Handle handle, bool answers_once = false);
+  void AddStreams(Method method, Paths paths, Handle handle, bool has_single_response = false);
 
   EtcdNode& node_;
   std::deque<MethodHandler> unary_;

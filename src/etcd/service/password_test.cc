@@ -14,18 +14,18 @@ namespace {
 
 TEST(Password, MatchesOnlyItsOwnHash) {
   const std::string hash = HashPassword("secret");
-  EXPECT_TRUE(IsPassword("secret", hash));
-  EXPECT_FALSE(IsPassword("Secret", hash));
-  EXPECT_FALSE(IsPassword("", hash));
-  EXPECT_FALSE(IsPassword("", ""));
-  EXPECT_FALSE(IsPassword("", HashUnknownPassword()));
+  EXPECT_TRUE(CheckPassword("secret", hash));
+  EXPECT_FALSE(CheckPassword("Secret", hash));
+  EXPECT_FALSE(CheckPassword("", hash));
+  EXPECT_FALSE(CheckPassword("", ""));
+  EXPECT_FALSE(CheckPassword("", HashUnknownPassword()));
 }
 
 TEST(Password, IsUnusableIfBcryptWouldTruncateIt) {
-  EXPECT_EQ(WhyUnusable(std::string(72, 'x')), "");
-  EXPECT_EQ(WhyUnusable(""), "");
-  EXPECT_EQ(WhyUnusable(std::string(73, 'x')), "password length exceeds 72 bytes");
-  EXPECT_EQ(WhyUnusable(std::string("ab\0cd", 5)), "password contains a zero byte");
+  EXPECT_EQ(ValidatePassword(std::string(72, 'x')), "");
+  EXPECT_EQ(ValidatePassword(""), "");
+  EXPECT_EQ(ValidatePassword(std::string(73, 'x')), "password length exceeds 72 bytes");
+  EXPECT_EQ(ValidatePassword(std::string("ab\0cd", 5)), "password contains a zero byte");
 }
 
 class PasswordWorkTest : public testing::Test {
@@ -42,13 +42,13 @@ class PasswordWorkTest : public testing::Test {
 
   ManualClock clock_;
   std::promise<void> go_on_;
-  PasswordWork work_{clock_, 1};
+  PasswordWorkers work_{clock_, 1};
 };
 
 TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
   Occupy();
   std::atomic<std::size_t> done = 0;
-  for (std::size_t i = 0; i < PasswordWork::kQueuedMax; ++i) {
+  for (std::size_t i = 0; i < PasswordWorkers::kQueuedMax; ++i) {
     work_.Run([&done](const RpcStatus& status) { done += status.ok() ? 1 : 0; });
   }
   RpcCode code = RpcCode::kOk;
@@ -57,7 +57,7 @@ TEST_F(PasswordWorkTest, RejectsTasksImmediatelyWhenQueueIsFull) {
   go_on_.set_value();
   std::promise<void> last;
   // The queue has room again, at the latest when its tasks are done.
-  while (done < PasswordWork::kQueuedMax) {
+  while (done < PasswordWorkers::kQueuedMax) {
     std::this_thread::yield();
   }
   work_.Run([&last](const RpcStatus& status) {

@@ -60,14 +60,14 @@ std::string HashUnknownPassword() {
   return HashPassword(std::to_string(EntropySeed()) + std::to_string(EntropySeed()));
 }
 
-std::string_view WhyUnusable(std::string_view password) {
+std::string_view ValidatePassword(std::string_view password) {
   if (password.size() > kPasswordBytesMax) {
     return "password length exceeds 72 bytes";
   }
   return password.find('\0') != std::string_view::npos ? "password contains a zero byte" : "";
 }
 
-bool IsPassword(const std::string& password, const std::string& hash) {
+bool CheckPassword(const std::string& password, const std::string& hash) {
   const std::string made = Crypt(password, hash.empty() ? kNoHash : hash.c_str());
   return !hash.empty() && made.size() == hash.size() &&
          CRYPTO_memcmp(made.data(), hash.data(), hash.size()) == 0;
@@ -84,10 +84,10 @@ RpcStatus TooManyPasswords() {
 
 }  // namespace
 
-PasswordWork::PasswordWork(const Clock& clock, std::size_t threads_max)
+PasswordWorkers::PasswordWorkers(const Clock& clock, std::size_t threads_max)
     : clock_(clock), threads_("firn-password", WorkerPool::OnDemand{.threads_max = threads_max}) {}
 
-void PasswordWork::Run(Task task) {
+void PasswordWorkers::Run(Task task) {
   const auto shared = std::make_shared<const Task>(std::move(task));
   const auto run = [this, shared] { (*shared)(is_stopping_ ? kErrStopped : RpcStatus{}); };
   if (!threads_.PostUnlessBusy(kQueuedMax, run)) {
@@ -95,7 +95,7 @@ void PasswordWork::Run(Task task) {
   }
 }
 
-void PasswordWork::RunAfter(std::chrono::nanoseconds delay, Task task) {
+void PasswordWorkers::RunAfter(std::chrono::nanoseconds delay, Task task) {
   RpcStatus refusal = TooManyPasswords();
   {
     MutexLock lock(mutex_);
@@ -109,7 +109,7 @@ void PasswordWork::RunAfter(std::chrono::nanoseconds delay, Task task) {
   task(refusal);
 }
 
-void PasswordWork::Poll() {
+void PasswordWorkers::Poll() {
   std::vector<Task> due;
   {
     MutexLock lock(mutex_);
@@ -124,7 +124,7 @@ void PasswordWork::Poll() {
   }
 }
 
-void PasswordWork::Stop() {
+void PasswordWorkers::Stop() {
   std::multimap<std::chrono::nanoseconds, Task> delayed;
   {
     MutexLock lock(mutex_);
@@ -162,7 +162,7 @@ std::uint64_t LoginThrottle::KeyOfAddress(const std::string& address) const {
 }
 
 int LoginThrottle::CountOf(const Failures& failures) const {
-  const auto forgotten = (clock_.Now() - failures.counted_at) / kForgetting;
+  const auto forgotten = (clock_.Now() - failures.counted_at) / kDecayInterval;
   return static_cast<int>(std::max<std::int64_t>(0, failures.count - forgotten));
 }
 

@@ -27,14 +27,14 @@ namespace firn::server {
 inline constexpr std::size_t kPasswordBytesMax = 72;
 
 // Returns an error message if bcrypt would truncate the password, and an empty string otherwise.
-std::string_view WhyUnusable(std::string_view password);
+std::string_view ValidatePassword(std::string_view password);
 
 // Takes about 100 ms.
 std::string HashPassword(const std::string& password);
 // Hashes a random password and discards the password.
 std::string HashUnknownPassword();
 // An empty hash matches no password, but takes just as long to check.
-bool IsPassword(const std::string& password, const std::string& hash);
+bool CheckPassword(const std::string& password, const std::string& hash);
 
 // Returns unpredictable bytes.
 std::string RandomBytes(std::size_t count);
@@ -44,7 +44,7 @@ std::string RandomBytes(std::size_t count);
 // Hashes and verifies passwords on dedicated threads, because each takes about 100 ms. The queue is
 // bounded. Throttled tasks wait in a separate list and occupy no thread. Thread-safe.
 
-class PasswordWork {
+class PasswordWorkers {
  public:
   // Called with OK on a password thread, or with an error if the queue is full or the server is
   // stopping. After an error the task must not hash anything.
@@ -52,7 +52,7 @@ class PasswordWork {
   static constexpr std::size_t kQueuedMax = 500;
   static constexpr std::size_t kDelayedMax = 1'000;
 
-  PasswordWork(const Clock& clock, std::size_t threads_max);
+  PasswordWorkers(const Clock& clock, std::size_t threads_max);
 
   // Each calls the task once. A task that is refused runs before they return.
   void Run(Task task);
@@ -85,7 +85,7 @@ class LoginThrottle {
   static constexpr std::chrono::milliseconds kDelayMin{250};
   static constexpr std::chrono::milliseconds kDelayMax{2'000};
   // One failure is forgotten after this time.
-  static constexpr std::chrono::seconds kForgetting{30};
+  static constexpr std::chrono::seconds kDecayInterval{30};
   // An attempt that would have to wait longer is refused.
   static constexpr std::chrono::seconds kWaitMax{5};
   static constexpr std::size_t kEntriesMax = 10'000;

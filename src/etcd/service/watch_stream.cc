@@ -100,7 +100,7 @@ bool WatchStream::ReceiveRefused(const RpcStatus& status) {
 
 void WatchStream::Refuse(const std::string& why) {
   WatchResponse response;
-  node_.Fill(*response.mutable_header());
+  node_.FillHeader(*response.mutable_header());
   response.set_watch_id(etcd::kAllWatches);
   response.set_created(true);
   response.set_canceled(true);
@@ -109,8 +109,8 @@ void WatchStream::Refuse(const std::string& why) {
 }
 
 // The server picks the ID if the request's is 0. Returns nullopt for a duplicate ID.
-std::optional<std::int64_t> WatchStream::TakeId(const etcdserverpb::WatchRequest& request,
-                                                std::uint64_t auth_revision) {
+std::optional<std::int64_t> WatchStream::ReserveId(const etcdserverpb::WatchRequest& request,
+                                                   std::uint64_t auth_revision) {
   MutexLock lock(mutex_);
   std::int64_t id = request.create_request().watch_id();
   if (id == 0) {
@@ -129,21 +129,21 @@ std::optional<std::int64_t> WatchStream::TakeId(const etcdserverpb::WatchRequest
   return is_new ? std::optional(id) : std::nullopt;
 }
 
-void WatchStream::Create(const etcdserverpb::WatchRequest& asked, std::uint64_t auth_revision) {
-  const WatchCreateRequest& request = asked.create_request();
-  const std::uint64_t revision = node_.node.replica.etcd().state.revision;
+void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_t auth_revision) {
+  const WatchCreateRequest& request = message.create_request();
+  const std::uint64_t revision = node_.server.replica.etcd().state.revision;
   if (IsEmpty(RequestOf(request, 0, revision))) {
     return Refuse("mvcc: watcher range is empty");
   }
   if (request.start_revision() < 0) {
     return Refuse("mvcc: required revision has been compacted");
   }
-  const std::optional<std::int64_t> id = TakeId(asked, auth_revision);
+  const std::optional<std::int64_t> id = ReserveId(message, auth_revision);
   if (!id) {
     return Refuse("mvcc: duplicate watch ID provided on the WatchStream");
   }
   WatchResponse response;
-  node_.Fill(*response.mutable_header(), revision);
+  node_.FillHeader(*response.mutable_header(), revision);
   response.set_watch_id(*id);
   response.set_created(true);
   outbox_->Put(Encode(response));
@@ -167,7 +167,7 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
     node_.hub.Remove(*watch.mapped().watcher);
   }
   WatchResponse response;
-  node_.Fill(*response.mutable_header());
+  node_.FillHeader(*response.mutable_header());
   response.set_watch_id(id);
   response.set_canceled(true);
   response.set_cancel_reason(why);
@@ -176,7 +176,7 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
 
 // Users and roles may have changed since the watch was made.
 bool WatchStream::IsStillPermitted(Watch& watch) const {
-  const AccessGuard& guard = node_.node.guard;
+  const AccessGuard& guard = node_.server.guard;
   const std::uint64_t revision = guard.revision();
   if (revision != watch.permitted_at &&
       !guard.CheckNow({Method::kEtcdWatch, credentials_, *watch.request}).ok()) {
@@ -211,31 +211,32 @@ void WatchStream::Leave() {
 
 // The mutex prevents events after a watch's cancel response. Clients apply a progress response to
 // all their watches, so it is dropped if a watch was created after the request.
-void WatchStream::Take(etcd::WatchNotification news) {
+void WatchStream::Take(etcd::WatchNotification notification) {
   WatchResponse head;
-  node_.Fill(*head.mutable_header(), news.revision);
-  head.set_watch_id(news.watch);
+  node_.FillHeader(*head.mutable_header(), notification.revision);
+  head.set_watch_id(notification.watch);
   MutexLock lock(mutex_);
-  const auto watch = watches_.find(news.watch);
-  if (news.watch == etcd::kAllWatches ? news.question != created_count_ : watch == watches_.end()) {
+  const auto watch = watches_.find(notification.watch);
+  if (notification.watch == etcd::kAllWatches ? notification.question != created_count_
+                                              : watch == watches_.end()) {
     return;
   }
-  if (news.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
+  if (notification.watch != etcd::kAllWatches && !IsStillPermitted(watch->second)) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
-    return Cancel(news.watch, FormatAsGoError(kErrDenied));
+    return Cancel(notification.watch, FormatAsGoError(kErrDenied));
   }
-  if (news.compacted != 0) {
+  if (notification.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.
     head.set_canceled(true);
-    head.set_compact_revision(static_cast<std::int64_t>(news.compacted));
+    head.set_compact_revision(static_cast<std::int64_t>(notification.compacted));
     watches_.erase(watch);
     return outbox_->Put(Encode(head));
   }
-  if (news.events.empty()) {
+  if (notification.events.empty()) {
     return outbox_->Put(Encode(head));
   }
   const bool may_fragment = watch->second.request->create_request().fragment();
-  for (std::span<const etcd::SharedEvent> rest = news.events; !rest.empty();) {
+  for (std::span<const etcd::SharedEvent> rest = notification.events; !rest.empty();) {
     std::size_t count = may_fragment ? 1 : rest.size();
     std::size_t bytes = rest.front()->size();
     while (count < rest.size() && bytes + rest[count]->size() < kFragmentBytesMax) {

@@ -29,7 +29,7 @@ class WatchStream final : public StreamHandler,
   void Leave() override FIRN_EXCLUDES(mutex_);
   void HasRoomAgain() override { node_.hub.NoteRoom(); }
 
-  void Take(etcd::WatchNotification news) override FIRN_EXCLUDES(mutex_);
+  void Take(etcd::WatchNotification notification) override FIRN_EXCLUDES(mutex_);
   bool HasRoom() const override { return outbox_->HasRoom(); }
 
  private:
@@ -41,8 +41,8 @@ class WatchStream final : public StreamHandler,
 
   void Create(const etcdserverpb::WatchRequest& request, std::uint64_t auth_revision)
       FIRN_EXCLUDES(mutex_);
-  std::optional<std::int64_t> TakeId(const etcdserverpb::WatchRequest& request,
-                                     std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
+  std::optional<std::int64_t> ReserveId(const etcdserverpb::WatchRequest& request,
+                                        std::uint64_t auth_revision) FIRN_EXCLUDES(mutex_);
   bool IsStillPermitted(Watch& watch) const FIRN_REQUIRES(mutex_);
   void Refuse(const std::string& why);
   void Cancel(std::int64_t id, const std::string& why = {}) FIRN_REQUIRES(mutex_);
