@@ -148,8 +148,8 @@ void LogInWhenDue(EtcdNode& node, CallContext& call,
     node.server.access_log.NoteRefusal(Method::kEtcdAuthenticate, request.name(), address,
                                        refusal_reason::kTooManyFailedLogins);
     return call.End({RpcCode::kResourceExhausted,
-                     "etcdserver: too many requests: logins from this address have failed, and "
-                     "others of it wait already; try again later"});
+                     "etcdserver: too many requests: logins from this address are throttled "
+                     "after repeated failures; try again later"});
   }
   if (delay->count() == 0) {
     return LogIn(node, call, request, response);

@@ -101,12 +101,12 @@ void AnswerMemberList(EtcdNode& node, CallContext& call, const etcdserverpb::Mem
 
 void AnswerMemberAdd(EtcdNode&, CallContext& call, const etcdserverpb::MemberAddRequest&,
                      etcdserverpb::MemberAddResponse&) {
-  call.End(NotImplemented("member add: start the new node with --join, and it is a member"));
+  call.End(NotImplemented("member add: start the new node with --join instead"));
 }
 
 void AnswerMemberUpdate(EtcdNode&, CallContext& call, const etcdserverpb::MemberUpdateRequest&,
                         etcdserverpb::MemberUpdateResponse&) {
-  call.End(NotImplemented("member update: a node that has moved tells the others by itself"));
+  call.End(NotImplemented("member update: a node announces its new address automatically"));
 }
 
 void AnswerMemberRemove(EtcdNode& node, CallContext& call,

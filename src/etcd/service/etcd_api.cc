@@ -42,7 +42,7 @@ etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
           .progress_interval = setup.progress_interval,
           .on_error =
               [](const Error& error) {
-                Log(LogLevel::kError, "a watch cannot read what happened",
+                Log(LogLevel::kError, "failed to read events for a watch",
                     {{"what", error.Describe()}});
               }};
 }

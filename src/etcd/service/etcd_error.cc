@@ -21,7 +21,7 @@ RpcStatus StatusOf(etcd::TxnError refusal) {
       return {RpcCode::kOutOfRange, "etcdserver: mvcc: required revision is a future revision"};
     case kTooManyKeys:
       return {RpcCode::kInvalidArgument,
-              "etcdserver: too many keys to delete at once: delete the range in parts"};
+              "etcdserver: too many keys to delete at once: split the range into smaller ones"};
     case kAuthChanged:
       return {RpcCode::kInvalidArgument, "etcdserver: revision of auth store is old"};
     case kInvalidAuthChange:
@@ -33,7 +33,7 @@ RpcStatus StatusOf(etcd::TxnError refusal) {
     case kRoleNotGranted: return failed("etcdserver: role is not granted to the user");
     case kPermissionNotGranted: return failed("etcdserver: permission is not granted to the role");
     case kRevisionExists:
-      return failed("the cluster has these revisions already: import into an empty one");
+      return failed("the cluster already has these revisions: import into an empty one");
     case kNoRootUser: return failed("etcdserver: root user does not exist");
     case kNoRootRole: return failed("etcdserver: root user does not have root role");
   }
@@ -74,7 +74,7 @@ RpcStatus EtcdStatusOf(const Error& error) {
 }
 
 RpcStatus NotImplemented(const char* what) {
-  return {RpcCode::kUnimplemented, std::string("etcdserver: firn has no ") + what};
+  return {RpcCode::kUnimplemented, std::string("etcdserver: firn does not support ") + what};
 }
 
 }  // namespace firn::server

@@ -332,8 +332,8 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
   if (IsFromAnotherOrigin(request)) {
     return writer->Send(
         Failure({RpcCode::kPermissionDenied,
-                 "permission denied: a browser's page of another origin sends this "
-                 "request; serve the page from this address, or ask from a program"}));
+                 "permission denied: the request comes from a web page on another origin; "
+                 "serve the page from this address or use a non-browser client"}));
   }
   gate_.Enter([this, method, request = std::move(request),
                writer = std::move(writer)](bool is_admitted) mutable {
@@ -341,7 +341,7 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
       return writer->Send(
           Failure({RpcCode::kUnavailable,
                    "etcdserver: this member has not caught up with its cluster since it started: "
-                   "ask another member, or check the quorum with `firn status`"}));
+                   "try another member, or check the quorum with `firn status`"}));
     }
     if (method->listen) {
       threads_.Post(std::bind_front(
@@ -394,7 +394,7 @@ std::string JsonGateway::Metrics() const {
   return render_metrics_() +
          gauge("etcd_server_has_leader", "Whether this node knows a leader.",
                status.raft.leader.value != 0 ? 1 : 0) +
-         gauge("etcd_server_is_leader", "Whether this node leads.",
+         gauge("etcd_server_is_leader", "Whether this node is the leader.",
                status.raft.role == RaftRole::kLeader ? 1 : 0) +
          gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes in tables and memtables.",
                StoredBytes(*node_.server.replica.engine()));

@@ -321,7 +321,7 @@ class ResponseBuilder {
 
 namespace {
 
-Error Compacted() { return {ErrorCode::kNotFound, "etcd row: a moment that is not kept"}; }
+Error Compacted() { return {ErrorCode::kNotFound, "etcd row: the revision has been compacted"}; }
 
 }  // namespace
 

@@ -95,7 +95,7 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
   using Found = std::optional<mvccpb::KeyValue>;
   const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, now.state.sequence);
   if (rows == nullptr) {
-    return Error{ErrorCode::kBusy, "the revision was compacted while it was read; try again"};
+    return Error{ErrorCode::kBusy, "the revision was compacted during the read; try again"};
   }
   Found found;
   etcd::RangeOptions options{.limit = 1,
@@ -322,7 +322,7 @@ class LeaderObserver final : public StreamHandler,
 
   void Receive(const google::protobuf::Message& message, const Access&) override {
     if (watcher_ != nullptr) {
-      return outbox_->End({RpcCode::kInvalidArgument, "one request for each Observe"});
+      return outbox_->End({RpcCode::kInvalidArgument, "Observe accepts only one request per call"});
     }
     request_ = static_cast<const v3electionpb::LeaderRequest&>(message);
     prefix_ = request_.name() + "/";

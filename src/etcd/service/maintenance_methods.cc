@@ -114,7 +114,7 @@ Result<void> ExportRevision(const EtcdNow& now, std::uint64_t revision, const et
     }
     const auto rows = RowsAt(now.engine, change.sequence != 0 ? change.sequence : row.sequence());
     if (rows == nullptr) {
-      return Error{ErrorCode::kCorruption, "etcd row: a state that is held is missing"};
+      return Error{ErrorCode::kCorruption, "etcd row: a pinned revision is missing"};
     }
     FIRN_TRY_ASSIGN(const std::string proto, KeyAt(*rows, change.key));
     FIRN_TRY(writer.Add(name, proto));
@@ -181,7 +181,8 @@ Result<PinnedStore> PinStore(const Replica& replica) {
       return store;
     }
   }
-  return Error{ErrorCode::kBusy, "the past is compacted again and again: try again"};
+  return Error{ErrorCode::kBusy,
+               "concurrent compactions kept the snapshot from starting; try again"};
 }
 
 // Holds the name and revision of every key live at the last compaction in memory. Returns the file
@@ -224,7 +225,7 @@ Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
   }
   const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, sequence);
   if (rows == nullptr) {
-    return Error{ErrorCode::kNotFound, "etcd row: a revision that is not kept"};
+    return Error{ErrorCode::kNotFound, "etcd row: the revision has been compacted"};
   }
   FIRN_TRY(etcd::ReadRange(*rows, etcd::kAllKeys, {}, [&hash](const etcd::KeyValue& kv) {
     mvccpb::KeyValue proto;
@@ -392,7 +393,8 @@ class SnapshotSender final : public StreamHandler,
 
   void Receive(const google::protobuf::Message&, const Access&) override {
     if (std::exchange(has_begun_, true)) {
-      return outbox_->End({RpcCode::kInvalidArgument, "one request for each snapshot"});
+      return outbox_->End(
+          {RpcCode::kInvalidArgument, "Snapshot accepts only one request per call"});
     }
     node_.server.copying.Post([self = shared_from_this()] {
       if (const Result<void> written = self->WriteFile(); !written) {
@@ -416,10 +418,11 @@ class SnapshotSender final : public StreamHandler,
                                       std::to_string(static_cast<std::uint64_t>(node_.ids.Next())));
     FIRN_TRY_ASSIGN(const std::unique_ptr<AppendableFile> file, files_->CreateAppendable(path));
     path_ = path;
-    FIRN_TRY_ASSIGN(head_, ExportSnapshot(store, [this, &file](std::string_view bytes) {
-                      return has_left_ ? Result<void>(Error{ErrorCode::kClosed, "nobody listens"})
-                                       : file->Append(bytes);
-                    }));
+    FIRN_TRY_ASSIGN(
+        head_, ExportSnapshot(store, [this, &file](std::string_view bytes) {
+          return has_left_ ? Result<void>(Error{ErrorCode::kClosed, "the client disconnected"})
+                           : file->Append(bytes);
+        }));
     FIRN_TRY(file->Close());
     FIRN_TRY_ASSIGN(file_, files_->OpenReadable(path_));
     FIRN_TRY_ASSIGN(file_bytes_, file_->Size());
@@ -495,8 +498,7 @@ void AnswerImport(EtcdNode& node, CallContext& call, const v1::ImportRequest& re
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
   if (!decoded || !IsImportCommand(decoded->command)) {
-    return call.End(
-        {RpcCode::kInvalidArgument, "this is no part of an import: use `firn etcd import`"});
+    return call.End({RpcCode::kInvalidArgument, "invalid import command: use `firn etcd import`"});
   }
   Submit(node, call, decoded->command, [&call, &response](const EtcdOutcome& outcome) {
     if (outcome.result.refusal != etcd::TxnError::kNone) {
