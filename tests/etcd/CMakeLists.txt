@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# etcd's API as others see it: beside etcd itself, and with clients that others wrote. Each test is
-# left out, with a reason, where its package is missing.
+# Black-box tests of the etcd API: comparisons with etcd, and third-party clients. A test is
+# skipped, with a reason, if its package is missing.
 function(firn_etcd_tests label)
   foreach(name IN LISTS ARGN)
     firn_python_test(etcd.${name} ${label} PYTEST ${name}_test.py

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients that others wrote, installed from their registries as their users do, talk to Firn. Each
-is left out, with a reason, where that is not possible."""
+"""Runs third-party etcd clients against Firn, installed from their registries. A test is skipped if
+its client cannot be installed."""
 import os
 import pathlib
 import shutil
@@ -17,7 +17,7 @@ TALK_SECONDS_MAX = 60
 
 
 def installed(*words, directory):
-    """Skips the test if the registry cannot be had."""
+    """Runs an install command, and skips the test if it fails."""
     done = subprocess.run(words, cwd=directory, capture_output=True, text=True,
                           timeout=INSTALL_SECONDS_MAX, check=False)
     if done.returncode != 0:
@@ -34,7 +34,7 @@ def talk(*words, scheme="", **environment):
 
 def test_python(tmp_path):
     installed(sys.executable, "-m", "venv", tmp_path / "python", directory=tmp_path)
-    # The client was made before these changed what it uses of them.
+    # The client is incompatible with newer versions of these dependencies.
     installed(tmp_path / "python/bin/pip", "install", "etcd3", "protobuf<4", "tenacity<8",
               directory=tmp_path)
     talk(tmp_path / "python/bin/python", PROGRAMS / "python_client.py",
@@ -43,7 +43,7 @@ def test_python(tmp_path):
 
 def test_java(tmp_path):
     if shutil.which("mvn") is None:
-        pytest.skip("there is no mvn")
+        pytest.skip("mvn is not installed")
     installed("mvn", "-q", "-B", "-f", PROGRAMS / "java/pom.xml", "dependency:build-classpath",
               f"-Dmdep.outputFile={tmp_path}/packages", directory=tmp_path)
     talk("java", "-cp", (tmp_path / "packages").read_text(encoding="utf-8"),
@@ -52,8 +52,8 @@ def test_java(tmp_path):
 
 def test_rust(tmp_path):
     if shutil.which("cargo") is None:
-        pytest.skip("there is no cargo")
-    shutil.copytree(PROGRAMS / "rust", tmp_path / "rust")  # Where cargo may write.
+        pytest.skip("cargo is not installed")
+    shutil.copytree(PROGRAMS / "rust", tmp_path / "rust")  # cargo needs a writable copy.
     installed("cargo", "fetch", directory=tmp_path / "rust")
     subprocess.run(["cargo", "build", "--quiet"], cwd=tmp_path / "rust", check=True,
                    timeout=INSTALL_SECONDS_MAX)
@@ -62,6 +62,6 @@ def test_rust(tmp_path):
 
 def test_node(tmp_path):
     if shutil.which("npm") is None:
-        pytest.skip("there is no npm")
+        pytest.skip("npm is not installed")
     installed("npm", "install", "--prefix", tmp_path, "etcd3", directory=tmp_path)
     talk("node", PROGRAMS / "node_client.js", NODE_PATH=str(tmp_path / "node_modules"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How calls end: by the clock of their client, and with the node."""
+"""Call termination: client deadlines and server shutdown."""
 import pathlib
 import re
 import shutil
@@ -20,9 +20,9 @@ def frame(message):
 
 
 @pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
-def test_a_deadline_is_the_clients_own_business():
-    """etcd's client for Go sends even a put again when a node takes its time for over a moment
-    before it does so itself."""
+def test_server_does_not_enforce_client_deadlines():
+    """etcd's Go client retries even a put if the server reports the deadline just before the
+    client's own timer fires."""
     with Firn() as server, Wire(server.address) as wire:
         put = message_of("PutRequest", {"key": b"a", "value": b"1"})
         said = subprocess.run(
@@ -35,8 +35,8 @@ def test_a_deadline_is_the_clients_own_business():
         assert wire.call("KV/Range", {"key": b"a"})["kvs"][0]["version"] == "1"
 
 
-def test_a_node_stops_though_clients_watch_on():
-    """They begin anew on the connection that they have, until it is closed."""
+def test_node_stops_while_clients_keep_watching():
+    """Clients reopen their watches on the same connection until it is closed."""
     has_begun = threading.Event()
 
     def watch(wire):
@@ -71,15 +71,16 @@ def http2_call(stream, method, message):
             + http2_frame(0, 1, stream, frame(message)))
 
 
-def test_a_client_that_reads_nothing_holds_up_neither_others_nor_a_stop():
-    """It asks for 3 GB and opens its windows wide, so that only the socket holds the node back."""
+def test_stalled_client_blocks_neither_others_nor_shutdown():
+    """The client requests 3 GB with large flow-control windows, so only the socket applies
+    backpressure."""
     window = (1 << 30).to_bytes(4)
     watch = message_of("WatchRequest", {"create_request": {"key": b"a"}})
     get = message_of("RangeRequest", {"key": b"a"})
     with Firn() as server, Wire(server.address) as wire, \
-            socket.create_connection(server.address.split(":")) as deaf:
+            socket.create_connection(server.address.split(":")) as stalled:
         wire.call("KV/Put", {"key": b"a", "value": b"x" * 1_000_000})
-        deaf.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + http2_frame(4, 0, 0, b"\0\4" + window)
+        stalled.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + http2_frame(4, 0, 0, b"\0\4" + window)
                      + http2_frame(4, 1, 0) + http2_frame(8, 0, 0, window)
                      + http2_call(1, b"Watch/Watch", watch)
                      + b"".join(http2_call(3 + 2 * i, b"KV/Range", get) for i in range(3_000)))
@@ -88,6 +89,6 @@ def test_a_client_that_reads_nothing_holds_up_neither_others_nor_a_stop():
             assert wire.call("KV/Range", {"key": b"a"})["kvs"][0]["version"] == str(version)
         status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
         assert int(re.search(r"VmHWM:\s*(\d+)", status)[1]) < 1 << 20  # KiB, with sanitizers.
-        assert len(deaf.recv(10_000, socket.MSG_WAITALL)) == 10_000  # It is being answered.
+        assert len(stalled.recv(10_000, socket.MSG_WAITALL)) == 10_000  # Responses are flowing.
         exit_code, log = server.stop()
         assert exit_code == 0 and "cut short" not in log, log

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A release of etcd that is newer than Debian's: its programs and `tests/common`, built from
-modules of Go's proxy. FIRN_GO_FOLDER names the folder that keeps them; nothing else does."""
+"""Builds the binaries and `tests/common` of an etcd release newer than Debian's from the Go module
+proxy. They are cached only in FIRN_GO_FOLDER."""
 import os
 import pathlib
 import re
@@ -9,7 +9,7 @@ import subprocess
 
 from go_suites import GoTests
 
-VERSION = "3.6.14"  # Which Firn says that it is.
+VERSION = "3.6.14"  # The version that Firn reports.
 GO_VERSION_MIN = (1, 25)
 PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3"}
 TESTS = "go.etcd.io/etcd/tests/v3"
@@ -17,11 +17,11 @@ HERE = pathlib.Path(__file__).parent
 
 
 class Unavailable(Exception):
-    """etcd cannot be built here; the text says why."""
+    """etcd cannot be built here; the message says why."""
 
 
 def find_go(minimum=GO_VERSION_MIN):
-    """The first Go on PATH, or where its authors install it, that is new enough."""
+    """Returns the first recent enough Go on PATH or in the default install location."""
     for folder in [*os.environ["PATH"].split(os.pathsep), "/usr/local/go/bin"]:
         program = shutil.which("go", path=folder)
         if program:
@@ -30,15 +30,15 @@ def find_go(minimum=GO_VERSION_MIN):
             found = re.match(r"go(\d+)\.(\d+)", told)
             if found and tuple(map(int, found.groups())) >= minimum:
                 return program
-    raise Unavailable("there is no Go {}.{} or later on PATH".format(*minimum))
+    raise Unavailable("no Go {}.{} or later on PATH".format(*minimum))
 
 
 class EtcdRelease:
-    """Built once; later calls only check that everything is there."""
+    """Builds on first use; later instances only check that the build is up to date."""
 
     def __init__(self):
         if os.getuid() != 0:
-            raise Unavailable("needs root, for networks of their own")
+            raise Unavailable("needs root to create network namespaces")
         self.folder = pathlib.Path(os.environ["FIRN_GO_FOLDER"]).absolute() / f"etcd-{VERSION}"
         self._go = find_go()
         self._environment = {
@@ -71,13 +71,13 @@ class EtcdRelease:
         return self.folder / "bin/etcd"
 
     def common_tests(self, directory, etcd):
-        """`tests/common`, where `etcd` is the program that is tested."""
+        """Returns `tests/common`, set up to test the binary `etcd`."""
         programs, folder = directory / "bin", directory / "common"
         for each in (programs, folder):
             each.mkdir()
         (programs / "etcd").symlink_to(etcd)
         (programs / "etcdctl").symlink_to(self.folder / "bin/etcdctl")
-        # Certificates are looked for from the working directory.
+        # Certificate paths are relative to the working directory.
         sources = self._run("list", "-m", "-f", "{{.Dir}}", TESTS).strip()
         (directory / "fixtures").symlink_to(pathlib.Path(sources) / "fixtures")
         return GoTests(self.folder / "common.test", folder,

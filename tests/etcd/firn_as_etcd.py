@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for the program `etcd` in test suites that start it: takes etcd's flags, starts Firn,
-and says what etcd says when it serves. FIRN_PROGRAM in the environment names the program."""
+"""Replaces the `etcd` binary in test suites: translates etcd's flags, starts Firn, and prints
+etcd's readiness messages. FIRN_PROGRAM is the path to Firn."""
 import http.client
 import json
 import os
@@ -14,7 +14,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-# Firn has a port of its own beside those that the suites know; its distance from that of peers.
+# Offset from the peer port to Firn's native port, which the suites do not configure.
 OWN_PORT = 20000
 
 
@@ -28,7 +28,7 @@ def own_address(peer_url):
 
 
 def flags(words):
-    """--name value, --name=value and --name."""
+    """Parses --name value, --name=value and --name."""
     found = {}
     while words:
         name, equals, value = words.pop(0).lstrip("-").partition("=")
@@ -69,7 +69,7 @@ def arguments(given):
 
 
 def has_voters(client_url, settings, count):
-    """Whether so many members vote, which takes a leader to say."""
+    """Whether the cluster has at least `count` voters."""
     context = None
     if client_url.startswith("https"):
         context = ssl._create_unverified_context()
@@ -79,7 +79,7 @@ def has_voters(client_url, settings, count):
         with urllib.request.urlopen(request, timeout=1, context=context) as answer:
             members = json.load(answer)["members"]
     except urllib.error.HTTPError as refused:
-        # Suites enable users when all are there.
+        # Suites enable auth only after all members have joined.
         return b"user name is empty" in refused.read()
     except (OSError, http.client.HTTPException):
         return False
@@ -96,7 +96,7 @@ def main():
     words = [word for name, value in settings.items() for word in (f"--{name}", str(value))]
     environment = {name: value for name, value in os.environ.items()
                    if not name.startswith("FIRN_")}
-    # This process becomes the server: suites stop, pause and kill it by its number.
+    # This process becomes the server: suites stop, pause and kill it by PID.
     server = os.getpid()
     if os.fork() > 0:
         os.execve(os.environ["FIRN_PROGRAM"], ["firn", "serve", *words], environment)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""etcd's API as JSON over HTTP: what etcd's own gateway answers to the same, Firn has to answer."""
+"""The JSON gateway must respond like etcd's."""
 import http.client
 import json
 
@@ -8,7 +8,7 @@ import pytest
 from servers import ETCD, Etcd, Firn
 
 ALL = '"key":"AA==","range_end":"AA=="'
-# One after another: they build on each other.
+# Order matters: later requests depend on earlier ones.
 REQUESTS = [
     ("kv/put", '{"key":"Zm9v","value":"YmFy"}'),
     ("kv/put", '{"key":"Zm9v","value":"YmF6","prev_kv":true}'),
@@ -46,7 +46,7 @@ REQUESTS = [
     ("cluster/member/remove", '{"ID":99}'),
     ("nothing", "{}"),
 ]
-# What names the server.
+# Fields that identify the server.
 IGNORED = ("cluster_id", "member_id", "raft_term")
 
 
@@ -59,7 +59,7 @@ def known(value):
 
 
 def post(connection, path, body):
-    """Status and answer; of a stream each of its answers."""
+    """Returns the status and the responses, of which a stream may have several."""
     connection.request("POST", path, body)
     response = connection.getresponse()
     text = response.read().decode()
@@ -77,9 +77,9 @@ def connect(server):
     return http.client.HTTPConnection(server.address, timeout=30)
 
 
-def test_answers_as_etcds_gateway_does(firn):
+def test_responses_match_etcds_gateway(firn):
     if ETCD is None:
-        pytest.skip("there is no etcd: apt-get install etcd-server")
+        pytest.skip("etcd is not installed: apt-get install etcd-server")
     with Etcd() as etcd:
         connections = [connect(firn), connect(etcd)]
         for method, body in REQUESTS:
@@ -90,13 +90,13 @@ def test_answers_as_etcds_gateway_does(firn):
 
 
 def watched(firn, body):
-    """A connection on which a watch has begun, and its lines."""
+    """Starts a watch and returns its connection and response stream."""
     connection = connect(firn)
     connection.request("POST", "/v3/watch", body)
     return connection, connection.getresponse()
 
 
-def test_a_watch_goes_on_line_by_line(firn):
+def test_watch_streams_one_response_per_line(firn):
     connection, lines = watched(firn, '{"create_request":{"key":"dw=="}}')
     assert json.loads(lines.readline())["result"]["created"]
     for value in ("MQ==", "Mg=="):
@@ -105,7 +105,7 @@ def test_a_watch_goes_on_line_by_line(firn):
     connection.close()
 
 
-def test_pages_tell_version_and_health(firn):
+def test_serves_version_health_and_metrics(firn):
     for path, expected in (("/version", {"etcdserver": "3.6.14", "etcdcluster": "3.6.0"}),
                            ("/health", {"health": "true", "reason": ""})):
         connection = connect(firn)
@@ -116,7 +116,7 @@ def test_pages_tell_version_and_health(firn):
     assert b"etcd_server_has_leader 1" in connection.getresponse().read()
 
 
-def test_what_is_no_json_is_refused_and_the_connection_goes_on(firn):
+def test_invalid_json_is_rejected_and_the_connection_stays_open(firn):
     connection = connect(firn)
     for body in ("", "{", '{"nothing":1}', '{"key":"***"}', "[]"):
         status, answers = post(connection, "/v3/kv/put", body)
@@ -124,16 +124,16 @@ def test_what_is_no_json_is_refused_and_the_connection_goes_on(firn):
     assert post(connection, "/v3/kv/put", '{"key":"YQ=="}')[0] == 200
 
 
-def test_a_body_where_none_belongs_is_passed_over(firn):
-    """As Patroni asks for the version, and then goes on."""
+def test_body_of_a_get_is_ignored(firn):
+    """Patroni requests the version this way, then reuses the connection."""
     connection = connect(firn)
     connection.request("GET", "/version", "{}")
     assert connection.getresponse().read()
     assert post(connection, "/v3/cluster/member/list", "{}")[0] == 200
 
 
-def test_a_body_is_not_taken_for_requests(firn):
-    """A proxy that lets reads alone pass sees one GET here."""
+def test_body_is_not_parsed_as_a_request(firn):
+    """Request smuggling: a read-only proxy would see a single GET here."""
     body = '{"key":"aW5uZXI=","value":"eA=="}'
     inner = ("POST /v3/kv/put HTTP/1.1\r\nHost: x\r\n"
              f"Content-Length: {len(body)}\r\n\r\n{body}").encode()
@@ -144,7 +144,7 @@ def test_a_body_is_not_taken_for_requests(firn):
     assert "kvs" not in post(connection, "/v3/kv/range", '{"key":"aW5uZXI="}')[1][0]
 
 
-def test_a_page_of_another_origin_writes_nothing(firn):
+def test_cross_origin_writes_are_rejected(firn):
     connection = connect(firn)
     for headers, status in (({"Origin": "http://evil.example"}, 403), ({"Origin": "null"}, 403),
                             ({"Sec-Fetch-Site": "cross-site"}, 403),
@@ -156,7 +156,7 @@ def test_a_page_of_another_origin_writes_nothing(firn):
             (status == 403)
 
 
-def test_no_body_is_an_empty_one(firn):
+def test_missing_body_is_treated_as_empty(firn):
     connection = connect(firn)
     connection.putrequest("POST", "/v3/cluster/member/list")
     connection.endheaders()
@@ -171,7 +171,7 @@ def lock(firn, lease):
     return connection
 
 
-def test_a_lock_is_held_by_one_after_another(firn):
+def test_lock_passes_from_one_waiter_to_the_next(firn):
     for lease in (21, 22, 23):
         post(connect(firn), "/v3/lease/grant", json.dumps({"ID": lease, "TTL": 60}))
     held = json.loads(lock(firn, 21).getresponse().read())["key"]
@@ -185,7 +185,7 @@ def test_a_lock_is_held_by_one_after_another(firn):
     assert lock(firn, 23).getresponse().status == 200
 
 
-def test_an_election_has_one_leader_who_can_be_observed(firn):
+def test_election_has_one_observable_leader(firn):
     post(connect(firn), "/v3/lease/grant", '{"ID":31,"TTL":60}')
     assert post(connect(firn), "/v3/election/leader", '{"name":"ZQ=="}')[1][0]["message"] == \
         "election: no leader"
@@ -204,7 +204,7 @@ def test_an_election_has_one_leader_who_can_be_observed(firn):
         "election: not leader"
 
 
-def test_a_lease_whose_id_is_a_prefix_of_the_holders_has_to_wait(firn):
+def test_candidate_waits_even_if_its_lease_id_is_a_prefix_of_the_leaders(firn):
     def campaign(lease):
         post(connect(firn), "/v3/lease/grant", json.dumps({"ID": lease, "TTL": 60}))
         connection = connect(firn)

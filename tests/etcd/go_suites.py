@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds and runs etcd's own test suites, which Debian has in golang-etcd-server-dev, against Firn.
-None of their code is kept: they are built in a temporary directory, from a copy where a test that
-looks inside a server of etcd's is left out."""
+"""Builds etcd's test suites from Debian's golang-etcd-server-dev and runs them against Firn. They
+are built from a temporary copy, without the tests that access etcd's server internals."""
 import concurrent.futures
 import os
 import pathlib
@@ -9,7 +8,7 @@ import re
 import shutil
 import subprocess
 
-from servers import in_a_network_of_its_own
+from servers import in_network_namespace
 
 GO = pathlib.Path("/usr/bin/go")
 GO_PATH = pathlib.Path("/usr/share/gocode")
@@ -20,18 +19,18 @@ IMPORT = re.compile(r'\s*(?:(\w+) )?"([^"]+)"$')
 
 
 def missing():
-    """Why the suites cannot run; None if they can."""
+    """Returns why the suites cannot run, or None if they can."""
     if os.getuid() != 0:
-        return "needs root, for networks of their own"
+        return "needs root to create network namespaces"
     for path, package in ((GO, "golang-go"), (SOURCES / "tests/e2e", "golang-etcd-server-dev"),
                           (pathlib.Path("/usr/bin/etcdctl"), "etcd-client")):
         if not path.exists():
-            return f"there is no {path}: apt-get install {package}"
+            return f"{path} is missing: apt-get install {package}"
     return None
 
 
 def _without(text, functions):
-    """A source file without these functions, and without the imports that only they used."""
+    """Removes these functions from Go source, along with the imports that only they used."""
     shorter = text
     for name in functions:
         shorter = re.sub(rf"(?ms)^(//[^\n]*\n)*func {name}\(.*?^}}\n", "", shorter)
@@ -47,7 +46,7 @@ def _without(text, functions):
 
 
 class GoTests:
-    """A package of Go tests, compiled. Runs each test in a network of its own."""
+    """A compiled Go test package. Runs each test in its own network namespace."""
 
     def __init__(self, program, folder, arguments=()):
         self._program, self._folder, self._arguments = program, folder, list(arguments)
@@ -58,18 +57,18 @@ class GoTests:
         return [name for name in listed.stdout.split() if name.startswith("Test")]
 
     def run(self, name):
-        """None if the test passes, else why it does not."""
-        # A server refuses the variables of other tests as unknown settings.
+        """Returns the failure output, or None if the test passes."""
+        # The server would reject other FIRN_ variables as unknown settings.
         environment = {key: value for key, value in os.environ.items()
                        if key == "FIRN_PROGRAM" or not key.startswith("FIRN_")}
         try:
             ended = subprocess.run(
-                in_a_network_of_its_own(self._program, *self._arguments, "-test.v", "-test.run",
-                                        f"^{name}$"),
+                in_network_namespace(self._program, *self._arguments, "-test.v", "-test.run",
+                                     f"^{name}$"),
                 cwd=self._folder, env=environment, capture_output=True, timeout=TEST_SECONDS_MAX,
                 check=False)
         except subprocess.TimeoutExpired:
-            return f"has not ended in {TEST_SECONDS_MAX} s"
+            return f"timed out after {TEST_SECONDS_MAX} s"
         text = ended.stdout.decode(errors="replace")
         if ended.returncode == 0 and "--- SKIP" not in text:
             return None
@@ -78,8 +77,8 @@ class GoTests:
 
 
 def check(suite, exceptions, pattern=".", at_once=1):
-    """Runs the tests that match `pattern`. Prints how many pass, and fails if one does not that
-    `exceptions`, a reason by regular expression, does not name."""
+    """Runs the tests that match `pattern` and asserts that they pass. `exceptions` maps regular
+    expressions for skipped tests to the reason."""
     names = suite.names(pattern)
     expected = [name for name in names
                 if not any(re.fullmatch(exception, name) for exception in exceptions)]
@@ -95,7 +94,7 @@ class Suite(GoTests):
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
-        folder = self.directory / "tests/suite"  # Certificates are looked for from here.
+        folder = self.directory / "tests/suite"  # Certificate paths are relative to this.
         super().__init__(self.directory / "suite", folder)
         folder.mkdir(parents=True)
         for name in ("fixtures", "fixtures-expired"):
@@ -110,7 +109,7 @@ class Suite(GoTests):
 
 
 class EndToEnd(Suite):
-    """Starts `etcd` and `etcdctl` as programs. firn_as_etcd.py is the first of them."""
+    """Tests that run the `etcd` and `etcdctl` binaries. firn_as_etcd.py replaces `etcd`."""
 
     def __init__(self, directory):
         super().__init__(directory)
@@ -124,10 +123,10 @@ class EndToEnd(Suite):
 
 
 class Integration(Suite):
-    """Asks etcd's package `integration` for clusters: the one in integration/ takes its place.
-    `is_inside`: the tests are of that package themselves."""
+    """Tests that get clusters from etcd's `integration` package, which integration/ replaces. Set
+    `is_inside` if the tests belong to that package."""
 
-    def __init__(self, directory, files, left_out=(), is_inside=False):
+    def __init__(self, directory, files, excluded=(), is_inside=False):
         super().__init__(directory)
         sources = self.directory / "src"
         shutil.copytree(HERE / "integration", sources / "go.etcd.io/etcd/integration")
@@ -136,5 +135,5 @@ class Integration(Suite):
             shutil.copytree(HERE / "integration", package)
         package.mkdir(parents=True, exist_ok=True)
         for file in files:
-            (package / file.name).write_text(_without(file.read_text(), left_out))
+            (package / file.name).write_text(_without(file.read_text(), excluded))
         self._build("firn.test/suite", f"{self.directory}:{GO_PATH}", package)

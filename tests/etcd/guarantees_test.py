@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Guarantees of etcd that take a whole server to check."""
+"""etcd guarantees that can only be checked against a running server."""
 import contextlib
 import http.client
 import json

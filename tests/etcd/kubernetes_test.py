@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API server of Kubernetes' extensions on Firn: its own integration tests."""
+"""Runs the integration tests of Kubernetes' apiextensions-apiserver against Firn."""
 import os
 import pathlib
 import re
@@ -13,12 +13,12 @@ from servers import Firn
 MODULE = "k8s.io/apiextensions-apiserver"
 SUITE = "integration.test"  # A test expects this name.
 RELEASE = "v0.36"
-GO_MIN = (1, 26)  # What that release needs.
+GO_MIN = (1, 26)  # Required by that release.
 BUILD_SECONDS_MAX = 1800
 TEST_SECONDS_MAX = 3600
 
 
-def test_its_own_tests_pass(tmp_path):
+def test_kubernetes_integration_tests_pass(tmp_path):
     try:
         go = find_go(GO_MIN)
     except Unavailable as why:

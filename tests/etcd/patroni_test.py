@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fail-over of PostgreSQL, decided by Firn: the behaviour suite of Patroni, which no package has.
-FIRN_PATRONI names a folder with its sources."""
+"""Runs Patroni's behave suite, with Firn coordinating PostgreSQL failover. The suite is not
+packaged, so FIRN_PATRONI must point to Patroni's sources."""
 import os
 import pathlib
 import re
@@ -11,27 +11,27 @@ import tempfile
 
 import pytest
 
-from servers import PROGRAM, in_a_network_of_its_own
+from servers import PROGRAM, in_network_namespace
 
 HERE = pathlib.Path(__file__).parent
 POSTGRES = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
 CLIENT = ("behave", "coverage", "psycopg[binary]", "psutil", "setuptools")
 SECONDS_MAX = 5400
-# These want extensions of PostgreSQL, or another system in the place of this one.
-LEFT_OUT = ("citus", "ignored_slots")
+# These need PostgreSQL extensions or a different configuration store.
+EXCLUDED = ("citus", "ignored_slots")
 
 
 @pytest.fixture(name="suite")
 def _suite():
-    """Its folder, and a shell for a user whom PostgreSQL accepts."""
+    """Yields the suite's directory and an environment for the postgres user."""
     sources = os.environ.get("FIRN_PATRONI")
     if not sources:
-        pytest.skip("FIRN_PATRONI names no folder with Patroni's sources")
+        pytest.skip("FIRN_PATRONI does not point to Patroni's sources")
     if not POSTGRES:
-        pytest.skip("there is no PostgreSQL: apt-get install postgresql")
+        pytest.skip("PostgreSQL is not installed: apt-get install postgresql")
     if os.getuid() != 0:
-        pytest.skip("needs root, for a network of its own")
-    home = pathlib.Path(tempfile.mkdtemp(prefix="firn-patroni-"))  # Others may look into it.
+        pytest.skip("needs root to create a network namespace")
+    home = pathlib.Path(tempfile.mkdtemp(prefix="firn-patroni-"))  # Shared with postgres.
     folder = home / "patroni"
     shutil.copytree(sources, folder)
     python = home / "python"
@@ -54,12 +54,12 @@ def _suite():
     shutil.rmtree(home)
 
 
-def test_its_behaviour_suite_passes(suite):
+def test_patroni_behave_suite_passes(suite):
     folder, environment = suite
     features = [file for file in sorted((folder / "features").glob("*.feature"))
-                if file.stem not in LEFT_OUT]
+                if file.stem not in EXCLUDED]
     done = subprocess.run(
-        in_a_network_of_its_own("runuser", "-u", "postgres", "--", "behave", *features),
+        in_network_namespace("runuser", "-u", "postgres", "--", "behave", *features),
         cwd=folder, env=environment, capture_output=True, text=True, timeout=SECONDS_MAX,
         check=False)
     summary = re.search(r"\d+ features? passed, (\d+) failed", done.stdout)

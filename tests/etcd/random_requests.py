@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Random requests for two servers at once. A revision in a request is a Revision, counted from the
-beginning of the sequence: the servers need not agree on absolute ones."""
+"""Generates random requests for differential tests. Revisions are relative to the start of a
+sequence, because the two servers may differ in their absolute revisions."""
 import random
 
 KEYS = [b"a", b"b", b"c", b"d", b"a/b", b"a/c", b"\0", b"\xff\xff", b"zz"]
@@ -9,11 +9,11 @@ LEASES = [101, 102, 103, -7]
 
 
 class Revision(int):
-    """So many revisions after the beginning."""
+    """An offset from the revision at which the sequence started."""
 
 
 def _some(source, **choices):
-    """Each of the fields now and then."""
+    """Returns a random subset of the fields."""
     return {name: make() for name, make in choices.items() if source.random() < 0.25}
 
 
@@ -58,7 +58,7 @@ class Requests:
             fields["ignore_value"] = True
             if self._random.random() < 0.9:
                 del fields["value"]
-            fields.pop("lease", None)  # Of two faults etcd names now one, now the other.
+            fields.pop("lease", None)  # With two errors, etcd may report either.
         if self._random.random() < 0.1:
             fields["ignore_lease"] = True
             if self._random.random() < 0.9:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers that speak etcd's API, as processes of their own on loopback: Firn, and etcd itself as
-Debian has it. Each ends with the test. FIRN_PROGRAM in the environment names the program."""
+"""Runs Firn and Debian's etcd as child processes on loopback. They exit with the test. FIRN_PROGRAM
+is the path to Firn."""
 import json
 import os
 import pathlib
@@ -18,35 +18,35 @@ PROGRAM = os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")
 ETCD = shutil.which("etcd")
 READY_SECONDS_MAX = 60
 POLL_SECONDS = 0.02
-# Code in the child, as preexec_fn runs it, could wait for ever for a lock of one of gRPC's threads.
-ENDS_WITH_THE_TEST = ["setpriv", "--pdeathsig", "KILL", "--"]
+# Avoids preexec_fn, which could deadlock in the child on a lock held by a gRPC thread.
+KILL_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--"]
 
 
-def in_a_network_of_its_own(*words):
-    """The command line of a suite that wants certain ports. Needs root."""
+def in_network_namespace(*words):
+    """Wraps the command of a suite that uses fixed ports. Needs root."""
     return ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *words]
 
 
 class NotReady(Exception):
-    """A server ended, or did not serve in time; the text holds what it wrote."""
+    """A server exited or did not become ready in time. The message contains its log."""
 
 
 def until(holds, what):
-    """Asks again and again."""
+    """Polls until the condition holds, and fails on timeout."""
     deadline = time.monotonic() + READY_SECONDS_MAX
     while not holds():
-        assert time.monotonic() < deadline, f"not within {READY_SECONDS_MAX} s: {what}"
+        assert time.monotonic() < deadline, f"timed out after {READY_SECONDS_MAX} s: {what}"
         time.sleep(POLL_SECONDS)
 
 
 class Server:
-    """A process with a directory of its own."""
+    """A server process with its own temporary directory."""
 
     def __init__(self):
         self._parent = tempfile.TemporaryDirectory(prefix="firn-etcd-")
         self.directory = pathlib.Path(self._parent.name)
         self.address = None
-        self.addresses = {}  # Of Firn, by purpose: etcd, client, http, peer.
+        self.addresses = {}  # Firn only, keyed by listener: etcd, client, http, peer.
         self._process = None
 
     def _start(self, words):
@@ -54,7 +54,7 @@ class Server:
                        if not name.startswith(("FIRN_", "ETCD", "GRPC_"))}
         with self._log.open("ab") as log:
             self._process = subprocess.Popen(
-                [*ENDS_WITH_THE_TEST, *map(str, words)], stdin=subprocess.DEVNULL, stdout=log,
+                [*KILL_WITH_PARENT, *map(str, words)], stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, env=environment)
 
     @property
@@ -80,7 +80,7 @@ class Server:
             return "user name is empty" in error.details()  # Users are enabled.
 
     def wait(self):
-        """For a process that is ending by itself."""
+        """Waits for a process that is already exiting."""
         self._process.wait(60)
 
     def check_alive(self):
@@ -89,7 +89,7 @@ class Server:
                            + self.log()[-8000:])
 
     def kill(self):
-        """As kill -9. Returns when the process is gone."""
+        """Sends SIGKILL and waits for the process to exit."""
         self._process.kill()
         self._process.wait()
 
@@ -101,7 +101,7 @@ class Server:
         self._process.send_signal(number)
 
     def stop(self):
-        """As its operator would. Returns the exit code, and what it has written."""
+        """Shuts down gracefully. Returns the exit code and the log."""
         self._process.terminate()
         return self._process.wait(READY_SECONDS_MAX), self.log()
 
@@ -117,7 +117,7 @@ class Server:
 
 
 class Firn(Server):
-    """A cluster of one node. Settings are those of `firn serve`, with _ for -."""
+    """A Firn node. Keyword arguments are `firn serve` flags, with _ for -."""
 
     def __init__(self, **settings):
         super().__init__()
@@ -126,7 +126,7 @@ class Firn(Server):
         self.start()
 
     def start(self, has_quorum: bool = True) -> None:
-        """Again after a kill, too: it takes the ports that it had."""
+        """Starts the node. After a restart it reuses its ports."""
         self._ready_file.unlink(missing_ok=True)
         arguments = {"data": self.directory / "data", "ready-file": self._ready_file,
                      "listen": "127.0.0.1:0", "peer-listen": "127.0.0.1:0", "http-listen": "",
@@ -136,7 +136,7 @@ class Firn(Server):
         self._await(self._ready_file.exists)
         self.addresses = json.loads(self._ready_file.read_text())
         self.address = self.addresses["etcd"]
-        if has_quorum and "tls-certificate" not in self._settings:  # The wire has no certificates.
+        if has_quorum and "tls-certificate" not in self._settings:  # Wire does not support TLS.
             self._await(self._answers)
 
 
@@ -147,7 +147,7 @@ def _free_port():
 
 
 class Etcd(Server):
-    """A cluster of one member, perhaps with data that are there, or of another release."""
+    """A single-member etcd cluster, optionally with existing data or another binary."""
 
     def __init__(self, data=None, program=ETCD):
         super().__init__()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the settings of a node change for clients of etcd: users, certificates, the past."""
+"""How node settings affect etcd clients: authentication, TLS, retention and request limits."""
 import base64
 import json
 import os
@@ -38,7 +38,7 @@ def log_in(server, **fields):
 
 
 def is_roots(server, token):
-    """Whether this server takes the token for root's."""
+    """Whether the server accepts the token as root's."""
     request = urllib.request.Request(f"http://{server.address}/v3/auth/user/list", b"{}",
                                      {"Authorization": token})
     try:
@@ -48,7 +48,7 @@ def is_roots(server, token):
         return False
 
 
-def test_a_backup_gives_no_token_and_a_restored_cluster_accepts_none_of_before(tmp_path):
+def test_backup_omits_the_signing_key_and_restore_invalidates_tokens(tmp_path):
     with Firn() as server:
         add_root(server)
         post(server.address, "/v3/auth/enable", {})
@@ -68,7 +68,7 @@ def test_a_backup_gives_no_token_and_a_restored_cluster_accepts_none_of_before(t
             assert not is_roots(restored, token)
 
 
-def test_the_log_says_who_logged_in_and_what_was_changed_but_no_secret():
+def test_log_records_logins_and_auth_changes_but_no_secrets():
     with Firn() as server:
         add_root(server)
         post(server.address, "/v3/auth/enable", {})
@@ -85,7 +85,7 @@ def test_the_log_says_who_logged_in_and_what_was_changed_but_no_secret():
         assert not any(secret in log for secret in (PASSWORD["password"], "guess-", token))
 
 
-def test_users_guard_the_own_api_too():
+def test_auth_also_protects_the_native_api():
     with Firn() as server:
         add_root(server)
         own = json.loads((server.directory / "ready").read_text())["client"]
@@ -119,7 +119,7 @@ def test_users_guard_the_own_api_too():
                               capture_output=True).stdout == b"1\n"
 
 
-def test_json_comes_over_tls_as_well(tmp_path):
+def test_json_gateway_supports_tls(tmp_path):
     subprocess.run([PROGRAM, "cert", "dev", "--directory", tmp_path, "--nodes", "1"], check=True,
                    capture_output=True)
     context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
@@ -131,10 +131,10 @@ def test_json_comes_over_tls_as_well(tmp_path):
         assert found["kvs"][0]["value"] == "MQ=="
 
 
-def test_the_past_is_kept_as_long_as_asked():
+def test_auto_compaction_honors_retention():
     with Firn(etcd_retention="20") as server, Wire(server.address) as wire:
         deadline = time.monotonic() + SECONDS_MAX
-        while True:  # The leader looks now and then.
+        while True:  # The leader compacts periodically.
             answer = wire.call("KV/Put", {"key": b"a", "value": os.urandom(8)})
             last = int(answer["header"]["revision"])
             try:
@@ -146,7 +146,7 @@ def test_the_past_is_kept_as_long_as_asked():
         assert wire.call("KV/Range", {"key": b"a", "revision": last - 10})["kvs"]
 
 
-def test_a_request_of_json_may_be_as_large_as_one_of_grpc():
+def test_json_requests_have_the_same_size_limit_as_grpc():
     value = base64.b64encode(os.urandom(12 << 20)).decode()
     with Firn(etcd_request_max="13MiB") as server:
         post(server.address, "/v3/kv/put", {"key": "YQ==", "value": value})
@@ -157,8 +157,8 @@ def test_a_request_of_json_may_be_as_large_as_one_of_grpc():
         assert "request is too large" in refused.value.read().decode()
 
 
-def test_streams_that_have_much_to_say_at_once_say_it():
-    """The answer that a watch was made, and events of the past right behind it."""
+def test_streams_deliver_back_to_back_responses():
+    """Historical events immediately follow the creation response."""
     with Firn() as server, Wire(server.address) as wire:
         wire.call("KV/Put", {"key": b"a", "value": b"1"})
         create = {"create_request": {"key": b"a", "start_revision": 1}}

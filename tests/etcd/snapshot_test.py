@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The way in from etcd and the way back: what one has saved, the other goes on with."""
+"""Migration between etcd and Firn: each restores the other's snapshots."""
 import itertools
 import os
 import pathlib
@@ -13,7 +13,7 @@ from servers import ETCD, PROGRAM, Etcd, Firn
 from wire import Wire
 
 ALL = {"key": b"\0", "range_end": b"\0"}
-# What names the server.
+# Fields that identify the server.
 IGNORED = ("header",)
 
 
@@ -27,7 +27,7 @@ def known(answer):
 
 
 def fill(wire):
-    """Keys with a history, of which a part is compacted. Returns the last revision."""
+    """Writes keys with a partly compacted history. Returns the last revision."""
     wire.call("Lease/LeaseGrant", {"ID": 7, "TTL": 600})
     for number in range(60):
         wire.call("KV/Put", {"key": b"key%d" % (number % 25), "value": b"v" * (number * 37),
@@ -42,7 +42,7 @@ def fill(wire):
 @pytest.fixture(name="etcdctl")
 def _etcdctl():
     if ETCD is None or shutil.which("etcdctl") is None:
-        pytest.skip("there is no etcd: apt-get install etcd-server etcd-client")
+        pytest.skip("etcd is not installed: apt-get install etcd-server etcd-client")
 
     def run(*words):
         subprocess.run(["etcdctl", *map(str, words)], check=True, capture_output=True,
@@ -50,7 +50,7 @@ def _etcdctl():
     return run
 
 
-def test_what_etcd_saved_is_imported_with_its_revisions(etcdctl, tmp_path):
+def test_import_preserves_etcds_revisions(etcdctl, tmp_path):
     with Etcd() as etcd, Firn() as server:
         with Wire(etcd.address) as old, Wire(server.address) as new:
             last = fill(old)
@@ -73,7 +73,7 @@ def test_what_etcd_saved_is_imported_with_its_revisions(etcdctl, tmp_path):
                         old.call("KV/Range", request))
 
 
-def test_a_store_that_is_compacted_meanwhile_is_exported_whole(tmp_path):
+def test_export_succeeds_during_compactions(tmp_path):
     with Firn() as server, Wire(server.address) as wire:
         fill(wire)
         is_done = threading.Event()
@@ -97,7 +97,7 @@ def test_a_store_that_is_compacted_meanwhile_is_exported_whole(tmp_path):
             compactor.join()
 
 
-def test_only_an_empty_cluster_is_imported_into(etcdctl, tmp_path):
+def test_import_requires_an_empty_cluster(etcdctl, tmp_path):
     with Etcd() as etcd, Firn() as server:
         with Wire(etcd.address) as old, Wire(server.address) as new:
             fill(old)
@@ -110,7 +110,7 @@ def test_only_an_empty_cluster_is_imported_into(etcdctl, tmp_path):
             assert new.call("KV/Range", {**ALL, "count_only": True})["count"] == "1"
 
 
-def test_etcd_restores_what_firn_exports(etcdctl, tmp_path):
+def test_etcd_restores_a_firn_export(etcdctl, tmp_path):
     with Firn() as server:
         with Wire(server.address) as old:
             last = fill(old)
@@ -131,7 +131,7 @@ def test_etcd_restores_what_firn_exports(etcdctl, tmp_path):
                 assert new.call("Lease/LeaseLeases", {})["leases"] == [{"ID": "7"}]
 
 
-def test_an_import_with_a_bump_cancels_old_watches(tmp_path: pathlib.Path) -> None:
+def test_import_with_a_revision_bump_cancels_old_watches(tmp_path: pathlib.Path) -> None:
     with Firn() as lost, Wire(lost.address) as old, Firn() as server, Wire(server.address) as new:
         last = fill(old)
         firn("export", tmp_path / "firn.db", "--endpoint", lost.address)

@@ -1,56 +1,56 @@
 # SPDX-License-Identifier: Apache-2.0
-"""etcd's own suites against Firn. Each test that is not run has its reason below."""
+"""Runs etcd's own suites against Firn. Skipped tests are listed below with the reason."""
 import pytest
 
 from go_suites import SOURCES, EndToEnd, Integration, check, missing
 
-ADDS_ITSELF = "a node adds itself"
-TELLS_ITSELF = "a node that has moved tells the others"
+JOINS_ITSELF = "nodes join with --join"
+ANNOUNCES_ADDRESS = "nodes announce new addresses automatically"
 NO_SETTING = "Firn has no such setting"
-CUTS_OFF = "members are not cut off from each other here: tests/cluster does that"
-LEARNERS_READ = "learners answer, and there may be several"
-OWN_METRICS = "metrics are Firn's"
-INSIDE = "looks inside a server of etcd's"
+NO_PARTITIONS = "this harness cannot partition members; tests/cluster covers that"
+LEARNERS_READ = "learners serve requests, and there may be several"
+OWN_METRICS = "Firn has different metrics"
+NEEDS_INTERNALS = "accesses etcd's server internals"
 
 NOT_END_TO_END = {
-    r"TestCtlV3(Auth)?MemberAdd.*": ADDS_ITSELF,
-    r"TestCtlV3(Auth)?MemberUpdate.*": TELLS_ITSELF,
+    r"TestCtlV3(Auth)?MemberAdd.*": JOINS_ITSELF,
+    r"TestCtlV3(Auth)?MemberUpdate.*": ANNOUNCES_ADDRESS,
     r"TestCtlV3Alarm": "there is no quota to exceed",
-    r"TestCtlV3GetFormat": "expects the ids of one cluster of etcd's",
-    r"TestCtlV3GetRevokedCRL": "certificates are not looked up in lists of revoked ones",
-    r"TestCtlV3MemberRemoveClientAutoTLS": "every node here made an authority of its own",
+    r"TestCtlV3GetFormat": "expects the IDs of a specific etcd cluster",
+    r"TestCtlV3GetRevokedCRL": "certificate revocation lists are not supported",
+    r"TestCtlV3MemberRemoveClientAutoTLS": "each node generates its own CA in this harness",
     r"TestCtlV3Migrate": "there is no version 2 of the API",
     r"TestV3CurlCipherSuitesValid": OWN_METRICS,
     r"TestV3Curl_MaxStreams_ReachLimit.*": "streams have no such limit",
 }
 NOT_CLIENT = {
-    r"TestMemberAdd.*|TestMemberPromote": ADDS_ITSELF,
-    r"TestMemberUpdate": TELLS_ITSELF,
+    r"TestMemberAdd.*|TestMemberPromote": JOINS_ITSELF,
+    r"TestMemberUpdate": ANNOUNCES_ADDRESS,
     r"TestMaxLearnerInCluster|TestKVForLearner|TestBalancerSupportLearner": LEARNERS_READ,
-    r"TestMaintenanceSnapshotErrorInflight": INSIDE,
+    r"TestMaintenanceSnapshotErrorInflight": NEEDS_INTERNALS,
     r"TestWatchCancelOnServer": OWN_METRICS,
     r"TestBalancerUnderBlackholeKeepAliveWatch|TestKVPutError": NO_SETTING,
     r"TestBalancerUnderServerStopInflightSerializableGetOnRestart":
         "a member that restarts without a quorum serves no clients, as with etcd 3.7's own program",
     r"TestWatchFragment.*": NO_SETTING,
-    r"TestSwitchSetEndpoints|TestBalancerUnderNetworkPartition.*": CUTS_OFF,
-    r"TestDropReadUnderNetworkPartition": CUTS_OFF,
-    r"TestLeaseKeepAliveHandleFailure|TestTxnReadRetry": "its authors leave it out",
-    r"TestWatchResumeInitRev": "its authors leave it out where an answer was quick",
+    r"TestSwitchSetEndpoints|TestBalancerUnderNetworkPartition.*": NO_PARTITIONS,
+    r"TestDropReadUnderNetworkPartition": NO_PARTITIONS,
+    r"TestLeaseKeepAliveHandleFailure|TestTxnReadRetry": "skipped upstream",
+    r"TestWatchResumeInitRev": "skips itself if the response arrives too quickly",
 }
 NOT_API = {
-    r"TestV3AuthWithLeaseRevokeWithRoot": "who is nobody is not told of leases",
+    r"TestV3AuthWithLeaseRevokeWithRoot": "unauthenticated clients cannot query leases",
     r"TestV3AuthWithLeaseRevokeWithRootJWT|TestV3AuthWatchAndTokenExpire":
-        "there is one kind of tokens",
-    r"TestV3AuthOldRevConcurrent": "its authors leave it out",
+        "Firn has only one token type",
+    r"TestV3AuthOldRevConcurrent": "skipped upstream",
     r"TestV3LeaseCheckpoint": NO_SETTING,
-    r"TestHealthCheck": "asks in the moment of the first election",
+    r"TestHealthCheck": "races with the first election",
     r"TestTLSClientCipherSuites.*": NO_SETTING,
-    r"TestV3LeaseFailover|TestV3WatchRestoreSnapshotUnsync": CUTS_OFF,
+    r"TestV3LeaseFailover|TestV3WatchRestoreSnapshotUnsync": NO_PARTITIONS,
     r"TestV3WatchCancellation": OWN_METRICS,
 }
-# These do not compile without the inside of a server.
-LEFT_OUT = """
+# These do not compile without etcd's server internals.
+EXCLUDED = """
 newClusterV3NoClients testTLSReload testMoveLeader TestMoveLeader TestV3StorageQuotaAPI
 TestMoveLeaderError TestMoveLeaderService TestMoveLeaderToLearnerError TestFirstCommitNotification
 TestTransferLeadershipWithLearner TestTLSGRPCRejectInsecureClient TestTLSGRPCRejectSecureClient
@@ -78,4 +78,4 @@ def test_api(directory):
     files = [file for file in (SOURCES / "integration").glob("v3*_test.go")
              if file.name != "v3_alarm_test.go"]
     files.append(SOURCES / "integration/main_test.go")
-    check(Integration(directory, files, LEFT_OUT, is_inside=True), NOT_API)
+    check(Integration(directory, files, EXCLUDED, is_inside=True), NOT_API)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Firn beside etcd: both get the same random requests, and have to answer the same, field by field.
-What differs is shrunk to the fewest requests that still show it. FIRN_TWIN_SEQUENCES says how many
-sequences there are, FIRN_TWIN_SEED where they begin."""
+"""Differential test: Firn and etcd get the same random requests, and their responses must match
+field by field. A failing sequence is shrunk. FIRN_TWIN_SEQUENCES sets the number of sequences and
+FIRN_TWIN_SEED the first seed."""
 import base64
 import os
 
@@ -17,18 +17,18 @@ SEED = int(os.environ.get("FIRN_TWIN_SEED", "1"))
 ALL = {"key": b"\0", "range_end": b"\0"}
 LAST = b"the last"
 WATCH_SECONDS_MAX = 10
-WATCHED = 5  # One sequence in so many: etcd takes a tenth of a second to begin a watch.
+WATCHED = 5  # Only every fifth sequence, because etcd takes 100 ms to start a watch.
 REVISIONS = ("revision", "create_revision", "mod_revision", "compact_revision")
-# What names the server, and what passes meanwhile.
+# Fields that identify the server or depend on timing.
 IGNORED = ("cluster_id", "member_id", "raft_term", "TTL")
 
 
 class EtcdPanics(Exception):
-    """etcd 3.4 does so on some nested transactions."""
+    """etcd 3.4 panics on some nested transactions."""
 
 
 class Side:
-    """One of the two, with the revision at which the sequence began."""
+    """One of the two servers, and the revision at which the current sequence started."""
 
     def __init__(self, server):
         self.server = server
@@ -44,14 +44,14 @@ class Side:
             raise
 
     def restart(self):
-        """With another server, and an empty store."""
+        """Replaces the server with a new, empty one."""
         self._wire.close()
         self.server.end()
         self.server = type(self.server)()
         self._wire = Wire(self.server.address)
 
     def begin(self):
-        """An empty store, at a revision above all earlier ones."""
+        """Empties the store and records the new base revision."""
         for lease in LEASES:
             self._ask("Lease/LeaseRevoke", {"ID": lease})
         self._wire.call("KV/Put", {"key": b"x"})
@@ -62,7 +62,7 @@ class Side:
             return {name: self._absolute(item) for name, item in value.items()}
         if isinstance(value, list):
             return [self._absolute(item) for item in value]
-        # 0 stands for none, or for now.
+        # 0 means unset, or the current revision.
         return self._base + value if isinstance(value, Revision) and value else value
 
     def _relative(self, value):
@@ -77,7 +77,7 @@ class Side:
         try:
             return self._relative(self._wire.call(method, self._absolute(fields)))
         except grpc.RpcError as error:
-            if error.code() == grpc.StatusCode.UNAVAILABLE:  # Its sockets close before it ends.
+            if error.code() == grpc.StatusCode.UNAVAILABLE:  # Its sockets close before it exits.
                 self.server.wait()
             self._check_server()
             return f"{error.code()} {error.details()}"
@@ -91,7 +91,7 @@ class Side:
         return answer
 
     def watch(self, fields):
-        """All events up to the key LAST, or why there are none."""
+        """Returns all events before the key LAST, or the reason the watch ended."""
         self._wire.call("KV/Put", {"key": LAST})
         self._wire.call("KV/DeleteRange", {"key": LAST})
         last = base64.b64encode(LAST).decode()
@@ -112,7 +112,7 @@ class Side:
 
 
 def difference(sides, sequence):
-    """Of the first request on whose answers the sides differ; None: there is none."""
+    """Returns the index and responses of the first mismatch, or None."""
     try:
         for side in sides:
             side.begin()
@@ -128,7 +128,7 @@ def difference(sides, sequence):
 
 
 def shrunk(sides, sequence):
-    """Without all requests and parts of them that are not needed to make the sides differ."""
+    """Removes the requests and fields that are not needed to reproduce the mismatch."""
     sequence = sequence[:difference(sides, sequence)[0] + 1]
     number = len(sequence) - 2
     while number >= 0:
@@ -148,7 +148,7 @@ def shrunk(sides, sequence):
 @pytest.fixture(name="sides", scope="module")
 def _sides():
     if ETCD is None:
-        pytest.skip("there is no etcd: apt-get install etcd-server")
+        pytest.skip("etcd is not installed: apt-get install etcd-server")
     with Firn() as firn, Etcd() as etcd:
         sides = Side(firn), Side(etcd)
         yield sides
@@ -156,7 +156,7 @@ def _sides():
             side.server.end()
 
 
-def test_firn_answers_as_etcd_does(sides):
+def test_responses_match_etcd(sides):
     for number in range(SEED, SEED + SEQUENCES):
         requests = Requests(number)
         sequence = requests.sequence()
@@ -164,7 +164,7 @@ def test_firn_answers_as_etcd_does(sides):
             sequence.append(("Watch/Watch",
                              {**ALL, "start_revision": Revision(1), "prev_kv": True}))
         if found := difference(sides, sequence):
-            assert difference(sides, sequence), f"seed {number} differs only at times: {found}"
+            assert difference(sides, sequence), f"seed {number} differs intermittently: {found}"
             fewest = shrunk(sides, sequence)
             _, answers = difference(sides, fewest)
             text = "\n".join(f"  {method} {fields}" for method, fields in fewest)
@@ -172,8 +172,8 @@ def test_firn_answers_as_etcd_does(sides):
                         pytrace=False)
 
 
-def test_keys_are_those_of_the_requests(sides):
-    """The requests do meet each other: else they would prove little."""
+def test_random_requests_hit_existing_keys(sides):
+    """The comparison would prove little if requests rarely touched the same keys."""
     firn = sides[0]
     firn.begin()
     found = 0

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""etcd's own tests of users and roles (`tests/common` of a release newer than Debian's) against
-Firn, and against etcd, which shows that they run as they should. Each left out has its reason."""
+"""Runs etcd's auth tests (`tests/common` of a release newer than Debian's) against Firn, and
+against etcd as a control. Skipped tests are listed with the reason."""
 import os
 import shlex
 
@@ -12,11 +12,11 @@ from servers import PROGRAM
 
 ABOUT_USERS = "Auth|User|Role"
 NOT_WRITTEN = {
-    r"Test(Downgrade|MoveLeader|Snapshot)With.*Auth": "its authors have not written it yet",
+    r"Test(Downgrade|MoveLeader|Snapshot)With.*Auth": "not implemented upstream",
     r"TestAuthority": "is not about users",
 }
 NOT_ON_FIRN = {
-    r"TestAuthMemberAdd": "a node adds itself; tests/access has who may not",
+    r"TestAuthMemberAdd": "nodes join with --join; tests/access checks the permissions",
     r"TestAuthAlarm": "there is no quota to exceed",
 }
 
@@ -34,7 +34,7 @@ def test_etcd_passes(release, tmp_path):
 
 
 def test_firn_passes(release, tmp_path):
-    # The suite passes on no variables.
+    # The suite does not forward environment variables.
     program = tmp_path / "firn-as-etcd"
     program.write_text(f"#!/bin/sh\nFIRN_PROGRAM={shlex.quote(os.path.abspath(PROGRAM))} "
                        f'exec {shlex.quote(str(HERE / "firn_as_etcd.py"))} "$@"\n')

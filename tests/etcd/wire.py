@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Calls of etcd's API with messages as dictionaries, from and to the bytes on the wire."""
+"""A gRPC client for the etcd API that represents messages as dictionaries."""
 import grpc
 from google.protobuf import json_format
 
@@ -16,12 +16,12 @@ _TYPES = {
 
 
 def message_of(name, fields):
-    """{"key": b"a", "limit": 1} as a message; lists and dictionaries may be nested."""
+    """Builds a message from possibly nested fields, such as {"key": b"a", "limit": 1}."""
     return fill(getattr(rpc_pb2, name)(), fields)
 
 
 def fill(message, fields):
-    """The message itself."""
+    """Sets the fields and returns the message."""
     for name, value in fields.items():
         if isinstance(value, dict):
             getattr(message, name).SetInParent()
@@ -60,7 +60,7 @@ class Wire:
         self.close()
 
     def call(self, method, fields, timeout=30):
-        """The response as a dictionary; grpc.RpcError."""
+        """Returns the response as a dictionary. Raises grpc.RpcError."""
         if method not in self._methods:
             self._methods[method] = self._channel.unary_unary(
                 f"/etcdserverpb.{method}", request_serializer=lambda message:
@@ -70,7 +70,7 @@ class Wire:
         return as_dictionary(self._methods[method](request, timeout=timeout))
 
     def stream(self, method, requests, timeout=30):
-        """Responses as dictionaries, as they come."""
+        """Yields responses as dictionaries as they arrive."""
         responses = self._channel.stream_stream(
             f"/etcdserverpb.{method}",
             request_serializer=lambda fields:

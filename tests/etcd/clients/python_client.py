@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a program with PyPI's etcd3 does: puts, ranges, a transaction, a watch, a lease, a lock. The
+"""Exercises PyPI's etcd3: puts, ranges, a transaction, a watch, a lease, a lock. The
 argument is the server's address."""
 import sys
 

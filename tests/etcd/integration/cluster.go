@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package integration stands in for etcd's package of that name: its client's tests ask it for
-// clusters, and get processes of Firn. FIRN_PROGRAM in the environment names the program. What tests
-// want to see inside a server is not here, and those that cut members off from each other are left
-// out with a reason.
+// Package integration replaces etcd's package of the same name, so that etcd's client tests run
+// against Firn processes. FIRN_PROGRAM is the path to Firn. Server internals are not exposed, and
+// tests that partition members are skipped.
 package integration
 
 import (
@@ -33,7 +32,7 @@ import (
 const (
 	// RequestWaitTimeout is how long a request may take, an election included.
 	RequestWaitTimeout = 4 * time.Second
-	// ThroughProxy tells that nothing stands between clients and members.
+	// ThroughProxy is false because clients do not use a gRPC proxy.
 	ThroughProxy = false
 
 	tickDuration  = 10 * time.Millisecond
@@ -51,7 +50,7 @@ var (
 	defaultTokenJWT = "jwt"
 )
 
-// ClusterConfig is what tests ask for. Firn has no use for some of it.
+// ClusterConfig describes the cluster that a test needs. Firn ignores some fields.
 type ClusterConfig struct {
 	Size                        int
 	PeerTLS                     *transport.TLSInfo
@@ -76,14 +75,14 @@ type ClusterConfig struct {
 	WatchProgressNotifyInterval time.Duration
 }
 
-// ServerConfig has the times that tests reckon with.
+// ServerConfig holds the timing parameters that tests rely on.
 type ServerConfig struct {
 	ElectionTicks int
 	PeerURLs      types.URLs
 	DataDir       string
 }
 
-// ReqTimeout is how long a server tries to carry out a request.
+// ReqTimeout returns the server-side request timeout.
 func (ServerConfig) ReqTimeout() time.Duration { return 7 * time.Second }
 
 type addresses struct{ Client, Etcd string }
@@ -102,7 +101,7 @@ type member struct {
 
 func (m *member) ready() string { return filepath.Join(m.directory, "ready") }
 
-// progressInterval is what the test has set, for this cluster or for all.
+// progressInterval returns the interval that the test set, per cluster or globally.
 func (m *member) progressInterval() string {
 	interval := m.config.WatchProgressNotifyInterval
 	if interval == 0 {
@@ -182,20 +181,20 @@ func (m *member) end(how os.Signal) {
 	m.bridge.drop()
 }
 
-// Pause stops the member where it is, Resume lets it go on.
+// Pause suspends the member's process, and Resume continues it.
 func (m *member) Pause()  { m.process.Process.Signal(syscall.SIGSTOP) }
 func (m *member) Resume() { m.process.Process.Signal(syscall.SIGCONT) }
 
-// GRPCAddr is where clients reach the member.
+// GRPCAddr returns the member's client address.
 func (m *member) GRPCAddr() string { return m.bridge.address() }
 
-// URL is the same as a URL.
+// URL returns the client address as a URL.
 func (m *member) URL() string { return "http://" + m.GRPCAddr() }
 
-// Stop ends the member, whose data stay.
+// Stop stops the member and keeps its data.
 func (m *member) Stop(testing.TB) { m.end(syscall.SIGTERM) }
 
-// Terminate ends the member for good.
+// Terminate stops the member permanently.
 func (m *member) Terminate(testing.TB) { m.end(syscall.SIGKILL) }
 
 // Restart starts a member that was stopped.
@@ -207,39 +206,39 @@ func (m *member) Restart(t testing.TB) error {
 	return err
 }
 
-// WaitOK returns when the member serves, which it does since it was started.
+// WaitOK waits for readiness, which a started member has already reached.
 func (m *member) WaitOK(testing.TB) {}
 
-// ReadyNotify tells when the member serves.
+// ReadyNotify signals when the member is ready.
 func (m *member) ReadyNotify() <-chan struct{} {
 	ready := make(chan struct{})
 	close(ready)
 	return ready
 }
 
-// StopNotify tells when the member has ended.
+// StopNotify signals when the member has exited.
 func (m *member) StopNotify() <-chan struct{} { return m.exited }
 
-// DropConnections cuts off all clients, who may come again.
+// DropConnections closes all client connections. Clients may reconnect.
 func (m *member) DropConnections() { m.bridge.drop() }
 
-// PauseConnections holds up what new clients say, UnpauseConnections lets it through.
+// PauseConnections stalls new connections until UnpauseConnections.
 func (m *member) PauseConnections()   { m.bridge.pause(true) }
 func (m *member) UnpauseConnections() { m.bridge.pause(false) }
 
-// Blackhole swallows what clients say, Unblackhole ends that.
+// Blackhole discards client traffic until Unblackhole.
 func (m *member) Blackhole()   { m.bridge.swallow(true) }
 func (m *member) Unblackhole() { m.bridge.swallow(false) }
 
-// InjectPartition would cut the member off from others.
+// InjectPartition is not supported and skips the test.
 func (m *member) InjectPartition(t testing.TB, _ ...*member) {
-	t.Skip("members are not cut off from each other here: tests/cluster does that")
+	t.Skip("this harness cannot partition members; tests/cluster covers that")
 }
 
-// RecoverPartition would end that.
+// RecoverPartition is not supported.
 func (m *member) RecoverPartition(testing.TB, ...*member) {}
 
-// Metric is one of etcd's own.
+// Metric always fails, because Firn has different metrics.
 func (m *member) Metric(string) (string, error) { return "", fmt.Errorf("firn has metrics of its own") }
 
 func (m *member) status() (*clientv3.StatusResponse, error) {
@@ -253,7 +252,7 @@ func (m *member) status() (*clientv3.StatusResponse, error) {
 	return client.Status(ctx, m.GRPCAddr())
 }
 
-// ID is the member's in the cluster.
+// ID returns the member ID.
 func (m *member) ID() types.ID {
 	for {
 		if status, err := m.status(); err == nil {
@@ -263,7 +262,7 @@ func (m *member) ID() types.ID {
 	}
 }
 
-// NewClientV3 makes a client of one member.
+// NewClientV3 creates a client for one member.
 func NewClientV3(m *member) (*clientv3.Client, error) {
 	config := clientv3.Config{
 		Endpoints:          []string{m.GRPCAddr()},
@@ -285,20 +284,20 @@ func newClientV3(config clientv3.Config) (*clientv3.Client, error) { return clie
 
 type cluster = ClusterV3
 
-// ClusterV3 has members, and a client of each.
+// ClusterV3 holds the members and one client for each.
 type ClusterV3 struct {
-	*cluster // Itself: some tests ask it for its inner one.
+	*cluster // Points to itself: some tests access the embedded cluster.
 	Members  []*member
 	mu       sync.Mutex
 	clients  []*clientv3.Client
 	parent   string
 }
 
-// NewClusterV3 returns when all members serve.
+// NewClusterV3 starts a cluster and waits until all members are ready.
 func NewClusterV3(t testing.TB, config *ClusterConfig) *ClusterV3 {
 	switch {
 	case config.AuthToken != "" || config.AuthTokenTTL != 0:
-		t.Skip("firn has one kind of tokens")
+		t.Skip("firn has only one token type")
 	case config.QuotaBackendBytes != 0:
 		t.Skip("firn has no such setting")
 	case config.EnableLeaseCheckpoint || config.GRPCKeepAliveMinTime != 0:
@@ -349,10 +348,10 @@ func (c *ClusterV3) add(t testing.TB, config *ClusterConfig, isLearner bool) {
 	}
 }
 
-// AddAndLaunchLearnerMember adds a member without a vote.
+// AddAndLaunchLearnerMember adds and starts a learner.
 func (c *ClusterV3) AddAndLaunchLearnerMember(t testing.TB) { c.add(t, c.Members[0].config, true) }
 
-// GetLearnerMembers lists the members without a vote.
+// GetLearnerMembers lists the learners.
 func (c *ClusterV3) GetLearnerMembers() ([]*pb.Member, error) {
 	list, err := c.Client(0).MemberList(context.Background())
 	if err != nil {
@@ -367,16 +366,16 @@ func (c *ClusterV3) GetLearnerMembers() ([]*pb.Member, error) {
 	return learners, nil
 }
 
-// MustNewMember would start a member that was announced before.
+// MustNewMember is not supported and skips the test.
 func (c *ClusterV3) MustNewMember(t testing.TB, _ *clientv3.MemberAddResponse) *member {
-	t.Skip("a node of firn adds itself")
+	t.Skip("firn nodes join with --join")
 	return nil
 }
 
-// Launch would start it.
+// Launch is not supported.
 func (m *member) Launch() error { return nil }
 
-// Terminate ends all members and removes what they had.
+// Terminate stops all members and deletes their data.
 func (c *ClusterV3) Terminate(t testing.TB) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -396,7 +395,7 @@ func (c *ClusterV3) Terminate(t testing.TB) {
 	os.RemoveAll(c.parent)
 }
 
-// WaitLeader returns the index of the member that leads, once all that run agree.
+// WaitLeader returns the leader's index once all running members agree on it.
 func (c *ClusterV3) WaitLeader(t testing.TB) int {
 	for deadline := time.Now().Add(readyTimeout); time.Now().Before(deadline); time.Sleep(tickDuration) {
 		leader, found := uint64(0), -1
@@ -422,19 +421,19 @@ func (c *ClusterV3) WaitLeader(t testing.TB) int {
 			return found
 		}
 	}
-	t.Fatal("nobody leads")
+	t.Fatal("no leader was elected")
 	return -1
 }
 
 func (c *ClusterV3) waitLeader(t testing.TB, _ []*member) int { return c.WaitLeader(t) }
 
-// Client is that of a member.
+// Client returns a member's client.
 func (c *ClusterV3) Client(i int) *clientv3.Client { return c.clients[i] }
 
-// RandClient is that of any member.
+// RandClient returns the client of an arbitrary member.
 func (c *ClusterV3) RandClient() *clientv3.Client { return c.clients[rand.Intn(len(c.clients))] }
 
-// TakeClient leaves a client to the test to close.
+// TakeClient makes the test responsible for closing a client.
 func (c *ClusterV3) TakeClient(i int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -451,7 +450,7 @@ func WaitClientV3(t testing.TB, kv clientv3.KV) {
 			return
 		}
 	}
-	t.Fatal("the client does not reach its cluster")
+	t.Fatal("the client cannot reach its cluster")
 }
 
 type grpcAPI struct {
@@ -473,7 +472,7 @@ func toGRPC(client *clientv3.Client) grpcAPI {
 		v3lockpb.NewLockClient(connection), v3electionpb.NewElectionClient(connection)}
 }
 
-// A bridge stands between clients and a member, whose address may change, and can be cut.
+// A bridge proxies clients to a member, providing a stable address and fault injection.
 type bridge struct {
 	listener net.Listener
 

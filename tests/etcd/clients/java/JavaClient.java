@@ -38,7 +38,7 @@ final class JavaClient {
       leaseAndLock(client);
     }
     System.out.println("done");
-    System.exit(0); // Threads of the client's libraries may still wait.
+    System.exit(0); // The client library may leave threads running.
   }
 
   private static void keysAndTransactions(KV keys) throws Exception {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! What a program with the crate etcd-client does: puts, ranges, a transaction, a watch, a lease, a
+//! Exercises the crate etcd-client: puts, ranges, a transaction, a watch, a lease, a
 //! lock. The argument is the server's address.
 use etcd_client::{
     Client, Compare, CompareOp, Error, EventType, GetOptions, LockOptions, PutOptions, Txn, TxnOp,
