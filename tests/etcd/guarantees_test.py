@@ -33,6 +33,18 @@ def test_a_watcher_gets_a_large_delete_in_one_response() -> None:
                 for event in next(watch)["events"]] == [revision] * count
 
 
+def test_large_watch_responses_are_fragmented_on_request() -> None:
+    with Firn() as server, Wire(server.address) as wire:
+        for key in (b"a", b"b", b"c"):
+            wire.call("KV/Put", {"key": key, "value": key * 800_000})
+        create = {"create_request": {**ALL, "prev_kv": True, "fragment": True}}
+        watch = wire.stream("Watch/Watch", iter([create]))
+        assert next(watch)["created"]
+        wire.call("KV/DeleteRange", ALL)
+        assert [(len(part["events"]), "fragment" in part)
+                for part in (next(watch), next(watch))] == [(2, True), (1, False)]
+
+
 def test_a_delete_too_large_for_the_engine_is_refused() -> None:
     with Firn() as server, Wire(server.address) as wire:
         put_keys(server, [(b"%04d" % number).ljust(60_000) for number in range(1_130)], 20)
