@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/auth_methods.h"
-
+//
+// etcd's Auth service: manages users and roles, and exchanges passwords for tokens. AccessControl
+// enforces the permissions.
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -8,6 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "etcd/service/etcd_node.h"
+#include "etcd/service/method_table.h"
 #include "etcd/service/passwords.h"
 
 namespace firn::server {
@@ -173,8 +176,6 @@ void ReadAuthAndEnd(EtcdNode& node, CallContext& call, Response& response,
 bool IsRange(std::string_view key, std::string_view end) {
   return !key.empty() && (end.empty() || end == etcd::kOpenEnd || key < end);
 }
-
-}  // namespace
 
 void AnswerAuthEnable(EtcdNode& node, CallContext& call, const etcdserverpb::AuthEnableRequest&,
                       etcdserverpb::AuthEnableResponse& response) {
@@ -354,6 +355,46 @@ void AnswerRoleRevokePermission(EtcdNode& node, CallContext& call,
           .name = request.role(),
           .keys = {.key = request.key(), .end = request.range_end()}},
          response);
+}
+
+}  // namespace
+
+void RegisterAuthService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.Add<AuthEnableRequest, AuthEnableResponse>(Method::kEtcdAuthEnable, {"/auth/enable"},
+                                                   AnswerAuthEnable);
+  table.Add<AuthDisableRequest, AuthDisableResponse>(Method::kEtcdAuthDisable, {"/auth/disable"},
+                                                     AnswerAuthDisable);
+  table.Add<AuthStatusRequest, AuthStatusResponse>(Method::kEtcdAuthStatus, {"/auth/status"},
+                                                   AnswerAuthStatus);
+  table.Add<AuthenticateRequest, AuthenticateResponse>(Method::kEtcdAuthenticate,
+                                                       {"/auth/authenticate"}, AnswerAuthenticate);
+  table.Add<AuthUserAddRequest, AuthUserAddResponse>(Method::kEtcdUserAdd, {"/auth/user/add"},
+                                                     AnswerUserAdd);
+  table.Add<AuthUserGetRequest, AuthUserGetResponse>(Method::kEtcdUserGet, {"/auth/user/get"},
+                                                     AnswerUserGet);
+  table.Add<AuthUserListRequest, AuthUserListResponse>(Method::kEtcdUserList, {"/auth/user/list"},
+                                                       AnswerUserList);
+  table.Add<AuthUserDeleteRequest, AuthUserDeleteResponse>(Method::kEtcdUserDelete,
+                                                           {"/auth/user/delete"}, AnswerUserDelete);
+  table.Add<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse>(
+      Method::kEtcdUserChangePassword, {"/auth/user/changepw"}, AnswerUserChangePassword);
+  table.Add<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse>(
+      Method::kEtcdUserGrantRole, {"/auth/user/grant"}, AnswerUserGrantRole);
+  table.Add<AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse>(
+      Method::kEtcdUserRevokeRole, {"/auth/user/revoke"}, AnswerUserRevokeRole);
+  table.Add<AuthRoleAddRequest, AuthRoleAddResponse>(Method::kEtcdRoleAdd, {"/auth/role/add"},
+                                                     AnswerRoleAdd);
+  table.Add<AuthRoleGetRequest, AuthRoleGetResponse>(Method::kEtcdRoleGet, {"/auth/role/get"},
+                                                     AnswerRoleGet);
+  table.Add<AuthRoleListRequest, AuthRoleListResponse>(Method::kEtcdRoleList, {"/auth/role/list"},
+                                                       AnswerRoleList);
+  table.Add<AuthRoleDeleteRequest, AuthRoleDeleteResponse>(Method::kEtcdRoleDelete,
+                                                           {"/auth/role/delete"}, AnswerRoleDelete);
+  table.Add<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse>(
+      Method::kEtcdRoleGrantPermission, {"/auth/role/grant"}, AnswerRoleGrantPermission);
+  table.Add<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>(
+      Method::kEtcdRoleRevokePermission, {"/auth/role/revoke"}, AnswerRoleRevokePermission);
 }
 
 }  // namespace firn::server

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/cluster_methods.h"
-
+//
+// etcd's Cluster service. Firn nodes join (`--join`) and announce new addresses themselves, so
+// MemberAdd and MemberUpdate fail with a message that explains this.
 #include <chrono>
 #include <memory>
 #include <string>
 
 #include "base/check.h"
+#include "etcd/service/etcd_node.h"
+#include "etcd/service/method_table.h"
 #include "replica/etcd_rows.h"
 
 namespace firn::server {
@@ -71,8 +74,6 @@ void Change(EtcdNode& node, CallContext& call, const MembershipRequest& request,
   });
 }
 
-}  // namespace
-
 // Linearizable, but falls back to the local view without a leader. A node that has just joined
 // waits briefly to learn the membership.
 void AnswerMemberList(EtcdNode& node, CallContext& call, const etcdserverpb::MemberListRequest&,
@@ -131,6 +132,22 @@ void AnswerMemberPromote(EtcdNode& node, CallContext& call,
   Change(node, call,
          {.kind = MembershipRequest::Kind::kPromote, .node = {request.id()}, .member = {}},
          response);
+}
+
+}  // namespace
+
+void RegisterClusterService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.Add<MemberAddRequest, MemberAddResponse>(Method::kEtcdMemberAdd, {"/cluster/member/add"},
+                                                 AnswerMemberAdd);
+  table.Add<MemberRemoveRequest, MemberRemoveResponse>(
+      Method::kEtcdMemberRemove, {"/cluster/member/remove"}, AnswerMemberRemove);
+  table.Add<MemberUpdateRequest, MemberUpdateResponse>(
+      Method::kEtcdMemberUpdate, {"/cluster/member/update"}, AnswerMemberUpdate);
+  table.Add<MemberListRequest, MemberListResponse>(Method::kEtcdMemberList,
+                                                   {"/cluster/member/list"}, AnswerMemberList);
+  table.Add<MemberPromoteRequest, MemberPromoteResponse>(
+      Method::kEtcdMemberPromote, {"/cluster/member/promote"}, AnswerMemberPromote);
 }
 
 }  // namespace firn::server

@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "etcd/service/etcd_node.h"
-#include "etcd/service/maintenance_methods.h"
 #include "replica/etcd_rows.h"
 #include "rpc/support/log.h"
 

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
@@ -28,6 +29,16 @@
 #include "server/services/service_context.h"
 
 namespace firn::server {
+
+// The etcd version reported to clients.
+inline constexpr const char* kEtcdVersion = "3.6.14";
+inline constexpr const char* kEtcdClusterVersion = "3.6.0";
+
+// The total size of tables and memtables.
+std::int64_t StoredBytes(const Engine& engine);
+
+// Name prefix of temporary snapshot files.
+inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
 
 // --- Open streams.
 //

@@ -13,7 +13,6 @@
 
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
-#include "etcd/service/maintenance_methods.h"
 #include "rpc/wire_format.h"
 #include "server/http/http_message.h"
 

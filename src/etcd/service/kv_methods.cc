@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/kv_methods.h"
-
+//
+// etcd's KV service. Writes go through the log, and the receiving node responds once it has applied
+// them. Reads wait for a read index from the leader unless they are serializable. Response data is
+// read on the call's thread if it is in memory, and on a worker otherwise.
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -16,6 +18,7 @@
 #include "etcd/rpc.pb.h"
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
+#include "etcd/service/method_table.h"
 #include "etcd/store.h"
 #include "etcd/txn.h"
 #include "firn/result.h"
@@ -24,10 +27,9 @@
 #include "rpc/wire_format.h"
 
 namespace firn::server {
+namespace {
 
 // --- Request validation.
-
-namespace {
 
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
@@ -278,8 +280,6 @@ bool ReturnsKeys(const TxnRequest& request) {
          std::ranges::any_of(request.failure(), returns_keys);
 }
 
-}  // namespace
-
 // --- Building responses.
 //
 // Reads response data at the sequences in a command's result, or at the requested revision.
@@ -319,11 +319,7 @@ class ResponseBuilder {
   std::size_t next_operation_ = 0;
 };
 
-namespace {
-
 Error Compacted() { return {ErrorCode::kNotFound, "etcd row: the revision has been compacted"}; }
-
-}  // namespace
 
 Result<std::unique_ptr<HistoricalReader>> ResponseBuilder::RowsOf(std::uint64_t sequence) const {
   std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, sequence);
@@ -494,8 +490,6 @@ class ReadOnlyRows final : public etcd::RowStore {
 
 // --- Handlers.
 
-namespace {
-
 using ReadTier = ResponseBuilder::ReadTier;
 
 enum class KvCall : std::uint8_t { kRead, kWrite };
@@ -618,8 +612,6 @@ void AnswerWrite(EtcdNode& node, CallContext& call, const Request& request, Resp
   Write(node, call, request, response, std::move(txn), request.prev_kv());
 }
 
-}  // namespace
-
 void AnswerRange(EtcdNode& node, CallContext& call, const etcdserverpb::RangeRequest& request,
                  etcdserverpb::RangeResponse& response) {
   if (const RpcStatus status = Check(request); !status.ok()) {
@@ -635,17 +627,6 @@ void AnswerRange(EtcdNode& node, CallContext& call, const etcdserverpb::RangeReq
       return BuildRange(node, tier, request, response);
     });
   });
-}
-
-void AnswerPut(EtcdNode& node, CallContext& call, const etcdserverpb::PutRequest& request,
-               etcdserverpb::PutResponse& response) {
-  AnswerWrite(node, call, request, response);
-}
-
-void AnswerDeleteRange(EtcdNode& node, CallContext& call,
-                       const etcdserverpb::DeleteRangeRequest& request,
-                       etcdserverpb::DeleteRangeResponse& response) {
-  AnswerWrite(node, call, request, response);
 }
 
 void AnswerTxn(EtcdNode& node, CallContext& call, const etcdserverpb::TxnRequest& request,
@@ -668,6 +649,19 @@ void AnswerCompact(EtcdNode& node, CallContext& call,
                    etcdserverpb::CompactionResponse& response) {
   SubmitAndEnd(node, call, etcd::Compact{.revision = request.revision()},
                *response.mutable_header());
+}
+
+}  // namespace
+
+void RegisterKvService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.Add<RangeRequest, RangeResponse>(Method::kEtcdRange, {"/kv/range"}, AnswerRange);
+  table.Add<PutRequest, PutResponse>(Method::kEtcdPut, {"/kv/put"}, AnswerWrite);
+  table.Add<DeleteRangeRequest, DeleteRangeResponse>(Method::kEtcdDeleteRange, {"/kv/deleterange"},
+                                                     AnswerWrite);
+  table.Add<TxnRequest, TxnResponse>(Method::kEtcdTxn, {"/kv/txn"}, AnswerTxn);
+  table.Add<CompactionRequest, CompactionResponse>(Method::kEtcdCompact, {"/kv/compaction"},
+                                                   AnswerCompact);
 }
 
 }  // namespace firn::server

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/lease_methods.h"
-
+//
+// etcd's Lease service. Grants and revocations go through the log. The leader reports remaining
+// TTLs, after a quorum has confirmed its leadership.
 #include <algorithm>
 #include <atomic>
 #include <memory>
@@ -9,7 +10,10 @@
 #include <vector>
 
 #include "etcd/service/etcd_error.h"
+#include "etcd/service/etcd_node.h"
+#include "etcd/service/method_table.h"
 #include "replica/etcd_rows.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
 namespace {
@@ -21,7 +25,7 @@ constexpr std::int64_t kTtlMax = 9'000'000'000;
 class KeepAliveHandler final : public StreamHandler,
                                public std::enable_shared_from_this<KeepAliveHandler> {
  public:
-  KeepAliveHandler(EtcdNode& node, std::shared_ptr<Outbox> outbox)
+  KeepAliveHandler(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
 
   // Fills the header before renewing, so that a renewal never reports a revision at which the lease
@@ -57,8 +61,6 @@ class KeepAliveHandler final : public StreamHandler,
   EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
 };
-
-}  // namespace
 
 void AnswerLeaseGrant(EtcdNode& node, CallContext& call,
                       const etcdserverpb::LeaseGrantRequest& request,
@@ -145,9 +147,21 @@ void AnswerLeaseLeases(EtcdNode& node, CallContext& call, const etcdserverpb::Le
   });
 }
 
-std::shared_ptr<StreamHandler> KeepLeasesAlive(EtcdNode& node, const Credentials&,
-                                               std::shared_ptr<Outbox> outbox) {
-  return std::make_shared<KeepAliveHandler>(node, std::move(outbox));
+}  // namespace
+
+void RegisterLeaseService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.Add<LeaseGrantRequest, LeaseGrantResponse>(Method::kEtcdLeaseGrant, {"/lease/grant"},
+                                                   AnswerLeaseGrant);
+  table.Add<LeaseRevokeRequest, LeaseRevokeResponse>(
+      Method::kEtcdLeaseRevoke, {"/lease/revoke", "/kv/lease/revoke"}, AnswerLeaseRevoke);
+  table.Add<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
+      Method::kEtcdLeaseTimeToLive, {"/lease/timetolive", "/kv/lease/timetolive"},
+      AnswerLeaseTimeToLive);
+  table.Add<LeaseLeasesRequest, LeaseLeasesResponse>(
+      Method::kEtcdLeaseLeases, {"/lease/leases", "/kv/lease/leases"}, AnswerLeaseLeases);
+  table.AddStreams<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+      Method::kEtcdLeaseKeepAlive, {"/lease/keepalive"}, MakeStream<KeepAliveHandler>);
 }
 
 }  // namespace firn::server

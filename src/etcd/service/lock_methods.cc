@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/lock_methods.h"
-
+//
+// etcd's Lock and Election services: server-side versions of the key and lease recipes, for clients
+// that lack them.
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -12,14 +13,18 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "etcd/election.pb.h"
+#include "etcd/lock.pb.h"
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
+#include "etcd/service/method_table.h"
 #include "etcd/txn.h"
 #include "etcd/watcher.h"
 #include "replica/etcd_rows.h"
 #include "server/services/access_guard.h"
 
 namespace firn::server {
+namespace {
 
 // --- Wait queue.
 //
@@ -70,8 +75,6 @@ class LockWaiter final : public etcd::WatchReceiver,
   etcd::WatcherPointer watcher_ FIRN_GUARDED_BY(mutex_);
 };
 
-namespace {
-
 constexpr std::uint64_t kOwnLeaseSeconds = 60;
 constexpr std::chrono::seconds kRenewal{20};
 
@@ -79,8 +82,6 @@ std::string Hex(std::int64_t number) {
   char text[16];
   return {text, std::to_chars(text, std::end(text), static_cast<std::uint64_t>(number), 16).ptr};
 }
-
-}  // namespace
 
 // Returns the range end that covers all keys with `prefix`, which ends in '/'.
 std::string PrefixEnd(std::string prefix) {
@@ -256,8 +257,6 @@ void LockWaiter::KeepAlive() {
 
 // --- Handlers.
 
-namespace {
-
 // Handles one request and responds when the caller reaches the front of the queue.
 template <typename Request, typename Response>
 class AcquireHandler final : public StreamHandler {
@@ -313,6 +312,7 @@ class AcquireHandler final : public StreamHandler {
   std::shared_ptr<LockWaiter> waiter_;
 };
 
+// Responds whenever the leader or its value changes.
 class LeaderObserver final : public StreamHandler,
                              public etcd::WatchReceiver,
                              public std::enable_shared_from_this<LeaderObserver> {
@@ -401,25 +401,6 @@ void ChangeAsLeader(EtcdNode& node, CallContext& call, const v3electionpb::Leade
   });
 }
 
-}  // namespace
-
-std::shared_ptr<StreamHandler> Lock(EtcdNode& node, const Credentials&,
-                                    std::shared_ptr<Outbox> outbox) {
-  using Listener = AcquireHandler<v3lockpb::LockRequest, v3lockpb::LockResponse>;
-  return std::make_shared<Listener>(node, Credentials{}, std::move(outbox));
-}
-
-std::shared_ptr<StreamHandler> Campaign(EtcdNode& node, const Credentials&,
-                                        std::shared_ptr<Outbox> outbox) {
-  using Listener = AcquireHandler<v3electionpb::CampaignRequest, v3electionpb::CampaignResponse>;
-  return std::make_shared<Listener>(node, Credentials{}, std::move(outbox));
-}
-
-std::shared_ptr<StreamHandler> Observe(EtcdNode& node, const Credentials& credentials,
-                                       std::shared_ptr<Outbox> outbox) {
-  return std::make_shared<LeaderObserver>(node, credentials, std::move(outbox));
-}
-
 void AnswerUnlock(EtcdNode& node, CallContext& call, const v3lockpb::UnlockRequest& request,
                   v3lockpb::UnlockResponse& response) {
   etcd::Txn txn;
@@ -456,6 +437,26 @@ void AnswerResign(EtcdNode& node, CallContext& call, const v3electionpb::ResignR
                   v3electionpb::ResignResponse& response) {
   ChangeAsLeader(node, call, request.leader(),
                  {etcd::Delete{.keys = {.key = request.leader().key()}}}, response);
+}
+
+}  // namespace
+
+void RegisterLockService(MethodTable& table) {
+  using namespace v3electionpb;
+  using namespace v3lockpb;
+  table.AddStreams<LockRequest, LockResponse>(Method::kEtcdLock, {"/lock/lock"},
+                                              MakeStream<AcquireHandler<LockRequest, LockResponse>>,
+                                              true);
+  table.Add<UnlockRequest, UnlockResponse>(Method::kEtcdUnlock, {"/lock/unlock"}, AnswerUnlock);
+  table.AddStreams<CampaignRequest, CampaignResponse>(
+      Method::kEtcdCampaign, {"/election/campaign"},
+      MakeStream<AcquireHandler<CampaignRequest, CampaignResponse>>, true);
+  table.Add<ProclaimRequest, ProclaimResponse>(Method::kEtcdProclaim, {"/election/proclaim"},
+                                               AnswerProclaim);
+  table.Add<LeaderRequest, LeaderResponse>(Method::kEtcdLeader, {"/election/leader"}, AnswerLeader);
+  table.AddStreams<LeaderRequest, LeaderResponse>(Method::kEtcdObserve, {"/election/observe"},
+                                                  MakeStream<LeaderObserver>);
+  table.Add<ResignRequest, ResignResponse>(Method::kEtcdResign, {"/election/resign"}, AnswerResign);
 }
 
 }  // namespace firn::server

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/maintenance_methods.h"
-
+//
+// etcd's Maintenance service, with snapshot export and import. Firn reclaims space automatically,
+// so there is nothing to defragment and no quota alarm to disarm.
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -16,16 +17,20 @@
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt.h"
+#include "etcd/import.pb.h"
 #include "etcd/lease.pb.h"
 #include "etcd/rows.h"
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
+#include "etcd/service/method_table.h"
 #include "etcd/txn.h"
 #include "firn/result.h"
 #include "replica/etcd_rows.h"
 #include "replica/replica.h"
+#include "server/services/access_guard.h"
 
 namespace firn::server {
+namespace {
 
 // --- Snapshot export.
 //
@@ -38,8 +43,6 @@ struct PinnedStore {
   std::unique_ptr<HistoricalReader> first{};   // At the last compaction; null if empty.
   std::unique_ptr<etcd::RowCursor> changes{};  // The history rows since then.
 };
-
-namespace {
 
 using etcd::BigEndian;
 
@@ -158,8 +161,6 @@ Result<void> ExportLeases(const HistoricalReader& rows, etcd::BoltWriter& writer
       });
 }
 
-}  // namespace
-
 // Returns kBusy if every attempt races with a compaction.
 Result<PinnedStore> PinStore(const Replica& replica) {
   constexpr int kTriesMax = 100;
@@ -206,8 +207,6 @@ Result<std::string> ExportSnapshot(const PinnedStore& store, etcd::BoltWriter::A
 }
 
 // --- Status and administration.
-
-namespace {
 
 constexpr std::chrono::seconds kTransferTimeout{5};
 
@@ -256,16 +255,6 @@ void HashAndEnd(EtcdNode& node, CallContext& call, std::int64_t revision, Respon
     fill(now.state);
     call.End(RpcStatus{});
   });
-}
-
-}  // namespace
-
-std::int64_t StoredBytes(const Engine& engine) {
-  std::uint64_t bytes = engine.GetStatistics().memtable_bytes;
-  for (const LevelInfo& level : engine.Levels()) {
-    bytes += level.total_bytes;
-  }
-  return static_cast<std::int64_t>(bytes);
 }
 
 void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusRequest&,
@@ -359,8 +348,9 @@ void AnswerDowngrade(EtcdNode&, CallContext& call, const etcdserverpb::Downgrade
 }
 
 // --- Snapshot and import handlers.
-
-namespace {
+//
+// Maintenance.Snapshot sends a file that etcd can restore. firn.v1.EtcdService/Import receives the
+// data that `firn etcd import` reads from such a file.
 
 constexpr std::size_t kChunkBytes = std::size_t{32} << 10;  // etcd's chunk size.
 
@@ -383,7 +373,7 @@ class Sha256 {
 class SnapshotSender final : public StreamHandler,
                              public std::enable_shared_from_this<SnapshotSender> {
  public:
-  SnapshotSender(EtcdNode& node, std::shared_ptr<Outbox> outbox)
+  SnapshotSender(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
   ~SnapshotSender() override {
     if (!path_.empty()) {
@@ -487,13 +477,6 @@ bool IsImportCommand(const etcd::Command& command) {
          std::holds_alternative<etcd::ChangeAuth>(command);
 }
 
-}  // namespace
-
-std::shared_ptr<StreamHandler> SendSnapshot(EtcdNode& node, const Credentials&,
-                                            std::shared_ptr<Outbox> outbox) {
-  return std::make_shared<SnapshotSender>(node, std::move(outbox));
-}
-
 void AnswerImport(EtcdNode& node, CallContext& call, const v1::ImportRequest& request,
                   v1::ImportResponse& response) {
   const Result<etcd::Request> decoded = etcd::DecodeRequest(request.command());
@@ -507,6 +490,27 @@ void AnswerImport(EtcdNode& node, CallContext& call, const v1::ImportRequest& re
     }
     call.End(outcome.status);
   });
+}
+
+}  // namespace
+
+void RegisterMaintenanceService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.Add<AlarmRequest, AlarmResponse>(Method::kEtcdAlarm, {"/maintenance/alarm"}, AnswerAlarm);
+  table.Add<StatusRequest, StatusResponse>(Method::kEtcdStatus, {"/maintenance/status"},
+                                           AnswerStatus);
+  table.Add<DefragmentRequest, DefragmentResponse>(Method::kEtcdDefragment,
+                                                   {"/maintenance/defragment"}, AnswerDefragment);
+  table.Add<HashRequest, HashResponse>(Method::kEtcdHash, {}, AnswerHash);
+  table.Add<HashKVRequest, HashKVResponse>(Method::kEtcdHashKV, {"/maintenance/hash"},
+                                           AnswerHashKV);
+  table.Add<MoveLeaderRequest, MoveLeaderResponse>(
+      Method::kEtcdMoveLeader, {"/maintenance/transfer-leadership"}, AnswerMoveLeader);
+  table.AddStreams<SnapshotRequest, SnapshotResponse>(
+      Method::kEtcdSnapshot, {"/maintenance/snapshot"}, MakeStream<SnapshotSender>);
+  table.Add<v1::ImportRequest, v1::ImportResponse>(Method::kEtcdImport, {}, AnswerImport);
+  table.Add<DowngradeRequest, DowngradeResponse>(Method::kEtcdDowngrade, {"/maintenance/downgrade"},
+                                                 AnswerDowngrade);
 }
 
 }  // namespace firn::server

@@ -8,9 +8,10 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
 
 #include "etcd/service/etcd_node.h"
 #include "rpc/server_call.h"
@@ -39,30 +40,51 @@ class MethodTable {
   // Returns null for an unknown path.
   const MethodHandler* Find(std::string_view path) const;
 
- private:
   using Paths = std::initializer_list<const char*>;
-  template <typename Request, typename Response>
-  using Answer = void (*)(EtcdNode&, CallContext&, const Request&, Response&);
-  using Handle = std::shared_ptr<StreamHandler> (*)(EtcdNode&, const Credentials&,
-                                                    std::shared_ptr<Outbox>);
+  using StreamFactory = std::shared_ptr<StreamHandler> (*)(EtcdNode&, const Credentials&,
+                                                           std::shared_ptr<Outbox>);
 
-  void AddKv();
-  void AddLeaseAndWatch();
-  void AddCluster();
-  void AddMaintenance();
-  void AddAuth();
-  void AddLocks();
-
+  // These register a method for gRPC and, under `paths`, for JSON.
   template <typename Request, typename Response>
-  void Add(Method method, Paths paths, Answer<Request, Response> answer);
+  void Add(Method method, Paths paths,
+           void (*answer)(EtcdNode&, CallContext&, const Request&, Response&)) {
+    const auto erased = [&node = node_, answer](CallContext& call, auto& request, auto& response) {
+      answer(node, call, static_cast<const Request&>(request), static_cast<Response&>(response));
+    };
+    AddUnary(method, paths, {&Request::default_instance(), &Response::default_instance(), erased});
+  }
+  template <typename Request, typename Response>
+  void AddStreams(Method method, Paths paths, StreamFactory make,
+                  bool has_single_response = false) {
+    AddStream(method, paths, make,
+              {.request = &Request::default_instance(),
+               .response = &Response::default_instance(),
+               .has_single_response = has_single_response});
+  }
+
+ private:
   void AddUnary(Method method, Paths paths, MethodHandler handler);
-  template <typename Request, typename Response>
-  void AddStreams(Method method, Paths paths, Handle handle, bool has_single_response = false);
+  void AddStream(Method method, Paths paths, StreamFactory make, MethodHandler handler);
 
   EtcdNode& node_;
   std::deque<MethodHandler> unary_;
   MethodMap grpc_;
   std::map<std::string, MethodHandler, std::less<>> json_;
 };
+
+template <typename Handler>
+std::shared_ptr<StreamHandler> MakeStream(EtcdNode& node, const Credentials& credentials,
+                                          std::shared_ptr<Outbox> outbox) {
+  return std::make_shared<Handler>(node, credentials, std::move(outbox));
+}
+
+// Each is defined next to the service's handlers.
+void RegisterKvService(MethodTable& table);
+void RegisterLeaseService(MethodTable& table);
+void RegisterWatchService(MethodTable& table);
+void RegisterClusterService(MethodTable& table);
+void RegisterMaintenanceService(MethodTable& table);
+void RegisterAuthService(MethodTable& table);
+void RegisterLockService(MethodTable& table);
 
 }  // namespace firn::server
