@@ -51,6 +51,7 @@ struct CheckpointFetcher::Fetch {
   const ListedFile& file() const { return (*listing)[current]; }
 
   NodeId from;
+  Term term;  // The sender's.
   std::string message;
   StateSnapshot state;
   std::uint64_t checkpoint = 0;
@@ -94,20 +95,26 @@ CheckpointFetcher::CheckpointFetcher(Setup setup)
 
 CheckpointFetcher::~CheckpointFetcher() = default;
 
-void CheckpointFetcher::Begin(NodeId from, std::string message, const StateSnapshot& state) {
+void CheckpointFetcher::Begin(NodeId from, Term term, std::string message,
+                              const StateSnapshot& state) {
   const Result<std::uint64_t> checkpoint = DecodeCheckpointId(state.data);
-  if (!checkpoint || preparing_.is_in_flight() || writing_.is_in_flight()) {
+  if (!checkpoint || (fetch_ && term < fetch_->term)) {
     return;
   }
   unneeded_ticks_ = 0;
   if (fetch_) {
     if (fetch_->checkpoint == *checkpoint && fetch_->from == from) {
+      fetch_->term = term;
       fetch_->message = std::move(message);
+    } else if (term > fetch_->term) {  // Raft would ignore the older snapshot.
+      GiveUp();
+      Report(from, *checkpoint, false);
     }
     return;
   }
   fetch_ = std::make_unique<Fetch>();
   fetch_->from = from;
+  fetch_->term = term;
   fetch_->message = std::move(message);
   fetch_->state = state;
   fetch_->checkpoint = *checkpoint;

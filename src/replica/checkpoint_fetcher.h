@@ -49,8 +49,9 @@ class CheckpointFetcher {
   ~CheckpointFetcher();
 
   // Handles a snapshot message. During a fetch, a message for the same checkpoint replaces the
-  // original. Any other is dropped, and the leader will resend it.
-  void Begin(NodeId from, std::string message, const StateSnapshot& state);
+  // original. One from a newer term aborts the fetch and is rejected, which makes that leader
+  // resend it at once. Any other is dropped.
+  void Begin(NodeId from, Term term, std::string message, const StateSnapshot& state);
   void Receive(NodeId from, const Chunk& chunk);
   void Tick();
   // Processes finished I/O. The caller must install a returned store or report it as unwanted.

@@ -35,9 +35,8 @@ std::string CheckpointSource::PathOf(std::uint64_t id) const {
 }
 
 std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>& engine,
-                                                   LogIndex first_index, LogIndex newest_change) {
-  if (current_ && current_->state.index.Next() >= first_index &&
-      current_->state.index >= newest_change) {
+                                                   LogIndex index_min) {
+  if (current_ && current_->state.index >= index_min) {
     unused_ticks_ = 0;
     return current_->state;
   }

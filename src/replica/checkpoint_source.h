@@ -110,10 +110,8 @@ class CheckpointSource {
   };
   explicit CheckpointSource(Setup setup);
 
-  // Returns the snapshot to send, or nothing while it is being created. The log's `first_index` and
-  // the last membership change, `newest_change`, limit how old it may be.
-  std::optional<StateSnapshot> Get(const std::shared_ptr<Engine>& engine, LogIndex first_index,
-                                   LogIndex newest_change);
+  // Returns a snapshot at or after `index_min`, or nothing while it is being created.
+  std::optional<StateSnapshot> Get(const std::shared_ptr<Engine>& engine, LogIndex index_min);
   // Raft has sent the peer a snapshot message.
   void NoteSent(NodeId peer);
   void Receive(NodeId from, const FetchRequest& request);

@@ -215,7 +215,7 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   if (message->kind == RaftMessageKind::kSnapshot) {
     if (const StateSnapshot snapshot = SnapshotOf(*message); snapshot.index > raft_->commit()) {
       if (!fetched_) {  // Otherwise that one is installed first.
-        fetcher_.Begin(from, std::string(bytes), snapshot);
+        fetcher_.Begin(from, message->term, std::string(bytes), snapshot);
       }
       return;
     }
@@ -679,7 +679,10 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
 std::optional<StateSnapshot> Driver::Snapshot() {
   const LogIndex change =
       Has(PlantedDefect::kSnapshotOlderThanLearner) ? LogIndex{} : newest_change_;
-  return source_.Get(machine().shared_engine(), log().FirstIndex(), change);
+  // The peer must be able to continue from the log, so the snapshot covers unreadable entries too.
+  const LogIndex trimmed{log().FirstIndex().value - 1};
+  const LogIndex unreadable = std::min(log().last_unreadable(), applied());
+  return source_.Get(machine().shared_engine(), std::max({trimmed, unreadable, change}));
 }
 
 // Runs on the log lane. Writing the vote record is the commit point: before it, a restart uses the
@@ -774,7 +777,7 @@ Result<void> Driver::SyncBehind() {
   }
   if (is_unsynced_ && !sync_.is_in_flight() && ticks_ % kSyncTicks == 0) {
     is_unsynced_ = false;
-    sync_.Start(Lane::kTransfer, [&log = log()] { return log.Sync(); });
+    sync_.Start(Lane::kSync, [&log = log()] { return log.Sync(); });
   }
   return {};
 }

@@ -150,5 +150,28 @@ TEST(DriverLog, ManyBusySessionsCanCloseAtOnce) {
   EXPECT_TRUE(cluster.StepUntil([&] { return node.machine().sessions().size() == 0; }));
 }
 
+TEST(DriverLog, ProcessDurabilitySyncsTheLogDuringALongTransfer) {
+  int syncs = 0;
+  TestCluster cluster(1, 2);
+  TestReplica& node = cluster.node(1);
+  node.Stop();
+  node.durability = Durability::kProcess;
+  node.Start();
+  ElectLeader(cluster);
+  cluster.Steps(30);
+  node.files().SetHook([&](const Operation& operation) {
+    syncs += operation.kind == OperationKind::kSync && operation.path.ends_with(".wal") ? 1 : 0;
+  });
+  int syncs_during_transfer = 0;
+  node.scheduler().Submit(Lane::kTransfer, [&] {  // Occupies the lane while the cluster runs.
+    Client().Put(node, "key", "value");
+    cluster.Steps(15);
+    syncs_during_transfer = syncs;
+  });
+  node.scheduler().RunUntilIdle();
+  EXPECT_EQ(ValueAt(node, "key"), "value");
+  EXPECT_GT(syncs_during_transfer, 0);
+}
+
 }  // namespace
 }  // namespace firn::driver_log_test

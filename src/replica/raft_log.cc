@@ -254,8 +254,11 @@ std::optional<EntryView> RaftLog::ViewAt(LogIndex index) {
   if (const Slot& slot = At(index); slot.data) {
     return EntryView{slot.term, index, slot.kind, *slot.data};
   }
-  Result<LogEntry> entry = Read(index);
-  return entry ? std::optional(viewed_.emplace(*std::move(entry)).view()) : std::nullopt;
+  if (Result<LogEntry> entry = Read(index)) {
+    return viewed_.emplace(*std::move(entry)).view();
+  }
+  last_unreadable_ = std::max(last_unreadable_, index);
+  return std::nullopt;
 }
 
 void RaftLog::Trim(LogIndex index) {

@@ -83,6 +83,8 @@ class RaftLog final : public RaftStorage {
   // The index must be in the log. kCorruption or kIo if the entry is unreadable.
   Result<LogEntry> Read(LogIndex index) const;
   std::optional<EntryView> ViewAt(LogIndex index) override;
+  // The highest index that ViewAt failed to read, or 0.
+  LogIndex last_unreadable() const { return last_unreadable_; }
 
   // Payload bytes of the entries [low, high), clamped to the log.
   std::uint64_t BytesOf(LogIndex low, LogIndex high) const;
@@ -148,6 +150,7 @@ class RaftLog final : public RaftStorage {
   std::uint64_t bytes_ = 0;
   WalNumber start_segment_;  // The segment that holds start_.
   LogIndex recovered_commit_;
+  LogIndex last_unreadable_;
   std::optional<LogEntry> viewed_;  // The entry that ViewAt last read from disk.
 };
 

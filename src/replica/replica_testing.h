@@ -65,7 +65,8 @@ class TestReplica {
     return {.directory = name, .peer_address = name + ":1", .client_address = name + ":2"};
   }
   SteppedScheduler& scheduler() { return *scheduler_; }
-  std::uint64_t log_bytes_kept;  // Takes effect at the next start.
+  std::uint64_t log_bytes_kept;               // Takes effect at the next start.
+  Durability durability = Durability::kDisk;  // Likewise.
   bool disk_is_stuck = false;
   // The clock advances, but the node does not run and messages queue up. Calling its driver
   // simulates a request that arrives just as it resumes.
@@ -160,6 +161,8 @@ class TestReplica {
                             .manifest_bytes_max = VersionSet::kRollOverBytes},
             .directory = kNodeDirectory,
             .engine = SmallOptions(),
+            .durability = durability,
+            .boot_id = "boot",
             .log_segment_bytes = 64 << 10,
             .log_cache_bytes = 16 << 10};
   }

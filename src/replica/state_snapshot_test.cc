@@ -330,6 +330,27 @@ TEST_F(ResumedFetch, ReusesFetchedFilesAfterPowerLoss) {
   EXPECT_LE(parts, PartsOfAll() + kBefore / 2);
 }
 
+TEST_F(ResumedFetch, SwitchesToANewLeaderWithoutWaitingForATimeout) {
+  PartsUntilCaughtUp([&] {
+    cluster_.leader().Kill();
+    cluster_.leader();
+    const std::uint64_t before = cluster_.world.chunks();
+    EXPECT_TRUE(
+        cluster_.world.StepUntil([&] { return cluster_.world.chunks() > before + 2; }, 100));
+  });
+}
+
+TEST_F(ResumedFetch, UnreadableEntryAfterTheCachedCheckpointCausesANewCheckpoint) {
+  cluster_.ExpectSame(away_.id().value);
+  cluster_.world.isolated = {away_.id()};
+  cluster_.Fill(40, 1000, "newer");  // More than the log caches, less than it retains.
+  cluster_.leader().files().Plant(
+      {.kind = OperationKind::kOpen, .name_part = ".wal", .for_ever = true});
+  cluster_.world.isolated.clear();
+  cluster_.ExpectSame(away_.id().value);
+  EXPECT_EQ(away_.installs(), 2u);
+}
+
 // The file's mark still matches, but verifying the store finds the corruption.
 TEST_F(ResumedFetch, DoesNotReuseACorruptFile) {
   const std::uint64_t parts = PartsUntilCaughtUp([&] {
