@@ -14,35 +14,17 @@ namespace {
 
 constexpr std::uint64_t kPartsAhead = 8;
 constexpr std::uint64_t kLogSegmentsBeside = 2;
+constexpr std::uint64_t kFetchTimeout = 20;  // Election timeouts without a chunk.
+constexpr std::uint64_t kKeptTicks = 1'200;  // Unused leftovers of a fetch expire after this long.
 
-// The file being written. Only the lane uses it.
-struct Output {
-  std::unique_ptr<AppendableFile> file;
+// The state of the file being downloaded.
+struct Download {
+  std::unique_ptr<AppendableFile> output;       // Only the lane uses it.
+  std::uint64_t requested = 0;                  // Bytes.
+  std::uint64_t written = 0;                    // Bytes handed to the lane.
+  std::map<std::uint64_t, std::string> chunks;  // Received, by offset.
+  bool is_ending = false;                       // The lane is finishing the file.
 };
-
-struct WriteJob {
-  FileSystem& files;
-  std::string directory;
-  std::string path;
-  std::shared_ptr<Output> output;
-  std::vector<std::string> parts;
-  bool is_last = false;
-};
-
-Result<void> WriteParts(const WriteJob& job) {
-  if (job.output->file == nullptr) {
-    FIRN_TRY_ASSIGN(job.output->file, job.files.CreateAppendable(job.path));
-  }
-  for (const std::string& part : job.parts) {
-    FIRN_TRY(job.output->file->Append(part));
-  }
-  if (job.is_last) {
-    FIRN_TRY(job.output->file->Sync());
-    FIRN_TRY(job.output->file->Close());
-    FIRN_TRY(job.files.SyncDirectory(job.directory));  // Keeps the file reusable after a crash.
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -61,36 +43,22 @@ struct CheckpointFetcher::Fetch {
 
   std::string listing_bytes;
   std::optional<std::vector<ListedFile>> listing;
-
-  // The file being downloaded.
-  std::size_t current = 0;
-  std::shared_ptr<Output> output = std::make_shared<Output>();
-  std::uint64_t asked = 0;                     // Bytes requested.
-  std::uint64_t written = 0;                   // Bytes handed to the lane.
-  std::map<std::uint64_t, std::string> parts;  // Received chunks, by offset.
-  bool is_ending = false;                      // The lane is finishing the file.
-  bool is_linking = false;                     // The lane is linking it to a kept copy.
+  std::size_t current = 0;  // Index into the listing.
+  Download download;
 
   KeptFiles finished;
-  bool is_given_up = false;
+  bool is_given_up = false;      // Takes effect once no I/O is in flight.
   bool must_free_space = false;  // The log needs the space: keep no files.
 };
 
-CheckpointFetcher::CheckpointFetcher(Setup setup)
-    : setup_(std::move(setup)),
-      stores_(setup_.first_store),
-      looking_(*setup_.node.environment.scheduler, setup_.wake),
-      writing_(*setup_.node.environment.scheduler, setup_.wake),
-      preparing_(*setup_.node.environment.scheduler, setup_.wake),
-      removing_(*setup_.node.environment.scheduler, setup_.wake) {
+CheckpointFetcher::CheckpointFetcher(const DriverContext& context, std::uint64_t first_store)
+    : context_(context), stores_(first_store) {
   // If this fails, a leftover store with the same number aborts one fetch and is then removed.
-  if (Result<std::vector<std::uint64_t>> stores = StoresFrom(setup_.node, stores_)) {
-    kept_stores_ = *std::move(stores);
+  kept_stores_ = StoresFrom(context.node, first_store).value_or(std::vector<std::uint64_t>());
+  if (!kept_stores_.empty()) {
+    stores_ = std::ranges::max(kept_stores_) + 1;
+    looking_.Start([this, stores = kept_stores_] { return FindKept(stores); });
   }
-  for (const std::uint64_t store : kept_stores_) {
-    stores_ = std::max(stores_, store + 1);
-  }
-  has_looked_ = kept_stores_.empty();
 }
 
 CheckpointFetcher::~CheckpointFetcher() = default;
@@ -107,7 +75,7 @@ void CheckpointFetcher::Begin(NodeId from, Term term, std::string message,
       fetch_->term = term;
       fetch_->message = std::move(message);
     } else if (term > fetch_->term) {  // Raft would ignore the older snapshot.
-      GiveUp();
+      fetch_->is_given_up = true;
       Report(from, *checkpoint, false);
     }
     return;
@@ -126,21 +94,19 @@ void CheckpointFetcher::Ask() {
   Fetch& fetch = *fetch_;
   const auto ask = [&](const std::string& name, std::uint64_t offset) {
     const FetchRequest request{.checkpoint = fetch.checkpoint, .file = name, .offset = offset};
-    setup_.peers.Send(
-        {.kind = PeerMessageKind::kFetch, .to = fetch.from, .bytes = Encode(request)});
+    context_.peers.Send({PeerMessageKind::kFetch, fetch.from, Encode(request)});
   };
   if (!fetch.listing) {
-    ask({}, fetch.listing_bytes.size());
-    return;
+    return ask({}, fetch.listing_bytes.size());
   }
   if (!fetch.has_file()) {
     return;
   }
   const std::uint64_t end =
-      std::min(fetch.file().size, fetch.written + kPartsAhead * kChunkBytesMax);
-  for (; fetch.asked < end; fetch.asked += kChunkBytesMax) {
-    if (!fetch.parts.contains(fetch.asked)) {
-      ask(fetch.file().name, fetch.asked);
+      std::min(fetch.file().size, fetch.download.written + kPartsAhead * kChunkBytesMax);
+  for (; fetch.download.requested < end; fetch.download.requested += kChunkBytesMax) {
+    if (!fetch.download.chunks.contains(fetch.download.requested)) {
+      ask(fetch.file().name, fetch.download.requested);
     }
   }
 }
@@ -150,90 +116,66 @@ void CheckpointFetcher::Receive(NodeId from, const Chunk& chunk) {
     return;
   }
   Fetch& fetch = *fetch_;
+  fetch.is_given_up = fetch.is_given_up || chunk.is_gone;
   if (fetch.is_given_up) {
-    return;
-  }
-  if (chunk.is_gone) {
-    GiveUp();
     return;
   }
   fetch.idle_ticks = 0;
   const std::uint64_t offset = chunk.request.offset;
-  if (!fetch.listing) {
-    if (chunk.request.file.empty() && offset == fetch.listing_bytes.size()) {
-      fetch.listing_bytes += chunk.bytes;
-      TakeListing(chunk.bytes.size() < kChunkBytesMax);
+  if (!fetch.listing && chunk.request.file.empty() && offset == fetch.listing_bytes.size()) {
+    fetch.listing_bytes += chunk.bytes;
+    if (chunk.bytes.size() == kChunkBytesMax && fetch.listing_bytes.size() <= kListingBytesMax) {
+      Ask();
+    } else if (Result<std::vector<ListedFile>> listing = DecodeListing(fetch.listing_bytes)) {
+      fetch.listing = *std::move(listing);
+    } else {
+      fetch.is_given_up = true;
     }
     return;
   }
-  if (!fetch.has_file() || chunk.request.file != fetch.file().name || offset < fetch.written ||
-      offset >= fetch.asked || offset % kChunkBytesMax != 0) {
+  if (!fetch.has_file() || chunk.request.file != fetch.file().name ||
+      offset < fetch.download.written || offset >= fetch.download.requested ||
+      offset % kChunkBytesMax != 0) {
     return;
   }
   const std::uint64_t expected =
       std::min<std::uint64_t>(fetch.file().size - offset, kChunkBytesMax);
   if (chunk.bytes.size() == expected) {
-    fetch.parts.emplace(offset, chunk.bytes);
+    fetch.download.chunks.emplace(offset, chunk.bytes);
   }
-}
-
-void CheckpointFetcher::TakeListing(bool is_whole) {
-  Fetch& fetch = *fetch_;
-  if (!is_whole) {
-    if (fetch.listing_bytes.size() > kListingBytesMax) {
-      GiveUp();
-    } else {
-      Ask();
-    }
-    return;
-  }
-  Result<std::vector<ListedFile>> listing = DecodeListing(fetch.listing_bytes);
-  if (!listing) {
-    GiveUp();
-    return;
-  }
-  fetch.listing = *std::move(listing);
 }
 
 // Unrelated files are harmless, because reuse needs a matching name, size and mark. Unreadable
 // stores are skipped.
-void CheckpointFetcher::LookForKept() {
-  has_looked_ = true;
-  looking_.Start(Lane::kTransfer, [&node = setup_.node, stores = kept_stores_] {
-    KeptFiles kept;
-    for (const std::uint64_t store : stores) {
-      const std::string path = StorePath(node, store);
-      const Result<std::vector<ListedFile>> listing = ListFiles(*node.environment.files, path);
-      for (const ListedFile& file : listing ? *listing : std::vector<ListedFile>()) {
-        kept[file.name] = {.path = JoinPath(path, file.name), .size = file.size, .mark = file.mark};
-      }
+CheckpointFetcher::KeptFiles CheckpointFetcher::FindKept(
+    const std::vector<std::uint64_t>& stores) const {
+  KeptFiles kept;
+  for (const std::uint64_t store : stores) {
+    const std::string path = StorePath(context_.node, store);
+    for (const auto& file : ListFiles(context_.files, path).value_or(std::vector<ListedFile>())) {
+      kept[file.name] = {JoinPath(path, file.name), file};
     }
-    return kept;
-  });
+  }
+  return kept;
 }
 
 void CheckpointFetcher::Tick() {
-  if (!has_looked_) {
-    LookForKept();
-  }
-  if (!fetch_ && !is_busy() && ++unneeded_ticks_ >= setup_.kept_ticks) {
+  if (!fetch_ && !is_busy() && ++unneeded_ticks_ >= kKeptTicks) {
     lacks_space_ = false;  // No snapshot is on offer any more: the log was enough.
     ForgetKept();
   }
   if (!fetch_ || is_busy()) {
     return;
   }
-  ++fetch_->idle_ticks;
-  if (fetch_->idle_ticks >= setup_.timeout_ticks) {
-    GiveUp();
-  } else if (fetch_->idle_ticks % setup_.resend_ticks == 0) {
-    fetch_->asked = fetch_->written;
+  if (++fetch_->idle_ticks >= kFetchTimeout * context_.config.election_ticks) {
+    fetch_->is_given_up = true;
+  } else if (fetch_->idle_ticks % context_.config.election_ticks == 0) {
+    fetch_->download.requested = fetch_->download.written;
     Ask();
   }
 }
 
 std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
-  RemoveUnused();
   if (std::optional<KeptFiles> kept = looking_.Take()) {
     kept_ = *std::move(kept);
   }
@@ -241,31 +183,30 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
     return std::nullopt;
   }
   if (auto prepared = preparing_.Take()) {
-    if (*prepared) {
-      return Finish(**std::move(prepared));
-    }
-    // A file may be corrupt despite its mark, so reuse none.
-    fetch_->finished.clear();
     ForgetKept();
-    GiveUp();
+    if (*prepared) {
+      const std::unique_ptr<Fetch> done = std::move(fetch_);
+      return Fetched{done->from, done->checkpoint, done->message, done->store,
+                     **std::move(prepared)};
+    }
+    fetch_->finished.clear();  // A file may be corrupt despite its mark, so reuse none.
+    fetch_->is_given_up = true;
   }
   if (const std::optional<Result<void>> wrote = writing_.Take()) {
     lacks_space_ = !*wrote && wrote->error().code == ErrorCode::kNoSpace;
     if (!*wrote) {
-      if (fetch_->is_linking) {
+      if (fetch_->download.is_ending && IsKept(fetch_->file())) {  // Linking it failed.
         ForgetKept();
       }
-      GiveUp();
-    } else if (fetch_->is_ending) {
-      EndFile();
+      fetch_->is_given_up = true;
+    } else if (fetch_->download.is_ending) {
+      const ListedFile& file = (*fetch_->listing)[fetch_->current++];
+      fetch_->finished[file.name] = {JoinPath(fetch_->path, file.name), file};
+      fetch_->download = {};
     }
   }
-  if (has_looked_ && !is_busy()) {
-    if (fetch_->is_given_up) {
-      Abandon();
-    } else if (fetch_->listing) {
-      GoOn();
-    }
+  if (!is_busy()) {
+    GoOn();
   }
   return std::nullopt;
 }
@@ -273,119 +214,90 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
 // Requires that no I/O is in flight.
 void CheckpointFetcher::GoOn() {
   Fetch& fetch = *fetch_;
-  if (fetch.path.empty()) {
-    MakeStore();
+  if (fetch.is_given_up) {
+    return Abandon();
+  }
+  if (!fetch.listing) {
     return;
+  }
+  if (fetch.path.empty()) {
+    return MakeStore();
   }
   if (!fetch.has_file()) {
-    Prepare();
-    return;
+    return preparing_.Start([this] { return OpenAndVerify(); });
   }
-  FileSystem& files = *setup_.node.environment.files;
   const ListedFile& file = fetch.file();
-  const std::string path = JoinPath(fetch.path, file.name);
+  Download& download = fetch.download;
   if (IsKept(file)) {
-    fetch.is_ending = true;
-    fetch.is_linking = true;
-    writing_.Start(Lane::kTransfer,
-                   [&files, from = kept_[file.name].path, path] { return files.Link(from, path); });
-    return;
+    download.is_ending = true;
+    return writing_.Start(
+        [this, from = kept_[file.name].path, to = JoinPath(fetch.path, file.name)] {
+          return context_.files.Link(from, to);
+        });
   }
-  WriteJob job{
-      .files = files, .directory = fetch.path, .path = path, .output = fetch.output, .parts = {}};
-  for (auto part = fetch.parts.begin(); part != fetch.parts.end() && part->first == fetch.written;
-       part = fetch.parts.erase(part)) {
-    fetch.written += part->second.size();
-    job.parts.push_back(std::move(part->second));
+  std::vector<std::string> chunks;
+  while (const auto next = download.chunks.extract(download.written)) {
+    download.written += next.mapped().size();
+    chunks.push_back(std::move(next.mapped()));
   }
-  job.is_last = fetch.written == file.size;
-  if (job.is_last || !job.parts.empty()) {
-    fetch.is_ending = job.is_last;
-    writing_.Start(Lane::kTransfer, [job = std::move(job)] { return WriteParts(job); });
+  download.is_ending = download.written == file.size;
+  if (download.is_ending || !chunks.empty()) {
+    writing_.Start([this, chunks = std::move(chunks)] { return WriteChunks(chunks); });
   }
   Ask();
 }
 
-// Disk space for the missing files, plus headroom for the log.
-std::uint64_t CheckpointFetcher::BytesNeeded() const {
-  std::uint64_t bytes = kLogSegmentsBeside * setup_.node.log_segment_bytes;
-  for (const ListedFile& file : *fetch_->listing) {
-    bytes += IsKept(file) ? 0 : file.size;
+Result<void> CheckpointFetcher::WriteChunks(const std::vector<std::string>& chunks) const {
+  std::unique_ptr<AppendableFile>& output = fetch_->download.output;
+  if (output == nullptr) {
+    FIRN_TRY_ASSIGN(output,
+                    context_.files.CreateAppendable(JoinPath(fetch_->path, fetch_->file().name)));
   }
-  return bytes;
+  for (const std::string& chunk : chunks) {
+    FIRN_TRY(output->Append(chunk));
+  }
+  if (!fetch_->download.is_ending) {
+    return {};
+  }
+  FIRN_TRY(output->Sync());
+  FIRN_TRY(output->Close());
+  return context_.files.SyncDirectory(fetch_->path);  // Keeps the file reusable after a crash.
 }
 
 bool CheckpointFetcher::IsKept(const ListedFile& file) const {
   const auto kept = kept_.find(file.name);
-  return kept != kept_.end() && kept->second.size == file.size && kept->second.mark == file.mark;
+  return kept != kept_.end() && kept->second.file == file;
 }
 
 // Checks free space first. A snapshot that does not fit would fill the disk on every attempt and
 // starve its other users, especially the log.
 void CheckpointFetcher::MakeStore() {
   fetch_->store = stores_++;
-  fetch_->path = StorePath(setup_.node, fetch_->store);
-  writing_.Start(
-      Lane::kTransfer,
-      [&node = setup_.node, path = fetch_->path, needed = BytesNeeded()]() -> Result<void> {
-        FileSystem& files = *node.environment.files;
-        if (const Result<std::uint64_t> free = files.FreeBytes(node.directory);
-            free && *free < needed) {
-          return Error{ErrorCode::kNoSpace, path + ": a state of " + std::to_string(needed) +
-                                                " bytes does not fit in " + std::to_string(*free)};
-        }
-        return files.CreateDirectory(path);
-      });
-}
-
-void CheckpointFetcher::EndFile() {
-  Fetch& fetch = *fetch_;
-  const ListedFile& file = fetch.file();
-  fetch.finished[file.name] = {
-      .path = JoinPath(fetch.path, file.name), .size = file.size, .mark = file.mark};
-  ++fetch.current;
-  fetch.output = std::make_shared<Output>();
-  fetch.asked = 0;
-  fetch.written = 0;
-  fetch.parts.clear();
-  fetch.is_ending = false;
-  fetch.is_linking = false;
+  fetch_->path = StorePath(context_.node, fetch_->store);
+  std::uint64_t needed = kLogSegmentsBeside * context_.node.log_segment_bytes;
+  for (const ListedFile& file : *fetch_->listing) {
+    needed += IsKept(file) ? 0 : file.size;
+  }
+  writing_.Start([this, needed]() -> Result<void> {
+    if (context_.files.FreeBytes(context_.node.directory).value_or(needed) < needed) {
+      return Error{ErrorCode::kNoSpace, fetch_->path + ": not enough disk space for the snapshot"};
+    }
+    return context_.files.CreateDirectory(fetch_->path);
+  });
 }
 
 // Verifies that the store is intact and matches the snapshot, since the switch is irreversible.
-void CheckpointFetcher::Prepare() {
-  preparing_.Start(Lane::kTransfer,
-                   [&node = setup_.node, path = fetch_->path, store = fetch_->store,
-                    expected = fetch_->state]() -> Result<std::unique_ptr<StateMachine>> {
-                     FIRN_TRY(node.environment.files->SyncDirectory(path));
-                     FIRN_TRY_ASSIGN(std::unique_ptr<StateMachine> machine, OpenStore(node, store));
-                     FIRN_TRY_ASSIGN(const std::uint64_t bytes, machine->engine().Verify());
-                     static_cast<void>(bytes);
-                     const ReplicaState& state = machine->state();
-                     if (state.index != expected.index || state.term != expected.term ||
-                         state.membership != expected.membership) {
-                       return Error{ErrorCode::kCorruption,
-                                    path + ": is of index " + std::to_string(state.index.value) +
-                                        ", the snapshot is of index " +
-                                        std::to_string(expected.index.value)};
-                     }
-                     return machine;
-                   });
+Result<std::unique_ptr<StateMachine>> CheckpointFetcher::OpenAndVerify() const {
+  FIRN_TRY(context_.files.SyncDirectory(fetch_->path));
+  FIRN_TRY_ASSIGN(std::unique_ptr<StateMachine> machine, OpenStore(context_.node, fetch_->store));
+  FIRN_TRY(machine->engine().Verify());
+  const ReplicaState& state = machine->state();
+  if (state.index != fetch_->state.index || state.term != fetch_->state.term ||
+      state.membership != fetch_->state.membership) {
+    return Error{ErrorCode::kCorruption, fetch_->path + ": the store does not match the snapshot"};
+  }
+  return machine;
 }
-
-CheckpointFetcher::Fetched CheckpointFetcher::Finish(std::unique_ptr<StateMachine> machine) {
-  const std::unique_ptr<Fetch> done = std::move(fetch_);
-  ForgetKept();
-  return {.from = done->from,
-          .checkpoint = done->checkpoint,
-          .message = std::move(done->message),
-          .state = std::move(done->state),
-          .store = done->store,
-          .machine = std::move(machine)};
-}
-
-// Takes effect once no I/O is in flight.
-void CheckpointFetcher::GiveUp() { fetch_->is_given_up = true; }
 
 // Keeps finished files for the next fetch, which will share most tables with this one.
 void CheckpointFetcher::Abandon() {
@@ -395,8 +307,7 @@ void CheckpointFetcher::Abandon() {
     return;
   }
   if (lost->must_free_space || lost->finished.size() <= kept_.size()) {
-    to_remove_.push_back(lost->store);
-    return;
+    return context_.RemoveInBackground(lost->path);
   }
   ForgetKept();
   kept_ = std::move(lost->finished);
@@ -406,36 +317,21 @@ void CheckpointFetcher::Abandon() {
 void CheckpointFetcher::MakeRoom() {
   if (fetch_) {
     fetch_->must_free_space = true;
-    GiveUp();
+    fetch_->is_given_up = true;
   }
   ForgetKept();
 }
 
 void CheckpointFetcher::ForgetKept() {
   for (const std::uint64_t store : std::exchange(kept_stores_, {})) {
-    to_remove_.push_back(store);
+    context_.RemoveInBackground(StorePath(context_.node, store));
   }
   kept_.clear();
 }
 
-void CheckpointFetcher::Report(NodeId to, std::uint64_t checkpoint, bool is_in_place) {
-  const Installed report{.checkpoint = checkpoint, .is_in_place = is_in_place};
-  setup_.peers.Send({.kind = PeerMessageKind::kInstalled, .to = to, .bytes = Encode(report)});
-}
-
-void CheckpointFetcher::Remove(std::uint64_t store) { to_remove_.push_back(store); }
-
-// If a removal fails, the store is cleaned up after the next restart.
-void CheckpointFetcher::RemoveUnused() {
-  static_cast<void>(removing_.Take());
-  if (to_remove_.empty() || removing_.is_in_flight()) {
-    return;
-  }
-  const std::string path = StorePath(setup_.node, to_remove_.back());
-  to_remove_.pop_back();
-  removing_.Start(Lane::kTransfer, [&files = *setup_.node.environment.files, path] {
-    return RemoveFolder(files, path);
-  });
+void CheckpointFetcher::Report(NodeId to, std::uint64_t checkpoint, bool is_installed) {
+  context_.peers.Send(
+      {PeerMessageKind::kInstalled, to, Encode(Installed{checkpoint, is_installed})});
 }
 
 }  // namespace firn

@@ -2,7 +2,6 @@
 #include "replica/checkpoint_source.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -23,15 +22,8 @@ constexpr std::uint64_t kUnusedPatience = 6;
 
 }  // namespace
 
-CheckpointSource::CheckpointSource(Setup setup)
-    : setup_(std::move(setup)),
-      ids_(setup_.first_id),
-      making_(setup_.scheduler, setup_.wake),
-      answering_(setup_.scheduler, setup_.wake),
-      removing_(setup_.scheduler, setup_.wake) {}
-
 std::string CheckpointSource::PathOf(std::uint64_t id) const {
-  return JoinPath(setup_.directory, std::string(kCheckpointPrefix) + FormatId(id));
+  return JoinPath(context_.node.directory, std::string(kCheckpointPrefix) + FormatId(id));
 }
 
 std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>& engine,
@@ -42,7 +34,7 @@ std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>
   }
   if (!making_.is_in_flight()) {
     const std::uint64_t id = ++ids_;
-    making_.Start(Lane::kTransfer, [this, engine, id] { return Make(engine, id); });
+    making_.Start([this, engine, id] { return Make(engine, id); });
   }
   return std::nullopt;
 }
@@ -52,7 +44,7 @@ Result<CheckpointSource::Checkpoint> CheckpointSource::Make(const std::shared_pt
   const std::string path = PathOf(id);
   FIRN_TRY_ASSIGN(const AppliedPoint applied, engine->Checkpoint(path));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(applied.state));
-  FIRN_TRY_ASSIGN(const std::vector<ListedFile> listing, ListFiles(setup_.files, path));
+  FIRN_TRY_ASSIGN(const std::vector<ListedFile> listing, ListFiles(context_.files, path));
   std::string bytes = Encode(listing);
   if (bytes.size() > kListingBytesMax) {
     return Error{ErrorCode::kUnsupported,
@@ -68,10 +60,7 @@ Result<CheckpointSource::Checkpoint> CheckpointSource::Make(const std::shared_pt
 
 void CheckpointSource::NoteSent(NodeId peer) {
   if (current_) {
-    served_[peer] = {.checkpoint = current_->id,
-                     .index = current_->state.index,
-                     .is_in_place = false,
-                     .idle_ticks = 0};
+    served_[peer] = {.checkpoint = current_->id, .index = current_->state.index};
   }
 }
 
@@ -114,67 +103,47 @@ void CheckpointSource::NoteProgress(const std::vector<PeerProgress>& peers, LogI
 }
 
 std::vector<NodeId> CheckpointSource::Tick() {
-  std::vector<NodeId> given_up;
+  std::vector<NodeId> failed;
   for (auto& [peer, served] : served_) {
-    if (++served.idle_ticks > setup_.timeout_ticks) {
-      given_up.push_back(peer);
+    if (++served.idle_ticks > timeout_ticks_ && !served.is_in_place) {
+      failed.push_back(peer);
     }
   }
-  std::vector<NodeId> without;
-  for (const NodeId peer : given_up) {
-    if (!served_.at(peer).is_in_place) {
-      without.push_back(peer);
-    }
-    served_.erase(peer);
-  }
+  std::erase_if(served_,
+                [this](const auto& each) { return each.second.idle_ticks > timeout_ticks_; });
   unused_ticks_ = served_.empty() ? unused_ticks_ + 1 : 0;
-  if (current_ && unused_ticks_ > kUnusedPatience * setup_.timeout_ticks) {
-    to_remove_.push_back(current_->id);
+  if (current_ && unused_ticks_ > kUnusedPatience * timeout_ticks_) {
+    context_.RemoveInBackground(PathOf(current_->id));
     current_.reset();
   }
-  RemoveUnused();
-  return without;
-}
-
-// If a removal fails, the next OpenNode cleans up.
-void CheckpointSource::RemoveUnused() {
-  static_cast<void>(removing_.Take());
-  if (to_remove_.empty() || removing_.is_in_flight() || answering_.is_in_flight()) {
-    return;
-  }
-  const std::string path = PathOf(to_remove_.back());
-  to_remove_.pop_back();
-  removing_.Start(Lane::kTransfer,
-                  [&files = setup_.files, path] { return RemoveFolder(files, path); });
+  return failed;
 }
 
 void CheckpointSource::Turn() {
   if (std::optional<Result<Checkpoint>> made = making_.Take()) {
     if (*made) {
       if (current_) {
-        to_remove_.push_back(current_->id);
+        context_.RemoveInBackground(PathOf(current_->id));
       }
       current_ = **std::move(made);
       unused_ticks_ = 0;
     } else {
-      to_remove_.push_back(ids_);
+      context_.RemoveInBackground(PathOf(ids_));
     }
   }
   if (std::optional<Chunk> chunk = answering_.Take()) {
     SendChunk(asker_, *chunk);
   }
-  AnswerQuestions();
-}
-
-void CheckpointSource::AnswerQuestions() {
   while (!questions_.empty() && !answering_.is_in_flight()) {
     const Question question = std::move(questions_.front());
     questions_.pop_front();
     const bool is_here = current_ && current_->id == question.request.checkpoint;
     if (is_here && !question.request.file.empty()) {
       asker_ = question.from;
-      answering_.Start(Lane::kTransfer,
-                       [this, request = question.request] { return ReadChunk(request); });
+      answering_.Start([this, request = question.request] {
+        Result<std::string> bytes = ReadChunk(request);
+        return Chunk{request, !bytes, bytes ? *std::move(bytes) : std::string()};
+      });
       continue;
     }
     Chunk chunk{.request = question.request, .is_gone = !is_here, .bytes = {}};
@@ -186,27 +155,19 @@ void CheckpointSource::AnswerQuestions() {
 }
 
 void CheckpointSource::SendChunk(NodeId to, const Chunk& chunk) {
-  setup_.peers.Send({.kind = PeerMessageKind::kChunk, .to = to, .bytes = Encode(chunk)});
+  context_.peers.Send({.kind = PeerMessageKind::kChunk, .to = to, .bytes = Encode(chunk)});
 }
 
 // Runs on a lane. An unreadable file is reported as gone.
-Chunk CheckpointSource::ReadChunk(const FetchRequest& request) const {
-  Chunk chunk{.request = request, .is_gone = true, .bytes = {}};
-  const auto file = setup_.files.OpenReadable(JoinPath(PathOf(request.checkpoint), request.file));
-  if (!file) {
-    return chunk;
+Result<std::string> CheckpointSource::ReadChunk(const FetchRequest& request) const {
+  const std::string path = JoinPath(PathOf(request.checkpoint), request.file);
+  FIRN_TRY_ASSIGN(const auto file, context_.files.OpenReadable(path));
+  FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
+  if (request.offset > size) {
+    return Error{ErrorCode::kInvalidArgument, path + ": offset is past the end of the file"};
   }
-  const Result<std::uint64_t> size = (*file)->Size();
-  if (!size || request.offset > *size) {
-    return chunk;
-  }
-  const std::uint64_t length = std::min<std::uint64_t>(*size - request.offset, kChunkBytesMax);
-  Result<std::string> bytes = ReadPart(**file, request.offset, length);
-  if (bytes && bytes->size() == length) {
-    chunk.is_gone = false;
-    chunk.bytes = *std::move(bytes);
-  }
-  return chunk;
+  return ReadPart(*file, request.offset,
+                  std::min<std::uint64_t>(size - request.offset, kChunkBytesMax));
 }
 
 std::optional<LogIndex> CheckpointSource::pinned() const {
@@ -236,16 +197,9 @@ void PutRequest(std::string& out, const FetchRequest& request) {
 }
 
 FetchRequest TakeRequest(Decoder& in) {
-  FetchRequest request;
-  request.checkpoint = in.Little<std::uint64_t>();
-  request.file = in.String();
-  request.offset = in.Varint();
-  return request;
-}
-
-Error Malformed(std::string_view what, std::string_view bytes) {
-  return {ErrorCode::kCorruption,
-          "no " + std::string(what) + " in " + std::to_string(bytes.size()) + " bytes"};
+  return {.checkpoint = in.Little<std::uint64_t>(),
+          .file = std::string(in.String()),
+          .offset = in.Varint()};
 }
 
 }  // namespace
@@ -279,7 +233,7 @@ Result<std::vector<ListedFile>> DecodeListing(std::string_view bytes) {
   const std::size_t summed = bytes.size() - in.rest().size();
   const auto checksum = in.Little<std::uint32_t>();
   if (!in.ok() || !in.done() || checksum != Crc32c(bytes.substr(0, summed), 0)) {
-    return Malformed("listing of a checkpoint", bytes);
+    return MalformedMessage("listing of a checkpoint", bytes);
   }
   return listing;
 }
@@ -299,16 +253,8 @@ Result<std::vector<ListedFile>> ListFiles(FileSystem& files, const std::string& 
 
 Result<std::string> ReadPart(const ReadableFile& file, std::uint64_t offset, std::uint64_t length) {
   std::string bytes(length, '\0');
-  std::size_t have = 0;
-  while (have < bytes.size()) {
-    FIRN_TRY_ASSIGN(const std::size_t count,
-                    file.Read(offset + have, std::span(bytes).subspan(have)));
-    if (count == 0) {
-      break;
-    }
-    have += count;
-  }
-  bytes.resize(have);
+  FIRN_TRY_ASSIGN(const std::size_t count, file.Read(offset, bytes));
+  bytes.resize(count);
   return bytes;
 }
 
@@ -322,7 +268,7 @@ Result<FetchRequest> DecodeFetchRequest(std::string_view bytes) {
   Decoder in(bytes);
   FetchRequest request = TakeRequest(in);
   if (!in.ok() || !in.done() || (!request.file.empty() && !IsFileName(request.file))) {
-    return Malformed("question for a part of a checkpoint", bytes);
+    return MalformedMessage("question for a part of a checkpoint", bytes);
   }
   return request;
 }
@@ -344,7 +290,7 @@ Result<Chunk> DecodeChunk(std::string_view bytes) {
   const auto checksum = in.Little<std::uint32_t>();
   if (!in.ok() || is_gone > 1 || in.rest().size() > kChunkBytesMax ||
       checksum != Crc32c(in.rest(), 0)) {
-    return Malformed("part of a checkpoint", bytes);
+    return MalformedMessage("part of a checkpoint", bytes);
   }
   chunk.is_gone = is_gone == 1;
   chunk.bytes = in.rest();
@@ -364,7 +310,7 @@ Result<Installed> DecodeInstalled(std::string_view bytes) {
   installed.checkpoint = in.Little<std::uint64_t>();
   const auto is_in_place = in.Little<std::uint8_t>();
   if (!in.ok() || !in.done() || is_in_place > 1) {
-    return Malformed("report of a checkpoint", bytes);
+    return MalformedMessage("report of a checkpoint", bytes);
   }
   installed.is_in_place = is_in_place == 1;
   return installed;
@@ -380,7 +326,7 @@ Result<std::uint64_t> DecodeCheckpointId(std::string_view bytes) {
   Decoder in(bytes);
   const auto id = in.Little<std::uint64_t>();
   if (!in.ok() || !in.done()) {
-    return Malformed("id of a checkpoint", bytes);
+    return MalformedMessage("id of a checkpoint", bytes);
   }
   return id;
 }

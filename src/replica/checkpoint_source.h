@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,7 +15,7 @@
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "raft/raft.h"
-#include "replica/lane_task.h"
+#include "replica/driver_context.h"
 #include "replica/node_directory.h"
 #include "replica/requests.h"
 
@@ -99,16 +98,7 @@ Result<std::uint64_t> DecodeCheckpointId(std::string_view bytes);
 
 class CheckpointSource {
  public:
-  struct Setup {
-    FileSystem& files;
-    Scheduler& scheduler;
-    std::string directory;  // The node's directory.
-    PeerSender& peers;
-    std::uint64_t first_id = 0;  // Ids count up from here and never repeat (DriverConfig::boot).
-    std::uint64_t timeout_ticks = 100;
-    std::function<void()> wake;
-  };
-  explicit CheckpointSource(Setup setup);
+  explicit CheckpointSource(const DriverContext& context) : context_(context) {}
 
   // Returns a snapshot at or after `index_min`, or nothing while it is being created.
   std::optional<StateSnapshot> Get(const std::shared_ptr<Engine>& engine, LogIndex index_min);
@@ -126,7 +116,6 @@ class CheckpointSource {
 
   // Entries after this index must be kept. Empty if no peer needs any.
   std::optional<LogIndex> pinned() const;
-  bool is_serving() const { return !served_.empty(); }
   // Whether the peer was offered a checkpoint and has not reported it installed.
   bool IsAwaitedBy(NodeId peer) const {
     const auto served = served_.find(peer);
@@ -152,22 +141,19 @@ class CheckpointSource {
 
   std::string PathOf(std::uint64_t id) const;
   Result<Checkpoint> Make(const std::shared_ptr<Engine>& engine, std::uint64_t id) const;
-  void AnswerQuestions();
-  Chunk ReadChunk(const FetchRequest& request) const;
+  Result<std::string> ReadChunk(const FetchRequest& request) const;
   void SendChunk(NodeId to, const Chunk& chunk);
-  void RemoveUnused();
 
-  const Setup setup_;
-  std::uint64_t ids_ = 0;
+  const DriverContext& context_;
+  const std::uint64_t timeout_ticks_ = 10 * context_.config.election_ticks;
+  std::uint64_t ids_ = context_.config.boot;  // The last id used.
   std::optional<Checkpoint> current_;
   std::uint64_t unused_ticks_ = 0;
   std::map<NodeId, Served> served_;
   std::deque<Question> questions_;
   NodeId asker_;  // Sender of the request being served.
-  std::vector<std::uint64_t> to_remove_;
-  LaneTask<Result<Checkpoint>> making_;
-  LaneTask<Chunk> answering_;
-  LaneTask<Result<void>> removing_;
+  LaneTask<Result<Checkpoint>> making_{context_, Lane::kTransfer};
+  LaneTask<Chunk> answering_{context_, Lane::kTransfer};
 };
 
 }  // namespace firn

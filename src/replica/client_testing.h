@@ -37,11 +37,10 @@ class Client {
     write.key = key;
     write.value = value;
     EncodePut(write.operations, key, value);
-    node.driver().Submit(CommandOf(write), forwards,
-                         [&write, kept = writes_](const CommandReply& reply) {
-                           FIRN_CHECK(!write.reply);  // At most one reply.
-                           write.reply = reply;
-                         });
+    node.Submit(CommandOf(write), forwards, [&write, kept = writes_](const CommandReply& reply) {
+      FIRN_CHECK(!write.reply);  // At most one reply.
+      write.reply = reply;
+    });
     return write;
   }
   const std::deque<Write>& writes() const { return *writes_; }
@@ -57,7 +56,7 @@ inline std::optional<std::string> ValueAt(TestReplica& node, const std::string& 
 // Steps the cluster until the command is applied.
 inline Outcome Execute(TestCluster& cluster, TestReplica& node, const Command& command) {
   std::optional<CommandReply> reply;
-  node.driver().Submit(command, true, [&reply](const CommandReply& given) { reply = given; });
+  node.Submit(command, true, [&reply](const CommandReply& given) { reply = given; });
   cluster.StepUntil([&reply] { return reply.has_value(); });
   FIRN_CHECK(reply && reply->status == CommandStatus::kDone);
   return reply->outcome;

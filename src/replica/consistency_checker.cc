@@ -30,15 +30,12 @@ std::string Encode(const AuditSum& sum) {
 
 Result<AuditSum> DecodeAuditSum(std::string_view bytes) {
   Decoder in(bytes);
-  AuditSum sum;
-  const auto kind = in.Little<std::uint8_t>();
-  sum.index = {in.Varint()};
-  sum.sum = in.Little<std::uint64_t>();
-  if (!in.ok() || !in.done() || (kind != 1 && kind != 2)) {
-    return Error{ErrorCode::kCorruption,
-                 "no sum of an audit in " + std::to_string(bytes.size()) + " bytes"};
+  const auto kind = static_cast<AuditSum::Kind>(in.Little<std::uint8_t>());
+  const AuditSum sum{.kind = kind, .index = {in.Varint()}, .sum = in.Little<std::uint64_t>()};
+  if (!in.ok() || !in.done() ||
+      (kind != AuditSum::Kind::kHistory && kind != AuditSum::Kind::kRows)) {
+    return MalformedMessage("checksum message", bytes);
   }
-  sum.kind = static_cast<AuditSum::Kind>(kind);
   return sum;
 }
 
@@ -62,21 +59,16 @@ std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
   };
 }
 
-ConsistencyChecker::ConsistencyChecker(Setup setup)
-    : setup_(std::move(setup)), hash_(setup_.scheduler, setup_.wake) {}
-
 void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
   const ReplicaState& state = machine.state();
-  if (state.index.value % setup_.history_interval == 0) {
-    to_announce_.push_back(
-        {.kind = AuditSum::Kind::kHistory, .index = state.index, .sum = state.checksum});
+  if (state.index.value % context_.config.audit_history_interval == 0) {
+    Announce({AuditSum::Kind::kHistory, state.index, state.checksum}, state.membership);
   }
-  if (state.index.value % setup_.rows_interval == 0 && !hash_.is_in_flight()) {
+  if (state.index.value % context_.config.audit_rows_interval == 0 && !hash_.is_in_flight()) {
     hashing_ = state.index;
-    hash_.Start(Lane::kTransfer, [engine = machine.shared_engine(),
-                                  hash = PrepareHashOfRows(machine.engine(), RetentionOf(state))] {
-      return hash();
-    });
+    hash_.Start(
+        [engine = machine.shared_engine(),
+         hash = PrepareHashOfRows(machine.engine(), RetentionOf(state))] { return hash(); });
   }
 }
 
@@ -89,23 +81,18 @@ void ConsistencyChecker::Receive(NodeId from, const AuditSum& sum) {
 }
 
 void ConsistencyChecker::Announce(const AuditSum& sum, const Membership& membership) {
-  Receive(setup_.node, sum);
+  Receive(context_.config.id, sum);
   for (const NodeId node : membership.AllMembers()) {
-    if (node != setup_.node) {
-      setup_.peers.Send({.kind = PeerMessageKind::kAudit, .to = node, .bytes = Encode(sum)});
+    if (node != context_.config.id) {
+      context_.peers.Send({.kind = PeerMessageKind::kAudit, .to = node, .bytes = Encode(sum)});
     }
   }
 }
 
 Result<void> ConsistencyChecker::Turn(const Membership& membership) {
-  if (const std::optional<Result<std::uint64_t>> hash = hash_.Take()) {
-    // A failed scan is not fatal: reads of the bad rows report the error, and others still work.
-    if (*hash) {
-      to_announce_.push_back({.kind = AuditSum::Kind::kRows, .index = hashing_, .sum = **hash});
-    }
-  }
-  for (const AuditSum& sum : std::exchange(to_announce_, {})) {
-    Announce(sum, membership);
+  // A failed scan is not fatal: reads of the bad rows report the error, and others still work.
+  if (const auto hash = hash_.Take(); hash && *hash) {
+    Announce({AuditSum::Kind::kRows, hashing_, **hash}, membership);
   }
   if (std::exchange(has_news_, false)) {
     for (const auto& [key, sums] : sums_) {
@@ -118,7 +105,7 @@ Result<void> ConsistencyChecker::Turn(const Membership& membership) {
 Result<void> ConsistencyChecker::Compare(const Key& key,
                                          const std::map<NodeId, std::uint64_t>& sums,
                                          const Membership& membership) const {
-  const auto own = sums.find(setup_.node);
+  const auto own = sums.find(context_.config.id);
   if (own == sums.end()) {
     return {};
   }

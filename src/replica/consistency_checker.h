@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "replica/lane_task.h"
+#include "replica/driver_context.h"
 #include "replica/requests.h"
 #include "replica/state_machine.h"
 
@@ -43,16 +43,7 @@ std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
 
 class ConsistencyChecker {
  public:
-  struct Setup {
-    NodeId node;
-    PeerSender& peers;
-    Scheduler& scheduler;
-    std::uint64_t history_interval = 1'024;  // Entries.
-    std::uint64_t rows_interval = 1 << 20;   // Entries.
-    std::function<void()> wake;
-  };
-
-  explicit ConsistencyChecker(Setup setup);
+  explicit ConsistencyChecker(const DriverContext& context) : context_(context) {}
 
   // Call after applying each entry.
   void NoteApplied(const StateMachine& machine);
@@ -67,12 +58,11 @@ class ConsistencyChecker {
   Result<void> Compare(const Key& key, const std::map<NodeId, std::uint64_t>& sums,
                        const Membership& membership) const;
 
-  const Setup setup_;
+  const DriverContext& context_;
   std::map<Key, std::map<NodeId, std::uint64_t>> sums_;  // By node; recent indexes only.
-  std::vector<AuditSum> to_announce_;
   LogIndex hashing_;
   bool has_news_ = false;
-  LaneTask<Result<std::uint64_t>> hash_;
+  LaneTask<Result<std::uint64_t>> hash_{context_, Lane::kTransfer};
 };
 
 }  // namespace firn

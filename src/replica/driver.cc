@@ -2,7 +2,6 @@
 #include "replica/driver.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/check.h"
@@ -49,54 +48,11 @@ Result<bool> FitsOneEntry(const Command& command) {
 
 }  // namespace
 
-Driver::Driver(const DriverConfig& config, const DriverParts& parts)
-    : config_(config),
-      parts_(parts),
-      disk_(config.election_ticks, config.disk_timeout_ticks),
-      durable_vote_(parts.node.vote_file->record()),
-      store_(durable_vote_.store),
-      proposals_({.boot = config.boot,
-                  .group_bytes_max = config.group_bytes_max,
-                  .waiting_bytes_max = config.waiting_bytes_max,
-                  .gathers = config.gathers}),
-      reads_({.clock = parts.scheduler.clock(),
-              .node = config.id,
-              .boot = config.boot,
-              .timeout_ticks = config.election_ticks,
-              .reuses_contexts = IsPlanted(config.defect, PlantedDefect::kReadContextReused),
-              .gathers = config.gathers}),
-      forwarder_(
-          {.peers = parts.peers, .boot = config.boot, .born = parts.node.vote_file->record().term}),
-      checker_({.node = config.id,
-                .peers = parts.peers,
-                .scheduler = parts.scheduler,
-                .history_interval = config.audit_history_interval,
-                .rows_interval = config.audit_rows_interval,
-                .wake = parts.wake}),
-      source_({.files = *parts.setup.environment.files,
-               .scheduler = parts.scheduler,
-               .directory = parts.setup.directory,
-               .peers = parts.peers,
-               .first_id = config.boot,
-               .timeout_ticks = 10 * config.election_ticks,
-               .wake = parts.wake}),
-      fetcher_({.node = parts.setup,
-                .peers = parts.peers,
-                .first_store = durable_vote_.store + 1,
-                .resend_ticks = config.election_ticks,
-                .timeout_ticks = 20 * config.election_ticks,
-                .wake = parts.wake}),
-      write_(parts.scheduler, parts.wake),
-      release_(parts.scheduler, parts.wake),
-      retired_(parts.scheduler, parts.wake,
-               [this](std::uint64_t store) { fetcher_.Remove(store); }),
-      sync_(parts.scheduler, parts.wake) {}
-
-Result<std::unique_ptr<Driver>> Driver::Start(const DriverConfig& config,
-                                              const DriverParts& parts) {
-  std::unique_ptr<Driver> driver(new Driver(config, parts));
-  RaftLog& log = *parts.node.log;
-  parts.node.machine->Plant(config.defect);
+Result<std::unique_ptr<Driver>> Driver::Start(const DriverContext& context, NodeParts& node) {
+  std::unique_ptr<Driver> driver(new Driver(context, node));
+  const DriverConfig& config = context.config;
+  RaftLog& log = *node.log;
+  node.machine->Plant(config.defect);
   if (IsPlanted(config.defect, PlantedDefect::kCommittedTruncated)) {
     log.ForgetLast();
   }
@@ -118,13 +74,16 @@ Result<std::unique_ptr<Driver>> Driver::Start(const DriverConfig& config,
     driver->raft_->ScheduleElection(1);
   }
   driver->NoteState();
-  parts.peers.SetMembers(driver->replica_state().members);
+  context.peers.SetMembers(driver->replica_state().members);
   return driver;
 }
 
 Driver::~Driver() {
   write_.Await();
-  LoseLeadership();
+  proposals_.AbortPending();
+  FinishChange(CommandStatus::kUnknown);
+  // The lane is FIFO, so this waits until stores have been closed and removed.
+  LaneTask<bool>(context_, Lane::kTransfer).Start([] { return true; });
 }
 
 // --- Inputs.
@@ -155,14 +114,12 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
     }
   }
   if (change_ && ++change_->ticks > kChangePatience * config_.election_ticks) {
-    std::exchange(change_, std::nullopt)
-        ->reply({.status = CommandStatus::kUnknown, .node = {}, .reason = {}});
+    FinishChange(CommandStatus::kUnknown);
   }
-  if (retry_write_) {
-    retry_write_ = false;
-    StartWriteTask();
+  if (std::exchange(retry_write_, false)) {
+    write_.Start([this, last = log().LastIndex()] { return Write(last); });
   }
-  retired_.Turn();
+  SweepRetired();
   FIRN_TRY(SyncBehind());
   return TrimLog();
 }
@@ -171,10 +128,10 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
   switch (kind) {
     case PeerMessageKind::kRaft: ReceiveRaft(from, bytes); return;
     case PeerMessageKind::kForward:
-      forwarder_.Receive(from, bytes, is_leader() ? state_.hard.term : Term{},
-                         [this](const Command& command, Forwarder::Reply reply) {
-                           Accept(command, false, std::move(reply));
-                         });
+      if (auto accepted =
+              forwarder_.Receive(from, bytes, is_leader() ? state_.hard.term : Term{})) {
+        Submit(accepted->command, Route::kForwarded, NewWaiter(std::move(accepted->reply)));
+      }
       return;
     case PeerMessageKind::kForwardReply: forwarder_.ReceiveReply(bytes); return;
     case PeerMessageKind::kFetch:
@@ -228,60 +185,53 @@ void Driver::Send(const RaftMessage& message) {
   if (message.kind == RaftMessageKind::kSnapshot) {
     source_.NoteSent(message.to);
   }
-  parts_.peers.Send(message);
+  context_.peers.Send(message);
 }
 
-// Older members would stop on a command with an author. Forwarded commands bypass this check: their
-// sender has seen the cluster level rise, even if this node has not applied that yet.
-void Driver::Submit(const Command& command, bool may_forward, Proposals::Reply reply) {
-  Command accepted = command;
-  if (machine().cluster_level() < kLevelOfAuthors) {
-    accepted.author = {};
+void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
+  // Older members would stop on a command with an author. The sender of a forwarded command has
+  // seen the cluster level rise, even if this node has not applied that yet.
+  if (route != Route::kForwarded && machine().cluster_level() < kLevelOfAuthors) {
+    command.author = {};
   }
-  Accept(accepted, may_forward, std::move(reply));
-}
-
-void Driver::Accept(const Command& command, bool may_forward, Proposals::Reply reply) {
-  const Result<bool> fits = FitsOneEntry(command);
   const bool is_etcd = command.kind == Command::Kind::kEtcd;
   const auto question = is_etcd && is_leader() ? etcd::AskLeaseOf(command.operations)
                                                : std::optional<etcd::AskLease>();
-  if (!fits || !*fits) {
-    reply({.status = CommandStatus::kRefused, .outcome = {}});
+  if (!FitsOneEntry(command).value_or(false)) {
+    waiter.OnReply({.status = CommandStatus::kRefused});
   } else if (question) {
-    AnswerOnLease(*question, std::move(reply));
+    AnswerOnLease(*question, waiter);
   } else if (is_leader() && IsFull()) {
-    reply({.status = CommandStatus::kFull, .outcome = {}});
+    waiter.OnReply({.status = CommandStatus::kFull});
   } else if (is_leader()) {
-    proposals_.Add(command, std::move(reply));
-  } else if (may_forward && state_.leader != NodeId{} && IsHeard(state_.leader)) {
+    proposals_.Add(command, waiter);
+  } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsHeard(state_.leader)) {
     forwarder_.Send(command, state_.hard.term, state_.leader,
-                    is_etcd ? OnceAppliedHere(std::move(reply)) : std::move(reply));
+                    is_etcd ? OnceAppliedHere(waiter) : waiter);
   } else {
-    reply({.status = CommandStatus::kNotLeader, .outcome = {}});
+    waiter.OnReply({.status = CommandStatus::kNotLeader});
   }
 }
 
 // Gives etcd clients read-your-writes on the node they are connected to.
-Proposals::Reply Driver::OnceAppliedHere(Proposals::Reply reply) {
-  return [this, reply = std::move(reply)](const CommandReply& given) {
+CommandWaiter& Driver::OnceAppliedHere(CommandWaiter& waiter) {
+  return NewWaiter([this, &waiter](const CommandReply& given) {
     if (given.status != CommandStatus::kDone) {
-      return reply(given);
+      return waiter.OnReply(given);
     }
     // An etcd command's revision identifies its entry (StateMachine::RunEtcd).
     const LogIndex index{(given.outcome.revision + 1) >> kOrdinalBits};
-    reads_.AwaitIndex(index, [reply, given](CommandStatus status) {
-      reply({.status = status, .outcome = given.outcome});
+    reads_.AwaitIndex(index, [&waiter, given](CommandStatus status) {
+      waiter.OnReply({.status = status, .outcome = given.outcome});
     });
-  };
+  });
 }
 
 // --- etcd leases. Only the leader tracks deadlines.
 
 // Confirms leadership first, because a newer leader would not know about the renewal.
-void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply reply) {
-  const auto answer = [this, question, term = state_.hard.term,
-                       reply = std::move(reply)](CommandStatus status) {
+void Driver::AnswerOnLease(const etcd::AskLease& question, CommandWaiter& waiter) {
+  const auto answer = [this, question, term = state_.hard.term, &waiter](CommandStatus status) {
     if (status == CommandStatus::kDone && (!is_leader() || state_.hard.term != term)) {
       status = CommandStatus::kUnknown;
     }
@@ -290,7 +240,7 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
       AdvanceLeaseClock();
       outcome.details = etcd::Encode(machine().lessor().Answer(question));
     }
-    reply({.status = status, .outcome = outcome});
+    waiter.OnReply({.status = status, .outcome = outcome});
   };
   if (Has(PlantedDefect::kRenewalWithoutQuorum)) {
     answer(CommandStatus::kDone);
@@ -302,7 +252,7 @@ void Driver::AnswerOnLease(const etcd::AskLease& question, Proposals::Reply repl
 // Time during which the node was paused does not count, since clients could not renew.
 void Driver::AdvanceLeaseClock() {
   constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
-  const std::chrono::nanoseconds now = parts_.scheduler.clock().Now();
+  const std::chrono::nanoseconds now = clock_.Now();
   machine().lessor().Pass(std::min(now - std::exchange(lease_clock_, now), kStepMax));
 }
 
@@ -319,14 +269,13 @@ void Driver::RevokeExpired() {
         etcd::Encode(etcd::Revoke{.lease = lease, .has_expired = true, .expired_at = sequence}));
     ++revocations_in_flight_;
     proposals_.Add({.kind = Command::Kind::kEtcd, .operations = *command},
-                   [this, command](const CommandReply&) { --revocations_in_flight_; });
+                   NewWaiter([this, command](const CommandReply&) { --revocations_in_flight_; }));
   }
 }
 
-void Driver::Read(ReadIndexQueue::Reply reply) {
+void Driver::Read(ReadCallback reply) {
   if (Has(PlantedDefect::kReadWithoutQuorum)) {
-    reply(CommandStatus::kDone);
-    return;
+    return reply(CommandStatus::kDone);
   }
   reads_.Add(std::move(reply));
 }
@@ -335,14 +284,10 @@ void Driver::ChangeMembership(const MembershipRequest& request,
                               std::function<void(const MembershipReply&)> reply) {
   const NodeId node = request.node;
   if (!is_leader()) {
-    reply({.status = CommandStatus::kNotLeader, .node = node, .reason = {}});
-    return;
+    return reply({CommandStatus::kNotLeader, node});
   }
   if (change_ || replica_state().membership.is_joint()) {
-    reply({.status = CommandStatus::kOverloaded,
-           .node = node,
-           .reason = "another change is under way"});
-    return;
+    return reply({CommandStatus::kOverloaded, node, "another change is under way"});
   }
   NoteProgress();
   const auto checked = CheckMembershipChange(request, {.state = replica_state(),
@@ -360,16 +305,12 @@ void Driver::ChangeMembership(const MembershipRequest& request,
   const auto& change = std::get<MembershipChange>(checked);
   const ProposalStatus status = raft_->ProposeChange(change);
   if (status == ProposalStatus::kAppended) {
-    change_ = {.node = change.steps.front().node,
-               .index = raft_->log().LastIndex(),
-               .reply = std::move(reply),
-               .ticks = 0};
+    change_ = {change.steps.front().node, raft_->log().LastIndex(), std::move(reply)};
+  } else if (status == ProposalStatus::kChangePending) {
+    reply({CommandStatus::kOverloaded, node,
+           "the changes before this one were not applied yet; ask again"});
   } else {
-    reply({.status = CommandStatus::kOverloaded,
-           .node = node,
-           .reason = status == ProposalStatus::kChangePending
-                         ? "the changes before this one were not applied yet; ask again"
-                         : "leadership is being handed over"});
+    reply({CommandStatus::kOverloaded, node, "leadership is being handed over"});
   }
 }
 
@@ -381,10 +322,11 @@ void Driver::NoteState() {
   const bool begins = state.role == RaftRole::kLeader && (!is_leader() || is_new_term);
   state_ = state;
   if (lost) {
-    LoseLeadership();
+    proposals_.AbortPending();
+    FinishChange(CommandStatus::kUnknown);
   }
   if (is_new_term) {
-    forwarder_.AbortPendingBefore(state.hard.term);
+    forwarder_.ExpireSoon(state.hard.term);
   }
   if (begins) {
     inherited_change_ = raft_->LastChangeUpTo(raft_->log().LastIndex());
@@ -396,11 +338,9 @@ void Driver::NoteState() {
   }
 }
 
-void Driver::LoseLeadership() {
-  proposals_.AbortPending();
-  if (change_) {
-    std::exchange(change_, std::nullopt)
-        ->reply({.status = CommandStatus::kUnknown, .node = {}, .reason = {}});
+void Driver::FinishChange(CommandStatus status) {
+  if (const std::optional<PendingChange> change = std::exchange(change_, std::nullopt)) {
+    change->reply({.status = status, .node = change->node});
   }
 }
 
@@ -427,7 +367,7 @@ void Driver::TransferLeadership(NodeId to) {
 void Driver::PeerUnreachable(NodeId peer) {
   raft_->ReportUnreachable(peer);
   heard_.erase(peer);
-  forwarder_.AbortPending(peer);
+  forwarder_.ExpireSoon(Term{}, peer);
   if (source_.IsAwaitedBy(peer)) {
     raft_->ReportSnapshot(peer, false);
   }
@@ -461,9 +401,7 @@ void Driver::NoteProgress() {
     for (PeerProgress& peer : progress_) {
       peer.recently_active = peer.id == config_.id || IsHeard(peer.id);
     }
-    if (source_.is_serving()) {
-      source_.NoteProgress(progress_, log().TrimPoint(config_.log_bytes_kept));
-    }
+    source_.NoteProgress(progress_, log().TrimPoint(config_.log_bytes_kept));
   }
 }
 
@@ -472,12 +410,12 @@ void Driver::NoteProgress() {
 Result<void> Driver::Turn() {
   if (raft_->has_log_regressed()) {
     return Error{ErrorCode::kCorruption,
-                 parts_.setup.directory +
+                 context_.node.directory +
                      ": this directory is older than what the node has acknowledged, as after a "
                      "return to a snapshot or a copy; so that no write is lost, remove member " +
                      std::to_string(config_.id.value) + " and let it join with an empty directory"};
   }
-  if (std::optional<Result<Written>> written = write_.Take()) {
+  if (std::optional<Result<RaftLog::Places>> written = write_.Take()) {
     FIRN_TRY(FinishWrite(*std::move(written)));
   }
   source_.Turn();
@@ -485,7 +423,9 @@ Result<void> Driver::Turn() {
     fetched_ = std::move(fetched);
   }
   BeginWrite();  // The disk works while entries are applied.
-  StartReadRound();
+  if (const auto context = reads_.StartRound(state_.hard.term, state_.leader)) {
+    raft_->ReadIndex(*context);
+  }
   FIRN_TRY(ApplyCommitted());
   RevokeExpired();
   ProposeGroup();
@@ -506,21 +446,7 @@ void Driver::ProposeGroup() {
       (writing_ != nullptr && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
   }
-  proposals_.AllowWideGroups(allows_wide_groups());
-  proposals_.ProposeGroup([this](std::string group) {
-    switch (raft_->Propose(std::move(group))) {
-      case ProposalStatus::kAppended: return Proposals::Answered::kTaken;
-      case ProposalStatus::kThrottled: return Proposals::Answered::kNotYet;
-      default: return Proposals::Answered::kRefused;
-    }
-  });
-}
-
-void Driver::StartReadRound() {
-  if (const std::optional<std::string> context =
-          reads_.StartRound({.term = state_.hard.term, .leader = state_.leader})) {
-    raft_->ReadIndex(*context);
-  }
+  proposals_.OnProposed(raft_->Propose(proposals_.BuildGroup(allows_wide_groups())));
 }
 
 // --- Writing.
@@ -544,57 +470,55 @@ void Driver::BeginWrite() {
   if (write.snapshot || !write.entries.empty() || write.hard.term != durable_vote_.term ||
       write.hard.vote != durable_vote_.vote) {
     writing_ = &write;
-    StartWriteTask();
+    write_.Start([this, last = log().LastIndex()] { return Write(last); });
   } else {
     raft_->FinishWrite();  // Its messages only had to wait for the previous write.
   }
 }
 
-void Driver::StartWriteTask() {
+// Runs on the log lane.
+Result<RaftLog::Places> Driver::Write(LogIndex durable_last) const {
   const VoteRecord record{.term = writing_->hard.term,
                           .vote = writing_->hard.vote,
                           .store = writing_->snapshot ? fetched_->store : durable_vote_.store};
-  const LogIndex commit = std::min(writing_->hard.commit, log().LastIndex());
-  write_.Start(Lane::kRaftLog, [this, record, commit] { return Write(record, commit); });
-}
-
-// Runs on the log lane.
-Result<Driver::Written> Driver::Write(const VoteRecord& record, LogIndex commit) const {
   if (writing_->snapshot) {
     return WriteInstall(record);
   }
   if (record != durable_vote_ && !Has(PlantedDefect::kVoteNotWritten)) {
-    FIRN_TRY(parts_.node.vote_file->Write(record));
+    FIRN_TRY(node_.vote_file->Write(record));
   }
-  Written written;
-  if (!writing_->entries.empty()) {
-    const Stopwatch watch(parts_.scheduler.clock(),
-                          config_.timings == nullptr ? nullptr : &config_.timings->log_writes);
-    FIRN_TRY_ASSIGN(written.places, log().Write(writing_->entries, commit));
+  if (writing_->entries.empty()) {
+    return RaftLog::Places();
   }
-  return written;
+  const std::chrono::nanoseconds start = clock_.Now();
+  auto places = log().Write(writing_->entries, std::min(writing_->hard.commit, durable_last));
+  if (config_.timings != nullptr) {
+    AddLatency(config_.timings->log_writes, clock_.Now() - start);
+  }
+  return places;
 }
 
-Result<void> Driver::FinishWrite(Result<Written> written) {
-  if (!written) {
-    if (written.error().code != ErrorCode::kNoSpace) {
-      return std::move(written).error();
+Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
+  write_ticks_ = 0;
+  retry_write_ = log_is_full_ = !written && written.error().code == ErrorCode::kNoSpace;
+  if (log_is_full_) {
+    // The log has priority over a fetch, which could not be installed before this write anyway.
+    if (!is_installing()) {
+      fetcher_.MakeRoom();
+      DropFetched();
     }
-    retry_write_ = true;
-    disk_.NoteNoSpace();
-    MakeRoomForLog();
     return {};
   }
-  disk_.NoteWritten();
-  durable_vote_ = parts_.node.vote_file->record();
-  is_unsynced_ = parts_.setup.durability == Durability::kProcess;
+  FIRN_TRY_ASSIGN(const RaftLog::Places places, std::move(written));
+  is_unsynced_ = context_.node.durability == Durability::kProcess;
   LogWrite& write = *std::exchange(writing_, nullptr);
   if (write.snapshot) {
-    log().AdoptStart({.index = write.snapshot->index, .term = write.snapshot->term},
-                     *written->start);
+    log().AdoptStart({write.snapshot->index, write.snapshot->term}, places.front());
     SwitchStore();
+  } else {
+    log().Adopt(write.entries, places);
   }
-  log().Adopt(write.entries, written->places);
+  durable_vote_ = node_.vote_file->record();
   raft_->FinishWrite();
   NoteState();
   return {};
@@ -605,11 +529,16 @@ Result<void> Driver::FinishWrite(Result<Written> written) {
 Result<void> Driver::ApplyCommitted() {
   for (std::uint64_t bytes = 0; applied() < raft_->AppliableIndex() && machine().HasRoom();) {
     if (bytes >= kAppliedBytesPerTurn) {
-      parts_.wake();
+      context_.host.Wake();
       break;
     }
     FIRN_TRY_ASSIGN(const LogEntry entry, log().Read(applied().Next()));
-    FIRN_TRY(ApplyEntry(entry));
+    FIRN_TRY(entry.kind == EntryKind::kData ? ApplyGroup(entry) : ApplyChange(entry));
+    if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
+      FinishChange(CommandStatus::kDone);
+    }
+    proposals_.NoteApplied();
+    checker_.NoteApplied(machine());
     raft_->OnApplied(entry.view());
     bytes += entry.data.size();
   }
@@ -617,42 +546,21 @@ Result<void> Driver::ApplyCommitted() {
   return {};
 }
 
-Result<void> Driver::ApplyEntry(const LogEntry& entry) {
-  if (entry.kind != EntryKind::kData) {
-    FIRN_TRY(ApplyChange(entry));
-  } else {
-    AdvanceLeaseClock();
-    const etcd::StoreState before = replica_state().etcd;
-    const std::uint64_t level_before = machine().cluster_level();
-    FIRN_TRY_ASSIGN(const StateMachine::Applied applied, ApplyData(entry));
-    if (replica_state().etcd != before || machine().cluster_level() != level_before) {
-      ShowStore();
-    }
-    proposals_.Answer(applied);
+Result<void> Driver::ApplyGroup(const LogEntry& entry) {
+  AdvanceLeaseClock();
+  const etcd::StoreState before = replica_state().etcd;
+  const std::uint64_t level_before = machine().cluster_level();
+  const std::chrono::nanoseconds start = clock_.Now();
+  FIRN_TRY_ASSIGN(const StateMachine::Applied applied, machine().Apply(entry));
+  if (config_.timings != nullptr && !entry.data.empty()) {
+    AddLatency(config_.timings->applies, clock_.Now() - start);
+    config_.timings->groups.Add(applied.outcomes.size());
   }
-  if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
-    const PendingChange done = *std::exchange(change_, std::nullopt);
-    done.reply({.status = CommandStatus::kDone, .node = done.node, .reason = {}});
+  if (replica_state().etcd != before || machine().cluster_level() != level_before) {
+    context_.host.OnStoreChanged(machine());
   }
-  proposals_.NoteApplied();
-  checker_.NoteApplied(machine());
+  proposals_.Answer(applied);
   return {};
-}
-
-void Driver::ShowStore() const {
-  if (parts_.on_store) {
-    parts_.on_store(machine());
-  }
-}
-
-Result<StateMachine::Applied> Driver::ApplyData(const LogEntry& entry) {
-  if (config_.timings == nullptr || entry.data.empty()) {
-    return machine().Apply(entry);
-  }
-  const Stopwatch watch(parts_.scheduler.clock(), &config_.timings->applies);
-  FIRN_TRY_ASSIGN(StateMachine::Applied applied, machine().Apply(entry));
-  config_.timings->groups.Add(applied.outcomes.size());
-  return applied;
 }
 
 // Raft sends to a new member at once, so the transport learns of it first. A joint change is
@@ -662,8 +570,8 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   const std::size_t members_before = replica_state().members.size();
   FIRN_TRY(machine().ApplyChange(entry, change));
   newest_change_ = entry.index;
-  ShowStore();
-  parts_.peers.SetMembers(replica_state().members);
+  context_.host.OnStoreChanged(machine());
+  context_.peers.SetMembers(replica_state().members);
   FIRN_TRY(raft_->ApplyChange(change));
   // The commit index reaches the disk only with a later entry. Without one, a restart would
   // need the vote of a member that the operator has already switched off.
@@ -688,29 +596,26 @@ std::optional<StateSnapshot> Driver::Snapshot() {
 // Runs on the log lane. Writing the vote record is the commit point: before it, a restart uses the
 // old store and log; after it, the new store, discarding a log that does not continue from it. The
 // fetched state refers to the sender's log segments, so it is first updated to refer to ours.
-Result<Driver::Written> Driver::WriteInstall(const VoteRecord& record) const {
+Result<RaftLog::Places> Driver::WriteInstall(const VoteRecord& record) const {
   FIRN_TRY_ASSIGN(const WalNumber segment, log().BeginSegment());
   FIRN_TRY(fetched_->machine->FlushWithMinLogSegment(segment));
-  FIRN_TRY(parts_.node.vote_file->Write(record));
+  FIRN_TRY(node_.vote_file->Write(record));
   const StateSnapshot& snapshot = *writing_->snapshot;
-  Written written;
-  FIRN_TRY_ASSIGN(written.start,
-                  log().WriteStart({.index = snapshot.index, .term = snapshot.term}));
-  return written;
+  FIRN_TRY_ASSIGN(const LogPlace start, log().WriteStart({snapshot.index, snapshot.term}));
+  return RaftLog::Places{start};
 }
 
 void Driver::SwitchStore() {
-  retired_.Add(store_, machine().shared_engine());
-  parts_.node.machine = std::move(fetched_->machine);
-  store_ = fetched_->store;
+  retired_.push_back({durable_vote_.store, machine().shared_engine()});
+  node_.machine = std::move(fetched_->machine);
   machine().Plant(config_.defect);
   if (Has(PlantedDefect::kSessionsNotInSnapshot)) {
     machine().ForgetSessions();
   }
   newest_change_ = std::max(newest_change_, applied());
-  ShowStore();
-  parts_.peers.SetMembers(replica_state().members);
-  fetcher_.ReportInstalled(*fetched_);
+  context_.host.OnStoreChanged(machine());
+  context_.peers.SetMembers(replica_state().members);
+  fetcher_.Report(fetched_->from, fetched_->checkpoint, true);
   fetched_.reset();
 }
 
@@ -724,50 +629,50 @@ Result<void> Driver::TrimLog() {
       pinned && !Has(PlantedDefect::kTrimmedUnderTransfer)) {
     point = std::min(point, *pinned);
   }
-  point = std::min(point, NeededByLaggingPeers());
+  // Keep entries for responsive peers: a snapshot costs more, and needs space for a second store.
+  const LogIndex oldest = log().TrimPoint(kKeptForLaggingPeers * config_.log_bytes_kept);
+  for (const PeerProgress& peer : progress_) {
+    if (peer.recently_active && peer.match >= oldest) {
+      point = std::min(point, peer.match);
+    }
+  }
   if (point >= log().FirstIndex() && !is_installing()) {
     log().Trim(point);
     machine().SetMinLogSegment(log().min_live_segment());
   }
   if (flushed.min_log_segment > released_ && !release_.is_in_flight()) {
     released_ = flushed.min_log_segment;
-    release_.Start(Lane::kFlush,
-                   [&log = log(), min_live = released_] { return log.ReleaseSegments(min_live); });
+    release_.Start([&log = log(), min_live = released_] { return log.ReleaseSegments(min_live); });
   }
   return {};
 }
 
-// The lowest match index among responsive peers. Later entries are cheaper to send than a snapshot,
-// for which the peer would need space for a second store.
-LogIndex Driver::NeededByLaggingPeers() const {
-  const LogIndex oldest = log().TrimPoint(kKeptForLaggingPeers * config_.log_bytes_kept);
-  LogIndex needed{std::numeric_limits<std::uint64_t>::max()};
-  for (const PeerProgress& peer : progress_) {
-    if (peer.recently_active && peer.match >= oldest) {
-      needed = std::min(needed, peer.match);
-    }
-  }
-  return needed;
-}
-
-// The log has priority over a snapshot being fetched, which could not be installed before the
-// pending write finishes anyway.
-void Driver::MakeRoomForLog() {
-  if (!is_installing()) {
-    fetcher_.MakeRoom();
-    if (fetched_) {
-      DropFetched();
-    }
-  }
-}
-
 void Driver::DropFetched() {
-  fetcher_.ReportUnwanted(*fetched_);
-  retired_.Add(fetched_->store, std::exchange(fetched_, std::nullopt)->machine->shared_engine());
+  if (const auto fetched = std::exchange(fetched_, std::nullopt)) {
+    fetcher_.Report(fetched->from, fetched->checkpoint, false);
+    retired_.push_back({fetched->store, fetched->machine->shared_engine()});
+  }
+}
+
+// Closing waits for compactions, so it uses a lane. Files are deleted after the last reader is
+// done.
+void Driver::SweepRetired() {
+  for (RetiredStore& store : std::exchange(retired_, {})) {
+    if (store.to_close != nullptr) {
+      context_.scheduler.Submit(Lane::kTransfer, [engine = std::move(store.to_close)] {
+        static_cast<void>(engine->Close());
+      });
+    }
+    if (store.engine.expired()) {
+      context_.RemoveInBackground(StorePath(context_.node, store.number));
+    } else {
+      retired_.push_back(std::move(store));
+    }
+  }
 }
 
 bool Driver::IsFull() const {
-  return disk_.log_is_full() || (!machine().HasRoom() && machine().engine().lacks_space());
+  return log_is_full_ || (!machine().HasRoom() && machine().engine().lacks_space());
 }
 
 // Runs concurrently with writes. A power failure loses at most two ticks plus one sync.
@@ -777,21 +682,28 @@ Result<void> Driver::SyncBehind() {
   }
   if (is_unsynced_ && !sync_.is_in_flight() && ticks_ % kSyncTicks == 0) {
     is_unsynced_ = false;
-    sync_.Start(Lane::kSync, [&log = log()] { return log.Sync(); });
+    sync_.Start([&log = log()] { return log.Sync(); });
   }
   return {};
 }
 
+// A leader with a stalled or full disk prevents the election of a healthy one, so it first
+// transfers leadership and, failing that, steps down. A lasting stall stops the node; a full disk
+// does not, since space may be freed.
 Result<void> Driver::WatchDisk() {
-  const DiskStallDetector::Advice advice = disk_.Tick(write_.is_in_flight(), IsFull(), is_leader());
-  raft_->ReportDisk(disk_.is_stalled());
-  switch (advice) {
-    case DiskStallDetector::Advice::kGoOn: return {};
-    case DiskStallDetector::Advice::kHandOver: TransferLeadership({}); return {};
-    case DiskStallDetector::Advice::kGiveUp: break;
+  write_ticks_ = write_.is_in_flight() ? write_ticks_ + 1 : 0;
+  full_ticks_ = IsFull() ? full_ticks_ + 1 : 0;
+  const std::uint64_t overdue_ticks = std::max(write_ticks_, full_ticks_);
+  raft_->ReportDisk(overdue_ticks >= 2 * config_.election_ticks);
+  if (overdue_ticks == config_.election_ticks) {
+    TransferLeadership({});
   }
-  return Error{ErrorCode::kIo, parts_.setup.directory + ": the disk has not finished a write for " +
-                                   std::to_string(disk_.write_ticks()) + " ticks"};
+  if (write_ticks_ <= config_.disk_timeout_ticks) {
+    return {};
+  }
+  return Error{ErrorCode::kIo, context_.node.directory +
+                                   ": the disk has not finished a write for " +
+                                   std::to_string(write_ticks_) + " ticks"};
 }
 
 }  // namespace firn

@@ -28,8 +28,8 @@ class EtcdDriverTest : public testing::Test {
   // Does not wait for the reply.
   void Submit(const etcd::Command& command) {
     const auto bytes = std::make_shared<const std::string>(etcd::Encode(command));
-    leader().driver().Submit({.kind = Command::Kind::kEtcd, .operations = *bytes}, false,
-                             [bytes](const CommandReply&) {});
+    leader().Submit({.kind = Command::Kind::kEtcd, .operations = *bytes}, false,
+                    [bytes](const CommandReply&) {});
   }
   void PutLeasedKeys(std::uint64_t count) {
     Apply(etcd::Grant{.lease = kLease, .seconds = 3'600});

@@ -144,8 +144,8 @@ TEST(DriverLog, ManyBusySessionsCanCloseAtOnce) {
             {.tag = {session, SessionTable::kResultsMax}, .operations = batch.encoded()});
   }
   for (const std::uint64_t session : sessions) {
-    node.driver().Submit({.kind = Command::Kind::kCloseSession, .tag = {session, 0}}, false,
-                         [](const CommandReply&) {});
+    node.Submit({.kind = Command::Kind::kCloseSession, .tag = {session, 0}}, false,
+                [](const CommandReply&) {});
   }
   EXPECT_TRUE(cluster.StepUntil([&] { return node.machine().sessions().size() == 0; }));
 }

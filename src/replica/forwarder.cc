@@ -16,6 +16,11 @@ namespace {
 constexpr std::size_t kTakenMax = 16 << 10;
 constexpr std::size_t kWindowsMax = 64;
 
+// Commands beyond these limits are rejected, because the transport would drop them silently.
+constexpr std::uint64_t kInFlightMax = 10'000;
+constexpr std::uint64_t kInFlightBytesMax = std::uint64_t{8} << 20;
+
+constexpr std::uint64_t kForwardTimeoutTicks = 60;
 // Grace period for replies from a former leader.
 constexpr std::uint64_t kGraceTicks = 2;
 
@@ -25,10 +30,7 @@ void PutId(std::string& out, const ForwardId& id) {
 }
 
 ForwardId TakeId(Decoder& in) {
-  ForwardId id;
-  id.boot = in.Little<std::uint64_t>();
-  id.number = in.Little<std::uint64_t>();
-  return id;
+  return {.boot = in.Little<std::uint64_t>(), .number = in.Little<std::uint64_t>()};
 }
 
 Result<Command> OnlyCommand(std::string_view group) {
@@ -58,10 +60,8 @@ std::string Encode(const ForwardedCommand& forwarded) {
 
 Result<ForwardedCommand> DecodeForwardedCommand(std::string_view bytes) {
   Decoder in(bytes);
-  ForwardedCommand forwarded;
-  forwarded.id = TakeId(in);
-  forwarded.term = {in.Varint()};
-  forwarded.group = in.rest();
+  ForwardedCommand forwarded{
+      .id = TakeId(in), .term = {in.Varint()}, .group = std::string(in.rest())};
   if (!in.ok()) {
     return Error{ErrorCode::kCorruption, "forwarded: shorter than its fields"};
   }
@@ -81,85 +81,80 @@ std::string Encode(const ForwardedReply& reply) {
 
 Result<ForwardedReply> DecodeForwardedReply(std::string_view bytes) {
   Decoder in(bytes);
-  ForwardedReply reply;
-  reply.id = TakeId(in);
-  const std::optional<CommandStatus> status = CommandStatusOf(in.Little<std::uint8_t>());
-  const auto code = in.Little<std::uint8_t>();
-  reply.reply.outcome.revision = in.Varint();
-  reply.reply.outcome.details = in.rest();
-  if (!in.ok() || !status || code > static_cast<std::uint8_t>(Outcome::Code::kAuthChanged)) {
-    return Error{ErrorCode::kCorruption,
-                 "no answer to a forwarded command in " + std::to_string(bytes.size()) + " bytes"};
+  const ForwardId id = TakeId(in);
+  const auto status = static_cast<CommandStatus>(in.Little<std::uint8_t>());
+  const auto code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
+  const std::uint64_t revision = in.Varint();
+  if (!in.ok() || status > CommandStatus::kFull || code > Outcome::Code::kAuthChanged) {
+    return MalformedMessage("forwarded reply", bytes);
   }
-  reply.reply.status = *status;
-  reply.reply.outcome.code = static_cast<Outcome::Code>(code);
-  return reply;
+  return ForwardedReply{id, {status, {code, revision, std::string(in.rest())}}};
 }
 
 Forwarder::~Forwarder() {
   for (const auto& [id, waiting] : waiting_) {
-    waiting.reply({.status = CommandStatus::kStopped, .outcome = {}});
+    waiting.waiter->OnReply({.status = CommandStatus::kStopped});
   }
 }
 
-void Forwarder::Send(const Command& command, Term term, NodeId leader, Reply reply) {
+void Forwarder::Send(const Command& command, Term term, NodeId leader, CommandWaiter& waiter) {
   const std::uint64_t bytes = command.operations.size() + command.condition.value.size();
-  if (waiting_.size() >= setup_.waiting_max ||
-      (!waiting_.empty() && waiting_bytes_ + bytes > setup_.waiting_bytes_max)) {
-    reply({.status = CommandStatus::kOverloaded, .outcome = {}});
-    return;
+  if (waiting_.size() >= kInFlightMax ||
+      (!waiting_.empty() && waiting_bytes_ + bytes > kInFlightBytesMax)) {
+    return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
   waiting_bytes_ += bytes;
   GroupBuilder group({});
   group.Add(command);
   const ForwardedCommand forwarded{
-      .id = {.boot = setup_.boot, .number = ++numbers_}, .term = term, .group = group.Take()};
+      .id = {.boot = boot_, .number = ++numbers_}, .term = term, .group = group.Take()};
   waiting_[forwarded.id.number] = {
-      .reply = std::move(reply), .term = term, .leader = leader, .bytes = bytes, .ticks = 0};
-  setup_.peers.Send({.kind = PeerMessageKind::kForward, .to = leader, .bytes = Encode(forwarded)});
+      .waiter = &waiter, .term = term, .leader = leader, .bytes = bytes};
+  peers_.Send({.kind = PeerMessageKind::kForward, .to = leader, .bytes = Encode(forwarded)});
 }
 
-Forwarder::Reply Forwarder::Release(std::map<std::uint64_t, Waiting>::iterator& waiting) {
-  Reply reply = std::move(waiting->second.reply);
-  waiting_bytes_ -= waiting->second.bytes;
-  waiting = waiting_.erase(waiting);
-  return reply;
+void Forwarder::Complete(std::uint64_t number, const CommandReply& reply) {
+  if (const auto waiting = waiting_.extract(number)) {
+    waiting_bytes_ -= waiting.mapped().bytes;
+    waiting.mapped().waiter->OnReply(reply);
+  }
 }
 
-void Forwarder::Receive(NodeId from, std::string_view bytes, Term leading, const Submit& submit) {
+std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_view bytes,
+                                                      Term leading) {
   Result<ForwardedCommand> decoded = DecodeForwardedCommand(bytes);
   if (!decoded) {
-    return;
+    return std::nullopt;
   }
   const ForwardId id = decoded->id;
-  if (leading == Term{} || decoded->term != leading) {
-    if (const std::optional<CommandStatus> status = StatusOfLate(id, decoded->term)) {
-      Answer(from, id, {.status = *status, .outcome = {}});
-    }
-    return;
+  const Term term = decoded->term;
+  if (term == taken_term_ && WasTaken(id)) {
+    return std::nullopt;  // The original gets the reply.
   }
-  if (taken_term_ != leading) {
-    taken_term_ = leading;
+  if (leading == Term{} || term != leading) {
+    // It may be a delayed duplicate from a term of which this run has no record.
+    const bool is_new = term == taken_term_ || term > std::max(taken_term_, start_term_);
+    Answer(from, id, {.status = is_new ? CommandStatus::kNotLeader : CommandStatus::kUnknown});
+    return std::nullopt;
+  }
+  if (std::exchange(taken_term_, leading) != leading) {
     windows_.clear();
   }
   if (!Take(id)) {
-    return;
+    return std::nullopt;
   }
-  // The callback keeps the command's views alive.
-  const auto held = std::make_shared<const std::string>(std::move(decoded->group));
-  submit(*OnlyCommand(*held),
-         [this, from, id, held](const CommandReply& reply) { Answer(from, id, reply); });
+  const auto group = std::make_shared<const std::string>(std::move(decoded->group));
+  return Accepted{*OnlyCommand(*group),
+                  [this, from, id, group](const CommandReply& reply) { Answer(from, id, reply); }};
 }
 
-// Returns false for a duplicate, or if there is no room for another window.
+// Returns false if there is no room for another window.
 bool Forwarder::Take(const ForwardId& id) {
   if (!windows_.contains(id.boot) && windows_.size() >= kWindowsMax) {
     return false;
   }
   Window& window = windows_[id.boot];
-  if (id.number < window.floor || !window.taken.insert(id.number).second) {
-    return false;
-  }
+  window.taken.insert(id.number);
   if (window.taken.size() > kTakenMax) {
     window.floor = *window.taken.begin() + 1;
     window.taken.erase(window.taken.begin());
@@ -173,60 +168,29 @@ bool Forwarder::WasTaken(const ForwardId& id) const {
          (id.number < window->second.floor || window->second.taken.contains(id.number));
 }
 
-// The status for a command whose term this node does not lead. It may be a delayed duplicate of one
-// accepted earlier. Returns nothing if it is known to be, since the original gets the reply.
-std::optional<CommandStatus> Forwarder::StatusOfLate(const ForwardId& id, Term term) const {
-  if (term == taken_term_) {
-    return WasTaken(id) ? std::nullopt : std::optional(CommandStatus::kNotLeader);
-  }
-  return term > std::max(taken_term_, setup_.born) ? CommandStatus::kNotLeader
-                                                   : CommandStatus::kUnknown;
-}
-
 void Forwarder::Answer(NodeId to, const ForwardId& id, const CommandReply& reply) {
-  setup_.peers.Send({.kind = PeerMessageKind::kForwardReply,
-                     .to = to,
-                     .bytes = Encode(ForwardedReply{.id = id, .reply = reply})});
+  peers_.Send({PeerMessageKind::kForwardReply, to, Encode(ForwardedReply{id, reply})});
 }
 
 void Forwarder::ReceiveReply(std::string_view bytes) {
-  const Result<ForwardedReply> decoded = DecodeForwardedReply(bytes);
-  if (!decoded) {
-    return;
-  }
-  auto waiting = waiting_.find(decoded->id.number);
-  if (decoded->id.boot == setup_.boot && waiting != waiting_.end()) {
-    Release(waiting)(decoded->reply);
+  if (const auto decoded = DecodeForwardedReply(bytes); decoded && decoded->id.boot == boot_) {
+    Complete(decoded->id.number, decoded->reply);
   }
 }
 
-void Forwarder::Hasten(Waiting& waiting) const {
-  waiting.ticks = std::max(waiting.ticks, setup_.timeout_ticks - kGraceTicks);
-}
-
-void Forwarder::AbortPending(NodeId leader) {
+void Forwarder::ExpireSoon(Term term, NodeId unreachable) {
   for (auto& [number, waiting] : waiting_) {
-    if (waiting.leader == leader) {
-      Hasten(waiting);
-    }
-  }
-}
-
-void Forwarder::AbortPendingBefore(Term term) {
-  for (auto& [number, waiting] : waiting_) {
-    if (waiting.term < term) {
-      Hasten(waiting);
+    if (waiting.term < term || waiting.leader == unreachable) {
+      waiting.ticks = std::max(waiting.ticks, kForwardTimeoutTicks - kGraceTicks);
     }
   }
 }
 
 void Forwarder::Tick() {
-  for (auto waiting = waiting_.begin(); waiting != waiting_.end();) {
-    if (++waiting->second.ticks < setup_.timeout_ticks) {
-      ++waiting;
-      continue;
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    if (auto& [number, waiting] = *next++; ++waiting.ticks >= kForwardTimeoutTicks) {
+      Complete(number, {.status = CommandStatus::kUnknown});
     }
-    Release(waiting)({.status = CommandStatus::kUnknown, .outcome = {}});
   }
 }
 

@@ -9,7 +9,6 @@
 
 #include <compare>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -52,48 +51,38 @@ Result<ForwardedReply> DecodeForwardedReply(std::string_view bytes);
 
 class Forwarder {
  public:
-  using Reply = std::function<void(const CommandReply&)>;
-  using Submit = std::function<void(const Command&, Reply)>;
-  struct Setup {
-    PeerSender& peers;
-    std::uint64_t boot = 0;  // DriverConfig::boot.
-    Term born{};             // The term at startup.
-    std::uint64_t timeout_ticks = 60;
-    // Limits on commands in flight. Any more are rejected, because the transport would drop them
-    // silently.
-    std::uint64_t waiting_max = 10'000;
-    std::uint64_t waiting_bytes_max = std::uint64_t{8} << 20;
-  };
-
-  explicit Forwarder(const Setup& setup) : setup_(setup) {}
+  // `boot` is DriverConfig::boot, and `start_term` the term at startup.
+  Forwarder(PeerSender& peers, std::uint64_t boot, Term start_term)
+      : peers_(peers), boot_(boot), start_term_(start_term) {}
   ~Forwarder();
   Forwarder(const Forwarder&) = delete;
   Forwarder& operator=(const Forwarder&) = delete;
 
-  // Call when a node is unreachable or a new term begins. Commands sent to the former leader then
-  // time out early, unless it still replies.
-  void AbortPending(NodeId leader);
-  void AbortPendingBefore(Term term);
+  // Commands that were sent before `term`, or to the `unreachable` node, time out early unless that
+  // leader still replies.
+  void ExpireSoon(Term term, NodeId unreachable = {});
 
   // Copies the command.
-  void Send(const Command& command, Term term, NodeId leader, Reply reply);
-  // Passes a forwarded command to `submit` if this node leads in the command's term.
-  void Receive(NodeId from, std::string_view bytes, Term leading, const Submit& submit);
+  void Send(const Command& command, Term term, NodeId leader, CommandWaiter& waiter);
+  struct Accepted {
+    Command command;
+    CommandCallback reply;  // Keeps the command's views alive.
+  };
+  // Returns the command to submit, if it is new and this node leads in its term.
+  std::optional<Accepted> Receive(NodeId from, std::string_view bytes, Term leading);
   void ReceiveReply(std::string_view bytes);
   void Tick();
 
  private:
   struct Waiting {
-    Reply reply;
+    CommandWaiter* waiter = nullptr;
     Term term;
     NodeId leader;
     std::uint64_t bytes = 0;
     std::uint64_t ticks = 0;
   };
 
-  void Hasten(Waiting& waiting) const;
-  // Removes the command and returns its callback.
-  Reply Release(std::map<std::uint64_t, Waiting>::iterator& waiting);
+  void Complete(std::uint64_t number, const CommandReply& reply);
 
   // The numbers accepted from one run of a sender. All below `floor` count as accepted.
   struct Window {
@@ -103,10 +92,11 @@ class Forwarder {
 
   bool Take(const ForwardId& id);
   bool WasTaken(const ForwardId& id) const;
-  std::optional<CommandStatus> StatusOfLate(const ForwardId& id, Term term) const;
   void Answer(NodeId to, const ForwardId& id, const CommandReply& reply);
 
-  const Setup setup_;
+  PeerSender& peers_;
+  const std::uint64_t boot_;
+  const Term start_term_;
   std::uint64_t numbers_ = 0;
   std::map<std::uint64_t, Waiting> waiting_;
   std::uint64_t waiting_bytes_ = 0;

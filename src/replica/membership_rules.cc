@@ -39,7 +39,7 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
       if (!request.member.peer_address.empty() && request.member != member) {
         return Readdress(id, request.member, state.membership);
       }
-      return MembershipReply{.status = CommandStatus::kDone, .node = id, .reason = {}};
+      return MembershipReply{.status = CommandStatus::kDone, .node = id};
     }
   }
   if (request.member.directory.empty() || request.member.peer_address.empty()) {
@@ -89,7 +89,7 @@ CheckedChange CheckReplacement(NodeId node, NodeId old, const ClusterView& view)
                       two_steps);
   }
   if (old == view.self) {
-    return MembershipReply{.status = CommandStatus::kNotLeader, .node = node, .reason = {}};
+    return MembershipReply{.status = CommandStatus::kNotLeader, .node = node};
   }
   return MembershipChange{
       .steps = {{MembershipChange::Kind::kAddVoter, node}, {MembershipChange::Kind::kRemove, old}},
@@ -103,7 +103,7 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
       return Refuse(node, NodeLabel(node) + " is a voter already: remove " +
                               NodeLabel(request.replaces) + " instead");
     }
-    return MembershipReply{.status = CommandStatus::kDone, .node = node, .reason = {}};
+    return MembershipReply{.status = CommandStatus::kDone, .node = node};
   }
   if (!Has(view.state.membership.learners, node)) {
     return Refuse(node, NodeLabel(node) + " is no member");
@@ -146,7 +146,7 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
     return Refuse(node, NodeLabel(node) + " is the only voter; a cluster cannot lose its last one");
   }
   if (node == view.self) {
-    return MembershipReply{.status = CommandStatus::kNotLeader, .node = node, .reason = {}};
+    return MembershipReply{.status = CommandStatus::kNotLeader, .node = node};
   }
   if (is_voter) {
     const auto is_left_and_active = [&](const PeerProgress& peer) {

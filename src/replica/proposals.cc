@@ -29,20 +29,19 @@ std::uint64_t OperationsOf(const Command& command, bool is_wide) {
 
 }  // namespace
 
-void Proposals::Add(const Command& command, Reply reply) {
+void Proposals::Add(const Command& command, CommandWaiter& waiter) {
   const std::uint64_t bytes = command.operations.size() + command.condition.key.size() +
                               command.condition.value.size() + 32;
-  const bool is_large = bytes > setup_.group_bytes_max;
+  const bool is_large = bytes > config_.group_bytes_max;
   std::deque<Waiting>& queue = is_large ? large_ : waiting_;
   // Large commands leave a quarter of the budget for small ones.
-  const std::uint64_t room =
-      is_large ? setup_.waiting_bytes_max - setup_.waiting_bytes_max / 4 : setup_.waiting_bytes_max;
+  const std::uint64_t room = is_large ? config_.waiting_bytes_max - config_.waiting_bytes_max / 4
+                                      : config_.waiting_bytes_max;
   if (waiting_bytes_ + bytes > room && !queue.empty()) {
-    reply({.status = CommandStatus::kOverloaded, .outcome = {}});
-    return;
+    return waiter.OnReply({.status = CommandStatus::kOverloaded});
   }
   waiting_bytes_ += bytes;
-  queue.push_back({.command = command, .reply = std::move(reply), .bytes = bytes});
+  queue.push_back({.command = command, .waiter = &waiter, .bytes = bytes});
 }
 
 bool Proposals::IsGroupDue() const {
@@ -57,55 +56,50 @@ std::size_t Proposals::missing_from_batch() const {
   return IsGroupDue() ? 0 : batcher_.Missing(waiting_.size(), proposed_count_);
 }
 
-std::vector<Proposals::Waiting> Proposals::TakeGroup(GroupBuilder& group) {
-  std::vector<Waiting> taken;
+std::string Proposals::BuildGroup(bool allow_wide) {
+  GroupBuilder group(
+      {.proposal = config_.boot + ++groups_, .elapsed_ms = std::min(elapsed_ms_, kElapsedMax)});
   const bool is_turn_of_large = !large_.empty() && (waiting_.empty() || !had_large_);
   std::deque<Waiting>& queue = is_turn_of_large ? large_ : waiting_;
   std::uint64_t operations = 0;
   while (!queue.empty()) {
-    Waiting& next = queue.front();
-    operations += OperationsOf(next.command, allows_wide_groups_);
+    const Waiting& next = queue.front();
+    operations += OperationsOf(next.command, allow_wide);
     const bool is_full =
-        group.size() + next.bytes > setup_.group_bytes_max || operations > kGroupOperationsMax;
-    if (is_full && !taken.empty()) {
+        group.size() + next.bytes > config_.group_bytes_max || operations > kGroupOperationsMax;
+    if (is_full && !group_.empty()) {
       break;
     }
     group.Add(next.command);
-    if (allows_wide_groups_ && next.command.kind == Command::Kind::kEtcd) {
+    if (allow_wide && next.command.kind == Command::Kind::kEtcd) {
       group.MakeWide();
     }
     waiting_bytes_ -= next.bytes;
-    taken.push_back(std::move(next));
+    group_.push_back(next);
     queue.pop_front();
   }
-  return taken;
+  return group.Take();
 }
 
-void Proposals::ProposeGroup(const std::function<Answered(std::string)>& propose) {
-  const std::uint64_t proposal = setup_.boot + ++groups_;
-  GroupBuilder group({.proposal = proposal, .elapsed_ms = std::min(elapsed_ms_, kElapsedMax)});
-  std::vector<Waiting> taken = TakeGroup(group);
-  const bool is_large = taken.front().bytes > setup_.group_bytes_max;
-  switch (propose(group.Take())) {
-    case Answered::kTaken:
-      had_large_ = is_large;
-      elapsed_ms_ = 0;
-      proposed_count_ += taken.size();
-      batcher_.NoteGroup(taken.size());
-      proposed_[proposal] = std::move(taken);
-      return;
-    case Answered::kNotYet:
-      waits_for_room_ = true;
-      for (; !taken.empty(); taken.pop_back()) {
-        waiting_bytes_ += taken.back().bytes;
-        (is_large ? large_ : waiting_).push_front(std::move(taken.back()));
-      }
-      return;
-    case Answered::kRefused:
-      for (const Waiting& dropped : taken) {
-        dropped.reply({.status = CommandStatus::kOverloaded, .outcome = {}});
-      }
-      return;
+void Proposals::OnProposed(ProposalStatus status) {
+  std::vector<Waiting> group = std::exchange(group_, {});
+  const bool is_large = group.front().bytes > config_.group_bytes_max;
+  if (status == ProposalStatus::kAppended) {
+    had_large_ = is_large;
+    elapsed_ms_ = 0;
+    proposed_count_ += group.size();
+    batcher_.NoteGroup(group.size());
+    proposed_[config_.boot + groups_] = std::move(group);
+  } else if (status == ProposalStatus::kThrottled) {
+    waits_for_room_ = true;
+    for (; !group.empty(); group.pop_back()) {
+      waiting_bytes_ += group.back().bytes;
+      (is_large ? large_ : waiting_).push_front(group.back());
+    }
+  } else {  // A leadership transfer is in progress.
+    for (const Waiting& dropped : group) {
+      dropped.waiter->OnReply({.status = CommandStatus::kOverloaded});
+    }
   }
 }
 
@@ -119,21 +113,21 @@ void Proposals::Answer(const StateMachine::Applied& applied) {
   proposed_count_ -= waiting.size();
   FIRN_CHECK(waiting.size() == applied.outcomes.size(), waiting.size(), applied.outcomes.size());
   for (std::size_t i = 0; i < waiting.size(); ++i) {
-    waiting[i].reply({.status = CommandStatus::kDone, .outcome = applied.outcomes[i]});
+    waiting[i].waiter->OnReply({.status = CommandStatus::kDone, .outcome = applied.outcomes[i]});
   }
 }
 
 void Proposals::AbortPending() {
   for (const auto& [proposal, group] : std::exchange(proposed_, {})) {
     for (const Waiting& waiting : group) {
-      waiting.reply({.status = CommandStatus::kUnknown, .outcome = {}});
+      waiting.waiter->OnReply({.status = CommandStatus::kUnknown});
     }
   }
   proposed_count_ = 0;
   waits_for_room_ = false;
   for (std::deque<Waiting>* queue : {&waiting_, &large_}) {
     for (const Waiting& waiting : std::exchange(*queue, {})) {
-      waiting.reply({.status = CommandStatus::kNotLeader, .outcome = {}});
+      waiting.waiter->OnReply({.status = CommandStatus::kNotLeader});
     }
   }
   waiting_bytes_ = 0;

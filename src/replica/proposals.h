@@ -10,11 +10,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "replica/command.h"
+#include "replica/driver_context.h"
 #include "replica/requests.h"
 #include "replica/state_machine.h"
 
@@ -56,35 +57,22 @@ class AdaptiveBatcher {
 
 class Proposals {
  public:
-  using Reply = std::function<void(const CommandReply&)>;
-  struct Setup {
-    std::uint64_t boot = 0;  // Makes proposal ids unique across restarts.
-    std::uint64_t group_bytes_max = 0;
-    std::uint64_t waiting_bytes_max = 0;  // Commands beyond this limit are rejected.
-    bool gathers = false;                 // AdaptiveBatcher's `first_waits`.
-  };
-
-  explicit Proposals(const Setup& setup) : setup_(setup), batcher_(setup.gathers) {}
+  explicit Proposals(const DriverConfig& config) : config_(config), batcher_(config.gathers) {}
 
   // The command's views must stay valid until the reply.
-  void Add(const Command& command, Reply reply);
+  void Add(const Command& command, CommandWaiter& waiter);
   std::uint64_t waiting_bytes() const { return waiting_bytes_; }
   // Whether a group should be proposed now.
   bool IsGroupDue() const;
   // See AdaptiveBatcher::Missing.
   std::size_t missing_from_batch() const;
   void StopBatching() { batcher_.End(); }
-  // Whether every member can apply wide groups (GroupHeader::is_wide).
-  void AllowWideGroups(bool allowed) { allows_wide_groups_ = allowed; }
   void Tick(std::uint64_t elapsed_ms) { elapsed_ms_ += elapsed_ms; }
 
-  enum class Answered : std::uint8_t {
-    kTaken,
-    kNotYet,   // Throttled: the group waits until an entry is applied.
-    kRefused,  // Leadership is being handed over.
-  };
-  // Batches the commands that fit into one entry and passes it to `propose`.
-  void ProposeGroup(const std::function<Answered(std::string)>& propose);
+  // Dequeues the commands that fit into one entry and encodes them. `allow_wide`: every member can
+  // apply wide groups (GroupHeader::is_wide). Call OnProposed next, with Raft's verdict.
+  std::string BuildGroup(bool allow_wide);
+  void OnProposed(ProposalStatus status);
   // Call after applying any entry.
   void NoteApplied() { waits_for_room_ = false; }
   // Replies to the commands in an applied entry.
@@ -96,16 +84,13 @@ class Proposals {
  private:
   struct Waiting {
     Command command;
-    Reply reply;
+    CommandWaiter* waiter = nullptr;
     std::uint64_t bytes = 0;
   };
 
-  // Dequeues the commands for the next entry.
-  std::vector<Waiting> TakeGroup(GroupBuilder& group);
-
-  const Setup setup_;
+  const DriverConfig config_;
   AdaptiveBatcher batcher_;
-  bool allows_wide_groups_ = false;
+  std::vector<Waiting> group_;  // From BuildGroup to OnProposed.
   std::deque<Waiting> waiting_;
   std::deque<Waiting> large_;  // Commands that fill a whole entry.
   bool had_large_ = false;     // The last proposal came from large_.

@@ -8,16 +8,17 @@
 namespace firn::proposals_test {
 namespace {
 
-class ProposalsTest : public testing::TestWithParam<bool> {
+class ProposalsTest : public testing::TestWithParam<bool>, public CommandWaiter {
  protected:
+  void OnReply(const CommandReply& reply) override {
+    EXPECT_EQ(reply.status, CommandStatus::kDone);
+    ++answered_;
+  }
   void Add(int count) {
     for (int i = 0; i < count; ++i) {
       Command command;
       command.operations = operations_;
-      proposals_.Add(command, [this](const CommandReply& reply) {
-        EXPECT_EQ(reply.status, CommandStatus::kDone);
-        ++answered_;
-      });
+      proposals_.Add(command, *this);
     }
   }
   // Returns the number of commands proposed; 0 if no group is due.
@@ -26,15 +27,14 @@ class ProposalsTest : public testing::TestWithParam<bool> {
       return 0;
     }
     std::size_t count = 0;
-    proposals_.ProposeGroup([&](const std::string& bytes) {
-      const GroupHeader header = VisitGroup(bytes, [&count](const Command&) -> Result<void> {
-                                   ++count;
-                                   return {};
-                                 }).value();
-      groups_.push_back({.proposal = header.proposal, .outcomes = {}});
-      groups_.back().outcomes.resize(count);
-      return Proposals::Answered::kTaken;
-    });
+    const std::string bytes = proposals_.BuildGroup(false);
+    const GroupHeader header = VisitGroup(bytes, [&count](const Command&) -> Result<void> {
+                                 ++count;
+                                 return {};
+                               }).value();
+    groups_.push_back({.proposal = header.proposal, .outcomes = {}});
+    groups_.back().outcomes.resize(count);
+    proposals_.OnProposed(ProposalStatus::kAppended);
     return count;
   }
   void ApplyOldest() {
@@ -104,7 +104,8 @@ TEST_P(ProposalsTest, WaitsForTheExpectedBatchUntilBatchingStops) {
 
 TEST_P(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
   Add(2);
-  proposals_.ProposeGroup([](const std::string&) { return Proposals::Answered::kNotYet; });
+  proposals_.BuildGroup(false);
+  proposals_.OnProposed(ProposalStatus::kThrottled);
   EXPECT_EQ(answered_, 0);
   EXPECT_FALSE(proposals_.IsGroupDue());
   proposals_.NoteApplied();
@@ -125,9 +126,9 @@ TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   const auto add = [&](const std::string& operations) {
     Command command;
     command.operations = operations;
-    proposals.Add(command, [&](const CommandReply& reply) {
-      refused += reply.status == CommandStatus::kOverloaded ? 1 : 0;
-    });
+    proposals.Add(command, NewWaiter([&](const CommandReply& reply) {
+                    refused += reply.status == CommandStatus::kOverloaded ? 1 : 0;
+                  }));
   };
   for (int i = 0; i < 5; ++i) {
     add(large);
@@ -139,12 +140,11 @@ TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   EXPECT_EQ(refused, 2);
   std::string order;
   for (int i = 0; i < 4; ++i) {
-    proposals.ProposeGroup([&](const std::string& group) {
-      order += group.size() > 1'000 ? 'L' : 's';
-      return Proposals::Answered::kTaken;
-    });
+    order += proposals.BuildGroup(false).size() > 1'000 ? 'L' : 's';
+    proposals.OnProposed(ProposalStatus::kAppended);
   }
   EXPECT_EQ(order, "LsLL");
+  proposals.AbortPending();
 }
 
 TEST_P(ProposalsTest, LargeBatchDoesNotWait) {

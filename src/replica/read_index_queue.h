@@ -13,14 +13,14 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "base/clock.h"
 #include "raft/raft.h"
+#include "replica/driver_context.h"
 #include "replica/proposals.h"
 #include "replica/requests.h"
 
@@ -28,32 +28,19 @@ namespace firn {
 
 class ReadIndexQueue {
  public:
-  using Reply = std::function<void(CommandStatus)>;
-  struct Setup {
-    const Clock& clock;
-    NodeId node;
-    std::uint64_t boot = 0;
-    std::uint64_t timeout_ticks = 10;  // Timeout before a round is retried.
-    bool reuses_contexts = false;      // A planted defect.
-    bool gathers = false;              // AdaptiveBatcher's `first_waits` (proposals.h).
-  };
-  // This node's view of the leader.
-  struct LeaderInfo {
-    Term term;
-    NodeId leader;  // 0: unknown.
-  };
-
-  explicit ReadIndexQueue(const Setup& setup) : setup_(setup), batcher_(setup.gathers) {}
+  explicit ReadIndexQueue(const DriverContext& context) : context_(context) {}
   ~ReadIndexQueue();
   ReadIndexQueue(const ReadIndexQueue&) = delete;
   ReadIndexQueue& operator=(const ReadIndexQueue&) = delete;
 
-  void Add(Reply reply) { new_.push_back(std::move(reply)); }
+  void Add(ReadCallback reply) { new_.push_back(std::move(reply)); }
   // Replies immediately if a round is recent enough, otherwise after a new one.
-  void AddStale(std::uint64_t age_ms_max, LogIndex applied, const Reply& reply);
+  void AddStale(std::uint64_t age_ms_max, LogIndex applied, const ReadCallback& reply);
 
   // Answers once this index is applied here.
-  void AwaitIndex(LogIndex index, Reply reply);
+  void AwaitIndex(LogIndex index, ReadCallback reply) {
+    awaited_.emplace(index, Awaited{std::move(reply)});
+  }
 
   // See AdaptiveBatcher::Missing.
   std::size_t missing_from_batch() const { return round_ ? 0 : batcher_.Missing(new_.size(), 0); }
@@ -61,7 +48,7 @@ class ReadIndexQueue {
 
   // Returns the context to pass to Raft if a round is due. Contexts never repeat, so a reply cannot
   // confirm the wrong round (I-R7).
-  std::optional<std::string> StartRound(const LeaderInfo& leader_info);
+  std::optional<std::string> StartRound(Term term, NodeId leader);
   void Confirm(LogIndex index, std::string_view context);
   // Replies to the reads whose index is applied.
   void Answer(LogIndex applied);
@@ -71,14 +58,15 @@ class ReadIndexQueue {
  private:
   struct Round {
     std::string context;
-    LeaderInfo leader_info;
+    Term term;
+    NodeId leader;
     std::uint64_t ticks = 0;
     std::chrono::nanoseconds began{};
-    std::vector<Reply> replies;
+    std::vector<ReadCallback> replies;
   };
   struct Confirmed {
     LogIndex index;
-    std::vector<Reply> replies;
+    std::vector<ReadCallback> replies;
   };
   // The state at `index` includes every write that any node acknowledged before `at`.
   struct Known {
@@ -86,19 +74,18 @@ class ReadIndexQueue {
     std::chrono::nanoseconds at{};
   };
 
-  // Fails all reads with kUnknown when neither rounds nor applying make progress, as on a node that
-  // is unaware of its removal.
-  void GiveUp();
+  void FailAll(CommandStatus status);
 
-  const Setup setup_;
-  AdaptiveBatcher batcher_;
+  const DriverContext& context_;
+  const std::uint64_t timeout_ticks_ = context_.config.election_ticks;  // For one round.
+  AdaptiveBatcher batcher_{context_.config.gathers};
   std::uint64_t contexts_ = 0;
-  std::vector<Reply> new_;
+  std::vector<ReadCallback> new_;
   std::uint64_t new_ticks_ = 0;  // How long new_ has waited for a round.
   std::optional<Round> round_;
   std::deque<Confirmed> confirmed_;
   struct Awaited {
-    Reply reply;
+    ReadCallback reply;
     std::uint64_t ticks = 0;
   };
   std::multimap<LogIndex, Awaited> awaited_;

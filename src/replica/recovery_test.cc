@@ -19,7 +19,7 @@ class RecoveryTest : public testing::Test {
 
   CommandReply Submit(TestReplica& node, const Command& command) {
     std::optional<CommandReply> reply;
-    node.driver().Submit(command, false, [&](const CommandReply& came) { reply = came; });
+    node.Submit(command, false, [&](const CommandReply& came) { reply = came; });
     EXPECT_TRUE(world_.StepUntil([&] { return reply.has_value(); }));
     return reply.value_or(CommandReply());
   }

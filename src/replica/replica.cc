@@ -59,23 +59,16 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   setup.driver.seed = SplitMix64(seed);
   setup.driver.boot = SplitMix64(seed);
   std::unique_ptr<Replica> replica(new Replica(std::move(setup), std::move(parts)));
-  const DriverParts driver{
-      .node = replica->parts_,
-      .setup = replica->setup_.node,
-      .peers = *replica->setup_.peers,
-      .scheduler = *replica->setup_.node.environment.scheduler,
-      .wake = [own = replica.get()] { own->Wake(); },
-      .on_store = [own = replica.get()](const StateMachine& machine) { own->Show(machine); },
-  };
-  driver.on_store(*replica->parts_.machine);
-  FIRN_TRY_ASSIGN(replica->driver_, Driver::Start(replica->setup_.driver, driver));
+  const ReplicaSetup& own = replica->setup_;
+  replica->OnStoreChanged(*replica->parts_.machine);
+  FIRN_TRY_ASSIGN(replica->driver_,
+                  Driver::Start({own.driver, own.node, *own.peers, *replica}, replica->parts_));
   replica->Publish(std::nullopt);
   {
     const MutexLock lock(replica->mutex_);
     replica->has_ended_ = false;  // Only now is there a task for the destructor to wait for.
   }
-  replica->setup_.node.environment.scheduler->Submit(Lane::kReplica,
-                                                     [own = replica.get()] { own->Run(); });
+  own.node.environment.scheduler->Submit(Lane::kReplica, [self = replica.get()] { self->Run(); });
   return replica;
 }
 
@@ -100,15 +93,20 @@ void Replica::Wake() {
   }
 }
 
-bool Replica::Enqueue(Input input, Kind kind) {
+bool Replica::Enqueue(Input input) {
   bool sleeps = false;
   {
     MutexLock lock(mutex_);
     if (stopped_) {
       return false;
     }
+    // A command or read wakes the task only if it completes its batch.
+    std::size_t* missing = std::holds_alternative<QueuedCommand>(input)  ? &missing_.commands
+                           : std::holds_alternative<ReadCallback>(input) ? &missing_.reads
+                                                                         : nullptr;
+    const bool can_wait = missing != nullptr && *missing > 0 && --*missing > 0;
     inputs_.push_back(std::move(input));
-    sleeps = !IsWaitedFor(kind) && !std::exchange(woken_, true);
+    sleeps = !can_wait && !std::exchange(woken_, true);
   }
   if (sleeps) {
     changed_.NotifyOne();
@@ -116,40 +114,49 @@ bool Replica::Enqueue(Input input, Kind kind) {
   return true;
 }
 
-// Counts a request toward its batch. Returns true if the wakeup can wait for more.
-bool Replica::IsWaitedFor(Kind kind) {
-  std::size_t none = 0;
-  std::size_t& missing = kind == Kind::kCommand ? missing_.commands
-                         : kind == Kind::kRead  ? missing_.reads
-                                                : none;
-  missing -= missing > 0 ? 1 : 0;
-  return missing > 0;
+void Replica::Dispatch() {
+  {
+    MutexLock lock(mutex_);
+    woken_ = false;
+    missing_ = {};
+    received_bytes_ = 0;
+    std::swap(dispatching_, inputs_);
+  }
+  for (Input& input : dispatching_) {
+    if (const auto* queued = std::get_if<QueuedCommand>(&input)) {
+      driver_->Submit(queued->command, queued->route, *queued->waiter);
+    } else if (auto* read = std::get_if<ReadCallback>(&input)) {
+      driver_->Read(std::move(*read));
+    } else if (const auto* message = std::get_if<PeerInput>(&input)) {
+      driver_->Receive(message->from, message->kind, message->bytes);
+    } else {
+      std::get<Task>(input)();
+    }
+  }
+  dispatching_.clear();
 }
 
-void Replica::Submit(const Command& command, bool may_forward,
-                     const std::function<void(const CommandReply&)>& reply) {
-  const auto input = [command, may_forward, reply](Driver& driver) {
-    driver.Submit(command, may_forward, reply);
-  };
-  if (!Enqueue(input, Kind::kCommand)) {
-    reply({.status = CommandStatus::kStopped, .outcome = {}});
+void Replica::Submit(const Command& command, bool may_forward, CommandWaiter& waiter) {
+  const auto route = may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal;
+  if (!Enqueue(QueuedCommand{command, route, &waiter})) {
+    waiter.OnReply({.status = CommandStatus::kStopped});
   }
 }
 
-void Replica::Read(const std::function<void(CommandStatus)>& reply) {
+void Replica::Read(const ReadCallback& reply) {
   if (is_sole_member_) {
     reply(CommandStatus::kDone);
-  } else if (!Enqueue([reply](Driver& driver) { driver.Read(reply); }, Kind::kRead)) {
+  } else if (!Enqueue(reply)) {
     reply(CommandStatus::kStopped);
   }
 }
 
-void Replica::ReadStale(std::uint64_t age_ms_max, const std::function<void(CommandStatus)>& reply) {
-  const auto input = [this, age_ms_max, reply](Driver& driver) {
+void Replica::ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply) {
+  const auto input = [this, age_ms_max, reply] {
     if (age_ms_max == 0 && catch_up_ != CatchUp::kDone) {
       ReadWhileCatchingUp(reply);
     } else {
-      driver.ReadStale(age_ms_max, reply);
+      driver_->ReadStale(age_ms_max, reply);
     }
   };
   if (!Enqueue(input)) {
@@ -158,7 +165,7 @@ void Replica::ReadStale(std::uint64_t age_ms_max, const std::function<void(Comma
 }
 
 // Without a quorum a stale read is the only way to get at a member's data, so it has to work.
-void Replica::ReadWhileCatchingUp(const std::function<void(CommandStatus)>& reply) {
+void Replica::ReadWhileCatchingUp(const ReadCallback& reply) {
   const auto is_stranded = [this] {
     return driver_->state().leader == NodeId{} && driver_->applied() != LogIndex{};
   };
@@ -198,14 +205,13 @@ void Replica::ChangeMembership(const MembershipRequest& request,
     }
     reply(given);
   };
-  if (!Enqueue(
-          [request, published](Driver& driver) { driver.ChangeMembership(request, published); })) {
-    reply({.status = CommandStatus::kStopped, .node = request.node, .reason = {}});
+  if (!Enqueue([this, request, published] { driver_->ChangeMembership(request, published); })) {
+    reply({.status = CommandStatus::kStopped, .node = request.node});
   }
 }
 
 void Replica::TransferLeadership(NodeId to) {
-  Enqueue([to](Driver& driver) { driver.TransferLeadership(to); });
+  Enqueue([this, to] { driver_->TransferLeadership(to); });
 }
 
 void Replica::Receive(NodeId from, PeerMessageKind kind, std::string bytes) {
@@ -216,20 +222,18 @@ void Replica::Receive(NodeId from, PeerMessageKind kind, std::string bytes) {
     }
     received_bytes_ += bytes.size();
   }
-  Enqueue([from, kind, bytes = std::move(bytes)](Driver& driver) {
-    driver.Receive(from, kind, bytes);
-  });
+  Enqueue(PeerInput{from, kind, std::move(bytes)});
 }
 
 void Replica::PeerUnreachable(NodeId peer) {
-  Enqueue([peer](Driver& driver) { driver.PeerUnreachable(peer); });
+  Enqueue([this, peer] { driver_->PeerUnreachable(peer); });
 }
 
 void Replica::GiveUpWaiting() {
-  Enqueue([](Driver& driver) { driver.GiveUpWaiting(); });
+  Enqueue([this] { driver_->GiveUpWaiting(); });
 }
 
-void Replica::Show(const StateMachine& machine) {
+void Replica::OnStoreChanged(const StateMachine& machine) {
   {
     MutexLock lock(mutex_);
     engine_ = machine.shared_engine();
@@ -291,7 +295,13 @@ void Replica::Publish(std::optional<Error> failure) {
 void Replica::Run() {
   Result<void> ran = RunUntilStopped();
   Publish(ran ? std::nullopt : std::optional(ran.error()));
-  End();
+  {
+    MutexLock lock(mutex_);
+    stopped_ = true;
+    is_sole_member_ = false;
+  }
+  Dispatch();  // The driver's destructor replies to late requests.
+  driver_.reset();
   if (ran) {
     ran = CloseNode(setup_.node, parts_);
   }
@@ -303,33 +313,20 @@ void Replica::Run() {
   changed_.NotifyAll();
 }
 
-// Late inputs still go to the driver, whose destructor replies to them.
-void Replica::End() {
-  std::vector<Input> late;
-  {
-    MutexLock lock(mutex_);
-    stopped_ = true;
-    is_sole_member_ = false;
-    late = std::exchange(inputs_, {});
-  }
-  for (const Input& input : late) {
-    input(*driver_);
-  }
-  driver_.reset();
-}
-
 Result<void> Replica::RunUntilStopped() {
   const Clock& clock = setup_.node.environment.scheduler->clock();
-  reported_until_ = clock.Now();
-  nanoseconds tick_due = reported_until_ + setup_.tick;
-  std::vector<Input> inputs;
+  nanoseconds reported_until = clock.Now();  // Time reported to the driver.
+  nanoseconds tick_due = reported_until + setup_.tick;
   nanoseconds gathered_due = nanoseconds::max();
-  while (Await(std::min(tick_due, gathered_due), inputs)) {
-    for (const Input& input : inputs) {
-      input(*driver_);
+  while (Await(std::min(tick_due, gathered_due))) {
+    Dispatch();
+    if (const nanoseconds now = clock.Now(); now >= tick_due) {
+      const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until);
+      reported_until += elapsed;
+      FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
+      is_members_due_ = true;
+      tick_due = std::max(tick_due + setup_.tick, now);
     }
-    inputs.clear();
-    FIRN_TRY(TickWhenDue(tick_due));
     if (gathered_due <= clock.Now()) {
       driver_->StopBatching();
     }
@@ -345,34 +342,14 @@ Result<void> Replica::RunUntilStopped() {
   return {};
 }
 
-bool Replica::Await(nanoseconds due, std::vector<Input>& inputs) {
+bool Replica::Await(nanoseconds due) {
   Scheduler& scheduler = *setup_.node.environment.scheduler;
   MutexLock lock(mutex_);
   missing_ = inputs_.empty() ? driver_->missing() : Driver::Missing();
   const nanoseconds limit = std::max(due - scheduler.clock().Now(), nanoseconds(0));
   scheduler.WaitFor(mutex_, changed_, limit,
                     [this]() FIRN_REQUIRES(mutex_) { return stopping_ || woken_; });
-  if (stopping_) {
-    return false;
-  }
-  woken_ = false;
-  missing_ = {};
-  std::swap(inputs, inputs_);
-  received_bytes_ = 0;
-  return true;
-}
-
-Result<void> Replica::TickWhenDue(nanoseconds& tick_due) {
-  const nanoseconds now = setup_.node.environment.scheduler->clock().Now();
-  if (now < tick_due) {
-    return {};
-  }
-  const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - reported_until_);
-  reported_until_ += elapsed;
-  FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
-  is_members_due_ = true;
-  tick_due = std::max(tick_due + setup_.tick, now);
-  return {};
+  return !stopping_;
 }
 
 }  // namespace firn

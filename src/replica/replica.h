@@ -11,6 +11,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/mutex.h"
@@ -64,26 +66,28 @@ struct ReplicaStatus {
   std::optional<Error> failure;  // Why the node stopped.
 };
 
-class Replica {
+class Replica final : private DriverHost {
  public:
   // Opens and starts the node. No other replica may use its scheduler. Fails like OpenNode.
   static Result<std::unique_ptr<Replica>> Start(ReplicaSetup setup);
   // Fails pending requests. Blocks until any log write in flight has finished.
-  ~Replica();
+  ~Replica() override;
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
   // Callbacks run exactly once, on the node's task, and must be quick. The command's views must
   // stay valid until then. A follower forwards the command if `may_forward`, and otherwise replies
   // kNotLeader.
-  void Submit(const Command& command, bool may_forward,
-              const std::function<void(const CommandReply&)>& reply);
+  void Submit(const Command& command, bool may_forward, CommandWaiter& waiter);
+  void Submit(const Command& command, bool may_forward, CommandCallback reply) {
+    Submit(command, may_forward, NewWaiter(std::move(reply)));
+  }
   // kDone: the store holds every write that was acknowledged anywhere before the call. The only
   // member of a cluster replies at once, on the calling thread.
-  void Read(const std::function<void(CommandStatus)>& reply);
+  void Read(const ReadCallback& reply);
   // kDone: the store is at most `age_ms_max` stale. 0 accepts any age, but a member that has just
   // started catches up first, unless it has data and finds no leader.
-  void ReadStale(std::uint64_t age_ms_max, const std::function<void(CommandStatus)>& reply);
+  void ReadStale(std::uint64_t age_ms_max, const ReadCallback& reply);
   // Leader only. Replies once the change is applied and visible in Status.
   void ChangeMembership(const MembershipRequest& request,
                         const std::function<void(const MembershipReply&)>& reply);
@@ -112,37 +116,47 @@ class Replica {
   }
 
  private:
-  using Input = std::function<void(Driver&)>;
+  struct QueuedCommand {
+    Command command;
+    Driver::Route route;
+    CommandWaiter* waiter;
+  };
+  struct PeerInput {
+    NodeId from;
+    PeerMessageKind kind;
+    std::string bytes;
+  };
+  using Task = std::function<void()>;  // For rare requests.
+  using Input = std::variant<QueuedCommand, ReadCallback, PeerInput, Task>;
 
   Replica(ReplicaSetup setup, NodeParts parts)
       : setup_(std::move(setup)), parts_(std::move(parts)) {}
 
-  // Wakes the task to check for input and results. Thread-safe.
-  void Wake() FIRN_EXCLUDES(mutex_);
-  enum class Kind : std::uint8_t { kCommand, kRead, kOther };
+  // DriverHost.
+  void Wake() override FIRN_EXCLUDES(mutex_);
+  void OnStoreChanged(const StateMachine& machine) override FIRN_EXCLUDES(mutex_);
+
   // False once the node has stopped.
-  bool Enqueue(Input input, Kind kind = Kind::kOther) FIRN_EXCLUDES(mutex_);
-  bool IsWaitedFor(Kind kind) FIRN_REQUIRES(mutex_);
+  bool Enqueue(Input input) FIRN_EXCLUDES(mutex_);
+  // Hands the queued inputs to the driver.
+  void Dispatch() FIRN_EXCLUDES(mutex_);
   void Run();
   Result<void> RunUntilStopped() FIRN_EXCLUDES(mutex_);
   // Waits for input, the deadline or shutdown. Returns false on shutdown.
-  bool Await(std::chrono::nanoseconds due, std::vector<Input>& inputs) FIRN_EXCLUDES(mutex_);
-  Result<void> TickWhenDue(std::chrono::nanoseconds& tick_due);
+  bool Await(std::chrono::nanoseconds due) FIRN_EXCLUDES(mutex_);
   void CheckCatchUp();
-  void ReadWhileCatchingUp(const std::function<void(CommandStatus)>& reply);
-  void End();
+  void ReadWhileCatchingUp(const ReadCallback& reply);
   void Publish(std::optional<Error> failure) FIRN_EXCLUDES(mutex_);
-  void Show(const StateMachine& machine) FIRN_EXCLUDES(mutex_);
 
   const ReplicaSetup setup_;
   NodeParts parts_;
   // Used only by the task.
   std::unique_ptr<Driver> driver_;
+  std::vector<Input> dispatching_;
   bool is_members_due_ = true;
   enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
   CatchUp catch_up_ = CatchUp::kBehind;
-  bool has_awaited_leader_ = false;             // A read has timed out while catching up.
-  std::chrono::nanoseconds reported_until_{0};  // Time reported to the driver.
+  bool has_awaited_leader_ = false;  // A read has timed out while catching up.
 
   mutable Mutex mutex_;
   ConditionVariable changed_;
@@ -155,7 +169,7 @@ class Replica {
   std::size_t received_bytes_ FIRN_GUARDED_BY(mutex_) = 0;  // Peer messages in inputs_.
   ReplicaStatus status_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<Engine> engine_ FIRN_GUARDED_BY(mutex_);
-  Membership membership_ FIRN_GUARDED_BY(mutex_);  // As of the last Show.
+  Membership membership_ FIRN_GUARDED_BY(mutex_);  // As of the last OnStoreChanged.
   etcd::StoreState etcd_ FIRN_GUARDED_BY(mutex_);
   // Whatever any client has seen was applied here first, so reads need no read index. Cleared
   // before a second member receives anything.

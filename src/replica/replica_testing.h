@@ -26,7 +26,7 @@ inline constexpr std::uint64_t kTickMs = 50;
 inline constexpr std::chrono::milliseconds kStep{10};  // Simulated time per step.
 
 // A node whose disk survives restarts.
-class TestReplica {
+class TestReplica : private DriverHost {
  public:
   struct Setup {
     NodeId id;
@@ -59,6 +59,10 @@ class TestReplica {
 
   bool is_up() const { return driver_ != nullptr; }
   Driver& driver() { return *driver_; }
+  void Submit(const Command& command, bool may_forward, CommandCallback reply) {
+    driver_->Submit(command, may_forward ? Driver::Route::kForwardable : Driver::Route::kLocal,
+                    NewWaiter(std::move(reply)));
+  }
   StateMachine& machine() { return *parts_->machine; }
   static Member MemberOf(NodeId id) {
     const std::string name = "node" + std::to_string(id.value);
@@ -122,17 +126,8 @@ class TestReplica {
     config.audit_history_interval = 16;
     config.audit_rows_interval = 64;
     config.boot = (setup_.id.value << 48) + (boots_ << 32);
-    const auto on_store = [this, shown = parts_->machine->shared_engine().get()](
-                              const StateMachine& machine) mutable {
-      Engine* now = machine.shared_engine().get();
-      installs_ += std::exchange(shown, now) != now ? 1 : 0;
-    };
-    FIRN_TRY_ASSIGN(driver_, Driver::Start(config, {.node = *parts_,
-                                                    .setup = node_setup_,
-                                                    .peers = peers_,
-                                                    .scheduler = *scheduler_,
-                                                    .wake = [] {},
-                                                    .on_store = on_store}));
+    engine_ = &machine().engine();
+    FIRN_TRY_ASSIGN(driver_, Driver::Start({config, node_setup_, peers_, *this}, *parts_));
     return {};
   }
   // Snapshots installed, across restarts.
@@ -144,6 +139,11 @@ class TestReplica {
   }
 
  private:
+  void Wake() override {}
+  void OnStoreChanged(const StateMachine& changed) override {
+    installs_ += std::exchange(engine_, &changed.engine()) != &changed.engine() ? 1 : 0;
+  }
+
   void StopAs(std::shared_ptr<MemoryFileSystem> after) {
     durable_last();
     Stop();
@@ -173,6 +173,7 @@ class TestReplica {
   std::uint64_t boots_ = 0;
   Term promised_;
   std::uint64_t installs_ = 0;
+  const Engine* engine_ = nullptr;
   LogIndex durable_last_;
   std::shared_ptr<MemoryFileSystem> memory_;
   std::shared_ptr<FaultyFileSystem> files_;

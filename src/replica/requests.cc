@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replica/requests.h"
 
+#include <memory>
+#include <utility>
+
 namespace firn {
 
 std::string_view Name(CommandStatus status) {
@@ -17,19 +20,19 @@ std::string_view Name(CommandStatus status) {
   return "?";
 }
 
-std::optional<CommandStatus> CommandStatusOf(std::uint8_t number) {
-  const auto status = static_cast<CommandStatus>(number);
-  switch (status) {
-    case CommandStatus::kDone:
-    case CommandStatus::kNotLeader:
-    case CommandStatus::kOverloaded:
-    case CommandStatus::kUnknown:
-    case CommandStatus::kStopped:
-    case CommandStatus::kTooStale:
-    case CommandStatus::kRefused:
-    case CommandStatus::kFull: return status;
-  }
-  return std::nullopt;
+Error MalformedMessage(std::string_view what, std::string_view bytes) {
+  return {ErrorCode::kCorruption,
+          "malformed " + std::string(what) + " (" + std::to_string(bytes.size()) + " bytes)"};
+}
+
+CommandWaiter& NewWaiter(CommandCallback callback) {
+  struct Waiter final : CommandWaiter {
+    void OnReply(const CommandReply& reply) override { std::unique_ptr<Waiter>(this)->run(reply); }
+    CommandCallback run;
+  };
+  auto waiter = std::make_unique<Waiter>();
+  waiter->run = std::move(callback);
+  return *waiter.release();
 }
 
 }  // namespace firn

@@ -3,8 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -49,15 +49,26 @@ enum class CommandStatus : std::uint8_t {
 
 // "not leader"
 std::string_view Name(CommandStatus status);
-// Returns nothing for an unknown number.
-std::optional<CommandStatus> CommandStatusOf(std::uint8_t number);
 
 struct CommandReply {
   CommandStatus status = CommandStatus::kStopped;
-  Outcome outcome;
+  Outcome outcome{};
 
   friend bool operator==(const CommandReply&, const CommandReply&) = default;
 };
+
+// Receives the reply to a command, exactly once.
+class CommandWaiter {
+ public:
+  virtual ~CommandWaiter() = default;
+  virtual void OnReply(const CommandReply& reply) = 0;
+};
+
+using CommandCallback = std::function<void(const CommandReply&)>;
+using ReadCallback = std::function<void(CommandStatus)>;
+
+// Returns a waiter that runs the callback and then deletes itself.
+CommandWaiter& NewWaiter(CommandCallback callback);
 
 struct MembershipRequest {
   enum class Kind : std::uint8_t {
@@ -74,8 +85,8 @@ struct MembershipRequest {
 
 struct MembershipReply {
   CommandStatus status = CommandStatus::kStopped;
-  NodeId node;         // kDone: the affected node.
-  std::string reason;  // kRefused: why, and what to do.
+  NodeId node{};         // kDone: the affected node.
+  std::string reason{};  // kRefused: why, and what to do.
 };
 
 // --- Peer messages.
@@ -98,6 +109,8 @@ struct PeerMessage {
   NodeId to;
   std::string bytes;
 };
+
+Error MalformedMessage(std::string_view what, std::string_view bytes);
 
 // Called only on the node's task. Must not block.
 class PeerSender {

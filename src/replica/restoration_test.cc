@@ -76,8 +76,8 @@ class RestorationTest : public testing::Test {
 TEST_F(RestorationTest, PreservesValuesRevisionsAndSessionsInANewCluster) {
   TestReplica& leader = *world_.Leader();
   std::optional<CommandReply> opened;
-  leader.driver().Submit({.kind = Command::Kind::kOpenSession}, false,
-                         [&](const CommandReply& reply) { opened = reply; });
+  leader.Submit({.kind = Command::Kind::kOpenSession}, false,
+                [&](const CommandReply& reply) { opened = reply; });
   ASSERT_TRUE(world_.StepUntil([&] { return opened.has_value(); }));
   const std::string binary("k\0\xff\n", 4);
   const std::uint64_t first = Put(binary, std::string("\0\x80", 2));

@@ -448,24 +448,23 @@ TEST(Forwarding, DelayedDuplicateNeverReportsAnAcceptedCommandAsRejected) {
   std::string operations;
   EncodePut(operations, "k", "v");
   SentMessages to_leader;
-  Forwarder follower({.peers = to_leader, .boot = 1});
-  follower.Send({.operations = operations}, Term{2}, NodeId{2}, [](const CommandReply&) {});
+  Forwarder follower(to_leader, 1, Term{});
+  follower.Send({.operations = operations}, Term{2}, NodeId{2},
+                NewWaiter([](const CommandReply&) {}));
   const std::string copy = to_leader.messages.front().bytes;
 
   SentMessages answers;
-  const auto take = [](const Command&, const Forwarder::Reply&) {};
-  const auto never = [](const Command&, const Forwarder::Reply&) { FAIL(); };
-  Forwarder leader({.peers = answers, .boot = 2, .born = Term{1}});
-  leader.Receive({1}, copy, Term{2}, take);
-  leader.Receive({1}, copy, Term{}, never);
-  leader.Receive({1}, copy, Term{3}, never);
+  Forwarder leader(answers, 2, Term{1});
+  EXPECT_TRUE(leader.Receive({1}, copy, Term{2}));
+  EXPECT_FALSE(leader.Receive({1}, copy, Term{}));
+  EXPECT_FALSE(leader.Receive({1}, copy, Term{3}));
   EXPECT_EQ(answers.LastStatus(), std::nullopt) << "the first copy is answered when it ends";
 
-  Forwarder reborn({.peers = answers, .boot = 3, .born = Term{2}});
-  reborn.Receive({1}, copy, Term{}, never);
+  Forwarder reborn(answers, 3, Term{2});
+  EXPECT_FALSE(reborn.Receive({1}, copy, Term{}));
   EXPECT_EQ(answers.LastStatus(), CommandStatus::kUnknown) << "an earlier life may have taken it";
-  Forwarder other({.peers = answers, .boot = 4, .born = Term{1}});
-  other.Receive({1}, copy, Term{}, never);
+  Forwarder other(answers, 4, Term{1});
+  EXPECT_FALSE(other.Receive({1}, copy, Term{}));
   EXPECT_EQ(answers.LastStatus(), CommandStatus::kNotLeader);
 }
 

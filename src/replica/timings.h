@@ -2,9 +2,10 @@
 // Latency and batch size histograms for a node's write path. Thread-safe.
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <cstdint>
 
-#include "base/clock.h"
 #include "base/counters.h"
 
 namespace firn {
@@ -17,31 +18,14 @@ inline constexpr std::array<std::uint64_t, 20> kMicroseconds = {
 inline constexpr std::array<std::uint64_t, 12> kGroupSizes = {1,  2,   4,   8,   16,   32,
                                                               64, 128, 256, 512, 1024, 4096};
 
+inline void AddLatency(Histogram& histogram, std::chrono::nanoseconds latency) {
+  histogram.Add(static_cast<std::uint64_t>(latency / std::chrono::microseconds(1)));
+}
+
 struct ReplicaTimings {
   Histogram log_writes{kMicroseconds};  // Until the configured durability is reached.
   Histogram applies{kMicroseconds};     // Per entry.
   Histogram groups{kGroupSizes};        // Commands per entry.
-};
-
-// Records its lifetime in `histogram`, unless that is null.
-class Stopwatch {
- public:
-  Stopwatch(const Clock& clock, Histogram* histogram)
-      : clock_(clock), histogram_(histogram), begun_(clock.Now()) {}
-  ~Stopwatch() {
-    if (histogram_ != nullptr) {
-      const auto passed =
-          std::chrono::duration_cast<std::chrono::microseconds>(clock_.Now() - begun_);
-      histogram_->Add(static_cast<std::uint64_t>(passed.count()));
-    }
-  }
-  Stopwatch(const Stopwatch&) = delete;
-  Stopwatch& operator=(const Stopwatch&) = delete;
-
- private:
-  const Clock& clock_;
-  Histogram* const histogram_;
-  const std::chrono::nanoseconds begun_;
 };
 
 }  // namespace firn

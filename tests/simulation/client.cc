@@ -221,8 +221,8 @@ void SimulatedClient::SendCommand(TestReplica& node, const TaskPtr& task) {
   task->command.condition.key = task->condition_key;
   task->command.condition.value = task->condition_value;
   task->command.author = AuthorAt(node, user_);
-  node.driver().Submit(task->command, !random_.OneIn(5),
-                       [this, task](const CommandReply& reply) { TakeReply(task, reply); });
+  node.Submit(task->command, !random_.OneIn(5),
+              [this, task](const CommandReply& reply) { TakeReply(task, reply); });
 }
 
 void SimulatedClient::TakeReply(const TaskPtr& task, const CommandReply& reply) {

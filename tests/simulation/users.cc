@@ -85,11 +85,10 @@ void Users::Administer() {
 void Users::RaiseLevel(TestReplica& node) {
   const auto operations = std::make_shared<const std::string>(EncodeClusterLevel(kClusterLevel));
   is_changing_ = true;
-  node.driver().Submit({.operations = *operations}, true,
-                       [this, operations](const CommandReply& reply) {
-                         is_changing_ = false;
-                         is_raised_ = reply.status == CommandStatus::kDone;
-                       });
+  node.Submit({.operations = *operations}, true, [this, operations](const CommandReply& reply) {
+    is_changing_ = false;
+    is_raised_ = reply.status == CommandStatus::kDone;
+  });
 }
 
 void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
@@ -97,15 +96,15 @@ void Users::Change(TestReplica& node, const etcd::ChangeAuth& change) {
   const auto command = std::make_shared<const std::string>(
       etcd::Encode(change, node.machine().state().etcd.auth_revision));
   is_changing_ = true;
-  node.driver().Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
-                       [this, command, change](const CommandReply& reply) {
-                         is_changing_ = false;
-                         if (reply.status == CommandStatus::kDone &&
-                             etcd::DecodeResult(reply.outcome.details).value().refusal !=
-                                 etcd::TxnError::kAuthChanged) {
-                           NoteChanged(change);
-                         }
-                       });
+  node.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+              [this, command, change](const CommandReply& reply) {
+                is_changing_ = false;
+                if (reply.status == CommandStatus::kDone &&
+                    etcd::DecodeResult(reply.outcome.details).value().refusal !=
+                        etcd::TxnError::kAuthChanged) {
+                  NoteChanged(change);
+                }
+              });
 }
 
 // Any other rejection means that an earlier attempt succeeded.
@@ -124,16 +123,16 @@ void Users::Write() {
   EncodePut(*operations, kKey, std::to_string(++values_));
   const std::size_t revocation = revocation_;
   is_writing_ = true;
-  node->driver().Submit({.operations = *operations, .author = AuthorAt(*node, kUser)}, true,
-                        [=, this](const CommandReply& reply) {
-                          static_cast<void>(operations);
-                          is_writing_ = false;
-                          const bool is_applied = reply.status == CommandStatus::kDone &&
-                                                  reply.outcome.code == Outcome::Code::kApplied;
-                          if (is_applied && revocation != 0 && revocation == revocation_) {
-                            violation_("a user wrote after his role had been revoked");
-                          }
-                        });
+  node->Submit({.operations = *operations, .author = AuthorAt(*node, kUser)}, true,
+               [=, this](const CommandReply& reply) {
+                 static_cast<void>(operations);
+                 is_writing_ = false;
+                 const bool is_applied = reply.status == CommandStatus::kDone &&
+                                         reply.outcome.code == Outcome::Code::kApplied;
+                 if (is_applied && revocation != 0 && revocation == revocation_) {
+                   violation_("a user wrote after his role had been revoked");
+                 }
+               });
 }
 
 }  // namespace firn::simulation

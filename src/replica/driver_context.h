@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the driver shares with its components: configuration, dependencies and background jobs.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "base/mutex.h"
+#include "base/planted_defect.h"
+#include "env/scheduler.h"
+#include "replica/node_directory.h"
+#include "replica/requests.h"
+#include "replica/timings.h"
+
+namespace firn {
+
+struct DriverConfig {
+  NodeId id{};
+  std::uint64_t seed = 0;
+  // Random per run, so that proposal ids, read contexts and checkpoint ids never repeat.
+  std::uint64_t boot = 0;
+  std::uint64_t election_ticks = 10;
+  std::uint64_t group_bytes_max = std::uint64_t{1} << 20;
+  std::uint64_t waiting_bytes_max = std::uint64_t{32} << 20;  // Limit on queued commands.
+  std::uint64_t log_bytes_kept = std::uint64_t{64} << 20;     // Retained for peers to catch up.
+  // A follower drops appends while more committed bytes than this wait to be applied.
+  std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
+  // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
+  bool gathers = false;
+  std::uint64_t disk_timeout_ticks = 600;        // A write that takes longer stops the node.
+  std::uint64_t audit_history_interval = 1'024;  // Entries between checksum comparisons.
+  std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
+  ReplicaTimings* timings = nullptr;                           // Optional. Must outlive the driver.
+  PlantedDefect defect = PlantedDefect::kNone;                 // For tests only.
+};
+
+// The driver's owner: a Replica, or a simulated node in tests.
+class DriverHost {
+ public:
+  virtual ~DriverHost() = default;
+  // Requests a Driver::Turn. Called on any thread; must be quick and not call back.
+  virtual void Wake() = 0;
+  // Called when the store is replaced or the etcd state, membership or cluster level changes,
+  // before any reply that depends on it.
+  virtual void OnStoreChanged(const StateMachine& machine) = 0;
+};
+
+// The references must outlive the driver.
+struct DriverContext {
+  DriverConfig config;
+  const NodeSetup& node;
+  PeerSender& peers;
+  DriverHost& host;
+  FileSystem& files = *node.environment.files;
+  Scheduler& scheduler = *node.environment.scheduler;
+
+  // Runs after the transfer jobs already queued. If it fails, a restart cleans up.
+  void RemoveInBackground(const std::string& path) const {
+    scheduler.Submit(Lane::kTransfer,
+                     [this, path] { static_cast<void>(RemoveFolder(files, path)); });
+  }
+};
+
+// Runs one background job at a time, and wakes the driver to collect the result. The destructor
+// waits for a running job, so the job may use anything that outlives the task. Not thread-safe.
+template <typename T>
+class LaneTask {
+ public:
+  LaneTask(const DriverContext& context, Lane lane) : context_(context), lane_(lane) {}
+  ~LaneTask() { Await(); }
+  LaneTask(const LaneTask&) = delete;
+  LaneTask& operator=(const LaneTask&) = delete;
+
+  bool is_in_flight() const { return is_in_flight_; }
+
+  void Start(std::function<T()> work) {
+    FIRN_CHECK(!is_in_flight_);
+    is_in_flight_ = true;
+    context_.scheduler.Submit(
+        lane_, [&host = context_.host, box = box_, work = std::move(work)]() mutable {
+          T result = work();
+          work = nullptr;  // Release its captures before the owner sees the result.
+          MutexLock lock(box->mutex);
+          box->result = std::move(result);
+          box->changed.NotifyAll();
+          host.Wake();  // Under the mutex, or the owner might already be destroyed.
+        });
+  }
+
+  // Returns the result once, after the job has finished.
+  std::optional<T> Take() {
+    if (!is_in_flight_) {
+      return std::nullopt;
+    }
+    MutexLock lock(box_->mutex);
+    std::optional<T> result = std::exchange(box_->result, std::nullopt);
+    is_in_flight_ = !result.has_value();
+    return result;
+  }
+
+  // Blocks until the job has finished, without taking its result.
+  void Await() {
+    if (!is_in_flight_) {
+      return;
+    }
+    MutexLock lock(box_->mutex);
+    context_.scheduler.Wait(box_->mutex, box_->changed, [this]() FIRN_REQUIRES(box_->mutex) {
+      return box_->result.has_value();
+    });
+  }
+
+ private:
+  struct Box {
+    Mutex mutex;
+    ConditionVariable changed;
+    std::optional<T> result FIRN_GUARDED_BY(mutex);
+  };
+
+  const DriverContext& context_;
+  const Lane lane_;
+  const std::shared_ptr<Box> box_ = std::make_shared<Box>();
+  bool is_in_flight_ = false;
+};
+
+}  // namespace firn
