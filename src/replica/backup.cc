@@ -47,7 +47,11 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
   source->head_.index = state.index.value;
   source->head_.term = state.term.value;
   source->head_.revision = FirstRevisionAfter(state) - 1;
-  FIRN_TRY(source->List());
+  FIRN_TRY_ASSIGN(source->listing_, ListFiles(*source->files_, path));
+  source->head_.files = source->listing_.size();
+  for (const ListedFile& file : source->listing_) {
+    source->head_.bytes += file.size;
+  }
   return source;
 }
 
@@ -57,42 +61,24 @@ BackupSource::~BackupSource() {
   static_cast<void>(RemoveFolder(*files_, path_));
 }
 
-Result<void> BackupSource::List() {
-  FIRN_TRY_ASSIGN(const std::vector<std::string> names, files_->List(path_));
-  for (const std::string& name : names) {
-    FIRN_TRY_ASSIGN(const auto file, files_->OpenReadable(JoinPath(path_, name)));
-    FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
-    listing_.push_back({.name = name, .size = size});
-    head_.bytes += size;
-  }
-  head_.files = listing_.size();
-  return {};
-}
-
 Result<std::string> BackupSource::Next() {
   if (!std::exchange(has_begun_, true)) {
     return writer_.Head(head_);
   }
-  if (at_ == listing_.size()) {
-    return std::exchange(has_ended_, true) ? std::string() : writer_.End();
-  }
-  const Listed& file = listing_[at_];
-  FIRN_TRY_ASSIGN(std::string bytes, file_ == nullptr ? BeginFile(file) : ReadOn(file));
-  if (offset_ == file.size) {
+  if (file_ != nullptr && offset_ == listing_[at_].size) {
     file_.reset();
     offset_ = 0;
     ++at_;
   }
-  return bytes;
-}
-
-Result<std::string> BackupSource::BeginFile(const Listed& file) {
-  FIRN_TRY(CheckTable(*files_, path_, file.name));
-  FIRN_TRY_ASSIGN(file_, files_->OpenReadable(JoinPath(path_, file.name)));
-  return writer_.File(file.name, file.size);
-}
-
-Result<std::string> BackupSource::ReadOn(const Listed& file) {
+  if (at_ == listing_.size()) {
+    return std::exchange(has_ended_, true) ? std::string() : writer_.End();
+  }
+  const ListedFile& file = listing_[at_];
+  if (file_ == nullptr) {
+    FIRN_TRY(CheckTable(*files_, path_, file.name));
+    FIRN_TRY_ASSIGN(file_, files_->OpenReadable(JoinPath(path_, file.name)));
+    return writer_.File(file.name, file.size);
+  }
   const std::uint64_t length = std::min<std::uint64_t>(file.size - offset_, kBackupPartBytesMax);
   FIRN_TRY_ASSIGN(const std::string bytes, ReadPart(*file_, offset_, length));
   if (bytes.size() != length) {
@@ -134,12 +120,7 @@ Result<void> Restoration::OnFileEnd() {
 Result<Identity> Restoration::Finish() {
   FIRN_TRY(reader_.End());
   FIRN_TRY(to_.environment.files->SyncDirectory(made_->store()));
-  FIRN_TRY_ASSIGN(const NodeId node, CheckStore());
-  return made_->Found(node);
-}
-
-Result<NodeId> Restoration::CheckStore() const {
-  FIRN_TRY_ASSIGN(const std::unique_ptr<StateMachine> machine, OpenStore(to_, kFirstStore));
+  FIRN_TRY_ASSIGN(std::unique_ptr<StateMachine> machine, OpenStore(to_, kFirstStore));
   FIRN_TRY(machine->engine().CheckInvariants());
   const ReplicaState state = machine->state();
   if (state.index.value != reader_.head()->index || state.term.value != reader_.head()->term) {
@@ -148,7 +129,8 @@ Result<NodeId> Restoration::CheckStore() const {
                                              std::to_string(reader_.head()->index)};
   }
   FIRN_TRY(machine->engine().Close());
-  return state.largest_node.Next();
+  machine.reset();
+  return made_->Found(state.largest_node.Next());
 }
 
 }  // namespace firn

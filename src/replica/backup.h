@@ -13,6 +13,7 @@
 #include "db/engine.h"
 #include "firn/result.h"
 #include "replica/backup/backup_format.h"
+#include "replica/checkpoint_source.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/recovery.h"
@@ -41,22 +42,13 @@ class BackupSource {
   Result<std::string> Next();
 
  private:
-  struct Listed {
-    std::string name;
-    std::uint64_t size = 0;
-  };
-
   BackupSource(std::shared_ptr<FileSystem> files, std::string path)
       : files_(std::move(files)), path_(std::move(path)) {}
-
-  Result<void> List();
-  Result<std::string> BeginFile(const Listed& file);
-  Result<std::string> ReadOn(const Listed& file);
 
   const std::shared_ptr<FileSystem> files_;
   const std::string path_;  // The checkpoint's directory.
   BackupHead head_;
-  std::vector<Listed> listing_;
+  std::vector<ListedFile> listing_;
   BackupWriter writer_;
   bool has_begun_ = false;
   bool has_ended_ = false;
@@ -94,8 +86,6 @@ class Restoration final : private BackupReader::Visitor {
   Result<void> OnFile(const std::string& name, std::uint64_t size) override;
   Result<void> OnPart(std::string_view bytes) override;
   Result<void> OnFileEnd() override;
-  // Opens the store and returns a node id that has never been used.
-  Result<NodeId> CheckStore() const;
 
   const NodeSetup to_;
   BackupReader reader_;

@@ -125,10 +125,17 @@ void GroupBuilder::Add(const Command& command) {
   PutVarint(bytes_, command.tag.sequence);
   if (command.kind == Command::Kind::kWrite) {
     PutCondition(bytes_, command.condition);
-    PutString(bytes_, command.operations);
-  } else if (command.kind == Command::Kind::kEtcd) {
+  }
+  if (command.kind == Command::Kind::kWrite || command.kind == Command::Kind::kEtcd) {
     PutString(bytes_, command.operations);
   }
+}
+
+Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& commands) {
+  return VisitGroup(bytes, [&commands](const Command& command) {
+    commands.push_back(command);
+    return Result<void>();
+  });
 }
 
 Result<GroupHeader> VisitGroup(std::string_view bytes,

@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "firn/result.h"
 
@@ -94,6 +95,10 @@ class GroupBuilder {
  private:
   std::string bytes_;
 };
+
+// Appends the commands of a group; their views point into `bytes`. kCorruption if the group is
+// malformed, kUnsupported if a newer version wrote it.
+Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& commands);
 
 // Visits the commands of a group in order; views point into `bytes`. Stops at the visitor's first
 // error. kCorruption if the group is malformed, kUnsupported if a newer version wrote it.

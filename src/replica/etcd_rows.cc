@@ -103,9 +103,7 @@ Result<std::optional<etcd::RowStore::Row>> EtcdRows::Get(std::string_view name) 
                          : std::nullopt;
   }
   FIRN_TRY_ASSIGN(TracedRead read, engine_.Get(name, {}));
-  return read.value
-             ? std::optional(Row{.value = *std::move(read.value), .sequence = read.sequence.value})
-             : std::nullopt;
+  return RowOf(std::move(read));
 }
 
 // Iterates over stored rows and pending writes together. A pending write shadows a stored row.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/coding.h"
@@ -34,18 +35,12 @@ ForwardId TakeId(Decoder& in) {
 }
 
 Result<Command> OnlyCommand(std::string_view group) {
-  std::optional<Command> only;
-  std::size_t count = 0;
-  FIRN_TRY(VisitGroup(group, [&](const Command& command) -> Result<void> {
-    only = command;
-    ++count;
-    return {};
-  }));
-  if (count != 1) {
-    return Error{ErrorCode::kCorruption,
-                 "forwarded: " + std::to_string(count) + " commands instead of one"};
+  std::vector<Command> commands;
+  FIRN_TRY(DecodeGroup(group, commands));
+  if (commands.size() != 1) {
+    return MalformedMessage("forwarded command", group);
   }
-  return *only;
+  return commands.front();
 }
 
 }  // namespace
@@ -63,7 +58,7 @@ Result<ForwardedCommand> DecodeForwardedCommand(std::string_view bytes) {
   ForwardedCommand forwarded{
       .id = TakeId(in), .term = {in.Varint()}, .group = std::string(in.rest())};
   if (!in.ok()) {
-    return Error{ErrorCode::kCorruption, "forwarded: shorter than its fields"};
+    return MalformedMessage("forwarded command", bytes);
   }
   FIRN_TRY(OnlyCommand(forwarded.group));
   return forwarded;

@@ -10,10 +10,6 @@ namespace {
 
 using CheckedChange = std::variant<MembershipChange, MembershipReply>;
 
-bool Has(const std::vector<NodeId>& ids, NodeId id) {
-  return std::ranges::find(ids, id) != ids.end();
-}
-
 MembershipReply Refuse(NodeId node, std::string reason) {
   return {.status = CommandStatus::kRefused, .node = node, .reason = std::move(reason)};
 }
@@ -21,7 +17,7 @@ MembershipReply Refuse(NodeId node, std::string reason) {
 // Adding an existing member is a no-op for Raft, and the context carries its new addresses to every
 // node.
 MembershipChange Readdress(NodeId node, const Member& member, const Membership& membership) {
-  const bool is_voter = Has(membership.voters, node);
+  const bool is_voter = membership.HasVoter(node);
   return {
       .steps = {{is_voter ? MembershipChange::Kind::kAddVoter : MembershipChange::Kind::kAddLearner,
                  node}},
@@ -98,14 +94,14 @@ CheckedChange CheckReplacement(NodeId node, NodeId old, const ClusterView& view)
 
 CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView& view) {
   const NodeId node = request.node;
-  if (Has(view.state.membership.voters, node)) {
+  if (view.state.membership.HasVoter(node)) {
     if (view.state.membership.HasMember(request.replaces)) {
       return Refuse(node, NodeLabel(node) + " is a voter already: remove " +
                               NodeLabel(request.replaces) + " instead");
     }
     return MembershipReply{.status = CommandStatus::kDone, .node = node};
   }
-  if (!Has(view.state.membership.learners, node)) {
+  if (!view.state.membership.HasMember(node)) {
     return Refuse(node, NodeLabel(node) + " is no member");
   }
   // Raft counts a node as active as soon as it is added.
@@ -138,8 +134,8 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
 CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& view) {
   const NodeId node = request.node;
   const Membership& membership = view.state.membership;
-  const bool is_voter = Has(membership.voters, node);
-  if (!is_voter && !Has(membership.learners, node)) {
+  const bool is_voter = membership.HasVoter(node);
+  if (!membership.HasMember(node)) {
     return Refuse(node, NodeLabel(node) + " is no member");
   }
   if (is_voter && membership.voters.size() == 1) {

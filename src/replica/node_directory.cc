@@ -139,10 +139,8 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
   FIRN_TRY(files.CreateDirectory(LogPath(setup)));
   RaftLogSetup log = LogSetupOf(setup, state);
   log.create = true;
-  FIRN_TRY_ASSIGN(const auto made, RaftLog::Open(std::move(log)));
-  FIRN_TRY_ASSIGN(
-      const auto vote_file,
-      VoteFile::Create(files, LogPath(setup), {.term = {}, .vote = {}, .store = kFirstStore}));
+  FIRN_TRY(RaftLog::Open(std::move(log)));
+  FIRN_TRY(VoteFile::Create(files, LogPath(setup), {.term = {}, .vote = {}, .store = kFirstStore}));
   return WriteIdentity(files, setup.directory, identity);
 }
 
@@ -160,11 +158,8 @@ bool IsLoneVoter(const NodeParts& parts) {
 // I-R20. After a reboot there is no way to tell whether unsynced entries were lost.
 Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
   FIRN_TRY_ASSIGN(const auto marked, ReadUnsyncedMarks(*setup.environment.files, setup.directory));
-  const auto other =
-      std::find_if(marked.begin(), marked.end(), [&setup](const std::string& boot_id) {
-        return setup.boot_id.empty() || boot_id != setup.boot_id;
-      });
-  if (other == marked.end()) {
+  if (std::ranges::all_of(
+          marked, [&](const std::string& id) { return !id.empty() && id == setup.boot_id; })) {
     return {};
   }
   if (!IsLoneVoter(parts)) {
@@ -184,7 +179,7 @@ Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
 // Records this run's durability for the next start.
 Result<void> MarkDurability(const NodeSetup& setup) {
   if (setup.durability == Durability::kDisk) {
-    return RemoveUnsyncedMarks(*setup.environment.files, setup.directory);
+    return MarkUnsynced(*setup.environment.files, setup.directory, {});
   }
   if (setup.boot_id.empty()) {
     return Error{ErrorCode::kUnsupported,
@@ -260,8 +255,7 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     state.min_log_segment = ReplicaState().min_log_segment;
     Engine& engine = machine->engine();
     FIRN_TRY(engine.NoteApplied({.index = state.index.value, .state = Encode(state)}));
-    FIRN_TRY_ASSIGN(const FlushResult flushed, engine.Flush());
-    static_cast<void>(flushed);
+    FIRN_TRY(engine.Flush());
     FIRN_TRY(engine.Close());
   }
   return BeginLog(setup, identity, state);
@@ -283,18 +277,10 @@ Result<NodeParts> OpenNode(const NodeSetup& setup) {
 
 Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts) {
   FIRN_TRY(parts.log->Sync());
-  return RemoveUnsyncedMarks(*setup.environment.files, setup.directory);
+  return MarkUnsynced(*setup.environment.files, setup.directory, {});
 }
 
 // --- Unsynced marker.
-
-namespace {
-
-std::string PathOf(const std::string& directory, const std::string& boot_id) {
-  return JoinPath(directory, std::string(kUnsyncedMarkPrefix) + boot_id);
-}
-
-}  // namespace
 
 Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files,
                                                    const std::string& directory) {
@@ -311,23 +297,16 @@ Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files,
 Result<void> MarkUnsynced(FileSystem& files, const std::string& directory,
                           const std::string& boot_id) {
   FIRN_TRY_ASSIGN(const auto marked, ReadUnsyncedMarks(files, directory));
-  if (std::find(marked.begin(), marked.end(), boot_id) == marked.end()) {
-    FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(PathOf(directory, boot_id)));
+  const std::string prefix = JoinPath(directory, kUnsyncedMarkPrefix);
+  if (!boot_id.empty() && std::ranges::find(marked, boot_id) == marked.end()) {
+    FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(prefix + boot_id));
     FIRN_TRY(file->Close());
     FIRN_TRY(files.SyncDirectory(directory));
   }
   for (const std::string& other : marked) {
-    if (other != boot_id) {
-      FIRN_TRY(files.Delete(PathOf(directory, other)));
+    if (other != boot_id || other.empty()) {
+      FIRN_TRY(files.Delete(prefix + other));
     }
-  }
-  return files.SyncDirectory(directory);
-}
-
-Result<void> RemoveUnsyncedMarks(FileSystem& files, const std::string& directory) {
-  FIRN_TRY_ASSIGN(const auto marked, ReadUnsyncedMarks(files, directory));
-  for (const std::string& boot_id : marked) {
-    FIRN_TRY(files.Delete(PathOf(directory, boot_id)));
   }
   return marked.empty() ? Result<void>() : files.SyncDirectory(directory);
 }

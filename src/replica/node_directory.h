@@ -101,9 +101,8 @@ inline constexpr std::string_view kUnsyncedMarkPrefix = "UNSYNCED-";
 
 // Returns the marked boot ids: at most one, or two after an interrupted start.
 Result<std::vector<std::string>> ReadUnsyncedMarks(FileSystem& files, const std::string& directory);
-// Marks this boot and unmarks all others. Durable once it returns.
+// Marks this boot, unless `boot_id` is empty, and unmarks all others. Durable once it returns.
 Result<void> MarkUnsynced(FileSystem& files, const std::string& directory,
                           const std::string& boot_id);
-Result<void> RemoveUnsyncedMarks(FileSystem& files, const std::string& directory);
 
 }  // namespace firn

@@ -80,13 +80,16 @@ Result<void> RaftLog::Recover() {
   if (begins_in_the_middle) {
     Trim(FirstIndex());
   }
-  if (has_start) {
-    FIRN_TRY_ASSIGN(const bool continues, ContinuesFlushed());
-    if (continues) {
-      return {};
-    }
+  const LogStart& flushed = setup_.flushed;
+  if (start_.index > flushed.index) {
+    return Error{ErrorCode::kCorruption, setup_.directory + ": the log begins after entry " +
+                                             std::to_string(start_.index.value) +
+                                             ", but the tables end with entry " +
+                                             std::to_string(flushed.index.value)};
   }
-  return Reset(setup_.flushed);
+  const bool continues =
+      has_start && LastIndex() >= flushed.index && TermAt(flushed.index) == flushed.term;
+  return continues ? Result<void>() : Reset(flushed);
 }
 
 Result<void> RaftLog::Take(const LogRecord& record) {
@@ -99,15 +102,11 @@ Result<void> RaftLog::Take(const LogRecord& record) {
   const LogIndex index{record.first.value};
   recovered_commit_ = std::max(recovered_commit_, decoded->commit);
   if (decoded->kind == RaftLogRecord::Kind::kStart) {
-    Truncate({});
-    start_ = {index, decoded->term};
-    start_segment_ = record.place.segment;
+    AdoptStart({index, decoded->term}, record.place);
     return {};
   }
   if (index < FirstIndex() || index > LastIndex().Next()) {
-    Truncate({});
-    start_ = {{index.value - 1}, {}};
-    start_segment_ = record.place.segment;
+    AdoptStart({{index.value - 1}, {}}, record.place);
   }
   Truncate(index);
   Push({.term = decoded->term,
@@ -118,51 +117,27 @@ Result<void> RaftLog::Take(const LogRecord& record) {
   return {};
 }
 
-Result<bool> RaftLog::ContinuesFlushed() const {
-  const LogStart& flushed = setup_.flushed;
-  if (LastIndex() < flushed.index) {
-    return false;
-  }
-  if (start_.index > flushed.index) {
-    return Error{ErrorCode::kCorruption, setup_.directory + ": the log begins after entry " +
-                                             std::to_string(start_.index.value) +
-                                             ", but the tables end with entry " +
-                                             std::to_string(flushed.index.value)};
-  }
-  return TermAt(flushed.index) == flushed.term;
-}
-
 Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogIndex commit) {
   // Resume after kNoSpace. Rewriting all entries on each retry would itself fill the disk.
-  Places places = std::exchange(unfinished_, {});
-  if (!places.empty() &&
-      (places.size() > entries.size() || entries[places.size() - 1].index != unfinished_last_ ||
-       entries[places.size() - 1].term != unfinished_term_)) {
-    places.clear();  // Not a retry of the same entries.
+  if (const std::size_t done = unfinished_.size();
+      done > entries.size() ||
+      (done > 0 && LogStart{entries[done - 1].index, entries[done - 1].term} != unfinished_last_)) {
+    unfinished_.clear();  // Not a retry of the same entries.
   }
-  places.reserve(entries.size());
-  bool must_sync = setup_.durability == Durability::kDisk;
-  for (const LogEntry& entry : entries.first(places.size())) {
-    must_sync = must_sync || entry.kind != EntryKind::kData;
-  }
-  for (const LogEntry& entry : entries.subspan(places.size())) {
+  unfinished_.reserve(entries.size());
+  for (const LogEntry& entry : entries.subspan(unfinished_.size())) {
     const std::string head = EncodeRecordHead({.commit = commit,
                                                .term = entry.term,
                                                .kind = ConvertKind<RaftLogRecord::Kind>(entry.kind),
                                                .data = {}});
     const std::string_view parts[] = {head, entry.data};
-    if (Result<void> appended = log_->Append({entry.index.value}, parts); !appended) {
-      if (!places.empty()) {
-        unfinished_last_ = entries[places.size() - 1].index;
-        unfinished_term_ = entries[places.size() - 1].term;
-        unfinished_ = std::move(places);
-      }
-      return std::move(appended).error();
-    }
-    places.push_back(log_->last_place());
-    must_sync = must_sync || entry.kind != EntryKind::kData;
+    FIRN_TRY(log_->Append({entry.index.value}, parts));
+    unfinished_.push_back(log_->last_place());
+    unfinished_last_ = {entry.index, entry.term};
   }
-  if (must_sync) {
+  Places places = std::exchange(unfinished_, {});
+  const auto is_data = [](const LogEntry& entry) { return entry.kind == EntryKind::kData; };
+  if (setup_.durability == Durability::kDisk || !std::ranges::all_of(entries, is_data)) {
     FIRN_TRY(log_->Sync());
   }
   return places;
@@ -204,11 +179,7 @@ void RaftLog::Push(Slot slot) {
   if (slots_.size() == 1) {
     cached_from_ = LastIndex();
   }
-  EvictOldest();
-}
-
-// The newest entry stays cached regardless of its size.
-void RaftLog::EvictOldest() {
+  // Evict the oldest entries. The newest stays cached regardless of its size.
   cached_from_ = std::max(cached_from_, FirstIndex());
   while (cached_bytes_ > setup_.cache_bytes && cached_from_ < LastIndex()) {
     Slot& oldest = slots_[cached_from_.value - start_.index.value - 1];

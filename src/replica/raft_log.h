@@ -127,11 +127,8 @@ class RaftLog final : public RaftStorage {
 
   Result<void> Recover();
   Result<void> Take(const LogRecord& record);
-  // Whether the recovered entries continue from the flushed state.
-  Result<bool> ContinuesFlushed() const;
   void Truncate(LogIndex from);
   void Push(Slot slot);
-  void EvictOldest();
   const Slot& At(LogIndex index) const { return slots_[index.value - start_.index.value - 1]; }
 
   const RaftLogSetup setup_;
@@ -139,8 +136,7 @@ class RaftLog final : public RaftStorage {
 
   // Used by Write: the entries appended before kNoSpace, and the position of the last one.
   Places unfinished_;
-  LogIndex unfinished_last_;
-  Term unfinished_term_;
+  LogStart unfinished_last_;
 
   // Used on the driver's thread.
   LogStart start_;          // During recovery its term may be 0 (unknown).

@@ -9,7 +9,6 @@
 #include "db/directory.h"
 #include "db/version/manifest.h"
 #include "raft/raft.h"
-#include "replica/checkpoint_source.h"
 
 namespace firn {
 
@@ -17,31 +16,13 @@ namespace firn {
 
 namespace {
 
-constexpr std::uint64_t kCopiedAtOnce = std::uint64_t{1} << 20;
-
-Result<void> CopyFile(FileSystem& files, const std::string& from, const std::string& to) {
-  FIRN_TRY_ASSIGN(const auto source, files.OpenReadable(from));
-  FIRN_TRY_ASSIGN(const auto copy, files.CreateAppendable(to));
-  std::uint64_t offset = 0;
-  while (true) {
-    FIRN_TRY_ASSIGN(const std::string part, ReadPart(*source, offset, kCopiedAtOnce));
-    if (part.empty()) {
-      break;
-    }
-    FIRN_TRY(copy->Append(part));
-    offset += part.size();
-  }
-  FIRN_TRY(copy->Sync());
-  return copy->Close();
-}
-
 // Not recursive.
 Result<void> CopyFolder(FileSystem& files, const std::string& from, const std::string& to) {
   FIRN_TRY(files.CreateDirectory(to));
   FIRN_TRY_ASSIGN(const auto names, files.List(from));
   for (const std::string& name : names) {
     if (name != "LOCK") {
-      FIRN_TRY(CopyFile(files, JoinPath(from, name), JoinPath(to, name)));
+      FIRN_TRY(CopyFile(files, JoinPath(from, name), files, JoinPath(to, name)));
     }
   }
   return files.SyncDirectory(to);
@@ -129,20 +110,17 @@ Result<void> Recovery::ApplyLog() {
   FIRN_TRY_ASSIGN(const std::unique_ptr<StateMachine> machine, OpenStore(to_, kFirstStore));
   while (machine->state().index < last_.index) {
     if (!machine->HasRoom()) {
-      FIRN_TRY_ASSIGN(const FlushResult flushed, machine->engine().Flush());
-      static_cast<void>(flushed);
+      FIRN_TRY(machine->engine().Flush());
     }
     FIRN_TRY_ASSIGN(const LogEntry entry, log_->Read(machine->state().index.Next()));
     if (entry.kind != EntryKind::kData) {
       FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
       FIRN_TRY(machine->ApplyChange(entry, change));
     } else {
-      FIRN_TRY_ASSIGN(const StateMachine::Applied applied, machine->Apply(entry));
-      static_cast<void>(applied);
+      FIRN_TRY(machine->Apply(entry));
     }
   }
-  FIRN_TRY_ASSIGN(const FlushResult flushed, machine->engine().Flush());
-  static_cast<void>(flushed);
+  FIRN_TRY(machine->engine().Flush());
   return machine->engine().Close();
 }
 
@@ -207,11 +185,9 @@ Result<void> UnfinishedNode::RemoveAttempt() const {
     FIRN_TRY(files.Delete(JoinPath(setup_.directory, kIdentityFileName)));
   }
   for (const std::string& path : {LogPath(setup_), store()}) {
-    const auto is_it = [&](const std::string& name) {
-      return JoinPath(setup_.directory, name) == path;
-    };
-    if (std::ranges::any_of(names, is_it)) {
-      FIRN_TRY(RemoveFolder(files, path));
+    if (auto removed = RemoveFolder(files, path);
+        !removed && removed.error().code != ErrorCode::kNotFound) {
+      return removed;
     }
   }
   return files.SyncDirectory(setup_.directory);

@@ -95,7 +95,7 @@ TEST_F(RecoveryTest, KeepsValuesRevisionsAndSessionsAndLeavesTheOldDirectoryAlon
   for (int i = 0; i < 300; ++i) {
     EXPECT_TRUE(parts.machine->engine().Get("key" + std::to_string(i), {}).value().value) << i;
   }
-  EXPECT_EQ(parts.machine->sessions().Check(tag).value().remembered, once.outcome);
+  EXPECT_EQ(parts.machine->sessions().Check(tag).value(), once.outcome);
 }
 
 TEST_F(RecoveryTest, KeepsUncommittedEntries) {

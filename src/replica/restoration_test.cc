@@ -113,7 +113,7 @@ TEST_F(RestorationTest, PreservesValuesRevisionsAndSessionsInANewCluster) {
   EXPECT_EQ(engine.Get("key" + std::to_string(kKeys - 1), {}).value().sequence.value, last);
   EXPECT_FALSE(engine.Get("later", {}).value().value);
   const RequestTag tag{.session = opened->outcome.revision, .sequence = 1};
-  EXPECT_TRUE(parts.machine->sessions().Check(tag).value().is_new);
+  EXPECT_FALSE(parts.machine->sessions().Check(tag).value().has_value());
 }
 
 TEST_F(RestorationTest, RestoresAnEmptyStore) {

@@ -2,9 +2,6 @@
 // Layout and rules are in docs/format/replica-state.md. They determine which rows exist, so any
 // change, even to a limit, must take effect on all nodes at the same entry.
 //
-// Layout and rules are in docs/format/replica-state.md: they decide which rows there are, so that a
-// change of any of them, of a limit too, is one that all nodes must make at the same entry.
-//
 //   session row   prefix 's' id:u64be                   -> used_ms:varint [owner:string]
 //   result row    prefix 'r' id:u64be slot:u16be        -> sequence:varint code:u8 revision:varint
 #include "replica/session_table.h"
@@ -114,22 +111,22 @@ Result<std::optional<SessionTable::Remembered>> SessionTable::Find(const Request
 
 // A request may overtake an earlier one of its session, so a sequence below the last is new as long
 // as its slot holds nothing newer.
-Result<SessionTable::TagState> SessionTable::Check(const RequestTag& tag) const {
+Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const {
   const auto session = sessions_.find(tag.session);
   if (session == sessions_.end()) {
-    return TagState{.remembered = Outcome{.code = Outcome::Code::kUnknownSession}};
+    return std::optional(Outcome{.code = Outcome::Code::kUnknownSession});
   }
   if (tag.sequence > session->second.last_sequence) {
-    return TagState{.is_new = true, .remembered = {}};
+    return std::optional<Outcome>();
   }
   if (tag.sequence + kResultsMax <= session->second.last_sequence) {
-    return TagState{.remembered = Outcome{.code = Outcome::Code::kForgotten}};
+    return std::optional(Outcome{.code = Outcome::Code::kForgotten});
   }
   FIRN_TRY_ASSIGN(const std::optional<Remembered> remembered, Find(tag));
   if (!remembered || remembered->sequence < tag.sequence) {
-    return TagState{.is_new = true, .remembered = {}};
+    return std::optional<Outcome>();
   }
-  return TagState{.remembered = remembered->outcome};
+  return std::optional(remembered->outcome);
 }
 
 bool SessionTable::IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const {
@@ -138,7 +135,8 @@ bool SessionTable::IsOwnedByOtherUser(std::uint64_t id, std::string_view user) c
          session->second.owner != user;
 }
 
-void SessionTable::PutRow(std::uint64_t id, const Use& use, std::string& operations) {
+// Also rewrites the row of an open session.
+std::uint64_t SessionTable::Open(std::uint64_t id, const Use& use, std::string& operations) {
   std::string row;
   PutVarint(row, use.now_ms);
   if (!use.user.empty()) {
@@ -150,10 +148,6 @@ void SessionTable::PutRow(std::uint64_t id, const Use& use, std::string& operati
   session.used_ms = use.now_ms;
   session.owner = use.user;
   by_use_.insert({use.now_ms, id});
-}
-
-std::uint64_t SessionTable::Open(std::uint64_t id, const Use& use, std::string& operations) {
-  PutRow(id, use, operations);
   return 1;
 }
 
@@ -190,8 +184,7 @@ std::uint64_t SessionTable::Remember(const RequestTag& tag, const Outcome& outco
     return 1;
   }
   const std::string owner(gets_owner ? use.user : session.owner);
-  PutRow(tag.session, {.user = owner, .now_ms = use.now_ms}, operations);
-  return 2;
+  return 1 + Open(tag.session, {.user = owner, .now_ms = use.now_ms}, operations);
 }
 
 std::uint64_t SessionTable::Expire(std::uint64_t now_ms, std::string& operations) {

@@ -59,12 +59,8 @@ class SessionTable {
   // Creates an empty table.
   explicit SessionTable(Engine& engine) : engine_(&engine) {}
 
-  struct TagState {
-    bool is_new = false;                // To be applied.
-    std::optional<Outcome> remembered;  // Otherwise, the reply.
-  };
-  // Whether the command under this tag was applied before.
-  Result<TagState> Check(const RequestTag& tag) const;
+  // Returns the outcome to reply with, or nothing if the request is new and must be applied.
+  Result<std::optional<Outcome>> Check(const RequestTag& tag) const;
   // Whether the session exists and another user owns it. False if it has no owner.
   bool IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const;
 
@@ -98,7 +94,6 @@ class SessionTable {
     Outcome outcome;
   };
 
-  void PutRow(std::uint64_t id, const Use& use, std::string& operations);
   Result<std::optional<Remembered>> Find(const RequestTag& tag) const;
 
   Engine* engine_;

@@ -17,13 +17,6 @@ namespace firn {
 
 // --- State machine.
 
-namespace {
-
-// Per entry. Leaves room for the session table's own writes.
-constexpr std::uint64_t kEtcdOperationsMax = kGroupOperationsMax;
-
-}  // namespace
-
 Retention RetentionOf(const ReplicaState& state) {
   if (state.etcd == etcd::StoreState{}) {
     return {};
@@ -48,14 +41,22 @@ struct StateMachine::Group {
 
   std::uint64_t NextRevision() const { return first_revision + count; }
   std::uint64_t LastRevision() const { return first_revision + count - 1; }
+  // Call for every command before the first one runs.
+  void Reserve(const Command& command) {
+    has_conditions = has_conditions || command.condition.kind != Condition::Kind::kNone;
+    if (command.kind != Command::Kind::kEtcd) {
+      // An operation is at least two bytes; recording a result adds two operations.
+      etcd_count_max -= std::min<std::uint64_t>(etcd_count_max, command.operations.size() / 2 + 2);
+    }
+  }
 
   std::uint64_t first_revision = 0;
   std::uint64_t count = 0;  // Operations so far.
   std::string operations;
   bool has_conditions = false;
   bool is_wide = false;
-  std::uint64_t etcd_count_max = 0;
-  std::optional<EtcdRows> etcd_rows;  // Set if the group has etcd commands.
+  std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
+  std::optional<EtcdRows> etcd_rows;                   // Set if the group has etcd commands.
   // Only kept for a group that has conditions. Views of the entry.
   std::unordered_map<std::string_view, Written> written;
 };
@@ -66,8 +67,7 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   ReplicaState state = initial;
   if (applied.state.empty()) {
     FIRN_TRY(engine->NoteApplied({.index = initial.index.value, .state = Encode(initial)}));
-    FIRN_TRY_ASSIGN(const FlushResult flushed, engine->Flush());
-    static_cast<void>(flushed);
+    FIRN_TRY(engine->Flush());
   } else {
     FIRN_TRY_ASSIGN(state, DecodeReplicaState(applied.state));
     if (state.index.value != applied.index) {
@@ -81,24 +81,19 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   std::unique_ptr<StateMachine> machine(
       new StateMachine(std::move(engine), std::move(sessions), std::move(state),
                        level.value ? DecodeClusterLevel(*level.value) : 0));
-  FIRN_TRY(machine->LoadLeases());
-  return machine;
-}
-
-Result<void> StateMachine::LoadLeases() {
-  const std::unique_ptr<etcd::RowCursor> rows = OpenRows(*engine_, etcd::LeaseRows());
+  const auto rows = OpenRows(machine->engine(), etcd::LeaseRows());
   for (; rows->valid(); rows->Next()) {
     FIRN_TRY_ASSIGN(const std::uint64_t seconds, etcd::DecodeLeaseRow(rows->value()));
-    lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds);
+    machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds);
   }
-  return rows->status();
+  FIRN_TRY(rows->status());
+  return machine;
 }
 
 Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
   state_.min_log_segment = segment;
   FIRN_TRY(engine_->NoteApplied({.index = state_.index.value, .state = Encode(state_)}));
-  FIRN_TRY_ASSIGN(const FlushResult flushed, engine_->Flush());
-  static_cast<void>(flushed);
+  FIRN_TRY(engine_->Flush());
   return {};
 }
 
@@ -107,38 +102,24 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   Applied applied;
   const std::uint64_t shift =
       IsPlanted(defect_, PlantedDefect::kLocalRevisions) ? applied_since_start_ % 8 : 0;
-  Group group{.first_revision = FirstRevisionAfter(state_) + shift,
-              .count = 0,
-              .operations = {},
-              .has_conditions = false,
-              .is_wide = false,
-              .etcd_count_max = 0,
-              .etcd_rows = std::nullopt,
-              .written = {}};
-  std::uint64_t operations_of_others = 0;
+  Group group;
+  group.first_revision = FirstRevisionAfter(state_) + shift;
   if (!entry.data.empty()) {
-    FIRN_TRY_ASSIGN(const GroupHeader header, VisitGroup(entry.data, [&](const Command& command) {
-                      group.has_conditions =
-                          group.has_conditions || command.condition.kind != Condition::Kind::kNone;
-                      // An operation is at least two bytes; recording a result adds two operations.
-                      operations_of_others += command.kind == Command::Kind::kEtcd
-                                                  ? 0
-                                                  : command.operations.size() / 2 + 2;
-                      return Result<void>();
-                    }));
+    std::vector<Command> commands;
+    FIRN_TRY_ASSIGN(const GroupHeader header, DecodeGroup(entry.data, commands));
+    for (const Command& command : commands) {
+      group.Reserve(command);
+    }
     applied.proposal = header.proposal;
     group.is_wide = header.is_wide;
-    group.etcd_count_max = kEtcdOperationsMax - std::min(kEtcdOperationsMax, operations_of_others);
     state_.clock_ms += std::min(header.elapsed_ms, kElapsedMax);
-    const auto run = [&](const Command& command) -> Result<void> {
-      FIRN_TRY_ASSIGN(const Outcome outcome, Run(command, group));
-      applied.outcomes.push_back(outcome);
-      return {};
-    };
-    FIRN_TRY(VisitGroup(entry.data, run));
-    if (IsPlanted(defect_, PlantedDefect::kAppliedTwice) && applied_since_start_ == 0) {
-      applied.outcomes.clear();
-      FIRN_TRY(VisitGroup(entry.data, run));
+    applied.outcomes.resize(commands.size());
+    const bool repeats =
+        IsPlanted(defect_, PlantedDefect::kAppliedTwice) && applied_since_start_ == 0;
+    for (int pass = repeats ? 2 : 1; pass > 0; --pass) {
+      for (std::size_t i = 0; i < commands.size(); ++i) {
+        FIRN_TRY_ASSIGN(applied.outcomes[i], Run(commands[i], group));
+      }
     }
     group.count += sessions_.Expire(state_.clock_ms, group.operations);
   }
@@ -176,7 +157,8 @@ Result<Outcome> StateMachine::Run(const Command& command, Group& group) {
     group.count += sessions_.Open(id, UseBy(command.author), group.operations);
     return Outcome{.code = Outcome::Code::kApplied, .revision = id};
   }
-  if (command.tag.session != 0 && !MayUse(command.tag.session, command.author)) {
+  if (state_.etcd.auth_enabled &&
+      sessions_.IsOwnedByOtherUser(command.tag.session, command.author.user)) {
     return Outcome{.code = Outcome::Code::kUnknownSession, .revision = 0};
   }
   if (command.kind == Command::Kind::kCloseSession) {
@@ -200,20 +182,14 @@ bool StateMachine::IsPermittedNow(const Author& author) const {
   return author.auth_revision == state_.etcd.auth_revision;
 }
 
-bool StateMachine::MayUse(std::uint64_t session, const Author& author) const {
-  return !state_.etcd.auth_enabled || !sessions_.IsOwnedByOtherUser(session, author.user);
-}
-
 Result<Outcome> StateMachine::RunWrite(const Command& command, Group& group) {
   if (command.tag.session != 0) {
-    FIRN_TRY_ASSIGN(const SessionTable::TagState known, sessions_.Check(command.tag));
-    const bool is_taken_for_new =
-        IsPlanted(defect_, PlantedDefect::kSessionRecreated) &&
-        known.remembered == Outcome{.code = Outcome::Code::kUnknownSession, .revision = 0};
-    if (is_taken_for_new) {
+    FIRN_TRY_ASSIGN(const std::optional<Outcome> known, sessions_.Check(command.tag));
+    if (IsPlanted(defect_, PlantedDefect::kSessionRecreated) &&
+        known == Outcome{.code = Outcome::Code::kUnknownSession}) {
       group.count += sessions_.Open(command.tag.session, UseBy(command.author), group.operations);
-    } else if (!known.is_new) {
-      return *known.remembered;
+    } else if (known) {
+      return *known;
     }
   }
   FIRN_TRY_ASSIGN(const bool holds, Holds(command.condition, group));
@@ -240,8 +216,11 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   FIRN_TRY_ASSIGN(const etcd::TxnResult result,
                   etcd::Run(request, {.rows = *group.etcd_rows, .state = state_.etcd}));
   const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
-  if (result.refusal == etcd::TxnError::kNone) {
-    TellLessor(request.command);
+  const auto* grant = std::get_if<etcd::Grant>(&request.command);
+  if (grant != nullptr && result.refusal == etcd::TxnError::kNone) {
+    lessor_.Grant(grant->lease, grant->seconds);
+  } else if (revoke != nullptr && result.refusal == etcd::TxnError::kNone) {
+    lessor_.Revoke(revoke->lease);
   } else if (revoke != nullptr && result.refusal == etcd::TxnError::kTooManyKeys) {
     lessor_.NotePartialRevoke(revoke->lease);
   }
@@ -255,14 +234,6 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   return Outcome{.code = Outcome::Code::kApplied,
                  .revision = std::min(group.LastRevision(), revision_max),
                  .details = etcd::Encode(result)};
-}
-
-void StateMachine::TellLessor(const etcd::Command& command) {
-  if (const auto* grant = std::get_if<etcd::Grant>(&command)) {
-    lessor_.Grant(grant->lease, grant->seconds);
-  } else if (const auto* revoke = std::get_if<etcd::Revoke>(&command)) {
-    lessor_.Revoke(revoke->lease);
-  }
 }
 
 Result<bool> StateMachine::Holds(const Condition& condition, const Group& group) const {
@@ -346,8 +317,6 @@ void StateMachine::Plant(PlantedDefect defect) {
   }
 }
 
-void StateMachine::ForgetSessions() { sessions_ = SessionTable(*engine_); }
-
 // Nodes that applied the same entries with the same outcomes have the same checksum, and nearly
 // never otherwise.
 void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
@@ -421,7 +390,7 @@ Result<Member> DecodeMember(std::string_view bytes) {
   Decoder in(bytes);
   Member member = TakeMember(in);
   if (!in.ok() || !in.done()) {
-    return Error{ErrorCode::kCorruption, "no member in " + std::to_string(bytes.size()) + " bytes"};
+    return MalformedMessage("member record", bytes);
   }
   return member;
 }

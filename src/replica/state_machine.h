@@ -74,7 +74,7 @@ class StateMachine {
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
 
   void Plant(PlantedDefect defect);
-  void ForgetSessions();  // For a planted defect.
+  void ForgetSessions() { sessions_ = SessionTable(*engine_); }  // For a planted defect.
 
   // False while the memtables are full. Entries then wait in the log for a flush.
   bool HasRoom() const { return engine_->HasRoom(); }
@@ -103,19 +103,15 @@ class StateMachine {
         state_(std::move(state)),
         cluster_level_(cluster_level) {}
 
-  Result<void> LoadLeases();
-
   Result<Outcome> Run(const Command& command, Group& group);
   Result<Outcome> RunWrite(const Command& command, Group& group);
   bool IsPermittedNow(const Author& author) const;
-  bool MayUse(std::uint64_t session, const Author& author) const;
   SessionTable::Use UseBy(const Author& author) const {
     return {.user = author.user, .now_ms = state_.clock_ms};
   }
   Result<bool> Holds(const Condition& condition, const Group& group) const;
   Outcome Write(const Command& command, Group& group);
   Result<Outcome> RunEtcd(const Command& command, Group& group);
-  void TellLessor(const etcd::Command& command);
   void Advance(const LogEntry& entry, const Applied& applied);
   // The state to persist with the writes so far.
   std::string EncodeState() const;

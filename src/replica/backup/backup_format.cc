@@ -36,21 +36,7 @@ bool IsFileName(std::string_view name) {
          std::ranges::all_of(name, is_plain);
 }
 
-Result<void> CheckSum(std::uint32_t has, std::uint32_t wanted) {
-  if (has == wanted) {
-    return {};
-  }
-  std::array<char, 40> text{};
-  std::snprintf(text.data(), text.size(), "checksum %08x want %08x", has, wanted);
-  return Error{ErrorCode::kCorruption, text.data()};
-}
-
 }  // namespace
-
-Result<void> BackupReader::Visitor::OnHead(const BackupHead&) { return {}; }
-Result<void> BackupReader::Visitor::OnFile(const std::string&, std::uint64_t) { return {}; }
-Result<void> BackupReader::Visitor::OnPart(std::string_view) { return {}; }
-Result<void> BackupReader::Visitor::OnFileEnd() { return {}; }
 
 Result<void> BackupReader::Take(std::string_view bytes) {
   pending_ += bytes;
@@ -99,10 +85,7 @@ Result<std::size_t> BackupReader::TakeHead(std::string_view bytes) {
   const auto version = in.Little<std::uint32_t>();
   checksum_ = in.Little<std::uint32_t>();
   const std::size_t summed = kBackupMagic.size() + sizeof version;
-  if (const auto sound = CheckSum(Crc32c(in.rest(), Crc32c(bytes.substr(0, summed))), checksum_);
-      !sound) {
-    return Damaged(sound.error().context);
-  }
+  FIRN_TRY(VerifyChecksum(Crc32c(in.rest(), Crc32c(bytes.substr(0, summed))), checksum_));
   if (version != kBackupVersion) {
     return Failure(ErrorCode::kUnsupported, "is a backup of version " + std::to_string(version) +
                                                 "; this program reads version " +
@@ -137,9 +120,7 @@ Result<std::size_t> BackupReader::TakeBlock(std::string_view bytes) {
     return std::size_t{0};
   }
   const std::string_view summed = bytes.substr(0, size).substr(sizeof checksum);
-  if (const auto sound = CheckSum(Crc32c(summed, checksum_), checksum); !sound) {
-    return Damaged(sound.error().context);
-  }
+  FIRN_TRY(VerifyChecksum(Crc32c(summed, checksum_), checksum));
   checksum_ = checksum;
   FIRN_TRY(Visit(kind, in.Bytes(length)));
   return size;
@@ -189,6 +170,15 @@ Result<void> BackupReader::VisitEnd(std::string_view payload) {
   }
   has_ended_ = true;
   return {};
+}
+
+Result<void> BackupReader::VerifyChecksum(std::uint32_t actual, std::uint32_t expected) const {
+  if (actual == expected) {
+    return {};
+  }
+  std::array<char, 40> text{};
+  std::snprintf(text.data(), text.size(), "checksum %08x want %08x", actual, expected);
+  return Damaged(text.data());
 }
 
 Error BackupReader::Failure(ErrorCode code, const std::string& what) const {

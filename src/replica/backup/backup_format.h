@@ -49,11 +49,11 @@ class BackupReader {
   class Visitor {
    public:
     virtual ~Visitor() = default;
-    virtual Result<void> OnHead(const BackupHead& head);
+    virtual Result<void> OnHead(const BackupHead&) { return {}; }
     // The name is safe to use as a file name.
-    virtual Result<void> OnFile(const std::string& name, std::uint64_t size);
-    virtual Result<void> OnPart(std::string_view bytes);
-    virtual Result<void> OnFileEnd();
+    virtual Result<void> OnFile(const std::string& /*name*/, std::uint64_t /*size*/) { return {}; }
+    virtual Result<void> OnPart(std::string_view) { return {}; }
+    virtual Result<void> OnFileEnd() { return {}; }
   };
 
   // `name` labels the backup in errors. The visitor must outlive the reader.
@@ -80,6 +80,7 @@ class BackupReader {
   Result<void> VisitFile(std::string_view payload);
   Result<void> VisitPart(std::string_view payload);
   Result<void> VisitEnd(std::string_view payload);
+  Result<void> VerifyChecksum(std::uint32_t actual, std::uint32_t expected) const;
   Error Failure(ErrorCode code, const std::string& what) const;
   Error Damaged(const std::string& how) const;
   Error NotOne(std::string_view bytes) const;
