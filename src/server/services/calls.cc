@@ -3,21 +3,12 @@
 
 #include <utility>
 
+#include "replica/timings.h"
 #include "server/services/access_guard.h"
 
 namespace firn::server {
 
 // --- Unary call.
-
-namespace {
-
-constexpr std::uint64_t kChoreRetryMs = 1'000;
-
-}  // namespace
-
-RpcError MaintenanceQueueFull() {
-  return Overloaded("too many flushes and compactions wait", kChoreRetryMs);
-}
 
 Credentials CredentialsOf(const ServerCall& call) {
   const auto metadata = [&call](std::string_view name) {
@@ -68,10 +59,8 @@ void UnaryCall::PostRead(WorkerPool& workers, std::function<void()> task) {
 void UnaryCall::End(const RpcStatus& status) {
   node_.counts.Count(method_, status.code);
   if (const CallKind kind = KindOf(method_); kind != CallKind::kOther && status.ok()) {
-    const auto passed =
-        std::chrono::duration_cast<std::chrono::microseconds>(node_.clock.Now() - *begun_);
-    (kind == CallKind::kRead ? node_.timings.reads : node_.timings.writes)
-        .Add(static_cast<std::uint64_t>(passed.count()));
+    AddLatency(kind == CallKind::kRead ? node_.timings.reads : node_.timings.writes,
+               node_.clock.Now() - *begun_);
   }
   std::exchange(self_, nullptr)
       ->Respond(IsAbandoned() ? RpcStatus{RpcCode::kCancelled} : status, response());
@@ -83,7 +72,9 @@ void StreamCall::OnMessage(std::string_view bytes) {
   if (Parse(bytes, request())) {
     self_ = shared_from_this();
     node_.counts.Begin();
-    Admit([this] { Begin(); });
+    Admit([this] {
+      node_.availability.is_open() ? Begin() : Refuse(node_.availability.WhyClosed());
+    });
   }
 }
 
@@ -183,8 +174,6 @@ DuplexCall::DuplexCall(const ServiceContext& node, Method method,
       method_(method),
       prototype_(*prototype),
       make_(std::move(make)) {}
-
-Credentials DuplexCall::GetCredentials() const { return CredentialsOf(*this); }
 
 // The session keeps the call alive until OnClose, which removes the callbacks.
 void DuplexCall::OnStart() {

@@ -62,11 +62,7 @@ class UnaryCall : public ServerCall, public CallContext {
     Refuse(RpcErrorOf(status, kind, LeaderOf(node_.replica)));
   }
   void Conclude(const std::optional<RpcError>& refusal) {
-    if (refusal) {
-      Refuse(*refusal);
-    } else {
-      Succeed();
-    }
+    End(refusal ? StatusOf(*refusal) : RpcStatus{});
   }
 
   bool IsClosed() const { return !node_.availability.is_open(); }
@@ -101,18 +97,17 @@ class TypedCall : public UnaryCall {
   const google::protobuf::Message& response() const final { return response_; }
 };
 
-// The error returned when the maintenance queue is full.
-RpcError MaintenanceQueueFull();
+enum class TaskLength : std::uint8_t {
+  kShort,  // On the workers.
+  kLong,   // On the maintenance queue; rejected if that is full or the node is closed.
+};
 
 // Runs as a single task on a thread pool.
 template <typename Request, typename Response>
 class TaskCall final : public TypedCall<Request, Response> {
  public:
   using Task = std::function<std::optional<RpcError>(const Request&, Response&)>;
-  enum class Length : std::uint8_t {
-    kShort,  // On the workers.
-    kChore,  // On the maintenance queue; rejected if that is full or the node is closed.
-  };
+  using Length = TaskLength;
 
   TaskCall(const ServiceContext& node, Method method, Length length, Task task)
       : TypedCall<Request, Response>(node, method), length_(length), task_(std::move(task)) {}
@@ -126,10 +121,11 @@ class TaskCall final : public TypedCall<Request, Response> {
     } else if (this->IsClosed()) {
       this->Refuse(node.availability.WhyClosed());
     } else if (!node.maintenance.PostUnlessBusy(node.limits.maintenance_max, perform)) {
-      this->Refuse(MaintenanceQueueFull());
+      this->Refuse(Overloaded("too many flushes and compactions wait", kRetryMs));
     }
   }
 
+  static constexpr std::uint64_t kRetryMs = 1'000;
   const Length length_;
   const Task task_;
 };
@@ -149,8 +145,8 @@ class StreamCall : public ServerCall, public TaskRunner {
 
  protected:
   virtual google::protobuf::Message& request() = 0;
-  // Begin runs once the call is authorized, GoOn when the next response is due. Both run on the
-  // loop, so they must not block.
+  // Begin runs once the call is authorized on an open node, GoOn when the next response is due.
+  // Both run on the loop, so they must not block.
   virtual void Begin() = 0;
   virtual void GoOn() = 0;
 
@@ -206,7 +202,7 @@ class DuplexCall final : public ServerCall, private Caller {
   std::string Metadata(const std::string& name) const override {
     return std::string(FindMetadata(name));
   }
-  Credentials GetCredentials() const override;
+  Credentials GetCredentials() const override { return CredentialsOf(*this); }
 
   void OnStart() override;
   void OnMessage(std::string_view bytes) override;

@@ -15,223 +15,24 @@
 
 namespace firn::server {
 
-// --- Scans.
-//
-// Scan returns one page per call, linked by tokens. ScanStream sends all pages as fast as the
-// client reads. Each scan holds at most one page in memory.
-
-// Calls `reply` once the store is fresh enough for `consistency`.
-void AwaitFreshness(Replica& replica, const v1::Consistency& consistency,
-                    const std::function<void(CommandStatus)>& reply);
-
-// Reads one page on a worker.
-class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
- public:
-  using TypedCall::TypedCall;
-
- private:
-  void Begin() override;
-  std::optional<RpcError> Resume();
-  void ReadFirstPage();
-  void ReadPage();
-  void AttachPageToken();
-
-  ScanPlan plan_;
-  CommandStatus status_ = CommandStatus::kStopped;
-  std::uint64_t pin_ = 0;
-  std::optional<PinnedState> state_;
-};
-
-// Streams all pages, reading them on workers.
-class ScanStreamCall final : public StreamCall {
- public:
-  using StreamCall::StreamCall;
-
- private:
-  google::protobuf::Message& request() override { return request_; }
-  void Begin() override;
-  void GoOn() override;
-  void Open();
-  void ReadPage();
-
-  ScanPlan plan_;
-  CommandStatus status_ = CommandStatus::kStopped;
-  std::optional<PinnedState> state_;
-  std::optional<Iterator> iterator_;  // Reads state_.
-  v1::ScanRequest request_;
-  v1::ScanResponse page_;
-};
-
 namespace {
 
-constexpr std::uint64_t kStreamRetryMs = 1'000;
-
-PinnedState PinNow(const Replica& replica) {
-  std::shared_ptr<Engine> engine = replica.engine();
-  Snapshot snapshot = engine->TakeSnapshot();
-  return {.engine = std::move(engine), .snapshot = std::move(snapshot)};
-}
-
-}  // namespace
-
-void AwaitFreshness(Replica& replica, const v1::Consistency& consistency,
-                    const std::function<void(CommandStatus)>& reply) {
-  if (consistency.has_stale()) {
+// Calls `reply` once the store is fresh enough. `is_fresh`: authorization has already ensured that.
+void AwaitFreshness(Replica& replica, bool is_fresh, const v1::Consistency& consistency,
+                    const ReadCallback& reply) {
+  if (is_fresh) {
+    reply(CommandStatus::kDone);
+  } else if (consistency.has_stale()) {
     replica.ReadStale(consistency.stale().max_age_ms(), reply);
   } else {
     replica.Read(reply);
   }
 }
 
-// --- Scan.
-
-void ScanCall::Begin() {
-  if (IsClosed()) {
-    return Refuse(node_.availability.WhyClosed());
-  }
-  auto plan = PlanOf(request_, node_.limits);
-  if (const auto* refusal = std::get_if<RpcError>(&plan)) {
-    return Refuse(*refusal);
-  }
-  plan_ = std::move(std::get<ScanPlan>(plan));
-  if (!request_.page_token().empty()) {
-    if (const auto refusal = Resume()) {
-      return Refuse(*refusal);
-    }
-    return PostRead(node_.workers, [this] { ReadPage(); });
-  }
-  const auto read = [this](CommandStatus status) {
-    status_ = status;
-    PostRead(node_.workers, [this] { ReadFirstPage(); });
-  };
-  if (is_fresh()) {
-    return read(CommandStatus::kDone);
-  }
-  AwaitFreshness(node_.replica, request_.consistency(), read);
-}
-
-std::optional<RpcError> ScanCall::Resume() {
-  const auto token = TokenOf(request_, node_.seal, node_.id());
-  if (const auto* refusal = std::get_if<RpcError>(&token)) {
-    return *refusal;
-  }
-  const PageToken& left_off = std::get<PageToken>(token);
-  pin_ = left_off.pin;
-  state_ = node_.pins.Use(pin_);
-  if (!state_) {
-    return ScanExpired("the state at revision " + std::to_string(left_off.revision) +
-                       " is not kept any more");
-  }
-  plan_.ContinueAfter(left_off.last_key);
-  return std::nullopt;
-}
-
-void ScanCall::ReadFirstPage() {
-  if (status_ != CommandStatus::kDone) {
-    return Refuse(status_, RequestKind::kRead);
-  }
-  state_ = PinNow(node_.replica);
-  if (NeedsRestart()) {
-    return Post([this] { Restart(); });
-  }
-  ReadPage();
-}
-
-void ScanCall::ReadPage() {
-  bool has_more = false;
-  if (!plan_.is_empty()) {
-    Iterator iterator = OpenScan(*state_, plan_);
-    const Result<bool> filled = FillPage(iterator, plan_, node_.limits.page_bytes_max, response_);
-    if (!filled) {
-      return Refuse(RpcErrorOf(filled.error()));
-    }
-    has_more = *filled;
-  }
-  if (has_more) {
-    AttachPageToken();
-  } else if (pin_ != 0) {
-    node_.pins.Finish(pin_);
-  }
-  Succeed();
-}
-
-void ScanCall::AttachPageToken() {
-  if (pin_ == 0) {
-    pin_ = node_.pins.Add(*state_);
-  }
-  response_.set_next_page_token(
-      node_.seal.Seal({.node = node_.id(),
-                       .pin = pin_,
-                       .revision = state_->snapshot.sequence(),
-                       .query = QueryHash(request_),
-                       .last_key = response_.entries(response_.entries_size() - 1).key()}));
-}
-
-// --- ScanStream.
-
-void ScanStreamCall::Begin() {
-  if (!node_.availability.is_open()) {
-    return Refuse(node_.availability.WhyClosed());
-  }
-  auto plan = PlanOf(request_, node_.limits);
-  if (const auto* refusal = std::get_if<RpcError>(&plan)) {
-    return Refuse(*refusal);
-  }
-  if (!request_.page_token().empty()) {
-    return Refuse(InvalidRequest("a stream takes no page token: use Scan"));
-  }
-  plan_ = std::move(std::get<ScanPlan>(plan));
-  if (!BeWatchedBy(node_.streams)) {
-    return Refuse(Overloaded("too many scans are streamed", kStreamRetryMs));
-  }
-  const auto open = [this](CommandStatus status) {
-    status_ = status;
-    node_.workers.Post([this] { Open(); });
-  };
-  if (is_fresh()) {
-    return open(CommandStatus::kDone);
-  }
-  AwaitFreshness(node_.replica, request_.consistency(), open);
-}
-
-void ScanStreamCall::Open() {
-  if (status_ != CommandStatus::kDone) {
-    return Refuse(RpcErrorOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
-  }
-  if (plan_.is_empty()) {
-    return Succeed();
-  }
-  state_ = PinNow(node_.replica);
-  if (HasAccessChanged()) {
-    return AdmitAgain([this] { node_.workers.Post([this] { Open(); }); });
-  }
-  iterator_.emplace(OpenScan(*state_, plan_));
-  ReadPage();
-}
-
-void ScanStreamCall::ReadPage() {
-  page_.Clear();
-  const Result<bool> filled = FillPage(*iterator_, plan_, node_.limits.page_bytes_max, page_);
-  if (!filled) {
-    return Refuse(RpcErrorOf(filled.error()));
-  }
-  if (*filled) {
-    Send(page_);
-  } else {
-    SendLast(page_);
-  }
-}
-
-void ScanStreamCall::GoOn() {
-  node_.workers.Post([this] { ReadPage(); });
-}
-
 // --- Writes and point reads.
 
-namespace {
-
 template <typename Request, typename Response>
-class WriteCall final : public TypedCall<Request, Response> {
+class WriteCall final : public TypedCall<Request, Response>, private CommandWaiter {
  public:
   using TypedCall<Request, Response>::TypedCall;
 
@@ -240,32 +41,30 @@ class WriteCall final : public TypedCall<Request, Response> {
     if (this->IsClosed()) {
       return this->Refuse(this->node_.availability.WhyClosed());
     }
-    WriteOrError validated = Validate(this->request_, this->node_.limits);
-    if (const auto* refusal = std::get_if<RpcError>(&validated)) {
-      return this->Refuse(*refusal);
+    write_ = Validate(this->request_, this->node_.limits);
+    if (const auto* error = std::get_if<RpcError>(&write_)) {
+      return this->Refuse(*error);
     }
-    write_ = std::move(std::get<ValidatedWrite>(validated));
-    const Access& access = this->access();
-    const Author author{.user = access.user(), .auth_revision = access.revision()};
-    this->node_.replica.Submit(write_.AsCommand(author), this->MayForward(),
-                               [this](const CommandReply& reply) {
-                                 reply_ = reply;
-                                 this->Post([this] { Complete(); });
-                               });
+    const Author author{.user = this->access().user(), .auth_revision = this->access().revision()};
+    const Command command = std::get<ValidatedWrite>(write_).AsCommand(author);
+    this->node_.replica.Submit(command, this->MayForward(), *this);
   }
 
-  void Complete() {
-    if (reply_.status == CommandStatus::kDone &&
-        reply_.outcome.code == Outcome::Code::kAuthChanged) {
-      return this->Restart();
-    }
-    if (reply_.status != CommandStatus::kDone) {
-      return this->Refuse(reply_.status, RequestKind::kWrite);
-    }
-    this->Conclude(Answer(reply_.outcome, this->response_));
+  void OnReply(const CommandReply& reply) override {
+    reply_ = reply;
+    this->Post([this] {
+      if (reply_.status != CommandStatus::kDone) {
+        this->Refuse(reply_.status, RequestKind::kWrite);
+      } else if (reply_.outcome.code == Outcome::Code::kAuthChanged) {
+        this->Restart();
+      } else {
+        const std::optional<RpcError> error = Answer(reply_.outcome, this->response_);
+        this->End(error ? StatusOf(*error) : RpcStatus{});
+      }
+    });
   }
 
-  ValidatedWrite write_;
+  WriteOrError write_;
   CommandReply reply_;
 };
 
@@ -278,58 +77,195 @@ class GetCall final : public TypedCall<v1::GetRequest, v1::GetResponse> {
     if (IsClosed()) {
       return Refuse(node_.availability.WhyClosed());
     }
-    if (const auto refusal = CheckKey(request_.key(), node_.limits)) {
-      return Refuse(*refusal);
+    if (const auto error = CheckKey(request_.key(), node_.limits)) {
+      return Refuse(*error);
     }
     if (is_fresh()) {
-      status_ = CommandStatus::kDone;
-      return ReadInMemory();
+      return Read(CommandStatus::kDone);
     }
-    AwaitFreshness(node_.replica, request_.consistency(), [this](CommandStatus status) {
-      status_ = status;
-      Post([this] { ReadInMemory(); });
-    });
+    AwaitFreshness(node_.replica, false, request_.consistency(),
+                   [this](CommandStatus status) { Post([this, status] { Read(status); }); });
   }
 
-  void ReadInMemory() {
+  void Read(CommandStatus status) {
     if (IsAbandoned()) {
       return Refuse(Cancelled());
     }
-    if (status_ != CommandStatus::kDone) {
-      return Refuse(status_, RequestKind::kRead);
+    if (status != CommandStatus::kDone) {
+      return Refuse(status, RequestKind::kRead);
     }
-    const Result<std::optional<TracedRead>> read =
-        node_.replica.engine()->GetInMemory(request_.key());
+    if (auto read = node_.replica.engine()->GetInMemory(request_.key()); !read) {
+      Reply(read.error());
+    } else if (*read) {
+      Reply(**std::move(read));
+    } else {
+      PostRead(node_.workers, [this] {
+        Result<TracedRead> from_disk = node_.replica.engine()->Get(request_.key(), {});
+        Reply(std::move(from_disk));
+      });
+    }
+  }
+
+  void Reply(Result<TracedRead> read) {
     if (!read) {
       return Refuse(RpcErrorOf(read.error()));
     }
-    if (!*read) {
-      return PostRead(node_.workers, [this] { ReadFromDisk(); });
-    }
-    Show(**read);
-  }
-
-  void ReadFromDisk() {
-    const Result<TracedRead> read = node_.replica.engine()->Get(request_.key(), {});
-    if (!read) {
-      return Refuse(RpcErrorOf(read.error()));
-    }
-    Show(*read);
-  }
-
-  void Show(const TracedRead& read) {
     if (NeedsRestart()) {
       return Post([this] { Restart(); });
     }
-    if (read.value) {
+    if (read->value) {
       response_.set_found(true);
-      response_.set_value(*read.value);
-      response_.set_revision(read.sequence.value);
+      response_.set_value(*std::move(read->value));
+      response_.set_revision(read->sequence.value);
+    }
+    End({});
+  }
+};
+
+// --- Scans. Each holds at most one page in memory, and reads it on a worker.
+
+PinnedState PinNow(const Replica& replica) {
+  const std::shared_ptr<Engine> engine = replica.engine();
+  return {.engine = engine, .snapshot = engine->TakeSnapshot()};
+}
+
+// Returns one page, with a token for the next.
+class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
+ public:
+  using TypedCall::TypedCall;
+
+ private:
+  void Begin() override {
+    if (IsClosed()) {
+      return Refuse(node_.availability.WhyClosed());
+    }
+    auto plan = PlanOf(request_, node_.limits);
+    if (const auto* error = std::get_if<RpcError>(&plan)) {
+      return Refuse(*error);
+    }
+    plan_ = std::move(std::get<ScanPlan>(plan));
+    if (!request_.page_token().empty()) {
+      return Resume();
+    }
+    AwaitFreshness(node_.replica, is_fresh(), request_.consistency(), [this](CommandStatus status) {
+      PostRead(node_.workers, [this, status] { ReadFirstPage(status); });
+    });
+  }
+
+  void Resume() {
+    const auto opened = TokenOf(request_, node_.seal, node_.id());
+    if (const auto* error = std::get_if<RpcError>(&opened)) {
+      return Refuse(*error);
+    }
+    const PageToken& token = std::get<PageToken>(opened);
+    pin_ = token.pin;
+    state_ = node_.pins.Use(pin_);
+    if (!state_) {
+      return Refuse(ScanExpired("the state at revision " + std::to_string(token.revision) +
+                                " is not kept any more"));
+    }
+    plan_.ContinueAfter(token.last_key);
+    PostRead(node_.workers, [this] { ReadPage(); });
+  }
+
+  void ReadFirstPage(CommandStatus status) {
+    if (status != CommandStatus::kDone) {
+      return Refuse(status, RequestKind::kRead);
+    }
+    state_ = PinNow(node_.replica);
+    if (NeedsRestart()) {
+      return Post([this] { Restart(); });
+    }
+    ReadPage();
+  }
+
+  void ReadPage() {
+    Result<bool> has_more = false;
+    if (!plan_.is_empty()) {
+      Iterator iterator = OpenScan(*state_, plan_);
+      has_more = FillPage(iterator, plan_, node_.limits.page_bytes_max, response_);
+    }
+    if (!has_more) {
+      return Refuse(RpcErrorOf(has_more.error()));
+    }
+    if (*has_more) {
+      const PageToken token{.node = node_.id(),
+                            .pin = pin_ != 0 ? pin_ : node_.pins.Add(*state_),
+                            .revision = state_->snapshot.sequence(),
+                            .query = QueryHash(request_),
+                            .last_key = response_.entries().rbegin()->key()};
+      response_.set_next_page_token(node_.seal.Seal(token));
+    } else if (pin_ != 0) {
+      node_.pins.Finish(pin_);
     }
     Succeed();
   }
 
-  CommandStatus status_ = CommandStatus::kStopped;
+  ScanPlan plan_;
+  std::uint64_t pin_ = 0;
+  std::optional<PinnedState> state_;
+};
+
+// Sends all pages as fast as the client reads.
+class ScanStreamCall final : public StreamCall {
+ public:
+  using StreamCall::StreamCall;
+
+ private:
+  static constexpr std::uint64_t kRetryMs = 1'000;
+
+  google::protobuf::Message& request() override { return request_; }
+
+  void Begin() override {
+    auto plan = PlanOf(request_, node_.limits);
+    if (const auto* error = std::get_if<RpcError>(&plan)) {
+      return Refuse(*error);
+    }
+    if (!request_.page_token().empty()) {
+      return Refuse(InvalidRequest("a stream takes no page token: use Scan"));
+    }
+    plan_ = std::move(std::get<ScanPlan>(plan));
+    if (!BeWatchedBy(node_.streams)) {
+      return Refuse(Overloaded("too many scans are streamed", kRetryMs));
+    }
+    AwaitFreshness(node_.replica, is_fresh(), request_.consistency(), [this](CommandStatus status) {
+      node_.workers.Post([this, status] { Open(status); });
+    });
+  }
+
+  void Open(CommandStatus status) {
+    if (status != CommandStatus::kDone) {
+      return Refuse(RpcErrorOf(status, RequestKind::kRead, LeaderOf(node_.replica)));
+    }
+    if (plan_.is_empty()) {
+      return Succeed();
+    }
+    state_ = PinNow(node_.replica);
+    if (HasAccessChanged()) {
+      return AdmitAgain([this] { node_.workers.Post([this] { Open(CommandStatus::kDone); }); });
+    }
+    iterator_.emplace(OpenScan(*state_, plan_));
+    ReadPage();
+  }
+
+  void GoOn() override {
+    node_.workers.Post([this] { ReadPage(); });
+  }
+
+  void ReadPage() {
+    page_.Clear();
+    const Result<bool> has_more = FillPage(*iterator_, plan_, node_.limits.page_bytes_max, page_);
+    if (!has_more) {
+      return Refuse(RpcErrorOf(has_more.error()));
+    }
+    *has_more ? Send(page_) : SendLast(page_);
+  }
+
+  ScanPlan plan_;
+  std::optional<PinnedState> state_;
+  std::optional<Iterator> iterator_;  // Reads state_.
+  v1::ScanRequest request_;
+  v1::ScanResponse page_;
 };
 
 }  // namespace

@@ -31,9 +31,7 @@ void ScanPlan::ContinueAfter(const std::string& last_key) {
   if (reverse) {
     upper = std::min(upper, last_key);
   } else {
-    std::string next = last_key;
-    next.push_back('\0');  // The immediate successor.
-    lower = std::max(lower, next);
+    lower = std::max(lower, last_key + '\0');  // The immediate successor.
   }
 }
 

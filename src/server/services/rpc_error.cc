@@ -2,8 +2,7 @@
 #include "server/services/rpc_error.h"
 
 #include <google/protobuf/any.pb.h>
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/unknown_field_set.h>
 
 namespace firn::server {
 namespace {
@@ -52,38 +51,26 @@ RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
           .leader_address = leader.address};
 }
 
-RpcCode CodeOf(ErrorCode code) {
+// The gRPC code for an engine error, and what the client should do.
+std::pair<RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
   switch (code) {
-    case ErrorCode::kInvalidArgument: return RpcCode::kInvalidArgument;
-    case ErrorCode::kNotFound: return RpcCode::kNotFound;
-    case ErrorCode::kAlreadyExists: return RpcCode::kAlreadyExists;
-    case ErrorCode::kBusy: return RpcCode::kUnavailable;
-    case ErrorCode::kCorruption: return RpcCode::kDataLoss;
-    case ErrorCode::kIo: return RpcCode::kInternal;
-    case ErrorCode::kNoSpace: return RpcCode::kResourceExhausted;
-    case ErrorCode::kReadOnly: return RpcCode::kInternal;
-    case ErrorCode::kUnsupported: return RpcCode::kUnimplemented;
-    case ErrorCode::kClosed: return RpcCode::kUnavailable;
-    case ErrorCode::kConflict: return RpcCode::kAborted;
+    case ErrorCode::kInvalidArgument: return {RpcCode::kInvalidArgument, "change the request"};
+    case ErrorCode::kNotFound: return {RpcCode::kNotFound, "check the name"};
+    case ErrorCode::kAlreadyExists: return {RpcCode::kAlreadyExists, "choose another name"};
+    case ErrorCode::kBusy: return {RpcCode::kUnavailable, "ask again soon"};
+    case ErrorCode::kCorruption:
+      return {RpcCode::kDataLoss, "ask another node, and replace this one's data"};
+    case ErrorCode::kIo:
+      return {RpcCode::kInternal, "ask another node, and see this one's system log"};
+    case ErrorCode::kNoSpace:
+      return {RpcCode::kResourceExhausted, "free space on the node's disk, then ask again"};
+    case ErrorCode::kReadOnly:
+      return {RpcCode::kInternal, "ask another node, and restart this one"};
+    case ErrorCode::kUnsupported: return {RpcCode::kUnimplemented, "ask a node of a newer version"};
+    case ErrorCode::kClosed: return {RpcCode::kUnavailable, "ask another node"};
+    case ErrorCode::kConflict: return {RpcCode::kAborted, "ask again"};
   }
-  return RpcCode::kInternal;
-}
-
-std::string_view AdviceFor(ErrorCode code) {
-  switch (code) {
-    case ErrorCode::kInvalidArgument: return "change the request";
-    case ErrorCode::kNotFound: return "check the name";
-    case ErrorCode::kAlreadyExists: return "choose another name";
-    case ErrorCode::kBusy: return "ask again soon";
-    case ErrorCode::kCorruption: return "ask another node, and replace this one's data";
-    case ErrorCode::kIo: return "ask another node, and see this one's system log";
-    case ErrorCode::kNoSpace: return "free space on the node's disk, then ask again";
-    case ErrorCode::kReadOnly: return "ask another node, and restart this one";
-    case ErrorCode::kUnsupported: return "ask a node of a newer version";
-    case ErrorCode::kClosed: return "ask another node";
-    case ErrorCode::kConflict: return "ask again";
-  }
-  return "ask another node";
+  return {RpcCode::kInternal, "ask another node"};
 }
 
 }  // namespace
@@ -145,8 +132,8 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
 }
 
 RpcError RpcErrorOf(const Error& error) {
-  return {.code = CodeOf(error.code),
-          .text = error.Describe() + "; " + std::string(AdviceFor(error.code))};
+  const auto [code, advice] = CodeAndAdvice(error.code);
+  return {.code = code, .text = error.Describe() + "; " + advice};
 }
 
 RpcError InvalidRequest(std::string text) {
@@ -202,26 +189,18 @@ std::string DetailsOf(const RpcError& refusal) {
   detail.set_retry_after_ms(refusal.retry_after_ms);
   google::protobuf::Any any;
   any.PackFrom(detail);
-  const std::string packed = any.SerializeAsString();
+  google::protobuf::UnknownFieldSet status;
+  status.AddVarint(1, static_cast<std::uint64_t>(refusal.code));
+  status.AddLengthDelimited(2, refusal.text);
+  status.AddLengthDelimited(3, any.SerializeAsString());
   std::string details;
-  {
-    google::protobuf::io::StringOutputStream stream(&details);
-    google::protobuf::io::CodedOutputStream out(&stream);
-    constexpr std::uint32_t kVarint = 0;
-    constexpr std::uint32_t kLengthDelimited = 2;
-    out.WriteTag(1 << 3 | kVarint);
-    out.WriteVarint32(static_cast<std::uint32_t>(refusal.code));
-    out.WriteTag(2 << 3 | kLengthDelimited);
-    out.WriteVarint32(static_cast<std::uint32_t>(refusal.text.size()));
-    out.WriteString(refusal.text);
-    out.WriteTag(3 << 3 | kLengthDelimited);
-    out.WriteVarint32(static_cast<std::uint32_t>(packed.size()));
-    out.WriteString(packed);
-  }
+  status.SerializeToString(&details);
   return details;
 }
 
-MetadataList TrailersOf(const RpcError& refusal) {
+}  // namespace
+
+RpcStatus StatusOf(const RpcError& refusal) {
   MetadataList metadata;
   if (refusal.reason != Reason::REASON_UNSPECIFIED) {
     metadata.emplace_back("grpc-status-details-bin", DetailsOf(refusal));
@@ -234,13 +213,7 @@ MetadataList TrailersOf(const RpcError& refusal) {
   if (refusal.retry_after_ms != 0) {
     metadata.emplace_back("firn-retry-after-ms", std::to_string(refusal.retry_after_ms));
   }
-  return metadata;
-}
-
-}  // namespace
-
-RpcStatus StatusOf(const RpcError& refusal) {
-  return {refusal.code, refusal.text, TrailersOf(refusal)};
+  return {refusal.code, refusal.text, std::move(metadata)};
 }
 
 }  // namespace firn::server

@@ -21,8 +21,7 @@ LeaderHint LeaderOf(const Replica& replica) {
 }
 
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
-  const auto found = std::find_if(status.members.begin(), status.members.end(),
-                                  [id](const MemberStatus& member) { return member.id == id; });
+  const auto found = std::ranges::find(status.members, id, &MemberStatus::id);
   return found == status.members.end() ? nullptr : &*found;
 }
 
@@ -57,7 +56,7 @@ bool StatusWatch::WaitFor(Scheduler& scheduler, const std::function<void()>& beg
 }
 
 // Evaluates conditions and runs callbacks outside the mutex.
-void StatusWatch::Poll() {
+void StatusWatch::Complete(bool fail_all) {
   std::vector<Waiting> waiting;
   {
     MutexLock lock(mutex_);
@@ -70,31 +69,15 @@ void StatusWatch::Poll() {
   const std::chrono::nanoseconds now = clock_.Now();
   std::vector<Waiting> later;
   for (Waiting& one : waiting) {
-    const bool holds = one.condition.holds(status);
-    if (holds || now >= one.due) {
+    const bool holds = !fail_all && one.condition.holds(status);
+    if (holds || fail_all || now >= one.due) {
       one.condition.done(holds, status);
     } else {
       later.push_back(std::move(one));
     }
   }
   MutexLock lock(mutex_);
-  waiting_.insert(waiting_.end(), std::make_move_iterator(later.begin()),
-                  std::make_move_iterator(later.end()));
-}
-
-void StatusWatch::End() {
-  std::vector<Waiting> waiting;
-  {
-    MutexLock lock(mutex_);
-    std::swap(waiting, waiting_);
-  }
-  if (waiting.empty()) {
-    return;
-  }
-  const ReplicaStatus status = replica_.Status();
-  for (const Waiting& one : waiting) {
-    one.condition.done(false, status);
-  }
+  std::ranges::move(later, std::back_inserter(waiting_));
 }
 
 // --- Stream watch.

@@ -103,15 +103,17 @@ class StatusWatch {
       FIRN_EXCLUDES(mutex_);
 
   // Call every few tens of milliseconds. Cheap if there are no waiters.
-  void Poll() FIRN_EXCLUDES(mutex_);
+  void Poll() { Complete(false); }
   // Fails all pending waits.
-  void End() FIRN_EXCLUDES(mutex_);
+  void End() { Complete(true); }
 
  private:
   struct Waiting {
     Condition condition;
     std::chrono::nanoseconds due{0};
   };
+
+  void Complete(bool fail_all) FIRN_EXCLUDES(mutex_);
 
   const Replica& replica_;
   const Clock& clock_;
@@ -159,9 +161,6 @@ class StreamWatch {
 };
 
 // --- Service context.
-
-class AccessGuard;
-class NodeProofs;
 
 struct ServiceContext {
   Replica& replica;

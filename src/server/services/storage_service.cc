@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "server/services/validation.h"
 
 namespace firn::server {
+namespace {
 
 // --- Backup call.
 //
@@ -25,84 +27,71 @@ class BackupCall final : public StreamCall {
 
  private:
   google::protobuf::Message& request() override { return request_; }
-  void Begin() override;
-  void GoOn() override;
-  void Accept();
-  void ReadPart();
 
+  void Begin() override {
+    if (!BeWatchedBy(node_.backups)) {
+      return Refuse(Overloaded("too many backups are taken from this node", kBackupRetryMs));
+    }
+    node_.replica.Read([this](CommandStatus status) {
+      status_ = status;
+      node_.copying.Post([this] { Accept(); });
+    });
+  }
+
+  // Sends an empty response to acknowledge the call, because the first part may wait for a flush.
+  void Accept() {
+    if (HasAccessChanged()) {
+      return AdmitAgain([this] { node_.copying.Post([this] { Accept(); }); });
+    }
+    if (status_ == CommandStatus::kDone) {
+      Send(response_);
+    } else {
+      Refuse(RpcErrorOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
+    }
+  }
+
+  // Shutdown aborts the backup, which could otherwise take hours.
+  void GoOn() override {
+    if (node_.availability.is_open()) {
+      node_.copying.Post([this] { ReadPart(); });
+    } else {
+      Refuse(node_.availability.WhyClosed());
+    }
+  }
+
+  void ReadPart() {
+    if (source_ == nullptr) {
+      Result<std::unique_ptr<BackupSource>> source = node_.replica.BeginBackup();
+      if (!source) {
+        return Refuse(RpcErrorOf(source.error()));
+      }
+      source_ = *std::move(source);
+    }
+    Result<std::string> part = source_->Next();
+    if (!part) {
+      return Refuse(RpcErrorOf(part.error()));
+    }
+    if (part->empty()) {
+      return Succeed();
+    }
+    response_.set_part(*std::move(part));
+    Send(response_);
+  }
+
+  static constexpr std::uint64_t kBackupRetryMs = 10'000;
   CommandStatus status_ = CommandStatus::kStopped;
   std::unique_ptr<BackupSource> source_;
   v1::BackupRequest request_;
   v1::BackupResponse response_;
 };
 
-namespace {
-
-constexpr std::uint64_t kBackupRetryMs = 10'000;
-
-}  // namespace
-
-void BackupCall::Begin() {
-  if (!node_.availability.is_open()) {
-    return Refuse(node_.availability.WhyClosed());
-  }
-  if (!BeWatchedBy(node_.backups)) {
-    return Refuse(Overloaded("too many backups are taken from this node", kBackupRetryMs));
-  }
-  node_.replica.Read([this](CommandStatus status) {
-    status_ = status;
-    node_.copying.Post([this] { Accept(); });
-  });
-}
-
-// Sends an empty response to acknowledge the call, because the first part may wait for a flush.
-void BackupCall::Accept() {
-  if (HasAccessChanged()) {
-    return AdmitAgain([this] { node_.copying.Post([this] { Accept(); }); });
-  }
-  if (status_ == CommandStatus::kDone) {
-    Send(response_);
-  } else {
-    Refuse(RpcErrorOf(status_, RequestKind::kRead, LeaderOf(node_.replica)));
-  }
-}
-
-// Shutdown aborts the backup, which could otherwise take hours.
-void BackupCall::GoOn() {
-  if (node_.availability.is_open()) {
-    node_.copying.Post([this] { ReadPart(); });
-  } else {
-    Refuse(node_.availability.WhyClosed());
-  }
-}
-
-void BackupCall::ReadPart() {
-  if (source_ == nullptr) {
-    Result<std::unique_ptr<BackupSource>> source = node_.replica.BeginBackup();
-    if (!source) {
-      return Refuse(RpcErrorOf(source.error()));
-    }
-    source_ = *std::move(source);
-  }
-  Result<std::string> part = source_->Next();
-  if (!part) {
-    return Refuse(RpcErrorOf(part.error()));
-  }
-  if (part->empty()) {
-    return Succeed();
-  }
-  response_.set_part(*std::move(part));
-  Send(response_);
-}
-
 // --- Storage service.
-
-namespace {
 
 using Ended = std::optional<RpcError>;
 
-Ended Flush(Replica& replica, v1::FlushMemTableResponse& response) {
-  const Result<FlushResult> flushed = replica.engine()->Flush();
+Ended Flush(const ServiceContext& node, const v1::FlushMemTableRequest&,
+            v1::FlushMemTableResponse& response) {
+  const Result<FlushResult> flushed = node.replica.engine()->Flush();
   if (!flushed) {
     return RpcErrorOf(flushed.error());
   }
@@ -114,14 +103,14 @@ Ended Flush(Replica& replica, v1::FlushMemTableResponse& response) {
   return std::nullopt;
 }
 
-Ended Compact(Replica& replica, const v1::TriggerCompactionRequest& request,
+Ended Compact(const ServiceContext& node, const v1::TriggerCompactionRequest& request,
               v1::TriggerCompactionResponse& response) {
   const auto asked = Validate(request);
   if (const auto* refusal = std::get_if<RpcError>(&asked)) {
     return *refusal;
   }
   const auto& levels = std::get<LevelsToCompact>(asked);
-  const std::shared_ptr<Engine> engine = replica.engine();
+  const std::shared_ptr<Engine> engine = node.replica.engine();
   const Result<CompactionResult> compacted =
       levels.all ? engine->CompactRange({}) : engine->CompactLevel(levels.level);
   if (!compacted) {
@@ -142,10 +131,38 @@ void AddStall(std::chrono::nanoseconds duration, const char* cause,
       std::chrono::duration_cast<std::chrono::microseconds>(duration).count()));
 }
 
-void DescribeStore(const Engine& engine, v1::GetStorageStatsResponse& response) {
-  Describe(engine.GetStatistics(), response);
-  response.set_space_amplification(SpaceAmplification(engine.Levels()));
-  response.set_memory_budget(engine.options().memory_budget_bytes);
+// Estimates the ratio of table bytes to the bytes left after a full compaction. Uses the deepest
+// non-empty level for the latter, since newer data at worst overwrites it.
+double SpaceAmplification(const std::vector<LevelInfo>& levels) {
+  std::uint64_t total = 0;
+  std::uint64_t deepest = 0;
+  for (const LevelInfo& level : levels) {
+    total += level.total_bytes;
+    if (level.total_bytes > 0) {
+      deepest = level.total_bytes;
+    }
+  }
+  return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
+}
+
+Ended GetLevels(const ServiceContext& node, const v1::GetLevelsRequest&,
+                v1::GetLevelsResponse& response) {
+  for (const LevelInfo& level : node.replica.engine()->Levels()) {
+    v1::Level& described = *response.add_levels();
+    described.set_level(static_cast<std::uint32_t>(level.level));
+    described.set_total_bytes(level.total_bytes);
+    described.set_max_bytes(level.max_bytes);
+    described.set_sorted(level.sorted);
+    for (const TableInfo& table : level.tables) {
+      v1::SSTable& sstable = *described.add_sstables();
+      sstable.set_name(table.name);
+      sstable.set_size_bytes(table.size_bytes);
+      sstable.set_entries(table.entries);
+      sstable.set_min_key(table.min_key);
+      sstable.set_max_key(table.max_key);
+    }
+  }
+  return std::nullopt;
 }
 
 void AddTiming(const std::string& what, const Histogram::Values& all,
@@ -161,80 +178,12 @@ void AddTiming(const std::string& what, const Histogram::Values& all,
   timing.set_recent_median_us(lately.Quantile(kMedian));
 }
 
-void DescribeTimes(const ServiceContext& node, v1::GetStorageStatsResponse& response) {
-  const Measured all = Measure(node.timings, node.replica.engine()->GetStatistics());
-  const Measured lately = node.past.Since(all);
-  AddTiming("write to the log", all.log_writes, lately.log_writes, response);
-  AddTiming("apply of an entry", all.applies, lately.applies, response);
-  AddTiming("call that writes", all.writes, lately.writes, response);
-  AddTiming("call that reads", all.reads, lately.reads, response);
-  for (const std::string& cause :
-       DiagnoseLatency(lately, LatencyWindow::kLength, node.replica.Status().needs_space)) {
-    response.add_slow_because(cause);
-  }
-}
-
-}  // namespace
-
-void AddStorageService(MethodMap& methods, const ServiceContext& node) {
-  using FlushCall = TaskCall<v1::FlushMemTableRequest, v1::FlushMemTableResponse>;
-  using CompactCall = TaskCall<v1::TriggerCompactionRequest, v1::TriggerCompactionResponse>;
-  using LevelsCall = TaskCall<v1::GetLevelsRequest, v1::GetLevelsResponse>;
-  using StatsCall = TaskCall<v1::GetStorageStatsRequest, v1::GetStorageStatsResponse>;
-  const FlushCall::Task flush = [&node](const auto&, auto& response) {
-    return Flush(node.replica, response);
-  };
-  const CompactCall::Task compact = [&node](const auto& request, auto& response) {
-    return Compact(node.replica, request, response);
-  };
-  const LevelsCall::Task levels = [&node](const auto&, auto& response) {
-    Describe(node.replica.engine()->Levels(), response);
-    return Ended();
-  };
-  const StatsCall::Task stats = [&node](const auto&, auto& response) {
-    DescribeStore(*node.replica.engine(), response);
-    DescribeTimes(node, response);
-    return Ended();
-  };
-  AddMethod<FlushCall>(methods, node, Method::kFlushMemTable, FlushCall::Length::kChore, flush);
-  AddMethod<CompactCall>(methods, node, Method::kTriggerCompaction, CompactCall::Length::kChore,
-                         compact);
-  AddMethod<LevelsCall>(methods, node, Method::kGetLevels, LevelsCall::Length::kShort, levels);
-  AddMethod<StatsCall>(methods, node, Method::kGetStorageStats, StatsCall::Length::kShort, stats);
-  AddMethod<BackupCall>(methods, node, Method::kBackup);
-}
-
-double SpaceAmplification(const std::vector<LevelInfo>& levels) {
-  std::uint64_t total = 0;
-  std::uint64_t deepest = 0;
-  for (const LevelInfo& level : levels) {
-    total += level.total_bytes;
-    if (level.total_bytes > 0) {
-      deepest = level.total_bytes;
-    }
-  }
-  return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
-}
-
-void Describe(const std::vector<LevelInfo>& levels, v1::GetLevelsResponse& response) {
-  for (const LevelInfo& level : levels) {
-    v1::Level& described = *response.add_levels();
-    described.set_level(static_cast<std::uint32_t>(level.level));
-    described.set_total_bytes(level.total_bytes);
-    described.set_max_bytes(level.max_bytes);
-    described.set_sorted(level.sorted);
-    for (const TableInfo& table : level.tables) {
-      v1::SSTable& sstable = *described.add_sstables();
-      sstable.set_name(table.name);
-      sstable.set_size_bytes(table.size_bytes);
-      sstable.set_entries(table.entries);
-      sstable.set_min_key(table.min_key);
-      sstable.set_max_key(table.max_key);
-    }
-  }
-}
-
-void Describe(const Statistics& statistics, v1::GetStorageStatsResponse& response) {
+Ended GetStorageStats(const ServiceContext& node, const v1::GetStorageStatsRequest&,
+                      v1::GetStorageStatsResponse& response) {
+  const std::shared_ptr<Engine> engine = node.replica.engine();
+  const Statistics statistics = engine->GetStatistics();
+  response.set_space_amplification(SpaceAmplification(engine->Levels()));
+  response.set_memory_budget(engine->options().memory_budget_bytes);
   response.set_read_amplification(statistics.ReadAmplification());
   response.set_write_amplification(statistics.WriteAmplification());
   response.set_point_reads(statistics.gets);
@@ -248,6 +197,34 @@ void Describe(const Statistics& statistics, v1::GetStorageStatsResponse& respons
   AddStall(statistics.delay_memtables, "memtables", response);
   AddStall(statistics.delay_level0, "level 0", response);
   AddStall(statistics.delay_debt, "compaction debt", response);
+  const Measured all = Measure(node.timings, statistics);
+  const Measured lately = node.past.Since(all);
+  AddTiming("write to the log", all.log_writes, lately.log_writes, response);
+  AddTiming("apply of an entry", all.applies, lately.applies, response);
+  AddTiming("call that writes", all.writes, lately.writes, response);
+  AddTiming("call that reads", all.reads, lately.reads, response);
+  for (const std::string& cause :
+       DiagnoseLatency(lately, LatencyWindow::kLength, node.replica.Status().needs_space)) {
+    response.add_slow_because(cause);
+  }
+  return std::nullopt;
+}
+
+template <typename Request, typename Response>
+void AddTask(MethodMap& methods, const ServiceContext& node, Method method, TaskLength length,
+             Ended (*task)(const ServiceContext&, const Request&, Response&)) {
+  AddMethod<TaskCall<Request, Response>>(methods, node, method, length,
+                                         std::bind_front(task, std::cref(node)));
+}
+
+}  // namespace
+
+void AddStorageService(MethodMap& methods, const ServiceContext& node) {
+  AddTask(methods, node, Method::kFlushMemTable, TaskLength::kLong, Flush);
+  AddTask(methods, node, Method::kTriggerCompaction, TaskLength::kLong, Compact);
+  AddTask(methods, node, Method::kGetLevels, TaskLength::kShort, GetLevels);
+  AddTask(methods, node, Method::kGetStorageStats, TaskLength::kShort, GetStorageStats);
+  AddMethod<BackupCall>(methods, node, Method::kBackup);
 }
 
 }  // namespace firn::server

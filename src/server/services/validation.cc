@@ -25,24 +25,13 @@ std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits)
 }
 
 // Deduplication needs both session and sequence, so setting only one is an error.
-std::variant<RequestTag, RpcError> TagOf(const v1::RequestId& id) {
+WriteOrError Tagged(const v1::RequestId& id, ValidatedWrite validated) {
   if ((id.session() == 0) != (id.sequence() == 0)) {
     return InvalidRequest("request id with session " + std::to_string(id.session()) +
                           " and sequence " + std::to_string(id.sequence()) +
                           ": set both, from 1, or leave the id out");
   }
-  return RequestTag{.session = id.session(), .sequence = id.sequence()};
-}
-
-template <typename Request>
-WriteOrError Tagged(const Request& request, ValidatedWrite validated) {
-  if (request.has_request_id()) {
-    auto tag = TagOf(request.request_id());
-    if (auto* refusal = std::get_if<RpcError>(&tag)) {
-      return std::move(*refusal);
-    }
-    validated.tag = std::get<RequestTag>(tag);
-  }
+  validated.tag = {.session = id.session(), .sequence = id.sequence()};
   return validated;
 }
 
@@ -80,54 +69,27 @@ std::optional<RpcError> AddOperation(const v1::Operation& operation, const Limit
 
 std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& request,
                                               const Limits& limits) {
-  Condition condition;
-  condition.key = request.key();
   switch (request.expected_case()) {
     case v1::CompareAndSetRequest::kAbsent:
       if (!request.absent()) {
         return InvalidRequest("expected.absent is false: expect a value or a revision instead");
       }
-      condition.kind = Condition::Kind::kAbsent;
-      return condition;
+      return Condition{.kind = Condition::Kind::kAbsent, .key = request.key()};
     case v1::CompareAndSetRequest::kValue:
       if (auto refusal = CheckValue(request.value(), limits)) {
         return *std::move(refusal);
       }
-      condition.kind = Condition::Kind::kValue;
-      condition.value = request.value();
-      return condition;
+      return Condition{
+          .kind = Condition::Kind::kValue, .key = request.key(), .value = request.value()};
     case v1::CompareAndSetRequest::kRevision:
       if (request.revision() == 0) {
         return InvalidRequest("expected.revision is 0: nothing is written at 0, expect absent");
       }
-      condition.kind = Condition::Kind::kRevision;
-      condition.revision = request.revision();
-      return condition;
+      return Condition{
+          .kind = Condition::Kind::kRevision, .key = request.key(), .revision = request.revision()};
     case v1::CompareAndSetRequest::EXPECTED_NOT_SET: break;
   }
   return InvalidRequest("nothing is expected: set absent, value or revision, or use Put");
-}
-
-// Reusing a request id for another kind of request yields the original request's outcome.
-std::optional<RpcError> RefusalFor(const Outcome& outcome) {
-  if (auto refusal = RpcErrorOf(outcome)) {
-    return refusal;
-  }
-  if (outcome.code == Outcome::Code::kConditionFailed) {
-    return InvalidRequest(
-        "the request id belongs to a CompareAndSet that was not applied; give "
-        "each request a sequence of its own");
-  }
-  return std::nullopt;
-}
-
-template <typename Response>
-std::optional<RpcError> AnswerRevision(const Outcome& outcome, Response& response) {
-  auto refusal = RefusalFor(outcome);
-  if (!refusal) {
-    response.set_revision(outcome.revision);
-  }
-  return refusal;
 }
 
 }  // namespace
@@ -153,7 +115,7 @@ WriteOrError Validate(const v1::PutRequest& request, const Limits& limits) {
   if (auto refusal = AddPut(request.key(), request.value(), limits, validated.operations)) {
     return *std::move(refusal);
   }
-  return Tagged(request, std::move(validated));
+  return Tagged(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
@@ -161,7 +123,7 @@ WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
   if (auto refusal = AddDelete(request.key(), limits, validated.operations)) {
     return *std::move(refusal);
   }
-  return Tagged(request, std::move(validated));
+  return Tagged(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
@@ -187,7 +149,7 @@ WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits
       return *std::move(refusal);
     }
   }
-  return Tagged(request, std::move(validated));
+  return Tagged(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits) {
@@ -215,7 +177,7 @@ WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& lim
     case v1::CompareAndSetRequest::UPDATE_NOT_SET:
       return InvalidRequest("no update: set new_value or delete");
   }
-  return Tagged(request, std::move(validated));
+  return Tagged(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::OpenSessionRequest&, const Limits&) {
@@ -228,39 +190,6 @@ WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits&) {
   }
   return ValidatedWrite{.kind = Command::Kind::kCloseSession,
                         .tag = {.session = request.session()}};
-}
-
-std::optional<RpcError> Answer(const Outcome& outcome, v1::PutResponse& response) {
-  return AnswerRevision(outcome, response);
-}
-
-std::optional<RpcError> Answer(const Outcome& outcome, v1::DeleteResponse& response) {
-  return AnswerRevision(outcome, response);
-}
-
-std::optional<RpcError> Answer(const Outcome& outcome, v1::BatchWriteResponse& response) {
-  return AnswerRevision(outcome, response);
-}
-
-std::optional<RpcError> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response) {
-  auto refusal = RpcErrorOf(outcome);
-  if (!refusal) {
-    response.set_applied(outcome.code == Outcome::Code::kApplied);
-    response.set_revision(outcome.revision);
-  }
-  return refusal;
-}
-
-std::optional<RpcError> Answer(const Outcome& outcome, v1::OpenSessionResponse& response) {
-  auto refusal = RefusalFor(outcome);
-  if (!refusal) {
-    response.set_session(outcome.revision);
-  }
-  return refusal;
-}
-
-std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse&) {
-  return RefusalFor(outcome);
 }
 
 // --- Operator requests.
@@ -280,16 +209,14 @@ bool IsAddress(std::string_view address) {
 }
 
 bool IsDirectoryId(std::string_view id) {
-  return id.size() == 16 && std::all_of(id.begin(), id.end(), [](char c) {
-           return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
-         });
+  return id.size() == 16 && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-MembershipOrError Named(MembershipRequest::Kind kind, std::uint64_t node) {
+MembershipOrError Named(MembershipRequest::Kind kind, std::uint64_t node, NodeId replaces = {}) {
   if (node == 0) {
     return InvalidRequest("node 0 is nobody: name one");
   }
-  return MembershipRequest{.kind = kind, .node = {node}, .member = {}};
+  return MembershipRequest{.kind = kind, .node = {node}, .member = {}, .replaces = replaces};
 }
 
 }  // namespace
@@ -312,11 +239,7 @@ MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& li
 }
 
 MembershipOrError Validate(const v1::PromoteMemberRequest& request) {
-  MembershipOrError validated = Named(MembershipRequest::Kind::kPromote, request.node_id());
-  if (auto* promotion = std::get_if<MembershipRequest>(&validated)) {
-    promotion->replaces = {request.replaces()};
-  }
-  return validated;
+  return Named(MembershipRequest::Kind::kPromote, request.node_id(), {request.replaces()});
 }
 
 MembershipOrError Validate(const v1::RemoveMemberRequest& request) {

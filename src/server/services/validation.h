@@ -51,13 +51,23 @@ WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& lim
 WriteOrError Validate(const v1::OpenSessionRequest& request, const Limits& limits);
 WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits& limits);
 
-// Fills in the response or returns an error.
-std::optional<RpcError> Answer(const Outcome& outcome, v1::PutResponse& response);
-std::optional<RpcError> Answer(const Outcome& outcome, v1::DeleteResponse& response);
-std::optional<RpcError> Answer(const Outcome& outcome, v1::BatchWriteResponse& response);
-std::optional<RpcError> Answer(const Outcome& outcome, v1::CompareAndSetResponse& response);
-std::optional<RpcError> Answer(const Outcome& outcome, v1::OpenSessionResponse& response);
-std::optional<RpcError> Answer(const Outcome& outcome, v1::CloseSessionResponse& response);
+// Fills in the response to any of these requests, or returns an error.
+template <typename Response>
+std::optional<RpcError> Answer(const Outcome& outcome, Response& response) {
+  if constexpr (requires { response.applied(); }) {
+    response.set_applied(outcome.code == Outcome::Code::kApplied);
+  } else if (outcome.code == Outcome::Code::kConditionFailed) {
+    // Reusing a request id for another kind of request yields the original request's outcome.
+    return InvalidRequest(
+        "the request id belongs to a failed CompareAndSet; use a new sequence for each request");
+  }
+  if constexpr (requires { response.session(); }) {
+    response.set_session(outcome.revision);
+  } else if constexpr (requires { response.revision(); }) {
+    response.set_revision(outcome.revision);
+  }
+  return RpcErrorOf(outcome);
+}
 
 // --- Operator requests: membership changes and compactions.
 
