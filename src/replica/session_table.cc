@@ -92,23 +92,6 @@ Result<SessionTable> SessionTable::Load(Engine& engine) {
   return table;
 }
 
-Result<std::optional<SessionTable::Remembered>> SessionTable::Find(const RequestTag& tag) const {
-  const std::string key = ResultKey(tag.session, tag.sequence);
-  if (const auto found = unwritten_.find(key); found != unwritten_.end()) {
-    return std::optional(found->second);
-  }
-  FIRN_TRY_ASSIGN(const TracedRead read, engine_->Get(key, {}));
-  if (!read.value) {
-    return std::optional<Remembered>();
-  }
-  Decoder in(*read.value);
-  Remembered remembered;
-  remembered.sequence = in.Varint();
-  remembered.outcome.code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
-  remembered.outcome.revision = in.Varint();
-  return in.ok() ? Result<std::optional<Remembered>>(remembered) : BadRow("row of a result");
-}
-
 // A request may overtake an earlier one of its session, so a sequence below the last is new as long
 // as its slot holds nothing newer.
 Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const {
@@ -122,11 +105,24 @@ Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const 
   if (tag.sequence + kResultsMax <= session->second.last_sequence) {
     return std::optional(Outcome{.code = Outcome::Code::kForgotten});
   }
-  FIRN_TRY_ASSIGN(const std::optional<Remembered> remembered, Find(tag));
-  if (!remembered || remembered->sequence < tag.sequence) {
-    return std::optional<Outcome>();
+  const std::string key = ResultKey(tag.session, tag.sequence);
+  Remembered stored;
+  if (const auto found = unwritten_.find(key); found != unwritten_.end()) {
+    stored = found->second;
+  } else {
+    FIRN_TRY_ASSIGN(const TracedRead read, engine_->Get(key, {}));
+    if (!read.value) {
+      return std::optional<Outcome>();
+    }
+    Decoder in(*read.value);
+    stored.sequence = in.Varint();
+    stored.outcome.code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
+    stored.outcome.revision = in.Varint();
+    if (!in.ok()) {
+      return BadRow("row of a result");
+    }
   }
-  return std::optional(remembered->outcome);
+  return stored.sequence < tag.sequence ? std::nullopt : std::optional(stored.outcome);
 }
 
 bool SessionTable::IsOwnedByOtherUser(std::uint64_t id, std::string_view user) const {

@@ -94,8 +94,6 @@ class SessionTable {
     Outcome outcome;
   };
 
-  Result<std::optional<Remembered>> Find(const RequestTag& tag) const;
-
   Engine* engine_;
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> by_use_;  // (used_ms, id)

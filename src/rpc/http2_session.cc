@@ -191,7 +191,8 @@ struct Http2Session::Callbacks {
     }
     ServerCall& call = *found;
     const bool had_room = call.HasRoom();
-    const std::size_t count = call.ReadOutput({reinterpret_cast<char*>(out), size});
+    const std::size_t count = call.output_.Read({reinterpret_cast<char*>(out), size});
+    call.ReleaseOutput(count);
     self.NoteProgress(call, count);
     self.AddCredit(count >= kMessagePrefixBytes ? kCreditPerDataFrame : 0);
     if (!had_room && call.HasRoom()) {

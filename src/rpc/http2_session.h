@@ -19,6 +19,8 @@
 
 #include "rpc/server_call.h"
 
+struct nghttp2_session;
+
 namespace firn::server {
 
 // --- Frame counter.
@@ -75,13 +77,7 @@ class HeaderValidator {
   std::optional<std::uint64_t> content_length_;
 };
 
-}  // namespace firn::server
-
 // --- Session.
-
-struct nghttp2_session;
-
-namespace firn::server {
 
 struct SessionOptions {
   MethodMap methods{};

@@ -270,15 +270,9 @@ class ConnectionMux::Newcomer final : public EventLoop::Connection {
 
   int descriptor() const override { return socket_ ? socket_->descriptor() : -1; }
   void OnReady(std::uint32_t) override {
-    if (!state_->is_ending) {
-      Look();
+    if (state_->is_ending) {
+      return;
     }
-  }
-  void OnDeadline() override { is_over_ = true; }
-  bool Flush() override { return !is_over_ && !state_->is_ending; }
-
- private:
-  void Look() {
     std::array<char, kPeekBytesMax> begin;
     const ssize_t size = posix::RetryOnEintr(
         [&] { return ::recv(descriptor(), begin.data(), begin.size(), MSG_PEEK); });
@@ -292,7 +286,10 @@ class ConnectionMux::Newcomer final : public EventLoop::Connection {
       (protocol == ClientProtocol::kGrpc ? setup.take_grpc : setup.take_http)(std::move(socket_));
     }
   }
+  void OnDeadline() override { is_over_ = true; }
+  bool Flush() override { return !is_over_ && !state_->is_ending; }
 
+ private:
   const std::shared_ptr<State> state_;
   std::shared_ptr<AcceptedSocket> socket_;
   bool is_over_ = false;
@@ -301,7 +298,6 @@ class ConnectionMux::Newcomer final : public EventLoop::Connection {
 ConnectionMux::ConnectionMux(Setup setup)
     : state_(std::make_shared<State>(State{.setup = std::move(setup)})) {}
 
-// Pending connections close when they time out.
 ConnectionMux::~ConnectionMux() {
   state_->setup.loop.PostAndWait([this] { state_->is_ending = true; });
 }

@@ -94,8 +94,8 @@ void ServerCall::Deliver(bool is_compressed, std::string_view message) {
   has_all_input_ = shape_ != Shape::kBidirectional;
   progress_at_ = session_->now();
   OnMessage(message);
-  if (shape_ == Shape::kBidirectional) {
-    ReleaseInput();
+  if (shape_ == Shape::kBidirectional && input_bytes_ > 0) {
+    connection_->budget.Release(std::exchange(input_bytes_, 0));
   }
 }
 
@@ -111,12 +111,6 @@ bool ServerCall::ReserveInput(std::size_t bytes) {
   }
   connection_->budget.Charge(bytes - std::exchange(input_bytes_, bytes));
   return true;
-}
-
-void ServerCall::ReleaseInput() {
-  if (input_bytes_ > 0) {
-    connection_->budget.Release(std::exchange(input_bytes_, 0));
-  }
 }
 
 bool ServerCall::Parse(std::string_view bytes, google::protobuf::MessageLite& request) {
@@ -205,12 +199,6 @@ void ServerCall::Abort(RpcStatus status) {
     status_.reset();
   }
   Finish(std::move(status));
-}
-
-std::size_t ServerCall::ReadOutput(std::span<char> out) {
-  const std::size_t count = output_.Read(out);
-  ReleaseOutput(count);
-  return count;
 }
 
 void ServerCall::ReleaseOutput(std::size_t bytes) {

@@ -22,6 +22,10 @@
 #include "rpc/event_loop.h"
 #include "rpc/wire_format.h"
 
+namespace google::protobuf {
+class MessageLite;
+}
+
 namespace firn::server {
 
 // --- Request budget.
@@ -74,16 +78,7 @@ class ConnectionBudget {
   std::atomic<std::size_t> backlog_{0};
 };
 
-}  // namespace firn::server
-
-namespace google::protobuf {
-
 // --- Server call.
-
-class MessageLite;
-}  // namespace google::protobuf
-
-namespace firn::server {
 
 class Http2Session;
 class ServerCall;
@@ -157,10 +152,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   std::size_t DeliverMessages(std::string_view bytes);
   void Deliver(bool is_compressed, std::string_view message);
   bool ReserveInput(std::size_t bytes);
-  void ReleaseInput();
   bool WantsInput() const { return is_open() && !has_all_input_; }
   bool Compresses(std::size_t bytes) const;
-  std::size_t ReadOutput(std::span<char> out);
   void ReleaseOutput(std::size_t bytes);
   void Close();
 

@@ -303,18 +303,11 @@ std::string NetworkOf(const std::string& address) {
 
 // --- Port reservation.
 
-namespace {
-
-bool IsAbsentHere(const Result<posix::Descriptor>& bound) {
-  return !bound && bound.error().code == ErrorCode::kNotFound;
-}
-
-}  // namespace
-
 Result<PortReservation> PortReservation::Take(const std::string& address) {
   FIRN_TRY_ASSIGN(const std::vector<SocketAddress> resolved, Resolve(address));
   Result<posix::Descriptor> taken = BindTo(resolved.front(), address);
-  for (std::size_t i = 1; i < resolved.size() && IsAbsentHere(taken); ++i) {
+  for (std::size_t i = 1;
+       i < resolved.size() && !taken && taken.error().code == ErrorCode::kNotFound; ++i) {
     taken = BindTo(resolved[i], address);
   }
   FIRN_TRY_ASSIGN(posix::Descriptor socket, std::move(taken));

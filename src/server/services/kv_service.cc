@@ -58,8 +58,7 @@ class WriteCall final : public TypedCall<Request, Response>, private CommandWait
       } else if (reply_.outcome.code == Outcome::Code::kAuthChanged) {
         this->Restart();
       } else {
-        const std::optional<RpcError> error = Answer(reply_.outcome, this->response_);
-        this->End(error ? StatusOf(*error) : RpcStatus{});
+        this->Conclude(Answer(reply_.outcome, this->response_));
       }
     });
   }
