@@ -7,11 +7,11 @@ namespace firn::adaptive_batcher_test {
 namespace {
 
 TEST(AdaptiveBatcher, SingleRequestNeverWaits) {
-  for (const bool first_waits : {false, true}) {
-    AdaptiveBatcher batcher(first_waits);
+  for (const bool delays_when_idle : {false, true}) {
+    AdaptiveBatcher batcher(delays_when_idle);
     for (int i = 0; i < 10; ++i) {
       EXPECT_TRUE(batcher.IsDue(1, 0));
-      batcher.NoteGroup(1);
+      batcher.RecordBatch(1);
     }
     EXPECT_FALSE(batcher.IsDue(0, 0));
   }
@@ -26,7 +26,7 @@ TEST(AdaptiveBatcher, BatchWaitsUntilItMatchesTheRequestsInFlight) {
 
 TEST(AdaptiveBatcher, WaitsForMostOfTheRecentBatchSize) {
   AdaptiveBatcher batcher(true);
-  batcher.NoteGroup(100);
+  batcher.RecordBatch(100);
   EXPECT_FALSE(batcher.IsDue(74, 0));
   EXPECT_EQ(batcher.Missing(74, 0), 1U);
   EXPECT_EQ(batcher.Missing(0, 0), 0U);
@@ -37,10 +37,10 @@ TEST(AdaptiveBatcher, WaitsForMostOfTheRecentBatchSize) {
 
 TEST(AdaptiveBatcher, ExpectedSizeDecaysWithSmallBatches) {
   AdaptiveBatcher batcher(true);
-  batcher.NoteGroup(1'000);
+  batcher.RecordBatch(1'000);
   int groups = 0;
   for (; !batcher.IsDue(1, 0); ++groups) {
-    batcher.NoteGroup(1);
+    batcher.RecordBatch(1);
   }
   EXPECT_LT(groups, 60);
 }

@@ -58,7 +58,7 @@ Result<std::unique_ptr<BackupSource>> BackupSource::Begin(Engine& engine,
 // If the removal fails, the next OpenNode cleans up.
 BackupSource::~BackupSource() {
   file_.reset();
-  static_cast<void>(RemoveFolder(*files_, path_));
+  static_cast<void>(RemoveDirectory(*files_, path_));
 }
 
 Result<std::string> BackupSource::Next() {
@@ -92,19 +92,19 @@ Result<std::string> BackupSource::Next() {
 
 Result<void> Restoration::OnHead(const BackupHead& head) {
   FileSystem& files = *to_.environment.files;
-  FIRN_TRY_ASSIGN(made_, UnfinishedNode::Begin(to_, head.cluster));
+  FIRN_TRY_ASSIGN(target_, UnfinishedNode::Begin(to_, head.cluster));
   FIRN_TRY_ASSIGN(const std::uint64_t free, files.FreeBytes(to_.directory));
   if (free < head.bytes) {
     return Error{ErrorCode::kNoSpace, to_.directory + ": the backup needs " +
                                           std::to_string(head.bytes) + " bytes, and " +
                                           std::to_string(free) + " are free"};
   }
-  return files.CreateDirectory(made_->store());
+  return files.CreateDirectory(target_->store());
 }
 
 Result<void> Restoration::OnFile(const std::string& name, std::uint64_t) {
   name_ = name;
-  FIRN_TRY_ASSIGN(file_, to_.environment.files->CreateAppendable(JoinPath(made_->store(), name)));
+  FIRN_TRY_ASSIGN(file_, to_.environment.files->CreateAppendable(JoinPath(target_->store(), name)));
   return {};
 }
 
@@ -114,12 +114,12 @@ Result<void> Restoration::OnFileEnd() {
   FIRN_TRY(file_->Sync());
   FIRN_TRY(file_->Close());
   file_.reset();
-  return CheckTable(*to_.environment.files, made_->store(), name_);
+  return CheckTable(*to_.environment.files, target_->store(), name_);
 }
 
 Result<Identity> Restoration::Finish() {
   FIRN_TRY(reader_.End());
-  FIRN_TRY(to_.environment.files->SyncDirectory(made_->store()));
+  FIRN_TRY(to_.environment.files->SyncDirectory(target_->store()));
   FIRN_TRY_ASSIGN(std::unique_ptr<StateMachine> machine, OpenStore(to_, kFirstStore));
   FIRN_TRY(machine->engine().CheckInvariants());
   const ReplicaState state = machine->state();
@@ -130,7 +130,7 @@ Result<Identity> Restoration::Finish() {
   }
   FIRN_TRY(machine->engine().Close());
   machine.reset();
-  return made_->Found(state.largest_node.Next());
+  return target_->Bootstrap(state.largest_node.Next());
 }
 
 }  // namespace firn

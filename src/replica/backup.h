@@ -89,7 +89,7 @@ class Restoration final : private BackupReader::Visitor {
 
   const NodeSetup to_;
   BackupReader reader_;
-  std::unique_ptr<UnfinishedNode> made_;
+  std::unique_ptr<UnfinishedNode> target_;
   std::string name_;  // The file being written.
   std::unique_ptr<AppendableFile> file_;
 };

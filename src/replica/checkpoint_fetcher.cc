@@ -12,10 +12,11 @@
 namespace firn {
 namespace {
 
-constexpr std::uint64_t kPartsAhead = 8;
-constexpr std::uint64_t kLogSegmentsBeside = 2;
+constexpr std::uint64_t kChunksInFlight = 8;
+constexpr std::uint64_t kSpareLogSegments = 2;
 constexpr std::uint64_t kFetchTimeout = 20;  // Election timeouts without a chunk.
-constexpr std::uint64_t kKeptTicks = 1'200;  // Unused leftovers of a fetch expire after this long.
+constexpr std::uint64_t kLeftoverTicks =
+    1'200;  // Unused leftovers of a fetch expire after this long.
 
 // The state of the file being downloaded.
 struct Download {
@@ -46,18 +47,18 @@ struct CheckpointFetcher::Fetch {
   std::size_t current = 0;  // Index into the listing.
   Download download;
 
-  KeptFiles finished;
-  bool is_given_up = false;      // Takes effect once no I/O is in flight.
+  ReusableFiles finished;
+  bool is_aborted = false;       // Takes effect once no I/O is in flight.
   bool must_free_space = false;  // The log needs the space: keep no files.
 };
 
 CheckpointFetcher::CheckpointFetcher(const DriverContext& context, std::uint64_t first_store)
     : context_(context), stores_(first_store) {
   // If this fails, a leftover store with the same number aborts one fetch and is then removed.
-  kept_stores_ = StoresFrom(context.node, first_store).value_or(std::vector<std::uint64_t>());
-  if (!kept_stores_.empty()) {
-    stores_ = std::ranges::max(kept_stores_) + 1;
-    looking_.Start([this, stores = kept_stores_] { return FindKept(stores); });
+  leftover_stores_ = StoresFrom(context.node, first_store).value_or(std::vector<std::uint64_t>());
+  if (!leftover_stores_.empty()) {
+    stores_ = std::ranges::max(leftover_stores_) + 1;
+    scanning_.Start([this, stores = leftover_stores_] { return FindReusable(stores); });
   }
 }
 
@@ -75,7 +76,7 @@ void CheckpointFetcher::Begin(NodeId from, Term term, std::string message,
       fetch_->term = term;
       fetch_->message = std::move(message);
     } else if (term > fetch_->term) {  // Raft would ignore the older snapshot.
-      fetch_->is_given_up = true;
+      fetch_->is_aborted = true;
       Report(from, *checkpoint, false);
     }
     return;
@@ -86,27 +87,27 @@ void CheckpointFetcher::Begin(NodeId from, Term term, std::string message,
   fetch_->message = std::move(message);
   fetch_->state = state;
   fetch_->checkpoint = *checkpoint;
-  Ask();
+  RequestChunks();
 }
 
 // Requests the listing one chunk at a time, and files with several chunks in flight.
-void CheckpointFetcher::Ask() {
+void CheckpointFetcher::RequestChunks() {
   Fetch& fetch = *fetch_;
-  const auto ask = [&](const std::string& name, std::uint64_t offset) {
+  const auto request_chunk = [&](const std::string& name, std::uint64_t offset) {
     const FetchRequest request{.checkpoint = fetch.checkpoint, .file = name, .offset = offset};
     context_.peers.Send({PeerMessageKind::kFetch, fetch.from, Encode(request)});
   };
   if (!fetch.listing) {
-    return ask({}, fetch.listing_bytes.size());
+    return request_chunk({}, fetch.listing_bytes.size());
   }
   if (!fetch.has_file()) {
     return;
   }
   const std::uint64_t end =
-      std::min(fetch.file().size, fetch.download.written + kPartsAhead * kChunkBytesMax);
+      std::min(fetch.file().size, fetch.download.written + kChunksInFlight * kChunkBytesMax);
   for (; fetch.download.requested < end; fetch.download.requested += kChunkBytesMax) {
     if (!fetch.download.chunks.contains(fetch.download.requested)) {
-      ask(fetch.file().name, fetch.download.requested);
+      request_chunk(fetch.file().name, fetch.download.requested);
     }
   }
 }
@@ -116,8 +117,8 @@ void CheckpointFetcher::Receive(NodeId from, const Chunk& chunk) {
     return;
   }
   Fetch& fetch = *fetch_;
-  fetch.is_given_up = fetch.is_given_up || chunk.is_gone;
-  if (fetch.is_given_up) {
+  fetch.is_aborted = fetch.is_aborted || chunk.is_gone;
+  if (fetch.is_aborted) {
     return;
   }
   fetch.idle_ticks = 0;
@@ -125,11 +126,11 @@ void CheckpointFetcher::Receive(NodeId from, const Chunk& chunk) {
   if (!fetch.listing && chunk.request.file.empty() && offset == fetch.listing_bytes.size()) {
     fetch.listing_bytes += chunk.bytes;
     if (chunk.bytes.size() == kChunkBytesMax && fetch.listing_bytes.size() <= kListingBytesMax) {
-      Ask();
+      RequestChunks();
     } else if (Result<std::vector<ListedFile>> listing = DecodeListing(fetch.listing_bytes)) {
       fetch.listing = *std::move(listing);
     } else {
-      fetch.is_given_up = true;
+      fetch.is_aborted = true;
     }
     return;
   }
@@ -147,9 +148,9 @@ void CheckpointFetcher::Receive(NodeId from, const Chunk& chunk) {
 
 // Unrelated files are harmless, because reuse needs a matching name, size and mark. Unreadable
 // stores are skipped.
-CheckpointFetcher::KeptFiles CheckpointFetcher::FindKept(
+CheckpointFetcher::ReusableFiles CheckpointFetcher::FindReusable(
     const std::vector<std::uint64_t>& stores) const {
-  KeptFiles kept;
+  ReusableFiles kept;
   for (const std::uint64_t store : stores) {
     const std::string path = StorePath(context_.node, store);
     for (const auto& file : ListFiles(context_.files, path).value_or(std::vector<ListedFile>())) {
@@ -160,45 +161,45 @@ CheckpointFetcher::KeptFiles CheckpointFetcher::FindKept(
 }
 
 void CheckpointFetcher::Tick() {
-  if (!fetch_ && !is_busy() && ++unneeded_ticks_ >= kKeptTicks) {
+  if (!fetch_ && !is_busy() && ++unneeded_ticks_ >= kLeftoverTicks) {
     lacks_space_ = false;  // No snapshot is on offer any more: the log was enough.
-    ForgetKept();
+    DropReusable();
   }
   if (!fetch_ || is_busy()) {
     return;
   }
   if (++fetch_->idle_ticks >= kFetchTimeout * context_.config.election_ticks) {
-    fetch_->is_given_up = true;
+    fetch_->is_aborted = true;
   } else if (fetch_->idle_ticks % context_.config.election_ticks == 0) {
     fetch_->download.requested = fetch_->download.written;
-    Ask();
+    RequestChunks();
   }
 }
 
 std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
-  if (std::optional<KeptFiles> kept = looking_.Take()) {
-    kept_ = *std::move(kept);
+  if (std::optional<ReusableFiles> kept = scanning_.Take()) {
+    reusable_ = *std::move(kept);
   }
   if (!fetch_) {
     return std::nullopt;
   }
   if (auto prepared = preparing_.Take()) {
-    ForgetKept();
+    DropReusable();
     if (*prepared) {
       const std::unique_ptr<Fetch> done = std::move(fetch_);
       return Fetched{done->from, done->checkpoint, done->message, done->store,
                      **std::move(prepared)};
     }
     fetch_->finished.clear();  // A file may be corrupt despite its mark, so reuse none.
-    fetch_->is_given_up = true;
+    fetch_->is_aborted = true;
   }
   if (const std::optional<Result<void>> wrote = writing_.Take()) {
     lacks_space_ = !*wrote && wrote->error().code == ErrorCode::kNoSpace;
     if (!*wrote) {
-      if (fetch_->download.is_ending && IsKept(fetch_->file())) {  // Linking it failed.
-        ForgetKept();
+      if (fetch_->download.is_ending && IsReusable(fetch_->file())) {  // Linking it failed.
+        DropReusable();
       }
-      fetch_->is_given_up = true;
+      fetch_->is_aborted = true;
     } else if (fetch_->download.is_ending) {
       const ListedFile& file = (*fetch_->listing)[fetch_->current++];
       fetch_->finished[file.name] = {JoinPath(fetch_->path, file.name), file};
@@ -206,15 +207,15 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
     }
   }
   if (!is_busy()) {
-    GoOn();
+    Advance();
   }
   return std::nullopt;
 }
 
 // Requires that no I/O is in flight.
-void CheckpointFetcher::GoOn() {
+void CheckpointFetcher::Advance() {
   Fetch& fetch = *fetch_;
-  if (fetch.is_given_up) {
+  if (fetch.is_aborted) {
     return Abandon();
   }
   if (!fetch.listing) {
@@ -228,10 +229,10 @@ void CheckpointFetcher::GoOn() {
   }
   const ListedFile& file = fetch.file();
   Download& download = fetch.download;
-  if (IsKept(file)) {
+  if (IsReusable(file)) {
     download.is_ending = true;
     return writing_.Start(
-        [this, from = kept_[file.name].path, to = JoinPath(fetch.path, file.name)] {
+        [this, from = reusable_[file.name].path, to = JoinPath(fetch.path, file.name)] {
           return context_.files.Link(from, to);
         });
   }
@@ -244,7 +245,7 @@ void CheckpointFetcher::GoOn() {
   if (download.is_ending || !chunks.empty()) {
     writing_.Start([this, chunks = std::move(chunks)] { return WriteChunks(chunks); });
   }
-  Ask();
+  RequestChunks();
 }
 
 Result<void> CheckpointFetcher::WriteChunks(const std::vector<std::string>& chunks) const {
@@ -264,9 +265,9 @@ Result<void> CheckpointFetcher::WriteChunks(const std::vector<std::string>& chun
   return context_.files.SyncDirectory(fetch_->path);  // Keeps the file reusable after a crash.
 }
 
-bool CheckpointFetcher::IsKept(const ListedFile& file) const {
-  const auto kept = kept_.find(file.name);
-  return kept != kept_.end() && kept->second.file == file;
+bool CheckpointFetcher::IsReusable(const ListedFile& file) const {
+  const auto kept = reusable_.find(file.name);
+  return kept != reusable_.end() && kept->second.file == file;
 }
 
 // Checks free space first. A snapshot that does not fit would fill the disk on every attempt and
@@ -274,9 +275,9 @@ bool CheckpointFetcher::IsKept(const ListedFile& file) const {
 void CheckpointFetcher::MakeStore() {
   fetch_->store = stores_++;
   fetch_->path = StorePath(context_.node, fetch_->store);
-  std::uint64_t needed = kLogSegmentsBeside * context_.node.log_segment_bytes;
+  std::uint64_t needed = kSpareLogSegments * context_.node.log_segment_bytes;
   for (const ListedFile& file : *fetch_->listing) {
-    needed += IsKept(file) ? 0 : file.size;
+    needed += IsReusable(file) ? 0 : file.size;
   }
   writing_.Start([this, needed]() -> Result<void> {
     if (context_.files.FreeBytes(context_.node.directory).value_or(needed) < needed) {
@@ -301,32 +302,32 @@ Result<std::unique_ptr<StateMachine>> CheckpointFetcher::OpenAndVerify() const {
 
 // Keeps finished files for the next fetch, which will share most tables with this one.
 void CheckpointFetcher::Abandon() {
-  const std::unique_ptr<Fetch> lost = std::move(fetch_);
-  Report(lost->from, lost->checkpoint, false);
-  if (lost->path.empty()) {
+  const std::unique_ptr<Fetch> aborted = std::move(fetch_);
+  Report(aborted->from, aborted->checkpoint, false);
+  if (aborted->path.empty()) {
     return;
   }
-  if (lost->must_free_space || lost->finished.size() <= kept_.size()) {
-    return context_.RemoveInBackground(lost->path);
+  if (aborted->must_free_space || aborted->finished.size() <= reusable_.size()) {
+    return context_.RemoveInBackground(aborted->path);
   }
-  ForgetKept();
-  kept_ = std::move(lost->finished);
-  kept_stores_ = {lost->store};
+  DropReusable();
+  reusable_ = std::move(aborted->finished);
+  leftover_stores_ = {aborted->store};
 }
 
-void CheckpointFetcher::MakeRoom() {
+void CheckpointFetcher::FreeDiskSpace() {
   if (fetch_) {
     fetch_->must_free_space = true;
-    fetch_->is_given_up = true;
+    fetch_->is_aborted = true;
   }
-  ForgetKept();
+  DropReusable();
 }
 
-void CheckpointFetcher::ForgetKept() {
-  for (const std::uint64_t store : std::exchange(kept_stores_, {})) {
+void CheckpointFetcher::DropReusable() {
+  for (const std::uint64_t store : std::exchange(leftover_stores_, {})) {
     context_.RemoveInBackground(StorePath(context_.node, store));
   }
-  kept_.clear();
+  reusable_.clear();
 }
 
 void CheckpointFetcher::Report(NodeId to, std::uint64_t checkpoint, bool is_installed) {

@@ -49,30 +49,30 @@ class CheckpointFetcher {
   // Tells the sender whether its checkpoint was installed.
   void Report(NodeId to, std::uint64_t checkpoint, bool is_installed);
   // Aborts the fetch and removes all leftovers, to free disk space for the log.
-  void MakeRoom();
+  void FreeDiskSpace();
 
   // Whether the offered snapshot is too large for the free disk space.
   bool lacks_space() const { return lacks_space_; }
 
  private:
   struct Fetch;
-  struct Kept {
+  struct ReusableFile {
     std::string path;
     ListedFile file;
   };
-  using KeptFiles = std::map<std::string, Kept>;  // By name.
+  using ReusableFiles = std::map<std::string, ReusableFile>;  // By name.
 
   bool is_busy() const {
-    return writing_.is_in_flight() || preparing_.is_in_flight() || looking_.is_in_flight();
+    return writing_.is_in_flight() || preparing_.is_in_flight() || scanning_.is_in_flight();
   }
-  void Ask();
-  void GoOn();
+  void RequestChunks();
+  void Advance();
   void MakeStore();
-  bool IsKept(const ListedFile& file) const;
+  bool IsReusable(const ListedFile& file) const;
   void Abandon();
-  void ForgetKept();
+  void DropReusable();
   // These run on the lane.
-  KeptFiles FindKept(const std::vector<std::uint64_t>& stores) const;
+  ReusableFiles FindReusable(const std::vector<std::uint64_t>& stores) const;
   Result<void> WriteChunks(const std::vector<std::string>& chunks) const;
   Result<std::unique_ptr<StateMachine>> OpenAndVerify() const;
 
@@ -80,11 +80,11 @@ class CheckpointFetcher {
   std::uint64_t stores_ = 0;  // The next store's number.
   std::unique_ptr<Fetch> fetch_;
   // Files from earlier fetches, and the stores that hold them.
-  KeptFiles kept_;
-  std::vector<std::uint64_t> kept_stores_;
+  ReusableFiles reusable_;
+  std::vector<std::uint64_t> leftover_stores_;
   std::uint64_t unneeded_ticks_ = 0;  // Since a fetch was last active.
   bool lacks_space_ = false;
-  LaneTask<KeptFiles> looking_{context_, Lane::kTransfer};
+  LaneTask<ReusableFiles> scanning_{context_, Lane::kTransfer};
   LaneTask<Result<void>> writing_{context_, Lane::kTransfer};
   LaneTask<Result<std::unique_ptr<StateMachine>>> preparing_{context_, Lane::kTransfer};
 };

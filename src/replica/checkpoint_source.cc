@@ -16,9 +16,9 @@ namespace firn {
 namespace {
 
 // A peer has only a few requests in flight, so any beyond this limit can be dropped.
-constexpr std::size_t kQuestionsMax = 64;
+constexpr std::size_t kQueuedRequestsMax = 64;
 // Lifetime of an unused checkpoint, as a multiple of timeout_ticks.
-constexpr std::uint64_t kUnusedPatience = 6;
+constexpr std::uint64_t kUnusedLifetime = 6;
 
 }  // namespace
 
@@ -32,15 +32,15 @@ std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>
     unused_ticks_ = 0;
     return current_->state;
   }
-  if (!making_.is_in_flight()) {
+  if (!creating_.is_in_flight()) {
     const std::uint64_t id = ++ids_;
-    making_.Start([this, engine, id] { return Make(engine, id); });
+    creating_.Start([this, engine, id] { return Create(engine, id); });
   }
   return std::nullopt;
 }
 
-Result<CheckpointSource::Checkpoint> CheckpointSource::Make(const std::shared_ptr<Engine>& engine,
-                                                            std::uint64_t id) const {
+Result<CheckpointSource::Checkpoint> CheckpointSource::Create(const std::shared_ptr<Engine>& engine,
+                                                              std::uint64_t id) const {
   const std::string path = PathOf(id);
   FIRN_TRY_ASSIGN(const AppliedPoint applied, engine->Checkpoint(path));
   FIRN_TRY_ASSIGN(const ReplicaState state, DecodeReplicaState(applied.state));
@@ -60,59 +60,59 @@ Result<CheckpointSource::Checkpoint> CheckpointSource::Make(const std::shared_pt
 
 void CheckpointSource::NoteSent(NodeId peer) {
   if (current_) {
-    served_[peer] = {.checkpoint = current_->id, .index = current_->state.index};
+    transfers_[peer] = {.checkpoint = current_->id, .index = current_->state.index};
   }
 }
 
 void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
-  if (const auto served = served_.find(from); served != served_.end()) {
-    served->second.idle_ticks = 0;
+  if (const auto transfer = transfers_.find(from); transfer != transfers_.end()) {
+    transfer->second.idle_ticks = 0;
   }
-  if (questions_.size() < kQuestionsMax) {
-    questions_.push_back({.from = from, .request = request});
+  if (requests_.size() < kQueuedRequestsMax) {
+    requests_.push_back({.from = from, .request = request});
   }
 }
 
 bool CheckpointSource::Receive(NodeId from, const Installed& installed) {
-  const auto served = served_.find(from);
-  if (served == served_.end() || served->second.checkpoint != installed.checkpoint ||
-      served->second.is_in_place) {
+  const auto transfer = transfers_.find(from);
+  if (transfer == transfers_.end() || transfer->second.checkpoint != installed.checkpoint ||
+      transfer->second.is_in_place) {
     return false;
   }
   if (installed.is_in_place) {
-    served->second.is_in_place = true;
-    served->second.idle_ticks = 0;
+    transfer->second.is_in_place = true;
+    transfer->second.idle_ticks = 0;
   } else {
-    served_.erase(served);
+    transfers_.erase(transfer);
   }
   return true;
 }
 
-void CheckpointSource::NoteProgress(const std::vector<PeerProgress>& peers, LogIndex far_enough) {
+void CheckpointSource::NoteProgress(const std::vector<PeerProgress>& peers, LogIndex caught_up_at) {
   for (const PeerProgress& peer : peers) {
-    const auto served = served_.find(peer.id);
-    if (served == served_.end() || peer.match <= served->second.index) {
+    const auto transfer = transfers_.find(peer.id);
+    if (transfer == transfers_.end() || peer.match <= transfer->second.index) {
       continue;
     }
-    served->second.index = peer.match;
-    served->second.idle_ticks = 0;
-    if (peer.match >= far_enough) {
-      served_.erase(served);
+    transfer->second.index = peer.match;
+    transfer->second.idle_ticks = 0;
+    if (peer.match >= caught_up_at) {
+      transfers_.erase(transfer);
     }
   }
 }
 
 std::vector<NodeId> CheckpointSource::Tick() {
   std::vector<NodeId> failed;
-  for (auto& [peer, served] : served_) {
-    if (++served.idle_ticks > timeout_ticks_ && !served.is_in_place) {
+  for (auto& [peer, transfer] : transfers_) {
+    if (++transfer.idle_ticks > timeout_ticks_ && !transfer.is_in_place) {
       failed.push_back(peer);
     }
   }
-  std::erase_if(served_,
+  std::erase_if(transfers_,
                 [this](const auto& each) { return each.second.idle_ticks > timeout_ticks_; });
-  unused_ticks_ = served_.empty() ? unused_ticks_ + 1 : 0;
-  if (current_ && unused_ticks_ > kUnusedPatience * timeout_ticks_) {
+  unused_ticks_ = transfers_.empty() ? unused_ticks_ + 1 : 0;
+  if (current_ && unused_ticks_ > kUnusedLifetime * timeout_ticks_) {
     context_.RemoveInBackground(PathOf(current_->id));
     current_.reset();
   }
@@ -120,7 +120,7 @@ std::vector<NodeId> CheckpointSource::Tick() {
 }
 
 void CheckpointSource::Turn() {
-  if (std::optional<Result<Checkpoint>> made = making_.Take()) {
+  if (std::optional<Result<Checkpoint>> made = creating_.Take()) {
     if (*made) {
       if (current_) {
         context_.RemoveInBackground(PathOf(current_->id));
@@ -131,26 +131,26 @@ void CheckpointSource::Turn() {
       context_.RemoveInBackground(PathOf(ids_));
     }
   }
-  if (std::optional<Chunk> chunk = answering_.Take()) {
-    SendChunk(asker_, *chunk);
+  if (std::optional<Chunk> chunk = reading_.Take()) {
+    SendChunk(requester_, *chunk);
   }
-  while (!questions_.empty() && !answering_.is_in_flight()) {
-    const Question question = std::move(questions_.front());
-    questions_.pop_front();
-    const bool is_here = current_ && current_->id == question.request.checkpoint;
-    if (is_here && !question.request.file.empty()) {
-      asker_ = question.from;
-      answering_.Start([this, request = question.request] {
+  while (!requests_.empty() && !reading_.is_in_flight()) {
+    const QueuedRequest queued = std::move(requests_.front());
+    requests_.pop_front();
+    const bool is_here = current_ && current_->id == queued.request.checkpoint;
+    if (is_here && !queued.request.file.empty()) {
+      requester_ = queued.from;
+      reading_.Start([this, request = queued.request] {
         Result<std::string> bytes = ReadChunk(request);
         return Chunk{request, !bytes, bytes ? *std::move(bytes) : std::string()};
       });
       continue;
     }
-    Chunk chunk{.request = question.request, .is_gone = !is_here, .bytes = {}};
-    if (is_here && question.request.offset <= current_->listing.size()) {
-      chunk.bytes = current_->listing.substr(question.request.offset, kChunkBytesMax);
+    Chunk chunk{.request = queued.request, .is_gone = !is_here, .bytes = {}};
+    if (is_here && queued.request.offset <= current_->listing.size()) {
+      chunk.bytes = current_->listing.substr(queued.request.offset, kChunkBytesMax);
     }
-    SendChunk(question.from, chunk);
+    SendChunk(queued.from, chunk);
   }
 }
 
@@ -172,8 +172,8 @@ Result<std::string> CheckpointSource::ReadChunk(const FetchRequest& request) con
 
 std::optional<LogIndex> CheckpointSource::pinned() const {
   std::optional<LogIndex> lowest;
-  for (const auto& [peer, served] : served_) {
-    lowest = std::min(lowest.value_or(served.index), served.index);
+  for (const auto& [peer, transfer] : transfers_) {
+    lowest = std::min(lowest.value_or(transfer.index), transfer.index);
   }
   return lowest;
 }

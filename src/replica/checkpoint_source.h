@@ -107,7 +107,7 @@ class CheckpointSource {
   void Receive(NodeId from, const FetchRequest& request);
   // Returns true if the report is for the peer's current transfer and must be passed to Raft.
   bool Receive(NodeId from, const Installed& installed);
-  void NoteProgress(const std::vector<PeerProgress>& peers, LogIndex far_enough);
+  void NoteProgress(const std::vector<PeerProgress>& peers, LogIndex caught_up_at);
 
   // Returns the peers that timed out. The caller reports their snapshots to Raft as failed.
   std::vector<NodeId> Tick();
@@ -118,8 +118,8 @@ class CheckpointSource {
   std::optional<LogIndex> pinned() const;
   // Whether the peer was offered a checkpoint and has not reported it installed.
   bool IsAwaitedBy(NodeId peer) const {
-    const auto served = served_.find(peer);
-    return served != served_.end() && !served->second.is_in_place;
+    const auto transfer = transfers_.find(peer);
+    return transfer != transfers_.end() && !transfer->second.is_in_place;
   }
 
  private:
@@ -128,19 +128,19 @@ class CheckpointSource {
     StateSnapshot state;
     std::string listing;
   };
-  struct Served {
+  struct Transfer {
     std::uint64_t checkpoint = 0;
     LogIndex index;  // The checkpoint's index, later the peer's match index.
     bool is_in_place = false;
     std::uint64_t idle_ticks = 0;
   };
-  struct Question {
+  struct QueuedRequest {
     NodeId from;
     FetchRequest request;
   };
 
   std::string PathOf(std::uint64_t id) const;
-  Result<Checkpoint> Make(const std::shared_ptr<Engine>& engine, std::uint64_t id) const;
+  Result<Checkpoint> Create(const std::shared_ptr<Engine>& engine, std::uint64_t id) const;
   Result<std::string> ReadChunk(const FetchRequest& request) const;
   void SendChunk(NodeId to, const Chunk& chunk);
 
@@ -149,11 +149,11 @@ class CheckpointSource {
   std::uint64_t ids_ = context_.config.boot;  // The last id used.
   std::optional<Checkpoint> current_;
   std::uint64_t unused_ticks_ = 0;
-  std::map<NodeId, Served> served_;
-  std::deque<Question> questions_;
-  NodeId asker_;  // Sender of the request being served.
-  LaneTask<Result<Checkpoint>> making_{context_, Lane::kTransfer};
-  LaneTask<Chunk> answering_{context_, Lane::kTransfer};
+  std::map<NodeId, Transfer> transfers_;
+  std::deque<QueuedRequest> requests_;
+  NodeId requester_;  // Sender of the request being served.
+  LaneTask<Result<Checkpoint>> creating_{context_, Lane::kTransfer};
+  LaneTask<Chunk> reading_{context_, Lane::kTransfer};
 };
 
 }  // namespace firn

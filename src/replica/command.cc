@@ -32,7 +32,7 @@ void PutCondition(std::string& out, const Condition& condition) {
   }
 }
 
-Result<Condition> TakeCondition(Decoder& in) {
+Result<Condition> DecodeCondition(Decoder& in) {
   Condition condition;
   const auto kind = in.Little<std::uint8_t>();
   condition.kind = static_cast<Condition::Kind>(kind);
@@ -52,7 +52,7 @@ Result<Condition> TakeCondition(Decoder& in) {
                "group: condition " + std::to_string(kind) + " needs a newer version"};
 }
 
-Result<Command> TakeCommand(Decoder& in) {
+Result<Command> DecodeCommand(Decoder& in) {
   Command command;
   auto kind = in.Little<std::uint8_t>();
   if (kind == kAuthorKind) {
@@ -76,7 +76,7 @@ Result<Command> TakeCommand(Decoder& in) {
     FIRN_TRY(etcd::DecodeRequest(command.operations));
   }
   if (command.kind == Command::Kind::kWrite) {
-    FIRN_TRY_ASSIGN(command.condition, TakeCondition(in));
+    FIRN_TRY_ASSIGN(command.condition, DecodeCondition(in));
     command.operations = in.String();
     if (in.ok() && command.operations.empty()) {
       return Corrupt("a write without operations");
@@ -158,7 +158,7 @@ Result<GroupHeader> VisitGroup(std::string_view bytes,
     return Corrupt("without a command");
   }
   while (!in.done()) {
-    FIRN_TRY_ASSIGN(const Command command, TakeCommand(in));
+    FIRN_TRY_ASSIGN(const Command command, DecodeCommand(in));
     FIRN_TRY(visit(command));
   }
   return header;

@@ -39,8 +39,7 @@ Result<AuditSum> DecodeAuditSum(std::string_view bytes) {
   return sum;
 }
 
-std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
-                                                         Retention retention) {
+std::function<Result<std::uint64_t>()> PrepareRowHash(const Engine& engine, Retention retention) {
   ScanOptions options;
   options.fill_cache = false;  // Do not evict the clients' working set.
   return [rows = std::shared_ptr(engine.NewSequencedIterator(options)),
@@ -66,15 +65,14 @@ void ConsistencyChecker::NoteApplied(const StateMachine& machine) {
   }
   if (state.index.value % context_.config.audit_rows_interval == 0 && !hash_.is_in_flight()) {
     hashing_ = state.index;
-    hash_.Start(
-        [engine = machine.shared_engine(),
-         hash = PrepareHashOfRows(machine.engine(), RetentionOf(state))] { return hash(); });
+    hash_.Start([engine = machine.shared_engine(),
+                 hash = PrepareRowHash(machine.engine(), RetentionOf(state))] { return hash(); });
   }
 }
 
 void ConsistencyChecker::Receive(NodeId from, const AuditSum& sum) {
   sums_[{sum.index, sum.kind}][from] = sum.sum;
-  has_news_ = true;
+  has_new_sums_ = true;
   while (sums_.size() > kPointsMax) {
     sums_.erase(sums_.begin());
   }
@@ -94,7 +92,7 @@ Result<void> ConsistencyChecker::Turn(const Membership& membership) {
   if (const auto hash = hash_.Take(); hash && *hash) {
     Announce({AuditSum::Kind::kRows, hashing_, **hash}, membership);
   }
-  if (std::exchange(has_news_, false)) {
+  if (std::exchange(has_new_sums_, false)) {
     for (const auto& [key, sums] : sums_) {
       FIRN_TRY(Compare(key, sums, membership));
     }

@@ -38,8 +38,8 @@ Result<AuditSum> DecodeAuditSum(std::string_view bytes);
 // that `retention` forgets are skipped, since each node drops them at a different time. A snapshot
 // alone would not protect rows that are forgotten later. Reads every table once without filling the
 // cache. kCorruption, kIo.
-std::function<Result<std::uint64_t>()> PrepareHashOfRows(const Engine& engine,
-                                                         Retention retention = {});
+std::function<Result<std::uint64_t>()> PrepareRowHash(const Engine& engine,
+                                                      Retention retention = {});
 
 class ConsistencyChecker {
  public:
@@ -61,7 +61,7 @@ class ConsistencyChecker {
   const DriverContext& context_;
   std::map<Key, std::map<NodeId, std::uint64_t>> sums_;  // By node; recent indexes only.
   LogIndex hashing_;
-  bool has_news_ = false;
+  bool has_new_sums_ = false;
   LaneTask<Result<std::uint64_t>> hash_{context_, Lane::kTransfer};
 };
 

@@ -25,7 +25,7 @@ class Store {
       engine_.Put(KeyOf(row), "value" + std::to_string(row)).value();
     }
   }
-  std::uint64_t Hash() { return PrepareHashOfRows(engine_.engine())().value(); }
+  std::uint64_t Hash() { return PrepareRowHash(engine_.engine())().value(); }
 
  private:
   TestEngine engine_;
@@ -73,7 +73,7 @@ TEST(HashRows, IsIndependentOfTheLsmShape) {
 TEST(HashRows, IgnoresChangesAfterItWasPrepared) {
   Store store;
   store.Fill();
-  const auto hash = PrepareHashOfRows(store->engine());
+  const auto hash = PrepareRowHash(store->engine());
   const std::uint64_t before = store.Hash();
   store->Put(KeyOf(1), "later").value();
   store->engine().SetRetention(

@@ -17,7 +17,7 @@ constexpr std::uint64_t kGroupBytesEager = 64 << 10;
 // The progress of peers is copied for the status every few ticks.
 constexpr std::uint64_t kProgressTicks = 4;
 
-constexpr std::uint64_t kChangePatience = 10;  // Election timeouts.
+constexpr std::uint64_t kChangeTimeout = 10;  // Election timeouts.
 
 // Expired leases per log entry: few enough to apply in a millisecond or two.
 constexpr std::size_t kRevokedAtOnce = 100;
@@ -113,14 +113,14 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
       TransferLeadership({});
     }
   }
-  if (change_ && ++change_->ticks > kChangePatience * config_.election_ticks) {
+  if (change_ && ++change_->ticks > kChangeTimeout * config_.election_ticks) {
     FinishChange(CommandStatus::kUnknown);
   }
   if (std::exchange(retry_write_, false)) {
     write_.Start([this, last = log().LastIndex()] { return Write(last); });
   }
   SweepRetired();
-  FIRN_TRY(SyncBehind());
+  FIRN_TRY(SyncLogPeriodically());
   return TrimLog();
 }
 
@@ -164,7 +164,7 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   if (!message || message->from != from || message->to != config_.id) {
     return;
   }
-  heard_[from] = ticks_;
+  last_heard_[from] = ticks_;
   if (message->kind == RaftMessageKind::kAppend &&
       log().BytesOf(applied().Next(), raft_->AppliableIndex()) > config_.apply_backlog_bytes_max) {
     return;
@@ -200,12 +200,12 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   if (!FitsOneEntry(command).value_or(false)) {
     waiter.OnReply({.status = CommandStatus::kRefused});
   } else if (question) {
-    AnswerOnLease(*question, waiter);
+    ServeLeaseRequest(*question, waiter);
   } else if (is_leader() && IsFull()) {
     waiter.OnReply({.status = CommandStatus::kFull});
   } else if (is_leader()) {
     proposals_.Add(command, waiter);
-  } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsHeard(state_.leader)) {
+  } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {
     forwarder_.Send(command, state_.hard.term, state_.leader,
                     is_etcd ? OnceAppliedHere(waiter) : waiter);
   } else {
@@ -230,7 +230,7 @@ CommandWaiter& Driver::OnceAppliedHere(CommandWaiter& waiter) {
 // --- etcd leases. Only the leader tracks deadlines.
 
 // Confirms leadership first, because a newer leader would not know about the renewal.
-void Driver::AnswerOnLease(const etcd::AskLease& question, CommandWaiter& waiter) {
+void Driver::ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& waiter) {
   const auto answer = [this, question, term = state_.hard.term, &waiter](CommandStatus status) {
     if (status == CommandStatus::kDone && (!is_leader() || state_.hard.term != term)) {
       status = CommandStatus::kUnknown;
@@ -366,7 +366,7 @@ void Driver::TransferLeadership(NodeId to) {
 // the same checkpoint simply continues.
 void Driver::PeerUnreachable(NodeId peer) {
   raft_->ReportUnreachable(peer);
-  heard_.erase(peer);
+  last_heard_.erase(peer);
   forwarder_.ExpireSoon(Term{}, peer);
   if (source_.IsAwaitedBy(peer)) {
     raft_->ReportSnapshot(peer, false);
@@ -388,9 +388,9 @@ void Driver::SuspectLeader() {
   NoteState();
 }
 
-bool Driver::IsHeard(NodeId peer) const {
-  const auto heard = heard_.find(peer);
-  return heard != heard_.end() && ticks_ - heard->second <= config_.election_ticks;
+bool Driver::IsActive(NodeId peer) const {
+  const auto heard = last_heard_.find(peer);
+  return heard != last_heard_.end() && ticks_ - heard->second <= config_.election_ticks;
 }
 
 // Raft clears recently_active at each quorum check, so use the driver's own record instead.
@@ -399,7 +399,7 @@ void Driver::NoteProgress() {
   if (is_leader()) {
     progress_ = raft_->peers();
     for (PeerProgress& peer : progress_) {
-      peer.recently_active = peer.id == config_.id || IsHeard(peer.id);
+      peer.recently_active = peer.id == config_.id || IsActive(peer.id);
     }
     source_.NoteProgress(progress_, log().TrimPoint(config_.log_bytes_kept));
   }
@@ -430,7 +430,7 @@ Result<void> Driver::Turn() {
   RevokeExpired();
   ProposeGroup();
   BeginWrite();
-  reads_.Answer(applied());
+  reads_.CompleteApplied(applied());
   return checker_.Turn(replica_state().membership);
 }
 
@@ -504,7 +504,7 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
   if (log_is_full_) {
     // The log has priority over a fetch, which could not be installed before this write anyway.
     if (!is_installing()) {
-      fetcher_.MakeRoom();
+      fetcher_.FreeDiskSpace();
       DropFetched();
     }
     return {};
@@ -559,7 +559,7 @@ Result<void> Driver::ApplyGroup(const LogEntry& entry) {
   if (replica_state().etcd != before || machine().cluster_level() != level_before) {
     context_.host.OnStoreChanged(machine());
   }
-  proposals_.Answer(applied);
+  proposals_.CompleteApplied(applied);
   return {};
 }
 
@@ -676,7 +676,7 @@ bool Driver::IsFull() const {
 }
 
 // Runs concurrently with writes. A power failure loses at most two ticks plus one sync.
-Result<void> Driver::SyncBehind() {
+Result<void> Driver::SyncLogPeriodically() {
   if (std::optional<Result<void>> synced = sync_.Take()) {
     FIRN_TRY(*synced);
   }

@@ -140,7 +140,7 @@ class Driver final : private RaftHost {
   void SuspectLeader();
   // Whether the peer sent a Raft message within the last election timeout and has not been reported
   // unreachable since.
-  bool IsHeard(NodeId peer) const;
+  bool IsActive(NodeId peer) const;
 
   bool Has(PlantedDefect defect) const { return IsPlanted(config_.defect, defect); }
   // After each call that may change Raft's role or term.
@@ -157,7 +157,7 @@ class Driver final : private RaftHost {
   Result<void> ApplyChange(const LogEntry& entry);
 
   // etcd leases.
-  void AnswerOnLease(const etcd::AskLease& question, CommandWaiter& waiter);
+  void ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& waiter);
   void AdvanceLeaseClock();
   void RevokeExpired();
   CommandWaiter& OnceAppliedHere(CommandWaiter& waiter);
@@ -173,7 +173,7 @@ class Driver final : private RaftHost {
   Result<void> TrimLog();
   Result<void> WatchDisk();
   // Syncs the log periodically at process durability.
-  Result<void> SyncBehind();
+  Result<void> SyncLogPeriodically();
   // Whether a full disk blocks writing or applying.
   bool IsFull() const;
   void NoteProgress();
@@ -184,7 +184,7 @@ class Driver final : private RaftHost {
   NodeParts& node_;
   std::unique_ptr<Raft> raft_;
   RaftState state_;
-  std::map<NodeId, std::uint64_t> heard_;  // Tick of each peer's last Raft message.
+  std::map<NodeId, std::uint64_t> last_heard_;  // Tick of each peer's last Raft message.
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
   std::chrono::nanoseconds lease_clock_ = clock_.Now();  // As last read.
@@ -196,9 +196,9 @@ class Driver final : private RaftHost {
   bool log_is_full_ = false;       // The last write failed with kNoSpace.
   bool retry_write_ = false;       // The disk was full; retry at the next tick.
   VoteRecord durable_vote_ = node_.vote_file->record();
-  bool is_unsynced_ = false;   // Entries were written since SyncBehind last started a sync.
-  WalNumber released_;         // Segments of the log below this one are deleted, or being deleted.
-  LogIndex newest_change_;     // The last membership change applied in this run.
+  bool is_unsynced_ = false;  // Entries were written since SyncLogPeriodically last started a sync.
+  WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
+  LogIndex newest_change_;    // The last membership change applied in this run.
   LogIndex inherited_change_;  // The last one in the log when this node became the leader.
   std::optional<PendingChange> change_;
   std::optional<CheckpointFetcher::Fetched> fetched_;  // To be installed.

@@ -31,7 +31,7 @@ struct DriverConfig {
   // A follower drops appends while more committed bytes than this wait to be applied.
   std::uint64_t apply_backlog_bytes_max = std::uint64_t{64} << 20;
   // Under load, delay commands and reads to batch them. The owner bounds the delay (StopBatching).
-  bool gathers = false;
+  bool delays_batches = false;
   std::uint64_t disk_timeout_ticks = 600;        // A write that takes longer stops the node.
   std::uint64_t audit_history_interval = 1'024;  // Entries between checksum comparisons.
   std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
@@ -62,7 +62,7 @@ struct DriverContext {
   // Runs after the transfer jobs already queued. If it fails, a restart cleans up.
   void RemoveInBackground(const std::string& path) const {
     scheduler.Submit(Lane::kTransfer,
-                     [this, path] { static_cast<void>(RemoveFolder(files, path)); });
+                     [this, path] { static_cast<void>(RemoveDirectory(files, path)); });
   }
 };
 

@@ -14,7 +14,7 @@ namespace firn {
 namespace {
 
 // Limits on the numbers remembered per window, and on the number of windows.
-constexpr std::size_t kTakenMax = 16 << 10;
+constexpr std::size_t kAcceptedMax = 16 << 10;
 constexpr std::size_t kWindowsMax = 64;
 
 // Commands beyond these limits are rejected, because the transport would drop them silently.
@@ -30,7 +30,7 @@ void PutId(std::string& out, const ForwardId& id) {
   PutLittle(out, id.number);
 }
 
-ForwardId TakeId(Decoder& in) {
+ForwardId DecodeId(Decoder& in) {
   return {.boot = in.Little<std::uint64_t>(), .number = in.Little<std::uint64_t>()};
 }
 
@@ -56,7 +56,7 @@ std::string Encode(const ForwardedCommand& forwarded) {
 Result<ForwardedCommand> DecodeForwardedCommand(std::string_view bytes) {
   Decoder in(bytes);
   ForwardedCommand forwarded{
-      .id = TakeId(in), .term = {in.Varint()}, .group = std::string(in.rest())};
+      .id = DecodeId(in), .term = {in.Varint()}, .group = std::string(in.rest())};
   if (!in.ok()) {
     return MalformedMessage("forwarded command", bytes);
   }
@@ -76,7 +76,7 @@ std::string Encode(const ForwardedReply& reply) {
 
 Result<ForwardedReply> DecodeForwardedReply(std::string_view bytes) {
   Decoder in(bytes);
-  const ForwardId id = TakeId(in);
+  const ForwardId id = DecodeId(in);
   const auto status = static_cast<CommandStatus>(in.Little<std::uint8_t>());
   const auto code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
   const std::uint64_t revision = in.Varint();
@@ -123,47 +123,48 @@ std::optional<Forwarder::Accepted> Forwarder::Receive(NodeId from, std::string_v
   }
   const ForwardId id = decoded->id;
   const Term term = decoded->term;
-  if (term == taken_term_ && WasTaken(id)) {
+  if (term == accepted_term_ && WasAccepted(id)) {
     return std::nullopt;  // The original gets the reply.
   }
   if (leading == Term{} || term != leading) {
     // It may be a delayed duplicate from a term of which this run has no record.
-    const bool is_new = term == taken_term_ || term > std::max(taken_term_, start_term_);
-    Answer(from, id, {.status = is_new ? CommandStatus::kNotLeader : CommandStatus::kUnknown});
+    const bool is_new = term == accepted_term_ || term > std::max(accepted_term_, start_term_);
+    SendReply(from, id, {.status = is_new ? CommandStatus::kNotLeader : CommandStatus::kUnknown});
     return std::nullopt;
   }
-  if (std::exchange(taken_term_, leading) != leading) {
+  if (std::exchange(accepted_term_, leading) != leading) {
     windows_.clear();
   }
-  if (!Take(id)) {
+  if (!RecordAccepted(id)) {
     return std::nullopt;
   }
   const auto group = std::make_shared<const std::string>(std::move(decoded->group));
-  return Accepted{*OnlyCommand(*group),
-                  [this, from, id, group](const CommandReply& reply) { Answer(from, id, reply); }};
+  return Accepted{*OnlyCommand(*group), [this, from, id, group](const CommandReply& reply) {
+                    SendReply(from, id, reply);
+                  }};
 }
 
 // Returns false if there is no room for another window.
-bool Forwarder::Take(const ForwardId& id) {
+bool Forwarder::RecordAccepted(const ForwardId& id) {
   if (!windows_.contains(id.boot) && windows_.size() >= kWindowsMax) {
     return false;
   }
   Window& window = windows_[id.boot];
-  window.taken.insert(id.number);
-  if (window.taken.size() > kTakenMax) {
-    window.floor = *window.taken.begin() + 1;
-    window.taken.erase(window.taken.begin());
+  window.accepted.insert(id.number);
+  if (window.accepted.size() > kAcceptedMax) {
+    window.floor = *window.accepted.begin() + 1;
+    window.accepted.erase(window.accepted.begin());
   }
   return true;
 }
 
-bool Forwarder::WasTaken(const ForwardId& id) const {
+bool Forwarder::WasAccepted(const ForwardId& id) const {
   const auto window = windows_.find(id.boot);
   return window != windows_.end() &&
-         (id.number < window->second.floor || window->second.taken.contains(id.number));
+         (id.number < window->second.floor || window->second.accepted.contains(id.number));
 }
 
-void Forwarder::Answer(NodeId to, const ForwardId& id, const CommandReply& reply) {
+void Forwarder::SendReply(NodeId to, const ForwardId& id, const CommandReply& reply) {
   peers_.Send({PeerMessageKind::kForwardReply, to, Encode(ForwardedReply{id, reply})});
 }
 

@@ -87,12 +87,12 @@ class Forwarder {
   // The numbers accepted from one run of a sender. All below `floor` count as accepted.
   struct Window {
     std::uint64_t floor = 0;
-    std::set<std::uint64_t> taken;
+    std::set<std::uint64_t> accepted;
   };
 
-  bool Take(const ForwardId& id);
-  bool WasTaken(const ForwardId& id) const;
-  void Answer(NodeId to, const ForwardId& id, const CommandReply& reply);
+  bool RecordAccepted(const ForwardId& id);
+  bool WasAccepted(const ForwardId& id) const;
+  void SendReply(NodeId to, const ForwardId& id, const CommandReply& reply);
 
   PeerSender& peers_;
   const std::uint64_t boot_;
@@ -101,7 +101,7 @@ class Forwarder {
   std::map<std::uint64_t, Waiting> waiting_;
   std::uint64_t waiting_bytes_ = 0;
   // Commands accepted as leader of this term. Kept until the node leads in another.
-  Term taken_term_;
+  Term accepted_term_;
   std::map<std::uint64_t, Window> windows_;  // By boot.
 };
 

@@ -58,7 +58,7 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
 }
 
 // Returns 0 if all voters are up.
-NodeId SilentVoter(const ClusterView& view) {
+NodeId InactiveVoter(const ClusterView& view) {
   const auto silent = std::ranges::find_if(view.peers, [&](const PeerProgress& peer) {
     return !peer.is_learner && !peer.recently_active && peer.id != view.self;
   });
@@ -123,7 +123,7 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
   if (request.replaces != NodeId{}) {
     return CheckReplacement(node, request.replaces, view);
   }
-  if (const NodeId silent = SilentVoter(view); silent != NodeId{}) {
+  if (const NodeId silent = InactiveVoter(view); silent != NodeId{}) {
     return Refuse(node,
                   NodeLabel(silent) + " is silent, and one vote more would raise the majority: " +
                       "start it or remove it, then " + NodeLabel(node) + " can have its vote");

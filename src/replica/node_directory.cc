@@ -91,7 +91,7 @@ Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
   }
   for (const std::string& name : present) {
     if (name != kJoinFileName && !IsIgnoredEntry(name)) {
-      FIRN_TRY(RemoveFolder(files, JoinPath(directory, name)));
+      FIRN_TRY(RemoveDirectory(files, JoinPath(directory, name)));
     }
   }
   return {};
@@ -111,13 +111,13 @@ Result<std::shared_ptr<Engine>> OpenEngine(const NodeSetup& setup, std::uint64_t
   return Engine::Open(std::move(environment), StorePath(setup, number), options);
 }
 
-Result<void> RemoveLeftOvers(const NodeSetup& setup, std::uint64_t store) {
+Result<void> RemoveLeftovers(const NodeSetup& setup, std::uint64_t store) {
   FileSystem& files = *setup.environment.files;
   FIRN_TRY_ASSIGN(const auto names, files.List(setup.directory));
   for (const std::string& name : names) {
     const bool may_serve = StoreNumber(name).value_or(0) >= store;
     if (IsStoreOrCheckpoint(name) && !may_serve) {
-      FIRN_TRY(RemoveFolder(files, JoinPath(setup.directory, name)));
+      FIRN_TRY(RemoveDirectory(files, JoinPath(setup.directory, name)));
     }
   }
   return {};
@@ -146,7 +146,7 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
 
 // Whether this node is the only voter, as far as it can tell. Membership changes are synced at any
 // durability, so each one is in the tables or the log.
-bool IsLoneVoter(const NodeParts& parts) {
+bool IsSoleVoter(const NodeParts& parts) {
   const ReplicaState& state = parts.machine->state();
   bool is_lone = state.membership.IsSoleVoter(parts.identity.node);
   for (LogIndex index = state.index.Next(); index <= parts.log->LastIndex(); index = index.Next()) {
@@ -162,7 +162,7 @@ Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
           marked, [&](const std::string& id) { return !id.empty() && id == setup.boot_id; })) {
     return {};
   }
-  if (!IsLoneVoter(parts)) {
+  if (!IsSoleVoter(parts)) {
     return Error{ErrorCode::kCorruption,
                  setup.directory +
                      ": the machine has started again since this node ran at process durability, "
@@ -209,7 +209,7 @@ Result<std::vector<std::uint64_t>> StoresFrom(const NodeSetup& setup, std::uint6
 
 bool IsIgnoredEntry(std::string_view name) { return name == "lost+found" || name.starts_with('.'); }
 
-Result<void> RemoveFolder(FileSystem& files, const std::string& path) {
+Result<void> RemoveDirectory(FileSystem& files, const std::string& path) {
   FIRN_TRY_ASSIGN(const auto names, files.List(path));
   for (const std::string& name : names) {
     FIRN_TRY(files.Delete(JoinPath(path, name)));
@@ -271,7 +271,7 @@ Result<NodeParts> OpenNode(const NodeSetup& setup) {
   FIRN_TRY_ASSIGN(parts.log, RaftLog::Open(LogSetupOf(setup, parts.machine->state())));
   FIRN_TRY(CheckUnsyncedMarks(setup, parts));
   FIRN_TRY(MarkDurability(setup));  // Opening the log synced any writes from before a crash.
-  FIRN_TRY(RemoveLeftOvers(setup, store));
+  FIRN_TRY(RemoveLeftovers(setup, store));
   return parts;
 }
 

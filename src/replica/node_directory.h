@@ -86,7 +86,7 @@ Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uin
 bool IsIgnoredEntry(std::string_view name);
 
 // Removes a directory that has only files in it.
-Result<void> RemoveFolder(FileSystem& files, const std::string& path);
+Result<void> RemoveDirectory(FileSystem& files, const std::string& path);
 
 // --- Unsynced marker.
 //

@@ -11,7 +11,7 @@ namespace firn {
 namespace {
 
 // A batch of this size is sent without waiting for more.
-constexpr std::uint64_t kGatheredBytesMax = std::uint64_t{256} << 10;
+constexpr std::uint64_t kDelayedBytesMax = std::uint64_t{256} << 10;
 
 // An upper bound. A command that may delete many keys gets its own entry, so its limit is constant.
 // Revocations can share a wide group: one that does not fit is retried as a whole.
@@ -45,10 +45,10 @@ void Proposals::Add(const Command& command, CommandWaiter& waiter) {
 }
 
 bool Proposals::IsGroupDue() const {
-  if (waits_for_room_) {
+  if (is_throttled_) {
     return false;
   }
-  return waiting_bytes_ >= kGatheredBytesMax ||
+  return waiting_bytes_ >= kDelayedBytesMax ||
          batcher_.IsDue(waiting_.size() + large_.size(), proposed_count_);
 }
 
@@ -88,10 +88,10 @@ void Proposals::OnProposed(ProposalStatus status) {
     had_large_ = is_large;
     elapsed_ms_ = 0;
     proposed_count_ += group.size();
-    batcher_.NoteGroup(group.size());
+    batcher_.RecordBatch(group.size());
     proposed_[config_.boot + groups_] = std::move(group);
   } else if (status == ProposalStatus::kThrottled) {
-    waits_for_room_ = true;
+    is_throttled_ = true;
     for (; !group.empty(); group.pop_back()) {
       waiting_bytes_ += group.back().bytes;
       (is_large ? large_ : waiting_).push_front(group.back());
@@ -103,7 +103,7 @@ void Proposals::OnProposed(ProposalStatus status) {
   }
 }
 
-void Proposals::Answer(const StateMachine::Applied& applied) {
+void Proposals::CompleteApplied(const StateMachine::Applied& applied) {
   const auto found = proposed_.find(applied.proposal);
   if (found == proposed_.end()) {
     return;
@@ -124,7 +124,7 @@ void Proposals::AbortPending() {
     }
   }
   proposed_count_ = 0;
-  waits_for_room_ = false;
+  is_throttled_ = false;
   for (std::deque<Waiting>* queue : {&waiting_, &large_}) {
     for (const Waiting& waiting : std::exchange(*queue, {})) {
       waiting.waiter->OnReply({.status = CommandStatus::kNotLeader});

@@ -26,30 +26,30 @@ namespace firn {
 // Decides when to send a batch. Whatever its size, a batch of commands costs every voter a write
 // and a round trip, and a batch of reads costs a heartbeat round. A batch therefore waits until it
 // is as large as everything in flight, and three quarters of the recent batch size. With nothing in
-// flight it goes immediately, unless `first_waits` is set; the owner must then bound the delay.
-// Requests that come one at a time never wait.
+// flight it goes immediately, unless `delays_when_idle` is set; the owner must then bound the
+// delay. Requests that come one at a time never wait.
 
 class AdaptiveBatcher {
  public:
-  explicit AdaptiveBatcher(bool first_waits) : first_waits_(first_waits) {}
+  explicit AdaptiveBatcher(bool delays_when_idle) : delays_when_idle_(delays_when_idle) {}
 
   // Whether to send the waiting requests now.
-  bool IsDue(std::size_t waiting, std::size_t under_way) const {
+  bool IsDue(std::size_t waiting, std::size_t in_flight) const {
     return waiting > 0 &&
-           ((under_way == 0 && !first_waits_) || waiting >= std::max(under_way, Expected()));
+           ((in_flight == 0 && !delays_when_idle_) || waiting >= std::max(in_flight, Expected()));
   }
   // How many more requests the batch needs; 0 if it is empty, due or behind others in flight.
-  std::size_t Missing(std::size_t waiting, std::size_t under_way) const {
-    return waiting == 0 || under_way > 0 || IsDue(waiting, 0) ? 0 : Expected() - waiting;
+  std::size_t Missing(std::size_t waiting, std::size_t in_flight) const {
+    return waiting == 0 || in_flight > 0 || IsDue(waiting, 0) ? 0 : Expected() - waiting;
   }
-  void NoteGroup(std::size_t size) { recent_ = std::max(size, recent_ - (recent_ + 7) / 8); }
+  void RecordBatch(std::size_t size) { recent_ = std::max(size, recent_ - (recent_ + 7) / 8); }
   // Stops waiting for more requests.
   void End() { recent_ = 0; }
 
  private:
   std::size_t Expected() const { return recent_ * 3 / 4; }
 
-  const bool first_waits_;
+  const bool delays_when_idle_;
   std::size_t recent_ = 0;  // Decaying maximum of the batch size.
 };
 
@@ -57,7 +57,8 @@ class AdaptiveBatcher {
 
 class Proposals {
  public:
-  explicit Proposals(const DriverConfig& config) : config_(config), batcher_(config.gathers) {}
+  explicit Proposals(const DriverConfig& config)
+      : config_(config), batcher_(config.delays_batches) {}
 
   // The command's views must stay valid until the reply.
   void Add(const Command& command, CommandWaiter& waiter);
@@ -74,9 +75,9 @@ class Proposals {
   std::string BuildGroup(bool allow_wide);
   void OnProposed(ProposalStatus status);
   // Call after applying any entry.
-  void NoteApplied() { waits_for_room_ = false; }
+  void NoteApplied() { is_throttled_ = false; }
   // Replies to the commands in an applied entry.
-  void Answer(const StateMachine::Applied& applied);
+  void CompleteApplied(const StateMachine::Applied& applied);
   // Call on losing leadership. Proposed commands get kUnknown, since the next leader may commit
   // them. Queued ones get kNotLeader.
   void AbortPending();
@@ -95,7 +96,7 @@ class Proposals {
   std::deque<Waiting> large_;  // Commands that fill a whole entry.
   bool had_large_ = false;     // The last proposal came from large_.
   std::uint64_t waiting_bytes_ = 0;
-  bool waits_for_room_ = false;   // Throttled until an entry is applied.
+  bool is_throttled_ = false;     // Throttled until an entry is applied.
   std::uint64_t elapsed_ms_ = 0;  // Since the last group.
   std::uint64_t groups_ = 0;
   std::map<std::uint64_t, std::vector<Waiting>> proposed_;  // By proposal.

@@ -38,7 +38,7 @@ class ProposalsTest : public testing::TestWithParam<bool>, public CommandWaiter 
     return count;
   }
   void ApplyOldest() {
-    proposals_.Answer(groups_.front());
+    proposals_.CompleteApplied(groups_.front());
     groups_.pop_front();
   }
 
@@ -47,12 +47,14 @@ class ProposalsTest : public testing::TestWithParam<bool>, public CommandWaiter 
     EncodePut(operations, "key", "value");
     return operations;
   }();
-  Proposals proposals_{
-      {.boot = 1, .group_bytes_max = 1 << 20, .waiting_bytes_max = 1 << 20, .gathers = GetParam()}};
+  Proposals proposals_{{.boot = 1,
+                        .group_bytes_max = 1 << 20,
+                        .waiting_bytes_max = 1 << 20,
+                        .delays_batches = GetParam()}};
   std::deque<StateMachine::Applied> groups_;
   int answered_ = 0;
 };
-INSTANTIATE_TEST_SUITE_P(WithAndWithoutGathering, ProposalsTest, testing::Bool());
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutDelay, ProposalsTest, testing::Bool());
 
 TEST_P(ProposalsTest, SingleCommandNeverWaits) {
   for (int i = 0; i < 10; ++i) {
@@ -117,7 +119,7 @@ TEST_P(ProposalsTest, ThrottledGroupWaitsUntilAnEntryIsApplied) {
 
 TEST(Proposals, LargeCommandsAlternateWithSmallOnes) {
   Proposals proposals(
-      {.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000, .gathers = false});
+      {.boot = 1, .group_bytes_max = 1'000, .waiting_bytes_max = 10'000, .delays_batches = false});
   std::string small;
   std::string large;
   EncodePut(small, "key", "value");

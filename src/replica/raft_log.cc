@@ -61,7 +61,7 @@ Result<void> RaftLog::Recover() {
   FIRN_TRY_ASSIGN(
       ReplayReport replayed,
       ReplayLog(setup_.files, setup_.directory, {setup_.min_live, LogContent::kRaftEntries},
-                [this](const LogRecord& record) { return Take(record); }));
+                [this](const LogRecord& record) { return Replay(record); }));
   if (replayed.segments.empty() && !setup_.create) {
     return Error{ErrorCode::kCorruption, setup_.directory + ": the replicated log is missing"};
   }
@@ -92,7 +92,7 @@ Result<void> RaftLog::Recover() {
   return continues ? Result<void>() : Reset(flushed);
 }
 
-Result<void> RaftLog::Take(const LogRecord& record) {
+Result<void> RaftLog::Replay(const LogRecord& record) {
   auto decoded = DecodeRaftLogRecord(record.payload);
   if (!decoded) {
     return Error{decoded.error().code, "log " + WalFileName(record.place.segment) + " @" +

@@ -126,7 +126,7 @@ class RaftLog final : public RaftStorage {
   explicit RaftLog(RaftLogSetup setup) : setup_(std::move(setup)) {}
 
   Result<void> Recover();
-  Result<void> Take(const LogRecord& record);
+  Result<void> Replay(const LogRecord& record);
   void Truncate(LogIndex from);
   void Push(Slot slot);
   const Slot& At(LogIndex index) const { return slots_[index.value - start_.index.value - 1]; }

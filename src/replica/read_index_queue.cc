@@ -11,11 +11,11 @@ namespace firn {
 namespace {
 
 // Timeout for reads while there is no leader. All timeouts are multiples of timeout_ticks.
-constexpr std::uint64_t kLeaderlessPatience = 3;
+constexpr std::uint64_t kLeaderlessTimeout = 3;
 // Timeout for reads that make no progress.
-constexpr std::uint64_t kStallPatience = 10;
+constexpr std::uint64_t kStallTimeout = 10;
 // Timeout for AwaitIndex.
-constexpr std::uint64_t kApplyPatience = 10;
+constexpr std::uint64_t kApplyTimeout = 10;
 // Confirmed rounds remembered for stale reads.
 constexpr std::size_t kKnownMax = 64;
 
@@ -39,14 +39,14 @@ std::optional<std::string> ReadIndexQueue::StartRound(Term term, NodeId leader) 
     return std::nullopt;
   }
   if (leader == NodeId{}) {
-    if (new_ticks_ >= kLeaderlessPatience * timeout_ticks_) {
+    if (new_ticks_ >= kLeaderlessTimeout * timeout_ticks_) {
       for (const ReadCallback& reply : std::exchange(new_, {})) {
         reply(CommandStatus::kUnknown);
       }
     }
     return std::nullopt;
   }
-  batcher_.NoteGroup(new_.size());
+  batcher_.RecordBatch(new_.size());
   std::string context;
   PutLittle(context, context_.config.id.value);
   PutLittle(context, context_.config.boot);
@@ -74,7 +74,7 @@ void ReadIndexQueue::Confirm(LogIndex index, std::string_view context) {
   round_.reset();
 }
 
-void ReadIndexQueue::Answer(LogIndex applied) {
+void ReadIndexQueue::CompleteApplied(LogIndex applied) {
   stalled_ticks_ = std::exchange(applied_, applied) != applied ? 0 : stalled_ticks_;
   while (!awaited_.empty() && awaited_.begin()->first <= applied) {
     awaited_.extract(awaited_.begin()).mapped().reply(CommandStatus::kDone);
@@ -105,7 +105,7 @@ void ReadIndexQueue::FailAll(CommandStatus status) {
 void ReadIndexQueue::Tick() {
   const bool is_waited_for = !new_.empty() || round_ || !confirmed_.empty();
   stalled_ticks_ = is_waited_for ? stalled_ticks_ + 1 : 0;
-  if (stalled_ticks_ >= kStallPatience * timeout_ticks_) {
+  if (stalled_ticks_ >= kStallTimeout * timeout_ticks_) {
     stalled_ticks_ = 0;
     FailAll(CommandStatus::kUnknown);  // This node may be unaware of its removal.
   }
@@ -114,7 +114,7 @@ void ReadIndexQueue::Tick() {
     ++round_->ticks;
   }
   for (auto next = awaited_.begin(); next != awaited_.end();) {
-    if (const auto awaited = next++; ++awaited->second.ticks >= kApplyPatience * timeout_ticks_) {
+    if (const auto awaited = next++; ++awaited->second.ticks >= kApplyTimeout * timeout_ticks_) {
       awaited_.extract(awaited).mapped().reply(CommandStatus::kUnknown);
     }
   }

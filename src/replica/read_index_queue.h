@@ -51,7 +51,7 @@ class ReadIndexQueue {
   std::optional<std::string> StartRound(Term term, NodeId leader);
   void Confirm(LogIndex index, std::string_view context);
   // Replies to the reads whose index is applied.
-  void Answer(LogIndex applied);
+  void CompleteApplied(LogIndex applied);
 
   void Tick();
 
@@ -78,7 +78,7 @@ class ReadIndexQueue {
 
   const DriverContext& context_;
   const std::uint64_t timeout_ticks_ = context_.config.election_ticks;  // For one round.
-  AdaptiveBatcher batcher_{context_.config.gathers};
+  AdaptiveBatcher batcher_{context_.config.delays_batches};
   std::uint64_t contexts_ = 0;
   std::vector<ReadCallback> new_;
   std::uint64_t new_ticks_ = 0;  // How long new_ has waited for a round.

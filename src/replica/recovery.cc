@@ -17,7 +17,7 @@ namespace firn {
 namespace {
 
 // Not recursive.
-Result<void> CopyFolder(FileSystem& files, const std::string& from, const std::string& to) {
+Result<void> CopyDirectory(FileSystem& files, const std::string& from, const std::string& to) {
   FIRN_TRY(files.CreateDirectory(to));
   FIRN_TRY_ASSIGN(const auto names, files.List(from));
   for (const std::string& name : names) {
@@ -41,15 +41,16 @@ Result<std::unique_ptr<Recovery>> Recovery::Begin(NodeSetup to, const std::strin
     return Error{ErrorCode::kNotFound, from + ": is not the data directory of a node"};
   }
   FIRN_TRY_ASSIGN(recovery->former_, std::move(former));
-  FIRN_TRY_ASSIGN(recovery->trace_, recovery->Trace());
-  FIRN_TRY_ASSIGN(recovery->made_, UnfinishedNode::Begin(recovery->to_, recovery->former_.cluster));
+  FIRN_TRY_ASSIGN(recovery->fingerprint_, recovery->Fingerprint());
+  FIRN_TRY_ASSIGN(recovery->target_,
+                  UnfinishedNode::Begin(recovery->to_, recovery->former_.cluster));
   FIRN_TRY(recovery->ReadLog());
   return recovery;
 }
 
-Result<std::string> Recovery::Trace() const {
+Result<std::string> Recovery::Fingerprint() const {
   FileSystem& files = *from_.environment.files;
-  std::string trace;
+  std::string fingerprint;
   FIRN_TRY_ASSIGN(const std::vector<std::uint64_t> stores, StoresFrom(from_, 0));
   for (const std::uint64_t store : stores) {
     const std::string path = StorePath(from_, store);
@@ -58,15 +59,16 @@ Result<std::string> Recovery::Trace() const {
       return Error{ErrorCode::kBusy, from_.directory + ": a node runs in it"};
     }
     // Opening a store rewrites its SUPER. A partly fetched store has none.
-    trace += path + ReadWholeFile(files, JoinPath(path, kSuperFileName)).value_or(std::string());
+    fingerprint +=
+        path + ReadWholeFile(files, JoinPath(path, kSuperFileName)).value_or(std::string());
   }
-  return trace;
+  return fingerprint;
 }
 
 // Opening a log or vote file may write to it, so open the copy.
 Result<void> Recovery::ReadLog() {
   FileSystem& files = *to_.environment.files;
-  FIRN_TRY(CopyFolder(files, LogPath(from_), LogPath(to_)));
+  FIRN_TRY(CopyDirectory(files, LogPath(from_), LogPath(to_)));
   {
     FIRN_TRY_ASSIGN(const auto vote_file, VoteFile::Open(files, LogPath(to_)));
     store_ = vote_file->record().store;
@@ -94,15 +96,15 @@ Result<void> Recovery::ReadLog() {
 
 Result<Identity> Recovery::Finish() {
   FileSystem& files = *to_.environment.files;
-  FIRN_TRY(CopyFolder(files, StorePath(from_, store_), made_->store()));
-  FIRN_TRY_ASSIGN(const std::string trace, Trace());
-  if (trace != trace_) {
+  FIRN_TRY(CopyDirectory(files, StorePath(from_, store_), target_->store()));
+  FIRN_TRY_ASSIGN(const std::string fingerprint, Fingerprint());
+  if (fingerprint != fingerprint_) {
     return Error{ErrorCode::kBusy, from_.directory + ": a node ran in it while it was copied"};
   }
   FIRN_TRY(ApplyLog());
   log_.reset();
-  FIRN_TRY(RemoveFolder(files, LogPath(to_)));
-  return made_->Found(former_.node);
+  FIRN_TRY(RemoveDirectory(files, LogPath(to_)));
+  return target_->Bootstrap(former_.node);
 }
 
 // Membership changes matter only for the node ids they use; the new cluster has its own members.
@@ -140,23 +142,23 @@ bool HasIdentity(FileSystem& files, const std::string& directory) {
 Result<std::unique_ptr<UnfinishedNode>> UnfinishedNode::Begin(NodeSetup setup,
                                                               std::uint64_t former) {
   std::unique_ptr<UnfinishedNode> node(new UnfinishedNode(std::move(setup)));
-  FIRN_TRY(node->Take(former));
+  FIRN_TRY(node->Claim(former));
   return node;
 }
 
 UnfinishedNode::~UnfinishedNode() {
-  if (is_taken_ && !is_done_) {
+  if (is_claimed_ && !is_done_) {
     static_cast<void>(Remove());
   }
 }
 
-Result<void> UnfinishedNode::Take(std::uint64_t former) {
+Result<void> UnfinishedNode::Claim(std::uint64_t former) {
   FileSystem& files = *setup_.environment.files;
   const std::string mark = JoinPath(setup_.directory, kRecoveredFileName);
   Result<std::vector<std::string>> names = files.List(setup_.directory);
   if (!names && names.error().code == ErrorCode::kNotFound) {
     FIRN_TRY(files.CreateDirectory(setup_.directory));
-    is_made_ = true;
+    is_created_ = true;
     names = std::vector<std::string>();
   }
   FIRN_TRY_ASSIGN(const auto present, std::move(names));
@@ -169,7 +171,7 @@ Result<void> UnfinishedNode::Take(std::uint64_t former) {
   if (HasIdentity(files, setup_.directory)) {  // Another attempt may have just finished.
     return taken;
   }
-  is_taken_ = true;
+  is_claimed_ = true;
   FIRN_TRY(RemoveAttempt());
   FIRN_TRY_ASSIGN(const auto file, files.OpenSlotted(mark));
   FIRN_TRY(file->Write(0, "of cluster " + FormatId(former) + "\n"));
@@ -185,7 +187,7 @@ Result<void> UnfinishedNode::RemoveAttempt() const {
     FIRN_TRY(files.Delete(JoinPath(setup_.directory, kIdentityFileName)));
   }
   for (const std::string& path : {LogPath(setup_), store()}) {
-    if (auto removed = RemoveFolder(files, path);
+    if (auto removed = RemoveDirectory(files, path);
         !removed && removed.error().code != ErrorCode::kNotFound) {
       return removed;
     }
@@ -199,10 +201,10 @@ Result<void> UnfinishedNode::Remove() {
   FIRN_TRY(RemoveAttempt());
   lock_.reset();
   FIRN_TRY(files.Delete(JoinPath(setup_.directory, kRecoveredFileName)));
-  return is_made_ ? files.DeleteDirectory(setup_.directory) : Result<void>();
+  return is_created_ ? files.DeleteDirectory(setup_.directory) : Result<void>();
 }
 
-Result<Identity> UnfinishedNode::Found(NodeId node) {
+Result<Identity> UnfinishedNode::Bootstrap(NodeId node) {
   const Identity identity{.cluster = NewId(), .node = node, .directory = NewId()};
   FIRN_TRY(BootstrapFromStore(setup_, identity));
   is_done_ = true;

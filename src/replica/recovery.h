@@ -27,7 +27,7 @@ class UnfinishedNode {
   // Claims the directory, which must be absent or empty. `former` is the source cluster.
   // kAlreadyExists if it is not empty; kBusy if another attempt is running; kIo, kNoSpace.
   static Result<std::unique_ptr<UnfinishedNode>> Begin(NodeSetup setup, std::uint64_t former);
-  // Removes everything unless Found succeeded. All its files must be closed.
+  // Removes everything unless Bootstrap succeeded. All its files must be closed.
   ~UnfinishedNode();
   UnfinishedNode(const UnfinishedNode&) = delete;
   UnfinishedNode& operator=(const UnfinishedNode&) = delete;
@@ -35,19 +35,19 @@ class UnfinishedNode {
   std::string store() const { return StorePath(setup_, kFirstStore); }
   // Makes the directory the first node of a new cluster. Call once, with the store complete and
   // closed.
-  Result<Identity> Found(NodeId node);
+  Result<Identity> Bootstrap(NodeId node);
 
  private:
   explicit UnfinishedNode(NodeSetup setup) : setup_(std::move(setup)) {}
 
-  Result<void> Take(std::uint64_t former);
+  Result<void> Claim(std::uint64_t former);
   Result<void> RemoveAttempt() const;
   Result<void> Remove();
 
   const NodeSetup setup_;
   std::unique_ptr<FileLock> lock_;  // On RECOVERED: one attempt at a time.
-  bool is_taken_ = false;           // This attempt owns the directory.
-  bool is_made_ = false;            // This attempt created it.
+  bool is_claimed_ = false;         // This attempt owns the directory.
+  bool is_created_ = false;         // This attempt created it.
   bool is_done_ = false;
 };
 
@@ -74,15 +74,15 @@ class Recovery {
 
   Result<void> ReadLog();
   // A fingerprint of the stores that changes whenever the node starts. kBusy while it is running.
-  Result<std::string> Trace() const;
+  Result<std::string> Fingerprint() const;
   Result<void> ApplyLog();
 
   const NodeSetup to_;
   NodeSetup from_;
   Identity former_;
-  std::string trace_;
+  std::string fingerprint_;
   std::uint64_t store_ = 0;
-  std::unique_ptr<UnfinishedNode> made_;
+  std::unique_ptr<UnfinishedNode> target_;
   std::unique_ptr<RaftLog> log_;  // The copy in the new directory.
   LogStart last_;
 };

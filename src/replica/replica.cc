@@ -19,7 +19,7 @@ constexpr std::size_t kReceivedBytesMax = std::size_t{32} << 20;
 
 // Maximum batching delay: one or two round trips, which larger batches soon win back. Commands that
 // come one at a time are not delayed.
-constexpr std::chrono::microseconds kGatherMax{2'000};
+constexpr std::chrono::microseconds kBatchDelayMax{2'000};
 
 bool HasOneMember(const ReplicaState& state) {
   return state.membership.voters.size() == 1 && state.membership.learners.empty() &&
@@ -54,7 +54,7 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
   setup.driver.waiting_bytes_max = std::max(setup.driver.waiting_bytes_max, quarter);
   FIRN_TRY_ASSIGN(NodeParts parts, OpenNode(setup.node));
   setup.driver.id = parts.identity.node;
-  setup.driver.gathers = true;
+  setup.driver.delays_batches = true;
   std::uint64_t seed = setup.node.environment.seed;
   setup.driver.seed = SplitMix64(seed);
   setup.driver.boot = SplitMix64(seed);
@@ -200,7 +200,7 @@ void Replica::ChangeMembership(const MembershipRequest& request,
                                const std::function<void(const MembershipReply&)>& reply) {
   const auto published = [this, reply](const MembershipReply& given) {
     if (given.status == CommandStatus::kDone) {
-      is_members_due_ = true;
+      are_members_stale_ = true;
       Publish(std::nullopt);
     }
     reply(given);
@@ -286,8 +286,8 @@ void Replica::Publish(std::optional<Error> failure) {
   is_sole_member_ =
       !status_.is_catching_up && !failure && driver_->is_leader() && HasOneMember(state);
   status_.failure = std::move(failure);
-  if (is_members_due_) {
-    is_members_due_ = false;
+  if (are_members_stale_) {
+    are_members_stale_ = false;
     status_.members = DescribeMembers(state, driver_->progress());
   }
 }
@@ -317,26 +317,26 @@ Result<void> Replica::RunUntilStopped() {
   const Clock& clock = setup_.node.environment.scheduler->clock();
   nanoseconds reported_until = clock.Now();  // Time reported to the driver.
   nanoseconds tick_due = reported_until + setup_.tick;
-  nanoseconds gathered_due = nanoseconds::max();
-  while (Await(std::min(tick_due, gathered_due))) {
+  nanoseconds batch_deadline = nanoseconds::max();
+  while (Await(std::min(tick_due, batch_deadline))) {
     Dispatch();
     if (const nanoseconds now = clock.Now(); now >= tick_due) {
       const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(now - reported_until);
       reported_until += elapsed;
       FIRN_TRY(driver_->Tick(static_cast<std::uint64_t>(elapsed.count())));
-      is_members_due_ = true;
+      are_members_stale_ = true;
       tick_due = std::max(tick_due + setup_.tick, now);
     }
-    if (gathered_due <= clock.Now()) {
+    if (batch_deadline <= clock.Now()) {
       driver_->StopBatching();
     }
     FIRN_TRY(driver_->Turn());
     CheckCatchUp();
     Publish(std::nullopt);
     if (!driver_->missing().any()) {
-      gathered_due = nanoseconds::max();
-    } else if (gathered_due == nanoseconds::max()) {
-      gathered_due = clock.Now() + kGatherMax;
+      batch_deadline = nanoseconds::max();
+    } else if (batch_deadline == nanoseconds::max()) {
+      batch_deadline = clock.Now() + kBatchDelayMax;
     }
   }
   return {};

@@ -153,7 +153,7 @@ class Replica final : private DriverHost {
   // Used only by the task.
   std::unique_ptr<Driver> driver_;
   std::vector<Input> dispatching_;
-  bool is_members_due_ = true;
+  bool are_members_stale_ = true;
   enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
   CatchUp catch_up_ = CatchUp::kBehind;
   bool has_awaited_leader_ = false;  // A read has timed out while catching up.

@@ -183,14 +183,14 @@ void EventLoop::Run() {
       }
     }
     mailbox_->RunTasks();
-    PassDeadlines();
+    FireDeadlines();
     FlushTouched();
   }
   mailbox_->Close();
   connections_.clear();
 }
 
-void EventLoop::PassDeadlines() {
+void EventLoop::FireDeadlines() {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_) {
     Connection& late = *deadlines_.begin()->second;
     SetDeadline(late, kNever);
@@ -203,9 +203,9 @@ void EventLoop::PassDeadlines() {
 void EventLoop::FlushTouched() {
   for (std::size_t i = 0; i < touched_.size(); ++i) {  // A flush may touch others.
     Connection& connection = *touched_[i];
-    const bool goes_on = connection.Flush();
+    const bool stays_open = connection.Flush();
     connection.is_touched_ = false;
-    if (!goes_on) {
+    if (!stays_open) {
       SetDeadline(connection, kNever);
       StopWatching(connection);
       connections_.erase(&connection);

@@ -110,7 +110,7 @@ class EventLoop {
             std::shared_ptr<LoopMailbox> mailbox);
   void Run();
   int SleepMs() const;
-  void PassDeadlines();
+  void FireDeadlines();
   void FlushTouched();
 
   const Clock& clock_;

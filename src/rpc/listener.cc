@@ -27,7 +27,7 @@ namespace {
 
 constexpr int kBacklog = 1'024;
 // Backoff after running out of memory or descriptors.
-constexpr int kRestMs = 20;
+constexpr int kBackoffMs = 20;
 // Drops a connection whose sent data stays unacknowledged for this long.
 constexpr int kUserTimeoutMs = 30'000;
 
@@ -103,22 +103,23 @@ void ClientListener::Run() {
   for (const posix::Descriptor& socket : sockets_) {
     polled.push_back({.fd = socket.get(), .events = POLLIN, .revents = 0});
   }
-  bool rests = false;
+  bool backs_off = false;
   for (;;) {
     // While backing off, poll only for Stop.
-    const int ready = ::poll(polled.data(), rests ? 1 : polled.size(), rests ? kRestMs : -1);
+    const int ready =
+        ::poll(polled.data(), backs_off ? 1 : polled.size(), backs_off ? kBackoffMs : -1);
     if (ready < 0 && errno != EINTR) {
-      rests = true;
+      backs_off = true;
       continue;
     }
     if (ready > 0 && (polled[0].revents & POLLIN) != 0) {
       return;
     }
-    const bool looked = !rests && ready > 0;
-    rests = false;
+    const bool looked = !backs_off && ready > 0;
+    backs_off = false;
     for (std::size_t i = 1; looked && i < polled.size(); ++i) {
       if (polled[i].revents != 0 && !AcceptAll(i - 1)) {
-        rests = true;
+        backs_off = true;
       }
       polled[i].fd = sockets_[i - 1].get();
     }
@@ -204,14 +205,14 @@ constexpr std::string_view kHttp2Begin = "PRI";
 constexpr std::size_t kPeekBytesMax = std::size_t{16} << 10;
 
 struct Hello {
-  bool has_come = false;
+  bool is_complete = false;
   bool speaks_http1 = true;  // The default without ALPN.
 };
 
 // Lets OpenSSL parse the ClientHello, then aborts the handshake.
-int TakeHello(SSL* connection, int*, void*) {
+int OnClientHello(SSL* connection, int*, void*) {
   Hello& hello = *static_cast<Hello*>(SSL_get_app_data(connection));
-  hello.has_come = true;
+  hello.is_complete = true;
   const unsigned char* protocols = nullptr;
   std::size_t size = 0;
   if (SSL_client_hello_get0_ext(connection, TLSEXT_TYPE_application_layer_protocol_negotiation,
@@ -226,7 +227,7 @@ Hello ReadHello(std::string_view begin) {
   static const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context = [] {
     std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> made(SSL_CTX_new(TLS_server_method()),
                                                       SSL_CTX_free);
-    SSL_CTX_set_client_hello_cb(made.get(), TakeHello, nullptr);
+    SSL_CTX_set_client_hello_cb(made.get(), OnClientHello, nullptr);
     return made;
   }();
   Hello hello;
@@ -250,10 +251,10 @@ std::optional<ClientProtocol> ProtocolOf(std::string_view begin, bool has_tls) {
     return common == kHttp2Begin.size() ? std::optional(ClientProtocol::kGrpc) : std::nullopt;
   }
   const Hello hello = ReadHello(begin);
-  if (!hello.has_come && begin.size() < kPeekBytesMax) {
+  if (!hello.is_complete && begin.size() < kPeekBytesMax) {
     return std::nullopt;
   }
-  return hello.has_come && hello.speaks_http1 ? ClientProtocol::kHttp : ClientProtocol::kGrpc;
+  return hello.is_complete && hello.speaks_http1 ? ClientProtocol::kHttp : ClientProtocol::kGrpc;
 }
 
 struct ConnectionMux::State {
@@ -263,9 +264,9 @@ struct ConnectionMux::State {
 
 // A connection whose protocol is still unknown. Edge-triggered (EPOLLET), because peeked bytes stay
 // in the socket.
-class ConnectionMux::Newcomer final : public EventLoop::Connection {
+class ConnectionMux::PendingConnection final : public EventLoop::Connection {
  public:
-  Newcomer(std::shared_ptr<State> state, std::shared_ptr<AcceptedSocket> socket)
+  PendingConnection(std::shared_ptr<State> state, std::shared_ptr<AcceptedSocket> socket)
       : state_(std::move(state)), socket_(std::move(socket)) {}
 
   int descriptor() const override { return socket_ ? socket_->descriptor() : -1; }
@@ -308,9 +309,9 @@ void ConnectionMux::Add(std::shared_ptr<AcceptedSocket> socket) {
       return;
     }
     EventLoop& loop = state->setup.loop;
-    auto newcomer = std::make_unique<Newcomer>(state, socket);
-    Newcomer& added = *newcomer;
-    if (loop.Add(std::move(newcomer), EPOLLIN | EPOLLRDHUP | EPOLLET)) {
+    auto pending = std::make_unique<PendingConnection>(state, socket);
+    PendingConnection& added = *pending;
+    if (loop.Add(std::move(pending), EPOLLIN | EPOLLRDHUP | EPOLLET)) {
       loop.SetDeadline(added, loop.now() + state->setup.patience);
     }
   });

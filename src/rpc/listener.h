@@ -108,7 +108,7 @@ class ConnectionMux {
   void Add(std::shared_ptr<AcceptedSocket> socket);
 
  private:
-  class Newcomer;
+  class PendingConnection;
   struct State;
 
   const std::shared_ptr<State> state_;

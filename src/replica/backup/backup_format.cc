@@ -42,7 +42,7 @@ Result<void> BackupReader::Take(std::string_view bytes) {
   pending_ += bytes;
   std::string_view rest = pending_;
   while (!rest.empty()) {
-    FIRN_TRY_ASSIGN(const std::size_t taken, head_ ? TakeBlock(rest) : TakeHead(rest));
+    FIRN_TRY_ASSIGN(const std::size_t taken, head_ ? ParseBlock(rest) : ParseHeader(rest));
     if (taken == 0) {
       break;
     }
@@ -61,7 +61,7 @@ Result<void> BackupReader::End() const {
     return Failure(ErrorCode::kCorruption, "is empty");
   }
   if (offset_ == 0 && !kBackupMagic.starts_with(pending_.substr(0, kBackupMagic.size()))) {
-    return NotOne(pending_);
+    return NotABackup(pending_);
   }
   const std::uint64_t has = offset_ + pending_.size();
   return Failure(ErrorCode::kCorruption,
@@ -71,12 +71,12 @@ Result<void> BackupReader::End() const {
                             : ""));
 }
 
-Result<std::size_t> BackupReader::TakeHead(std::string_view bytes) {
+Result<std::size_t> BackupReader::ParseHeader(std::string_view bytes) {
   if (bytes.size() < kBackupMagic.size()) {
     return std::size_t{0};
   }
   if (!bytes.starts_with(kBackupMagic)) {
-    return NotOne(bytes);
+    return NotABackup(bytes);
   }
   if (bytes.size() < kBackupHeadBytes) {
     return std::size_t{0};
@@ -101,7 +101,7 @@ Result<std::size_t> BackupReader::TakeHead(std::string_view bytes) {
   return kBackupHeadBytes;
 }
 
-Result<std::size_t> BackupReader::TakeBlock(std::string_view bytes) {
+Result<std::size_t> BackupReader::ParseBlock(std::string_view bytes) {
   if (has_ended_) {
     return Damaged("something follows the end of the backup");
   }
@@ -140,31 +140,31 @@ Result<void> BackupReader::VisitFile(std::string_view payload) {
   Decoder in(payload);
   const auto size = in.Little<std::uint64_t>();
   const std::string name(in.rest());
-  if (!in.ok() || !IsFileName(name) || name <= name_ || awaited_ != 0 || files_ == head_->files ||
+  if (!in.ok() || !IsFileName(name) || name <= name_ || remaining_ != 0 || files_ == head_->files ||
       size > head_->bytes - file_bytes_) {
     return Damaged("a file that has no place there");
   }
   ++files_;
   name_ = name;
-  awaited_ = size;
+  remaining_ = size;
   FIRN_TRY(visitor_.OnFile(name, size));
   return size == 0 ? visitor_.OnFileEnd() : Result<void>();
 }
 
 Result<void> BackupReader::VisitPart(std::string_view payload) {
-  if (payload.empty() || payload.size() > awaited_) {
+  if (payload.empty() || payload.size() > remaining_) {
     return Damaged("a part that its file has no place for");
   }
-  awaited_ -= payload.size();
+  remaining_ -= payload.size();
   file_bytes_ += payload.size();
   FIRN_TRY(visitor_.OnPart(payload));
-  return awaited_ == 0 ? visitor_.OnFileEnd() : Result<void>();
+  return remaining_ == 0 ? visitor_.OnFileEnd() : Result<void>();
 }
 
 Result<void> BackupReader::VisitEnd(std::string_view payload) {
   Decoder in(payload);
   const auto before = in.Little<std::uint64_t>();
-  if (!in.ok() || !in.done() || before != offset_ || awaited_ != 0 || files_ != head_->files ||
+  if (!in.ok() || !in.done() || before != offset_ || remaining_ != 0 || files_ != head_->files ||
       file_bytes_ != head_->bytes) {
     return Damaged("an end where more should come");
   }
@@ -189,7 +189,7 @@ Error BackupReader::Damaged(const std::string& how) const {
   return Failure(ErrorCode::kCorruption, "is damaged @" + std::to_string(offset_) + ": " + how);
 }
 
-Error BackupReader::NotOne(std::string_view bytes) const {
+Error BackupReader::NotABackup(std::string_view bytes) const {
   for (const auto& [magic, name] : kCompressed) {
     if (bytes.starts_with(magic)) {
       return Failure(ErrorCode::kInvalidArgument,

@@ -73,8 +73,8 @@ class BackupReader {
 
  private:
   // Each returns the bytes consumed, or 0 if it needs more input.
-  Result<std::size_t> TakeHead(std::string_view bytes);
-  Result<std::size_t> TakeBlock(std::string_view bytes);
+  Result<std::size_t> ParseHeader(std::string_view bytes);
+  Result<std::size_t> ParseBlock(std::string_view bytes);
 
   Result<void> Visit(std::uint8_t kind, std::string_view payload);
   Result<void> VisitFile(std::string_view payload);
@@ -83,7 +83,7 @@ class BackupReader {
   Result<void> VerifyChecksum(std::uint32_t actual, std::uint32_t expected) const;
   Error Failure(ErrorCode code, const std::string& what) const;
   Error Damaged(const std::string& how) const;
-  Error NotOne(std::string_view bytes) const;
+  Error NotABackup(std::string_view bytes) const;
 
   const std::string source_;
   Visitor& visitor_;
@@ -93,8 +93,8 @@ class BackupReader {
   std::optional<BackupHead> head_;
   std::uint64_t files_ = 0;
   std::uint64_t file_bytes_ = 0;
-  std::string name_;           // The current file.
-  std::uint64_t awaited_ = 0;  // Its remaining bytes.
+  std::string name_;             // The current file.
+  std::uint64_t remaining_ = 0;  // Its remaining bytes.
   bool has_ended_ = false;
 };
 

@@ -78,7 +78,7 @@ void StreamCall::OnMessage(std::string_view bytes) {
   }
 }
 
-void StreamCall::AdmitAgain(std::function<void()> then) {
+void StreamCall::Reauthorize(std::function<void()> then) {
   Post([this, then = std::move(then)] { Admit(then); });
 }
 
@@ -97,7 +97,7 @@ void StreamCall::Admit(std::function<void()> then) {
                     });
 }
 
-bool StreamCall::BeWatchedBy(StreamWatch& watch) {
+bool StreamCall::RegisterWith(StreamWatch& watch) {
   const auto number = watch.Add([this] { Post([this] { Abort(StatusOf(Cancelled())); }); });
   if (number) {
     watch_ = &watch;
@@ -130,9 +130,9 @@ void StreamCall::OnWritable() {
   if (!is_open()) {
     Refuse(Cancelled());
   } else if (HasAccessChanged()) {
-    Admit([this] { GoOn(); });
+    Admit([this] { OnSendReady(); });
   } else {
-    GoOn();
+    OnSendReady();
   }
 }
 

@@ -57,12 +57,12 @@ class UnaryCall : public ServerCall, public CallContext {
 
   // Each ends the call.
   void Succeed() { End(RpcStatus{}); }
-  void Refuse(const RpcError& refusal) { End(StatusOf(refusal)); }
+  void Refuse(const RpcError& error) { End(StatusOf(error)); }
   void Refuse(CommandStatus status, RequestKind kind) {
     Refuse(RpcErrorOf(status, kind, LeaderOf(node_.replica)));
   }
-  void Conclude(const std::optional<RpcError>& refusal) {
-    End(refusal ? StatusOf(*refusal) : RpcStatus{});
+  void Conclude(const std::optional<RpcError>& error) {
+    End(error ? StatusOf(*error) : RpcStatus{});
   }
 
   bool IsClosed() const { return !node_.availability.is_open(); }
@@ -145,26 +145,26 @@ class StreamCall : public ServerCall, public TaskRunner {
 
  protected:
   virtual google::protobuf::Message& request() = 0;
-  // Begin runs once the call is authorized on an open node, GoOn when the next response is due.
-  // Both run on the loop, so they must not block.
+  // Begin runs once the call is authorized on an open node, OnSendReady when the next response is
+  // due. Both run on the loop, so they must not block.
   virtual void Begin() = 0;
-  virtual void GoOn() = 0;
+  virtual void OnSendReady() = 0;
 
   // Lets `watch` cancel the call if it stalls. Returns false if the watch is full.
-  bool BeWatchedBy(StreamWatch& watch);
+  bool RegisterWith(StreamWatch& watch);
 
   void Send(const google::protobuf::Message& response);
   // Each ends the call.
   void SendLast(const google::protobuf::Message& response) { End({}, Frame(response)); }
   void Succeed() { End({}); }
-  void Refuse(const RpcError& refusal) { End(StatusOf(refusal)); }
+  void Refuse(const RpcError& error) { End(StatusOf(error)); }
 
   // Whether the store is known to have every write acknowledged before the call.
   bool is_fresh() const { return is_fresh_; }
   // Whether users or roles have changed since the last permission check. Call before each read.
   bool HasAccessChanged() const { return node_.guard.revision() != permitted_at_; }
   // Checks the caller again, then continues on the loop or ends the call. Any thread.
-  void AdmitAgain(std::function<void()> then);
+  void Reauthorize(std::function<void()> then);
 
   const ServiceContext& node_;
 

@@ -224,7 +224,7 @@ class ScanStreamCall final : public StreamCall {
       return Refuse(InvalidRequest("a stream takes no page token: use Scan"));
     }
     plan_ = std::move(std::get<ScanPlan>(plan));
-    if (!BeWatchedBy(node_.streams)) {
+    if (!RegisterWith(node_.streams)) {
       return Refuse(Overloaded("too many scans are streamed", kRetryMs));
     }
     AwaitFreshness(node_.replica, is_fresh(), request_.consistency(), [this](CommandStatus status) {
@@ -241,13 +241,13 @@ class ScanStreamCall final : public StreamCall {
     }
     state_ = PinNow(node_.replica);
     if (HasAccessChanged()) {
-      return AdmitAgain([this] { node_.workers.Post([this] { Open(CommandStatus::kDone); }); });
+      return Reauthorize([this] { node_.workers.Post([this] { Open(CommandStatus::kDone); }); });
     }
     iterator_.emplace(OpenScan(*state_, plan_));
     ReadPage();
   }
 
-  void GoOn() override {
+  void OnSendReady() override {
     node_.workers.Post([this] { ReadPage(); });
   }
 

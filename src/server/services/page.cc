@@ -185,7 +185,7 @@ PageTokenSeal::Opened PageTokenSeal::Open(std::string_view bytes) const {
 
 namespace {
 
-constexpr std::chrono::nanoseconds kFinishedPinStays = std::chrono::seconds(5);
+constexpr std::chrono::nanoseconds kFinishedPinLinger = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -216,7 +216,7 @@ std::optional<PinnedState> ScanPins::Use(std::uint64_t pin) {
 }
 
 void ScanPins::Finish(std::uint64_t pin) {
-  const std::chrono::nanoseconds due = clock_.Now() + kFinishedPinStays;
+  const std::chrono::nanoseconds due = clock_.Now() + kFinishedPinLinger;
   MutexLock lock(mutex_);
   if (const auto found = pins_.find(pin); found != pins_.end()) {
     found->second.due = std::min(found->second.due, due);

@@ -181,17 +181,17 @@ RpcError Cancelled() {
 namespace {
 
 // Encodes a google.rpc.Status: code = 1, message = 2, details = 3.
-std::string DetailsOf(const RpcError& refusal) {
+std::string DetailsOf(const RpcError& error) {
   v1::ErrorDetail detail;
-  detail.set_reason(refusal.reason);
-  detail.set_leader_id(refusal.leader.value);
-  detail.set_leader_address(refusal.leader_address);
-  detail.set_retry_after_ms(refusal.retry_after_ms);
+  detail.set_reason(error.reason);
+  detail.set_leader_id(error.leader.value);
+  detail.set_leader_address(error.leader_address);
+  detail.set_retry_after_ms(error.retry_after_ms);
   google::protobuf::Any any;
   any.PackFrom(detail);
   google::protobuf::UnknownFieldSet status;
-  status.AddVarint(1, static_cast<std::uint64_t>(refusal.code));
-  status.AddLengthDelimited(2, refusal.text);
+  status.AddVarint(1, static_cast<std::uint64_t>(error.code));
+  status.AddLengthDelimited(2, error.text);
   status.AddLengthDelimited(3, any.SerializeAsString());
   std::string details;
   status.SerializeToString(&details);
@@ -200,20 +200,20 @@ std::string DetailsOf(const RpcError& refusal) {
 
 }  // namespace
 
-RpcStatus StatusOf(const RpcError& refusal) {
+RpcStatus StatusOf(const RpcError& error) {
   MetadataList metadata;
-  if (refusal.reason != Reason::REASON_UNSPECIFIED) {
-    metadata.emplace_back("grpc-status-details-bin", DetailsOf(refusal));
-    metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(refusal.reason));
+  if (error.reason != Reason::REASON_UNSPECIFIED) {
+    metadata.emplace_back("grpc-status-details-bin", DetailsOf(error));
+    metadata.emplace_back("firn-reason", v1::ErrorDetail::Reason_Name(error.reason));
   }
-  if (refusal.leader.value != 0) {
-    metadata.emplace_back("firn-leader-id", std::to_string(refusal.leader.value));
-    metadata.emplace_back("firn-leader", refusal.leader_address);
+  if (error.leader.value != 0) {
+    metadata.emplace_back("firn-leader-id", std::to_string(error.leader.value));
+    metadata.emplace_back("firn-leader", error.leader_address);
   }
-  if (refusal.retry_after_ms != 0) {
-    metadata.emplace_back("firn-retry-after-ms", std::to_string(refusal.retry_after_ms));
+  if (error.retry_after_ms != 0) {
+    metadata.emplace_back("firn-retry-after-ms", std::to_string(error.retry_after_ms));
   }
-  return {refusal.code, refusal.text, std::move(metadata)};
+  return {error.code, error.text, std::move(metadata)};
 }
 
 }  // namespace firn::server

@@ -55,6 +55,6 @@ RpcError NotJoinedYet(const std::string& why);
 RpcError Cancelled();
 
 // The reason goes into the status details, and into plain trailers for clients that skip those.
-RpcStatus StatusOf(const RpcError& refusal);
+RpcStatus StatusOf(const RpcError& error);
 
 }  // namespace firn::server

@@ -29,7 +29,7 @@ class BackupCall final : public StreamCall {
   google::protobuf::Message& request() override { return request_; }
 
   void Begin() override {
-    if (!BeWatchedBy(node_.backups)) {
+    if (!RegisterWith(node_.backups)) {
       return Refuse(Overloaded("too many backups are taken from this node", kBackupRetryMs));
     }
     node_.replica.Read([this](CommandStatus status) {
@@ -41,7 +41,7 @@ class BackupCall final : public StreamCall {
   // Sends an empty response to acknowledge the call, because the first part may wait for a flush.
   void Accept() {
     if (HasAccessChanged()) {
-      return AdmitAgain([this] { node_.copying.Post([this] { Accept(); }); });
+      return Reauthorize([this] { node_.copying.Post([this] { Accept(); }); });
     }
     if (status_ == CommandStatus::kDone) {
       Send(response_);
@@ -51,7 +51,7 @@ class BackupCall final : public StreamCall {
   }
 
   // Shutdown aborts the backup, which could otherwise take hours.
-  void GoOn() override {
+  void OnSendReady() override {
     if (node_.availability.is_open()) {
       node_.copying.Post([this] { ReadPart(); });
     } else {
@@ -87,10 +87,10 @@ class BackupCall final : public StreamCall {
 
 // --- Storage service.
 
-using Ended = std::optional<RpcError>;
+using MaybeError = std::optional<RpcError>;
 
-Ended Flush(const ServiceContext& node, const v1::FlushMemTableRequest&,
-            v1::FlushMemTableResponse& response) {
+MaybeError Flush(const ServiceContext& node, const v1::FlushMemTableRequest&,
+                 v1::FlushMemTableResponse& response) {
   const Result<FlushResult> flushed = node.replica.engine()->Flush();
   if (!flushed) {
     return RpcErrorOf(flushed.error());
@@ -103,11 +103,11 @@ Ended Flush(const ServiceContext& node, const v1::FlushMemTableRequest&,
   return std::nullopt;
 }
 
-Ended Compact(const ServiceContext& node, const v1::TriggerCompactionRequest& request,
-              v1::TriggerCompactionResponse& response) {
+MaybeError Compact(const ServiceContext& node, const v1::TriggerCompactionRequest& request,
+                   v1::TriggerCompactionResponse& response) {
   const auto asked = Validate(request);
-  if (const auto* refusal = std::get_if<RpcError>(&asked)) {
-    return *refusal;
+  if (const auto* error = std::get_if<RpcError>(&asked)) {
+    return *error;
   }
   const auto& levels = std::get<LevelsToCompact>(asked);
   const std::shared_ptr<Engine> engine = node.replica.engine();
@@ -145,8 +145,8 @@ double SpaceAmplification(const std::vector<LevelInfo>& levels) {
   return deepest == 0 ? 1 : static_cast<double>(total) / static_cast<double>(deepest);
 }
 
-Ended GetLevels(const ServiceContext& node, const v1::GetLevelsRequest&,
-                v1::GetLevelsResponse& response) {
+MaybeError GetLevels(const ServiceContext& node, const v1::GetLevelsRequest&,
+                     v1::GetLevelsResponse& response) {
   for (const LevelInfo& level : node.replica.engine()->Levels()) {
     v1::Level& described = *response.add_levels();
     described.set_level(static_cast<std::uint32_t>(level.level));
@@ -166,20 +166,20 @@ Ended GetLevels(const ServiceContext& node, const v1::GetLevelsRequest&,
 }
 
 void AddTiming(const std::string& what, const Histogram::Values& all,
-               const Histogram::Values& lately, v1::GetStorageStatsResponse& response) {
+               const Histogram::Values& recent, v1::GetStorageStatsResponse& response) {
   constexpr double kMedian = 0.5;
-  constexpr double kNearlyAll = 0.99;
+  constexpr double kP99 = 0.99;
   v1::Timing& timing = *response.add_timings();
   timing.set_what(what);
   timing.set_count(all.count());
   timing.set_total_us(all.sum);
   timing.set_median_us(all.Quantile(kMedian));
-  timing.set_p99_us(all.Quantile(kNearlyAll));
-  timing.set_recent_median_us(lately.Quantile(kMedian));
+  timing.set_p99_us(all.Quantile(kP99));
+  timing.set_recent_median_us(recent.Quantile(kMedian));
 }
 
-Ended GetStorageStats(const ServiceContext& node, const v1::GetStorageStatsRequest&,
-                      v1::GetStorageStatsResponse& response) {
+MaybeError GetStorageStats(const ServiceContext& node, const v1::GetStorageStatsRequest&,
+                           v1::GetStorageStatsResponse& response) {
   const std::shared_ptr<Engine> engine = node.replica.engine();
   const Statistics statistics = engine->GetStatistics();
   response.set_space_amplification(SpaceAmplification(engine->Levels()));
@@ -198,13 +198,13 @@ Ended GetStorageStats(const ServiceContext& node, const v1::GetStorageStatsReque
   AddStall(statistics.delay_level0, "level 0", response);
   AddStall(statistics.delay_debt, "compaction debt", response);
   const Measured all = Measure(node.timings, statistics);
-  const Measured lately = node.past.Since(all);
-  AddTiming("write to the log", all.log_writes, lately.log_writes, response);
-  AddTiming("apply of an entry", all.applies, lately.applies, response);
-  AddTiming("call that writes", all.writes, lately.writes, response);
-  AddTiming("call that reads", all.reads, lately.reads, response);
+  const Measured recent = node.past.Since(all);
+  AddTiming("write to the log", all.log_writes, recent.log_writes, response);
+  AddTiming("apply of an entry", all.applies, recent.applies, response);
+  AddTiming("call that writes", all.writes, recent.writes, response);
+  AddTiming("call that reads", all.reads, recent.reads, response);
   for (const std::string& cause :
-       DiagnoseLatency(lately, LatencyWindow::kLength, node.replica.Status().needs_space)) {
+       DiagnoseLatency(recent, LatencyWindow::kLength, node.replica.Status().needs_space)) {
     response.add_slow_because(cause);
   }
   return std::nullopt;
@@ -212,7 +212,7 @@ Ended GetStorageStats(const ServiceContext& node, const v1::GetStorageStatsReque
 
 template <typename Request, typename Response>
 void AddTask(MethodMap& methods, const ServiceContext& node, Method method, TaskLength length,
-             Ended (*task)(const ServiceContext&, const Request&, Response&)) {
+             MaybeError (*task)(const ServiceContext&, const Request&, Response&)) {
   AddMethod<TaskCall<Request, Response>>(methods, node, method, length,
                                          std::bind_front(task, std::cref(node)));
 }

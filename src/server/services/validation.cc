@@ -25,7 +25,7 @@ std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits)
 }
 
 // Deduplication needs both session and sequence, so setting only one is an error.
-WriteOrError Tagged(const v1::RequestId& id, ValidatedWrite validated) {
+WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated) {
   if ((id.session() == 0) != (id.sequence() == 0)) {
     return InvalidRequest("request id with session " + std::to_string(id.session()) +
                           " and sequence " + std::to_string(id.sequence()) +
@@ -37,11 +37,11 @@ WriteOrError Tagged(const v1::RequestId& id, ValidatedWrite validated) {
 
 std::optional<RpcError> AddPut(std::string_view key, std::string_view value, const Limits& limits,
                                std::string& operations) {
-  if (auto refusal = CheckKey(key, limits)) {
-    return refusal;
+  if (auto error = CheckKey(key, limits)) {
+    return error;
   }
-  if (auto refusal = CheckValue(value, limits)) {
-    return refusal;
+  if (auto error = CheckValue(value, limits)) {
+    return error;
   }
   EncodePut(operations, key, value);
   return std::nullopt;
@@ -49,8 +49,8 @@ std::optional<RpcError> AddPut(std::string_view key, std::string_view value, con
 
 std::optional<RpcError> AddDelete(std::string_view key, const Limits& limits,
                                   std::string& operations) {
-  if (auto refusal = CheckKey(key, limits)) {
-    return refusal;
+  if (auto error = CheckKey(key, limits)) {
+    return error;
   }
   EncodeDelete(operations, key);
   return std::nullopt;
@@ -76,8 +76,8 @@ std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& re
       }
       return Condition{.kind = Condition::Kind::kAbsent, .key = request.key()};
     case v1::CompareAndSetRequest::kValue:
-      if (auto refusal = CheckValue(request.value(), limits)) {
-        return *std::move(refusal);
+      if (auto error = CheckValue(request.value(), limits)) {
+        return *std::move(error);
       }
       return Condition{
           .kind = Condition::Kind::kValue, .key = request.key(), .value = request.value()};
@@ -112,18 +112,18 @@ std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
 
 WriteOrError Validate(const v1::PutRequest& request, const Limits& limits) {
   ValidatedWrite validated;
-  if (auto refusal = AddPut(request.key(), request.value(), limits, validated.operations)) {
-    return *std::move(refusal);
+  if (auto error = AddPut(request.key(), request.value(), limits, validated.operations)) {
+    return *std::move(error);
   }
-  return Tagged(request.request_id(), std::move(validated));
+  return WithRequestId(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
   ValidatedWrite validated;
-  if (auto refusal = AddDelete(request.key(), limits, validated.operations)) {
-    return *std::move(refusal);
+  if (auto error = AddDelete(request.key(), limits, validated.operations)) {
+    return *std::move(error);
   }
-  return Tagged(request.request_id(), std::move(validated));
+  return WithRequestId(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
@@ -143,29 +143,29 @@ WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits
   ValidatedWrite validated;
   validated.operations.reserve(bytes);
   for (std::size_t i = 0; i < count; ++i) {
-    if (auto refusal =
+    if (auto error =
             AddOperation(request.operations(static_cast<int>(i)), limits, validated.operations)) {
-      refusal->text = "operation " + std::to_string(i) + ": " + refusal->text;
-      return *std::move(refusal);
+      error->text = "operation " + std::to_string(i) + ": " + error->text;
+      return *std::move(error);
     }
   }
-  return Tagged(request.request_id(), std::move(validated));
+  return WithRequestId(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& limits) {
-  if (auto refusal = CheckKey(request.key(), limits)) {
-    return *std::move(refusal);
+  if (auto error = CheckKey(request.key(), limits)) {
+    return *std::move(error);
   }
   auto condition = ConditionOf(request, limits);
-  if (auto* refusal = std::get_if<RpcError>(&condition)) {
-    return std::move(*refusal);
+  if (auto* error = std::get_if<RpcError>(&condition)) {
+    return std::move(*error);
   }
   ValidatedWrite validated;
   validated.condition = std::get<Condition>(condition);
   switch (request.update_case()) {
     case v1::CompareAndSetRequest::kNewValue:
-      if (auto refusal = AddPut(request.key(), request.new_value(), limits, validated.operations)) {
-        return *std::move(refusal);
+      if (auto error = AddPut(request.key(), request.new_value(), limits, validated.operations)) {
+        return *std::move(error);
       }
       break;
     case v1::CompareAndSetRequest::kDelete:
@@ -177,7 +177,7 @@ WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& lim
     case v1::CompareAndSetRequest::UPDATE_NOT_SET:
       return InvalidRequest("no update: set new_value or delete");
   }
-  return Tagged(request.request_id(), std::move(validated));
+  return WithRequestId(request.request_id(), std::move(validated));
 }
 
 WriteOrError Validate(const v1::OpenSessionRequest&, const Limits&) {
@@ -212,7 +212,8 @@ bool IsDirectoryId(std::string_view id) {
   return id.size() == 16 && id.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-MembershipOrError Named(MembershipRequest::Kind kind, std::uint64_t node, NodeId replaces = {}) {
+MembershipOrError ChangeOfNode(MembershipRequest::Kind kind, std::uint64_t node,
+                               NodeId replaces = {}) {
   if (node == 0) {
     return InvalidRequest("node 0 is nobody: name one");
   }
@@ -239,11 +240,11 @@ MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& li
 }
 
 MembershipOrError Validate(const v1::PromoteMemberRequest& request) {
-  return Named(MembershipRequest::Kind::kPromote, request.node_id(), {request.replaces()});
+  return ChangeOfNode(MembershipRequest::Kind::kPromote, request.node_id(), {request.replaces()});
 }
 
 MembershipOrError Validate(const v1::RemoveMemberRequest& request) {
-  return Named(MembershipRequest::Kind::kRemove, request.node_id());
+  return ChangeOfNode(MembershipRequest::Kind::kRemove, request.node_id());
 }
 
 std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequest& request) {
