@@ -82,7 +82,8 @@ Result<std::string> BackupSource::Next() {
   const std::uint64_t length = std::min<std::uint64_t>(file.size - offset_, kBackupPartBytesMax);
   FIRN_TRY_ASSIGN(const std::string bytes, ReadPart(*file_, offset_, length));
   if (bytes.size() != length) {
-    return Error{ErrorCode::kCorruption, JoinPath(path_, file.name) + ": has become shorter"};
+    return Error{ErrorCode::kCorruption,
+                 JoinPath(path_, file.name) + ": file was truncated during the backup"};
   }
   offset_ += length;
   return writer_.Part(bytes);
@@ -96,7 +97,7 @@ Result<void> Restoration::OnHead(const BackupHead& head) {
   FIRN_TRY_ASSIGN(const std::uint64_t free, files.FreeBytes(to_.directory));
   if (free < head.bytes) {
     return Error{ErrorCode::kNoSpace, to_.directory + ": the backup needs " +
-                                          std::to_string(head.bytes) + " bytes, and " +
+                                          std::to_string(head.bytes) + " bytes, but only " +
                                           std::to_string(free) + " are free"};
   }
   return files.CreateDirectory(target_->store());
@@ -124,7 +125,7 @@ Result<Identity> Restoration::Finish() {
   FIRN_TRY(machine->engine().CheckInvariants());
   const ReplicaState state = machine->state();
   if (state.index.value != reader_.head()->index || state.term.value != reader_.head()->term) {
-    return Error{ErrorCode::kCorruption, "holds a store of entry " +
+    return Error{ErrorCode::kCorruption, "the backup's store is at index " +
                                              std::to_string(state.index.value) + ", not " +
                                              std::to_string(reader_.head()->index)};
   }

@@ -225,15 +225,14 @@ Result<std::vector<ListedFile>> DecodeListing(std::string_view bytes) {
     file.size = in.Varint();
     file.mark = in.Little<std::uint32_t>();
     if (!IsFileName(file.name)) {
-      return Error{ErrorCode::kCorruption,
-                   "listing of a checkpoint: is no file name: " + file.name};
+      return Error{ErrorCode::kCorruption, "checkpoint listing: invalid file name: " + file.name};
     }
     listing.push_back(std::move(file));
   }
   const std::size_t summed = bytes.size() - in.rest().size();
   const auto checksum = in.Little<std::uint32_t>();
   if (!in.ok() || !in.done() || checksum != Crc32c(bytes.substr(0, summed), 0)) {
-    return MalformedMessage("listing of a checkpoint", bytes);
+    return MalformedMessage("checkpoint listing", bytes);
   }
   return listing;
 }
@@ -268,7 +267,7 @@ Result<FetchRequest> DecodeFetchRequest(std::string_view bytes) {
   Decoder in(bytes);
   FetchRequest request = TakeRequest(in);
   if (!in.ok() || !in.done() || (!request.file.empty() && !IsFileName(request.file))) {
-    return MalformedMessage("question for a part of a checkpoint", bytes);
+    return MalformedMessage("chunk request", bytes);
   }
   return request;
 }
@@ -290,7 +289,7 @@ Result<Chunk> DecodeChunk(std::string_view bytes) {
   const auto checksum = in.Little<std::uint32_t>();
   if (!in.ok() || is_gone > 1 || in.rest().size() > kChunkBytesMax ||
       checksum != Crc32c(in.rest(), 0)) {
-    return MalformedMessage("part of a checkpoint", bytes);
+    return MalformedMessage("checkpoint chunk", bytes);
   }
   chunk.is_gone = is_gone == 1;
   chunk.bytes = in.rest();
@@ -310,7 +309,7 @@ Result<Installed> DecodeInstalled(std::string_view bytes) {
   installed.checkpoint = in.Little<std::uint64_t>();
   const auto is_in_place = in.Little<std::uint8_t>();
   if (!in.ok() || !in.done() || is_in_place > 1) {
-    return MalformedMessage("report of a checkpoint", bytes);
+    return MalformedMessage("install report", bytes);
   }
   installed.is_in_place = is_in_place == 1;
   return installed;
@@ -326,7 +325,7 @@ Result<std::uint64_t> DecodeCheckpointId(std::string_view bytes) {
   Decoder in(bytes);
   const auto id = in.Little<std::uint64_t>();
   if (!in.ok() || !in.done()) {
-    return MalformedMessage("id of a checkpoint", bytes);
+    return MalformedMessage("checkpoint id", bytes);
   }
   return id;
 }

@@ -59,14 +59,14 @@ Result<Command> DecodeCommand(Decoder& in) {
     command.author.user = in.String();
     command.author.auth_revision = in.Varint();
     if (in.ok() && command.author == Author{}) {
-      return Corrupt("an author who is nobody");
+      return Corrupt("empty author");
     }
     kind = in.Little<std::uint8_t>();
   }
   if (kind == 0 || kind > static_cast<std::uint8_t>(Command::Kind::kEtcd)) {
     return in.ok() ? Error{ErrorCode::kUnsupported,
                            "group: command " + std::to_string(kind) + " needs a newer version"}
-                   : Corrupt("ends within a command");
+                   : Corrupt("truncated command");
   }
   command.kind = static_cast<Command::Kind>(kind);
   command.tag.session = in.Varint();
@@ -87,7 +87,7 @@ Result<Command> DecodeCommand(Decoder& in) {
                                                       : Result<void>();
         }));
   }
-  return in.ok() ? Result<Command>(command) : Corrupt("ends within a command");
+  return in.ok() ? Result<Command>(command) : Corrupt("truncated command");
 }
 
 }  // namespace
@@ -146,7 +146,7 @@ Result<GroupHeader> VisitGroup(std::string_view bytes,
   header.proposal = in.Little<std::uint64_t>();
   header.elapsed_ms = in.Varint();
   if (!in.ok()) {
-    return Corrupt("shorter than its header");
+    return Corrupt("truncated header");
   }
   header.is_wide = version == kWideGroupVersion;
   if (version != kGroupVersion && !header.is_wide) {
@@ -155,7 +155,7 @@ Result<GroupHeader> VisitGroup(std::string_view bytes,
                                               std::to_string(kWideGroupVersion)};
   }
   if (in.done()) {
-    return Corrupt("without a command");
+    return Corrupt("no commands");
   }
   while (!in.done()) {
     FIRN_TRY_ASSIGN(const Command command, DecodeCommand(in));

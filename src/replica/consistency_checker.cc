@@ -122,17 +122,17 @@ Result<void> ConsistencyChecker::Compare(const Key& key,
   if ((winner == votes.end() || winner->first == own->second) && !nobody_can_win) {
     return {};
   }
-  std::string text = std::string("the state of this node has left the others': ") +
+  std::string text = std::string("this node has diverged from its peers: the checksum of the ") +
                      (key.second == AuditSum::Kind::kRows ? "rows" : "history") + " at index " +
-                     std::to_string(key.first.value) + " sum up to";
+                     std::to_string(key.first.value) + " is";
   for (const auto& [node, sum] : sums) {
     text += (node == sums.begin()->first ? " " : ", ") + FormatId(sum) + " on node " +
             std::to_string(node.value);
   }
   return Error{ErrorCode::kCorruption,
-               text + (nobody_can_win ? "; no sum has a majority"
-                                      : "; keep the directory for inspection, remove the node and "
-                                        "add it anew with an empty one")};
+               text + (nobody_can_win ? "; no checksum has a majority"
+                                      : "; keep the directory for inspection, remove the node, and "
+                                        "rejoin with an empty one")};
 }
 
 }  // namespace firn

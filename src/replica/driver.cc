@@ -287,7 +287,7 @@ void Driver::ChangeMembership(const MembershipRequest& request,
     return reply({CommandStatus::kNotLeader, node});
   }
   if (change_ || replica_state().membership.is_joint()) {
-    return reply({CommandStatus::kOverloaded, node, "another change is under way"});
+    return reply({CommandStatus::kOverloaded, node, "another membership change is in progress"});
   }
   NoteProgress();
   const auto checked = CheckMembershipChange(request, {.state = replica_state(),
@@ -308,9 +308,9 @@ void Driver::ChangeMembership(const MembershipRequest& request,
     change_ = {change.steps.front().node, raft_->log().LastIndex(), std::move(reply)};
   } else if (status == ProposalStatus::kChangePending) {
     reply({CommandStatus::kOverloaded, node,
-           "the changes before this one were not applied yet; ask again"});
+           "an earlier membership change has not been applied yet; retry"});
   } else {
-    reply({CommandStatus::kOverloaded, node, "leadership is being handed over"});
+    reply({CommandStatus::kOverloaded, node, "a leadership transfer is in progress"});
   }
 }
 
@@ -411,9 +411,10 @@ Result<void> Driver::Turn() {
   if (raft_->has_log_regressed()) {
     return Error{ErrorCode::kCorruption,
                  context_.node.directory +
-                     ": this directory is older than what the node has acknowledged, as after a "
-                     "return to a snapshot or a copy; so that no write is lost, remove member " +
-                     std::to_string(config_.id.value) + " and let it join with an empty directory"};
+                     ": the log is missing entries that this node acknowledged, probably because "
+                     "the directory was rolled back to a snapshot or copy; to avoid losing writes, "
+                     "remove member " +
+                     std::to_string(config_.id.value) + " and rejoin with an empty directory"};
   }
   if (std::optional<Result<RaftLog::Places>> written = write_.Take()) {
     FIRN_TRY(FinishWrite(*std::move(written)));
@@ -701,8 +702,7 @@ Result<void> Driver::WatchDisk() {
   if (write_ticks_ <= config_.disk_timeout_ticks) {
     return {};
   }
-  return Error{ErrorCode::kIo, context_.node.directory +
-                                   ": the disk has not finished a write for " +
+  return Error{ErrorCode::kIo, context_.node.directory + ": a log write has been stalled for " +
                                    std::to_string(write_ticks_) + " ticks"};
 }
 

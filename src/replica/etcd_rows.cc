@@ -58,7 +58,7 @@ Result<std::optional<etcd::RowReader::Row>> HistoricalReader::Get(std::string_vi
   }
   FIRN_TRY_ASSIGN(std::optional<TracedRead> read, engine_->GetInMemory(name, &snapshot_));
   return read ? Result<std::optional<Row>>(RowOf(*std::move(read)))
-              : Error{ErrorCode::kBusy, "etcd row: the disk is needed"};
+              : Error{ErrorCode::kBusy, "etcd row: not in memory"};
 }
 
 // The sequence may be ahead of the engine's latest write, in which case the state is the same.

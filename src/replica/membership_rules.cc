@@ -39,7 +39,7 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
     }
   }
   if (request.member.directory.empty() || request.member.peer_address.empty()) {
-    return Refuse(request.node, "a node that joins needs a directory id and a peer address");
+    return Refuse(request.node, "a joining node needs a directory id and a peer address");
   }
   if (const NodeId occupant = MemberAt(state.members, request.member); occupant != NodeId{}) {
     return Refuse(occupant, NodeLabel(occupant) + " is the member at " +
@@ -49,8 +49,8 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
   const NodeId next{state.largest_node.value + 1};
   if (request.node != NodeId{} && request.node < next) {
     return Refuse(request.node, NodeLabel(request.node) +
-                                    " is an id that was used before; ids are never used again, " +
-                                    "choose " + std::to_string(next.value) + " or above");
+                                    " was used before, and ids are never reused: " + "choose " +
+                                    std::to_string(next.value) + " or above");
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kAddLearner,
                                      request.node == NodeId{} ? next : request.node}},
@@ -96,37 +96,36 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
   const NodeId node = request.node;
   if (view.state.membership.HasVoter(node)) {
     if (view.state.membership.HasMember(request.replaces)) {
-      return Refuse(node, NodeLabel(node) + " is a voter already: remove " +
+      return Refuse(node, NodeLabel(node) + " is already a voter: remove " +
                               NodeLabel(request.replaces) + " instead");
     }
     return MembershipReply{.status = CommandStatus::kDone, .node = node};
   }
   if (!view.state.membership.HasMember(node)) {
-    return Refuse(node, NodeLabel(node) + " is no member");
+    return Refuse(node, NodeLabel(node) + " is not a member");
   }
   // Raft counts a node as active as soon as it is added.
   const auto progress = std::ranges::find(view.peers, node, &PeerProgress::id);
   if (progress == view.peers.end() || !progress->recently_active || progress->match == LogIndex{}) {
     // Clients retry a replacement, which may have just made this node the leader.
-    return MembershipReply{
-        .status =
-            request.replaces == NodeId{} ? CommandStatus::kRefused : CommandStatus::kOverloaded,
-        .node = node,
-        .reason = NodeLabel(node) + " has not been heard of lately; start it, then ask again"};
+    return MembershipReply{.status = request.replaces == NodeId{} ? CommandStatus::kRefused
+                                                                  : CommandStatus::kOverloaded,
+                           .node = node,
+                           .reason = NodeLabel(node) + " is not responding; start it, then retry"};
   }
   if (progress->match.value + view.lag_max < view.commit.value) {
     return Refuse(node, NodeLabel(node) + " has entries up to " +
                             std::to_string(progress->match.value) + " of " +
                             std::to_string(view.commit.value) +
-                            " and has to catch up first; ask again");
+                            " and must catch up first; retry later");
   }
   if (request.replaces != NodeId{}) {
     return CheckReplacement(node, request.replaces, view);
   }
   if (const NodeId silent = InactiveVoter(view); silent != NodeId{}) {
-    return Refuse(node,
-                  NodeLabel(silent) + " is silent, and one vote more would raise the majority: " +
-                      "start it or remove it, then " + NodeLabel(node) + " can have its vote");
+    return Refuse(node, NodeLabel(silent) +
+                            " is not responding, and another voter would increase the quorum: " +
+                            "start it or remove it, then " + NodeLabel(node) + " can be promoted");
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kAddVoter, node}}};
 }
@@ -136,10 +135,10 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
   const Membership& membership = view.state.membership;
   const bool is_voter = membership.HasVoter(node);
   if (!membership.HasMember(node)) {
-    return Refuse(node, NodeLabel(node) + " is no member");
+    return Refuse(node, NodeLabel(node) + " is not a member");
   }
   if (is_voter && membership.voters.size() == 1) {
-    return Refuse(node, NodeLabel(node) + " is the only voter; a cluster cannot lose its last one");
+    return Refuse(node, NodeLabel(node) + " is the only voter and cannot be removed");
   }
   if (node == view.self) {
     return MembershipReply{.status = CommandStatus::kNotLeader, .node = node};
@@ -152,7 +151,7 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
     if (static_cast<std::size_t>(active) < (membership.voters.size() - 1) / 2 + 1) {
       return Refuse(node, "without " + NodeLabel(node) + " only " + std::to_string(active) +
                               " of " + std::to_string(membership.voters.size() - 1) +
-                              " voters would be up, no majority; start the others first");
+                              " voters would be up, which is not a quorum; start the others first");
     }
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kRemove, node}}};
@@ -174,7 +173,7 @@ CheckedChange CheckMembershipChange(const MembershipRequest& request, const Clus
     case MembershipRequest::Kind::kPromote: return CheckPromotion(request, view);
     case MembershipRequest::Kind::kRemove: return CheckRemoval(request, view);
   }
-  return Refuse(request.node, "no such change");
+  return Refuse(request.node, "unknown membership change");
 }
 
 }  // namespace firn

@@ -54,7 +54,7 @@ TEST_F(MembershipRulesTest, RejectsPromotionWhileAVoterIsDown) {
   EXPECT_EQ(ReasonAgainst(MembershipRequest::Kind::kPromote, {4}), "");
   peers_[2].recently_active = false;
   const std::string reason = ReasonAgainst(MembershipRequest::Kind::kPromote, {4});
-  EXPECT_NE(reason.find("node 3 is silent"), std::string::npos) << reason;
+  EXPECT_NE(reason.find("node 3 is not responding"), std::string::npos) << reason;
 }
 
 TEST_F(MembershipRulesTest, UpdatesAMovedMemberInPlace) {

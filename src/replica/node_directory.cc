@@ -82,11 +82,12 @@ Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
   FIRN_TRY_ASSIGN(const auto present, std::move(names));
   for (const std::string& name : present) {
     if (name == kIdentityFileName) {
-      return Error{ErrorCode::kAlreadyExists, directory + ": holds a node"};
+      return Error{ErrorCode::kAlreadyExists, directory + ": already contains a node"};
     }
     if (!IsStoreOrCheckpoint(name) && name != kLogFolder && name != kJoinFileName &&
         !IsIgnoredEntry(name)) {
-      return Error{ErrorCode::kAlreadyExists, JoinPath(directory, name) + ": is not a node's"};
+      return Error{ErrorCode::kAlreadyExists,
+                   JoinPath(directory, name) + ": unexpected file; use an empty directory"};
     }
   }
   for (const std::string& name : present) {
@@ -165,14 +166,14 @@ Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
   if (!IsSoleVoter(parts)) {
     return Error{ErrorCode::kCorruption,
                  setup.directory +
-                     ": the machine has started again since this node ran at process durability, "
-                     "and entries that it acknowledged may be gone: remove member " +
+                     ": the machine has started again while this node ran at process durability, "
+                     "so acknowledged entries may be lost: remove member " +
                      std::to_string(parts.identity.node.value) +
-                     " from its cluster, and let it join with an empty directory"};
+                     " from its cluster and rejoin with an empty directory"};
   }
   parts.notice =
-      "the machine has started again since this node ran at process durability: the writes of its "
-      "last moments may be gone";
+      "the machine has started again while this node ran at process durability: its most recent "
+      "writes may be lost";
   return {};
 }
 
@@ -183,7 +184,8 @@ Result<void> MarkDurability(const NodeSetup& setup) {
   }
   if (setup.boot_id.empty()) {
     return Error{ErrorCode::kUnsupported,
-                 "process durability needs the boot id of the machine, which is not known here"};
+                 "process durability needs the machine's boot id, which is unavailable; use disk "
+                 "durability"};
   }
   return MarkUnsynced(*setup.environment.files, setup.directory, setup.boot_id);
 }
@@ -221,7 +223,7 @@ Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uin
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, OpenEngine(setup, number));
   if (engine->Applied().state.empty()) {
     return Error{ErrorCode::kCorruption,
-                 StorePath(setup, number) + ": the store of this node is missing"};
+                 StorePath(setup, number) + ": this node's store is missing"};
   }
   return StateMachine::Open(std::move(engine), {});
 }

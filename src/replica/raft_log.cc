@@ -40,7 +40,7 @@ Result<RaftLogRecord> DecodeRaftLogRecord(std::string_view payload) {
   record.term = {in.Varint()};
   const auto kind = in.Little<std::uint8_t>();
   if (!in.ok()) {
-    return Error{ErrorCode::kCorruption, "raft entry: shorter than its fields"};
+    return Error{ErrorCode::kCorruption, "raft entry: truncated"};
   }
   if (kind > static_cast<std::uint8_t>(RaftLogRecord::Kind::kJointMembership)) {
     return Error{ErrorCode::kUnsupported,
@@ -82,9 +82,9 @@ Result<void> RaftLog::Recover() {
   }
   const LogStart& flushed = setup_.flushed;
   if (start_.index > flushed.index) {
-    return Error{ErrorCode::kCorruption, setup_.directory + ": the log begins after entry " +
+    return Error{ErrorCode::kCorruption, setup_.directory + ": the log starts after entry " +
                                              std::to_string(start_.index.value) +
-                                             ", but the tables end with entry " +
+                                             ", but the tables end at entry " +
                                              std::to_string(flushed.index.value)};
   }
   const bool continues =
@@ -326,7 +326,7 @@ Result<std::unique_ptr<VoteFile>> VoteFile::Open(FileSystem& files, const std::s
   const std::string path = JoinPath(directory, kVoteFileName);
   Result<TwoSlotFile::Newest> newest = TwoSlotFile::Read(files, path, kFormat);
   if (!newest && newest.error().code == ErrorCode::kNotFound) {
-    return Error{ErrorCode::kCorruption, path + ": missing, and with it the votes of this node"};
+    return Error{ErrorCode::kCorruption, path + ": file is missing, so this node's vote is lost"};
   }
   FIRN_TRY(newest);
   FIRN_TRY_ASSIGN(const std::optional<VoteSlot> last,

@@ -200,7 +200,7 @@ TEST(RaftLog, EntriesMissingBeforeTheFirstAreCorruption) {
   const auto opened = RaftLog::Open(SetupOn(files, {.index = {10}, .term = {1}}, min_live));
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, ErrorCode::kCorruption);
-  EXPECT_NE(opened.error().context.find("the tables end with entry 10"), std::string::npos);
+  EXPECT_NE(opened.error().context.find("the tables end at entry 10"), std::string::npos);
 }
 
 TEST(RaftLog, MissingLogIsCorruptionUnlessCreating) {

@@ -38,7 +38,7 @@ Result<std::unique_ptr<Recovery>> Recovery::Begin(NodeSetup to, const std::strin
   std::unique_ptr<Recovery> recovery(new Recovery(std::move(to), from));
   Result<Identity> former = ReadIdentity(*recovery->to_.environment.files, from);
   if (!former && former.error().code == ErrorCode::kNotFound) {
-    return Error{ErrorCode::kNotFound, from + ": is not the data directory of a node"};
+    return Error{ErrorCode::kNotFound, from + ": not a node's data directory"};
   }
   FIRN_TRY_ASSIGN(recovery->former_, std::move(former));
   FIRN_TRY_ASSIGN(recovery->fingerprint_, recovery->Fingerprint());
@@ -56,7 +56,7 @@ Result<std::string> Recovery::Fingerprint() const {
     const std::string path = StorePath(from_, store);
     FIRN_TRY_ASSIGN(const bool is_used, IsBeingWritten(files, path));
     if (is_used) {
-      return Error{ErrorCode::kBusy, from_.directory + ": a node runs in it"};
+      return Error{ErrorCode::kBusy, from_.directory + ": in use by a running node"};
     }
     // Opening a store rewrites its SUPER. A partly fetched store has none.
     fingerprint +=
@@ -82,7 +82,7 @@ Result<void> Recovery::ReadLog() {
     const AppliedPoint applied = engine->Applied();
     if (applied.state.empty() || applied.index == 0) {
       return Error{ErrorCode::kInvalidArgument,
-                   from_.directory + ": this node never got the data of its cluster"};
+                   from_.directory + ": this node never received its cluster's data"};
     }
     FIRN_TRY_ASSIGN(flushed, DecodeReplicaState(applied.state));
   }
@@ -99,7 +99,7 @@ Result<Identity> Recovery::Finish() {
   FIRN_TRY(CopyDirectory(files, StorePath(from_, store_), target_->store()));
   FIRN_TRY_ASSIGN(const std::string fingerprint, Fingerprint());
   if (fingerprint != fingerprint_) {
-    return Error{ErrorCode::kBusy, from_.directory + ": a node ran in it while it was copied"};
+    return Error{ErrorCode::kBusy, from_.directory + ": the node was started during the copy"};
   }
   FIRN_TRY(ApplyLog());
   log_.reset();
@@ -162,7 +162,7 @@ Result<void> UnfinishedNode::Claim(std::uint64_t former) {
     names = std::vector<std::string>();
   }
   FIRN_TRY_ASSIGN(const auto present, std::move(names));
-  const Error taken{ErrorCode::kAlreadyExists, setup_.directory + ": is not empty"};
+  const Error taken{ErrorCode::kAlreadyExists, setup_.directory + ": directory is not empty"};
   if (std::ranges::find(present, kRecoveredFileName) == present.end() &&
       !std::ranges::all_of(present, IsIgnoredEntry)) {
     return taken;

@@ -60,14 +60,14 @@ Result<SessionTable> SessionTable::Load(Engine& engine) {
   Iterator rows = engine.NewIterator(options);
   for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
     if (rows.key().size() != options.prefix.size() + 8) {
-      return BadRow("key of a session");
+      return BadRow("session key");
     }
     Decoder in(rows.value());
     const std::uint64_t id = TakeBig(rows.key().substr(options.prefix.size()));
     const std::uint64_t used_ms = in.Varint();
     const std::string_view owner = in.done() ? std::string_view() : in.String();
     if (!in.ok()) {
-      return BadRow("row of a session");
+      return BadRow("session row");
     }
     table.sessions_[id] = {.used_ms = used_ms, .last_sequence = 0, .owner = std::string(owner)};
     table.by_use_.insert({used_ms, id});
@@ -77,14 +77,14 @@ Result<SessionTable> SessionTable::Load(Engine& engine) {
   Iterator results = engine.NewIterator(options);
   for (results.SeekToFirst(); results.valid(); results.Next()) {
     if (results.key().size() != options.prefix.size() + 10) {
-      return BadRow("key of a result");
+      return BadRow("result key");
     }
     Decoder in(results.value());
     const auto session =
         table.sessions_.find(TakeBig(results.key().substr(options.prefix.size(), 8)));
     const std::uint64_t sequence = in.Varint();
     if (!in.ok() || session == table.sessions_.end()) {
-      return BadRow("row of a result");
+      return BadRow("result row");
     }
     session->second.last_sequence = std::max(session->second.last_sequence, sequence);
   }
@@ -119,7 +119,7 @@ Result<std::optional<Outcome>> SessionTable::Check(const RequestTag& tag) const 
     stored.outcome.code = static_cast<Outcome::Code>(in.Little<std::uint8_t>());
     stored.outcome.revision = in.Varint();
     if (!in.ok()) {
-      return BadRow("row of a result");
+      return BadRow("result row");
     }
   }
   return stored.sequence < tag.sequence ? std::nullopt : std::optional(stored.outcome);

@@ -72,8 +72,8 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
     FIRN_TRY_ASSIGN(state, DecodeReplicaState(applied.state));
     if (state.index.value != applied.index) {
       return Error{ErrorCode::kCorruption,
-                   "replica state: is of index " + std::to_string(state.index.value) +
-                       ", the tables are of " + std::to_string(applied.index)};
+                   "replica state: at index " + std::to_string(state.index.value) +
+                       ", but the tables are at index " + std::to_string(applied.index)};
     }
   }
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
@@ -474,7 +474,7 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
     state.membership.leaves_automatically = in.Little<std::uint8_t>() != 0;
   }
   if (!in.ok() || !in.done()) {
-    return Error{ErrorCode::kCorruption, "replica state: does not end where it should"};
+    return Error{ErrorCode::kCorruption, "replica state: truncated or has trailing bytes"};
   }
   return state;
 }

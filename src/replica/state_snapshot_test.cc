@@ -211,20 +211,18 @@ TEST_F(Replacement, IsCompletedByTheNextLeader) {
 
 TEST(StateSnapshot, RejectsInvalidChangesWithAReason) {
   Cluster cluster(1);
-  EXPECT_EQ(cluster.Promote(9).reason, "node 9 is no member");
-  EXPECT_EQ(cluster.Remove(9).reason, "node 9 is no member");
-  EXPECT_EQ(cluster.Remove(1).reason,
-            "node 1 is the only voter; a cluster cannot lose its last one");
+  EXPECT_EQ(cluster.Promote(9).reason, "node 9 is not a member");
+  EXPECT_EQ(cluster.Remove(9).reason, "node 9 is not a member");
+  EXPECT_EQ(cluster.Remove(1).reason, "node 1 is the only voter and cannot be removed");
   EXPECT_EQ(
       cluster.Change({.kind = MembershipRequest::Kind::kAdd, .node = {}, .member = {}}).reason,
-      "a node that joins needs a directory id and a peer address");
+      "a joining node needs a directory id and a peer address");
   EXPECT_EQ(cluster.Add(2).status, CommandStatus::kDone);
   EXPECT_EQ(cluster.Add(2).status, CommandStatus::kDone) << "asked again, answered the same";
-  EXPECT_EQ(cluster.Promote(2).reason,
-            "node 2 has not been heard of lately; start it, then ask again");
+  EXPECT_EQ(cluster.Promote(2).reason, "node 2 is not responding; start it, then retry");
   EXPECT_EQ(cluster.Remove(2).status, CommandStatus::kDone);
   EXPECT_EQ(cluster.Add(2).reason,
-            "node 2 is an id that was used before; ids are never used again, choose 3 or above");
+            "node 2 was used before, and ids are never reused: choose 3 or above");
   EXPECT_EQ(cluster.Add(0).node, NodeId{3});
 }
 

@@ -63,7 +63,7 @@ TEST_F(VoteFileTest, TwoBadSlotsOrAMissingFileAreCorruption) {
   files_.Delete(kPath).value();
   EXPECT_EQ(
       VoteFile::Open(files_, "/n").error(),
-      (Error{ErrorCode::kCorruption, "/n/VOTE: missing, and with it the votes of this node"}));
+      (Error{ErrorCode::kCorruption, "/n/VOTE: file is missing, so this node's vote is lost"}));
 }
 
 TEST_F(VoteFileTest, RejectsANewerVersion) {

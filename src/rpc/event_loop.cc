@@ -76,7 +76,7 @@ Result<std::unique_ptr<EventLoop>> EventLoop::Start(const std::string& name, con
   epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
   if (!epoll.valid() || !wake.valid() ||
       ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, wake.get(), &event) != 0) {
-    return posix::SystemError("make an event loop for", "connections", errno);
+    return posix::SystemError("create an event loop for", "connections", errno);
   }
   return std::unique_ptr<EventLoop>(
       new EventLoop(name, clock, std::move(epoll), std::make_shared<LoopMailbox>(std::move(wake))));

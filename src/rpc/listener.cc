@@ -66,7 +66,7 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
   listener->address_ = WithPort(address, port);
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
-    return posix::SystemError("make a pipe for", address, errno);
+    return posix::SystemError("create a pipe for", address, errno);
   }
   listener->wake_read_ = posix::Descriptor(pipe[0]);
   listener->wake_write_ = posix::Descriptor(pipe[1]);

@@ -206,7 +206,7 @@ void SocketAddress::SetPort(std::uint16_t port) {
 Result<std::vector<SocketAddress>> Resolve(const std::string& address) {
   const std::size_t colon = address.rfind(':');
   if (colon == std::string::npos || colon == 0 || colon + 1 == address.size()) {
-    return Error{ErrorCode::kInvalidArgument, "listen on " + address + ": give host:port"};
+    return Error{ErrorCode::kInvalidArgument, "listen on " + address + ": expected host:port"};
   }
   std::string host = address.substr(0, colon);
   if (host.front() == '[' && host.back() == ']') {
@@ -338,7 +338,7 @@ int ChooseProtocol(SSL*, const unsigned char** chosen, unsigned char* size,
 Result<std::string> ReadPem(const std::string& path) {
   FIRN_TRY_ASSIGN(std::string text, ReadWholeFile(*PosixFileSystem(), path));
   if (text.find("-----BEGIN ") == std::string::npos) {
-    return Error{ErrorCode::kInvalidArgument, path + " holds no PEM: name another file"};
+    return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
   }
   return text;
 }
@@ -354,8 +354,7 @@ Result<void> CheckTlsFiles(const TlsFiles& tls) {
   FIRN_TRY_ASSIGN(pair.certificate, ReadPem(tls.certificate));
   if (!KeyMatchesCertificate(pair)) {
     return Error{ErrorCode::kInvalidArgument,
-                 tls.certificate + " and " + tls.key +
-                     " are no certificate with its key, both as PEM: name those of this node"};
+                 tls.certificate + " and " + tls.key + " are no certificate with its key"};
   }
   if (!tls.authority.empty()) {
     FIRN_TRY(ReadPem(tls.authority));
@@ -394,7 +393,7 @@ TlsContext ServerTls::Get() {
     if (Result<TlsContext> made = MakeContext()) {
       context_ = *std::move(made);
     } else {
-      Log(LogLevel::kWarning, "clients still see the former certificate",
+      Log(LogLevel::kWarning, "certificate reload failed, keeping the previous one",
           {{"what", made.error().context}});
     }
   }
@@ -419,12 +418,12 @@ Result<TlsContext> ServerTls::MakeContext() const {
   ERR_clear_error();
   if (SSL_CTX_use_certificate_chain_file(context.get(), files.certificate.c_str()) != 1 ||
       SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return Error{ErrorCode::kInvalidArgument,
-                 files.certificate + " and " + files.key + " are no certificate with its key"};
+    return Error{ErrorCode::kInvalidArgument, files.certificate + " and " + files.key +
+                                                  " are not a matching certificate and key"};
   }
   if (setup_.client_certificates != ClientCertificates::kIgnored) {
     if (SSL_CTX_load_verify_locations(context.get(), files.authority.c_str(), nullptr) != 1) {
-      return Error{ErrorCode::kInvalidArgument, files.authority + " holds no certificate"};
+      return Error{ErrorCode::kInvalidArgument, files.authority + " contains no certificate"};
     }
     const bool is_required = setup_.client_certificates == ClientCertificates::kRequired;
     SSL_CTX_set_verify(context.get(),

@@ -67,7 +67,7 @@ Result<void> BackupReader::End() const {
   return Failure(ErrorCode::kCorruption,
                  "is cut: it ends after " + std::to_string(has) + " bytes" +
                      (head_ ? ", with " + std::to_string(file_bytes_) + " of the " +
-                                  std::to_string(head_->bytes) + " that its files have"
+                                  std::to_string(head_->bytes) + " bytes of file data"
                             : ""));
 }
 
@@ -103,7 +103,7 @@ Result<std::size_t> BackupReader::ParseHeader(std::string_view bytes) {
 
 Result<std::size_t> BackupReader::ParseBlock(std::string_view bytes) {
   if (has_ended_) {
-    return Damaged("something follows the end of the backup");
+    return Damaged("trailing data after the end of the backup");
   }
   if (bytes.size() < kBlockFrameBytes) {
     return std::size_t{0};
@@ -113,7 +113,7 @@ Result<std::size_t> BackupReader::ParseBlock(std::string_view bytes) {
   const auto length = in.Little<std::uint32_t>();
   const auto kind = in.Little<std::uint8_t>();
   if (length > kBackupPartBytesMax) {
-    return Damaged("a block of " + std::to_string(length) + " bytes");
+    return Damaged("oversized block of " + std::to_string(length) + " bytes");
   }
   const std::size_t size = kBlockFrameBytes + length;
   if (bytes.size() < size) {
@@ -132,7 +132,7 @@ Result<void> BackupReader::Visit(std::uint8_t kind, std::string_view payload) {
     case BackupBlock::kPart: return VisitPart(payload);
     case BackupBlock::kEnd: return VisitEnd(payload);
   }
-  return Damaged("a block of the unknown kind " + std::to_string(kind));
+  return Damaged("unknown block type " + std::to_string(kind));
 }
 
 // Names must ascend, which rules out duplicates.
@@ -142,7 +142,7 @@ Result<void> BackupReader::VisitFile(std::string_view payload) {
   const std::string name(in.rest());
   if (!in.ok() || !IsFileName(name) || name <= name_ || remaining_ != 0 || files_ == head_->files ||
       size > head_->bytes - file_bytes_) {
-    return Damaged("a file that has no place there");
+    return Damaged("invalid or unexpected file header");
   }
   ++files_;
   name_ = name;
@@ -153,7 +153,7 @@ Result<void> BackupReader::VisitFile(std::string_view payload) {
 
 Result<void> BackupReader::VisitPart(std::string_view payload) {
   if (payload.empty() || payload.size() > remaining_) {
-    return Damaged("a part that its file has no place for");
+    return Damaged("data block does not fit its file");
   }
   remaining_ -= payload.size();
   file_bytes_ += payload.size();
@@ -166,7 +166,7 @@ Result<void> BackupReader::VisitEnd(std::string_view payload) {
   const auto before = in.Little<std::uint64_t>();
   if (!in.ok() || !in.done() || before != offset_ || remaining_ != 0 || files_ != head_->files ||
       file_bytes_ != head_->bytes) {
-    return Damaged("an end where more should come");
+    return Damaged("premature end marker");
   }
   has_ended_ = true;
   return {};
@@ -196,7 +196,7 @@ Error BackupReader::NotABackup(std::string_view bytes) const {
                      "is compressed with " + std::string(name) + "; decompress it first");
     }
   }
-  return Failure(ErrorCode::kInvalidArgument, "is no backup that firn has made");
+  return Failure(ErrorCode::kInvalidArgument, "is not a Firn backup");
 }
 
 // --- Writer.

@@ -112,7 +112,7 @@ TEST(Backup, DetectsTruncationAtAnyOffset) {
     EXPECT_EQ(read.error().code, ErrorCode::kCorruption) << length;
   }
   EXPECT_EQ(Check(backup.substr(0, 200)).error().context,
-            "b is cut: it ends after 200 bytes, with 4 of the 304 that its files have");
+            "b is truncated after 200 bytes, with 4 of the 304 bytes of file data");
   EXPECT_EQ(Check("").error().context, "b is empty");
 }
 
@@ -166,8 +166,8 @@ TEST(Backup, RejectsANewerVersionAndNamesBoth) {
 }
 
 TEST(Backup, RecognizesOtherFileTypes) {
-  EXPECT_EQ(Check("key\tvalue\n").error().context, "b is no backup that firn has made");
-  EXPECT_EQ(Check("no").error().context, "b is no backup that firn has made");
+  EXPECT_EQ(Check("key\tvalue\n").error().context, "b is not a Firn backup");
+  EXPECT_EQ(Check("no").error().context, "b is not a Firn backup");
   EXPECT_EQ(Check("\x28\xb5\x2f\xfd and more").error().context,
             "b is compressed with zstd; decompress it first");
   EXPECT_EQ(Check("\x1f\x8b").error().context, "b is compressed with gzip; decompress it first");

@@ -121,7 +121,7 @@ class TaskCall final : public TypedCall<Request, Response> {
     } else if (this->IsClosed()) {
       this->Refuse(node.availability.WhyClosed());
     } else if (!node.maintenance.PostUnlessBusy(node.limits.maintenance_max, perform)) {
-      this->Refuse(Overloaded("too many flushes and compactions wait", kRetryMs));
+      this->Refuse(Overloaded("too many flushes and compactions are queued", kRetryMs));
     }
   }
 

@@ -160,8 +160,8 @@ class ScanCall final : public TypedCall<v1::ScanRequest, v1::ScanResponse> {
     pin_ = token.pin;
     state_ = node_.pins.Use(pin_);
     if (!state_) {
-      return Refuse(ScanExpired("the state at revision " + std::to_string(token.revision) +
-                                " is not kept any more"));
+      return Refuse(ScanExpired("the snapshot at revision " + std::to_string(token.revision) +
+                                " has expired"));
     }
     plan_.ContinueAfter(token.last_key);
     PostRead(node_.workers, [this] { ReadPage(); });
@@ -221,11 +221,11 @@ class ScanStreamCall final : public StreamCall {
       return Refuse(*error);
     }
     if (!request_.page_token().empty()) {
-      return Refuse(InvalidRequest("a stream takes no page token: use Scan"));
+      return Refuse(InvalidRequest("ScanStream does not accept a page token: use Scan"));
     }
     plan_ = std::move(std::get<ScanPlan>(plan));
     if (!RegisterWith(node_.streams)) {
-      return Refuse(Overloaded("too many scans are streamed", kRetryMs));
+      return Refuse(Overloaded("too many streaming scans", kRetryMs));
     }
     AwaitFreshness(node_.replica, is_fresh(), request_.consistency(), [this](CommandStatus status) {
       node_.workers.Post([this, status] { Open(status); });

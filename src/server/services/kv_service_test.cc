@@ -133,7 +133,7 @@ TEST_F(KvServiceTest, RejectsInvalidRequests) {
   v1::GetResponse got;
   EXPECT_EQ(CodeOf(&v1::KVService::Stub::Get, v1::GetRequest(), &got),
             StatusCode::INVALID_ARGUMENT);
-  EXPECT_EQ(text_, "the key is empty: it needs a byte at least");
+  EXPECT_EQ(text_, "the key is empty: use at least one byte");
   v1::GetRequest reserved;
   reserved.set_key("\xff\xff\xff\xffsession");
   EXPECT_EQ(CodeOf(&v1::KVService::Stub::Get, reserved, &got), StatusCode::INVALID_ARGUMENT);

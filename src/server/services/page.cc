@@ -39,7 +39,7 @@ std::variant<ScanPlan, RpcError> PlanOf(const v1::ScanRequest& request, const Li
   // A bound may be the successor of the longest key.
   const std::size_t bound_bytes_max = limits.key_bytes_max + 1;
   if (request.start().size() > bound_bytes_max || request.end().size() > bound_bytes_max) {
-    return InvalidRequest("a bound of the scan is longer than any key: at most " +
+    return InvalidRequest("a scan bound is too long: the limit is " +
                           std::to_string(bound_bytes_max) + " bytes");
   }
   ScanPlan plan;
@@ -61,18 +61,18 @@ std::variant<PageToken, RpcError> TokenOf(const v1::ScanRequest& request, const 
                                           NodeId self) {
   PageTokenSeal::Opened opened = seal.Open(request.page_token());
   if (!opened.is_token) {
-    return InvalidRequest("the page token is none: give back the one that a page came with");
+    return InvalidRequest("malformed page token: pass next_page_token from the previous page");
   }
   if (opened.node != self) {
     return ScanExpired("the page token belongs to node " + std::to_string(opened.node.value) +
                        ", this is node " + std::to_string(self.value) +
-                       ": ask the node that gave it");
+                       ": send it to the node that issued it");
   }
   if (!opened.token) {
-    return ScanExpired("the page token is not of this run of the node");
+    return ScanExpired("the page token is invalid or predates a restart of the node");
   }
   if (opened.token->query != QueryHash(request)) {
-    return InvalidRequest("the scan is not the one of the page token: only limit may change");
+    return InvalidRequest("the page token belongs to a different scan: only limit may change");
   }
   return *std::move(opened.token);
 }

@@ -29,7 +29,7 @@ std::string DescribeStatuses(RequestKind kind, const LeaderHint& leader) {
         CommandStatus::kStopped, CommandStatus::kTooStale, CommandStatus::kRefused,
         CommandStatus::kFull}) {
     text += std::string(Name(status)) + ": " +
-            Describe(RpcErrorOf(status, kind, leader, "node 4 has to catch up first; ask again"));
+            Describe(RpcErrorOf(status, kind, leader, "node 4 must catch up first; retry later"));
   }
   return text;
 }
@@ -55,10 +55,10 @@ std::string DescribeOutcomes() {
 }
 
 std::string DescribeOwn() {
-  return Describe(InvalidRequest("the key is empty: it needs a byte at least")) +
-         Describe(Overloaded("too many scans are streamed", 1'000)) +
-         Describe(ScanExpired("the state at revision 9 is not kept any more")) +
-         Describe(Draining()) + Describe(Cancelled());
+  return Describe(InvalidRequest("the key is empty: use at least one byte")) +
+         Describe(Overloaded("too many streaming scans", 1'000)) +
+         Describe(ScanExpired("the snapshot at revision 9 has expired")) + Describe(Draining()) +
+         Describe(Cancelled());
 }
 
 TEST(Refusals, MatchGoldenFile) {

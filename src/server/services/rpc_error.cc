@@ -17,14 +17,15 @@ constexpr std::uint64_t kFullRetryMs = 200;
 
 RpcError NotLeader(const LeaderHint& leader) {
   if (leader.node.value == 0) {
-    return {.code = RpcCode::kUnavailable,
-            .reason = Reason::NO_LEADER,
-            .text = "no leader is known; nothing was done, ask again soon or ask another node",
-            .retry_after_ms = kElectionRetryMs};
+    return {
+        .code = RpcCode::kUnavailable,
+        .reason = Reason::NO_LEADER,
+        .text = "no leader is known; the request had no effect, retry shortly or try another node",
+        .retry_after_ms = kElectionRetryMs};
   }
   return {.code = RpcCode::kFailedPrecondition,
           .reason = Reason::NOT_LEADER,
-          .text = "this node does not lead; nothing was done, ask node " +
+          .text = "this node is not the leader; the request had no effect, send it to node " +
                   std::to_string(leader.node.value) + " at " + leader.address,
           .leader = leader.node,
           .leader_address = leader.address};
@@ -35,20 +36,20 @@ RpcError Unknown(RequestKind kind, const LeaderHint& leader) {
   if (kind == RequestKind::kRead) {
     return {.code = RpcCode::kUnavailable,
             .reason = Reason::NO_LEADER,
-            .text = "no leader confirmed the read in time; ask again",
+            .text = "no leader confirmed the read in time; retry",
             .leader = leader.node,
             .leader_address = leader.address,
             .retry_after_ms = kElectionRetryMs};
   }
-  return {.code = RpcCode::kUnknown,
-          .reason = Reason::OUTCOME_UNKNOWN,
-          .text = kind == RequestKind::kWrite
-                      ? "leadership or the answer was lost before the outcome was seen; it was "
-                        "applied or not, ask again with the same request id"
-                      : "leadership or the answer was lost before the outcome was seen; look at "
-                        "the members, then ask again",
-          .leader = leader.node,
-          .leader_address = leader.address};
+  return {
+      .code = RpcCode::kUnknown,
+      .reason = Reason::OUTCOME_UNKNOWN,
+      .text = kind == RequestKind::kWrite
+                  ? "the leader changed or its reply was lost; the write may have been applied, "
+                    "retry with the same request id"
+                  : "the leader changed or its reply was lost; check the member list, then retry",
+      .leader = leader.node,
+      .leader_address = leader.address};
 }
 
 // The gRPC code for an engine error, and what the client should do.
@@ -57,20 +58,21 @@ std::pair<RpcCode, const char*> CodeAndAdvice(ErrorCode code) {
     case ErrorCode::kInvalidArgument: return {RpcCode::kInvalidArgument, "change the request"};
     case ErrorCode::kNotFound: return {RpcCode::kNotFound, "check the name"};
     case ErrorCode::kAlreadyExists: return {RpcCode::kAlreadyExists, "choose another name"};
-    case ErrorCode::kBusy: return {RpcCode::kUnavailable, "ask again soon"};
+    case ErrorCode::kBusy: return {RpcCode::kUnavailable, "retry shortly"};
     case ErrorCode::kCorruption:
-      return {RpcCode::kDataLoss, "ask another node, and replace this one's data"};
+      return {RpcCode::kDataLoss, "try another node, and replace this one's data"};
     case ErrorCode::kIo:
-      return {RpcCode::kInternal, "ask another node, and see this one's system log"};
+      return {RpcCode::kInternal, "try another node, and check this one's system log"};
     case ErrorCode::kNoSpace:
-      return {RpcCode::kResourceExhausted, "free space on the node's disk, then ask again"};
+      return {RpcCode::kResourceExhausted, "free space on the node's disk, then retry"};
     case ErrorCode::kReadOnly:
-      return {RpcCode::kInternal, "ask another node, and restart this one"};
-    case ErrorCode::kUnsupported: return {RpcCode::kUnimplemented, "ask a node of a newer version"};
-    case ErrorCode::kClosed: return {RpcCode::kUnavailable, "ask another node"};
-    case ErrorCode::kConflict: return {RpcCode::kAborted, "ask again"};
+      return {RpcCode::kInternal, "try another node, and restart this one"};
+    case ErrorCode::kUnsupported:
+      return {RpcCode::kUnimplemented, "try a node that runs a newer version"};
+    case ErrorCode::kClosed: return {RpcCode::kUnavailable, "try another node"};
+    case ErrorCode::kConflict: return {RpcCode::kAborted, "retry"};
   }
-  return {RpcCode::kInternal, "ask another node"};
+  return {RpcCode::kInternal, "try another node"};
 }
 
 }  // namespace
@@ -80,28 +82,29 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
   switch (status) {
     case CommandStatus::kNotLeader: return NotLeader(leader);
     case CommandStatus::kOverloaded:
-      return Overloaded("too many requests wait for the disk or for a quorum", kOverloadRetryMs);
+      return Overloaded("too many requests are waiting for the disk or for a quorum",
+                        kOverloadRetryMs);
     case CommandStatus::kStopped:
       return {.code = RpcCode::kUnavailable,
               .reason = Reason::NODE_STOPPED,
               .text = kind == RequestKind::kRead
-                          ? "the node takes no part any more; ask another"
-                          : "the node takes no part any more; it was done or not, ask another "
-                            "with the same request id"};
+                          ? "the node has stopped; try another node"
+                          : "the node has stopped; the request may have been applied, retry on "
+                            "another node with the same request id"};
     case CommandStatus::kTooStale:
-      return {.code = RpcCode::kUnavailable,
-              .reason = Reason::TOO_STALE,
-              .text =
-                  "no state here is known to be as fresh as was asked; ask another node, or "
-                  "accept an older state",
-              .leader = leader.node,
-              .leader_address = leader.address};
+      return {
+          .code = RpcCode::kUnavailable,
+          .reason = Reason::TOO_STALE,
+          .text =
+              "this node cannot meet the staleness bound; try another node, or allow older data",
+          .leader = leader.node,
+          .leader_address = leader.address};
     case CommandStatus::kRefused:
       return {.code = RpcCode::kFailedPrecondition,
               .reason = Reason::REFUSED,
               .text = std::string(reason)};
     case CommandStatus::kFull:
-      return Overloaded("the disk of the leader is full: free space on it", kFullRetryMs);
+      return Overloaded("the leader's disk is full: free space on it", kFullRetryMs);
     case CommandStatus::kUnknown:
     case CommandStatus::kDone: break;
   }
@@ -116,17 +119,18 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
       return RpcError{.code = RpcCode::kFailedPrecondition,
                       .reason = Reason::SESSION_EXPIRED,
                       .text =
-                          "the session was closed, has expired or never was; open another, and "
-                          "read before you repeat what may have been done"};
+                          "the session is closed, expired or unknown; open a new one, and check "
+                          "whether the write was applied before retrying"};
     case Outcome::Code::kForgotten:
       return RpcError{.code = RpcCode::kFailedPrecondition,
                       .reason = Reason::RESULT_FORGOTTEN,
                       .text =
-                          "the request is older than what its session remembers; read before "
-                          "you repeat it under a new sequence"};
+                          "the session no longer has this request's result; check whether it was "
+                          "applied before retrying with a new sequence"};
     case Outcome::Code::kAuthChanged:
-      return RpcError{.code = RpcCode::kUnavailable,
-                      .text = "users or roles changed meanwhile; nothing was done, ask again"};
+      return RpcError{
+          .code = RpcCode::kUnavailable,
+          .text = "users or roles changed concurrently; the request had no effect, retry"};
   }
   return std::nullopt;
 }
@@ -143,7 +147,7 @@ RpcError InvalidRequest(std::string text) {
 RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
   return {.code = RpcCode::kResourceExhausted,
           .reason = Reason::OVERLOADED,
-          .text = std::move(text) + "; nothing was done, ask again after " +
+          .text = std::move(text) + "; the request had no effect, retry after " +
                   std::to_string(retry_after_ms) + " ms",
           .retry_after_ms = retry_after_ms};
 }
@@ -151,31 +155,32 @@ RpcError Overloaded(std::string text, std::uint64_t retry_after_ms) {
 RpcError ScanExpired(std::string text) {
   return {.code = RpcCode::kAborted,
           .reason = Reason::SCAN_EXPIRED,
-          .text = std::move(text) + "; begin the scan anew"};
+          .text = std::move(text) + "; restart the scan"};
 }
 
 RpcError Draining() {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
-          .text = "the node is being stopped; nothing was done, ask another"};
+          .text = "the node is shutting down; the request had no effect, try another node"};
 }
 
 RpcError Claimed(const std::string& by) {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::DRAINING,
-          .text = by + " takes this node for a member of its own, so that the data here are most " +
-                  "likely not what you look for; nothing was done, ask another node"};
+          .text = by + " claims this node as a member of its cluster, so this node " +
+                  "probably has the wrong data; the request had no effect, try another node"};
 }
 
 RpcError NotJoinedYet(const std::string& why) {
   return {.code = RpcCode::kUnavailable,
           .reason = Reason::NO_LEADER,
-          .text = "this node is in no cluster yet: " + why + "; nothing was done, ask another",
+          .text = "this node has not joined a cluster yet: " + why +
+                  "; the request had no effect, try another node",
           .retry_after_ms = kElectionRetryMs};
 }
 
 RpcError Cancelled() {
-  return {.code = RpcCode::kCancelled, .text = "the caller went away or its deadline passed"};
+  return {.code = RpcCode::kCancelled, .text = "the client disconnected or its deadline expired"};
 }
 
 namespace {

@@ -30,7 +30,7 @@ class BackupCall final : public StreamCall {
 
   void Begin() override {
     if (!RegisterWith(node_.backups)) {
-      return Refuse(Overloaded("too many backups are taken from this node", kBackupRetryMs));
+      return Refuse(Overloaded("too many backups are running on this node", kBackupRetryMs));
     }
     node_.replica.Read([this](CommandStatus status) {
       status_ = status;

@@ -18,8 +18,9 @@ namespace {
 
 std::optional<RpcError> CheckValue(std::string_view value, const Limits& limits) {
   if (value.size() > limits.value_bytes_max) {
-    return InvalidRequest("value of " + std::to_string(value.size()) + " bytes: at most " +
-                          std::to_string(limits.value_bytes_max) + " here; split it");
+    return InvalidRequest("value of " + std::to_string(value.size()) +
+                          " bytes exceeds the limit of " + std::to_string(limits.value_bytes_max) +
+                          "; split it");
   }
   return std::nullopt;
 }
@@ -29,7 +30,7 @@ WriteOrError WithRequestId(const v1::RequestId& id, ValidatedWrite validated) {
   if ((id.session() == 0) != (id.sequence() == 0)) {
     return InvalidRequest("request id with session " + std::to_string(id.session()) +
                           " and sequence " + std::to_string(id.sequence()) +
-                          ": set both, from 1, or leave the id out");
+                          ": set both to nonzero values, or omit the id");
   }
   validated.tag = {.session = id.session(), .sequence = id.sequence()};
   return validated;
@@ -83,29 +84,28 @@ std::variant<Condition, RpcError> ConditionOf(const v1::CompareAndSetRequest& re
           .kind = Condition::Kind::kValue, .key = request.key(), .value = request.value()};
     case v1::CompareAndSetRequest::kRevision:
       if (request.revision() == 0) {
-        return InvalidRequest("expected.revision is 0: nothing is written at 0, expect absent");
+        return InvalidRequest(
+            "expected.revision is 0: revisions start at 1; use absent for a missing key");
       }
       return Condition{
           .kind = Condition::Kind::kRevision, .key = request.key(), .revision = request.revision()};
     case v1::CompareAndSetRequest::EXPECTED_NOT_SET: break;
   }
-  return InvalidRequest("nothing is expected: set absent, value or revision, or use Put");
+  return InvalidRequest("no condition: set absent, value or revision, or use Put");
 }
 
 }  // namespace
 
 std::optional<RpcError> CheckKey(std::string_view key, const Limits& limits) {
   if (key.empty()) {
-    return InvalidRequest("the key is empty: it needs a byte at least");
+    return InvalidRequest("the key is empty: use at least one byte");
   }
   if (key.size() > limits.key_bytes_max) {
-    return InvalidRequest("key of " + std::to_string(key.size()) + " bytes: at most " +
+    return InvalidRequest("key of " + std::to_string(key.size()) + " bytes exceeds the limit of " +
                           std::to_string(limits.key_bytes_max));
   }
   if (key.starts_with(kReservedPrefix)) {
-    return InvalidRequest(
-        "the key begins with ff ff ff ff, which the server keeps for itself: "
-        "choose another");
+    return InvalidRequest("the key prefix ff ff ff ff is reserved: choose another key");
   }
   return std::nullopt;
 }
@@ -129,16 +129,17 @@ WriteOrError Validate(const v1::DeleteRequest& request, const Limits& limits) {
 WriteOrError Validate(const v1::BatchWriteRequest& request, const Limits& limits) {
   const auto count = static_cast<std::size_t>(request.operations_size());
   if (count == 0) {
-    return InvalidRequest("the batch is empty: it needs an operation at least");
+    return InvalidRequest("the batch is empty: add at least one operation");
   }
   if (count > limits.batch_operations_max) {
-    return InvalidRequest("batch of " + std::to_string(count) + " operations: at most " +
-                          std::to_string(limits.batch_operations_max) + " here; split it");
+    return InvalidRequest("batch of " + std::to_string(count) +
+                          " operations exceeds the limit of " +
+                          std::to_string(limits.batch_operations_max) + "; split it");
   }
   const std::size_t bytes = request.ByteSizeLong();
   if (bytes > limits.batch_bytes_max) {
-    return InvalidRequest("batch of " + std::to_string(bytes) + " bytes: at most " +
-                          std::to_string(limits.batch_bytes_max) + " here; split it");
+    return InvalidRequest("batch of " + std::to_string(bytes) + " bytes exceeds the limit of " +
+                          std::to_string(limits.batch_bytes_max) + "; split it");
   }
   ValidatedWrite validated;
   validated.operations.reserve(bytes);
@@ -170,7 +171,7 @@ WriteOrError Validate(const v1::CompareAndSetRequest& request, const Limits& lim
       break;
     case v1::CompareAndSetRequest::kDelete:
       if (!request.delete_()) {
-        return InvalidRequest("update.delete is false: give a new value instead");
+        return InvalidRequest("update.delete is false: set new_value instead");
       }
       EncodeDelete(validated.operations, request.key());
       break;
@@ -186,7 +187,7 @@ WriteOrError Validate(const v1::OpenSessionRequest&, const Limits&) {
 
 WriteOrError Validate(const v1::CloseSessionRequest& request, const Limits&) {
   if (request.session() == 0) {
-    return InvalidRequest("session 0: give the one that OpenSession answered");
+    return InvalidRequest("session 0 is invalid: pass the id that OpenSession returned");
   }
   return ValidatedWrite{.kind = Command::Kind::kCloseSession,
                         .tag = {.session = request.session()}};
@@ -215,7 +216,7 @@ bool IsDirectoryId(std::string_view id) {
 MembershipOrError ChangeOfNode(MembershipRequest::Kind kind, std::uint64_t node,
                                NodeId replaces = {}) {
   if (node == 0) {
-    return InvalidRequest("node 0 is nobody: name one");
+    return InvalidRequest("node id 0 is invalid: specify a member");
   }
   return MembershipRequest{.kind = kind, .node = {node}, .member = {}, .replaces = replaces};
 }
@@ -225,12 +226,12 @@ MembershipOrError ChangeOfNode(MembershipRequest::Kind kind, std::uint64_t node,
 MembershipOrError Validate(const v1::AddMemberRequest& request, const Limits& limits) {
   for (const std::string& address : {request.peer_address(), request.client_address()}) {
     if (address.size() > limits.address_bytes_max || !IsAddress(address)) {
-      return InvalidRequest("peer_address and client_address have to be host:port, at most " +
+      return InvalidRequest("peer_address and client_address must be host:port, at most " +
                             std::to_string(limits.address_bytes_max) + " characters");
     }
   }
   if (!IsDirectoryId(request.directory_id())) {
-    return InvalidRequest("directory_id has to be 16 hexadecimal digits, as IDENTITY has it");
+    return InvalidRequest("directory_id must be 16 lower-case hexadecimal digits");
   }
   return MembershipRequest{.kind = MembershipRequest::Kind::kAdd,
                            .node = {request.node_id()},
@@ -251,7 +252,8 @@ std::variant<LevelsToCompact, RpcError> Validate(const v1::TriggerCompactionRequ
   constexpr auto kLevelMax = static_cast<std::uint32_t>(kLevelCount - 2);
   if (request.level() > kLevelMax) {
     return InvalidRequest("level " + std::to_string(request.level()) +
-                          " has none below it: name one from 0 to " + std::to_string(kLevelMax));
+                          " cannot be compacted: choose a level from 0 to " +
+                          std::to_string(kLevelMax));
   }
   return LevelsToCompact{.all = request.all(), .level = static_cast<int>(request.level())};
 }

@@ -46,9 +46,9 @@ TEST(ValidatedWrite, PutEncodesOneOperation) {
 
 TEST(ValidatedWrite, RejectsInvalidKeys) {
   v1::PutRequest request;
-  EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "the key is empty: it needs a byte at least");
+  EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "the key is empty: use at least one byte");
   request.set_key("nine byte");
-  EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "key of 9 bytes: at most 8");
+  EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "key of 9 bytes exceeds the limit of 8");
   request.set_key("\xff\xff\xff\xff");
   EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("ff ff ff ff"), std::string::npos);
   request.set_key("\xff\xff\xff");
@@ -62,7 +62,7 @@ TEST(ValidatedWrite, RefusesValuesAboveTheLimit) {
   EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "");
   request.set_value(std::string(17, 'v'));
   EXPECT_EQ(TextOf(Validate(request, SmallLimits())),
-            "value of 17 bytes: at most 16 here; split it");
+            "value of 17 bytes exceeds the limit of 16; split it");
 }
 
 TEST(ValidatedWrite, RejectsPartialRequestId) {
@@ -102,14 +102,13 @@ TEST(ValidatedWrite, RejectsEmptyOversizedOrIncompleteBatch) {
   EXPECT_EQ(TextOf(Validate(request, SmallLimits())), "");
   request.add_operations()->mutable_delete_()->set_key("d");
   EXPECT_EQ(TextOf(Validate(request, SmallLimits())),
-            "batch of 4 operations: at most 3 here; split it");
+            "batch of 4 operations exceeds the limit of 3; split it");
 }
 
 TEST(ValidatedWrite, CompareAndSetRequiresConditionAndUpdate) {
   v1::CompareAndSetRequest request;
   request.set_key("k");
-  EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("nothing is expected"),
-            std::string::npos);
+  EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("no condition"), std::string::npos);
   request.set_absent(false);
   EXPECT_NE(TextOf(Validate(request, SmallLimits())).find("absent is false"), std::string::npos);
   request.set_revision(0);
