@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/check.h"
 #include "base/coding.h"
@@ -30,25 +31,19 @@ void RoundTrip(std::string_view bytes, Decode decode) {
   }
 }
 
-// Copying commands into another group must preserve their count.
-void VisitGroupTwice(std::string_view bytes) {
-  firn::GroupBuilder copy({});
-  std::size_t count = 0;
-  const auto visited = firn::VisitGroup(bytes, [&](const firn::Command& command) {
-    copy.Add(command);
-    ++count;
-    return firn::Result<void>();
-  });
-  if (!visited) {
+// Copying commands into another group must preserve them.
+void DecodeGroupTwice(std::string_view bytes) {
+  std::vector<firn::Command> commands;
+  if (!firn::DecodeGroup(bytes, commands)) {
     return;
   }
+  firn::GroupBuilder copy({});
+  for (const firn::Command& command : commands) {
+    copy.Add(command);
+  }
   const std::string group = copy.Take();
-  std::size_t found = 0;
-  const auto again = firn::VisitGroup(group, [&](const firn::Command&) {
-    ++found;
-    return firn::Result<void>();
-  });
-  FIRN_CHECK(again.has_value() && found == count, found, count);
+  std::vector<firn::Command> again;
+  FIRN_CHECK(firn::DecodeGroup(group, again).has_value() && again == commands);
 }
 
 void DecodeRecord(std::string_view bytes) {
@@ -84,7 +79,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   switch (data[0] % 12) {
     case 0: DecodeRecord(bytes); break;
-    case 1: VisitGroupTwice(bytes); break;
+    case 1: DecodeGroupTwice(bytes); break;
     case 2: RoundTrip(bytes, firn::DecodeReplicaState); break;
     case 3: RoundTrip(bytes, firn::DecodeMember); break;
     case 4:

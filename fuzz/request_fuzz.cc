@@ -76,10 +76,8 @@ class Store {
     GroupBuilder builder({.proposal = 1, .elapsed_ms = 1});
     builder.Add(command);
     const std::string group = builder.Take();
-    VisitGroup(group, [&command](const Command& decoded) -> Result<void> {
-      FIRN_CHECK(decoded == command);
-      return {};
-    }).value();
+    std::vector<Command> decoded;
+    FIRN_CHECK(DecodeGroup(group, decoded).has_value() && decoded == std::vector{command});
     const LogIndex next{machine_->state().index.value + 1};
     const auto applied =
         machine_->Apply({.term = {1}, .index = next, .kind = EntryKind::kData, .data = group});

@@ -76,8 +76,8 @@ using std::chrono::nanoseconds;
 
 // Indexed by lane. The kernel truncates names to 15 bytes.
 constexpr std::array<const char*, kLaneCount> kThreadNames = {
-    "firn-flush",   "firn-compact", "firn-raft-log", "firn-replica", "firn-transfer",
-    "firn-prepare", "firn-sync",    "firn-watch",    "firn-catch-up"};
+    "firn-flush",   "firn-compact", "firn-raft-log", "firn-replica",  "firn-transfer",
+    "firn-prepare", "firn-sync",    "firn-watch",    "firn-catch-up", "firn-log-sync"};
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
 // still hold after a resume.

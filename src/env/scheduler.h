@@ -31,8 +31,9 @@ enum class Lane : std::uint8_t {
   kSync,        // Syncs flushed tables and publishes them.
   kWatch,       // Delivers new events to etcd watchers.
   kCatchUp,     // Delivers missed events to lagging watchers.
+  kLogSync,     // Periodic syncs of a replica's log at process durability.
 };
-inline constexpr int kLaneCount = 9;
+inline constexpr int kLaneCount = 10;
 
 using TimerId = std::uint64_t;
 

@@ -18,18 +18,18 @@ constexpr std::uint64_t kFetchTimeout = 20;  // Election timeouts without a chun
 constexpr std::uint64_t kLeftoverTicks =
     1'200;  // Unused leftovers of a fetch expire after this long.
 
-// The state of the file being downloaded.
-struct Download {
-  std::unique_ptr<AppendableFile> output;       // Only the lane uses it.
-  std::uint64_t requested = 0;                  // Bytes.
-  std::uint64_t written = 0;                    // Bytes handed to the lane.
-  std::map<std::uint64_t, std::string> chunks;  // Received, by offset.
-  bool is_ending = false;                       // The lane is finishing the file.
-};
-
 }  // namespace
 
 struct CheckpointFetcher::Fetch {
+  // The state of the file being downloaded.
+  struct Download {
+    std::unique_ptr<AppendableFile> output;       // Only the lane uses it.
+    std::uint64_t requested = 0;                  // Bytes.
+    std::uint64_t written = 0;                    // Bytes handed to the lane.
+    std::map<std::uint64_t, std::string> chunks;  // Received, by offset.
+    bool is_ending = false;                       // The lane is finishing the file.
+  };
+
   bool has_file() const { return listing && current < listing->size(); }
   const ListedFile& file() const { return (*listing)[current]; }
 
@@ -228,7 +228,7 @@ void CheckpointFetcher::Advance() {
     return preparing_.Start([this] { return OpenAndVerify(); });
   }
   const ListedFile& file = fetch.file();
-  Download& download = fetch.download;
+  Fetch::Download& download = fetch.download;
   if (IsReusable(file)) {
     download.is_ending = true;
     return writing_.Start(

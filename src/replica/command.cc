@@ -132,14 +132,6 @@ void GroupBuilder::Add(const Command& command) {
 }
 
 Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& commands) {
-  return VisitGroup(bytes, [&commands](const Command& command) {
-    commands.push_back(command);
-    return Result<void>();
-  });
-}
-
-Result<GroupHeader> VisitGroup(std::string_view bytes,
-                               const std::function<Result<void>(const Command&)>& visit) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
   GroupHeader header;
@@ -159,7 +151,7 @@ Result<GroupHeader> VisitGroup(std::string_view bytes,
   }
   while (!in.done()) {
     FIRN_TRY_ASSIGN(const Command command, DecodeCommand(in));
-    FIRN_TRY(visit(command));
+    commands.push_back(command);
   }
   return header;
 }

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -99,10 +98,5 @@ class GroupBuilder {
 // Appends the commands of a group; their views point into `bytes`. kCorruption if the group is
 // malformed, kUnsupported if a newer version wrote it.
 Result<GroupHeader> DecodeGroup(std::string_view bytes, std::vector<Command>& commands);
-
-// Visits the commands of a group in order; views point into `bytes`. Stops at the visitor's first
-// error. kCorruption if the group is malformed, kUnsupported if a newer version wrote it.
-Result<GroupHeader> VisitGroup(std::string_view bytes,
-                               const std::function<Result<void>(const Command&)>& visit);
 
 }  // namespace firn

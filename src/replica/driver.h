@@ -213,7 +213,7 @@ class Driver final : private RaftHost {
   // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<RaftLog::Places>> write_{context_, Lane::kRaftLog};
   LaneTask<Result<void>> release_{context_, Lane::kFlush};
-  LaneTask<Result<void>> sync_{context_, Lane::kSync};
+  LaneTask<Result<void>> sync_{context_, Lane::kLogSync};
 };
 
 }  // namespace firn

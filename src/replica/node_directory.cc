@@ -166,14 +166,14 @@ Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
   if (!IsSoleVoter(parts)) {
     return Error{ErrorCode::kCorruption,
                  setup.directory +
-                     ": the machine has started again while this node ran at process durability, "
-                     "so acknowledged entries may be lost: remove member " +
+                     ": the machine rebooted while this node ran at process durability, so "
+                     "acknowledged entries may be lost: remove member " +
                      std::to_string(parts.identity.node.value) +
                      " from its cluster and rejoin with an empty directory"};
   }
   parts.notice =
-      "the machine has started again while this node ran at process durability: its most recent "
-      "writes may be lost";
+      "the machine rebooted while this node ran at process durability: its most recent writes may "
+      "be lost";
   return {};
 }
 

@@ -26,12 +26,10 @@ class ProposalsTest : public testing::TestWithParam<bool>, public CommandWaiter 
     if (!proposals_.IsGroupDue()) {
       return 0;
     }
-    std::size_t count = 0;
     const std::string bytes = proposals_.BuildGroup(false);
-    const GroupHeader header = VisitGroup(bytes, [&count](const Command&) -> Result<void> {
-                                 ++count;
-                                 return {};
-                               }).value();
+    std::vector<Command> commands;
+    const GroupHeader header = DecodeGroup(bytes, commands).value();
+    const std::size_t count = commands.size();
     groups_.push_back({.proposal = header.proposal, .outcomes = {}});
     groups_.back().outcomes.resize(count);
     proposals_.OnProposed(ProposalStatus::kAppended);

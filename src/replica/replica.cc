@@ -247,9 +247,15 @@ void Replica::OnStoreChanged(const StateMachine& machine) {
     }
     is_sole_member_ = is_sole_member_ && HasOneMember(machine.state());
   }
-  if (setup_.on_etcd) {
-    setup_.on_etcd();
+  MutexLock lock(hub_mutex_);
+  if (hub_ != nullptr) {
+    hub_->NoteRevision();
   }
+}
+
+void Replica::SetWatchHub(etcd::WatchHub* hub) {
+  MutexLock lock(hub_mutex_);
+  hub_ = hub;
 }
 
 EtcdNow Replica::etcd() const {

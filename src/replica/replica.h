@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "etcd/watch_hub.h"
 #include "replica/backup.h"
 #include "replica/driver.h"
 #include "replica/node_directory.h"
@@ -29,8 +30,6 @@ struct ReplicaSetup {
   DriverConfig driver;  // Start fills in `id` and `boot`.
   // Called once on the node's task after a fatal error. All requests then get kStopped.
   std::function<void(const Error&)> on_failure;
-  // Called in the node's task whenever EtcdNow::state has changed. Short; may call Replica::etcd.
-  std::function<void()> on_etcd;
 };
 
 // The state currently visible to etcd clients.
@@ -98,6 +97,8 @@ class Replica final : private DriverHost {
   void PeerUnreachable(NodeId peer);
   // Call before shutdown to fail commands that are blocked, for example on a full disk.
   void GiveUpWaiting();
+  // Sets the hub to notify of new revisions, or null. The old one is unused once this returns.
+  void SetWatchHub(etcd::WatchHub* hub) FIRN_EXCLUDES(hub_mutex_);
 
   ReplicaStatus Status() const FIRN_EXCLUDES(mutex_);
   const Identity& identity() const { return parts_.identity; }
@@ -157,6 +158,9 @@ class Replica final : private DriverHost {
   enum class CatchUp : std::uint8_t { kBehind, kConfirming, kDone };
   CatchUp catch_up_ = CatchUp::kBehind;
   bool has_awaited_leader_ = false;  // A read has timed out while catching up.
+
+  Mutex hub_mutex_;  // Separate, because the hub may call etcd().
+  etcd::WatchHub* hub_ FIRN_GUARDED_BY(hub_mutex_) = nullptr;
 
   mutable Mutex mutex_;
   ConditionVariable changed_;

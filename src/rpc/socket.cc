@@ -353,8 +353,8 @@ Result<void> CheckTlsFiles(const TlsFiles& tls) {
   FIRN_TRY_ASSIGN(pair.key, ReadPem(tls.key));
   FIRN_TRY_ASSIGN(pair.certificate, ReadPem(tls.certificate));
   if (!KeyMatchesCertificate(pair)) {
-    return Error{ErrorCode::kInvalidArgument,
-                 tls.certificate + " and " + tls.key + " are no certificate with its key"};
+    return Error{ErrorCode::kInvalidArgument, tls.certificate + " and " + tls.key +
+                                                  " are not a matching PEM certificate and key"};
   }
   if (!tls.authority.empty()) {
     FIRN_TRY(ReadPem(tls.authority));

@@ -164,7 +164,7 @@ class Server::Node {
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
-  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the replica's task.
+  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.
   std::unique_ptr<NodePages> http_;
   std::unique_ptr<MembershipReconciler> care_;
   std::vector<TimerId> timers_;
@@ -293,11 +293,6 @@ Result<void> Server::Node::StartReplica(const NodeSetup& setup, const std::strin
   replica.driver.log_bytes_kept = config_.log_kept_bytes;
   replica.on_failure = events_.on_failure;
   replica.driver.timings = &timings_.replica;
-  replica.on_etcd = [this] {
-    if (EtcdApi* etcd = published_etcd_) {
-      etcd->NoteChange();
-    }
-  };
   FIRN_TRY_ASSIGN(replica_, Replica::Start(std::move(replica)));
   if (!replica_->notice().empty()) {
     Log(LogLevel::kWarning, "what was synced", {{"what", replica_->notice()}});

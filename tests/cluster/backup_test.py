@@ -109,7 +109,7 @@ async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_
             assert cut.wait(SECONDS_MAX) == NOT_AVAILABLE
             assert b"the backup broke off" in cut.stderr.read()
         said = run("restore", "-", "--data", tmp_path / "cut", given=received, exit_code=FAILED)
-        assert "standard input is cut: it ends after" in said
+        assert "standard input is truncated after" in said
         assert not (tmp_path / "cut").exists()
         node.start()
         await node.ready()

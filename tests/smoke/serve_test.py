@@ -241,7 +241,7 @@ class Serve(unittest.TestCase):
         mark.rename(data / "UNSYNCED-of-another-run")
         with Server(self.directory) as server:
             self.assertEqual(server.get(b"hello").value, b"world")
-            self.assertIn("the machine has started again", server.report())
+            self.assertIn("the machine rebooted", server.report())
             self.assertEqual(list(data.glob("UNSYNCED-*")), [])
 
     def test_acknowledged_puts_survive_kill_9(self):

@@ -65,7 +65,7 @@ class CertificatesTest(unittest.TestCase):
         """Otherwise a corrected start would keep that cluster instead of joining another."""
         one, other = self.authority("one"), self.authority("other")
         os.replace(f"{other}/node-1.key", f"{one}/node-1.key")
-        with self.assertRaisesRegex(AssertionError, "are no certificate with its key"):
+        with self.assertRaisesRegex(AssertionError, "are not a matching PEM certificate and key"):
             with self.server("node", one, other):
                 pass
         self.assertFalse(os.path.exists(os.path.join(self.directory, "node", "data", "IDENTITY")))

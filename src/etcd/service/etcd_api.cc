@@ -65,6 +65,7 @@ EtcdApi::EtcdApi(Setup setup)
 Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
   std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
   api->DeleteStaleSnapshots();
+  api->setup_.node.replica.SetWatchHub(&api->node_.hub);
   FIRN_TRY(api->Listen());
   return api;
 }
@@ -127,6 +128,7 @@ void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
 // Stops notifications first, then the listener, the mux and the servers, in that order.
 EtcdApi::~EtcdApi() {
   gate_.Abandon();
+  setup_.node.replica.SetWatchHub(nullptr);
   node_.hub.Stop();
   node_.passwords.Stop();
   if (port_) {

@@ -46,8 +46,6 @@ class EtcdApi {
   EtcdApi(const EtcdApi&) = delete;
   EtcdApi& operator=(const EtcdApi&) = delete;
 
-  // Call when the store changes. Cheap and thread-safe.
-  void NoteChange() { node_.hub.NoteRevision(); }
   // Call periodically. `serves` is whether the node is ready for requests.
   void Poll(bool serves);
 

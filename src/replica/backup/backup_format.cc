@@ -65,7 +65,7 @@ Result<void> BackupReader::End() const {
   }
   const std::uint64_t has = offset_ + pending_.size();
   return Failure(ErrorCode::kCorruption,
-                 "is cut: it ends after " + std::to_string(has) + " bytes" +
+                 "is truncated after " + std::to_string(has) + " bytes" +
                      (head_ ? ", with " + std::to_string(file_bytes_) + " of the " +
                                   std::to_string(head_->bytes) + " bytes of file data"
                             : ""));
