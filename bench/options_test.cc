@@ -3,15 +3,13 @@
 
 #include <gtest/gtest.h>
 
-#include <set>
+#include "system.h"
 
 namespace firn::bench::options_test {
 namespace {
 
 BenchOptions Parsed(const std::vector<std::string>& arguments) {
-  const Result<ParsedBenchOptions> parsed = ParseBenchOptions(arguments);
-  EXPECT_TRUE(parsed) << (parsed ? "" : parsed.error().Describe());
-  return parsed ? parsed->options : BenchOptions();
+  return ParseBenchOptions(arguments).value();
 }
 
 TEST(BenchOptions, DefaultToAllEnginesAndFiveRepeats) {
@@ -19,14 +17,14 @@ TEST(BenchOptions, DefaultToAllEnginesAndFiveRepeats) {
   EXPECT_EQ(options.engines.size(), EngineKinds().size());
   EXPECT_EQ(options.repeats, 5);
   ASSERT_EQ(options.sets.size(), 1U);
-  EXPECT_EQ(options.sets[0].Name(), "5000000x16+100");
+  EXPECT_EQ(options.sets[0], "5000000x16+100");
 }
 
 TEST(BenchOptions, ShortModeSetsOverridableDefaults) {
   const BenchOptions options = Parsed({"--short", "--repeats", "3"});
   EXPECT_EQ(options.repeats, 3);
   EXPECT_EQ(options.reads, 300'000U);
-  EXPECT_EQ(options.sets[0].entries, 1'000'000U);
+  EXPECT_EQ(options.sets[0], "1000000x16+100");
   for (const std::string& engine : options.engines) {
     EXPECT_NE(engine, "lmdb");
   }
@@ -36,12 +34,12 @@ TEST(BenchOptions, TakeSeveralSetsAndThreads) {
   const BenchOptions options =
       Parsed({"--set", "1000x16+100,2000x20+400", "--threads", "1,2", "--repeats", "2", "--engines",
               "firn", "--family", "classic,open"});
-  const std::vector<PlannedJob> jobs = PlanJobs(options);
+  const std::vector<Job> jobs = PlanJobs(options);
   EXPECT_EQ(jobs.size(), 2U * 2 * 2 * 2);
   EXPECT_EQ(jobs.front().repeat, 1);
   EXPECT_EQ(jobs.back().repeat, 2);
-  EXPECT_EQ(jobs.back().job.form.key_bytes, 20U);
-  EXPECT_EQ(jobs.back().job.threads, 2U);
+  EXPECT_EQ(jobs.back().format.key_bytes, 20U);
+  EXPECT_EQ(jobs.back().threads, 2U);
 }
 
 TEST(BenchOptions, EnginesAlternateMoreOftenInSyncWorkloads) {
@@ -52,10 +50,10 @@ TEST(BenchOptions, EnginesAlternateMoreOftenInSyncWorkloads) {
   };
   for (const Case& one : {Case{"classic", "2", 2}, Case{"sync", "1", 5}, Case{"sync", "2", 10}}) {
     const BenchOptions options = Parsed({"--family", one.family, "--repeats", one.repeats});
-    const std::vector<PlannedJob> jobs = PlanJobs(options);
+    const std::vector<Job> jobs = PlanJobs(options);
     ASSERT_EQ(jobs.size(), one.turns * options.engines.size());
     for (std::size_t i = 0; i < jobs.size(); ++i) {
-      EXPECT_EQ(jobs[i].job.engine->name, options.engines[i % options.engines.size()]);
+      EXPECT_EQ(jobs[i].engine->name, options.engines[i % options.engines.size()]);
     }
   }
 }
@@ -68,7 +66,7 @@ TEST(BenchOptions, ZeroRepeatsOnlyReportsEarlierRuns) {
 
 TEST(BenchOptions, SetsLargerThanMemoryShrinkInProportion) {
   const BenchOptions whole = Parsed({"--larger-than-memory"});
-  EXPECT_EQ(whole.sets[0].Name(), "24000000x20+400");
+  EXPECT_EQ(whole.sets[0], "24000000x20+400");
   EXPECT_EQ(whole.memory_limit_bytes, std::uint64_t{2} << 30);
   EXPECT_EQ(whole.engine.cache_bytes, std::size_t{512} << 20);
   const BenchOptions part = Parsed({"--larger-than-memory", "--entries", "2400000"});
@@ -99,7 +97,7 @@ TEST(BenchOptions, RejectInvalidArguments) {
                                                        {"extra"},
                                                        {"--set", "99999999999999999999x16+100"}};
   for (const auto& arguments : wrong) {
-    EXPECT_FALSE(ParseBenchOptions(arguments)) << arguments.back();
+    EXPECT_THROW(ParseBenchOptions(arguments), UsageError) << arguments.back();
   }
 }
 

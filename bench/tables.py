@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`tables.py MARKDOWN...`: each table of bench/results.md that one of these files, which
-`firn bench --markdown` wrote, has for the same family, set and threads is replaced by that."""
+"""Usage: tables.py MARKDOWN...
+
+Updates the tables in bench/results.md from files that `firn bench --markdown` wrote."""
 import pathlib
 import re
 import sys
 
 DOCUMENT = pathlib.Path(__file__).parent / "results.md"
-# A title names family, set, threads and how many runs, or the family's ratios; then come a blank
-# line and the table.
+# Matches a bold title, optional prose and the table below it.
 TABLE = re.compile(r"^\*\*(?P<place>\w[\w-]*, (?:ratios|\d+x\d+\+\d+, \d+ threads?))"
                    r"(?P<runs>, [^*\n]+)?\*\*(?P<words>[^|]*?\n\n)"
                    r"(?P<lines>(?:\|.*\n)+)", re.MULTILINE)
@@ -30,7 +30,7 @@ def main():
     text = TABLE.sub(replaced, DOCUMENT.read_text())
     if made:
         places = "; ".join(made)
-        sys.exit(f"{DOCUMENT.name} has no table of {places}: write its title, any table below")
+        sys.exit(f"{DOCUMENT.name} has no table for {places}: add the title and a placeholder")
     DOCUMENT.write_text(text)
 
 

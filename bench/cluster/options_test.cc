@@ -5,40 +5,40 @@
 
 #include <algorithm>
 
+#include "system.h"
+
 namespace firn::bench::options_test {
 namespace {
 
-Options Parsed(const std::vector<std::string>& arguments) {
-  const Result<ParsedOptions> parsed = ParseOptions(arguments);
-  EXPECT_TRUE(parsed) << parsed.error().Describe();
-  return parsed ? parsed->options : Options{};
+ClusterOptions Parsed(const std::vector<std::string>& arguments) {
+  return ParseClusterOptions(arguments).value();
 }
 
-TEST(Options, DefaultToPutsAndGetsOnFiveNodes) {
-  const Options options = Parsed({});
+TEST(ClusterOptions, DefaultToPutsAndGetsOnFiveNodes) {
+  const ClusterOptions options = Parsed({});
   EXPECT_EQ(options.nodes, 5);
   EXPECT_TRUE(options.measures_firn);
-  EXPECT_TRUE(options.measures_etcd);
-  EXPECT_EQ(options.workloads, (std::vector{Workload::kGet, Workload::kPut}));
+  EXPECT_EQ(options.baseline, "etcd");
+  EXPECT_EQ(options.workloads, (Strings{"get", "put"}));
   EXPECT_EQ(options.in_flight, (std::vector<std::size_t>{1, 64, 256, 1000}));
-  EXPECT_EQ(options.target, Target::kLeader);
+  EXPECT_EQ(options.target, "leader");
 }
 
-TEST(Options, AcceptListsAndNames) {
-  const Options options =
+TEST(ClusterOptions, AcceptListsAndNames) {
+  const ClusterOptions options =
       Parsed({"--workload", "batch,failover", "--in-flight", "2,3", "--peer", "none",
               "--distribution", "zipfian", "--target", "any", "--rate", "5000",
               "--server-argument=--workers=2", "--server-argument=--log-segment=1MiB"});
-  EXPECT_EQ(options.workloads, (std::vector{Workload::kBatch, Workload::kFailover}));
+  EXPECT_EQ(options.workloads, (Strings{"batch", "failover"}));
   EXPECT_EQ(options.in_flight, (std::vector<std::size_t>{2, 3}));
-  EXPECT_FALSE(options.measures_etcd);
-  EXPECT_EQ(options.distribution, Distribution::kZipfian);
-  EXPECT_EQ(options.target, Target::kAny);
+  EXPECT_EQ(options.baseline, "none");
+  EXPECT_EQ(options.distribution, "zipfian");
+  EXPECT_EQ(options.target, "any");
   EXPECT_EQ(options.rate, 5000);
   EXPECT_EQ(options.server_arguments.size(), 2U);
 }
 
-TEST(Options, RejectInvalidArguments) {
+TEST(ClusterOptions, RejectInvalidArguments) {
   const std::vector<std::vector<std::string>> all = {{"--nodes", "0"},
                                                      {"--nodes", "ten"},
                                                      {"--workload", "put,sing"},
@@ -55,30 +55,23 @@ TEST(Options, RejectInvalidArguments) {
                                                      {"--peer", "none", "--firn", "false"},
                                                      {"--nodes", "1", "--target", "follower"},
                                                      {"--nodes", "2", "--workload", "failover"},
+                                                     {"--workload", "watch"},
                                                      {"--colour", "red"},
                                                      {"extra"}};
   for (const auto& arguments : all) {
-    const Result<ParsedOptions> parsed = ParseOptions(arguments);
-    ASSERT_FALSE(parsed) << arguments[0] << " " << arguments.back();
-    EXPECT_EQ(parsed.error().code, ErrorCode::kInvalidArgument);
-    EXPECT_FALSE(parsed.error().context.empty());
+    EXPECT_THROW(ParseClusterOptions(arguments), UsageError) << Join(arguments);
   }
 }
 
-TEST(Options, ProvideHelpText) {
-  const Result<ParsedOptions> parsed = ParseOptions({"--help"});
-  ASSERT_TRUE(parsed);
-  EXPECT_TRUE(std::ranges::none_of(parsed->help,
-                                   [](unsigned char byte) { return byte < ' ' && byte != '\n'; }));
+TEST(ClusterOptions, ProvideHelpText) {
+  testing::internal::CaptureStdout();
+  EXPECT_FALSE(ParseClusterOptions({"--help"}));
+  const std::string help = testing::internal::GetCapturedStdout();
+  EXPECT_TRUE(
+      std::ranges::none_of(help, [](unsigned char byte) { return byte < ' ' && byte != '\n'; }));
   for (const char* word : {"--in-flight", "--rate", "--peer", "Examples:", "etcd-server"}) {
-    EXPECT_NE(parsed->help.find(word), std::string::npos) << word;
+    EXPECT_NE(help.find(word), std::string::npos) << word;
   }
-}
-
-TEST(Options, EnumValuesHaveNames) {
-  EXPECT_STREQ(Name(Workload::kFailover), "failover");
-  EXPECT_STREQ(Name(Distribution::kZipfian), "zipfian");
-  EXPECT_STREQ(Name(Target::kFollower), "follower");
 }
 
 }  // namespace

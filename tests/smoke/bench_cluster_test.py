@@ -56,7 +56,19 @@ class BenchCluster(unittest.TestCase):
             row, = json.load(file)["runs"]
         self.assertGreater(row["figures"]["restart_ms"], 0)
 
-    def test_an_interrupt_reports_what_there_is_and_leaves_nothing(self):
+    def test_etcd_api_workloads_run_after_a_failover(self):
+        done = run("bench", "cluster", "--peer", "none", "--nodes", "3", "--api", "etcd",
+                   "--workload", "failover,update,list,watch", "--rounds", "1", "--keys", "600",
+                   "--in-flight", "2", "--watchers", "150", "--warm-up", "0", "--seconds", "0.2",
+                   "--data", self.directory, "--json", self.json)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        with open(self.json, encoding="utf-8") as file:
+            rows = {row["name"]: row["figures"] for row in json.load(file)["runs"]}
+        self.assertEqual(list(rows), ["failover", "update 2", "list 2", "watch 150"])
+        self.assertGreater(rows["failover"]["unavailable_ms"], 0)
+        self.assertGreater(rows["watch 150"]["events_per_second"], 0)
+
+    def test_interrupt_reports_partial_results_and_cleans_up(self):
         arguments = [PROGRAM, "bench", "cluster", *SMALL, "--workload", "put", "--in-flight", "4",
                      "--seconds", "3600", "--data", self.directory]
         with subprocess.Popen(arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
@@ -67,16 +79,16 @@ class BenchCluster(unittest.TestCase):
             bench.send_signal(signal.SIGINT)
             rest = bench.stderr.read()
             self.assertEqual(bench.wait(SECONDS_MAX), 1, rest)
-            self.assertIn("told to stop", rest)
+            self.assertIn("interrupted", rest)
 
-    def test_what_makes_no_sense_is_refused(self):
+    def test_invalid_arguments_are_rejected(self):
         for arguments in (["--workload", "dance"], ["--nodes", "0"], ["extra"],
                           ["--batch", "9", "--keys", "8"]):
             done = run("bench", "cluster", *arguments)
             self.assertEqual(done.returncode, 2, arguments)
             self.assertEqual(done.stdout, "", arguments)
 
-    def test_a_peer_that_is_not_there_is_named_with_what_to_do(self):
+    def test_missing_etcd_error_says_how_to_install_it(self):
         done = run("bench", "cluster", "--firn", "false", "--etcd", "/nowhere/etcd",
                    "--data", self.directory)
         self.assertEqual(done.returncode, 1)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""firn bench: every engine that was built in has every row with its figures, the reports are whole,
-and nothing stays behind."""
+"""firn bench reports every row for every engine and cleans up after itself."""
 import html.parser
 import json
 import os
@@ -13,7 +12,7 @@ PROGRAM = os.environ["FIRN_BENCH_PROGRAM"]
 SECONDS_MAX = 240
 TINY = ["--reads", "300", "--syncs", "10", "--minutes", "0.01", "--repeats", "1",
         "--cache-mib", "16", "--memtable-mib", "1"]
-# What each family has at the least; LMDB has no compaction.
+# Rows that each family must have. LMDB has no compaction.
 ROWS = {
     "sync": ["fillsync"],
     "classic": ["fillseq", "fillseq settled", "fill100K", "fillrandom", "overwrite",
@@ -37,7 +36,7 @@ def run(*arguments):
 
 
 class Tags(html.parser.HTMLParser):
-    """Counts the tags of a page, and what it would load from elsewhere."""
+    """Counts a page's tags and collects its external resources."""
 
     def __init__(self):
         super().__init__()
@@ -75,8 +74,8 @@ class Bench(unittest.TestCase):
         engines = report["options"]["engines"]
         self.assertEqual(sorted(report["versions"]), sorted(engines))
         self.assertIn("firn", engines)
-        for peer in {"rocksdb", "leveldb", "lmdb"} - set(engines):
-            self.assertIn(f"built without {peer}", done.stderr)
+        for missing in {"rocksdb", "leveldb", "lmdb"} - set(engines):
+            self.assertIn(f"built without {missing}", done.stderr)
         runs = {(run["engine"], run["threads"], run["family"], run["row"]): run["figures"]
                 for run in report["runs"]}
         for engine in engines:
@@ -106,14 +105,14 @@ class Bench(unittest.TestCase):
         if "found_share" in figures and not key[3].startswith("D"):
             self.assertEqual(figures["found_share"], 0 if "missing" in key[3] else 1, key)
 
-    def test_a_set_larger_than_memory_runs_in_a_group_or_says_why_not(self):
+    def test_larger_than_memory_uses_a_cgroup_or_reports_why_it_cannot(self):
         done = run(*TINY, "--larger-than-memory", "--entries", "2000", "--engines", "firn",
                    "--data", self.data, "--json", self.path("rows.json"))
         report = json.loads(self.read("rows.json"))
         if done.returncode == 0:
             self.assertIn("fillrandom settled", [row["row"] for row in report["rows"]])
         else:
-            self.assertIn("no limit of memory", done.stderr)
+            self.assertIn("cannot limit memory", done.stderr)
             self.assertEqual(report["rows"], [])
 
     def test_earlier_runs_count_as_repeats(self):
@@ -128,7 +127,23 @@ class Bench(unittest.TestCase):
         self.assertEqual(alone.returncode, 0, alone.stderr)
         self.assertEqual(alone.stdout.split("\n\n")[1:], done.stdout.split("\n\n")[1:])
 
-    def test_runs_of_other_options_and_other_files_are_refused(self):
+    def test_html_plots_timelines_and_growth_and_escapes_labels(self):
+        common = [*TINY[:-6], "--family", "sync", "--engines", "firn", "--data", self.data]
+        path = self.path("runs.json")
+        self.assertEqual(run(*common, "--repeats", "1", "--json", path).returncode, 0)
+        report = json.loads(self.read("runs.json"))
+        report["runs"] = [{**report["runs"][0], "set": name, "row": "<script>",
+                           "seconds": [{"max_us": 1}]} for name in ("10x16+100", "99x16+100")]
+        with open(path, "w", encoding="utf-8") as file:
+            json.dump(report, file)
+        done = run(*common, "--repeats", "0", "--add", path, "--html", self.path("runs.html"))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        page = self.read("runs.html")
+        self.assertIn("Growth: &lt;script&gt;", page)
+        self.assertIn("maximum latency", page)
+        self.assertNotIn("<script>", page)
+
+    def test_add_rejects_incomparable_and_malformed_reports(self):
         common = ["--family", "sync", "--engines", "firn", "--repeats", "0", "--data", self.data]
         first = self.path("first.json")
         made = run(*TINY, *common[:4], "--data", self.data, "--json", first)
@@ -138,12 +153,12 @@ class Bench(unittest.TestCase):
         self.assertIn("cache_bytes", done.stderr)
         with open(self.path("junk.json"), "w", encoding="utf-8") as file:
             file.write('{"runs": 1')
-        for name, reason in (("junk.json", "is no report"), ("none.json", "cannot read")):
+        for name, reason in (("junk.json", "is not a firn"), ("none.json", "cannot read")):
             done = run(*common, "--add", self.path(name))
             self.assertEqual(done.returncode, 2)
             self.assertIn(reason, done.stderr)
 
-    def test_an_interrupt_reports_what_there_is_and_leaves_nothing(self):
+    def test_interrupt_reports_partial_results_and_cleans_up(self):
         with subprocess.Popen([PROGRAM, "--family", "classic", "--engines", "firn", "--data",
                                self.data], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True) as bench:
@@ -153,10 +168,10 @@ class Bench(unittest.TestCase):
             bench.send_signal(signal.SIGINT)
             out, err = bench.communicate(timeout=SECONDS_MAX)
             self.assertEqual(bench.returncode, 1, err)
-            self.assertIn("told to stop", err)
+            self.assertIn("interrupted", err)
             self.assertIn("machine:", out)
 
-    def test_what_makes_no_sense_is_refused(self):
+    def test_invalid_arguments_are_rejected(self):
         for arguments in (["--engines", "oracle"], ["--set", "12"], ["--threads", "0"], ["extra"]):
             done = run(*arguments)
             self.assertEqual(done.returncode, 2, arguments)

@@ -5,11 +5,10 @@
 #include <map>
 #include <set>
 
-#include "entries.h"
-#include "workload.h"
-#include "zipfian.h"
+#include "keys.h"
+#include "workloads.h"
 
-namespace firn::bench::rows_test {
+namespace firn::bench::keys_test {
 namespace {
 
 TEST(EntryMaker, KeysSortNumerically) {
@@ -31,7 +30,7 @@ TEST(EntryMaker, FillsKeysOfAnOddLength) {
 }
 
 TEST(EntryMaker, NeverPutsAMissingKey) {
-  EntryMaker entries({});
+  EntryMaker entries(EntryFormat{});
   std::set<std::string> keys;
   for (std::uint64_t number = 0; number < 1000; ++number) {
     keys.emplace(entries.Key(number));
@@ -42,14 +41,14 @@ TEST(EntryMaker, NeverPutsAMissingKey) {
 }
 
 TEST(EntryMaker, ScattersKeysWithoutCollisions) {
-  const EntryForm form{.scattered = true};
-  EntryMaker entries(form);
+  const EntryFormat format{.scattered = true};
+  EntryMaker entries(format);
   std::set<std::string> keys;
   for (std::uint64_t number = 0; number < 10'000; ++number) {
     keys.emplace(entries.Key(number));
   }
   EXPECT_EQ(keys.size(), 10'000U);
-  EXPECT_EQ(keys.begin()->size() + form.value_bytes, form.bytes());
+  EXPECT_EQ(keys.begin()->size() + format.value_bytes, format.bytes());
 }
 
 TEST(EntryMaker, ValuesHaveTheRequestedSize) {
@@ -95,7 +94,7 @@ TEST(KeySequence, DrawsTheSameKeysFromTheSameSeed) {
 }
 
 TEST(KeySequence, WrapsAroundInOrder) {
-  KeySequence numbers({.order = KeyOrder::kInOrder, .entries = 3, .count = 5});
+  KeySequence numbers({.order = KeyOrder::kSequential, .entries = 3, .count = 5});
   for (const std::uint64_t wanted : {0U, 1U, 2U, 0U, 1U}) {
     EXPECT_EQ(numbers.Next(), wanted);
   }
@@ -117,17 +116,16 @@ TEST(KeySequence, PrefersFewKeysWhenZipfian) {
 }
 
 TEST(Zipfian, StaysInRangeForTinySets) {
-  Random random(3);
   for (const std::uint64_t entries : {1U, 2U, 3U}) {
-    const Zipfian zipfian(entries);
+    KeyChooser ranks(KeyOrder::kLatest, entries, 3);
     for (int i = 0; i < 1000; ++i) {
-      EXPECT_LT(zipfian.Rank(random), entries);
+      EXPECT_LT(ranks.Next(), entries);
     }
   }
 }
 
 TEST(Families, HaveUniqueRowNames) {
-  for (const Family& family : Families()) {
+  for (const Family& family : kFamilies) {
     std::set<std::string_view> names;
     for (const Workload& workload : family.workloads) {
       EXPECT_TRUE(names.insert(workload.name).second) << family.name << " " << workload.name;
@@ -136,7 +134,7 @@ TEST(Families, HaveUniqueRowNames) {
 }
 
 TEST(Families, MixesAddUpToAHundred) {
-  for (const Family& family : Families()) {
+  for (const Family& family : kFamilies) {
     for (const Workload& workload : family.workloads) {
       const Mix& mix = workload.mix;
       if (workload.action == Action::kMix) {
@@ -147,5 +145,57 @@ TEST(Families, MixesAddUpToAHundred) {
   }
 }
 
+std::vector<std::uint64_t> CountsOf(KeyOrder distribution, std::uint64_t keys, int draws) {
+  KeyChooser chooser(distribution, keys, 42);
+  std::vector<std::uint64_t> counts(keys);
+  for (int i = 0; i < draws; ++i) {
+    ++counts.at(chooser.Next());
+  }
+  return counts;
+}
+
+TEST(KeyChooser, ChoosesKeysEvenlyWhenUniform) {
+  const auto counts = CountsOf(KeyOrder::kUniform, 100, 100'000);
+  EXPECT_GT(*std::ranges::min_element(counts), 800U);
+  EXPECT_LT(*std::ranges::max_element(counts), 1'200U);
+}
+
+// With theta 0.99 and 1,000 keys, the top key gets 1/zeta(1000) = 12.9% of the draws.
+TEST(KeyChooser, HasPopularKeysWhenZipfian) {
+  auto counts = CountsOf(KeyOrder::kZipfian, 1'000, 100'000);
+  std::ranges::sort(counts, std::greater<>());
+  EXPECT_GT(counts[0], 11'500U);
+  EXPECT_LT(counts[0], 14'500U);
+  EXPECT_GT(counts[0], counts[1]);
+  EXPECT_GT(counts[1], counts[10]);
+  EXPECT_GT(counts[10], counts[100]);
+}
+
+TEST(KeyChooser, ScattersThePopularKeys) {
+  const auto counts = CountsOf(KeyOrder::kZipfian, 1'000, 10'000);
+  EXPECT_NE(std::ranges::max_element(counts), counts.begin());
+}
+
+TEST(KeyChooser, StaysWithinTheKeySpaceHoweverSmall) {
+  for (const std::uint64_t keys : {1U, 2U, 3U}) {
+    for (const KeyOrder distribution : {KeyOrder::kUniform, KeyOrder::kZipfian}) {
+      EXPECT_EQ(CountsOf(distribution, keys, 1'000).size(), keys);
+    }
+  }
+}
+
+TEST(KeyChooser, IsDeterministicForASeed) {
+  KeyChooser one(KeyOrder::kZipfian, 1'000, 3);
+  KeyChooser same(KeyOrder::kZipfian, 1'000, 3);
+  KeyChooser other(KeyOrder::kZipfian, 1'000, 4);
+  bool differs = false;
+  for (int i = 0; i < 100; ++i) {
+    const std::uint64_t key = one.Next();
+    EXPECT_EQ(key, same.Next());
+    differs |= key != other.Next();
+  }
+  EXPECT_TRUE(differs);
+}
+
 }  // namespace
-}  // namespace firn::bench::rows_test
+}  // namespace firn::bench::keys_test

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "histogram.h"
+#include "stats.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 
-namespace firn::bench::histogram_test {
+namespace firn::bench::stats_test {
 namespace {
 
 using std::chrono::nanoseconds;
@@ -76,5 +76,13 @@ TEST(Histogram, MergesAsIfAllHadBeenAddedToOne) {
   }
 }
 
+TEST(Rounded, KeepsThreeDigits) {
+  EXPECT_EQ(Rounded(0), "0");
+  EXPECT_EQ(Rounded(0.01234), "0.0123");
+  EXPECT_EQ(Rounded(1.234), "1.23");
+  EXPECT_EQ(Rounded(12.34), "12.3");
+  EXPECT_EQ(Rounded(123456), "123456");
+}
+
 }  // namespace
-}  // namespace firn::bench::histogram_test
+}  // namespace firn::bench::stats_test

@@ -1,0 +1,450 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engines.h"
+
+#ifdef FIRN_BENCH_ROCKSDB
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/filter_policy.h>
+#include <rocksdb/table.h>
+#include <rocksdb/version.h>
+#endif
+#ifdef FIRN_BENCH_LEVELDB
+#include <leveldb/cache.h>
+#include <leveldb/db.h>
+#include <leveldb/filter_policy.h>
+#endif
+#ifdef FIRN_BENCH_LMDB
+#include <lmdb.h>
+#endif
+
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+
+#include "firn/database.h"
+#include "stats.h"
+
+namespace firn::bench {
+namespace {
+
+// Exits instead of throwing, because it is called on load threads.
+[[noreturn]] void Die(const std::string& message) {
+  std::fprintf(stderr, "firn bench: %s\n", message.c_str());
+  std::_Exit(1);
+}
+
+template <typename Value>
+void Check(const Result<Value>& result) {
+  if (!result) {
+    Die(result.error().Describe());
+  }
+}
+
+// Checks a RocksDB or LevelDB status.
+void Check(const auto& status) {
+  if (!status.ok()) {
+    Die(status.ToString());
+  }
+}
+
+std::string_view View(const auto& slice) { return {slice.data(), slice.size()}; }
+
+inline std::uint64_t Digest(std::string_view bytes) {
+  std::uint64_t sum = 0;
+  std::size_t i = 0;
+  for (; i + 8 <= bytes.size(); i += 8) {
+    std::uint64_t word;
+    std::memcpy(&word, bytes.data() + i, 8);
+    sum += word;
+  }
+  for (; i < bytes.size(); ++i) {
+    sum += static_cast<unsigned char>(bytes[i]);
+  }
+  return sum;
+}
+
+// Adapts any engine's iterator. Reading many entries costs a single virtual call.
+template <typename Pointer>
+class CursorOver final : public Cursor {
+ public:
+  explicit CursorOver(auto&&... arguments) : it_(std::forward<decltype(arguments)>(arguments)...) {}
+  void SeekToFirst() override { it_->SeekToFirst(); }
+  void SeekToLast() override { it_->SeekToLast(); }
+  void Seek(std::string_view key) override { it_->Seek({key.data(), key.size()}); }
+  std::string_view Key() override { return Valid() ? View(it_->key()) : ""; }
+  std::uint64_t ReadForward(std::uint64_t entries, std::uint64_t& digest) override {
+    return Read(entries, digest, [this] { it_->Next(); });
+  }
+  std::uint64_t ReadBack(std::uint64_t entries, std::uint64_t& digest) override {
+    return Read(entries, digest, [this] { it_->Prev(); });
+  }
+
+ private:
+  bool Valid() {
+    bool valid = false;
+    if constexpr (requires(Pointer it) { it->valid(); }) {
+      valid = it_->valid();
+    } else {
+      valid = it_->Valid();
+    }
+    if (!valid) [[unlikely]] {
+      Check(it_->status());
+    }
+    return valid;
+  }
+  std::uint64_t Read(std::uint64_t entries, std::uint64_t& digest, auto step) {
+    std::uint64_t count = 0;
+    std::uint64_t sum = 0;
+    while (count < entries && Valid()) {
+      sum += Digest(View(it_->key())) + Digest(View(it_->value()));
+      if (++count < entries) {
+        step();
+      }
+    }
+    digest += sum;
+    return count;
+  }
+
+  Pointer it_;  // A unique_ptr, or an optional for iterators that are values.
+};
+
+class FirnEngine final : public Engine {
+ public:
+  explicit FirnEngine(const EngineOptions& options)
+      : db_(Database::Open(options.directory, Convert(options))) {
+    Check(db_);
+  }
+  static std::string Settings(const EngineOptions& options) {
+    return "memory_budget_bytes=" + std::to_string(Convert(options).memory_budget_bytes) +
+           " (cache and three memtables), memtable_bytes=" +
+           std::to_string(options.memtable_bytes) +
+           ", bloom_bits_per_key=" + std::to_string(options.bloom_bits_per_key) +
+           ", sync_interval=0, compression=" + (options.compress ? "lz4" : "none");
+  }
+  void Put(std::string_view key, std::string_view value, bool sync) override {
+    const WriteOptions options{.durability = sync ? Durability::kDisk : Durability::kProcess,
+                               .applied_index = {}};
+    Check(db_->Put(key, value, options));
+  }
+  void Delete(std::string_view key) override { Check(db_->Delete(key)); }
+  bool Get(std::string_view key, std::uint64_t& digest) override {
+    const auto found = db_->GetPinned(key);
+    Check(found);
+    if (*found) {
+      digest += Digest((*found)->view());
+    }
+    return found->has_value();
+  }
+  std::size_t MultiGet(std::span<const std::string_view> keys, std::uint64_t& digest) override {
+    const auto values = db_->MultiGet(keys);
+    Check(values);
+    std::size_t found = 0;
+    for (const auto& value : *values) {
+      if (value) {
+        digest += Digest(*value);
+        ++found;
+      }
+    }
+    return found;
+  }
+  std::unique_ptr<Cursor> NewCursor() override {
+    return std::make_unique<CursorOver<std::optional<Iterator>>>(db_->NewIterator());
+  }
+  bool IsBusy() override { return db_->GetStatistics().compactions_pending > 0; }
+  bool CompactAll() override {
+    Check(db_->CompactRange());
+    return true;
+  }
+
+ private:
+  static Options Convert(const EngineOptions& options) {
+    Options firn;
+    firn.memory_budget_bytes = options.cache_bytes + 3 * options.memtable_bytes;
+    firn.memtable_bytes = options.memtable_bytes;
+    firn.bloom_bits_per_key = options.bloom_bits_per_key;
+    // Match the other engines, which leave unsynced writes to the operating system.
+    firn.sync_interval = std::chrono::milliseconds(0);
+    firn.compression = options.compress ? Compression::kLz4 : Compression::kNone;
+    return firn;
+  }
+
+  Result<Database> db_;
+};
+
+// The API that RocksDB inherited from LevelDB.
+template <typename Db, typename DbReadOptions, typename DbWriteOptions>
+class LevelDbApi : public Engine {
+ public:
+  void Put(std::string_view key, std::string_view value, bool sync) override {
+    DbWriteOptions options;
+    options.sync = sync;
+    Check(db_->Put(options, {key.data(), key.size()}, {value.data(), value.size()}));
+  }
+  void Delete(std::string_view key) override { Check(db_->Delete({}, {key.data(), key.size()})); }
+  std::unique_ptr<Cursor> NewCursor() override {
+    using DbIterator = std::remove_pointer_t<decltype(db_->NewIterator(read_))>;
+    return std::make_unique<CursorOver<std::unique_ptr<DbIterator>>>(db_->NewIterator(read_));
+  }
+
+ protected:
+  void Open(auto& native, const EngineOptions& options) {
+    native.create_if_missing = true;
+    native.write_buffer_size = options.memtable_bytes;
+    if constexpr (requires(std::unique_ptr<Db> db) { Db::Open(native, "", &db); }) {
+      Check(Db::Open(native, options.directory, &db_));  // Recent versions of RocksDB.
+    } else {
+      Db* db = nullptr;
+      Check(Db::Open(native, options.directory, &db));
+      db_.reset(db);
+    }
+  }
+  static bool Consume(const auto& status, const auto& value, std::uint64_t& digest) {
+    if (status.IsNotFound()) {
+      return false;
+    }
+    Check(status);
+    digest += Digest(View(value));
+    return true;
+  }
+  static std::string CommonSettings(const EngineOptions& options) {
+    return "block_cache=LRUCache(" + std::to_string(options.cache_bytes) +
+           "), write_buffer_size=" + std::to_string(options.memtable_bytes) +
+           ", filter_policy=bloom(" + std::to_string(options.bloom_bits_per_key) + "), ";
+  }
+
+  const DbReadOptions read_{};
+  std::unique_ptr<Db> db_;
+};
+
+#ifdef FIRN_BENCH_ROCKSDB
+class RocksEngine final
+    : public LevelDbApi<rocksdb::DB, rocksdb::ReadOptions, rocksdb::WriteOptions> {
+ public:
+  explicit RocksEngine(const EngineOptions& options) {
+    rocksdb::BlockBasedTableOptions table;
+    table.block_cache = rocksdb::NewLRUCache(options.cache_bytes);
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(options.bloom_bits_per_key));
+    table.format_version = 5;
+    rocksdb::Options rocks;
+    rocks.max_background_jobs = 2;
+    rocks.compression = options.compress ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
+    rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+    Open(rocks, options);
+  }
+  static std::string Settings(const EngineOptions& options) {
+    return CommonSettings(options) + "format_version=5, max_background_jobs=2, compression=" +
+           (options.compress ? "lz4" : "none") + ", reads by PinnableSlice";
+  }
+  bool Get(std::string_view key, std::uint64_t& digest) override {
+    rocksdb::PinnableSlice value;
+    return Consume(db_->Get(read_, db_->DefaultColumnFamily(), key, &value), value, digest);
+  }
+  std::size_t MultiGet(std::span<const std::string_view> keys, std::uint64_t& digest) override {
+    const std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
+    std::vector<rocksdb::PinnableSlice> values(keys.size());
+    std::vector<rocksdb::Status> statuses(keys.size());
+    db_->MultiGet(read_, db_->DefaultColumnFamily(), keys.size(), slices.data(), values.data(),
+                  statuses.data());
+    std::size_t found = 0;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      found += Consume(statuses[i], values[i], digest) ? 1 : 0;
+    }
+    return found;
+  }
+  bool IsBusy() override {
+    auto any = [this](const char* property) {
+      std::uint64_t value = 0;
+      db_->GetIntProperty(property, &value);
+      return value > 0;
+    };
+    return any("rocksdb.num-running-compactions") || any("rocksdb.compaction-pending") ||
+           any("rocksdb.num-running-flushes") || any("rocksdb.mem-table-flush-pending");
+  }
+  bool CompactAll() override {
+    rocksdb::CompactRangeOptions options;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    Check(db_->CompactRange(options, nullptr, nullptr));
+    return true;
+  }
+};
+#endif
+
+#ifdef FIRN_BENCH_LEVELDB
+class LevelEngine final
+    : public LevelDbApi<leveldb::DB, leveldb::ReadOptions, leveldb::WriteOptions> {
+ public:
+  explicit LevelEngine(const EngineOptions& options)
+      : cache_(leveldb::NewLRUCache(options.cache_bytes)),
+        filter_(leveldb::NewBloomFilterPolicy(static_cast<int>(options.bloom_bits_per_key))) {
+    leveldb::Options level;
+    level.block_cache = cache_.get();
+    level.filter_policy = filter_.get();
+    level.max_open_files = 10000;
+    level.compression = options.compress ? leveldb::kSnappyCompression : leveldb::kNoCompression;
+    Open(level, options);
+  }
+  ~LevelEngine() override { db_.reset(); }  // The database uses the cache and the filter.
+  static std::string Settings(const EngineOptions& options) {
+    return CommonSettings(options) +
+           "max_open_files=10000, compression=" + (options.compress ? "snappy" : "none");
+  }
+  bool Get(std::string_view key, std::uint64_t& digest) override {
+    thread_local std::string value;  // LevelDB always copies, so reuse the buffer.
+    return Consume(db_->Get(read_, {key.data(), key.size()}, &value), value, digest);
+  }
+  bool CompactAll() override {
+    db_->CompactRange(nullptr, nullptr);
+    return true;
+  }
+
+ private:
+  std::unique_ptr<leveldb::Cache> cache_;
+  std::unique_ptr<const leveldb::FilterPolicy> filter_;
+};
+#endif
+
+#ifdef FIRN_BENCH_LMDB
+// Returns false for MDB_NOTFOUND.
+bool CheckMdb(int code) {
+  if (code != MDB_SUCCESS && code != MDB_NOTFOUND) {
+    Die(mdb_strerror(code));
+  }
+  return code == MDB_SUCCESS;
+}
+MDB_val ToMdb(std::string_view bytes) { return {bytes.size(), const_cast<char*>(bytes.data())}; }
+std::string_view FromMdb(MDB_val val) { return {static_cast<char*>(val.mv_data), val.mv_size}; }
+
+class LmdbIterator {
+ public:
+  // Takes ownership of `txn`.
+  LmdbIterator(MDB_txn* txn, MDB_dbi tree) : txn_(txn) {
+    CheckMdb(mdb_cursor_open(txn, tree, &cursor_));
+  }
+  LmdbIterator(const LmdbIterator&) = delete;
+  ~LmdbIterator() {
+    mdb_cursor_close(cursor_);
+    mdb_txn_abort(txn_);
+  }
+  void SeekToFirst() { Move(MDB_FIRST); }
+  void SeekToLast() { Move(MDB_LAST); }
+  void Seek(std::string_view key) {
+    key_ = ToMdb(key);
+    Move(MDB_SET_RANGE);
+  }
+  void Next() { Move(MDB_NEXT); }
+  void Prev() { Move(MDB_PREV); }
+  bool valid() const { return valid_; }
+  Result<void> status() const { return {}; }  // Move has already exited on errors.
+  std::string_view key() const { return FromMdb(key_); }
+  std::string_view value() const { return FromMdb(value_); }
+
+ private:
+  void Move(MDB_cursor_op op) { valid_ = CheckMdb(mdb_cursor_get(cursor_, &key_, &value_, op)); }
+
+  MDB_txn* const txn_;
+  MDB_cursor* cursor_ = nullptr;
+  MDB_val key_{};
+  MDB_val value_{};
+  bool valid_ = false;
+};
+
+class LmdbEngine final : public Engine {
+ public:
+  explicit LmdbEngine(const EngineOptions& options) {
+    std::filesystem::create_directories(options.directory);
+    CheckMdb(mdb_env_create(&env_));
+    CheckMdb(mdb_env_set_mapsize(env_, std::size_t{64} << 30));  // Address space, not disk space.
+    CheckMdb(mdb_env_set_maxreaders(env_, 256));
+    CheckMdb(mdb_env_open(env_, options.directory.c_str(), MDB_NOSYNC | MDB_NOTLS | MDB_NORDAHEAD,
+                          0644));
+    Write([&](MDB_txn* txn) { return mdb_dbi_open(txn, nullptr, 0, &tree_); });
+  }
+  LmdbEngine(const LmdbEngine&) = delete;
+  ~LmdbEngine() override { mdb_env_close(env_); }
+  static std::string Settings(const EngineOptions&) {
+    return "MDB_NOSYNC (mdb_env_sync for synced writes), MDB_NOTLS, MDB_NORDAHEAD, one transaction "
+           "per write, OS page cache";
+  }
+  void Put(std::string_view key, std::string_view value, bool sync) override {
+    MDB_val mdb_key = ToMdb(key);
+    MDB_val mdb_value = ToMdb(value);
+    Write([&](MDB_txn* txn) { return mdb_put(txn, tree_, &mdb_key, &mdb_value, 0); });
+    if (sync) {
+      CheckMdb(mdb_env_sync(env_, 1));
+    }
+  }
+  void Delete(std::string_view key) override {
+    MDB_val mdb_key = ToMdb(key);
+    Write([&](MDB_txn* txn) { return mdb_del(txn, tree_, &mdb_key, nullptr); });
+  }
+  bool Get(std::string_view key, std::uint64_t& digest) override {
+    return MultiGet({&key, 1}, digest) == 1;
+  }
+  std::size_t MultiGet(std::span<const std::string_view> keys, std::uint64_t& digest) override {
+    MDB_txn* const txn = Begin(MDB_RDONLY);
+    std::size_t found = 0;
+    for (const std::string_view key : keys) {
+      MDB_val mdb_key = ToMdb(key);
+      if (MDB_val value{}; CheckMdb(mdb_get(txn, tree_, &mdb_key, &value))) {
+        digest += Digest(FromMdb(value));
+        ++found;
+      }
+    }
+    mdb_txn_abort(txn);
+    return found;
+  }
+  std::unique_ptr<Cursor> NewCursor() override {
+    return std::make_unique<CursorOver<std::optional<LmdbIterator>>>(std::in_place,
+                                                                     Begin(MDB_RDONLY), tree_);
+  }
+  bool CompactAll() override { return false; }
+
+ private:
+  MDB_txn* Begin(unsigned flags) {
+    MDB_txn* txn = nullptr;
+    CheckMdb(mdb_txn_begin(env_, nullptr, flags, &txn));
+    return txn;
+  }
+  void Write(auto change) {
+    if (MDB_txn* const txn = Begin(0); CheckMdb(change(txn))) {
+      CheckMdb(mdb_txn_commit(txn));
+    } else {
+      mdb_txn_abort(txn);
+    }
+  }
+
+  MDB_env* env_ = nullptr;
+  MDB_dbi tree_ = 0;
+};
+#endif
+
+template <typename Adapter>
+EngineKind KindOf(const char* name, const std::string& version) {
+  const auto open = [](const EngineOptions& options) -> std::unique_ptr<Engine> {
+    return std::make_unique<Adapter>(options);
+  };
+  return {name, version, open, Adapter::Settings};
+}
+
+std::string Dotted(auto... numbers) { return Join({std::to_string(numbers)...}, "."); }
+
+}  // namespace
+
+const std::vector<EngineKind>& EngineKinds() {
+  static const std::vector<EngineKind> kinds = {
+      KindOf<FirnEngine>("firn", FIRN_VERSION),
+#ifdef FIRN_BENCH_ROCKSDB
+      KindOf<RocksEngine>("rocksdb", Dotted(ROCKSDB_MAJOR, ROCKSDB_MINOR, ROCKSDB_PATCH)),
+#endif
+#ifdef FIRN_BENCH_LEVELDB
+      KindOf<LevelEngine>("leveldb", Dotted(leveldb::kMajorVersion, leveldb::kMinorVersion)),
+#endif
+#ifdef FIRN_BENCH_LMDB
+      KindOf<LmdbEngine>("lmdb", Dotted(MDB_VERSION_MAJOR, MDB_VERSION_MINOR, MDB_VERSION_PATCH)),
+#endif
+  };
+  return kinds;
+}
+
+}  // namespace firn::bench

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The interface to the engines under test. Engines are thread-safe; cursors are not. Errors end the
+// process. Reads add every byte to `digest`, so zero-copy interfaces still have to touch the data.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace firn::bench {
+
+struct EngineOptions {
+  std::string directory;
+  std::size_t memtable_bytes = std::size_t{64} << 20;
+  std::size_t cache_bytes = std::size_t{6} << 30;  // Excluding memtables.
+  unsigned bloom_bits_per_key = 10;
+  bool compress = false;  // LZ4 where the engine has it, else Snappy; LMDB has none.
+};
+
+class Cursor {
+ public:
+  virtual ~Cursor() = default;
+  virtual void SeekToFirst() = 0;
+  virtual void SeekToLast() = 0;
+  virtual void Seek(std::string_view key) = 0;
+  // Empty if the cursor is not valid.
+  virtual std::string_view Key() = 0;
+  // Reads up to `entries` entries, stopping on the last one read. Returns the number read.
+  virtual std::uint64_t ReadForward(std::uint64_t entries, std::uint64_t& digest) = 0;
+  virtual std::uint64_t ReadBack(std::uint64_t entries, std::uint64_t& digest) = 0;
+};
+
+class Engine {
+ public:
+  virtual ~Engine() = default;
+  // The write survives kill -9, and with `sync` also power loss.
+  virtual void Put(std::string_view key, std::string_view value, bool sync) = 0;
+  virtual void Delete(std::string_view key) = 0;
+  // Returns true if the key exists.
+  virtual bool Get(std::string_view key, std::uint64_t& digest) = 0;
+  // Returns the number of keys found. Engines with a native batch read override this.
+  virtual std::size_t MultiGet(std::span<const std::string_view> keys, std::uint64_t& digest) {
+    std::size_t found = 0;
+    for (const std::string_view key : keys) {
+      found += Get(key, digest) ? 1 : 0;
+    }
+    return found;
+  }
+  virtual std::unique_ptr<Cursor> NewCursor() = 0;
+  // Returns true if the engine reports running or pending background work.
+  virtual bool IsBusy() { return false; }
+  // Returns false if the engine has no compaction.
+  virtual bool CompactAll() = 0;
+};
+
+struct EngineKind {
+  std::string name;
+  std::string version;
+  std::unique_ptr<Engine> (*open)(const EngineOptions&);
+  std::string (*settings)(const EngineOptions&);  // Describes the non-default settings.
+};
+
+// Returns the engines in this build, Firn first.
+const std::vector<EngineKind>& EngineKinds();
+
+}  // namespace firn::bench
