@@ -271,11 +271,7 @@ PeerTransportConfig Server::Node::WireAt(const std::string& peer_address) const 
   wire.identity = admitted_.identity;
   wire.listen = peer_address;
   wire.advertise = advertised_.peer;
-  if (config_.peer_tls.is_on()) {
-    wire.tls = PeerTls{.ca_file = config_.peer_tls.authority,
-                       .certificate_file = config_.peer_tls.certificate,
-                       .key_file = config_.peer_tls.key};
-  }
+  wire.tls = config_.peer_tls;
   wire.log = [](const std::string& line, bool is_refusal) {
     Log(is_refusal ? LogLevel::kWarning : LogLevel::kInfo, "peers", {{"what", line}});
   };

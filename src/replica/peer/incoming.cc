@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <bit>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "replica/peer/wire.h"
@@ -31,12 +32,11 @@ std::string RemoteAddress(const tcp::socket& socket) {
 
 }  // namespace
 
-IncomingConnection::IncomingConnection(TransportCore& core, tcp::socket socket, Callbacks callbacks)
-    : core_(core),
-      callbacks_(std::move(callbacks)),
-      stream_(std::move(socket), core.tls_or_null()),
-      timer_(core.io),
-      from_(RemoteAddress(stream_.socket())),
+IncomingConnection::IncomingConnection(TransportCore& core, tcp::socket socket,
+                                       PeerAcceptor& acceptor)
+    : PeerStream(core, std::move(socket)),
+      acceptor_(acceptor),
+      from_(RemoteAddress(socket_)),
       decoder_(core.config.frame_bytes_max) {}
 
 void IncomingConnection::Start() {
@@ -44,10 +44,8 @@ void IncomingConnection::Start() {
     ++all.accepted;
     ++all.incoming_handshakes;
   });
-  stream_.Prepare(core_.config.stall_max);
-  timer_.expires_after(core_.config.handshake_timeout);
-  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
-    if (error || is_reading_) {
+  SetTimer(core_.config.handshake_timeout, [this] {
+    if (is_reading_) {
       return;
     }
     const std::string waited = std::to_string(core_.config.handshake_timeout.count()) + " ms";
@@ -56,52 +54,20 @@ void IncomingConnection::Start() {
     } else {
       Refuse(HandshakeError::kTimeout, "no hello in " + waited);
     }
-  }));
-  stream_.Secure(PeerStream::Side::kAcceptor, UnlessClosed([this](const asio::error_code& error) {
-                   if (error) {
-                     FailHandshake("TLS", error);
-                   } else {
-                     ReadHello();
-                   }
-                 }));
+  });
+  Secure(asio::ssl::stream_base::server, [this] {
+    ReadPreamble([this](const Preamble& preamble) {
+      ReadHandshake(preamble.body_bytes, [this, preamble] { OnHello(preamble.version); });
+    });
+  });
 }
 
-void IncomingConnection::ReadHello() {
-  heard_.resize(kPreambleBytes);
-  stream_.ReadAll(asio::buffer(heard_), UnlessClosed([this](const asio::error_code& error) {
-                    if (error) {
-                      FailHandshake("wait for the hello", error);
-                    } else {
-                      OnPreamble();
-                    }
-                  }));
-}
-
-void IncomingConnection::OnPreamble() {
-  const Result<Preamble> preamble = DecodePreamble(heard_);
-  if (!preamble) {
-    Refuse(HandshakeError::kNotAPeer, preamble.error().context);
-    return;
-  }
-  heard_.resize(preamble->body_bytes);
-  stream_.ReadAll(
-      asio::buffer(heard_),
-      UnlessClosed([this, version = preamble->version](const asio::error_code& error) {
-        if (error) {
-          FailHandshake("read the hello", error);
-        } else if (version != kPeerVersion) {
-          SendAnswer(AnswerNo(core_.config.identity,
-                              {.why = HandshakeError::kVersion,
-                               .text = "it speaks version " + std::to_string(kPeerVersion) +
-                                       ", the dialler " + std::to_string(version)}));
-        } else {
-          OnHello();
-        }
-      }));
-}
-
-void IncomingConnection::OnHello() {
-  Result<Hello> hello = DecodeHello(heard_);
+void IncomingConnection::OnHello(std::uint32_t version) {
+  Result<Hello> hello =
+      version == kPeerVersion
+          ? DecodeHello(input_)
+          : Error{ErrorCode::kUnsupported, "it speaks version " + std::to_string(kPeerVersion) +
+                                               ", the dialler " + std::to_string(version)};
   if (hello) {
     hello_ = *std::move(hello);
     SendAnswer(AnswerTo(hello_));
@@ -118,77 +84,63 @@ Answer IncomingConnection::AnswerTo(const Hello& hello) {
   const auto known = core_.members.find(hello.from);
   Answer answer =
       CheckHello(hello, self, known == core_.members.end() ? "" : known->second.directory);
-  if (!answer.refused && !stream_.CertificateNames(hello.from, hello.address)) {
+  if (!answer.refused && !CertificateNames(hello.from, hello.address)) {
     answer.refused = Refused{HandshakeError::kCertificate,
                              "the dialler's certificate does not name node " +
                                  std::to_string(hello.from.value) + " at " + hello.address};
   }
   if (!answer.refused) {
-    answer.refused = callbacks_.admit(*this);
+    answer.refused = acceptor_.Admit(*this);
   } else if (answer.refused->why == HandshakeError::kOtherCluster && hello.to_member &&
-             core_.events.claimed && stream_.CertificateNames(hello.from, hello.address)) {
-    core_.events.claimed("node " + std::to_string(hello.from.value) + " at " + hello.address +
-                         ", of cluster " + FormatId(hello.cluster));
+             core_.events.claimed && CertificateNames(hello.from, hello.address)) {
+    core_.events.claimed(NodeLabel(hello.from) + " at " + hello.address + ", of cluster " +
+                         FormatId(hello.cluster));
   }
   is_open_ = !answer.refused;
   return answer;
 }
 
 void IncomingConnection::SendAnswer(const Answer& answer) {
-  spoken_ = Encode(answer);
   if (is_open_) {
     core_.tally.Update([](PeerTransportStatistics& all) {
       --all.incoming_handshakes;
       ++all.incoming_open;
     });
   }
-  stream_.WriteAll(asio::buffer(spoken_),
-                   UnlessClosed([this, refused = answer.refused](const asio::error_code& error) {
-                     if (refused) {
-                       Refuse(refused->why, refused->text);
-                     } else if (error) {
-                       Lose(LossCause::kClosed, stream_.Describe(error));
-                     } else {
-                       Open();
-                     }
-                   }));
-}
-
-void IncomingConnection::Open() {
-  is_reading_ = true;
-  heard_ = {};
-  spoken_ = {};
-  buffer_.resize(kReadBytes);
-  WatchForSilence();
-  Read();
+  WriteHandshake(Encode(answer), [this, answer](const asio::error_code& error, std::size_t) {
+    if (answer.refused) {
+      return Refuse(answer.refused->why, answer.refused->text);
+    }
+    if (error) {
+      return Lose(LossCause::kClosed, Describe(error));
+    }
+    is_reading_ = true;
+    input_.resize(kReadBytes);
+    WatchForSilence();
+    Read();
+  });
 }
 
 void IncomingConnection::WatchForSilence() {
-  timer_.expires_after(core_.config.silence_max);
-  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
-    if (error) {
-      return;
-    }
+  SetTimer(core_.config.silence_max, [this] {
     if (!std::exchange(has_heard_, false)) {
       Lose(LossCause::kSilent,
            "silent for " + std::to_string(core_.config.silence_max.count()) + " ms");
     } else {
       WatchForSilence();
     }
-  }));
+  });
 }
 
 void IncomingConnection::Read() {
-  stream_.ReadSome(asio::buffer(buffer_),
-                   UnlessClosed([this](const asio::error_code& error, std::size_t bytes) {
-                     if (error) {
-                       const bool is_cut = !decoder_.is_between_frames();
-                       Lose(LossCause::kClosed,
-                            stream_.Describe(error) + (is_cut ? ", in the midst of a frame" : ""));
-                     } else {
-                       OnRead({buffer_.data(), bytes});
-                     }
-                   }));
+  ReadSome([this](const asio::error_code& error, std::size_t bytes) {
+    if (error) {
+      const bool is_cut = !decoder_.is_between_frames();
+      Lose(LossCause::kClosed, Describe(error) + (is_cut ? ", in the midst of a frame" : ""));
+    } else {
+      OnRead({input_.data(), bytes});
+    }
+  });
 }
 
 // Event handlers never call back into the transport, so they cannot close this connection.
@@ -210,17 +162,12 @@ void IncomingConnection::OnRead(std::string_view bytes) {
   }
 }
 
-void IncomingConnection::FailHandshake(const std::string& doing, const asio::error_code& error) {
-  Refuse(PeerStream::IsTlsError(error) ? HandshakeError::kTls : HandshakeError::kUnreachable,
-         doing + ": " + stream_.Describe(error));
-}
-
 void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
   core_.tally.Update([&](PeerTransportStatistics& all) {
     ++all.Incoming(why);
     --all.incoming_handshakes;
   });
-  callbacks_.refused(why, from_ + " refused: " + text);
+  acceptor_.Report(why, from_ + " refused: " + text);
   End();
 }
 
@@ -235,20 +182,18 @@ void IncomingConnection::Lose(LossCause cause, const std::string& text) {
 }
 
 void IncomingConnection::End() {
-  has_ended_ = true;
-  timer_.cancel();
-  stream_.Close();
-  callbacks_.ended(*this);
+  Shutdown();
+  acceptor_.Remove(*this);
 }
 
 // --- Peer acceptor.
 
-using asio::ip::tcp;
-
 PeerAcceptor::PeerAcceptor(TransportCore& core, std::function<void(NodeId)> on_change)
     : core_(core), on_change_(std::move(on_change)), acceptor_(core.io), timer_(core.io) {}
 
-Result<std::vector<tcp::endpoint>> PeerAcceptor::FindEndpoints() const {
+// Binds to the first available address. A name may also resolve to others, such as ::1 without
+// IPv6.
+Result<void> PeerAcceptor::Listen() {
   FIRN_TRY_ASSIGN(const NetworkAddress address, ParseNetworkAddress(core_.config.listen));
   asio::error_code error;
   tcp::resolver resolver(core_.io.get_executor());
@@ -258,16 +203,8 @@ Result<std::vector<tcp::endpoint>> PeerAcceptor::FindEndpoints() const {
     return Error{ErrorCode::kInvalidArgument,
                  "address " + core_.config.listen + " for peers: " + error.message()};
   }
-  return std::vector<tcp::endpoint>(found.begin(), found.end());
-}
-
-// Binds to the first available address. A name may also resolve to others, such as ::1 without
-// IPv6.
-Result<void> PeerAcceptor::Listen() {
-  FIRN_TRY_ASSIGN(const std::vector<tcp::endpoint> endpoints, FindEndpoints());
-  asio::error_code error;
-  for (const tcp::endpoint& endpoint : endpoints) {
-    error = ListenOn(endpoint);
+  for (const auto& entry : found) {
+    error = ListenOn(entry.endpoint());
     if (error != asio::error::address_family_not_supported &&
         error != std::errc::address_not_available) {
       break;
@@ -330,12 +267,7 @@ void PeerAcceptor::Welcome(tcp::socket socket) {
     oldest->Refuse(HandshakeError::kTooMany,
                    "too many connections that have not said who they are");
   }
-  handshakes_.push_back(std::make_shared<IncomingConnection>(
-      core_, std::move(socket),
-      IncomingConnection::Callbacks{
-          .admit = [this](IncomingConnection& connection) { return Admit(connection); },
-          .ended = [this](IncomingConnection& connection) { Remove(connection); },
-          .refused = [this](HandshakeError why, const std::string& text) { Report(why, text); }}));
+  handshakes_.push_back(std::make_shared<IncomingConnection>(core_, std::move(socket), *this));
   handshakes_.back()->Start();
 }
 
@@ -352,7 +284,7 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
     return Refused{HandshakeError::kTooMany, "all " + std::to_string(core_.config.connections_max) +
                                                  " connections for peers are taken"};
   }
-  open_[peer] = connection.shared_from_this();
+  open_[peer] = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
   const std::string& address = connection.hello().address;
   core_.reach.Update(peer, [&](PeerReach& reach) {
     reach.is_heard = true;
@@ -373,8 +305,8 @@ std::optional<Refused> PeerAcceptor::CheckTwin(const Hello& hello, const Hello& 
     return std::nullopt;
   }
   return Refused{HandshakeError::kSenderDirectory,
-                 "node " + std::to_string(hello.from.value) + " is at " + older.address +
-                     ", and somebody at " + hello.address +
+                 NodeLabel(hello.from) + " is at " + older.address + ", and somebody at " +
+                     hello.address +
                      " passes for it: two nodes have a copy of the same directory; stop one"};
 }
 

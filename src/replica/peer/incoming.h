@@ -11,7 +11,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "firn/result.h"
 #include "replica/peer/outgoing.h"
@@ -26,64 +25,35 @@ namespace firn {
 // Performs the TLS handshake, answers the dialler's hello, then reads frames. Until the hello is
 // accepted, it buffers at most 1 KiB and enforces a deadline. Runs on the transport's thread.
 
-class IncomingConnection : public std::enable_shared_from_this<IncomingConnection> {
- public:
-  struct Callbacks {
-    // Admits or refuses the peer. An admitted connection counts as open.
-    std::function<std::optional<Refused>(IncomingConnection&)> admit;
-    std::function<void(IncomingConnection&)> ended;  // Once, whether it was open or not.
-    std::function<void(HandshakeError, const std::string& text)> refused;  // Before `ended`.
-  };
+class PeerAcceptor;
 
-  IncomingConnection(TransportCore& core, asio::ip::tcp::socket socket, Callbacks callbacks);
+class IncomingConnection final : public PeerStream {
+ public:
+  IncomingConnection(TransportCore& core, asio::ip::tcp::socket socket, PeerAcceptor& acceptor);
 
   void Start();
   // Closes an open connection.
   void Lose(LossCause cause, const std::string& text);
-  // Closes a connection during the handshake.
-  void Refuse(HandshakeError why, const std::string& text);
+  void Refuse(HandshakeError why, const std::string& text) override;
 
-  bool is_open() const { return is_open_; }
   const Hello& hello() const { return hello_; }  // Valid once open.
 
  private:
-  template <typename Handler>
-  auto UnlessClosed(Handler handler) {
-    return [self = shared_from_this(), handler = std::move(handler)](auto&&... arguments) {
-      if (!self->has_ended_) {
-        handler(std::forward<decltype(arguments)>(arguments)...);
-      }
-    };
-  }
-
-  void ReadHello();
-  void OnPreamble();
-  void OnHello();
+  void OnHello(std::uint32_t version);
   Answer AnswerTo(const Hello& hello);
   void SendAnswer(const Answer& answer);
-  void Open();
   void Read();
   void OnRead(std::string_view bytes);
   void WatchForSilence();
-
-  void FailHandshake(const std::string& doing, const asio::error_code& error);
   void End();
 
-  TransportCore& core_;
-  Callbacks callbacks_;
-  PeerStream stream_;
-  asio::steady_timer timer_;  // The handshake timeout, then the idle timeout.
-  std::string from_;          // The other side's address, for the log.
-  bool is_open_ = false;      // Admitted; the answer may still be in flight.
-  bool is_reading_ = false;   // Reading frames.
-  bool has_ended_ = false;
-  bool has_heard_ = false;  // Data arrived since the timer was last set.
-
-  std::string heard_;
-  std::string spoken_;  // Write buffer for the answer.
+  PeerAcceptor& acceptor_;
+  std::string from_;         // The other side's address, for the log.
+  bool is_open_ = false;     // Admitted; the answer may still be in flight.
+  bool is_reading_ = false;  // Reading frames.
+  bool has_heard_ = false;   // Data arrived since the timer was last set.
   Hello hello_;
   FrameDecoder decoder_;
-  std::vector<char> buffer_;
 };
 
 // --- Peer acceptor.
@@ -111,12 +81,13 @@ class PeerAcceptor {
   void Close();
 
  private:
+  friend class IncomingConnection;
   using Connection = std::shared_ptr<IncomingConnection>;
 
-  Result<std::vector<asio::ip::tcp::endpoint>> FindEndpoints() const;
   asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
   void Welcome(asio::ip::tcp::socket socket);
   void PauseAccepting();
+  // Admits or refuses the peer. An admitted connection counts as open.
   std::optional<Refused> Admit(IncomingConnection& connection);
   std::optional<Refused> CheckTwin(const Hello& hello, const Hello& older) const;
   bool MakeRoomFor(NodeId peer);

@@ -27,9 +27,8 @@ constexpr std::size_t kBuffersMax = 64;  // Asio's limit per write.
 
 }  // namespace
 
-OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer,
-                                       Callbacks callbacks)
-    : core_(core),
+OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& peer, PeerLink& link)
+    : PeerStream(core, tcp::socket(core.io)),
       peer_(peer.id),
       address_(peer.address),
       hello_{.cluster = core.config.identity.cluster,
@@ -39,20 +38,17 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
              .to = peer.id,
              .to_directory = peer.directory,
              .to_member = peer.is_member},
-      callbacks_(std::move(callbacks)),
-      stream_(tcp::socket(core.io), core.tls_or_null()),
-      resolver_(core.io),
-      timer_(core.io) {}
+      link_(&link),
+      resolver_(core.io) {}
 
 void OutgoingConnection::Dial() {
   core_.tally.Update([](PeerTransportStatistics& all) { ++all.dials; });
-  timer_.expires_after(core_.config.handshake_timeout);
-  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
-    if (!error && !is_open_) {
+  SetTimer(core_.config.handshake_timeout, [this] {
+    if (!is_open_) {
       Refuse(HandshakeError::kTimeout,
              "no answer in " + std::to_string(core_.config.handshake_timeout.count()) + " ms");
     }
-  }));
+  });
   const Result<NetworkAddress> address = ParseNetworkAddress(address_);
   if (!address) {
     Refuse(HandshakeError::kUnreachable, address.error().context);
@@ -66,85 +62,39 @@ void OutgoingConnection::Dial() {
     return;
   }
   resolver_.async_resolve(address->host, std::to_string(address->port),
-                          UnlessClosed([this](const asio::error_code& error,
-                                              const tcp::resolver::results_type& endpoints) {
-                            if (error) {
-                              FailHandshake("look up", error);
-                            } else {
-                              Connect(endpoints);
-                            }
-                          }));
+                          HandshakeStep("resolve", [this](const auto& found) { Connect(found); }));
 }
 
 void OutgoingConnection::Connect(const tcp::resolver::results_type& endpoints) {
-  asio::async_connect(stream_.socket(), endpoints,
-                      UnlessClosed([this](const asio::error_code& error, const tcp::endpoint&) {
-                        if (error) {
-                          FailHandshake("connect", error);
-                          return;
-                        }
-                        stream_.Prepare(core_.config.stall_max);
-                        stream_.Secure(PeerStream::Side::kDialler,
-                                       UnlessClosed([this](const asio::error_code& failed) {
-                                         if (failed) {
-                                           FailHandshake("TLS", failed);
-                                         } else {
-                                           SayHello();
-                                         }
-                                       }));
-                      }));
+  const auto connected = [this](const tcp::endpoint&) {
+    Secure(asio::ssl::stream_base::client, [this] { SayHello(); });
+  };
+  asio::async_connect(socket_, endpoints, HandshakeStep("connect", connected));
 }
 
 void OutgoingConnection::SayHello() {
-  if (!stream_.CertificateNames(peer_, address_)) {
+  if (!CertificateNames(peer_, address_)) {
     Refuse(HandshakeError::kCertificate,
            "its certificate does not name node " + std::to_string(peer_.value) + " at " + address_);
     return;
   }
-  spoken_ = Encode(hello_);
-  stream_.WriteAll(asio::buffer(spoken_), UnlessClosed([this](const asio::error_code& error) {
-                     if (error) {
-                       FailHandshake("say hello", error);
-                     } else {
-                       ReadAnswer();
-                     }
-                   }));
+  const auto sent = [this](std::size_t) {
+    ReadPreamble([this](const Preamble& preamble) { OnPreamble(preamble); });
+  };
+  WriteHandshake(Encode(hello_), HandshakeStep("send hello", sent));
 }
 
-void OutgoingConnection::ReadAnswer() {
-  heard_.resize(kPreambleBytes);
-  stream_.ReadAll(asio::buffer(heard_), UnlessClosed([this](const asio::error_code& error) {
-                    if (error) {
-                      FailHandshake("wait for the answer", error);
-                    } else {
-                      OnPreamble();
-                    }
-                  }));
-}
-
-void OutgoingConnection::OnPreamble() {
-  const Result<Preamble> preamble = DecodePreamble(heard_);
-  if (!preamble) {
-    Refuse(HandshakeError::kNotAPeer, preamble.error().context);
-    return;
-  }
-  if (preamble->version != kPeerVersion) {
-    Refuse(HandshakeError::kVersion, "it speaks version " + std::to_string(preamble->version) +
+void OutgoingConnection::OnPreamble(const Preamble& preamble) {
+  if (preamble.version != kPeerVersion) {
+    Refuse(HandshakeError::kVersion, "it speaks version " + std::to_string(preamble.version) +
                                          ", this node " + std::to_string(kPeerVersion));
     return;
   }
-  heard_.resize(preamble->body_bytes);
-  stream_.ReadAll(asio::buffer(heard_), UnlessClosed([this](const asio::error_code& error) {
-                    if (error) {
-                      FailHandshake("read the answer", error);
-                    } else {
-                      OnAnswer();
-                    }
-                  }));
+  ReadHandshake(preamble.body_bytes, [this] { OnAnswer(); });
 }
 
 void OutgoingConnection::OnAnswer() {
-  const Result<Answer> answer = DecodeAnswer(heard_);
+  const Result<Answer> answer = DecodeAnswer(input_);
   if (!answer) {
     Refuse(HandshakeError::kNotAPeer, answer.error().context);
   } else if (const std::optional<Refused> refused = Check(*answer, hello_)) {
@@ -156,29 +106,27 @@ void OutgoingConnection::OnAnswer() {
 
 void OutgoingConnection::Open() {
   is_open_ = true;
-  timer_.cancel();
   core_.tally.Update([](PeerTransportStatistics& all) { ++all.outgoing_open; });
   WatchForEnd();
-  BeatLater();
-  callbacks_.opened();
+  SetTimer(core_.config.heartbeat, [this] { Beat(); });
+  link_->OnOpened();
   Pump();
 }
 
 void OutgoingConnection::WatchForEnd() {
-  heard_.resize(1);
-  stream_.ReadSome(asio::buffer(heard_),
-                   UnlessClosed([this](const asio::error_code& error, std::size_t) {
-                     if (error) {
-                       // Let a failed write report first: only one gets the cause.
-                       asio::post(core_.io, UnlessClosed([this, error] { LoseBy(error); }));
-                     } else {
-                       Lose(LossCause::kMalformed, "it spoke out of turn");
-                     }
-                   }));
+  input_.resize(1);
+  ReadSome([this](const asio::error_code& error, std::size_t) {
+    if (error) {
+      // Let a failed write report first: only one gets the cause.
+      asio::post(core_.io, UnlessClosed([this, error] { LoseBy(error); }));
+    } else {
+      Lose(LossCause::kMalformed, "it spoke out of turn");
+    }
+  });
 }
 
 void OutgoingConnection::Pump() {
-  if (!is_open_ || has_ended_ || is_writing_) {
+  if (!is_open_ || is_writing_) {
     return;
   }
   core_.queues.Take(peer_, kTakeBytes, frames_);
@@ -197,14 +145,13 @@ void OutgoingConnection::Write() {
     }
     buffers_.push_back(asio::buffer(frame) + std::exchange(skipped, 0));
   }
-  stream_.WriteSome(buffers_,
-                    UnlessClosed([this](const asio::error_code& error, std::size_t bytes) {
-                      if (error) {
-                        LoseBy(error);
-                      } else {
-                        OnWritten(bytes);
-                      }
-                    }));
+  WriteSome(buffers_, [this](const asio::error_code& error, std::size_t bytes) {
+    if (error) {
+      LoseBy(error);
+    } else {
+      OnWritten(bytes);
+    }
+  });
 }
 
 void OutgoingConnection::OnWritten(std::size_t bytes) {
@@ -228,15 +175,6 @@ void OutgoingConnection::OnWritten(std::size_t bytes) {
   Pump();
 }
 
-void OutgoingConnection::BeatLater() {
-  timer_.expires_after(core_.config.heartbeat);
-  timer_.async_wait(UnlessClosed([this](const asio::error_code& error) {
-    if (!error) {
-      Beat();
-    }
-  }));
-}
-
 void OutgoingConnection::Beat() {
   if (std::exchange(has_moved_, false)) {
     stalled_ = {};
@@ -250,12 +188,7 @@ void OutgoingConnection::Beat() {
     frames_.push_back(EncodeHeartbeat());
     Write();
   }
-  BeatLater();
-}
-
-void OutgoingConnection::FailHandshake(const std::string& doing, const asio::error_code& error) {
-  Refuse(PeerStream::IsTlsError(error) ? HandshakeError::kTls : HandshakeError::kUnreachable,
-         doing + ": " + stream_.Describe(error));
+  SetTimer(core_.config.heartbeat, [this] { Beat(); });
 }
 
 void OutgoingConnection::Refuse(HandshakeError why, const std::string& text) {
@@ -273,7 +206,7 @@ void OutgoingConnection::LoseBy(const asio::error_code& error) {
   if (error == asio::error::timed_out) {
     LoseStalled();
   } else {
-    Lose(LossCause::kClosed, stream_.Describe(error));
+    Lose(LossCause::kClosed, Describe(error));
   }
 }
 
@@ -283,8 +216,8 @@ void OutgoingConnection::LoseStalled() {
 }
 
 void OutgoingConnection::Close() {
-  callbacks_.ended = nullptr;
-  if (has_ended_) {
+  link_ = nullptr;
+  if (is_closed_) {
     return;
   }
   if (is_open_) {
@@ -295,15 +228,13 @@ void OutgoingConnection::Close() {
 }
 
 void OutgoingConnection::End(const std::string& reason, bool is_refusal) {
-  has_ended_ = true;
   if (std::exchange(is_open_, false)) {
     core_.tally.Update([](PeerTransportStatistics& all) { --all.outgoing_open; });
   }
-  timer_.cancel();
   resolver_.cancel();
-  stream_.Close();
-  if (const auto ended = std::exchange(callbacks_.ended, nullptr)) {
-    ended(reason, is_refusal);
+  Shutdown();
+  if (link_ != nullptr) {
+    link_->OnEnded(reason, is_refusal);
   }
 }
 
@@ -340,17 +271,7 @@ void PeerLink::Dial() {
   dialled_ = NextAddress();
   PeerToDial at = peer_;
   at.address = dialled_;
-  const auto call = [weak = weak_from_this()](auto method) {
-    return [weak, method](const auto&... arguments) {
-      if (const std::shared_ptr<PeerLink> link = weak.lock()) {
-        (link.get()->*method)(arguments...);
-      }
-    };
-  };
-  connection_ = std::make_shared<OutgoingConnection>(
-      core_, at,
-      OutgoingConnection::Callbacks{.opened = call(&PeerLink::OnOpened),
-                                    .ended = call(&PeerLink::OnEnded)});
+  connection_ = std::make_shared<OutgoingConnection>(core_, at, *this);
   connection_->Dial();
 }
 

@@ -8,7 +8,6 @@
 
 #include <chrono>
 #include <deque>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -33,15 +32,12 @@ struct PeerToDial {
   friend bool operator==(const PeerToDial&, const PeerToDial&) = default;
 };
 
-class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnection> {
- public:
-  struct Callbacks {
-    std::function<void()> opened;
-    // At most once, and never after Close.
-    std::function<void(const std::string& reason, bool is_refusal)> ended;
-  };
+class PeerLink;
 
-  OutgoingConnection(TransportCore& core, const PeerToDial& peer, Callbacks callbacks);
+class OutgoingConnection final : public PeerStream {
+ public:
+  // `link` must call Close before it is destroyed.
+  OutgoingConnection(TransportCore& core, const PeerToDial& peer, PeerLink& link);
 
   void Dial();
   // Starts sending the peer's queued frames, if the connection is open and idle.
@@ -49,49 +45,29 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
   void Close();
 
  private:
-  // Wraps a handler so that it does nothing once the connection has ended.
-  template <typename Handler>
-  auto UnlessClosed(Handler handler) {
-    return [self = shared_from_this(), handler = std::move(handler)](auto&&... arguments) {
-      if (!self->has_ended_) {
-        handler(std::forward<decltype(arguments)>(arguments)...);
-      }
-    };
-  }
-
   void Connect(const asio::ip::tcp::resolver::results_type& endpoints);
   void SayHello();
-  void ReadAnswer();
-  void OnPreamble();
+  void OnPreamble(const Preamble& preamble);
   void OnAnswer();
   void Open();
   void WatchForEnd();
   void Write();
   void OnWritten(std::size_t bytes);
-  void BeatLater();
   void Beat();
 
-  void Refuse(HandshakeError why, const std::string& text);
-  void FailHandshake(const std::string& doing, const asio::error_code& error);
+  void Refuse(HandshakeError why, const std::string& text) override;
   void Lose(LossCause cause, const std::string& text);
   void LoseBy(const asio::error_code& error);
   void LoseStalled();
   void End(const std::string& reason, bool is_refusal = false);
 
-  TransportCore& core_;
   const NodeId peer_;
   const std::string address_;
   const Hello hello_;
-  Callbacks callbacks_;
-
-  PeerStream stream_;
+  PeerLink* link_;  // Null after Close.
   asio::ip::tcp::resolver resolver_;
-  asio::steady_timer timer_;  // The handshake timeout, then the heartbeat.
   bool is_open_ = false;
-  bool has_ended_ = false;
 
-  std::string spoken_;  // Write buffer for the hello.
-  std::string heard_;   // Read buffer for the handshake.
   std::deque<std::string> frames_;
   std::size_t sent_ = 0;  // Bytes of the first frame already written.
   std::vector<asio::const_buffer> buffers_;
@@ -120,6 +96,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void Close();
 
  private:
+  friend class OutgoingConnection;
+
   std::string NextAddress() const;
   void OnOpened();
   void OnEnded(const std::string& reason, bool is_refusal);

@@ -124,9 +124,8 @@ class PeerReplicaTest : public testing::TestWithParam<bool> {
       const std::string stem = directory_ / ("node-" + std::to_string(node.identity.node.value));
       const PemPair pair = IssueNodeCertificate(*authority_, node.identity.node, {}).value();
       static_cast<void>(WritePem(stem, pair));  // Already exists after a restart.
-      config.tls = PeerTls{.ca_file = directory_ / "ca.pem",
-                           .certificate_file = stem + ".pem",
-                           .key_file = stem + ".key"};
+      config.tls = server::TlsFiles{
+          .certificate = stem + ".pem", .key = stem + ".key", .authority = directory_ / "ca.pem"};
     }
     return PeerTransport::Listen(std::move(config)).value();
   }

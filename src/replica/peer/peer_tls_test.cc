@@ -22,16 +22,17 @@ class PeerTlsTest : public testing::Test {
   }
 
   // Writes `pair` to files. Peers are verified against `ca`.
-  PeerTls Files(const std::string& stem, const PemPair& pair, const std::string& ca = "ca") {
+  server::TlsFiles Files(const std::string& stem, const PemPair& pair,
+                         const std::string& ca = "ca") {
     WritePem(directory_ / stem, pair).value();
-    return {.ca_file = directory_ / (ca + ".pem"),
-            .certificate_file = directory_ / (stem + ".pem"),
-            .key_file = directory_ / (stem + ".key")};
+    return {.certificate = directory_ / (stem + ".pem"),
+            .key = directory_ / (stem + ".key"),
+            .authority = directory_ / (ca + ".pem")};
   }
   PemPair Pair(std::uint64_t node, Validity validity = {}) {
     return IssueNodeCertificate(authority_, {node}, {}, validity).value();
   }
-  static PeerTransportConfig Config(std::uint64_t node, PeerTls tls) {
+  static PeerTransportConfig Config(std::uint64_t node, server::TlsFiles tls) {
     PeerTransportConfig config = TestNode::Config(node);
     config.tls = std::move(tls);
     return config;
@@ -45,13 +46,13 @@ class PeerTlsTest : public testing::Test {
 class RawTls {
  public:
   // Sends no certificate if `tls` names none.
-  RawTls(const std::string& address, const PeerTls& tls)
+  RawTls(const std::string& address, const server::TlsFiles& tls)
       : socket_(RawSocket::Connect(address)),
         context_(SSL_CTX_new(TLS_client_method()), &SSL_CTX_free),
         ssl_(nullptr, &SSL_free) {
-    if (!tls.certificate_file.empty()) {
-      SSL_CTX_use_certificate_chain_file(context_.get(), tls.certificate_file.c_str());
-      SSL_CTX_use_PrivateKey_file(context_.get(), tls.key_file.c_str(), SSL_FILETYPE_PEM);
+    if (!tls.certificate.empty()) {
+      SSL_CTX_use_certificate_chain_file(context_.get(), tls.certificate.c_str());
+      SSL_CTX_use_PrivateKey_file(context_.get(), tls.key.c_str(), SSL_FILETYPE_PEM);
     }
     ssl_.reset(SSL_new(context_.get()));
     SSL_set_fd(ssl_.get(), socket_.descriptor());
@@ -110,19 +111,19 @@ TEST_F(PeerTlsTest, AcceptsCertificatesWithoutANodeId) {
 }
 
 TEST_F(PeerTlsTest, ReloadsCertificatesForNewConnections) {
-  const PeerTls files = Files("node-1", Pair(1, {.hours = std::chrono::hours(0)}));
+  const server::TlsFiles files = Files("node-1", Pair(1, {.hours = std::chrono::hours(0)}));
   TestNode one(Config(1, files));
   TestNode two(Config(2, Files("node-2", Pair(2))));
   Introduce({&one, &two});
   two.AwaitLog("certificate has expired");
   const PemPair renewed = Pair(1);
-  std::ofstream(files.certificate_file) << renewed.certificate;
-  std::ofstream(files.key_file) << renewed.key;
+  std::ofstream(files.certificate) << renewed.certificate;
+  std::ofstream(files.key) << renewed.key;
   EXPECT_TRUE(one.transport().ReadCertificates().has_value());
   while (!two.has_received()) {
     one.Send(kTwo, PeerMessageKind::kRaft, "renewed");
   }
-  std::ofstream(files.key_file) << "no key";
+  std::ofstream(files.key) << "no key";
   EXPECT_FALSE(one.transport().ReadCertificates().has_value());
 }
 
@@ -205,25 +206,25 @@ TEST_F(PeerTlsTest, PlaintextAndTlsNodesRejectEachOther) {
 }
 
 TEST_F(PeerTlsTest, ErrorsNameUnusableFiles) {
-  const PeerTls good = Files("node-1", Pair(1));
+  const server::TlsFiles good = Files("node-1", Pair(1));
   const auto error = [&](const auto& change) {
-    PeerTls tls = good;
+    server::TlsFiles tls = good;
     change(tls);
     return PeerTransport::Listen(Config(1, tls)).error();
   };
   const std::string missing = directory_ / "missing.pem";
-  for (std::string PeerTls::* file :
-       {&PeerTls::ca_file, &PeerTls::certificate_file, &PeerTls::key_file}) {
-    const Error came = error([&](PeerTls& tls) { tls.*file = missing; });
+  for (std::string server::TlsFiles::* file :
+       {&server::TlsFiles::authority, &server::TlsFiles::certificate, &server::TlsFiles::key}) {
+    const Error came = error([&](server::TlsFiles& tls) { tls.*file = missing; });
     EXPECT_EQ(came.code, ErrorCode::kIo);
     EXPECT_NE(came.context.find(missing), std::string::npos) << came.context;
   }
   const std::string garbage = directory_ / "garbage.pem";
   std::ofstream(garbage) << "-----BEGIN CERTIFICATE-----\nno\n";
-  EXPECT_EQ(error([&](PeerTls& tls) { tls.certificate_file = garbage; }).code, ErrorCode::kIo);
-  const PeerTls other = Files("node-2", Pair(2));
-  EXPECT_EQ(error([&](PeerTls& tls) { tls.key_file = other.key_file; }).code, ErrorCode::kIo);
-  const Error of_other = error([&](PeerTls& tls) { tls = other; });
+  EXPECT_EQ(error([&](server::TlsFiles& tls) { tls.certificate = garbage; }).code, ErrorCode::kIo);
+  const server::TlsFiles other = Files("node-2", Pair(2));
+  EXPECT_EQ(error([&](server::TlsFiles& tls) { tls.key = other.key; }).code, ErrorCode::kIo);
+  const Error of_other = error([&](server::TlsFiles& tls) { tls = other; });
   EXPECT_EQ(of_other.code, ErrorCode::kInvalidArgument);
   EXPECT_NE(of_other.context.find("names neither the host of 127.0.0.1:"), std::string::npos);
 }

@@ -9,22 +9,23 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "base/mutex.h"
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/identity.h"
 #include "replica/peer/wire.h"
 #include "replica/requests.h"
+#include "rpc/support/worker_pool.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn {
 
@@ -86,7 +87,7 @@ struct PeerTransportStatistics {
 
 // --- Reachability.
 //
-// Whether and where the transport can reach each peer. Thread-safe.
+// Whether and where the transport can reach each peer.
 
 struct PeerReach {
   // The peer has a verified, open connection to this node.
@@ -95,46 +96,17 @@ struct PeerReach {
   std::string address;     // The address of the open outgoing connection, if any.
 
   bool is_there() const { return is_heard || !address.empty(); }
-
-  friend bool operator==(const PeerReach&, const PeerReach&) = default;
-};
-
-class ReachTable {
- public:
-  PeerReach Of(NodeId peer) const FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    const auto found = peers_.find(peer);
-    return found == peers_.end() ? PeerReach{} : found->second;
-  }
-  template <typename Change>
-  void Update(NodeId peer, const Change& change) FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    change(peers_[peer]);
-    if (!peers_[peer].is_there()) {
-      peers_.erase(peer);
-    }
-  }
-
- private:
-  mutable Mutex mutex_;
-  std::map<NodeId, PeerReach> peers_ FIRN_GUARDED_BY(mutex_);
 };
 
 // --- Peer transport.
 
-// PEM files, read by Listen and ReadCertificates. Every node's certificate must name the host of
-// its address and chain to the CA (rpc/tls/certificates.h).
-struct PeerTls {
-  std::string ca_file;
-  std::string certificate_file;
-  std::string key_file;
-};
-
 struct PeerTransportConfig {
   std::string listen = "127.0.0.1:0";  // "host:port", "[::1]:port"; port 0 takes a free one.
-  std::string advertise;       // The address peers dial; defaults to the bound one. See `Hello`.
-  Identity identity;           // Member::directory is FormatId(identity.directory).
-  std::optional<PeerTls> tls;  // Without TLS, anyone who reaches the port is trusted.
+  std::string advertise;  // The address peers dial; defaults to the bound one. See `Hello`.
+  Identity identity;      // Member::directory is FormatId(identity.directory).
+  // Every node's certificate must name the host of its address and chain to the CA. Without TLS,
+  // anyone who reaches the port is trusted.
+  server::TlsFiles tls;
 
   std::size_t frame_bytes_max = std::size_t{192} << 20;  // A batch may have 128 MiB.
   // Queue limits per peer, for Raft messages and for all others.
@@ -166,6 +138,11 @@ struct PeerEvents {
   // dialler. May be null.
   std::function<void(const std::string&)> claimed = nullptr;
 };
+
+// Declared only, to keep Asio out of this header.
+struct TransportCore;
+class PeerAcceptor;
+class PeerLink;
 
 class PeerTransport final : public PeerSender {
  public:
@@ -202,9 +179,21 @@ class PeerTransport final : public PeerSender {
   PeerReach ReachOf(NodeId peer) const;
 
  private:
-  class Implementation;
-  explicit PeerTransport(std::unique_ptr<Implementation> implementation);
-  std::unique_ptr<Implementation> implementation_;
+  explicit PeerTransport(PeerTransportConfig config);
+
+  void Send(NodeId to, PeerMessageKind kind, std::string_view bytes);
+  void Drop(DropCause cause);
+  void Flush();
+  bool IsPeer(NodeId id, const Member& member) const;
+  void OnPeer(NodeId peer);
+  // Keeps exactly one link to each peer that can be dialled.
+  void FitLinks();
+
+  const std::unique_ptr<TransportCore> core_;
+  const std::unique_ptr<PeerAcceptor> acceptor_;
+  std::map<NodeId, std::shared_ptr<PeerLink>> links_;
+  std::atomic<bool> has_stopped_ = false;
+  std::unique_ptr<server::WorkerPool> thread_;  // Runs `core_->io`. Null unless started.
 };
 
 }  // namespace firn

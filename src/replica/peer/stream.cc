@@ -7,7 +7,6 @@
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <sys/socket.h>
-#include <asio/post.hpp>
 #include <asio/read.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/write.hpp>
@@ -19,75 +18,75 @@
 
 namespace firn {
 
-using asio::ip::tcp;
-
-PeerStream::PeerStream(tcp::socket socket, asio::ssl::context* tls) : socket_(std::move(socket)) {
-  if (tls != nullptr) {
-    tls_.emplace(socket_, *tls);
+PeerStream::PeerStream(TransportCore& core, asio::ip::tcp::socket socket)
+    : core_(core), socket_(std::move(socket)), timer_(core.io) {
+  if (core.tls) {
+    tls_.emplace(socket_, *core.tls);
   }
 }
 
-// Failures are ignored: these options affect latency, not correctness.
-void PeerStream::Prepare(std::chrono::milliseconds unacknowledged_max) {
+void PeerStream::SetTimer(std::chrono::milliseconds delay, std::function<void()> expired) {
+  timer_.expires_after(delay);
+  timer_.async_wait(UnlessClosed([expired = std::move(expired)](const asio::error_code& error) {
+    if (!error) {
+      expired();
+    }
+  }));
+}
+
+void PeerStream::Secure(asio::ssl::stream_base::handshake_type side, std::function<void()> next) {
+  // Failures are ignored: these options affect latency, not correctness.
   const int descriptor = socket_.native_handle();
   const int on = 1;
-  const auto timeout = static_cast<unsigned>(unacknowledged_max.count());
+  const auto timeout = static_cast<unsigned>(core_.config.stall_max.count());
   static_cast<void>(::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on));
   static_cast<void>(
       ::setsockopt(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof timeout));
   static_cast<void>(::fcntl(descriptor, F_SETFD, FD_CLOEXEC));
-}
-
-void PeerStream::Secure(Side side, Done done) {
   if (!tls_) {
-    asio::post(socket_.get_executor(), [done = std::move(done)] { done({}); });
-    return;
+    return next();
   }
-  tls_->async_handshake(
-      side == Side::kDialler ? asio::ssl::stream_base::client : asio::ssl::stream_base::server,
-      std::move(done));
+  tls_->async_handshake(side, HandshakeStep("TLS", std::move(next)));
 }
 
-void PeerStream::ReadSome(asio::mutable_buffer buffer, Moved moved) {
-  if (tls_) {
-    tls_->async_read_some(buffer, std::move(moved));
-  } else {
-    socket_.async_read_some(buffer, std::move(moved));
-  }
+void PeerStream::ReadPreamble(std::function<void(const Preamble&)> next) {
+  ReadHandshake(kPreambleBytes, [this, next = std::move(next)] {
+    const Result<Preamble> preamble = DecodePreamble(input_);
+    if (!preamble) {
+      return Refuse(HandshakeError::kNotAPeer, preamble.error().context);
+    }
+    next(*preamble);
+  });
 }
 
-void PeerStream::ReadAll(asio::mutable_buffer buffer, Done done) {
-  auto handler = [done = std::move(done)](const asio::error_code& error, std::size_t) {
-    done(error);
-  };
-  if (tls_) {
-    asio::async_read(*tls_, buffer, std::move(handler));
-  } else {
-    asio::async_read(socket_, buffer, std::move(handler));
-  }
+void PeerStream::ReadHandshake(std::size_t bytes, std::function<void()> next) {
+  input_.resize(bytes);
+  auto done = HandshakeStep("read handshake", [next = std::move(next)](std::size_t) { next(); });
+  WithStream([&](auto& stream) { asio::async_read(stream, asio::buffer(input_), done); });
 }
 
-void PeerStream::WriteSome(const std::vector<asio::const_buffer>& buffers, Moved moved) {
-  if (tls_) {
-    tls_->async_write_some(buffers, std::move(moved));
-  } else {
-    socket_.async_write_some(buffers, std::move(moved));
-  }
+void PeerStream::WriteHandshake(std::string bytes, IoHandler done) {
+  handshake_output_ = std::move(bytes);
+  WithStream([&](auto& stream) {
+    asio::async_write(stream, asio::buffer(handshake_output_), UnlessClosed(std::move(done)));
+  });
 }
 
-void PeerStream::WriteAll(asio::const_buffer buffer, Done done) {
-  auto handler = [done = std::move(done)](const asio::error_code& error, std::size_t) {
-    done(error);
-  };
-  if (tls_) {
-    asio::async_write(*tls_, buffer, std::move(handler));
-  } else {
-    asio::async_write(socket_, buffer, std::move(handler));
-  }
+void PeerStream::ReadSome(IoHandler done) {
+  WithStream([&](auto& stream) {
+    stream.async_read_some(asio::buffer(input_), UnlessClosed(std::move(done)));
+  });
+}
+
+void PeerStream::WriteSome(const std::vector<asio::const_buffer>& buffers, IoHandler done) {
+  WithStream(
+      [&](auto& stream) { stream.async_write_some(buffers, UnlessClosed(std::move(done))); });
 }
 
 // No TLS shutdown is needed, since frames carry their length.
-void PeerStream::Close() {
+void PeerStream::Shutdown() {
+  is_closed_ = true;
+  timer_.cancel();
   asio::error_code ignored;
   socket_.close(ignored);
 }
@@ -104,7 +103,7 @@ bool PeerStream::CertificateNames(NodeId node, const std::string& address) {
 
 std::string PeerStream::Describe(const asio::error_code& error) {
   std::string text = error.message();
-  if (tls_ && IsTlsError(error)) {
+  if (tls_ && error.category() == asio::error::get_ssl_category()) {
     const long verdict = SSL_get_verify_result(tls_->native_handle());
     if (verdict != X509_V_OK) {
       text += ": ";
@@ -114,8 +113,10 @@ std::string PeerStream::Describe(const asio::error_code& error) {
   return text;
 }
 
-bool PeerStream::IsTlsError(const asio::error_code& error) {
-  return error.category() == asio::error::get_ssl_category();
+void PeerStream::FailHandshake(const std::string& step, const asio::error_code& error) {
+  const bool is_tls = error.category() == asio::error::get_ssl_category();
+  Refuse(is_tls ? HandshakeError::kTls : HandshakeError::kUnreachable,
+         step + ": " + Describe(error));
 }
 
 // --- TLS setup.
@@ -133,26 +134,27 @@ Result<void> CheckFile(const asio::error_code& error, const std::string& what,
 }  // namespace
 
 // Sessions are not resumed: certificates are checked on every connection.
-Result<void> ConfigureTls(asio::ssl::context& context, const PeerTls& files, NodeId self,
-                          const std::string& address) {
+Result<void> ConfigureTls(asio::ssl::context& context, const TransportCore& core) {
+  const server::TlsFiles& files = core.config.tls;
+  const NodeId self = core.config.identity.node;
   SSL_CTX* native = context.native_handle();
   SSL_CTX_set_min_proto_version(native, TLS1_3_VERSION);
   SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(native, 0);
   asio::error_code error;
-  context.load_verify_file(files.ca_file, error);
-  FIRN_TRY(CheckFile(error, "authority of peers", files.ca_file));
-  context.use_certificate_chain_file(files.certificate_file, error);
-  FIRN_TRY(CheckFile(error, "certificate for peers", files.certificate_file));
-  context.use_private_key_file(files.key_file, asio::ssl::context::pem, error);
-  FIRN_TRY(CheckFile(error, "key for peers", files.key_file));
+  context.load_verify_file(files.authority, error);
+  FIRN_TRY(CheckFile(error, "authority of peers", files.authority));
+  context.use_certificate_chain_file(files.certificate, error);
+  FIRN_TRY(CheckFile(error, "certificate for peers", files.certificate));
+  context.use_private_key_file(files.key, asio::ssl::context::pem, error);
+  FIRN_TRY(CheckFile(error, "key for peers", files.key));
   context.set_verify_mode(asio::ssl::verify_peer | asio::ssl::verify_fail_if_no_peer_cert, error);
-  FIRN_TRY(CheckFile(error, "certificate for peers", files.certificate_file));
+  FIRN_TRY(CheckFile(error, "certificate for peers", files.certificate));
   const X509* certificate = SSL_CTX_get0_certificate(native);
-  if (certificate == nullptr || !NamesNode(*certificate, self, address)) {
+  if (certificate == nullptr || !NamesNode(*certificate, self, core.advertised)) {
     return Error{ErrorCode::kInvalidArgument,
-                 "certificate for peers " + files.certificate_file + " names neither the host of " +
-                     address + " nor " + NodeUri(self) + ": use the one of this node"};
+                 "certificate for peers " + files.certificate + " names neither the host of " +
+                     core.advertised + " nor " + NodeUri(self) + ": use the one of this node"};
   }
   return {};
 }

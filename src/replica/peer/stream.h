@@ -1,58 +1,94 @@
 // SPDX-License-Identifier: Apache-2.0
-// A TCP connection with optional TLS, and the TLS setup for peers. Each handler is called exactly
-// once, asynchronously on the context's thread, even after Close, and must keep what it uses alive.
-// Not thread-safe.
+// The part that incoming and outgoing peer connections share: TCP with optional TLS, and handshake
+// I/O. Runs on the transport's thread. No handler runs after Shutdown.
 #pragma once
 
 #include <asio/buffer.hpp>
-#include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/ssl/context.hpp>
 #include <asio/ssl/stream.hpp>
+#include <asio/steady_timer.hpp>
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "firn/result.h"
 #include "raft/types.h"
-#include "replica/peer/peer_transport.h"
+#include "replica/peer/transport_core.h"
 
 namespace firn {
 
-class PeerStream {
+class PeerStream : public std::enable_shared_from_this<PeerStream> {
  public:
-  enum class Side : bool { kDialler, kAcceptor };
-  using Done = std::function<void(const asio::error_code&)>;
-  using Moved = std::function<void(const asio::error_code&, std::size_t)>;
+  virtual ~PeerStream() = default;
 
-  // `tls` must outlive the stream. Null disables TLS.
-  PeerStream(asio::ip::tcp::socket socket, asio::ssl::context* tls);
+  // Closes the connection during the handshake.
+  virtual void Refuse(HandshakeError why, const std::string& text) = 0;
 
-  asio::ip::tcp::socket& socket() { return socket_; }
-  // Sets socket options. Call once connected.
-  void Prepare(std::chrono::milliseconds unacknowledged_max);
+ protected:
+  using IoHandler = std::function<void(const asio::error_code&, std::size_t bytes)>;
 
-  // Performs the TLS handshake. Without TLS it succeeds immediately.
-  void Secure(Side side, Done done);
-  void ReadSome(asio::mutable_buffer buffer, Moved moved);
-  void ReadAll(asio::mutable_buffer buffer, Done done);
-  void WriteSome(const std::vector<asio::const_buffer>& buffers, Moved moved);
-  void WriteAll(asio::const_buffer buffer, Done done);
-  void Close();
+  PeerStream(TransportCore& core, asio::ip::tcp::socket socket);
 
-  bool is_secure() const { return tls_.has_value(); }
+  // Wraps a handler so that it keeps the connection alive, and does nothing after Shutdown.
+  template <typename Handler>
+  auto UnlessClosed(Handler handler) {
+    return [self = shared_from_this(), handler = std::move(handler)](const auto&... arguments) {
+      if (!self->is_closed_) {
+        handler(arguments...);
+      }
+    };
+  }
+  // Returns the handler for a handshake step, which calls `next` on success and Refuse on failure.
+  template <typename Next>
+  auto HandshakeStep(const char* step, Next next) {
+    return UnlessClosed(
+        [this, step, next = std::move(next)](const asio::error_code& error, const auto&... result) {
+          if (error) {
+            return FailHandshake(step, error);
+          }
+          next(result...);
+        });
+  }
+  // Replaces the pending timer, if any.
+  void SetTimer(std::chrono::milliseconds delay, std::function<void()> expired);
+
+  // Sets socket options and, if TLS is enabled, performs its handshake. Call once connected.
+  void Secure(asio::ssl::stream_base::handshake_type side, std::function<void()> next);
+  void ReadPreamble(std::function<void(const Preamble&)> next);
+  // Reads exactly `bytes` into input_.
+  void ReadHandshake(std::size_t bytes, std::function<void()> next);
+  void WriteHandshake(std::string bytes, IoHandler done);
+  // Reads into input_.
+  void ReadSome(IoHandler done);
+  void WriteSome(const std::vector<asio::const_buffer>& buffers, IoHandler done);
+  void Shutdown();
+
   // Always true without TLS.
   bool CertificateNames(NodeId node, const std::string& address);
   // Returns the error message, including any certificate verification failure.
   std::string Describe(const asio::error_code& error);
-  // Whether TLS failed, not the connection.
-  static bool IsTlsError(const asio::error_code& error);
+
+  TransportCore& core_;
+  asio::ip::tcp::socket socket_;
+  std::string input_;
+  bool is_closed_ = false;
 
  private:
-  asio::ip::tcp::socket socket_;
+  void FailHandshake(const std::string& step, const asio::error_code& error);
+  // Starts `operation` on the TLS stream, or on the socket if TLS is disabled.
+  template <typename Operation>
+  void WithStream(const Operation& operation) {
+    tls_ ? operation(*tls_) : operation(socket_);
+  }
+
   std::optional<asio::ssl::stream<asio::ip::tcp::socket&>> tls_;
+  asio::steady_timer timer_;
+  std::string handshake_output_;
 };
 
 // --- TLS setup.
@@ -61,7 +97,6 @@ class PeerStream {
 
 // kIo names an unusable file and the cause. kInvalidArgument if the certificate does not name this
 // node at its advertised address, since every peer would reject it.
-Result<void> ConfigureTls(asio::ssl::context& context, const PeerTls& files, NodeId self,
-                          const std::string& address);
+Result<void> ConfigureTls(asio::ssl::context& context, const TransportCore& core);
 
 }  // namespace firn

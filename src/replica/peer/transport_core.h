@@ -34,10 +34,32 @@ class PeerTally {
   PeerTransportStatistics statistics_ FIRN_GUARDED_BY(mutex_);
 };
 
+// Thread-safe.
+class ReachTable {
+ public:
+  PeerReach Of(NodeId peer) const FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    const auto found = peers_.find(peer);
+    return found == peers_.end() ? PeerReach{} : found->second;
+  }
+  template <typename Change>
+  void Update(NodeId peer, const Change& change) FIRN_EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    change(peers_[peer]);
+    if (!peers_[peer].is_there()) {
+      peers_.erase(peer);
+    }
+  }
+
+ private:
+  mutable Mutex mutex_;
+  std::map<NodeId, PeerReach> peers_ FIRN_GUARDED_BY(mutex_);
+};
+
 struct TransportCore {
   explicit TransportCore(PeerTransportConfig with)
       : config(std::move(with)),
-        random(config.seed),
+        random(config.seed != 0 ? config.seed : EntropySeed()),
         queues({.urgent_bytes_max = config.urgent_bytes_max,
                 .bulk_bytes_max = config.bulk_bytes_max}) {}
 
@@ -46,7 +68,6 @@ struct TransportCore {
       config.log(line, is_refusal);
     }
   }
-  asio::ssl::context* tls_or_null() { return tls ? &*tls : nullptr; }
 
   const PeerTransportConfig config;
   std::string advertised;  // Where this node can be dialled.

@@ -184,31 +184,29 @@ Answer CheckHello(const Hello& hello, const Identity& self, const std::string& k
     return AnswerNo(self, {.why = why, .text = std::move(text)});
   };
   if (hello.cluster != self.cluster) {
-    return refuse(HandshakeError::kOtherCluster, "node " + std::to_string(hello.from.value) +
-                                                     " is of cluster " + FormatId(hello.cluster) +
-                                                     ", this one of " + FormatId(self.cluster));
+    return refuse(HandshakeError::kOtherCluster, NodeLabel(hello.from) + " is of cluster " +
+                                                     FormatId(hello.cluster) + ", this one of " +
+                                                     FormatId(self.cluster));
   }
   if (hello.to != self.node) {
-    return refuse(HandshakeError::kOtherNode, "node " + std::to_string(hello.to.value) +
-                                                  " was meant, this is node " +
+    return refuse(HandshakeError::kOtherNode, NodeLabel(hello.to) + " was meant, this is node " +
                                                   std::to_string(self.node.value));
   }
   if (hello.from == self.node || hello.from == NodeId{}) {
-    return refuse(HandshakeError::kSenderIsSelf, "node " + std::to_string(hello.from.value) +
-                                                     " dials this one, which has that id itself");
+    return refuse(HandshakeError::kSenderIsSelf,
+                  NodeLabel(hello.from) + " dials this one, which has that id itself");
   }
   const std::string directory = FormatId(self.directory);
   if (!hello.to_directory.empty() && hello.to_directory != directory) {
     return refuse(HandshakeError::kOtherDirectory,
-                  "node " + std::to_string(self.node.value) + " was meant with directory " +
-                      hello.to_directory + ", this one is " + directory +
+                  NodeLabel(self.node) + " was meant with directory " + hello.to_directory +
+                      ", this one is " + directory +
                       ": an id is never used again, join with a new one");
   }
   if (!known_directory.empty() && hello.directory != known_directory) {
     return refuse(HandshakeError::kSenderDirectory,
-                  "node " + std::to_string(hello.from.value) + " is known with directory " +
-                      known_directory + ", not " + Shown(hello.directory) +
-                      ": an id is never used again, join with a new one");
+                  NodeLabel(hello.from) + " is known with directory " + known_directory + ", not " +
+                      Shown(hello.directory) + ": an id is never used again, join with a new one");
   }
   return {.cluster = self.cluster, .node = self.node, .directory = directory, .refused = {}};
 }
