@@ -422,9 +422,8 @@ Result<void> Server::Node::StartPages(const std::string& listen) {
     return {};
   }
   FIRN_TRY_ASSIGN(auto listener, Naming("http-listen", ClientListener::Bind(listen)));
-  FIRN_TRY_ASSIGN(http_, NodePages::Start({.listener = std::move(listener),
-                                           .report = [this] { return Report(); },
-                                           .clock = clock_}));
+  FIRN_TRY_ASSIGN(http_,
+                  NodePages::Start(std::move(listener), clock_, [this] { return Report(); }));
   addresses_.http = http_->address();
   return {};
 }

@@ -311,20 +311,15 @@ void ResponseWriter::Send(HttpResponse response) {
 }
 
 void ResponseWriter::Begin(HttpResponse response) {
-  bool wakes = false;
   {
     MutexLock lock(mutex_);
-    if (has_ended_ || is_closed_) {
-      return;
+    if (!has_ended_ && !is_closed_) {
+      news_.is_stream = true;
+      news_.parts = std::exchange(response.body, {});
+      news_.response = std::move(response);
     }
-    news_.is_stream = true;
-    news_.parts = std::exchange(response.body, {});
-    news_.response = std::move(response);
-    wakes = Wakes();
   }
-  if (wakes) {
-    wake_();
-  }
+  Write({});  // Wakes the connection.
 }
 
 void ResponseWriter::Write(std::string part) {

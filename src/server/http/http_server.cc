@@ -9,23 +9,14 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <chrono>
-#include <cstddef>
-#include <cstdint>
 #include <ctime>
 #include <deque>
-#include <functional>
-#include <memory>
-#include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 
 #include "base/check.h"
-#include "base/mutex.h"
-#include "rpc/event_loop.h"
-#include "rpc/socket.h"
-#include "server/http/http_message.h"
 
 namespace firn::server {
 
@@ -34,27 +25,10 @@ namespace firn::server {
 // Responds to each request before reading the next, so responses stay in order and cannot pile up
 // for a client that does not read.
 
-// State shared by a server's connections. Loop thread only.
-struct HttpService {
-  EventLoop& loop;
-  const Clock& clock;
-  const HttpLimits& limits;
-  const std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)>& handle;
-  ConnectionQuota& quota;
-  std::size_t body_bytes = 0;  // Total for the requests being received.
-  bool is_stopping = false;
-};
-
 class HttpConnection final : public EventLoop::Connection {
  public:
-  struct Setup {
-    HttpService& service;
-    StreamSocket socket;
-    ConnectionQuota::Id id = 0;
-    bool is_spare = false;
-    std::function<void()> on_end;  // Called by the destructor.
-  };
-  explicit HttpConnection(Setup setup);
+  HttpConnection(HttpServer& server, StreamSocket socket, ConnectionQuota::Id id, bool is_spare)
+      : server_(server), socket_(std::move(socket)), id_(id), is_spare_(is_spare) {}
   ~HttpConnection() override;
 
   int descriptor() const override { return socket_.descriptor(); }
@@ -73,8 +47,9 @@ class HttpConnection final : public EventLoop::Connection {
     kClosing,    // Flushing the remaining output.
     kLingering,  // Done writing. Closing immediately could lose the response.
   };
-  class Link;
 
+  // Returns a task for the loop that flushes this connection, if it still exists by then.
+  std::function<void()> Waker() const;
   bool MayRead() const;
   void Read();
   void Parse(std::string_view bytes);
@@ -94,20 +69,21 @@ class HttpConnection final : public EventLoop::Connection {
   void WriteOutput();
   void SetNext();  // Updates the loop's event mask and deadline.
 
-  HttpService& service_;
+  HttpServer& server_;
+  EventLoop& loop_ = server_.setup_.loop;
+  const HttpLimits& limits_ = server_.setup_.limits;
   StreamSocket socket_;
   const ConnectionQuota::Id id_;
   const bool is_spare_;
-  const std::function<void()> on_end_;
-  const std::shared_ptr<Link> link_;
+  const std::shared_ptr<HttpConnection*> self_ = std::make_shared<HttpConnection*>(this);
   Phase phase_ = Phase::kReading;
   bool is_over_ = false;
   bool has_hung_up_ = false;  // The client has half-closed.
 
-  RequestParser parser_;
+  RequestParser parser_{limits_};
   std::string input_;             // Bytes of the next request.
-  std::size_t counted_body_ = 0;  // This connection's share of service_.body_bytes.
-  std::chrono::nanoseconds read_deadline_;
+  std::size_t counted_body_ = 0;  // This connection's share of server_.body_bytes_.
+  std::chrono::nanoseconds read_deadline_ = loop_.now() + limits_.header_time;
 
   // State of the current response.
   std::shared_ptr<ResponseWriter> writer_;
@@ -122,9 +98,6 @@ class HttpConnection final : public EventLoop::Connection {
   std::size_t sent_ = 0;  // Since the deadline was set.
   std::chrono::nanoseconds send_deadline_ = EventLoop::kNever;
 };
-
-// Monitoring endpoints are served even at the connection limit.
-bool IsForMonitors(const HttpRequest& request);
 
 namespace {
 
@@ -170,57 +143,36 @@ std::string DateOf(std::chrono::milliseconds unix_time) {
 }
 
 std::string HexOf(std::size_t number) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  do {
-    text.insert(text.begin(), kDigits[number % 16]);
-    number /= 16;
-  } while (number != 0);
-  return text;
+  std::array<char, 16> text{};
+  return {text.data(), std::to_chars(text.data(), text.data() + text.size(), number, 16).ptr};
 }
 
-}  // namespace
-
+// Monitoring endpoints are served even at the connection limit.
 bool IsForMonitors(const HttpRequest& request) {
   constexpr std::array<std::string_view, 4> kPages{"/health", "/livez", "/readyz", "/metrics"};
   return (request.method == "GET" || request.method == "HEAD") &&
          std::ranges::find(kPages, request.path) != kPages.end();
 }
 
-// A weak reference through which writers on other threads wake the connection.
-class HttpConnection::Link {
- public:
-  Link(EventLoop& loop, HttpConnection& connection) : loop_(loop), connection_(&connection) {}
-  void Cut() { connection_ = nullptr; }
-  void Wake() const {
-    if (connection_ != nullptr) {
-      loop_.Touch(*connection_);
+}  // namespace
+
+std::function<void()> HttpConnection::Waker() const {
+  return [self = self_] {
+    if (HttpConnection* connection = *self) {
+      connection->loop_.Touch(*connection);
     }
-  }
-
- private:
-  EventLoop& loop_;
-  HttpConnection* connection_;
-};
-
-HttpConnection::HttpConnection(Setup setup)
-    : service_(setup.service),
-      socket_(std::move(setup.socket)),
-      id_(setup.id),
-      is_spare_(setup.is_spare),
-      on_end_(std::move(setup.on_end)),
-      link_(std::make_shared<Link>(service_.loop, *this)),
-      parser_(service_.limits),
-      read_deadline_(service_.loop.now() + service_.limits.header_time) {}
+  };
+}
 
 HttpConnection::~HttpConnection() {
-  link_->Cut();
+  *self_ = nullptr;
   if (writer_) {
     writer_->Close();
   }
-  service_.body_bytes -= counted_body_;
-  service_.quota.Remove(id_);
-  on_end_();
+  server_.body_bytes_ -= counted_body_;
+  server_.quota_.Remove(id_);
+  server_.connections_.erase(id_);
+  server_.CountOpen();
 }
 
 void HttpConnection::OnReady(std::uint32_t events) {
@@ -236,7 +188,7 @@ void HttpConnection::OnReady(std::uint32_t events) {
 }
 
 void HttpConnection::OnDeadline() {
-  const std::chrono::nanoseconds now = service_.loop.now();
+  const std::chrono::nanoseconds now = loop_.now();
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
       parser_.has_begun()) {
     return Refuse(408, parser_.state() == RequestParser::State::kBody
@@ -258,7 +210,7 @@ void HttpConnection::Read() {
       Parse(std::exchange(input_, {}));
       continue;
     }
-    const ssize_t size = socket_.Read(service_.loop.buffer());
+    const ssize_t size = socket_.Read(loop_.buffer());
     if (size <= 0) {
       is_over_ = size == 0 || errno != EAGAIN;
       return;
@@ -266,7 +218,7 @@ void HttpConnection::Read() {
     if (phase_ == Phase::kLingering) {
       return;
     }
-    Parse({service_.loop.buffer().data(), static_cast<std::size_t>(size)});
+    Parse({loop_.buffer().data(), static_cast<std::size_t>(size)});
   }
 }
 
@@ -274,11 +226,11 @@ void HttpConnection::Parse(std::string_view bytes) {
   while (!bytes.empty() && phase_ == Phase::kReading) {
     const RequestParser::State before = parser_.state();
     if (!parser_.has_begun()) {  // Start the header timeout; a new connection's is already running.
-      read_deadline_ = std::min(read_deadline_, service_.loop.now() + service_.limits.header_time);
+      read_deadline_ = std::min(read_deadline_, loop_.now() + limits_.header_time);
     }
     bytes.remove_prefix(parser_.Feed(bytes));
     CountBody();
-    if (service_.body_bytes > service_.limits.bodies_bytes_max && counted_body_ > 0) {
+    if (server_.body_bytes_ > limits_.bodies_bytes_max && counted_body_ > 0) {
       Refuse(503, "too many bodies are being received: try again");
     } else {
       NoteProgress(before);
@@ -298,7 +250,7 @@ void HttpConnection::NoteProgress(RequestParser::State before) {
     case RequestParser::State::kBody: break;
   }
   if (before == RequestParser::State::kHeaders) {
-    read_deadline_ = service_.loop.now() + service_.limits.body_time;
+    read_deadline_ = loop_.now() + limits_.body_time;
     if (parser_.awaits_continue()) {
       Send(std::string(kContinue));
     }
@@ -307,12 +259,12 @@ void HttpConnection::NoteProgress(RequestParser::State before) {
 
 void HttpConnection::CountBody() {
   const std::size_t now = parser_.body_bytes();
-  service_.body_bytes += now - counted_body_;
+  server_.body_bytes_ += now - counted_body_;
   counted_body_ = now;
 }
 
 void HttpConnection::Handle() {
-  keeps_alive_ = parser_.keeps_alive() && !is_spare_ && !service_.is_stopping;
+  keeps_alive_ = parser_.keeps_alive() && !is_spare_ && !server_.is_stopping_;
   is_http_1_0_ = parser_.is_http_1_0();
   HttpRequest request = parser_.TakeRequest();
   CountBody();
@@ -326,12 +278,11 @@ void HttpConnection::Handle() {
   read_deadline_ = EventLoop::kNever;
   has_begun_answer_ = false;
   socket_.NoteRequest();
-  service_.quota.BeginAnswer(id_);
-  writer_.reset(new ResponseWriter(service_.limits.stream_bytes_max,
-                                   [mailbox = service_.loop.mailbox(), link = link_] {
-                                     mailbox->Post([link] { link->Wake(); });
-                                   }));
-  service_.handle(std::move(request), ResponseWriter::HandleOf(writer_));
+  server_.quota_.BeginAnswer(id_);
+  writer_.reset(
+      new ResponseWriter(limits_.stream_bytes_max,
+                         [mailbox = loop_.mailbox(), wake = Waker()] { mailbox->Post(wake); }));
+  server_.setup_.handle(std::move(request), ResponseWriter::HandleOf(writer_));
   if (has_hung_up_) {
     CancelAnswer();
   }
@@ -369,10 +320,10 @@ void HttpConnection::TakeAnswer() {
 void HttpConnection::SendHead(const HttpResponse& response, bool is_stream) {
   has_begun_answer_ = true;
   is_chunked_ = is_stream && !is_http_1_0_;
-  keeps_alive_ = keeps_alive_ && !service_.is_stopping && (!is_stream || is_chunked_);
+  keeps_alive_ = keeps_alive_ && !server_.is_stopping_ && (!is_stream || is_chunked_);
   std::string head = "HTTP/1.1 " + std::to_string(response.status) + " ";
   head.append(ReasonOf(response.status)).append("\r\nDate: ");
-  head += DateOf(service_.clock.UnixNow()) + "\r\nContent-Type: " + response.type;
+  head += DateOf(server_.setup_.clock.UnixNow()) + "\r\nContent-Type: " + response.type;
   if (!is_stream) {
     head += "\r\nContent-Length: " + std::to_string(response.body.size());
   } else if (is_chunked_) {
@@ -409,8 +360,8 @@ void HttpConnection::EndAnswer() {
     return Close();
   }
   phase_ = Phase::kReading;
-  read_deadline_ = service_.loop.now() + service_.limits.idle_time;
-  service_.quota.EndAnswer(id_);
+  read_deadline_ = loop_.now() + limits_.idle_time;
+  server_.quota_.EndAnswer(id_);
 }
 
 // Closes the connection, because the end of a rejected request is unknown.
@@ -433,7 +384,7 @@ void HttpConnection::Close() {
   input_.clear();
   static_cast<void>(parser_.TakeRequest());
   CountBody();
-  service_.quota.EndAnswer(id_);
+  server_.quota_.EndAnswer(id_);
 }
 
 void HttpConnection::Stop() {
@@ -444,12 +395,12 @@ void HttpConnection::Stop() {
     Close();
   }
   is_over_ = is_over_ || phase_ == Phase::kLingering;
-  service_.loop.Touch(*this);
+  loop_.Touch(*this);
 }
 
 void HttpConnection::Cut() {
   is_over_ = true;
-  service_.loop.Touch(*this);
+  loop_.Touch(*this);
 }
 
 // Coalesces small writes.
@@ -480,8 +431,8 @@ void HttpConnection::WriteOutput() {
   }
   if (output_.empty()) {
     send_deadline_ = EventLoop::kNever;
-  } else if (send_deadline_ == EventLoop::kNever || sent_ >= service_.limits.send_bytes_min) {
-    send_deadline_ = service_.loop.now() + service_.limits.send_time;
+  } else if (send_deadline_ == EventLoop::kNever || sent_ >= limits_.send_bytes_min) {
+    send_deadline_ = loop_.now() + limits_.send_time;
     sent_ = 0;
   }
 }
@@ -502,15 +453,15 @@ bool HttpConnection::Flush() {
       Read();
     }
     if (turn == kTurnsMax) {
-      service_.loop.Post([link = link_] { link->Wake(); });
+      loop_.Post(Waker());
       break;
     }
   }
   if (!is_over_ && output_.empty() && phase_ == Phase::kClosing) {
     socket_.EndWriting();
     phase_ = Phase::kLingering;
-    read_deadline_ = service_.loop.now() + kLingerTime;
-    is_over_ = service_.is_stopping;
+    read_deadline_ = loop_.now() + kLingerTime;
+    is_over_ = server_.is_stopping_;
   }
   if (!is_over_) {
     SetNext();
@@ -529,8 +480,8 @@ void HttpConnection::SetNext() {
   if (!output_.empty() || (MayRead() && socket_.needs_writing_to_read())) {
     events |= EPOLLOUT;
   }
-  service_.loop.Watch(*this, events);
-  service_.loop.SetDeadline(*this, std::min(read_deadline_, send_deadline_));
+  loop_.Watch(*this, events);
+  loop_.SetDeadline(*this, std::min(read_deadline_, send_deadline_));
 }
 
 // --- Server.
@@ -552,75 +503,22 @@ void NoticeVanishedClients(int socket) {
 
 }  // namespace
 
-class HttpServer::Implementation {
- public:
-  Implementation(Setup setup, std::unique_ptr<ServerTls> tls)
-      : setup_(std::move(setup)), tls_(std::move(tls)), quota_(setup_.limits) {}
-  ~Implementation() { Stop(); }
+Result<std::unique_ptr<HttpServer>> HttpServer::Start(Setup setup) {
+  FIRN_TRY_ASSIGN(std::unique_ptr<ServerTls> tls,
+                  ServerTls::Load({.files = setup.tls,
+                                   .client_certificates = setup.client_certificates,
+                                   .protocol = "http/1.1"}));
+  return std::unique_ptr<HttpServer>(new HttpServer(std::move(setup), std::move(tls)));
+}
 
-  void Serve(std::shared_ptr<AcceptedSocket> socket) {
-    setup_.loop.Post([this, socket = std::move(socket)] { Take(socket); });
-  }
-
- private:
-  using Id = ConnectionQuota::Id;
-
-  void Take(const std::shared_ptr<AcceptedSocket>& accepted) {
-    if (service_.is_stopping) {
-      return;
+HttpServer::~HttpServer() {
+  setup_.loop.PostAndWait([this] {
+    is_stopping_ = true;
+    for (const auto& [id, connection] : connections_) {
+      connection->Stop();
     }
-    NoticeVanishedClients(accepted->descriptor());
-    StreamSocket socket(accepted, tls_->Get());
-    const Id id = next_id_++;
-    const ConnectionQuota::Admission admission = quota_.Admit(id, socket.address());
-    if (admission.evicted) {
-      connections_.at(*admission.evicted)->Cut();
-    }
-    if (!admission.is_admitted) {
-      return;
-    }
-    auto connection = std::make_unique<HttpConnection>(
-        HttpConnection::Setup{.service = service_,
-                              .socket = std::move(socket),
-                              .id = id,
-                              .is_spare = admission.is_spare,
-                              .on_end = [this, id] { Forget(id); }});
-    connections_[id] = connection.get();
-    CountOpen();
-    setup_.loop.Add(std::move(connection), EPOLLIN | EPOLLRDHUP);
-  }
-
-  void Forget(Id id) {
-    connections_.erase(id);
-    CountOpen();
-  }
-
-  void CountOpen() {
-    MutexLock lock(mutex_);
-    open_ = connections_.size();
-    changed_.NotifyAll();
-  }
-
-  void Stop() {
-    setup_.loop.PostAndWait([this] {
-      service_.is_stopping = true;
-      for (const auto& [id, connection] : connections_) {
-        connection->Stop();
-      }
-    });
-    AwaitEnd();
-    setup_.loop.PostAndWait([this] {
-      for (const auto& [id, connection] : connections_) {
-        connection->Cut();
-      }
-    });
-    MutexLock lock(mutex_);
-    while (open_ > 0) {
-      changed_.Wait(mutex_);
-    }
-  }
-
-  void AwaitEnd() {
+  });
+  {
     const MonotonicClock clock;
     const std::chrono::nanoseconds limit = clock.Now() + setup_.limits.stop_time;
     MutexLock lock(mutex_);
@@ -628,40 +526,46 @@ class HttpServer::Implementation {
       changed_.WaitFor(mutex_, limit - clock.Now());
     }
   }
-
-  const Setup setup_;
-  const std::unique_ptr<ServerTls> tls_;
-
-  // Loop thread only.
-  ConnectionQuota quota_;
-  HttpService service_{.loop = setup_.loop,
-                       .clock = setup_.clock,
-                       .limits = setup_.limits,
-                       .handle = setup_.handle,
-                       .quota = quota_};
-  std::unordered_map<Id, HttpConnection*> connections_;
-  Id next_id_ = 0;
-
-  Mutex mutex_;
-  ConditionVariable changed_;
-  std::size_t open_ FIRN_GUARDED_BY(mutex_) = 0;
-};
-
-Result<std::unique_ptr<HttpServer>> HttpServer::Start(Setup setup) {
-  FIRN_TRY_ASSIGN(std::unique_ptr<ServerTls> tls,
-                  ServerTls::Load({.files = setup.tls,
-                                   .client_certificates = setup.client_certificates,
-                                   .protocol = "http/1.1"}));
-  return std::unique_ptr<HttpServer>(
-      new HttpServer(std::make_unique<Implementation>(std::move(setup), std::move(tls))));
+  setup_.loop.PostAndWait([this] {
+    for (const auto& [id, connection] : connections_) {
+      connection->Cut();
+    }
+  });
+  MutexLock lock(mutex_);
+  while (open_ > 0) {
+    changed_.Wait(mutex_);
+  }
 }
 
-HttpServer::HttpServer(std::unique_ptr<Implementation> implementation)
-    : implementation_(std::move(implementation)) {}
-HttpServer::~HttpServer() = default;
-
 void HttpServer::Serve(std::shared_ptr<AcceptedSocket> socket) {
-  implementation_->Serve(std::move(socket));
+  setup_.loop.Post([this, socket = std::move(socket)] { AddConnection(socket); });
+}
+
+void HttpServer::AddConnection(const std::shared_ptr<AcceptedSocket>& accepted) {
+  if (is_stopping_) {
+    return;
+  }
+  NoticeVanishedClients(accepted->descriptor());
+  StreamSocket socket(accepted, tls_->Get());
+  const ConnectionQuota::Id id = next_id_++;
+  const ConnectionQuota::Admission admission = quota_.Admit(id, socket.address());
+  if (admission.evicted) {
+    connections_.at(*admission.evicted)->Cut();
+  }
+  if (!admission.is_admitted) {
+    return;
+  }
+  auto connection =
+      std::make_unique<HttpConnection>(*this, std::move(socket), id, admission.is_spare);
+  connections_[id] = connection.get();
+  CountOpen();
+  setup_.loop.Add(std::move(connection), EPOLLIN | EPOLLRDHUP);
+}
+
+void HttpServer::CountOpen() {
+  MutexLock lock(mutex_);
+  open_ = connections_.size();
+  changed_.NotifyAll();
 }
 
 // --- Connection quota.

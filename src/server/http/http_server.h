@@ -13,8 +13,10 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "base/clock.h"
+#include "base/mutex.h"
 #include "firn/result.h"
 #include "rpc/event_loop.h"
 #include "rpc/socket.h"
@@ -22,36 +24,6 @@
 #include "server/http/http_message.h"
 
 namespace firn::server {
-
-class HttpServer {
- public:
-  struct Setup {
-    // Both outlive the server.
-    EventLoop& loop;
-    const Clock& clock;
-    // Responds through `writer`, now or later. Runs on the loop thread and must not block. Each
-    // connection's requests arrive one at a time.
-    std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)> handle;
-    HttpLimits limits{};
-    TlsFiles tls{};
-    ClientCertificates client_certificates = ClientCertificates::kIgnored;
-  };
-  // Returns kInvalidArgument if a certificate is unusable.
-  static Result<std::unique_ptr<HttpServer>> Start(Setup setup);
-  // Cancels responses in flight and flushes output for up to `stop_time`. Writers may outlive the
-  // server.
-  ~HttpServer();
-  HttpServer(const HttpServer&) = delete;
-  HttpServer& operator=(const HttpServer&) = delete;
-
-  // `socket` must be non-blocking. Thread-safe.
-  void Serve(std::shared_ptr<AcceptedSocket> socket);
-
- private:
-  class Implementation;
-  explicit HttpServer(std::unique_ptr<Implementation> implementation);
-  const std::unique_ptr<Implementation> implementation_;
-};
 
 // --- Connection quota.
 //
@@ -98,6 +70,58 @@ class ConnectionQuota {
   std::map<Turn, Id> waiting_;
   std::size_t spares_ = 0;
   Turn next_turn_ = 0;
+};
+
+// --- Server.
+
+class HttpConnection;
+
+class HttpServer {
+ public:
+  struct Setup {
+    // Both outlive the server.
+    EventLoop& loop;
+    const Clock& clock;
+    // Responds through `writer`, now or later. Runs on the loop thread and must not block. Each
+    // connection's requests arrive one at a time.
+    std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)> handle;
+    HttpLimits limits{};
+    TlsFiles tls{};
+    ClientCertificates client_certificates = ClientCertificates::kIgnored;
+  };
+  // Returns kInvalidArgument if a certificate is unusable.
+  static Result<std::unique_ptr<HttpServer>> Start(Setup setup);
+  // Cancels responses in flight and flushes output for up to `stop_time`. Writers may outlive the
+  // server.
+  ~HttpServer();
+  HttpServer(const HttpServer&) = delete;
+  HttpServer& operator=(const HttpServer&) = delete;
+
+  // `socket` must be non-blocking. Thread-safe.
+  void Serve(std::shared_ptr<AcceptedSocket> socket);
+
+ private:
+  friend class HttpConnection;
+
+  HttpServer(Setup setup, std::unique_ptr<ServerTls> tls)
+      : setup_(std::move(setup)), tls_(std::move(tls)) {}
+
+  void AddConnection(const std::shared_ptr<AcceptedSocket>& accepted);
+  void CountOpen() FIRN_EXCLUDES(mutex_);
+
+  const Setup setup_;
+  const std::unique_ptr<ServerTls> tls_;
+
+  // Loop thread only.
+  ConnectionQuota quota_{setup_.limits};
+  std::unordered_map<ConnectionQuota::Id, HttpConnection*> connections_;
+  ConnectionQuota::Id next_id_ = 0;
+  std::size_t body_bytes_ = 0;  // Total for the requests being received.
+  bool is_stopping_ = false;
+
+  Mutex mutex_;
+  ConditionVariable changed_;
+  std::size_t open_ FIRN_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace firn::server

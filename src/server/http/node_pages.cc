@@ -3,18 +3,13 @@
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <limits>
-#include <sstream>
 #include <utility>
 
 #include "base/check.h"
-#include "base/json_writer.h"
-#include "rpc/event_loop.h"
-#include "rpc/support/worker_pool.h"
-#include "server/http/http_server.h"
-#include "server/http/node_report.h"
 
 namespace firn::server {
 
@@ -30,18 +25,44 @@ constexpr const char* kIndex =
     "/readyz         200 while the node should be sent requests\n"
     "/api/v1/status  who it is and where it stands, in JSON\n";
 
-HttpResponse Livez(const NodeReport& report) {
-  const bool has_failed = report.replica.failure.has_value();
-  return {.status = has_failed ? 503 : 200,
-          .type = kText,
-          .body = has_failed ? WhyNotReady(report) + "\n" : "ok\n"};
+constexpr const char* kHtml =
+#include "node_page.html.inc"
+    ;
+
+// Returns "" if the node is ready for requests.
+std::string WhyNotReady(const NodeReport& report) {
+  if (report.replica.failure) {
+    return "the node has stopped taking part: " + report.replica.failure->Describe();
+  }
+  if (!report.awaits.empty()) {
+    return report.awaits;
+  }
+  const auto is_this = [&](const MemberStatus& member) {
+    return member.id == report.identity.node;
+  };
+  if (const auto& members = report.replica.members;
+      report.was_removed || (!members.empty() && std::ranges::none_of(members, is_this))) {
+    return "the node was removed from its cluster: delete its data, and start it with --join";
+  }
+  if (!report.claimed_by.empty()) {
+    return report.claimed_by + " takes this node for a member of its own; see its log";
+  }
+  if (report.is_draining) {
+    return "the node is draining";
+  }
+  if (report.replica.raft.leader == NodeId{}) {
+    return "no leader is known";
+  }
+  if (report.replica.is_catching_up) {
+    return "the node is catching up with its cluster";
+  }
+  return {};
 }
 
-HttpResponse Readyz(const NodeReport& report) {
-  const std::string reason = WhyNotReady(report);
-  return {.status = reason.empty() ? 200 : 503,
+HttpResponse HealthPage(const std::string& problem) {
+  return {.status = problem.empty() ? 200 : 503,
           .type = kText,
-          .body = (reason.empty() ? "ok" : reason) + "\n"};
+          .body = (problem.empty() ? "ok" : problem) + "\n"};
 }
 
 HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>& report) {
@@ -51,7 +72,7 @@ HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>&
   if (request.path == "/") {
     return request.Header("accept").find("text/html") == std::string_view::npos
                ? HttpResponse{.type = kText, .body = kIndex}
-               : HttpResponse{.type = "text/html; charset=utf-8", .body = std::string(NodePage())};
+               : HttpResponse{.type = "text/html; charset=utf-8", .body = kHtml};
   }
   if (request.path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = RenderMetrics(report())};
@@ -60,66 +81,37 @@ HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>&
     return {.body = RenderStatus(report())};
   }
   if (request.path == "/livez") {
-    return Livez(report());
+    const NodeReport now = report();
+    return HealthPage(now.replica.failure ? WhyNotReady(now) : "");
   }
   if (request.path == "/readyz") {
-    return Readyz(report());
+    return HealthPage(WhyNotReady(report()));
   }
   return {.status = 404, .type = kText, .body = kIndex};
 }
 
 }  // namespace
 
-// Shuts down in reverse order: listener, renderer, server.
-class NodePages::Implementation {
- public:
-  explicit Implementation(Setup setup) : setup_(std::move(setup)) {}
-  ~Implementation() { setup_.listener->Stop(); }
-
-  Result<void> Start() {
-    FIRN_TRY_ASSIGN(loop_, EventLoop::Start("firn-pages", setup_.clock));
-    FIRN_TRY_ASSIGN(server_, HttpServer::Start({.loop = *loop_,
-                                                .clock = setup_.clock,
-                                                .handle =
-                                                    [this](const HttpRequest& request,
-                                                           std::shared_ptr<ResponseWriter> writer) {
-                                                      Handle(request, std::move(writer));
-                                                    },
-                                                .limits = setup_.limits}));
-    // Exceeds the server's limit, because the server evicts where the listener would reject.
-    const std::size_t limit = 2 * setup_.limits.connections_max;
-    setup_.listener->Start(setup_.clock, {.total = limit, .per_client = limit},
-                           std::bind_front(&HttpServer::Serve, server_.get()));
-    return {};
-  }
-
-  const std::string& address() const { return setup_.listener->address(); }
-
- private:
-  // Renders off the loop, because a report takes engine locks.
-  void Handle(const HttpRequest& request, std::shared_ptr<ResponseWriter> writer) {
-    renderer_.Post([this, request, writer = std::move(writer)] {
-      writer->Send(Page(request, setup_.report));
-    });
-  }
-
-  const Setup setup_;
-  std::unique_ptr<EventLoop> loop_;
-  std::unique_ptr<HttpServer> server_;
-  WorkerPool renderer_{"firn-render", 1};
-};
-
-Result<std::unique_ptr<NodePages>> NodePages::Start(Setup setup) {
-  auto implementation = std::make_unique<Implementation>(std::move(setup));
-  FIRN_TRY(implementation->Start());
-  return std::unique_ptr<NodePages>(new NodePages(std::move(implementation)));
+Result<std::unique_ptr<NodePages>> NodePages::Start(std::unique_ptr<ClientListener> listener,
+                                                    const Clock& clock,
+                                                    const std::function<NodeReport()>& report) {
+  std::unique_ptr<NodePages> pages(new NodePages(std::move(listener)));
+  const auto handle = [&renderer = pages->renderer_, report](
+                          const HttpRequest& request,
+                          const std::shared_ptr<ResponseWriter>& writer) {
+    renderer.Post([request, writer, report] { writer->Send(Page(request, report)); });
+  };
+  FIRN_TRY_ASSIGN(pages->loop_, EventLoop::Start("firn-pages", clock));
+  FIRN_TRY_ASSIGN(
+      pages->server_,
+      HttpServer::Start(
+          {.loop = *pages->loop_, .clock = clock, .handle = handle, .limits = kPageLimits}));
+  // Exceeds the server's limit, because the server evicts where the listener would reject.
+  const std::size_t limit = 2 * kPageLimits.connections_max;
+  pages->listener_->Start(clock, {.total = limit, .per_client = limit},
+                          std::bind_front(&HttpServer::Serve, pages->server_.get()));
+  return pages;
 }
-
-NodePages::NodePages(std::unique_ptr<Implementation> implementation)
-    : implementation_(std::move(implementation)) {}
-NodePages::~NodePages() = default;
-
-const std::string& NodePages::address() const { return implementation_->address(); }
 
 // --- Metrics page.
 //
@@ -185,11 +177,7 @@ class Families {
     Sample(number);
   }
 
-  std::string Text() const {
-    std::ostringstream out;
-    prometheus::TextSerializer().Serialize(out, families_);
-    return std::move(out).str();
-  }
+  std::string Text() const { return prometheus::TextSerializer().Serialize(families_); }
 
  private:
   std::vector<MetricFamily> families_;
@@ -225,12 +213,10 @@ void AddRaft(Families& all, const ReplicaStatus& replica) {
   all.Gauge("firn_disk_full", "1 while the node waits for space on its disk.",
             replica.needs_space ? 1 : 0);
   all.Gauge("firn_raft_members", "Members, by what they are.");
-  std::uint64_t learners = 0;
-  for (const MemberStatus& member : replica.members) {
-    learners += member.is_learner ? 1 : 0;
-  }
-  all.Sample(replica.members.size() - learners, {{"kind", "voter"}});
-  all.Sample(learners, {{"kind", "learner"}});
+  all.Sample(std::ranges::count(replica.members, false, &MemberStatus::is_learner),
+             {{"kind", "voter"}});
+  all.Sample(std::ranges::count(replica.members, true, &MemberStatus::is_learner),
+             {{"kind", "learner"}});
   if (role != RaftRole::kLeader) {
     return;
   }
@@ -384,138 +370,65 @@ std::string RenderMetrics(const NodeReport& report) {
 
 // --- Status page.
 
-namespace {
-
-void WriteMember(JsonWriter& json, const MemberStatus& member, bool is_leaders_view) {
-  json.BeginObject();
-  json.Integer("id", member.id.value);
-  json.Text("directory", member.member.directory);
-  json.Text("peer_address", member.member.peer_address);
-  json.Text("client_address", member.member.client_address);
-  json.Boolean("is_learner", member.is_learner);
-  if (is_leaders_view) {
-    json.Integer("match", member.match.value);
-    json.Boolean("is_active", member.is_active);
-    json.Boolean("gets_snapshot", member.gets_snapshot);
-  }
-  json.EndObject();
-}
-
-void WriteRaft(JsonWriter& json, const ReplicaStatus& replica) {
-  json.Text("role", Name(replica.raft.role));
-  json.Integer("term", replica.raft.hard.term.value);
-  json.Integer("leader", replica.raft.leader.value);
-  json.Integer("commit", replica.raft.hard.commit.value);
-  json.Integer("durable", replica.durable.value);
-  json.Integer("applied", replica.applied.value);
-  json.Text("checksum", FormatId(replica.checksum));
-  json.Integer("waiting_bytes", replica.waiting_bytes);
-  if (replica.failure) {
-    json.Text("failure", replica.failure->Describe());
-  } else {
-    json.Null("failure");
-  }
-  json.BeginArray("members");
-  for (const MemberStatus& member : replica.members) {
-    WriteMember(json, member, replica.raft.role == RaftRole::kLeader);
-  }
-  json.EndArray();
-}
-
-void WriteLevels(JsonWriter& json, const std::vector<LevelInfo>& levels) {
-  json.BeginArray("levels");
-  for (const LevelInfo& level : levels) {
-    json.BeginObject();
-    json.SignedInteger("level", level.level);
-    json.Integer("tables", level.tables.size());
-    json.Integer("total_bytes", level.total_bytes);
-    json.Integer("max_bytes", level.max_bytes);
-    json.EndObject();
-  }
-  json.EndArray();
-}
-
-void WriteDelays(JsonWriter& json, const Statistics& engine) {
-  const std::pair<const char*, std::chrono::nanoseconds> delays[] = {
-      {"flushes are behind", engine.delay_memtables},
-      {"level 0 is behind", engine.delay_level0},
-      {"deeper levels are behind", engine.delay_debt}};
-  json.BeginArray("delays");
-  for (const auto& [cause, time] : delays) {
-    json.BeginObject();
-    json.Text("cause", cause);
-    json.Real("seconds", std::chrono::duration<double>(time).count());
-    json.EndObject();
-  }
-  json.EndArray();
-}
-
-}  // namespace
-
-std::string WhyNotReady(const NodeReport& report) {
-  if (report.replica.failure) {
-    return "the node has stopped taking part: " + report.replica.failure->Describe();
-  }
-  if (!report.awaits.empty()) {
-    return report.awaits;
-  }
-  const auto is_this = [&](const MemberStatus& member) {
-    return member.id == report.identity.node;
-  };
-  if (const auto& members = report.replica.members;
-      report.was_removed || (!members.empty() && std::ranges::none_of(members, is_this))) {
-    return "the node was removed from its cluster: delete its data, and start it with --join";
-  }
-  if (!report.claimed_by.empty()) {
-    return report.claimed_by + " takes this node for a member of its own; see its log";
-  }
-  if (report.is_draining) {
-    return "the node is draining";
-  }
-  if (report.replica.raft.leader == NodeId{}) {
-    return "no leader is known";
-  }
-  if (report.replica.is_catching_up) {
-    return "the node is catching up with its cluster";
-  }
-  return {};
-}
-
 std::string RenderStatus(const NodeReport& report) {
-  std::string text;
-  JsonWriter json(text);
-  json.BeginObject();
-  json.Text("version", report.version);
-  json.Text("cluster", FormatId(report.identity.cluster));
-  json.Integer("node", report.identity.node.value);
-  json.Text("directory", FormatId(report.identity.directory));
-  json.Text("durability", report.durability);
-  json.SignedInteger("uptime_seconds", report.uptime.count());
-  const std::string reason = WhyNotReady(report);
-  json.Boolean("is_ready", reason.empty());
-  json.Text("reason", reason);
+  using Json = nlohmann::ordered_json;
+  const ReplicaStatus& replica = report.replica;
+  const Statistics& engine = report.engine;
+  Json members = Json::array();
+  for (const MemberStatus& member : replica.members) {
+    members.push_back({{"id", member.id.value},
+                       {"directory", member.member.directory},
+                       {"peer_address", member.member.peer_address},
+                       {"client_address", member.member.client_address},
+                       {"is_learner", member.is_learner}});
+    if (replica.raft.role == RaftRole::kLeader) {
+      members.back()["match"] = member.match.value;
+      members.back()["is_active"] = member.is_active;
+      members.back()["gets_snapshot"] = member.gets_snapshot;
+    }
+  }
+  Json levels = Json::array();
+  for (const LevelInfo& level : report.levels) {
+    levels.push_back({{"level", level.level},
+                      {"tables", level.tables.size()},
+                      {"total_bytes", level.total_bytes},
+                      {"max_bytes", level.max_bytes}});
+  }
+  const Json delays = {
+      {{"cause", "flushes are behind"}, {"seconds", Seconds(engine.delay_memtables)}},
+      {{"cause", "level 0 is behind"}, {"seconds", Seconds(engine.delay_level0)}},
+      {{"cause", "deeper levels are behind"}, {"seconds", Seconds(engine.delay_debt)}}};
   std::string causes;
   for (const std::string& cause : report.slow_because) {
     causes += (causes.empty() ? "" : "; ") + cause;
   }
-  json.Text("slow_because", causes);
-  WriteRaft(json, report.replica);
-  WriteLevels(json, report.levels);
-  json.Integer("written_bytes", report.engine.user_bytes);
-  WriteDelays(json, report.engine);
-  json.Real("write_amplification", report.engine.WriteAmplification());
-  json.Real("read_amplification", report.engine.ReadAmplification());
-  json.EndObject();
-  text += '\n';
-  return text;
-}
-
-// --- HTML page.
-
-std::string_view NodePage() {
-  return
-#include "node_page.html.inc"
-      ;
+  const std::string reason = WhyNotReady(report);
+  const Json status = {{"version", report.version},
+                       {"cluster", FormatId(report.identity.cluster)},
+                       {"node", report.identity.node.value},
+                       {"directory", FormatId(report.identity.directory)},
+                       {"durability", report.durability},
+                       {"uptime_seconds", report.uptime.count()},
+                       {"is_ready", reason.empty()},
+                       {"reason", reason},
+                       {"slow_because", causes},
+                       {"role", Name(replica.raft.role)},
+                       {"term", replica.raft.hard.term.value},
+                       {"leader", replica.raft.leader.value},
+                       {"commit", replica.raft.hard.commit.value},
+                       {"durable", replica.durable.value},
+                       {"applied", replica.applied.value},
+                       {"checksum", FormatId(replica.checksum)},
+                       {"waiting_bytes", replica.waiting_bytes},
+                       {"failure", replica.failure ? Json(replica.failure->Describe()) : Json()},
+                       {"members", members},
+                       {"levels", levels},
+                       {"written_bytes", engine.user_bytes},
+                       {"delays", delays},
+                       {"write_amplification", engine.WriteAmplification()},
+                       {"read_amplification", engine.ReadAmplification()}};
+  // Paths in error messages may not be valid UTF-8, on which the default handler throws.
+  return status.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 }  // namespace firn::server

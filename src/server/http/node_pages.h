@@ -12,7 +12,8 @@
 #include "base/clock.h"
 #include "firn/result.h"
 #include "rpc/listener.h"
-#include "server/http/http_message.h"
+#include "rpc/support/worker_pool.h"
+#include "server/http/http_server.h"
 #include "server/http/node_report.h"
 
 namespace firn::server {
@@ -28,26 +29,24 @@ inline constexpr HttpLimits kPageLimits{
 
 class NodePages {
  public:
-  struct Setup {
-    std::unique_ptr<ClientListener> listener;  // Bound, not started.
-    // Called for each page, on a dedicated thread.
-    std::function<NodeReport()> report;
-    const Clock& clock;
-    HttpLimits limits = kPageLimits;
-  };
+  // `listener` is bound but not started. `report` is called for each page, on a dedicated thread.
   // Returns once serving, or kIo if out of file descriptors.
-  static Result<std::unique_ptr<NodePages>> Start(Setup setup);
-  ~NodePages();
-  NodePages(const NodePages&) = delete;
-  NodePages& operator=(const NodePages&) = delete;
+  static Result<std::unique_ptr<NodePages>> Start(std::unique_ptr<ClientListener> listener,
+                                                  const Clock& clock,
+                                                  const std::function<NodeReport()>& report);
 
   // The bound "host:port".
-  const std::string& address() const;
+  const std::string& address() const { return listener_->address(); }
+
+  ~NodePages() { listener_->Stop(); }
 
  private:
-  class Implementation;
-  explicit NodePages(std::unique_ptr<Implementation> implementation);
-  const std::unique_ptr<Implementation> implementation_;
+  explicit NodePages(std::unique_ptr<ClientListener> listener) : listener_(std::move(listener)) {}
+
+  const std::unique_ptr<ClientListener> listener_;
+  std::unique_ptr<EventLoop> loop_;
+  WorkerPool renderer_{"firn-render", 1};  // A report takes engine locks, so it stays off the loop.
+  std::unique_ptr<HttpServer> server_;     // Destroyed first, because it posts to the renderer.
 };
 
 }  // namespace firn::server

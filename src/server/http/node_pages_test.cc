@@ -114,12 +114,19 @@ TEST(StatusPage, RendersNodeStateAsJson) {
   EXPECT_EQ(status["members"][1]["client_address"], "db2:7101");
   EXPECT_EQ(status["members"][1]["is_learner"], true);
   EXPECT_EQ(status["levels"][0]["total_bytes"], 4096);
+  EXPECT_EQ(status["delays"][1]["seconds"], 1.5);
   EXPECT_TRUE(status["failure"].is_null());
 
   NodeReport failed;
   failed.replica.failure = Error{ErrorCode::kCorruption, "a \"quoted\"\nreason"};
   EXPECT_EQ(nlohmann::json::parse(RenderStatus(failed))["failure"],
             "corruption: a \"quoted\"\nreason");
+}
+
+TEST(StatusPage, ReplacesInvalidUtf8) {
+  NodeReport report;
+  report.awaits = "/data/\xff";
+  EXPECT_EQ(nlohmann::json::parse(RenderStatus(report))["reason"], "/data/\uFFFD");
 }
 
 // Returns the full response, including headers.
@@ -148,14 +155,10 @@ class NodePagesTest : public testing::Test {
   NodeReport report_ FIRN_GUARDED_BY(mutex_) = ReportOfALeader();
   const MonotonicClock clock_;
   std::unique_ptr<NodePages> pages_ =
-      NodePages::Start({.listener = ClientListener::Bind("127.0.0.1:0").value(),
-                        .report =
-                            [this] {
-                              MutexLock lock(mutex_);
-                              return report_;
-                            },
-                        .clock = clock_})
-          .value();
+      NodePages::Start(ClientListener::Bind("127.0.0.1:0").value(), clock_, [this] {
+        MutexLock lock(mutex_);
+        return report_;
+      }).value();
 };
 
 TEST_F(NodePagesTest, ServesItsPages) {

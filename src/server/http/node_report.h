@@ -4,7 +4,6 @@
 // plain values, so pages can be tested without a node.
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -12,7 +11,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -106,13 +104,8 @@ struct NodeReport {
   std::vector<std::string> slow_because{};  // See DiagnoseLatency.
 };
 
-// Returns "" if the node is ready for requests.
-std::string WhyNotReady(const NodeReport& report);
-
 // Prometheus' text format.
 std::string RenderMetrics(const NodeReport& report);
-// An HTML page that polls the JSON status once a second.
-std::string_view NodePage();
 // One JSON object.
 std::string RenderStatus(const NodeReport& report);
 
