@@ -302,11 +302,8 @@ Result<void> Server::Node::StartReplica(const NodeSetup& setup, const std::strin
 }
 
 void Server::Node::StartAccessControl() {
-  keys_.emplace(NodeKeys::ClusterOf(*replica_), config_.data, clock_);
-  proofs_.emplace(NodeProofs::Setup{.keys = *keys_,
-                                    .identity = identity(),
-                                    .peer_authority = config_.peer_tls.authority,
-                                    .clock = clock_});
+  keys_.emplace(NodeKeys::ClusterOf(*replica_, *scheduler_), config_.data, clock_);
+  proofs_.emplace(*keys_, identity(), config_.peer_tls.authority, clock_);
   level_.emplace(ClusterLevel::Setup{
       .replica = *replica_,
       .scheduler = *scheduler_,

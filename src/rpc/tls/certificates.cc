@@ -8,9 +8,7 @@
 #include <openssl/bio.h>
 #include <openssl/bn.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
@@ -19,29 +17,70 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <memory>
-#include <string_view>
-#include <vector>
 
 #include "base/check.h"
 #include "base/text.h"
+#include "rpc/tls/openssl.h"
 
 namespace firn::openssl {
+namespace {
 
-// --- Smart pointers for OpenSSL objects.
+std::string Contents(BIO& bio) {
+  char* data = nullptr;
+  const long length = BIO_get_mem_data(&bio, &data);
+  return {data, static_cast<std::size_t>(length)};
+}
 
-template <auto Free>
-struct FreeWith {
-  template <typename T>
-  void operator()(T* owned) const {
-    Free(owned);
+// Ed25519 and Ed448 have a built-in digest.
+const EVP_MD* DigestFor(const EVP_PKEY& key) {
+  const int kind = EVP_PKEY_get_base_id(&key);
+  return kind == EVP_PKEY_ED25519 || kind == EVP_PKEY_ED448 ? nullptr : EVP_sha256();
+}
+
+}  // namespace
+
+Error OpenSslFailed(const char* doing) {
+  char text[256] = "no reason given";
+  if (const unsigned long code = ERR_get_error(); code != 0) {
+    ERR_error_string_n(code, text, sizeof text);
   }
-};
+  ERR_clear_error();
+  return {ErrorCode::kIo, std::string(doing) + ": " + text};
+}
 
-using Bio = std::unique_ptr<BIO, FreeWith<BIO_free_all>>;
-using Certificate = std::unique_ptr<X509, FreeWith<X509_free>>;
-using DigestContext = std::unique_ptr<EVP_MD_CTX, FreeWith<EVP_MD_CTX_free>>;
-using Key = std::unique_ptr<EVP_PKEY, FreeWith<EVP_PKEY_free>>;
+Result<std::string> PrivateKeyToPem(EVP_PKEY& key) {
+  const Bio text(BIO_new(BIO_s_mem()));
+  if (text == nullptr ||
+      PEM_write_bio_PKCS8PrivateKey(text.get(), &key, nullptr, nullptr, 0, nullptr, nullptr) != 1) {
+    return OpenSslFailed("encode a private key as PEM");
+  }
+  return Contents(*text);
+}
+
+Result<std::string> Sign(EVP_PKEY& key, std::string_view message) {
+  const DigestContext context(EVP_MD_CTX_new());
+  auto length = static_cast<std::size_t>(EVP_PKEY_get_size(&key));  // An upper bound.
+  std::string signature(length, '\0');
+  if (context == nullptr ||
+      EVP_DigestSignInit(context.get(), nullptr, DigestFor(key), nullptr, &key) != 1 ||
+      EVP_DigestSign(context.get(), reinterpret_cast<unsigned char*>(signature.data()), &length,
+                     Bytes(message), message.size()) != 1) {
+    return OpenSslFailed("sign");
+  }
+  signature.resize(length);
+  return signature;
+}
+
+bool Verify(EVP_PKEY& key, std::string_view message, std::string_view signature) {
+  const DigestContext context(EVP_MD_CTX_new());
+  const bool is_valid =
+      context != nullptr &&
+      EVP_DigestVerifyInit(context.get(), nullptr, DigestFor(key), nullptr, &key) == 1 &&
+      EVP_DigestVerify(context.get(), Bytes(signature), signature.size(), Bytes(message),
+                       message.size()) == 1;
+  ERR_clear_error();
+  return is_valid;
+}
 
 }  // namespace firn::openssl
 
@@ -55,6 +94,7 @@ using openssl::Bio;
 using openssl::Certificate;
 using openssl::FreeWith;
 using openssl::Key;
+using openssl::OpenSslFailed;
 using Extension = std::unique_ptr<X509_EXTENSION, FreeWith<X509_EXTENSION_free>>;
 using Names = std::unique_ptr<GENERAL_NAMES, FreeWith<GENERAL_NAMES_free>>;
 using BigNumber = std::unique_ptr<BIGNUM, FreeWith<BN_free>>;
@@ -63,33 +103,6 @@ constexpr long kHourSeconds = 3600;
 constexpr std::chrono::hours kAuthorityHours{24 * 3652};
 constexpr int kSerialBits = 127;
 constexpr std::size_t kHostBytesMax = 253;
-
-Error OpenSslFailed(const char* doing) {
-  char text[256] = "no reason given";
-  if (const unsigned long code = ERR_get_error(); code != 0) {
-    ERR_error_string_n(code, text, sizeof text);
-  }
-  ERR_clear_error();
-  return {ErrorCode::kIo, std::string(doing) + ": " + text};
-}
-
-std::string Contents(BIO& bio) {
-  char* data = nullptr;
-  const long length = BIO_get_mem_data(&bio, &data);
-  return {data, static_cast<std::size_t>(length)};
-}
-
-Result<PemPair> ToPem(X509& certificate, EVP_PKEY& key) {
-  const Bio certificate_text(BIO_new(BIO_s_mem()));
-  const Bio key_text(BIO_new(BIO_s_mem()));
-  if (certificate_text == nullptr || key_text == nullptr ||
-      PEM_write_bio_X509(certificate_text.get(), &certificate) != 1 ||
-      PEM_write_bio_PKCS8PrivateKey(key_text.get(), &key, nullptr, nullptr, 0, nullptr, nullptr) !=
-          1) {
-    return OpenSslFailed("write a certificate as PEM");
-  }
-  return PemPair{.certificate = Contents(*certificate_text), .key = Contents(*key_text)};
-}
 
 struct Signer {
   Certificate certificate;
@@ -219,10 +232,12 @@ Result<PemPair> Issue(const Request& request, const Signer* signer) {
       X509_set_pubkey(certificate.get(), key.get()) == 1 &&
       AddExtensions(*certificate, issuer, request) &&
       X509_sign(certificate.get(), &issuer_key, EVP_sha256()) > 0;
-  if (!is_made) {
+  const Bio text(BIO_new(BIO_s_mem()));
+  if (!is_made || text == nullptr || PEM_write_bio_X509(text.get(), certificate.get()) != 1) {
     return OpenSslFailed("make a certificate");
   }
-  return ToPem(*certificate, *key);
+  FIRN_TRY_ASSIGN(std::string key_text, openssl::PrivateKeyToPem(*key));
+  return PemPair{.certificate = openssl::Contents(*text), .key = std::move(key_text)};
 }
 
 }  // namespace
@@ -276,11 +291,6 @@ namespace {
 
 constexpr std::size_t kChainMax = 8;
 
-using openssl::Bio;
-using openssl::Certificate;
-using openssl::DigestContext;
-using openssl::FreeWith;
-using openssl::Key;
 using Store = std::unique_ptr<X509_STORE, FreeWith<X509_STORE_free>>;
 using StoreContext = std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>>;
 
@@ -291,10 +301,6 @@ struct FreeStack {
 Error Unfit(const std::string& why) {
   ERR_clear_error();
   return {ErrorCode::kInvalidArgument, why};
-}
-
-const unsigned char* Bytes(std::string_view text) {
-  return reinterpret_cast<const unsigned char*>(text.data());
 }
 
 std::vector<Certificate> ReadCertificates(const std::string& pem) {
@@ -325,7 +331,7 @@ Result<std::string> ToDer(const X509& certificate) {
 Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) {
   std::vector<Certificate> certificates;
   for (const std::string& der : chain) {
-    const unsigned char* at = Bytes(der);
+    const unsigned char* at = openssl::Bytes(der);
     Certificate certificate(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
     if (certificate == nullptr) {
       return Unfit("the certificate cannot be read");
@@ -336,12 +342,6 @@ Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) 
     return Unfit("there is no certificate, or there are too many");
   }
   return certificates;
-}
-
-// Ed25519 and Ed448 have a built-in digest.
-const EVP_MD* DigestFor(const EVP_PKEY& key) {
-  const int kind = EVP_PKEY_get_base_id(&key);
-  return kind == EVP_PKEY_ED25519 || kind == EVP_PKEY_ED448 ? nullptr : EVP_sha256();
 }
 
 Result<void> CheckChain(const std::string& authorities, const std::vector<Certificate>& chain) {
@@ -370,26 +370,12 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
 }  // namespace
 
 Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message) {
-  const Error unfit = Unfit("the certificate and its key do not belong together");
-  if (!KeyMatchesCertificate(signer)) {
-    return unfit;
+  const Result<Signer> parsed = FromPem(signer);
+  if (!parsed) {
+    return Unfit("the certificate and its key do not belong together");
   }
-  const Bio text(BIO_new_mem_buf(signer.key.data(), static_cast<int>(signer.key.size())));
-  const Key key(text == nullptr ? nullptr
-                                : PEM_read_bio_PrivateKey(text.get(), nullptr, nullptr, nullptr));
-  const DigestContext signing(EVP_MD_CTX_new());
-  std::size_t length = 0;
-  if (key == nullptr || signing == nullptr ||
-      EVP_DigestSignInit(signing.get(), nullptr, DigestFor(*key), nullptr, key.get()) != 1 ||
-      EVP_DigestSign(signing.get(), nullptr, &length, Bytes(message), message.size()) != 1) {
-    return unfit;
-  }
-  CertifiedSignature made{.chain = {}, .signature = std::string(length, '\0')};
-  if (EVP_DigestSign(signing.get(), reinterpret_cast<unsigned char*>(made.signature.data()),
-                     &length, Bytes(message), message.size()) != 1) {
-    return unfit;
-  }
-  made.signature.resize(length);
+  CertifiedSignature made;
+  FIRN_TRY_ASSIGN(made.signature, openssl::Sign(*parsed->key, message));
   for (const Certificate& each : ReadCertificates(signer.certificate)) {
     FIRN_TRY_ASSIGN(std::string der, ToDer(*each));
     made.chain.push_back(std::move(der));
@@ -403,12 +389,7 @@ Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authori
   FIRN_TRY_ASSIGN(std::vector<Certificate> chain, FromDer(signed_message.chain));
   FIRN_TRY(CheckChain(authorities, chain));
   EVP_PKEY* const key = X509_get0_pubkey(chain.front().get());
-  const DigestContext verifying(EVP_MD_CTX_new());
-  const std::string& signature = signed_message.signature;
-  if (key == nullptr || verifying == nullptr ||
-      EVP_DigestVerifyInit(verifying.get(), nullptr, DigestFor(*key), nullptr, key) != 1 ||
-      EVP_DigestVerify(verifying.get(), Bytes(signature), signature.size(), Bytes(message),
-                       message.size()) != 1) {
+  if (key == nullptr || !openssl::Verify(*key, message, signed_message.signature)) {
     return Unfit("the signature is not that of the certificate's key for this request");
   }
   return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
@@ -422,11 +403,8 @@ constexpr std::string_view kNodeScheme = "firn:node:";
 
 // Returns the certificate's `firn:node:` URIs.
 std::vector<std::string> NodeUris(const x509_st& certificate) {
-  const auto free_names = [](GENERAL_NAMES* names) { GENERAL_NAMES_free(names); };
-  const std::unique_ptr<GENERAL_NAMES, decltype(free_names)> names(
-      static_cast<GENERAL_NAMES*>(
-          X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)),
-      free_names);
+  const Names names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
   std::vector<std::string> uris;
   for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);

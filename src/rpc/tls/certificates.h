@@ -16,6 +16,8 @@
 #include "firn/result.h"
 #include "raft/types.h"
 
+struct x509_st;  // OpenSSL's X509.
+
 namespace firn {
 
 // --- Issuing certificates.
@@ -51,15 +53,9 @@ bool KeyMatchesCertificate(const PemPair& pair);
 // nothing.
 Result<void> WritePem(const std::string& stem, const PemPair& pair);
 
-}  // namespace firn
-
 // --- Certified signature.
 //
 // A signature with its certificate chain, so a verifier needs only the CA to identify the signer.
-
-struct x509_st;  // OpenSSL's X509.
-
-namespace firn {
 
 struct CertifiedSignature {
   std::vector<std::string> chain;  // DER, the signer's certificate first.
@@ -76,17 +72,11 @@ Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authori
                                                       const CertifiedSignature& signed_message,
                                                       std::string_view message);
 
-}  // namespace firn
-
 // --- Node identity.
 //
 // A certificate identifies a node by its peer host in the subject alternative names, so it can be
 // issued before the node has an ID. With the URI `firn:node:ID`, it is valid only for that node, on
 // any host. `firn:node:*` matches every node and is meant for development.
-
-struct x509_st;  // OpenSSL's X509.
-
-namespace firn {
 
 // A certificate for this ID can act as any node.
 inline constexpr NodeId kAnyNode{UINT64_MAX};

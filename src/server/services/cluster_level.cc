@@ -18,34 +18,51 @@ constexpr std::chrono::milliseconds kLookInterval{50};
 constexpr const char* kNoLeader = "no leader has answered in time";
 
 // A request to the replica. The reply may arrive after the waiter has given up.
-struct Request {
-  void Answer(CommandStatus given) {
-    {
-      MutexLock lock(mutex);
-      status = given;
-    }
-    answered.NotifyAll();
-  }
-  // Returns kUnknown on timeout or shutdown.
-  CommandStatus Await(Scheduler& scheduler, const std::function<bool()>& is_stopping) {
-    const std::chrono::nanoseconds limit = scheduler.clock().Now() + kPatience;
+struct PendingRequest {
+  void Complete(const CommandReply& given) {
     MutexLock lock(mutex);
-    while (!scheduler.WaitFor(mutex, answered, kLookInterval,
-                              [this]() FIRN_REQUIRES(mutex) { return status.has_value(); })) {
-      if (is_stopping() || scheduler.clock().Now() >= limit) {
-        return CommandStatus::kUnknown;
+    reply = given;
+    completed.NotifyAll();
+  }
+  CommandReply Await(const BlockingReplica& waiter) {
+    Scheduler& scheduler = waiter.scheduler;
+    const std::chrono::nanoseconds deadline = scheduler.clock().Now() + waiter.timeout;
+    MutexLock lock(mutex);
+    while (!scheduler.WaitFor(mutex, completed, kLookInterval,
+                              [this]() FIRN_REQUIRES(mutex) { return reply.has_value(); })) {
+      if (waiter.is_stopping() || scheduler.clock().Now() >= deadline) {
+        return {.status = CommandStatus::kUnknown, .outcome = {}};
       }
     }
-    return *status;
+    return *reply;
   }
 
-  const std::string operations = EncodeClusterLevel(kClusterLevel);
+  std::string operations;
   Mutex mutex;
-  ConditionVariable answered;
-  std::optional<CommandStatus> status FIRN_GUARDED_BY(mutex);
+  ConditionVariable completed;
+  std::optional<CommandReply> reply FIRN_GUARDED_BY(mutex);
 };
 
 }  // namespace
+
+CommandStatus BlockingReplica::CatchUp() const {
+  const auto request = std::make_shared<PendingRequest>();
+  replica.Read(
+      [request](CommandStatus status) { request->Complete({.status = status, .outcome = {}}); });
+  return request->Await(*this).status;
+}
+
+CommandReply BlockingReplica::Write(Command command) const {
+  const auto request = std::make_shared<PendingRequest>();
+  request->operations = command.operations;
+  command.operations = request->operations;
+  replica.Submit(command, true, [request](const CommandReply& given) { request->Complete(given); });
+  CommandReply reply = request->Await(*this);
+  if (reply.status == CommandStatus::kDone) {  // A follower may not have applied it yet.
+    reply.status = CatchUp();
+  }
+  return reply;
+}
 
 bool ClusterLevel::RaiseFor(Trigger trigger) {
   if (is_raised()) {
@@ -89,7 +106,8 @@ void ClusterLevel::Tend() {
 }
 
 std::string ClusterLevel::TryToRaise() {
-  if (!CatchUp()) {
+  const BlockingReplica replica{setup_.replica, setup_.scheduler, kPatience, setup_.is_stopping};
+  if (replica.CatchUp() != CommandStatus::kDone) {
     return kNoLeader;
   }
   if (is_raised()) {
@@ -98,7 +116,10 @@ std::string ClusterLevel::TryToRaise() {
   if (std::string member = WhoLacksIt(); !member.empty()) {
     return member;
   }
-  return WriteRow() && CatchUp() && is_raised() ? "" : kNoLeader;
+  const CommandReply reply =
+      replica.Write({.condition = {.kind = Condition::Kind::kAbsent, .key = kClusterLevelKey},
+                     .operations = EncodeClusterLevel(kClusterLevel)});
+  return reply.status == CommandStatus::kDone && is_raised() ? "" : kNoLeader;
 }
 
 std::string ClusterLevel::WhoLacksIt() const {
@@ -114,21 +135,6 @@ std::string ClusterLevel::WhoLacksIt() const {
     }
   }
   return "";
-}
-
-bool ClusterLevel::WriteRow() {
-  const auto request = std::make_shared<Request>();
-  const Command command{.condition = {.kind = Condition::Kind::kAbsent, .key = kClusterLevelKey},
-                        .operations = request->operations};
-  setup_.replica.Submit(command, true,
-                        [request](const CommandReply& reply) { request->Answer(reply.status); });
-  return request->Await(setup_.scheduler, setup_.is_stopping) == CommandStatus::kDone;
-}
-
-bool ClusterLevel::CatchUp() {
-  const auto request = std::make_shared<Request>();
-  setup_.replica.Read([request](CommandStatus status) { request->Answer(status); });
-  return request->Await(setup_.scheduler, setup_.is_stopping) == CommandStatus::kDone;
 }
 
 }  // namespace firn::server

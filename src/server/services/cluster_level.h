@@ -18,6 +18,20 @@
 
 namespace firn::server {
 
+// Blocking requests for the rows that a node writes itself. Each step returns kUnknown on timeout
+// or shutdown. Worker threads only.
+struct BlockingReplica {
+  // Waits until all acknowledged writes are applied locally.
+  CommandStatus CatchUp() const;
+  // Commits the command and catches up. Copies only its operations, so other views must be static.
+  CommandReply Write(Command command) const;
+
+  Replica& replica;
+  Scheduler& scheduler;
+  std::chrono::seconds timeout;
+  std::function<bool()> is_stopping = [] { return false; };
+};
+
 class ClusterLevel {
  public:
   // The referenced objects must outlive the ClusterLevel.
@@ -54,9 +68,6 @@ class ClusterLevel {
   // Returns the reason for failure, or "" on success.
   std::string TryToRaise();
   std::string WhoLacksIt() const;
-  bool WriteRow();
-  // Waits until all acknowledged writes are applied locally. Returns false on failure.
-  bool CatchUp();
 
   const Setup setup_;
   Mutex mutex_;

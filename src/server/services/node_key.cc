@@ -6,22 +6,22 @@
 
 #include <fcntl.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
 #include <openssl/pem.h>
-#include <openssl/x509.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <map>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
-#include "rpc/tls/certificates.h"
+#include "rpc/tls/openssl.h"
+#include "server/services/cluster_level.h"
 #include "wal/operations.h"
 
 namespace firn::server {
@@ -36,40 +36,8 @@ constexpr std::size_t kPublicKeyBytes = 32;
 constexpr mode_t kPrivateMode = 0600;
 constexpr std::chrono::seconds kPublishMax{5};
 
-template <auto Free>
-struct FreeWith {
-  template <typename T>
-  void operator()(T* owned) const {
-    Free(owned);
-  }
-};
-using Key = std::unique_ptr<EVP_PKEY, FreeWith<EVP_PKEY_free>>;
-using KeyContext = std::unique_ptr<EVP_PKEY_CTX, FreeWith<EVP_PKEY_CTX_free>>;
-using DigestContext = std::unique_ptr<EVP_MD_CTX, FreeWith<EVP_MD_CTX_free>>;
-using Bio = std::unique_ptr<BIO, FreeWith<BIO_free_all>>;
-
-const unsigned char* Bytes(std::string_view text) {
-  return reinterpret_cast<const unsigned char*>(text.data());
-}
-
-Error OpenSslFailed(const char* doing) {
-  std::array<char, 256> text{"no reason given"};
-  if (const unsigned long code = ERR_get_error(); code != 0) {
-    ERR_error_string_n(code, text.data(), text.size());
-  }
-  ERR_clear_error();
-  return {ErrorCode::kIo, std::string(doing) + ": " + text.data()};
-}
-
-Result<Key> MakeKey() {
-  const KeyContext context(EVP_PKEY_CTX_new_id(EVP_PKEY_ED25519, nullptr));
-  EVP_PKEY* made = nullptr;
-  if (context == nullptr || EVP_PKEY_keygen_init(context.get()) != 1 ||
-      EVP_PKEY_keygen(context.get(), &made) != 1) {
-    return OpenSslFailed("make the key of this node");
-  }
-  return Key(made);
-}
+using openssl::Key;
+using openssl::OpenSslFailed;
 
 Result<std::string> PublicKeyOf(const EVP_PKEY& key) {
   std::array<unsigned char, kPublicKeyBytes> bytes{};
@@ -80,19 +48,8 @@ Result<std::string> PublicKeyOf(const EVP_PKEY& key) {
   return std::string(bytes.begin(), bytes.end());
 }
 
-Result<std::string> ToPem(EVP_PKEY& key) {
-  const Bio text(BIO_new(BIO_s_mem()));
-  if (text == nullptr ||
-      PEM_write_bio_PKCS8PrivateKey(text.get(), &key, nullptr, nullptr, 0, nullptr, nullptr) != 1) {
-    return OpenSslFailed("write the key of this node as PEM");
-  }
-  char* data = nullptr;
-  const long length = BIO_get_mem_data(text.get(), &data);
-  return std::string(data, static_cast<std::size_t>(length));
-}
-
 Result<Key> FromPem(const std::string& path, const std::string& pem) {
-  const Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  const openssl::Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   constexpr auto kNoPassword = [](char*, int, int, void*) { return -1; };
   Key key(text == nullptr ? nullptr
                           : PEM_read_bio_PrivateKey(text.get(), nullptr, kNoPassword, nullptr));
@@ -135,8 +92,11 @@ Result<Key> ReadOrMakeKey(const std::string& path) {
   if (text.error().code != ErrorCode::kNotFound) {
     return text.error();
   }
-  FIRN_TRY_ASSIGN(Key key, MakeKey());
-  FIRN_TRY_ASSIGN(const std::string pem, ToPem(*key));
+  Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
+  if (key == nullptr) {
+    return OpenSslFailed("generate the node key");
+  }
+  FIRN_TRY_ASSIGN(const std::string pem, openssl::PrivateKeyToPem(*key));
   FIRN_TRY(WritePrivate(path, pem));
   return key;
 }
@@ -168,72 +128,32 @@ std::optional<std::string> PublicKeyIn(std::string_view row, std::string_view di
              : std::nullopt;
 }
 
-// Waits up to kPublishMax for a reply from the replica.
-template <typename Reply>
-class Answer {
- public:
-  void Set(Reply reply) FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    reply_ = std::move(reply);
-    changed_.NotifyAll();
-  }
-  std::optional<Reply> Await() FIRN_EXCLUDES(mutex_) {
-    const MonotonicClock clock;
-    const std::chrono::nanoseconds limit = clock.Now() + kPublishMax;
-    MutexLock lock(mutex_);
-    while (!reply_ && clock.Now() < limit) {
-      changed_.WaitFor(mutex_, limit - clock.Now());
-    }
-    return reply_;
-  }
-
- private:
-  Mutex mutex_;
-  ConditionVariable changed_;
-  std::optional<Reply> reply_ FIRN_GUARDED_BY(mutex_);
-};
-
-// Waits until all acknowledged writes are applied locally.
-CommandStatus AwaitFresh(Replica& replica) {
-  const auto read = std::make_shared<Answer<CommandStatus>>();
-  replica.Read([read](CommandStatus reply) { read->Set(reply); });
-  return read->Await().value_or(CommandStatus::kUnknown);
-}
-
 // With auth enabled, every write needs an author. The node itself has no user name.
 Author AuthorNow(const Replica& replica) {
   const etcd::StoreState state = replica.etcd().state;
   return {.user = {}, .auth_revision = state.auth_enabled ? state.auth_revision : 0};
 }
 
-Result<void> Write(Replica& replica, const std::string& row, const std::string& value) {
+Result<void> PublishRow(Replica& replica, Scheduler& scheduler, const std::string& row,
+                        const std::string& value) {
   constexpr int kAttempts = 5;
-  const auto operations = std::make_shared<std::string>();
-  EncodePut(*operations, row, value);
+  const BlockingReplica blocking{replica, scheduler, kPublishMax};
+  std::string operations;
+  EncodePut(operations, row, value);
   CommandReply reply;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const auto written = std::make_shared<Answer<CommandReply>>();
-    replica.Submit(
-        {.kind = Command::Kind::kWrite, .operations = *operations, .author = AuthorNow(replica)},
-        true, [operations, written](const CommandReply& replied) { written->Set(replied); });
-    reply =
-        written->Await().value_or(CommandReply{.status = CommandStatus::kUnknown, .outcome = {}});
-    if (reply.status == CommandStatus::kDone) {  // A follower may not have applied it yet.
-      reply.status = AwaitFresh(replica);
-    }
+    reply = blocking.Write(
+        {.kind = Command::Kind::kWrite, .operations = operations, .author = AuthorNow(replica)});
     if (reply.status != CommandStatus::kDone || reply.outcome.code != Outcome::Code::kAuthChanged) {
       break;
     }
   }
-  const bool is_written =
-      reply.status == CommandStatus::kDone && reply.outcome.code == Outcome::Code::kApplied;
-  return is_written
-             ? Result<void>()
-             : Error{ErrorCode::kBusy, "the cluster did not take the public key of this node: " +
-                                           std::string(reply.status == CommandStatus::kDone
-                                                           ? "users and roles keep changing"
-                                                           : Name(reply.status)) +
-                                           "; try again"};
+  const bool is_done = reply.status == CommandStatus::kDone;
+  if (is_done && reply.outcome.code == Outcome::Code::kApplied) {
+    return {};
+  }
+  const std::string why(is_done ? "users and roles keep changing" : Name(reply.status));
+  return Error{ErrorCode::kBusy, "cannot publish this node's public key: " + why + "; try again"};
 }
 
 }  // namespace
@@ -242,42 +162,34 @@ struct NodeKeys::OwnKey {
   Key key;
 };
 
-struct NodeKeys::Peer {
-  NodeId node;
-  std::string public_key;
-  Key key;
-};
-
 struct NodeKeys::Peers {
-  std::vector<Peer> all;
+  std::map<NodeId, std::string> public_keys;
   std::uint64_t generation = 0;
   std::chrono::nanoseconds read_at{0};
 
-  const Peer* Find(NodeId node) const {
-    const auto found = std::ranges::find(all, node, &Peer::node);
-    return found == all.end() ? nullptr : &*found;
-  }
-  bool HasSameKeys(const Peers& other) const {
-    return std::ranges::equal(all, other.all, [](const Peer& a, const Peer& b) {
-      return a.node == b.node && a.public_key == b.public_key;
-    });
+  bool Verify(NodeId node, std::string_view message, std::string_view signature) const {
+    const auto found = public_keys.find(node);
+    if (found == public_keys.end()) {
+      return false;
+    }
+    const Key key(EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr,
+                                              openssl::Bytes(found->second), found->second.size()));
+    return key != nullptr && openssl::Verify(*key, message, signature);
   }
 };
 
-NodeKeys::Cluster NodeKeys::ClusterOf(Replica& replica) {
+NodeKeys::Cluster NodeKeys::ClusterOf(Replica& replica, Scheduler& scheduler) {
   return {.identity = replica.identity(),
           .members = [&replica] { return replica.Status().members; },
           .read = [&replica](const std::string& row) -> Result<std::optional<std::string>> {
             FIRN_TRY_ASSIGN(TracedRead read, replica.engine()->Get(row, {}));
             return std::move(read.value);
           },
-          .write = [&replica](const std::string& row,
-                              const std::string& value) { return Write(replica, row, value); }};
+          .write = std::bind_front(PublishRow, std::ref(replica), std::ref(scheduler))};
 }
 
 NodeKeys::NodeKeys(Cluster cluster, const std::string& directory, const Clock& clock)
     : cluster_(std::move(cluster)), path_(JoinPath(directory, kNodeKeyFileName)), clock_(clock) {}
-NodeKeys::~NodeKeys() = default;
 
 std::string NodeKeys::Message(NodeId node, std::string_view context, std::string_view bytes) const {
   std::string message;
@@ -290,21 +202,7 @@ std::string NodeKeys::Message(NodeId node, std::string_view context, std::string
 
 Result<std::string> NodeKeys::Sign(std::string_view context, std::string_view bytes) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const OwnKey> own, GetOwnKey());
-  const std::string message = Message(cluster_.identity.node, context, bytes);
-  const DigestContext signing(EVP_MD_CTX_new());
-  std::size_t length = 0;
-  if (signing == nullptr ||
-      EVP_DigestSignInit(signing.get(), nullptr, nullptr, nullptr, own->key.get()) != 1 ||
-      EVP_DigestSign(signing.get(), nullptr, &length, Bytes(message), message.size()) != 1) {
-    return OpenSslFailed("sign");
-  }
-  std::string signature(length, '\0');
-  if (EVP_DigestSign(signing.get(), reinterpret_cast<unsigned char*>(signature.data()), &length,
-                     Bytes(message), message.size()) != 1) {
-    return OpenSslFailed("sign");
-  }
-  signature.resize(length);
-  return signature;
+  return openssl::Sign(*own->key, Message(cluster_.identity.node, context, bytes));
 }
 
 // One caller prepares the key, without the mutex; others wait for it.
@@ -344,23 +242,13 @@ Result<std::shared_ptr<const NodeKeys::OwnKey>> NodeKeys::PrepareOwnKey() const 
 Result<bool> NodeKeys::Verify(NodeId node, std::string_view context, std::string_view bytes,
                               std::string_view signature) {
   const std::string message = Message(node, context, bytes);
-  const auto is_signed_with = [&](const Peer* peer) {
-    const DigestContext verifying(peer == nullptr ? nullptr : EVP_MD_CTX_new());
-    const bool is_right =
-        verifying != nullptr &&
-        EVP_DigestVerifyInit(verifying.get(), nullptr, nullptr, nullptr, peer->key.get()) == 1 &&
-        EVP_DigestVerify(verifying.get(), Bytes(signature), signature.size(), Bytes(message),
-                         message.size()) == 1;
-    ERR_clear_error();
-    return is_right;
-  };
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> known, GetPeers());
-  if (is_signed_with(known->Find(node))) {
+  if (known->Verify(node, message, signature)) {
     return true;
   }
   // The node may have just joined or changed its key.
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> now, RefreshPeers());
-  return now->generation != known->generation && is_signed_with(now->Find(node));
+  return now->generation != known->generation && now->Verify(node, message, signature);
 }
 
 Result<std::uint64_t> NodeKeys::Generation() {
@@ -390,19 +278,13 @@ Result<std::shared_ptr<const NodeKeys::Peers>> NodeKeys::RefreshPeers() {
   peers->read_at = clock_.Now();
   for (const MemberStatus& member : cluster_.members()) {
     FIRN_TRY_ASSIGN(const std::optional<std::string> row, cluster_.read(RowOf(member.id)));
-    std::optional<std::string> public_key =
-        row ? PublicKeyIn(*row, member.member.directory) : std::nullopt;
-    Key key(public_key ? EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, Bytes(*public_key),
-                                                     public_key->size())
-                       : nullptr);
-    if (key != nullptr) {
-      peers->all.push_back(
-          {.node = member.id, .public_key = *std::move(public_key), .key = std::move(key)});
+    if (const auto key = row ? PublicKeyIn(*row, member.member.directory) : std::nullopt) {
+      peers->public_keys[member.id] = *key;
     }
   }
   MutexLock lock(peers_mutex_);
   if (peers_ != nullptr) {
-    peers->generation = peers_->generation + (peers->HasSameKeys(*peers_) ? 0 : 1);
+    peers->generation = peers_->generation + (peers->public_keys == peers_->public_keys ? 0 : 1);
   }
   peers_ = peers;
   return peers_;
@@ -513,15 +395,14 @@ Result<std::string> ProveAsNewcomer(const TlsFiles& peer_tls, std::uint64_t clus
 }
 
 Result<std::string> NodeProofs::Prove(const Message& request, ProofFor purpose) const {
-  const Statement statement{
-      .signer = Signer::kMember,
-      .purpose = purpose,
-      .signed_at = static_cast<std::uint64_t>(setup_.clock.UnixNow().count())};
+  const Statement statement{.signer = Signer::kMember,
+                            .purpose = purpose,
+                            .signed_at = static_cast<std::uint64_t>(clock_.UnixNow().count())};
   FIRN_TRY_ASSIGN(const std::string signature,
-                  setup_.keys.Sign(kContext, SignedBytes(statement, request)));
+                  keys_.Sign(kContext, SignedBytes(statement, request)));
   std::string proof = Encode(statement);
   PutString(proof, signature);
-  PutLittle(proof, setup_.identity.node.value);
+  PutLittle(proof, identity_.node.value);
   return proof;
 }
 
@@ -529,19 +410,18 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
                                                            std::string_view proof) const {
   Decoder in(proof);
   FIRN_TRY_ASSIGN(const Statement statement, DecodeStatement(in));
-  FIRN_TRY(CheckTime(statement.signed_at, setup_.clock));
+  FIRN_TRY(CheckTime(statement.signed_at, clock_));
   const std::string signature(in.String());
   const std::string signed_bytes = SignedBytes(statement, request);
   if (statement.signer == Signer::kMember) {
     const NodeId member{in.Little<std::uint64_t>()};
-    FIRN_TRY_ASSIGN(const bool is_right,
-                    setup_.keys.Verify(member, kContext, signed_bytes, signature));
+    FIRN_TRY_ASSIGN(const bool is_right, keys_.Verify(member, kContext, signed_bytes, signature));
     if (!in.ok() || !is_right) {
       return Unfit("node " + std::to_string(member.value) + " has not signed this request");
     }
     return std::make_shared<const NodeProof>(member, statement.purpose);
   }
-  if (setup_.peer_authority.empty() || statement.purpose != ProofFor::kItself) {
+  if (peer_authority_.empty() || statement.purpose != ProofFor::kItself) {
     return Unfit("nodes have no certificates here, and so none to join with");
   }
   CertifiedSignature made{.chain = {}, .signature = signature};
@@ -549,10 +429,9 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
     made.chain.emplace_back(in.String());
   }
   FIRN_TRY_ASSIGN(const std::string authorities,
-                  ReadWholeFile(*PosixFileSystem(), setup_.peer_authority));
-  FIRN_TRY_ASSIGN(
-      std::shared_ptr<const x509_st> signer,
-      CheckSignature(authorities, made, WithCluster(setup_.identity.cluster, signed_bytes)));
+                  ReadWholeFile(*PosixFileSystem(), peer_authority_));
+  FIRN_TRY_ASSIGN(std::shared_ptr<const x509_st> signer,
+                  CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes)));
   return std::make_shared<const NodeProof>(std::move(signer));
 }
 

@@ -25,6 +25,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "env/scheduler.h"
 #include "firn/result.h"
 #include "raft/types.h"
 #include "replica/identity.h"
@@ -47,13 +48,10 @@ class NodeKeys {
     // Blocks until the row is committed and readable locally.
     std::function<Result<void>(const std::string& row, const std::string& value)> write;
   };
-  static Cluster ClusterOf(Replica& replica);
+  static Cluster ClusterOf(Replica& replica, Scheduler& scheduler);
 
   // The key file is created on first use.
   NodeKeys(Cluster cluster, const std::string& directory, const Clock& clock);
-  ~NodeKeys();
-  NodeKeys(const NodeKeys&) = delete;
-  NodeKeys& operator=(const NodeKeys&) = delete;
 
   // Signs with this node's key. The signature is valid only for `context`. The first call blocks to
   // create and publish the key: worker threads only. Returns kCorruption for a corrupt key file, or
@@ -73,7 +71,6 @@ class NodeKeys {
 
  private:
   struct OwnKey;
-  struct Peer;
   struct Peers;
 
   Result<std::shared_ptr<const OwnKey>> GetOwnKey() FIRN_EXCLUDES(own_mutex_);
@@ -94,18 +91,12 @@ class NodeKeys {
   std::shared_ptr<const Peers> peers_ FIRN_GUARDED_BY(peers_mutex_);
 };
 
-}  // namespace firn::server
-
 // --- Node proof.
 //
 // With auth enabled, a node signs a membership request instead of sending a password or token. The
 // signature is valid for that request and cluster, for a few minutes. A member signs with its node
 // key; a newcomer uses its peer certificate's key and attaches the chain. See docs/protocol/grpc.md
 // for the encoding. Thread-safe.
-
-struct x509_st;
-
-namespace firn::server {
 
 // On whose behalf a node makes a request.
 enum class ProofFor : std::uint8_t {
@@ -140,13 +131,9 @@ Result<std::string> ProveAsNewcomer(const TlsFiles& peer_tls, std::uint64_t clus
 
 class NodeProofs {
  public:
-  struct Setup {
-    NodeKeys& keys;
-    Identity identity;           // The local node.
-    std::string peer_authority;  // CA file for node certificates; empty accepts none.
-    const Clock& clock;
-  };
-  explicit NodeProofs(Setup setup) : setup_(std::move(setup)) {}
+  // `peer_authority` is the CA file for node certificates. If it is empty, none are accepted.
+  NodeProofs(NodeKeys& keys, const Identity& self, std::string peer_authority, const Clock& clock)
+      : keys_(keys), identity_(self), peer_authority_(std::move(peer_authority)), clock_(clock) {}
 
   // Blocks and fails like NodeKeys::Sign.
   Result<std::string> Prove(const google::protobuf::Message& request, ProofFor purpose) const;
@@ -158,7 +145,10 @@ class NodeProofs {
   static constexpr std::chrono::minutes kToleranceMax{5};
 
  private:
-  const Setup setup_;
+  NodeKeys& keys_;
+  const Identity identity_;
+  const std::string peer_authority_;
+  const Clock& clock_;
 };
 
 }  // namespace firn::server

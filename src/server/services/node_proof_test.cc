@@ -35,8 +35,7 @@ class NodeProofTest : public testing::Test {
             .authority = Write("ca.pem", authority_.certificate)};
   }
   NodeProofs Proofs(const std::string& peer_authority) {
-    return NodeProofs(
-        {.keys = keys_, .identity = identity_, .peer_authority = peer_authority, .clock = clock_});
+    return {keys_, identity_, peer_authority, clock_};
   }
 
   const Identity identity_{.cluster = 7, .node = {1}, .directory = 0x11};

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// OpenSSL wrappers shared by certificates and node keys, defined in certificates.cc. Thread-safe.
+#pragma once
+
+#include <openssl/evp.h>
+#include <openssl/x509.h>
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "firn/result.h"
+
+namespace firn::openssl {
+
+template <auto Free>
+struct FreeWith {
+  template <typename T>
+  void operator()(T* owned) const {
+    Free(owned);
+  }
+};
+
+using Bio = std::unique_ptr<BIO, FreeWith<BIO_free_all>>;
+using Certificate = std::unique_ptr<X509, FreeWith<X509_free>>;
+using DigestContext = std::unique_ptr<EVP_MD_CTX, FreeWith<EVP_MD_CTX_free>>;
+using Key = std::unique_ptr<EVP_PKEY, FreeWith<EVP_PKEY_free>>;
+
+inline const unsigned char* Bytes(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
+
+// Returns kIo with OpenSSL's reason, and clears its error queue.
+Error OpenSslFailed(const char* doing);
+
+Result<std::string> PrivateKeyToPem(EVP_PKEY& key);
+Result<std::string> Sign(EVP_PKEY& key, std::string_view message);
+bool Verify(EVP_PKEY& key, std::string_view message, std::string_view signature);
+
+}  // namespace firn::openssl
