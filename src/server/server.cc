@@ -363,10 +363,7 @@ Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listene
   AddKvService(methods, *serving_);
   AddStorageService(methods, *serving_);
   AddClusterService(methods, *serving_,
-                    {.version = FIRN_VERSION,
-                     .durability = DurabilityName(),
-                     .clock = clock_,
-                     .started = started_});
+                    {.version = FIRN_VERSION, .durability = DurabilityName(), .started = started_});
   FIRN_TRY_ASSIGN(port_, ClientPort::Create(
                              {.listener = std::move(listener),
                               .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),

@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -13,7 +12,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "replica/etcd_rows.h"
-#include "server/services/node_key.h"
+#include "server/http/http_message.h"
 
 namespace firn::server {
 
@@ -112,11 +111,8 @@ std::string TokenFrom(const std::string& token, const std::string& authorization
   if (!token.empty()) {
     return token;
   }
-  const bool has_scheme =
-      authorization.size() > kBearer.size() &&
-      std::ranges::equal(
-          std::string_view(authorization).substr(0, kBearer.size()), kBearer, {},
-          [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 32) : c; });
+  const bool has_scheme = authorization.size() > kBearer.size() &&
+                          EqualsIgnoringCase(authorization.substr(0, kBearer.size()), kBearer);
   return has_scheme ? authorization.substr(kBearer.size()) : authorization;
 }
 
@@ -190,15 +186,11 @@ namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 
-void PutHex(std::string& out, char byte) {
-  out += kHexDigits[static_cast<unsigned char>(byte) >> 4];
-  out += kHexDigits[static_cast<unsigned char>(byte) & 15];
-}
-
 std::string ToHex(std::string_view bytes) {
   std::string text;
   for (const char byte : bytes) {
-    PutHex(text, byte);
+    text += kHexDigits[static_cast<unsigned char>(byte) >> 4];
+    text += kHexDigits[static_cast<unsigned char>(byte) & 15];
   }
   return text;
 }
@@ -230,8 +222,7 @@ std::string Escape(std::string_view name) {
     if (c > ' ' && c < 0x7F && c != '%') {
       text += c;
     } else {
-      text += '%';
-      PutHex(text, c);
+      text += '%' + ToHex({&c, 1});
     }
   }
   return text;

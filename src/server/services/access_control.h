@@ -42,8 +42,6 @@ std::string TokenFrom(const std::string& token, const std::string& authorization
 
 // --- Access control.
 
-class NodeProof;
-
 // A caller's identity and permissions at one auth revision.
 class Access {
  public:

@@ -111,13 +111,6 @@ void AccessGuard::Admit(Question question, TaskRunner& runner, Then then) const 
   if (!is_on() || rule.who == Who::kEverybody) {
     return then({});
   }
-  Begin(std::make_shared<const Pending>(
-      Pending{.question = std::move(question), .runner = runner, .then = std::move(then)}));
-}
-
-void AccessGuard::Begin(const std::shared_ptr<const Pending>& pending) const {
-  const Question& question = pending->question;
-  const AccessRule& rule = RuleOf(question.method);
   // Members on older releases do not check auth when they apply a firn.v1 command.
   const bool is_checked_in_log =
       rule.freshness == Freshness::kLog && (IsEtcdApi(question.method) || setup_.level.is_raised());
@@ -125,6 +118,8 @@ void AccessGuard::Begin(const std::shared_ptr<const Pending>& pending) const {
       !question.has_changed &&
       (is_checked_in_log || (rule.may_be_stale != nullptr && rule.may_be_stale(question.request)) ||
        (rule.freshness == Freshness::kQuorumIfAny && setup_.replica.etcd().leader == NodeId{}));
+  const auto pending = std::make_shared<const Pending>(
+      Pending{.question = std::move(question), .runner = runner, .then = std::move(then)});
   if (is_local) {
     return Decide(pending, false);
   }
@@ -212,6 +207,12 @@ namespace {
 
 constexpr std::chrono::seconds kWindow{1};
 constexpr std::size_t kTextMax = 64;
+// Indexed by AccessLog::Kind.
+constexpr std::pair<LogLevel, std::string_view> kAccessEvents[] = {
+    {LogLevel::kWarning, "access refused"},
+    {LogLevel::kWarning, "login failed"},
+    {LogLevel::kInfo, "login"},
+    {LogLevel::kInfo, "users changed"}};
 
 // Only truncates; the logger does the escaping.
 std::string Cut(const std::string& text) {
@@ -229,33 +230,16 @@ AccessLog::AccessLog(const Clock& clock, Sink sink) : clock_(clock), sink_(std::
   }
 }
 
-std::string_view AccessLog::EventOf(Kind kind) {
-  switch (kind) {
-    case Kind::kRefusal: return "access refused";
-    case Kind::kFailedLogin: return "login failed";
-    case Kind::kLogin: return "login";
-    case Kind::kChange: return "users changed";
-  }
-  return {};
-}
-
-LogLevel AccessLog::LevelOf(Kind kind) {
-  return kind == Kind::kRefusal || kind == Kind::kFailedLogin ? LogLevel::kWarning
-                                                              : LogLevel::kInfo;
-}
-
 void AccessLog::NoteRefusal(Method method, const std::string& user, const std::string& address,
                             std::string_view reason) {
   {
     MutexLock lock(mutex_);
-    auto& refusals = counters_.refusals;
-    const auto count = refusals.find(reason);
-    ++(count == refusals.end() ? refusals.emplace(reason, 0).first : count)->second;
+    ++counters_.refusals[std::string(reason)];
   }
-  Write(Kind::kRefusal, {{"user", Cut(user)},
-                         {"address", address},
-                         {"method", std::string(Name(method))},
-                         {"reason", std::string(reason)}});
+  Write(kRefusal, {{"user", Cut(user)},
+                   {"address", address},
+                   {"method", std::string(Name(method))},
+                   {"reason", std::string(reason)}});
 }
 
 void AccessLog::NoteLogin(const std::string& user, const std::string& address, bool succeeded) {
@@ -263,65 +247,51 @@ void AccessLog::NoteLogin(const std::string& user, const std::string& address, b
     MutexLock lock(mutex_);
     ++(succeeded ? counters_.logins_succeeded : counters_.logins_failed);
   }
-  Write(succeeded ? Kind::kLogin : Kind::kFailedLogin, {{"user", Cut(user)}, {"address", address}});
+  Write(succeeded ? kLogin : kFailedLogin, {{"user", Cut(user)}, {"address", address}});
 }
 
 void AccessLog::NoteChange(Method method, const std::string& user, const std::string& address,
                            const std::string& what) {
-  Write(Kind::kChange, {{"user", Cut(user)},
-                        {"address", address},
-                        {"method", std::string(Name(method))},
-                        {"what", Cut(what)}});
+  Write(kChange, {{"user", Cut(user)},
+                  {"address", address},
+                  {"method", std::string(Name(method))},
+                  {"what", Cut(what)}});
 }
 
 void AccessLog::ReportOmitted() {
-  std::vector<Line> lines;
-  {
-    MutexLock lock(mutex_);
-    for (std::size_t kind = 0; kind < kKindCount; ++kind) {
-      EndWindow(static_cast<Kind>(kind), lines);
-    }
-  }
-  for (const Line& line : lines) {
-    sink_(line.level, line.text);
+  for (const Kind kind : {kRefusal, kFailedLogin, kLogin, kChange}) {
+    EndWindow(kind);
   }
 }
 
 // Does nothing until the window has expired.
-void AccessLog::EndWindow(Kind kind, std::vector<Line>& lines) {
-  Window& window = windows_[static_cast<std::size_t>(kind)];
-  const std::chrono::nanoseconds now = clock_.Now();
-  if (window.written == 0 || now - window.began < kWindow) {
-    return;
+void AccessLog::EndWindow(Kind kind) {
+  std::uint64_t lines = 0;
+  if (MutexLock lock(mutex_); clock_.Now() - windows_[kind].began >= kWindow) {
+    lines = std::exchange(windows_[kind].lines, 0);
   }
-  if (window.omitted != 0) {
-    lines.push_back({.level = LevelOf(kind),
-                     .text = FormatEvent(std::string(EventOf(kind)) + ", lines left out",
-                                         {{"count", std::to_string(window.omitted)}})});
+  if (lines > kLinesPerSecond) {
+    const auto& [level, event] = kAccessEvents[kind];
+    sink_(level, FormatEvent(std::string(event) + ", lines left out",
+                             {{"count", std::to_string(lines - kLinesPerSecond)}}));
   }
-  window = {};
 }
 
 // The sink may block, so it is called without the mutex.
 void AccessLog::Write(Kind kind, std::initializer_list<LogField> fields) {
-  std::vector<Line> lines;
+  EndWindow(kind);
   {
     MutexLock lock(mutex_);
-    EndWindow(kind, lines);
-    Window& window = windows_[static_cast<std::size_t>(kind)];
-    if (window.written == kLinesPerSecond) {
-      ++window.omitted;
-      return;
-    }
-    if (window.written == 0) {
+    Window& window = windows_[kind];
+    if (window.lines == 0) {
       window.began = clock_.Now();
     }
-    ++window.written;
+    if (++window.lines > kLinesPerSecond) {
+      return;
+    }
   }
-  lines.push_back({.level = LevelOf(kind), .text = FormatEvent(EventOf(kind), fields)});
-  for (const Line& line : lines) {
-    sink_(line.level, line.text);
-  }
+  const auto& [level, event] = kAccessEvents[kind];
+  sink_(level, FormatEvent(event, fields));
 }
 
 AccessCounters AccessLog::counters() const {

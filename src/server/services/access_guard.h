@@ -18,7 +18,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -79,28 +78,20 @@ class AccessLog {
   AccessCounters counters() const FIRN_EXCLUDES(mutex_);
 
  private:
-  enum class Kind : std::uint8_t { kRefusal, kFailedLogin, kLogin, kChange };
-  static constexpr std::size_t kKindCount = 4;
-  struct Line {
-    LogLevel level = LogLevel::kInfo;
-    std::string text;
-  };
+  enum Kind : std::uint8_t { kRefusal, kFailedLogin, kLogin, kChange };
   // A one-second rate limit window for one kind of line.
   struct Window {
     std::chrono::nanoseconds began{0};
-    std::uint64_t written = 0;
-    std::uint64_t omitted = 0;
+    std::uint64_t lines = 0;  // Written or suppressed.
   };
 
-  static std::string_view EventOf(Kind kind);
-  static LogLevel LevelOf(Kind kind);
   void Write(Kind kind, std::initializer_list<LogField> fields) FIRN_EXCLUDES(mutex_);
-  void EndWindow(Kind kind, std::vector<Line>& lines) FIRN_REQUIRES(mutex_);
+  void EndWindow(Kind kind) FIRN_EXCLUDES(mutex_);
 
   const Clock& clock_;
   const Sink sink_;
   mutable Mutex mutex_;
-  std::array<Window, kKindCount> windows_ FIRN_GUARDED_BY(mutex_);
+  std::array<Window, kChange + 1> windows_ FIRN_GUARDED_BY(mutex_);
   AccessCounters counters_ FIRN_GUARDED_BY(mutex_);
 };
 
@@ -156,7 +147,6 @@ class AccessGuard {
   struct Pending;
 
   void Ask(CallContext& exchange, bool has_changed) const;
-  void Begin(const std::shared_ptr<const Pending>& pending) const;
   void Decide(const std::shared_ptr<const Pending>& pending, bool is_fresh) const;
   // Returns nullopt if deciding could block and `may_wait` is false.
   std::optional<Verdict> TryToDecide(const Question& question, bool may_wait) const;

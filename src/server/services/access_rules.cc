@@ -3,13 +3,11 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 
 #include "base/check.h"
 #include "etcd/election.pb.h"
 #include "etcd/lock.pb.h"
 #include "etcd/rpc.pb.h"
-#include "firn/v1/cluster.pb.h"
 #include "firn/v1/kv.pb.h"
 #include "replica/etcd_rows.h"
 
@@ -177,10 +175,6 @@ Denial CheckQueue(const AccessQuery& query, const Request& request) {
       request.lease() != 0 ? query.MayUseLease(request.lease(), Kind::kWrite) : Denial::kNone);
 }
 
-Denial CheckUnlock(const AccessQuery& query, const v3lockpb::UnlockRequest& request) {
-  return query.MayWrite({.key = request.key()});
-}
-
 // Checks the key and ignores the election name in the request.
 template <typename Request>
 Denial CheckLeaderKey(const AccessQuery& query, const Request& request) {
@@ -327,7 +321,8 @@ constexpr std::array kRules = std::to_array<AccessRule>({
     LoggedAdministrator(Method::kEtcdRoleRevokePermission),
     ByRequest<CheckQueue<v3lockpb::LockRequest>>(Method::kEtcdLock,
                                                  "read and write below the name"),
-    ByRequest<CheckUnlock>(Method::kEtcdUnlock, "write the key", Freshness::kLog),
+    ByRequest<CheckWrite<v3lockpb::UnlockRequest>>(Method::kEtcdUnlock, "write the key",
+                                                   Freshness::kLog),
     ByRequest<CheckQueue<v3electionpb::CampaignRequest>>(Method::kEtcdCampaign,
                                                          "read and write below the name"),
     ByRequest<CheckLeaderKey<v3electionpb::ProclaimRequest>>(

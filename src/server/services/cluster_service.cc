@@ -22,7 +22,7 @@ namespace {
 
 // Raft aborts a transfer that has not completed within a few election timeouts.
 constexpr std::chrono::seconds kTransferMax{5};
-constexpr std::uint64_t kLaterMs = 1'000;
+constexpr std::uint64_t kRetryMs = 1'000;
 
 v1::Role RoleOf(const ReplicaStatus& status, NodeId self) {
   const MemberStatus* member = FindMember(status, self);
@@ -97,6 +97,21 @@ bool RemovesLeader(const MembershipRequest& request, const ReplicaStatus& status
          status.raft.role == RaftRole::kLeader && voters > 1;
 }
 
+// Transfers leadership to `to`, or to any voter if it is 0. Passes `done` the new leader, or 0 on
+// timeout.
+void TransferLeadership(const ServiceContext& node, NodeId to,
+                        const std::function<void(NodeId)>& done) {
+  const auto has_moved = [to, self = node.id()](const ReplicaStatus& now) {
+    const NodeId leader = now.raft.leader;
+    return leader.value != 0 && leader != self && (to.value == 0 || leader == to);
+  };
+  const auto report = [done](bool holds, const ReplicaStatus& now) {
+    done(holds ? now.raft.leader : NodeId{});
+  };
+  node.status_watch.Await({.holds = has_moved, .limit = kTransferMax, .done = report});
+  node.replica.TransferLeadership(to);
+}
+
 template <typename Request, typename Response>
 class ChangeCall final : public TypedCall<Request, Response> {
  public:
@@ -133,7 +148,12 @@ class ChangeCall final : public TypedCall<Request, Response> {
       });
       return;
     }
-    const AddressConflict conflict = FindAddressConflict(request, node);
+    if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
+      return Change(request);
+    }
+    const PeerReach own{.is_heard = true, .advertised = node.peer_address, .address = {}};
+    const auto reach_of = [&](NodeId id) { return id == node.id() ? own : node.peers.ReachOf(id); };
+    const AddressConflict conflict = FindAddressConflict(request.member, status.members, reach_of);
     if (conflict.refusal) {
       return this->Refuse(*conflict.refusal);
     }
@@ -155,7 +175,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
             if (reply_.status == CommandStatus::kDone) {
               Change(newcomer);
             } else if (reply_.status == CommandStatus::kRefused) {  // Removal may succeed later.
-              this->Refuse(Overloaded(reply_.reason, kLaterMs));
+              this->Refuse(Overloaded(reply_.reason, kRetryMs));
             } else {
               Complete();
             }
@@ -175,20 +195,9 @@ class ChangeCall final : public TypedCall<Request, Response> {
 
   // The departing leader transfers leadership, then redirects the client.
   void HandOver() {
-    const ServiceContext& node = this->node_;
-    Replica& replica = node.replica;
-    node.status_watch.Await(
-        {.holds =
-             [self = node.id()](const ReplicaStatus& status) {
-               return status.raft.leader != self && status.raft.leader.value != 0;
-             },
-         .limit = kTransferMax,
-         .done =
-             [this](bool, const ReplicaStatus&) {
-               this->Post(
-                   [this] { this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership); });
-             }});
-    replica.TransferLeadership({});
+    TransferLeadership(this->node_, {}, [this](NodeId) {
+      this->Post([this] { this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership); });
+    });
   }
 
   void Complete() {
@@ -243,24 +252,10 @@ class TransferCall final
       return Refuse(*refusal);
     }
     if (to_ == node_.id()) {
-      response_.set_leader_id(to_.value);
-      return Succeed();
+      return Complete(to_);
     }
-    Replica& replica = node_.replica;
-    const NodeId to = to_;
-    node_.status_watch.Await({.holds =
-                                  [to, self = node_.id()](const ReplicaStatus& now) {
-                                    const NodeId leader = now.raft.leader;
-                                    return leader.value != 0 && leader != self &&
-                                           (to.value == 0 || leader == to);
-                                  },
-                              .limit = kTransferMax,
-                              .done =
-                                  [this](bool holds, const ReplicaStatus& now) {
-                                    leader_ = holds ? now.raft.leader : NodeId{};
-                                    Post([this] { Complete(); });
-                                  }});
-    replica.TransferLeadership(to);
+    TransferLeadership(node_, to_,
+                       [this](NodeId leader) { Post([this, leader] { Complete(leader); }); });
   }
 
   // Raft silently ignores a transfer to a node that cannot lead.
@@ -277,30 +272,47 @@ class TransferCall final
                                            " is no voter: name one of those that GetStatus shows");
   }
 
-  void Complete() {
-    if (leader_.value == 0) {
+  void Complete(NodeId leader) {
+    if (leader.value == 0) {
       return Refuse({.code = RpcCode::kUnavailable,
                      .text = "leadership has not moved within " +
                              std::to_string(kTransferMax.count()) +
                              " s; look at the members' lag and activity, then ask again"});
     }
-    response_.set_leader_id(leader_.value);
+    response_.set_leader_id(leader.value);
     Succeed();
   }
 
   NodeId to_;
-  NodeId leader_;
 };
 
 void DescribeNode(const ServiceContext& node, const NodeFacts& facts,
                   v1::GetStatusResponse& response) {
-  server::Describe(node.replica.Status(), node.replica.identity(), response);
+  const ReplicaStatus status = node.replica.Status();
+  const Identity& identity = node.replica.identity();
+  response.set_cluster_id(identity.cluster);
+  response.set_node_id(identity.node.value);
+  response.set_role(RoleOf(status, identity.node));
+  response.set_term(status.raft.hard.term.value);
+  response.set_leader_id(status.raft.leader.value);
+  if (const MemberStatus* leader = FindMember(status, status.raft.leader)) {
+    response.set_leader_address(leader->member.client_address);
+  }
+  response.set_commit_index(status.raft.hard.commit.value);
+  response.set_applied_index(status.applied.value);
+  response.set_durable_index(status.durable.value);
+  for (const MemberStatus& member : status.members) {
+    DescribeMember(member, status, *response.add_members());
+  }
+  if (status.failure) {
+    response.set_failure(status.failure->Describe());
+  }
   response.set_version(facts.version);
   response.set_durability(facts.durability);
   const auto uptime =
-      std::chrono::duration_cast<std::chrono::milliseconds>(facts.clock.Now() - facts.started);
+      std::chrono::duration_cast<std::chrono::milliseconds>(node.clock.Now() - facts.started);
   response.set_uptime_ms(static_cast<std::uint64_t>(uptime.count()));
-  response.set_directory_id(FormatId(node.replica.identity().directory));
+  response.set_directory_id(FormatId(identity.directory));
   response.set_peer_address(node.peer_address);
   response.set_supported_level(kClusterLevel);
   if (!node.availability.claimed_by().empty()) {
@@ -324,27 +336,6 @@ void AddClusterService(MethodMap& methods, const ServiceContext& node, const Nod
   AddMethod<PromoteCall>(methods, node, Method::kPromoteMember);
   AddMethod<RemoveCall>(methods, node, Method::kRemoveMember);
   AddMethod<TransferCall>(methods, node, Method::kTransferLeadership);
-}
-
-void Describe(const ReplicaStatus& status, const Identity& identity,
-              v1::GetStatusResponse& response) {
-  response.set_cluster_id(identity.cluster);
-  response.set_node_id(identity.node.value);
-  response.set_role(RoleOf(status, identity.node));
-  response.set_term(status.raft.hard.term.value);
-  response.set_leader_id(status.raft.leader.value);
-  if (const MemberStatus* leader = FindMember(status, status.raft.leader)) {
-    response.set_leader_address(leader->member.client_address);
-  }
-  response.set_commit_index(status.raft.hard.commit.value);
-  response.set_applied_index(status.applied.value);
-  response.set_durable_index(status.durable.value);
-  for (const MemberStatus& member : status.members) {
-    DescribeMember(member, status, *response.add_members());
-  }
-  if (status.failure) {
-    response.set_failure(status.failure->Describe());
-  }
 }
 
 // --- Member authority.
@@ -405,12 +396,6 @@ std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const N
 
 // --- Address conflict.
 
-namespace {
-
-constexpr std::uint64_t kRetryMs = 1'000;
-
-}  // namespace
-
 AddressConflict FindAddressConflict(const Member& newcomer,
                                     const std::vector<MemberStatus>& members,
                                     const std::function<PeerReach(NodeId)>& reach_of) {
@@ -438,18 +423,6 @@ AddressConflict FindAddressConflict(const Member& newcomer,
             .lost = {}};
   }
   return {.refusal = {}, .lost = occupant};
-}
-
-AddressConflict FindAddressConflict(const MembershipRequest& request, const ServiceContext& node) {
-  const ReplicaStatus status = node.replica.Status();
-  if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
-    return {};
-  }
-  return FindAddressConflict(request.member, status.members, [&node](NodeId id) {
-    return id == node.id()
-               ? PeerReach{.is_heard = true, .advertised = node.peer_address, .address = {}}
-               : node.peers.ReachOf(id);
-  });
 }
 
 }  // namespace firn::server

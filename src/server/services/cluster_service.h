@@ -24,15 +24,11 @@ namespace firn::server {
 struct NodeFacts {
   std::string version{};
   std::string durability{};
-  const Clock& clock;
-  std::chrono::nanoseconds started{0};  // As read from `clock`.
+  std::chrono::nanoseconds started{0};  // As read from the node's clock.
 };
 
 // `node` outlives the service.
 void AddClusterService(MethodMap& methods, const ServiceContext& node, const NodeFacts& facts);
-
-void Describe(const ReplicaStatus& status, const Identity& identity,
-              v1::GetStatusResponse& response);
 
 // --- Member authority.
 //
@@ -54,10 +50,6 @@ struct AddressConflict {
   NodeId lost;  // An unreachable member at that address, to remove first; 0 if none.
 };
 
-// Only reports conflicts for additions, and only on the leader.
-AddressConflict FindAddressConflict(const MembershipRequest& request, const ServiceContext& node);
-
-// The same check, given the members and their reachability.
 AddressConflict FindAddressConflict(const Member& newcomer,
                                     const std::vector<MemberStatus>& members,
                                     const std::function<PeerReach(NodeId)>& reach_of);
