@@ -1,40 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config.h"
 
+#define TOML_EXCEPTIONS 0
+#include <regex.h>
+#include <toml++/toml.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <initializer_list>
-#include <iterator>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "db/open.h"
+#include "env/posix_file_system.h"
 #include "firn/limits.h"
-#include "firn/result.h"
 #include "replica/command.h"
 #include "server/settings.h"
 
 namespace firn::server {
+namespace {
+
+Error Bad(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
 // --- Exposed ports.
 //
 // A port that other machines can reach without TLS requires --insecure and is logged at startup.
-
-bool IsLoopback(std::string_view address);
-
-// Returns kInvalidArgument if a port would be exposed without --insecure.
-Result<void> CheckExposure(const Config& config);
-
-// Returns one line per exposed port, describing the risk.
-std::vector<std::string> DescribeExposure(const Config& config);
-
-namespace {
 
 struct Listener {
   std::string_view setting;
@@ -42,10 +32,17 @@ struct Listener {
   bool has_tls;
   // False for the status pages: they never had TLS or auth, and existing setups must still start.
   bool requires_insecure;
-  std::string_view permits;
+  std::string_view risk;
 };
 
-std::vector<Listener> OpenListeners(const Config& config) {
+bool IsLoopback(std::string_view address) {
+  const std::string_view host = address.substr(0, address.rfind(':'));
+  return host == "localhost" || host == "[::1]" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
+}
+
+// Adds one warning per exposed port.
+Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
   constexpr std::string_view kClients =
       "without TLS: passwords, tokens and data can be read on their way, and unless users are "
       "enabled, anybody there reads and writes everything";
@@ -57,42 +54,19 @@ std::vector<Listener> OpenListeners(const Config& config) {
        "everything, also while users are enabled"},
       {"http-listen", config.http_listen, false, false,
        "and its pages have no login: they show metrics, and the addresses of all nodes"}};
-  std::vector<Listener> open;
   for (const Listener& listener : listeners) {
-    if (!listener.address.empty() && !listener.has_tls && !IsLoopback(listener.address)) {
-      open.push_back(listener);
+    if (listener.address.empty() || listener.has_tls || IsLoopback(listener.address)) {
+      continue;
     }
-  }
-  return open;
-}
-
-}  // namespace
-
-bool IsLoopback(std::string_view address) {
-  const std::string_view host = address.substr(0, address.rfind(':'));
-  return host == "localhost" || host == "[::1]" ||
-         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
-}
-
-Result<void> CheckExposure(const Config& config) {
-  for (const Listener& listener : OpenListeners(config)) {
+    const std::string exposed = std::string(listener.setting) + " " + listener.address +
+                                " can be reached from other machines ";
     if (listener.requires_insecure && !config.insecure) {
-      return Error{ErrorCode::kInvalidArgument,
-                   std::string(listener.setting) + " " + listener.address +
-                       " can be reached from other machines without TLS: set up certificates, or "
-                       "say insecure if the network is yours"};
+      return Bad(exposed +
+                 "without TLS: configure certificates, or pass --insecure on a trusted network");
     }
+    warnings.push_back(exposed + std::string(listener.risk));
   }
   return {};
-}
-
-std::vector<std::string> DescribeExposure(const Config& config) {
-  std::vector<std::string> lines;
-  for (const Listener& listener : OpenListeners(config)) {
-    lines.push_back(std::string(listener.setting) + " " + listener.address +
-                    " can be reached from other machines " + std::string(listener.permits));
-  }
-  return lines;
 }
 
 // --- Kubernetes service links.
@@ -101,63 +75,24 @@ std::vector<std::string> DescribeExposure(const Config& config) {
 // FIRN_A_SERVICE_HOST, FIRN_A_SERVICE_PORT (also suffixed with the port's name),
 // FIRN_A_PORT=tcp://10.0.0.1:7101, and FIRN_A_PORT_7101_TCP (also with _PROTO, _PORT and _ADDR).
 
-namespace service_link {
-
-using Words = std::vector<std::string_view>;
-
-inline Words WordsOf(std::string_view variable) {
-  Words words;
-  for (std::size_t end = 0; end != std::string_view::npos; variable.remove_prefix(end + 1)) {
-    end = variable.find('_');
-    words.push_back(variable.substr(0, end));
-    if (end == std::string_view::npos) {
-      break;
-    }
-  }
-  return words;
-}
-
-inline bool IsNumber(std::string_view word) {
-  return !word.empty() && std::ranges::all_of(word, [](char c) { return c >= '0' && c <= '9'; });
-}
-
-inline bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> known) {
-  return std::ranges::find(known, word) != known.end();
-}
-
-// Matches PORT_7101_TCP with an optional suffix.
-inline bool IsPortOf(const Words& words, std::size_t at) {
-  const std::size_t rest = words.size() - at;
-  return rest >= 3 && rest <= 4 && words[at] == "PORT" && IsNumber(words[at + 1]) &&
-         IsOneOf(words[at + 2], {"TCP", "UDP", "SCTP"}) &&
-         (rest == 3 || IsOneOf(words[at + 3], {"PROTO", "PORT", "ADDR"}));
-}
-
-}  // namespace service_link
-
-inline bool IsServiceLink(std::string_view variable) {
-  const service_link::Words words = service_link::WordsOf(variable);
-  for (std::size_t i = 1; i < words.size(); ++i) {
-    const std::string_view next = i + 1 < words.size() ? words[i + 1] : "";
-    const bool is_of_service =
-        words[i] == "SERVICE" && (next == "PORT" || (next == "HOST" && i + 2 == words.size()));
-    if (is_of_service || service_link::IsPortOf(words, i)) {
-      return true;
-    }
-  }
-  return words.back() == "PORT";
+bool IsServiceLink(const std::string& variable) {
+  constexpr const char* kPattern =
+      "_(PORT|SERVICE_HOST|SERVICE_PORT_.*|PORT_[0-9]+_(TCP|UDP|SCTP)(_PROTO|_ADDR)?)$";
+  regex_t pattern;
+  FIRN_CHECK(::regcomp(&pattern, kPattern, REG_EXTENDED | REG_NOSUB) == 0);
+  const bool matches = ::regexec(&pattern, variable.c_str(), 0, nullptr, 0) == 0;
+  ::regfree(&pattern);
+  return matches;
 }
 
 // Whether Kubernetes could have set this value. If not, a user may have meant it as a setting.
-inline bool IsValueOfServiceLink(std::string_view variable, std::string_view text) {
-  const bool is_place = variable.ends_with("_PORT") && !variable.ends_with("_SERVICE_PORT") &&
-                        variable.find("_PORT_") == std::string_view::npos;
-  return !is_place || text.find("://") != std::string_view::npos;
+bool IsValueOfServiceLink(std::string_view variable, std::string_view text) {
+  const bool is_url = variable.ends_with("_PORT") && !variable.ends_with("_SERVICE_PORT") &&
+                      variable.find("_PORT_") == std::string_view::npos;
+  return !is_url || text.find("://") != std::string_view::npos;
 }
 
 // --- Loading and validation.
-
-namespace {
 
 constexpr std::string_view kPrefix = "FIRN_";
 constexpr std::string_view kDefaultOrigin = "default";
@@ -172,18 +107,13 @@ constexpr std::size_t kPageMin = std::size_t{1} << 10;
 
 const Setting* Find(std::string_view name) {
   const auto settings = Settings();
-  const auto found = std::find_if(settings.begin(), settings.end(),
-                                  [name](const Setting& known) { return known.name == name; });
+  const auto found = std::ranges::find(settings, name, &Setting::name);
   return found == settings.end() ? nullptr : &*found;
 }
 
 std::string_view NearestTo(std::string_view name) {
-  const auto settings = Settings();
-  return std::min_element(settings.begin(), settings.end(),
-                          [name](const Setting& a, const Setting& b) {
-                            return EditDistance(name, a.name) < EditDistance(name, b.name);
-                          })
-      ->name;
+  const auto distance = [name](const Setting& known) { return EditDistance(name, known.name); };
+  return std::ranges::min_element(Settings(), {}, distance)->name;
 }
 
 // Converts "FIRN_PEER_LISTEN" to "peer-listen".
@@ -195,12 +125,19 @@ std::string SettingName(std::string_view variable) {
   return name;
 }
 
+// The inverse of SettingName.
+std::string EnvironmentName(std::string_view setting) {
+  std::string name(kPrefix);
+  for (const char c : setting) {
+    name += c == '-' ? '_' : (c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c);
+  }
+  return name;
+}
+
 bool IsForOthers(const std::string& variable) {
   return variable.starts_with(kClientPrefix) ||
          std::ranges::find(kOtherVariables, variable) != kOtherVariables.end();
 }
-
-Error Bad(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
 Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::string& text,
                     const std::string& origin) {
@@ -224,13 +161,9 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
     const std::string name = SettingName(variable);
     if (Find(name) == nullptr && IsServiceLink(variable)) {
       if (!IsValueOfServiceLink(variable, text)) {
-        std::string warning = variable;
-        warning += "=";
-        warning += text;
-        warning +=
-            " is passed over: there is no such setting, and Kubernetes sets variables of such ";
-        warning += "names";
-        loaded.warnings.push_back(std::move(warning));
+        loaded.warnings.push_back(variable + ("=" + text) +
+                                  " is passed over: there is no such setting, and Kubernetes sets "
+                                  "variables of such names");
       }
       continue;
     }
@@ -243,14 +176,37 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
   return {};
 }
 
-std::string FileOf(const ConfigSources& sources) {
-  if (!sources.file.empty()) {
-    return sources.file;
+// Accepts top-level keys with string, integer or boolean values.
+Result<void> AssignFile(LoadedConfig& loaded, const std::string& path) {
+  const auto error_at = [&path](const toml::source_region& source, const std::string& what) {
+    return Bad(path + " line " + std::to_string(source.begin.line) + ": " + what);
+  };
+  FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
+  const toml::parse_result parsed = toml::parse(content);
+  if (!parsed) {
+    return error_at(parsed.error().source(), std::string(parsed.error().description()));
   }
-  const auto found =
-      std::find_if(sources.environment.begin(), sources.environment.end(),
-                   [](const auto& assignment) { return assignment.first == "FIRN_CONFIG"; });
-  return found == sources.environment.end() ? "" : found->second;
+  for (const auto& [key, node] : parsed.table()) {
+    std::string text;
+    if (const auto* string = node.as_string()) {
+      text = string->get();
+    } else if (const auto* number = node.as_integer()) {
+      text = std::to_string(number->get());
+    } else if (const auto* boolean = node.as_boolean()) {
+      text = boolean->get() ? "true" : "false";
+    } else {
+      return error_at(node.source(),
+                      std::string(key.str()) + " is neither a string, an integer nor a boolean");
+    }
+    FIRN_TRY(Assign(loaded, key.str(), text, "file " + path));
+  }
+  return {};
+}
+
+std::string FileOf(const ConfigSources& sources) {
+  const auto is_config = [](const auto& variable) { return variable.first == "FIRN_CONFIG"; };
+  const auto found = std::ranges::find_if(sources.environment, is_config);
+  return sources.file.empty() && found != sources.environment.end() ? found->second : sources.file;
 }
 
 // Shrinks defaults that do not fit a small memory budget.
@@ -278,14 +234,12 @@ Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
 }
 
 // A wildcard address cannot be advertised.
-Result<void> CheckAdvertisedAddress(const std::string& name, const std::string& address,
+Result<void> CheckAdvertisedAddress(const std::string& prefix, const std::string& address,
                                     const std::string& advertised) {
   const std::string host = address.substr(0, address.rfind(':'));
   if (advertised.empty() && (host == "0.0.0.0" || host == "[::]" || host == "*")) {
-    const std::string kind = name.substr(0, name.size() - std::string_view("listen").size());
-    const std::string advertise = kind + "advertise";
-    return Bad(name + " " + address + " stands for every address of this machine: set " +
-               advertise + " to the one that others are to use");
+    return Bad(prefix + "listen " + address + " is a wildcard address: set " + prefix +
+               "advertise to the address that others should connect to");
   }
   return {};
 }
@@ -349,15 +303,41 @@ Result<void> CheckEngine(Options options) {
   return Bad(text.starts_with(kOption) ? text.substr(kOption.size()) : text);
 }
 
-}  // namespace
-
-std::string EnvironmentName(std::string_view setting) {
-  std::string name(kPrefix);
-  for (const char c : setting) {
-    name += c == '-' ? '_' : (c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c);
+Result<void> CheckConfig(const Config& config) {
+  if (config.data.empty()) {
+    return Bad("data is empty: name a directory");
   }
-  return name;
+  if (config.listen.empty() || config.peer_listen.empty()) {
+    return Bad("listen and peer-listen have to be host:port");
+  }
+  FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
+  FIRN_TRY(CheckAdvertisedAddress("peer-", config.peer_listen, config.peer_advertise));
+  FIRN_TRY(CheckAdvertisedAddress("etcd-", config.etcd_listen, config.etcd_advertise));
+  FIRN_TRY(CheckTls(config.tls, "tls"));
+  FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
+  if (config.peer_tls.is_on() && config.peer_tls.authority.empty()) {
+    return Bad("peer-tls-ca is missing: nodes check each other's certificates");
+  }
+  if (config.client_certificates != ClientCertificates::kIgnored &&
+      (!config.tls.is_on() || config.tls.authority.empty())) {
+    return Bad("tls-client-certificates needs tls-certificate, tls-key and tls-client-ca");
+  }
+  constexpr std::chrono::milliseconds kProgressMin{100};
+  if (config.etcd_progress < kProgressMin) {
+    return Bad("etcd-progress " + FormatDuration(config.etcd_progress) + ": at least " +
+               FormatDuration(kProgressMin));
+  }
+  constexpr std::chrono::milliseconds kTickMin{5};
+  constexpr std::chrono::milliseconds kTickMax{5'000};
+  if (config.tick < kTickMin || config.tick > kTickMax) {
+    return Bad("tick " + FormatDuration(config.tick) + ": from " + FormatDuration(kTickMin) +
+               " to " + FormatDuration(kTickMax));
+  }
+  FIRN_TRY(CheckLimits(config));
+  return CheckEngine(config.engine);
 }
+
+}  // namespace
 
 Assignments FirnEnvironment() {
   Assignments found;
@@ -377,10 +357,7 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
     loaded.origins.emplace(setting.name, kDefaultOrigin);
   }
   if (const std::string file = FileOf(sources); !file.empty()) {
-    FIRN_TRY_ASSIGN(const Assignments assignments, ReadConfigFile(file));
-    for (const auto& [name, text] : assignments) {
-      FIRN_TRY(Assign(loaded, name, text, "file " + file));
-    }
+    FIRN_TRY(AssignFile(loaded, file));
   }
   FIRN_TRY(AssignEnvironment(loaded, sources.environment));
   for (const auto& [name, text] : sources.flags) {
@@ -392,43 +369,8 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
   }
   FitToMemory(loaded);
   FIRN_TRY(CheckConfig(loaded.config));
-  std::ranges::move(DescribeExposure(loaded.config), std::back_inserter(loaded.warnings));
+  FIRN_TRY(CheckExposure(loaded.config, loaded.warnings));
   return loaded;
-}
-
-Result<void> CheckConfig(const Config& config) {
-  if (config.data.empty()) {
-    return Bad("data is empty: name a directory");
-  }
-  if (config.listen.empty() || config.peer_listen.empty()) {
-    return Bad("listen and peer-listen have to be host:port");
-  }
-  FIRN_TRY(CheckAdvertisedAddress("listen", config.listen, config.advertise));
-  FIRN_TRY(CheckAdvertisedAddress("peer-listen", config.peer_listen, config.peer_advertise));
-  FIRN_TRY(CheckAdvertisedAddress("etcd-listen", config.etcd_listen, config.etcd_advertise));
-  FIRN_TRY(CheckTls(config.tls, "tls"));
-  FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
-  if (config.peer_tls.is_on() && config.peer_tls.authority.empty()) {
-    return Bad("peer-tls-ca is missing: nodes check each other's certificates");
-  }
-  if (config.client_certificates != ClientCertificates::kIgnored &&
-      (!config.tls.is_on() || config.tls.authority.empty())) {
-    return Bad("tls-client-certificates needs tls-certificate, tls-key and tls-client-ca");
-  }
-  FIRN_TRY(CheckExposure(config));
-  constexpr std::chrono::milliseconds kProgressMin{100};
-  if (config.etcd_progress < kProgressMin) {
-    return Bad("etcd-progress " + FormatDuration(config.etcd_progress) + ": at least " +
-               FormatDuration(kProgressMin));
-  }
-  constexpr std::chrono::milliseconds kTickMin{5};
-  constexpr std::chrono::milliseconds kTickMax{5'000};
-  if (config.tick < kTickMin || config.tick > kTickMax) {
-    return Bad("tick " + FormatDuration(config.tick) + ": from " + FormatDuration(kTickMin) +
-               " to " + FormatDuration(kTickMax));
-  }
-  FIRN_TRY(CheckLimits(config));
-  return CheckEngine(config.engine);
 }
 
 }  // namespace firn::server

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -66,15 +67,13 @@ struct Setting {
   std::string_view placeholder;  // Stands for the value in --help: "HOST:PORT".
   std::string_view about;
   // Returns kInvalidArgument with a description of the valid values.
-  Result<void> (*set)(Config& config, std::string_view text);
-  std::string (*get)(const Config& config);
+  std::function<Result<void>(Config& config, std::string_view text)> set;
+  std::function<std::string(const Config& config)> get;
   // Secrets are never displayed and cannot be flags, which other local users can see.
   bool is_secret = false;
 };
 // In display order.
 std::span<const Setting> Settings();
-// "FIRN_PEER_LISTEN"
-std::string EnvironmentName(std::string_view setting);
 
 using Assignments = std::vector<std::pair<std::string, std::string>>;  // Name and text.
 
@@ -96,14 +95,5 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources);
 
 // The variables of this process that begin with FIRN_.
 Assignments FirnEnvironment();
-
-// Reads top-level keys with string, integer or boolean values. Returns kInvalidArgument with the
-// file and line, kNotFound or kIo.
-Result<Assignments> ReadConfigFile(const std::string& path);
-// Like ReadConfigFile, given the file's contents.
-Result<Assignments> ParseConfigText(std::string_view text, const std::string& path);
-
-// Returns kInvalidArgument if settings conflict or would expose an unprotected node.
-Result<void> CheckConfig(const Config& config);
 
 }  // namespace firn::server

@@ -96,7 +96,10 @@ TEST_F(ConfigTest, IgnoresKubernetesServiceVariables) {
   const LoadedConfig meant = LoadConfig({.environment = {{"FIRN_PORT", "7102"}}}).value();
   ASSERT_EQ(meant.warnings.size(), 1U);
   EXPECT_NE(meant.warnings.front().find("FIRN_PORT=7102 is passed over"), std::string::npos);
-  EXPECT_NE(ErrorOf({.environment = {{"FIRN_SERVICE", "x"}}}), "");
+  for (const char* typo :
+       {"FIRN_SERVICE", "FIRN_EXPORT", "FIRN_SERVICE_HOST_A", "FIRN_PORT_A_TCP"}) {
+    EXPECT_NE(ErrorOf({.environment = {{typo, "x"}}}), "") << typo;
+  }
 }
 
 TEST_F(ConfigTest, JoinAcceptsAddressList) {

@@ -34,7 +34,6 @@
 #include "server/services/kv_service.h"
 #include "server/services/service_context.h"
 #include "server/services/storage_service.h"
-#include "server/settings.h"
 
 namespace firn::server {
 
@@ -75,6 +74,21 @@ constexpr milliseconds kLookInterval{5};
 constexpr milliseconds kFarewell{250};
 constexpr milliseconds kStreamShutdownGrace{1'000};
 constexpr std::size_t kWorkersMin = 4;
+
+// Adds the name of the setting to change to a bind error.
+template <typename Listening>
+Result<Listening> Naming(const std::string& setting, Result<Listening> listening) {
+  if (listening || (listening.error().code != ErrorCode::kBusy &&
+                    listening.error().code != ErrorCode::kNotFound)) {
+    return listening;
+  }
+  const bool is_taken = listening.error().code == ErrorCode::kBusy;
+  return Error{ErrorCode::kInvalidArgument,
+               listening.error().context + ": " +
+                   (is_taken ? "end the process that has the port (`ss -ltnp` shows it), or "
+                             : "this machine has no such address; ") +
+                   "give --" + setting + " another"};
+}
 
 }  // namespace
 

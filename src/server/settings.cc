@@ -1,387 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of settings and the parsers for their values. Each value type has a factory that takes
-// an accessor for a Config field. Accessors are stateless lambdas, so they need no storage and do
-// not depend on initialization order.
+// The table of settings and the parsers for their values.
 #include "server/settings.h"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <limits>
+#include <type_traits>
 
 #include "base/check.h"
 #include "server/config.h"
 #include "server/founding_rules.h"
 
 namespace firn::server {
-
-// --- The table of settings.
-
-namespace {
-
-template <typename Place>
-auto& At(const Config& config) {
-  return Place{}(const_cast<Config&>(config));
-}
-
-template <typename Place>
-Setting Text(std::string_view name, std::string_view placeholder, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = placeholder,
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            At<Place>(config) = text;
-            return {};
-          },
-          .get = [](const Config& config) -> std::string { return At<Place>(config); }};
-}
-
-template <typename Place>
-Setting Secret(std::string_view name, std::string_view about, Place place) {
-  Setting setting = Text(name, "SECRET", about, place);
-  setting.is_secret = true;
-  return setting;
-}
-
-template <typename Place>
-Setting Address(std::string_view name, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = "HOST:PORT",
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            if (!text.empty()) {
-              FIRN_TRY(CheckAddress(text));
-            }
-            At<Place>(config) = text;
-            return {};
-          },
-          .get = [](const Config& config) -> std::string { return At<Place>(config); }};
-}
-
-// A comma-separated list.
-template <typename Place>
-Setting Addresses(std::string_view name, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = "HOST:PORT,…",
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            for (const std::string& address : SplitAddresses(std::string(text))) {
-              FIRN_TRY(CheckAddress(address));
-            }
-            At<Place>(config) = text;
-            return {};
-          },
-          .get = [](const Config& config) -> std::string { return At<Place>(config); }};
-}
-
-template <typename Place>
-Setting Switch(std::string_view name, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = "",
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            FIRN_TRY_ASSIGN(At<Place>(config), ParseBoolean(text));
-            return {};
-          },
-          .get = [](const Config& config) -> std::string {
-            return At<Place>(config) ? "true" : "false";
-          }};
-}
-
-template <typename Place>
-Setting Bytes(std::string_view name, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = "BYTES",
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            FIRN_TRY_ASSIGN(At<Place>(config), ParseBytes(text));
-            return {};
-          },
-          .get = [](const Config& config) { return FormatBytes(At<Place>(config)); }};
-}
-
-template <typename Place>
-Setting Duration(std::string_view name, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = "TIME",
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            FIRN_TRY_ASSIGN(At<Place>(config), ParseDuration(text));
-            return {};
-          },
-          .get = [](const Config& config) { return FormatDuration(At<Place>(config)); }};
-}
-
-template <typename Place>
-Setting Count(std::string_view name, std::string_view about, Place) {
-  return {.name = name,
-          .placeholder = "N",
-          .about = about,
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            constexpr std::uint64_t kMax = 1'000'000'000;
-            FIRN_TRY_ASSIGN(const std::uint64_t count, ParseCount(text, kMax));
-            auto& place = At<Place>(config);
-            place = static_cast<std::remove_reference_t<decltype(place)>>(count);
-            return {};
-          },
-          .get = [](const Config& config) { return std::to_string(At<Place>(config)); }};
-}
-
-// The name of an enum value.
-template <typename Value>
-struct Word {
-  std::string_view word;
-  Value value;
-};
-
-template <typename Place, typename Value, std::size_t N>
-Result<void> SetWord(Config& config, std::string_view text, const Word<Value> (&words)[N]) {
-  std::string known;
-  for (const auto& [word, value] : words) {
-    if (word == text) {
-      At<Place>(config) = value;
-      return {};
-    }
-    known += (known.empty() ? "" : ", ") + std::string(word);
-  }
-  return Error{ErrorCode::kInvalidArgument, "'" + std::string(text) + "' is none of " + known};
-}
-
-template <typename Value, std::size_t N>
-std::string WordOf(const Value& value, const Word<Value> (&words)[N]) {
-  const auto found = std::find_if(std::begin(words), std::end(words),
-                                  [&value](const auto& word) { return word.value == value; });
-  return found == std::end(words) ? "" : std::string(found->word);
-}
-
-constexpr Word<Compression> kCompressions[] = {
-    {"none", Compression::kNone}, {"lz4", Compression::kLz4}, {"zstd", Compression::kZstd}};
-constexpr Word<ClientCertificates> kClientCertificates[] = {
-    {"ignored", ClientCertificates::kIgnored},
-    {"optional", ClientCertificates::kOptional},
-    {"required", ClientCertificates::kRequired}};
-
-Setting CompressionSetting() {
-  constexpr auto kPlace = [](Config& c) -> auto& { return c.engine.compression; };
-  return {
-      .name = "compression",
-      .placeholder = "CODEC",
-      .about = "Codec of data blocks: none, lz4 or zstd",
-      .set =
-          [](Config& config, std::string_view text) {
-            return SetWord<decltype(kPlace)>(config, text, kCompressions);
-          },
-      .get = [](const Config& config) { return WordOf(config.engine.compression, kCompressions); }};
-}
-
-constexpr Word<LogLevel> kLogLevels[] = {
-    {"info", LogLevel::kInfo}, {"warning", LogLevel::kWarning}, {"error", LogLevel::kError}};
-
-Setting LogLevelSetting() {
-  constexpr auto kPlace = [](Config& c) -> auto& { return c.log_level; };
-  return {.name = "log-level",
-          .placeholder = "LEVEL",
-          .about = "The least that is logged: info, warning or error; read again at SIGHUP",
-          .set =
-              [](Config& config, std::string_view text) {
-                return SetWord<decltype(kPlace)>(config, text, kLogLevels);
-              },
-          .get = [](const Config& config) { return WordOf(config.log_level, kLogLevels); }};
-}
-
-constexpr Word<Durability> kDurabilities[] = {{"disk", Durability::kDisk},
-                                              {"process", Durability::kProcess}};
-
-Setting DurabilitySetting() {
-  constexpr auto kPlace = [](Config& c) -> auto& { return c.durability; };
-  return {.name = "durability",
-          .placeholder = "WHEN",
-          .about =
-              "What an acknowledged write survives on a majority: disk: power loss; process: the "
-              "end of the server, but not of all machines at once",
-          .set =
-              [](Config& config, std::string_view text) {
-                return SetWord<decltype(kPlace)>(config, text, kDurabilities);
-              },
-          .get = [](const Config& config) { return WordOf(config.durability, kDurabilities); }};
-}
-
-Setting ClientCertificatesSetting() {
-  constexpr auto kPlace = [](Config& c) -> auto& { return c.client_certificates; };
-  return {.name = "tls-client-certificates",
-          .placeholder = "WHETHER",
-          .about = "Certificates of clients: ignored, optional or required",
-          .set =
-              [](Config& config, std::string_view text) {
-                return SetWord<decltype(kPlace)>(config, text, kClientCertificates);
-              },
-          .get =
-              [](const Config& config) {
-                return WordOf(config.client_certificates, kClientCertificates);
-              }};
-}
-
-Setting RetentionSetting() {
-  constexpr std::uint64_t kRevisionsMax = 1'000'000'000'000;
-  return {.name = "etcd-retention",
-          .placeholder = "AMOUNT",
-          .about =
-              "Past that clients of etcd can read: 10000 revisions, or 1h; empty: until they "
-              "compact it",
-          .set = [](Config& config, std::string_view text) -> Result<void> {
-            config.etcd_retention = {};
-            if (text.find_first_not_of("0123456789") != std::string_view::npos) {
-              FIRN_TRY_ASSIGN(config.etcd_retention.time, ParseDuration(text));
-            } else if (!text.empty()) {
-              FIRN_TRY_ASSIGN(config.etcd_retention.revisions, ParseCount(text, kRevisionsMax));
-            }
-            return {};
-          },
-          .get = [](const Config& config) -> std::string {
-            const EtcdRetention& retention = config.etcd_retention;
-            return retention.revisions != 0      ? std::to_string(retention.revisions)
-                   : retention.time.count() != 0 ? FormatDuration(retention.time)
-                                                 : "";
-          }};
-}
-
-std::vector<Setting> PlaceSettings() {
-  return {
-      Text("data", "DIR", "Data directory, made if it does not exist",
-           [](Config& c) -> auto& { return c.data; }),
-      Address("listen", "Where clients connect; port 0 takes a free one",
-              [](Config& c) -> auto& { return c.listen; }),
-      Address("peer-listen", "Where other nodes connect",
-              [](Config& c) -> auto& { return c.peer_listen; }),
-      Address("http-listen", "Where metrics and status pages are; empty: nowhere",
-              [](Config& c) -> auto& { return c.http_listen; }),
-      Address("etcd-listen", "Where clients of etcd connect; empty: nowhere",
-              [](Config& c) -> auto& { return c.etcd_listen; }),
-      Address("advertise", "Client address that others are told; empty: the one listened on",
-              [](Config& c) -> auto& { return c.advertise; }),
-      Address("peer-advertise", "Peer address that others are told; empty: the one listened on",
-              [](Config& c) -> auto& { return c.peer_advertise; }),
-      Address("etcd-advertise", "Address that clients of etcd are told; empty: the one listened on",
-              [](Config& c) -> auto& { return c.etcd_advertise; }),
-      RetentionSetting(),
-      Duration("etcd-progress",
-               "How often watches of etcd's API that ask for it hear that nothing has happened",
-               [](Config& c) -> auto& { return c.etcd_progress; }),
-      Addresses("join",
-                "Client addresses of nodes of the cluster, this one too if you like: the same list "
-                "does for all; the first founds the cluster if nobody there is in one",
-                [](Config& c) -> auto& { return c.join; }),
-      Secret("join-token", "What join-token-file holds, for the environment",
-             [](Config& c) -> auto& { return c.join_token; }),
-      Text("join-token-file", "FILE",
-           "Token of root, to join a cluster that has users and no peer-tls-certificate; else "
-           "FIRN_JOIN_TOKEN",
-           [](Config& c) -> auto& { return c.join_token_file; }),
-      Switch("learner", "Join without asking for a vote",
-             [](Config& c) -> auto& { return c.learner; }),
-      Text("ready-file", "FILE", "Write the addresses there, as JSON, once requests are served",
-           [](Config& c) -> auto& { return c.ready_file; }),
-      LogLevelSetting(),
-      Duration("drain", "Time for requests under way to end when the node is told to stop",
-               [](Config& c) -> auto& { return c.drain; }),
-  };
-}
-
-std::vector<Setting> SecuritySettings() {
-  return {
-      Switch("insecure", "Listen beyond this machine without TLS",
-             [](Config& c) -> auto& { return c.insecure; }),
-      Text("tls-certificate", "FILE", "Certificate chain shown to clients; turns TLS on",
-           [](Config& c) -> auto& { return c.tls.certificate; }),
-      Text("tls-key", "FILE", "Its key", [](Config& c) -> auto& { return c.tls.key; }),
-      Text("tls-client-ca", "FILE", "Who signs certificates of clients",
-           [](Config& c) -> auto& { return c.tls.authority; }),
-      ClientCertificatesSetting(),
-      Text("tls-ca", "FILE",
-           "Who signs what other servers show to clients; empty: peer-tls-ca and tls-client-ca",
-           [](Config& c) -> auto& { return c.server_authority; }),
-      Text("peer-tls-certificate", "FILE", "Certificate of this node; turns TLS between nodes on",
-           [](Config& c) -> auto& { return c.peer_tls.certificate; }),
-      Text("peer-tls-key", "FILE", "Its key", [](Config& c) -> auto& { return c.peer_tls.key; }),
-      Text("peer-tls-ca", "FILE", "Who signs certificates of nodes",
-           [](Config& c) -> auto& { return c.peer_tls.authority; }),
-      Switch("reflection", "Tell clients which services there are",
-             [](Config& c) -> auto& { return c.reflection; }),
-  };
-}
-
-std::vector<Setting> StoreSettings() {
-  return {
-      Bytes("memory", "Memtables, cached blocks and filters together",
-            [](Config& c) -> auto& { return c.engine.memory_budget_bytes; }),
-      Bytes("memtable", "Size at which a memtable is written as a table",
-            [](Config& c) -> auto& { return c.engine.memtable_bytes; }),
-      DurabilitySetting(),
-      CompressionSetting(),
-      Switch("auto-compaction", "Merge tables without being asked",
-             [](Config& c) -> auto& { return c.engine.auto_compaction; }),
-      Count("level0-tables", "Tables in level 0 at which they are merged",
-            [](Config& c) -> auto& { return c.engine.level0_tables_max; }),
-      Bytes("log-segment", "Size that segments of the replicated log grow to",
-            [](Config& c) -> auto& { return c.log_segment_bytes; }),
-      Bytes("log-kept",
-            "Log kept for nodes that were away; up to four times as much for one that only lags",
-            [](Config& c) -> auto& { return c.log_kept_bytes; }),
-      Duration("tick", "Clock of elections: a heartbeat, a tenth of the election timeout",
-               [](Config& c) -> auto& { return c.tick; }),
-      Count("workers",
-            "Threads that read from the disk for calls; 0: two for each processor, four at least",
-            [](Config& c) -> auto& { return c.workers; }),
-  };
-}
-
-std::vector<Setting> LimitSettings() {
-  return {
-      Bytes("value-max", "Largest value; 64MiB at most",
-            [](Config& c) -> auto& { return c.limits.value_bytes_max; }),
-      Bytes("batch-max", "Largest batch of writes",
-            [](Config& c) -> auto& { return c.limits.batch_bytes_max; }),
-      Count("batch-operations-max", "Operations of a batch",
-            [](Config& c) -> auto& { return c.limits.batch_operations_max; }),
-      Bytes("etcd-request-max", "Largest request of etcd's API",
-            [](Config& c) -> auto& { return c.limits.etcd_request_bytes_max; }),
-      Count("etcd-operations-max", "Operations of a transaction of etcd's API",
-            [](Config& c) -> auto& { return c.limits.etcd_operations_max; }),
-      Bytes("page-max", "Size at which a page of a scan ends",
-            [](Config& c) -> auto& { return c.limits.page_bytes_max; }),
-      Bytes("metadata-max", "Metadata of a request",
-            [](Config& c) -> auto& { return c.limits.metadata_bytes_max; }),
-      Bytes("request-memory",
-            "Memory for all gRPC calls in progress; at least four of the largest requests",
-            [](Config& c) -> auto& { return c.limits.request_memory_bytes; }),
-      Count("connections-max", "Connections of clients",
-            [](Config& c) -> auto& { return c.limits.connections_max; }),
-      Count("connections-per-client-max",
-            "Connections of clients with one address; 0: nine tenths of connections-max",
-            [](Config& c) -> auto& { return c.limits.connections_per_client_max; }),
-      Count("streams-max", "Requests under way on one connection",
-            [](Config& c) -> auto& { return c.limits.streams_max; }),
-      Count("scans-max", "Scans under way", [](Config& c) -> auto& { return c.limits.scans_max; }),
-      Duration("scan-idle", "Time for which a scan waits for its next page to be taken",
-               [](Config& c) -> auto& { return c.limits.scan_idle_max; }),
-  };
-}
-
-std::vector<Setting> AllSettings() {
-  std::vector<Setting> all;
-  for (const auto& part : {PlaceSettings(), SecuritySettings(), StoreSettings(), LimitSettings()}) {
-    all.insert(all.end(), part.begin(), part.end());
-  }
-  return all;
-}
-
-}  // namespace
-
-std::span<const Setting> Settings() {
-  static const std::vector<Setting> all = AllSettings();
-  return all;
-}
 
 // --- Parsing and formatting.
 
@@ -462,20 +94,6 @@ Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max) {
   return count;
 }
 
-Result<bool> ParseBoolean(std::string_view text) {
-  for (const std::string_view yes : {"true", "yes", "on", "1"}) {
-    if (text == yes) {
-      return true;
-    }
-  }
-  for (const std::string_view no : {"false", "no", "off", "0"}) {
-    if (text == no) {
-      return false;
-    }
-  }
-  return Unfit(text, "true or false");
-}
-
 Result<void> CheckAddress(std::string_view text) {
   constexpr std::string_view kWanted = "an address: give host:port, an IPv6 host in brackets";
   const std::size_t colon = text.rfind(':');
@@ -491,6 +109,246 @@ Result<void> CheckAddress(std::string_view text) {
     return Unfit(text, kWanted);
   }
   return {};
+}
+
+// --- The table of settings.
+
+namespace {
+
+Result<bool> ParseBoolean(std::string_view text) {
+  for (const std::string_view yes : {"true", "yes", "on", "1"}) {
+    if (text == yes) {
+      return true;
+    }
+  }
+  for (const std::string_view no : {"false", "no", "off", "0"}) {
+    if (text == no) {
+      return false;
+    }
+  }
+  return Unfit(text, "true or false");
+}
+
+Result<std::string> ParseText(std::string_view text) { return std::string(text); }
+std::string FormatText(std::string text) { return text; }
+
+Result<std::string> ParseOptionalAddress(std::string_view text) {
+  if (!text.empty()) {
+    FIRN_TRY(CheckAddress(text));
+  }
+  return std::string(text);
+}
+
+Result<std::string> ParseAddressList(std::string_view text) {
+  for (const std::string& address : SplitAddresses(std::string(text))) {
+    FIRN_TRY(CheckAddress(address));
+  }
+  return std::string(text);
+}
+
+Result<EtcdRetention> ParseRetention(std::string_view text) {
+  constexpr std::uint64_t kRevisionsMax = 1'000'000'000'000;
+  EtcdRetention retention;
+  if (text.find_first_not_of("0123456789") != std::string_view::npos) {
+    FIRN_TRY_ASSIGN(retention.time, ParseDuration(text));
+  } else if (!text.empty()) {
+    FIRN_TRY_ASSIGN(retention.revisions, ParseCount(text, kRevisionsMax));
+  }
+  return retention;
+}
+
+std::string FormatRetention(EtcdRetention retention) {
+  return retention.revisions != 0      ? std::to_string(retention.revisions)
+         : retention.time.count() != 0 ? FormatDuration(retention.time)
+                                       : "";
+}
+
+template <typename Value>
+struct ValueType {
+  std::string_view placeholder;
+  Result<Value> (*parse)(std::string_view text);
+  std::string (*format)(Value value);
+  bool is_secret = false;
+};
+
+constexpr ValueType<std::string> kDirectory{"DIR", ParseText, FormatText};
+constexpr ValueType<std::string> kFile{"FILE", ParseText, FormatText};
+constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
+constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
+constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
+constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, FormatBytes};
+constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseDuration, FormatDuration};
+constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
+constexpr ValueType<bool> kSwitch{"", ParseBoolean,
+                                  [](bool on) { return std::string(on ? "true" : "false"); }};
+constexpr ValueType<std::uint64_t> kCount{
+    "N", [](std::string_view text) { return ParseCount(text, 1'000'000'000); },
+    [](std::uint64_t count) { return std::to_string(count); }};
+
+constexpr std::pair<std::string_view, Compression> kCompressions[] = {
+    {"none", Compression::kNone}, {"lz4", Compression::kLz4}, {"zstd", Compression::kZstd}};
+constexpr std::pair<std::string_view, ClientCertificates> kClientCertificates[] = {
+    {"ignored", ClientCertificates::kIgnored},
+    {"optional", ClientCertificates::kOptional},
+    {"required", ClientCertificates::kRequired}};
+constexpr std::pair<std::string_view, LogLevel> kLogLevels[] = {
+    {"info", LogLevel::kInfo}, {"warning", LogLevel::kWarning}, {"error", LogLevel::kError}};
+constexpr std::pair<std::string_view, Durability> kDurabilities[] = {
+    {"disk", Durability::kDisk}, {"process", Durability::kProcess}};
+
+// An enum, given the names of its values.
+template <const auto& Names, typename Value = decltype(Names[0].second)>
+ValueType<Value> Choice(std::string_view placeholder) {
+  const auto parse = [](std::string_view text) -> Result<Value> {
+    std::string known;
+    for (const auto& [name, value] : Names) {
+      if (name == text) {
+        return value;
+      }
+      known += (known.empty() ? "" : ", ") + std::string(name);
+    }
+    return Unfit(text, "one of " + known);
+  };
+  const auto format = [](Value value) {
+    const auto found = std::ranges::find(Names, value, &std::pair<std::string_view, Value>::second);
+    return std::string(found == std::end(Names) ? "" : found->first);
+  };
+  return {placeholder, parse, format};
+}
+
+// `path` is the chain of member pointers from Config to the setting's field.
+template <typename Value, typename... Member>
+Setting Define(std::string_view name, ValueType<Value> type, std::string_view about,
+               Member... path) {
+  const auto set = [type, path...](Config& config, std::string_view text) -> Result<void> {
+    FIRN_TRY_ASSIGN(const Value value, type.parse(text));
+    auto& field = (config.*....*path);
+    field = static_cast<std::remove_reference_t<decltype(field)>>(value);
+    return {};
+  };
+  const auto get = [type, path...](const Config& config) {
+    return type.format(static_cast<Value>((config.*....*path)));
+  };
+  return {name, type.placeholder, about, set, get, type.is_secret};
+}
+
+}  // namespace
+
+std::span<const Setting> Settings() {
+  static const std::vector<Setting> all = {
+      Define("data", kDirectory, "Data directory; created if missing", &Config::data),
+      Define("listen", kAddress, "Address for clients; port 0 picks a free port", &Config::listen),
+      Define("peer-listen", kAddress, "Address for other members", &Config::peer_listen),
+      Define("http-listen", kAddress, "Address for metrics and status pages; empty disables them",
+             &Config::http_listen),
+      Define("etcd-listen", kAddress, "Address for the etcd API; empty disables it",
+             &Config::etcd_listen),
+      Define("advertise", kAddress, "Client address to advertise; defaults to --listen",
+             &Config::advertise),
+      Define("peer-advertise", kAddress, "Peer address to advertise; defaults to --peer-listen",
+             &Config::peer_advertise),
+      Define("etcd-advertise", kAddress, "etcd API address to advertise; defaults to --etcd-listen",
+             &Config::etcd_advertise),
+      Define("etcd-retention", kRetention,
+             "etcd history to keep, in revisions (10000) or time (1h); empty disables automatic "
+             "compaction",
+             &Config::etcd_retention),
+      Define("etcd-progress", kDuration,
+             "Interval between progress notifications on idle etcd watches",
+             &Config::etcd_progress),
+      Define("join", kAddressList,
+             "Client addresses of the cluster's nodes; all nodes can share one list, and the first "
+             "creates the cluster if none exists",
+             &Config::join),
+      Define("join-token", kSecret,
+             "Root token for joining, instead of --join-token-file; not allowed as a flag",
+             &Config::join_token),
+      Define("join-token-file", kFile,
+             "Root token for joining a cluster with auth enabled and no peer TLS; overrides "
+             "FIRN_JOIN_TOKEN",
+             &Config::join_token_file),
+      Define("learner", kSwitch, "Join as a non-voting member", &Config::learner),
+      Define("ready-file", kFile, "Write the bound addresses to this JSON file once serving",
+             &Config::ready_file),
+      Define("log-level", Choice<kLogLevels>("LEVEL"),
+             "Minimum log level: info, warning or error; reloaded on SIGHUP", &Config::log_level),
+      Define("drain", kDuration, "Grace period for in-flight requests at shutdown", &Config::drain),
+
+      Define("insecure", kSwitch, "Allow non-loopback addresses without TLS", &Config::insecure),
+      Define("tls-certificate", kFile, "Certificate chain presented to clients; enables TLS",
+             &Config::tls, &TlsFiles::certificate),
+      Define("tls-key", kFile, "Private key for --tls-certificate", &Config::tls, &TlsFiles::key),
+      Define("tls-client-ca", kFile, "CA for verifying client certificates", &Config::tls,
+             &TlsFiles::authority),
+      Define("tls-client-certificates", Choice<kClientCertificates>("MODE"),
+             "Client certificate policy: ignored, optional or required",
+             &Config::client_certificates),
+      Define("tls-ca", kFile,
+             "CA for verifying other nodes' client ports; defaults to the peer and client CAs",
+             &Config::server_authority),
+      Define("peer-tls-certificate", kFile,
+             "Certificate chain presented to peers; enables mutual TLS", &Config::peer_tls,
+             &TlsFiles::certificate),
+      Define("peer-tls-key", kFile, "Private key for --peer-tls-certificate", &Config::peer_tls,
+             &TlsFiles::key),
+      Define("peer-tls-ca", kFile, "CA for verifying peer certificates", &Config::peer_tls,
+             &TlsFiles::authority),
+      Define("reflection", kSwitch, "Enable gRPC server reflection", &Config::reflection),
+
+      Define("memory", kBytes, "Memory budget for memtables, the block cache and filters",
+             &Config::engine, &Options::memory_budget_bytes),
+      Define("memtable", kBytes, "Memtable size that triggers a flush", &Config::engine,
+             &Options::memtable_bytes),
+      Define("durability", Choice<kDurabilities>("MODE"),
+             "What acknowledged writes survive: disk (power loss) or process (server crashes, but "
+             "not a cluster-wide power loss)",
+             &Config::durability),
+      Define("compression", Choice<kCompressions>("CODEC"), "Block compression: none, lz4 or zstd",
+             &Config::engine, &Options::compression),
+      Define("auto-compaction", kSwitch, "Compact tables automatically", &Config::engine,
+             &Options::auto_compaction),
+      Define("level0-tables", kCount, "Number of level 0 tables that triggers a compaction",
+             &Config::engine, &Options::level0_tables_max),
+      Define("log-segment", kBytes, "Maximum size of a Raft log segment",
+             &Config::log_segment_bytes),
+      Define("log-kept", kBytes,
+             "Raft log retained for offline members; up to four times as much for slow ones",
+             &Config::log_kept_bytes),
+      Define("tick", kDuration, "Heartbeat interval; the election timeout is ten ticks",
+             &Config::tick),
+      Define("workers", kCount,
+             "Threads for requests that read from disk; 0 means two per CPU, at least four",
+             &Config::workers),
+
+      Define("value-max", kBytes, "Maximum value size, up to 64MiB", &Config::limits,
+             &Limits::value_bytes_max),
+      Define("batch-max", kBytes, "Maximum write batch size", &Config::limits,
+             &Limits::batch_bytes_max),
+      Define("batch-operations-max", kCount, "Maximum operations per batch", &Config::limits,
+             &Limits::batch_operations_max),
+      Define("etcd-request-max", kBytes, "Maximum etcd request size", &Config::limits,
+             &Limits::etcd_request_bytes_max),
+      Define("etcd-operations-max", kCount, "Maximum operations per etcd transaction",
+             &Config::limits, &Limits::etcd_operations_max),
+      Define("page-max", kBytes, "Maximum scan page size", &Config::limits,
+             &Limits::page_bytes_max),
+      Define("metadata-max", kBytes, "Maximum gRPC metadata size per request", &Config::limits,
+             &Limits::metadata_bytes_max),
+      Define("request-memory", kBytes,
+             "Memory budget for in-flight gRPC calls; raised to fit four maximum-size requests",
+             &Config::limits, &Limits::request_memory_bytes),
+      Define("connections-max", kCount, "Maximum client connections", &Config::limits,
+             &Limits::connections_max),
+      Define("connections-per-client-max", kCount,
+             "Maximum connections per client address; 0 means 90% of --connections-max",
+             &Config::limits, &Limits::connections_per_client_max),
+      Define("streams-max", kCount, "Maximum concurrent requests per connection", &Config::limits,
+             &Limits::streams_max),
+      Define("scans-max", kCount, "Maximum open scans", &Config::limits, &Limits::scans_max),
+      Define("scan-idle", kDuration, "Idle timeout between the pages of a scan", &Config::limits,
+             &Limits::scan_idle_max),
+  };
+  return all;
 }
 
 }  // namespace firn::server
