@@ -14,7 +14,6 @@
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "rpc/support/log.h"
-#include "server/node_setup.h"
 #include "server/services/access_control.h"
 
 namespace firn::server {
@@ -24,6 +23,8 @@ namespace {
 constexpr std::chrono::milliseconds kAttemptMax{5'000};
 constexpr std::chrono::milliseconds kProbeTimeout{1'000};
 constexpr std::chrono::milliseconds kRetry{200};
+// Timeout for finding the leader and getting its reply.
+constexpr std::chrono::seconds kChangeMax{10};
 
 // Whether the code may mean a failed connection or a timeout rather than a server's reply.
 bool IsSilence(grpc::StatusCode code) {
@@ -51,231 +52,14 @@ void LogForGrpc(gpr_log_func_args* line) {
       {{"what", line->message}});
 }
 
-}  // namespace
-
-Result<std::unique_ptr<ClusterClient>> ClusterClient::Make(Setup setup) {
-  gpr_set_log_function(LogForGrpc);
-  std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
-  client::ClientOptions settings{.endpoints = setup.endpoints, .timeout = kAttemptMax};
-  if (setup.tls.is_on()) {
-    const auto files = PosixFileSystem();
-    grpc::SslCredentialsOptions options;
-    FIRN_TRY_ASSIGN(options.pem_cert_chain, ReadWholeFile(*files, setup.tls.certificate));
-    FIRN_TRY_ASSIGN(options.pem_private_key, ReadWholeFile(*files, setup.tls.key));
-    for (const std::string& file : setup.authorities) {
-      FIRN_TRY_ASSIGN(const std::string authority, ReadWholeFile(*files, file));
-      options.pem_root_certs += authority + "\n";
-    }
-    settings.tls = {.is_on = true,
-                    .authorities = options.pem_root_certs,
-                    .certificate = options.pem_cert_chain,
-                    .key = options.pem_private_key};
-    credentials = grpc::SslCredentials(options);
+// Returns the CA files for other servers' client ports. If there are none, the system's apply.
+std::vector<std::string> AuthoritiesOfServers(const Config& config) {
+  if (!config.server_authority.empty()) {
+    return {config.server_authority};
   }
-  FIRN_TRY_ASSIGN(std::unique_ptr<client::Client> client,
-                  client::Client::Make(std::move(settings)));
-  return std::unique_ptr<ClusterClient>(
-      new ClusterClient(std::move(setup), std::move(credentials), std::move(client)));
-}
-
-bool ClusterClient::Pause() {
-  if (setup_.is_stopping && setup_.is_stopping()) {
-    return false;
-  }
-  setup_.scheduler->Pause(kRetry);
-  return true;
-}
-
-Result<Neighbour> ClusterClient::Ask(const std::string& endpoint) {
-  const auto stub = StubOf(endpoint, credentials_);
-  grpc::ClientContext context;
-  EndWithin(context, kProbeTimeout);
-  v1::GetStatusResponse response;
-  const grpc::Status status = stub->GetStatus(&context, {}, &response);
-  if (!status.ok()) {
-    const bool is_silent = IsSilence(status.error_code());
-    return Error{is_silent ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
-                 endpoint + ": " + status.error_message()};
-  }
-  const auto& awaited = response.awaited_addresses();
-  Neighbour neighbour{.cluster = response.cluster_id(),
-                      .node = {response.node_id()},
-                      .directory = response.directory_id(),
-                      .peer_address = response.peer_address(),
-                      .awaited_addresses = {awaited.begin(), awaited.end()},
-                      .applied = response.applied_index(),
-                      .members = {},
-                      .supported_level = response.supported_level()};
-  for (const v1::Member& member : response.members()) {
-    neighbour.members.push_back({member.node_id()});
-  }
-  return neighbour;
-}
-
-Result<std::uint64_t> ClusterClient::AskLevel(std::uint64_t cluster, const MemberStatus& member) {
-  const std::string& address = member.member.client_address;
-  FIRN_TRY_ASSIGN(const Neighbour met, Ask(address));
-  if (met.cluster != cluster || met.node != member.id) {
-    return Error{ErrorCode::kNotFound, address + ": another node is there now"};
-  }
-  return met.supported_level;
-}
-
-// Retries until success or a final error. `is_patient` means that rejections are temporary.
-template <typename Attempt>
-auto ClusterClient::Persist(bool is_patient, const Attempt& attempt)
-    -> Result<std::variant_alternative_t<0, std::invoke_result_t<Attempt>>> {
-  for (std::string reported;;) {
-    auto outcome = attempt();
-    if (auto* const response = std::get_if<0>(&outcome)) {
-      return std::move(*response);
-    }
-    const Problem& problem = std::get<Problem>(outcome);
-    if (problem.is_final) {
-      return Error{ErrorCode::kInvalidArgument, problem.text};
-    }
-    if (std::exchange(reported, problem.text) != problem.text) {  // Do not log repeats.
-      Log(is_patient ? LogLevel::kInfo : LogLevel::kWarning,
-          "the cluster was asked and will be again", {{"answer", problem.text}});
-    }
-    if (!Pause()) {
-      return Error{ErrorCode::kClosed,
-                   "told to stop before the cluster had agreed: " + problem.text};
-    }
-  }
-}
-
-template <typename Request>
-ClusterClient::Outcome<client::ResponseTo<Request>> ClusterClient::Try(const Request& request,
-                                                                       std::uint64_t cluster,
-                                                                       bool is_patient) {
-  const auto prove = [&](bool was_refused) -> Result<std::string> {
-    return setup_.prove ? setup_.prove(request, cluster, was_refused) : std::string();
-  };
-  Result<std::string> proof = prove(false);
-  if (proof && proof->empty()) {
-    auto outcome = Send(request, "", is_patient);
-    const Problem* const problem = std::get_if<Problem>(&outcome);
-    if (problem == nullptr || !problem->is_refusal) {
-      return outcome;
-    }
-    proof = prove(true);
-    if (proof && proof->empty()) {
-      return outcome;
-    }
-  }
-  if (!proof) {
-    return Problem{.text = proof.error().context};
-  }
-  return Send(request, *proof, is_patient);
-}
-
-template <typename Request>
-ClusterClient::Outcome<client::ResponseTo<Request>> ClusterClient::Send(const Request& request,
-                                                                        const std::string& proof,
-                                                                        bool is_patient) {
-  client::CallOptions options;
-  if (!proof.empty()) {
-    options.metadata.emplace_back(kNodeProofMetadata, proof);
-  }
-  client::Reply<client::ResponseTo<Request>> reply = client_->Call(request, options);
-  if (reply) {
-    return *std::move(reply);
-  }
-  const client::Failure& failure = reply.error();
-  return Problem{.text = failure.context,
-                 .is_final = failure.kind == client::FailureKind::kInvalid ||
-                             (failure.kind == client::FailureKind::kRefused && !is_patient),
-                 .is_refusal = failure.kind == client::FailureKind::kRefused};
-}
-
-// A follower replies with a proof that root made the request. The leader accepts that proof from
-// any caller, so the token is never sent beyond `endpoints`.
-ClusterClient::Outcome<v1::AddMemberResponse> ClusterClient::TryWithToken(
-    const v1::AddMemberRequest& request) {
-  Problem problem;
-  for (const std::string& endpoint : setup_.endpoints) {
-    const auto stub = StubOf(endpoint, credentials_);
-    grpc::ClientContext context;
-    EndWithin(context, kAttemptMax);
-    context.AddMetadata("token", setup_.token);
-    v1::AddMemberResponse response;
-    const grpc::Status status = stub->AddMember(&context, request, &response);
-    if (status.ok()) {
-      return response;
-    }
-    const auto& trailers = context.GetServerTrailingMetadata();
-    if (const auto proof = trailers.find(kNodeProofMetadata); proof != trailers.end()) {
-      return Send(request, std::string(proof->second.data(), proof->second.size()), false);
-    }
-    const client::Attempt attempt = client::AttemptOf(status, context);
-    problem = {.text = endpoint + ": " + attempt.text,
-               .is_final = client::Diagnose(attempt).remedy == client::Remedy::kGiveUp};
-    if (problem.is_final) {
-      break;
-    }
-  }
-  return problem;
-}
-
-Result<ClusterClient::Admission> ClusterClient::AddMember(const Member& member,
-                                                          std::uint64_t cluster) {
-  v1::AddMemberRequest request;
-  request.set_peer_address(member.peer_address);
-  request.set_client_address(member.client_address);
-  request.set_directory_id(member.directory);
-  FIRN_TRY_ASSIGN(const v1::AddMemberResponse response, Persist(false, [&] {
-                    return setup_.token.empty() ? Try(request, cluster, false)
-                                                : TryWithToken(request);
-                  }));
-  Admission admission{
-      .cluster = response.cluster_id(), .node = {response.node_id()}, .members = {}};
-  for (const v1::Member& known : response.members()) {
-    admission.members.emplace_back(NodeId{known.node_id()},
-                                   Member{.directory = known.directory_id(),
-                                          .peer_address = known.peer_address(),
-                                          .client_address = known.client_address()});
-  }
-  return admission;
-}
-
-Result<void> ClusterClient::Promote(NodeId node, std::uint64_t cluster) {
-  v1::PromoteMemberRequest request;
-  request.set_node_id(node.value);
-  FIRN_TRY(Persist(true, [&] { return Try(request, cluster, true); }));
-  return {};
-}
-
-Result<void> ClusterClient::RemoveMember(NodeId node, std::uint64_t cluster) {
-  v1::RemoveMemberRequest request;
-  request.set_node_id(node.value);
-  FIRN_TRY(Persist(false, [&] { return Try(request, cluster, false); }));
-  return {};
-}
-
-Result<void> ClusterClient::PromoteNow(NodeId node, std::uint64_t cluster) {
-  v1::PromoteMemberRequest request;
-  request.set_node_id(node.value);
-  FIRN_TRY(Persist(false, [&] { return Try(request, cluster, false); }));
-  return {};
-}
-
-// --- Authenticated clients.
-
-namespace {
-
-using google::protobuf::Message;
-
-// Timeout for finding the leader and getting its reply.
-constexpr std::chrono::seconds kChangeMax{10};
-
-ClusterClient::Setup SetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler,
-                             ClientRequest request) {
-  return {.scheduler = scheduler,
-          .endpoints = std::move(request.endpoints),
-          .tls = config.tls,
-          .authorities = AuthoritiesOfServers(config),
-          .is_stopping = std::move(request.is_stopping)};
+  std::vector<std::string> files{config.peer_tls.authority, config.tls.authority};
+  std::erase(files, "");
+  return files;
 }
 
 Result<std::string> JoinTokenOf(const Config& config) {
@@ -289,48 +73,200 @@ Result<std::string> JoinTokenOf(const Config& config) {
 
 }  // namespace
 
-Result<std::unique_ptr<ClusterClient>> MakeNewcomerClient(
-    const Config& config, const std::shared_ptr<Scheduler>& scheduler, ClientRequest request) {
-  ClusterClient::Setup setup = SetupOf(config, scheduler, std::move(request));
-  if (config.peer_tls.is_on()) {
-    setup.prove = [tls = config.peer_tls, scheduler](const Message& asked, std::uint64_t cluster,
-                                                     bool) {
-      return ProveAsNewcomer(tls, cluster, asked, scheduler->clock());
-    };
-  } else {
-    FIRN_TRY_ASSIGN(setup.token, JoinTokenOf(config));
+Result<ClusterClient> ClusterClient::Make(const LocalNode& node, std::vector<std::string> endpoints,
+                                          ProofFor purpose) {
+  gpr_set_log_function(LogForGrpc);
+  const Config& config = node.config;
+  ClusterClient made(node, std::move(endpoints), purpose);
+  if (node.replica == nullptr && !config.peer_tls.is_on()) {
+    FIRN_TRY_ASSIGN(made.token_, JoinTokenOf(config));
   }
-  return ClusterClient::Make(std::move(setup));
+  made.credentials_ = grpc::InsecureChannelCredentials();
+  client::ClientOptions settings{.endpoints = made.endpoints_, .timeout = kAttemptMax};
+  if (config.tls.is_on()) {
+    const auto files = PosixFileSystem();
+    grpc::SslCredentialsOptions options;
+    FIRN_TRY_ASSIGN(options.pem_cert_chain, ReadWholeFile(*files, config.tls.certificate));
+    FIRN_TRY_ASSIGN(options.pem_private_key, ReadWholeFile(*files, config.tls.key));
+    for (const std::string& file : AuthoritiesOfServers(config)) {
+      FIRN_TRY_ASSIGN(const std::string authority, ReadWholeFile(*files, file));
+      options.pem_root_certs += authority + "\n";
+    }
+    settings.tls = {.is_on = true,
+                    .authorities = options.pem_root_certs,
+                    .certificate = options.pem_cert_chain,
+                    .key = options.pem_private_key};
+    made.credentials_ = grpc::SslCredentials(options);
+  }
+  FIRN_TRY_ASSIGN(made.client_, client::Client::Make(std::move(settings)));
+  return made;
 }
 
-// A member that was down may not know yet that auth is enabled.
-Result<std::unique_ptr<ClusterClient>> MakeMemberClient(const MemberContext& member,
-                                                        ClientRequest request, ProofFor purpose) {
-  ClusterClient::Setup setup = SetupOf(member.config, member.scheduler, std::move(request));
-  setup.prove = [&replica = member.replica, &proofs = member.proofs, purpose](
-                    const Message& asked, std::uint64_t, bool was_refused) {
-    return was_refused || replica.is_auth_enabled() ? proofs.Prove(asked, purpose) : std::string();
+bool ClusterClient::Pause() const {
+  if (node_.is_stopping()) {
+    return false;
+  }
+  node_.scheduler.Pause(kRetry);
+  return true;
+}
+
+Result<v1::GetStatusResponse> ClusterClient::Probe(const std::string& endpoint) const {
+  const auto stub = StubOf(endpoint, credentials_);
+  grpc::ClientContext context;
+  EndWithin(context, kProbeTimeout);
+  v1::GetStatusResponse response;
+  const grpc::Status status = stub->GetStatus(&context, {}, &response);
+  if (!status.ok()) {
+    const bool is_silent = IsSilence(status.error_code());
+    return Error{is_silent ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
+                 endpoint + ": " + status.error_message()};
+  }
+  return response;
+}
+
+template <typename Attempt>
+auto ClusterClient::Retry(bool retry_refusals, const Attempt& attempt) const
+    -> decltype(attempt()) {
+  for (std::string reported;;) {
+    auto response = attempt();
+    if (response) {
+      return response;
+    }
+    const Error& error = response.error();
+    if (error.code == ErrorCode::kInvalidArgument ||
+        (error.code == ErrorCode::kBusy && !retry_refusals)) {
+      return Error{ErrorCode::kInvalidArgument, error.context};
+    }
+    if (std::exchange(reported, error.context) != error.context) {  // Do not log repeats.
+      Log(retry_refusals ? LogLevel::kInfo : LogLevel::kWarning,
+          "the cluster was asked and will be again", {{"answer", error.context}});
+    }
+    if (!Pause()) {
+      return Error{ErrorCode::kClosed,
+                   "told to stop before the cluster had agreed: " + error.context};
+    }
+  }
+}
+
+// A member that was down may not know yet that auth is enabled, so it signs after a refusal.
+template <typename Request>
+Result<client::ResponseTo<Request>> ClusterClient::SendAsMember(const Request& request) const {
+  if (!node_.replica->is_auth_enabled()) {
+    auto response = Send(request, std::string());
+    if (response || response.error().code != ErrorCode::kBusy) {
+      return response;
+    }
+  }
+  return Send(request, node_.proofs->Prove(request, purpose_));
+}
+
+template <typename Request>
+Result<client::ResponseTo<Request>> ClusterClient::Send(const Request& request,
+                                                        const Result<std::string>& proof) const {
+  if (!proof) {
+    return Error{ErrorCode::kIo, proof.error().context};
+  }
+  client::CallOptions options;
+  if (!proof->empty()) {
+    options.metadata.emplace_back(kNodeProofMetadata, *proof);
+  }
+  client::Reply<client::ResponseTo<Request>> reply = client_->Call(request, options);
+  if (reply) {
+    return *std::move(reply);
+  }
+  const client::Failure& failure = reply.error();
+  switch (failure.kind) {
+    case client::FailureKind::kInvalid: return Error{ErrorCode::kInvalidArgument, failure.context};
+    case client::FailureKind::kRefused: return Error{ErrorCode::kBusy, failure.context};
+    default: return Error{ErrorCode::kIo, failure.context};
+  }
+}
+
+// A follower replies with a proof that root made the request. The leader accepts that proof from
+// any caller, so the token is never sent beyond `endpoints`.
+Result<v1::AddMemberResponse> ClusterClient::SendWithToken(
+    const v1::AddMemberRequest& request) const {
+  std::string problem;
+  for (const std::string& endpoint : endpoints_) {
+    const auto stub = StubOf(endpoint, credentials_);
+    grpc::ClientContext context;
+    EndWithin(context, kAttemptMax);
+    context.AddMetadata("token", token_);
+    v1::AddMemberResponse response;
+    const grpc::Status status = stub->AddMember(&context, request, &response);
+    if (status.ok()) {
+      return response;
+    }
+    const auto& trailers = context.GetServerTrailingMetadata();
+    if (const auto proof = trailers.find(kNodeProofMetadata); proof != trailers.end()) {
+      return Send(request, std::string(proof->second.data(), proof->second.size()));
+    }
+    const client::Attempt attempt = client::AttemptOf(status, context);
+    problem = endpoint + ": " + attempt.text;
+    if (client::Diagnose(attempt).remedy == client::Remedy::kGiveUp) {
+      return Error{ErrorCode::kInvalidArgument, problem};
+    }
+  }
+  return Error{ErrorCode::kIo, problem};
+}
+
+Result<v1::AddMemberResponse> ClusterClient::AddMember(const Member& member,
+                                                       std::uint64_t cluster) const {
+  v1::AddMemberRequest request;
+  request.set_peer_address(member.peer_address);
+  request.set_client_address(member.client_address);
+  request.set_directory_id(member.directory);
+  return Retry(false, [&] {
+    if (node_.replica != nullptr) {
+      return SendAsMember(request);
+    }
+    if (!token_.empty()) {
+      return SendWithToken(request);
+    }
+    return Send(request,
+                ProveAsNewcomer(node_.config.peer_tls, cluster, request, node_.scheduler.clock()));
+  });
+}
+
+Result<void> ClusterClient::PromoteMember(NodeId node, bool wait) const {
+  v1::PromoteMemberRequest request;
+  request.set_node_id(node.value);
+  FIRN_TRY(Retry(wait, [&] { return SendAsMember(request); }));
+  return {};
+}
+
+Result<void> ClusterClient::RemoveMember(NodeId node) const {
+  v1::RemoveMemberRequest request;
+  request.set_node_id(node.value);
+  FIRN_TRY(Retry(false, [&] { return SendAsMember(request); }));
+  return {};
+}
+
+Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member) {
+  const std::string& address = member.member.client_address;
+  FIRN_TRY_ASSIGN(const auto cluster, ClusterClient::Make(node, {address}));
+  FIRN_TRY_ASSIGN(const auto status, cluster.Probe(address));
+  if (status.cluster_id() != node.replica->identity().cluster ||
+      status.node_id() != member.id.value) {
+    return Error{ErrorCode::kNotFound, address + " now belongs to another node"};
+  }
+  return status.supported_level();
+}
+
+Result<void> ChangeAtLeader(LocalNode node, const MembershipRequest& request) {
+  const Clock& clock = node.scheduler.clock();
+  node.is_stopping = [&clock, deadline = clock.Now() + kChangeMax, is_stopping = node.is_stopping] {
+    return is_stopping() || clock.Now() >= deadline;
   };
-  return ClusterClient::Make(std::move(setup));
-}
-
-Result<void> ChangeAtLeader(const MemberContext& member, const MembershipRequest& request,
-                            std::function<bool()> is_stopping) {
-  const Clock& clock = member.scheduler->clock();
-  ClientRequest asked{.endpoints = {},
-                      .is_stopping = [&clock, limit = clock.Now() + kChangeMax,
-                                      is_stopping = std::move(is_stopping)] {
-                        return is_stopping() || clock.Now() >= limit;
-                      }};
-  for (const MemberStatus& other : member.replica.Status().members) {
-    asked.endpoints.push_back(other.member.client_address);
+  std::vector<std::string> endpoints;
+  for (const MemberStatus& other : node.replica->Status().members) {
+    endpoints.push_back(other.member.client_address);
   }
-  FIRN_TRY_ASSIGN(const auto client,
-                  MakeMemberClient(member, std::move(asked), ProofFor::kAdministrator));
-  const std::uint64_t cluster = member.replica.identity().cluster;
+  FIRN_TRY_ASSIGN(const auto cluster,
+                  ClusterClient::Make(node, endpoints, ProofFor::kAdministrator));
   return request.kind == MembershipRequest::Kind::kRemove
-             ? client->RemoveMember(request.node, cluster)
-             : client->PromoteNow(request.node, cluster);
+             ? cluster.RemoveMember(request.node)
+             : cluster.PromoteMember(request.node, false);
 }
 
 }  // namespace firn::server

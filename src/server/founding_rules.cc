@@ -81,30 +81,16 @@ std::map<std::string, std::string> ParseLines(std::string_view text) {
   return values;
 }
 
-Result<std::optional<std::string>> ReadIfThere(const std::string& path) {
-  Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
-  if (!text && text.error().code == ErrorCode::kNotFound) {
-    return std::optional<std::string>();
-  }
-  FIRN_TRY_ASSIGN(std::string content, std::move(text));
-  return std::optional(std::move(content));
-}
-
-Result<void> MakeDirectory(const std::string& directory) {
-  Result<void> made = PosixFileSystem()->CreateDirectory(directory);
-  if (!made && made.error().code != ErrorCode::kAlreadyExists) {
-    return made;
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
   const std::string path = JoinPath(directory, kJoinFileName);
-  FIRN_TRY_ASSIGN(const std::optional<std::string> text, ReadIfThere(path));
+  const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
   if (!text) {
-    return std::optional<JoinAttempt>();
+    if (text.error().code == ErrorCode::kNotFound) {
+      return std::optional<JoinAttempt>();
+    }
+    return text.error();
   }
   auto values = ParseLines(*text);
   JoinAttempt attempt{.directory = 0,
@@ -123,7 +109,10 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
 }
 
 Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& attempt) {
-  FIRN_TRY(MakeDirectory(directory));
+  Result<void> made = PosixFileSystem()->CreateDirectory(directory);
+  if (!made && made.error().code != ErrorCode::kAlreadyExists) {
+    return made;
+  }
   return ReplaceFile(JoinPath(directory, kJoinFileName),
                      "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.through +
                          "\nclient " + attempt.client_address + "\npeer " + attempt.peer_address +
@@ -138,20 +127,10 @@ Result<void> DeleteJoinFile(const std::string& directory) {
   return deleted;
 }
 
-BoundAddresses ReadAddressesFile(const std::string& directory) {
-  const auto text = ReadIfThere(JoinPath(directory, kAddressesFileName));
-  if (!text || !*text) {
-    return {};
-  }
-  auto values = ParseLines(**text);
-  return {.client = values["client"],
-          .peer = values["peer"],
-          .http = values["http"],
-          .etcd = values["etcd"]};
-}
-
-Result<BoundAddresses> FormerAddresses(const std::string& directory) {
-  BoundAddresses former = ReadAddressesFile(directory);
+Result<ServerAddresses> FormerAddresses(const std::string& directory) {
+  const auto text = ReadWholeFile(*PosixFileSystem(), JoinPath(directory, kAddressesFileName));
+  auto values = ParseLines(text ? *text : "");
+  ServerAddresses former{values["client"], values["peer"], values["http"], values["etcd"]};
   if (former.client.empty()) {
     FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(directory));
     if (attempt) {
@@ -162,7 +141,7 @@ Result<BoundAddresses> FormerAddresses(const std::string& directory) {
   return former;
 }
 
-Result<void> WriteAddressesFile(const std::string& directory, const BoundAddresses& addresses) {
+Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses) {
   return ReplaceFile(JoinPath(directory, kAddressesFileName),
                      "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
                          addresses.http + "\netcd " + addresses.etcd + "\n");

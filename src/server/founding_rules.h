@@ -68,19 +68,16 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory);
 Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& attempt);
 Result<void> DeleteJoinFile(const std::string& directory);
 
-struct BoundAddresses {
+struct ServerAddresses {
   std::string client;
   std::string peer;
-  std::string http;
-  std::string etcd{};
-
-  friend bool operator==(const BoundAddresses&, const BoundAddresses&) = default;
+  std::string http;  // Empty if disabled.
+  std::string etcd;  // Empty if disabled.
 };
-// Best effort: missing or unreadable entries are empty.
-BoundAddresses ReadAddressesFile(const std::string& directory);
-// Like ReadAddressesFile, but falls back to the addresses in JOIN.
-Result<BoundAddresses> FormerAddresses(const std::string& directory);
-Result<void> WriteAddressesFile(const std::string& directory, const BoundAddresses& addresses);
+
+// Reads ADDRESSES, or failing that, the addresses in JOIN. Missing entries are empty.
+Result<ServerAddresses> FormerAddresses(const std::string& directory);
+Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses);
 
 // If `address` has port 0, substitutes the port of `bound`.
 std::string WithFormerPort(const std::string& address, const std::string& bound);

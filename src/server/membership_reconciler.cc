@@ -20,8 +20,14 @@ constexpr int kSilentRounds = 15;
 
 }  // namespace
 
-MembershipReconciler::MembershipReconciler(Setup setup)
-    : setup_(std::move(setup)), thread_("firn-join", 1) {
+MembershipReconciler::MembershipReconciler(LocalNode node, PeerTransport& transport,
+                                           AdvertisedAddresses advertised,
+                                           std::function<void()> on_removed)
+    : node_(std::move(node)),
+      transport_(transport),
+      advertised_(std::move(advertised)),
+      on_removed_(std::move(on_removed)),
+      join_list_(SplitAddresses(node_.config.join)) {
   thread_.Post([this] {
     const Result<void> ran = Run();
     if (!ran && ran.error().code != ErrorCode::kClosed) {  // The next startup finishes the work.
@@ -31,44 +37,38 @@ MembershipReconciler::MembershipReconciler(Setup setup)
   });
 }
 
-MembershipReconciler::~MembershipReconciler() { Stop(); }
-
-Result<std::unique_ptr<ClusterClient>> MembershipReconciler::Ask(
-    std::vector<std::string> endpoints) const {
-  return setup_.ask(std::move(endpoints), [this] { return stopping_.load(); });
-}
-
 Result<void> MembershipReconciler::Run() {
-  FIRN_TRY(FindOthers());
+  FIRN_TRY_ASSIGN(const auto prober, ClusterClient::Make(node_, {advertised_.client}));
+  FIRN_TRY(FindOthers(prober));
   FIRN_TRY(TellAddresses());
   FIRN_TRY(SeekVote());
-  FIRN_TRY(TellOfOtherClusters());
-  return AwaitRemoval();
+  TellOfOtherClusters(prober);
+  AwaitRemoval(prober);
+  return {};
 }
 
 // While a leader is known, members find each other unaided. A leader that cannot reach this node
 // stays unknown, so reaching any member that can relay our address is enough. Nodes that start
 // later do their own probing.
-Result<void> MembershipReconciler::FindOthers() {
-  if (setup_.others.empty()) {
+Result<void> MembershipReconciler::FindOthers(const ClusterClient& prober) {
+  if (join_list_.empty()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const auto others, Ask(setup_.others));
-  const Identity& self = setup_.replica.identity();
+  const Identity& self = replica_.identity();
   bool has_met = false;
-  for (int round = 0; setup_.replica.Status().raft.leader == NodeId{}; ++round) {
+  for (int round = 0; replica_.Status().raft.leader == NodeId{}; ++round) {
     if (has_met && round >= kMeetingRounds) {
       return {};
     }
-    for (const std::string& address : setup_.others) {
-      const Result<Neighbour> met = others->Ask(address);
-      if (met && met->cluster == self.cluster && met->node != self.node &&
-          !met->peer_address.empty()) {
-        setup_.transport.Suggest(met->node, met->peer_address);
+    for (const std::string& address : join_list_) {
+      const auto other = prober.Probe(address);
+      if (other && other->cluster_id() == self.cluster && other->node_id() != self.node.value &&
+          !other->peer_address().empty()) {
+        transport_.Suggest({other->node_id()}, other->peer_address());
         has_met = true;
       }
     }
-    if (!others->Pause()) {
+    if (!prober.Pause()) {
       return Error{ErrorCode::kClosed, "told to stop"};
     }
   }
@@ -76,39 +76,38 @@ Result<void> MembershipReconciler::FindOthers() {
 }
 
 Result<void> MembershipReconciler::TellAddresses() {
-  const ReplicaStatus status = setup_.replica.Status();
-  const MemberStatus* self = FindMember(status, setup_.replica.identity().node);
-  if (self == nullptr || (self->member.peer_address == setup_.advertised.peer &&
-                          self->member.client_address == setup_.advertised.client)) {
+  const ReplicaStatus status = replica_.Status();
+  const MemberStatus* self = FindMember(status, replica_.identity().node);
+  if (self == nullptr || (self->member.peer_address == advertised_.peer &&
+                          self->member.client_address == advertised_.client)) {
     return {};
   }
-  std::vector<std::string> endpoints{setup_.advertised.client};
+  std::vector<std::string> endpoints{advertised_.client};
   for (const MemberStatus& member : status.members) {
     if (member.id != self->id) {
       endpoints.push_back(member.member.client_address);
     }
   }
-  endpoints.insert(endpoints.end(), setup_.others.begin(), setup_.others.end());
-  FIRN_TRY_ASSIGN(const auto cluster, Ask(std::move(endpoints)));
-  FIRN_TRY(cluster->AddMember({.directory = self->member.directory,
-                               .peer_address = setup_.advertised.peer,
-                               .client_address = setup_.advertised.client},
-                              setup_.replica.identity().cluster));
+  endpoints.insert(endpoints.end(), join_list_.begin(), join_list_.end());
+  FIRN_TRY_ASSIGN(const auto cluster, ClusterClient::Make(node_, std::move(endpoints)));
+  FIRN_TRY(cluster.AddMember({.directory = self->member.directory,
+                              .peer_address = advertised_.peer,
+                              .client_address = advertised_.client},
+                             replica_.identity().cluster));
   Log(LogLevel::kInfo, "the cluster knows where this node is now",
-      {{"clients", setup_.advertised.client}, {"peers", setup_.advertised.peer}});
+      {{"clients", advertised_.client}, {"peers", advertised_.peer}});
   return {};
 }
 
 // A new node is a learner until it catches up. It requests its own promotion as long as JOIN
 // exists, even after a restart.
 Result<void> MembershipReconciler::SeekVote() {
-  FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(setup_.directory));
+  FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(node_.config.data));
   if (!attempt) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const auto cluster, Ask(SplitAddresses(attempt->through)));
-  const Identity& self = setup_.replica.identity();
-  Result<void> promoted = cluster->Promote(self.node, self.cluster);
+  FIRN_TRY_ASSIGN(const auto cluster, ClusterClient::Make(node_, SplitAddresses(attempt->through)));
+  Result<void> promoted = cluster.PromoteMember(replica_.identity().node, true);
   if (promoted) {
     Log(LogLevel::kInfo, "this node has its vote");
   } else if (promoted.error().code == ErrorCode::kClosed) {
@@ -117,65 +116,58 @@ Result<void> MembershipReconciler::SeekVote() {
     Log(LogLevel::kError, "this node stays a learner",
         {{"through", attempt->through}, {"why", promoted.error().context}});
   }
-  return DeleteJoinFile(setup_.directory);
+  return DeleteJoinFile(node_.config.data);
 }
 
 // Only warns: a node with data stays in its cluster regardless of --join.
-Result<void> MembershipReconciler::TellOfOtherClusters() {
-  if (setup_.others.empty()) {
-    return {};
-  }
-  FIRN_TRY_ASSIGN(const auto others, Ask(setup_.others));
-  for (const std::string& address : setup_.others) {
-    const Result<Neighbour> met = others->Ask(address);
-    if (met && met->cluster != 0 && met->cluster != setup_.replica.identity().cluster) {
+void MembershipReconciler::TellOfOtherClusters(const ClusterClient& prober) {
+  for (const std::string& address : join_list_) {
+    const auto other = prober.Probe(address);
+    if (other && other->cluster_id() != 0 && other->cluster_id() != replica_.identity().cluster) {
       Log(LogLevel::kWarning, "--join names a node of another cluster, which this node is not in",
           {{"address", address},
            {"advice",
-            "to join it, stop this node, empty " + setup_.directory + " and start it again"}});
+            "to join it, stop this node, empty " + node_.config.data + " and start it again"}});
     }
   }
-  return {};
 }
 
 // Peers usually disconnect a removed node before it learns of the removal. A joining node only has
 // a provisional member list, in which it is a learner, so it cannot tell yet.
-Result<void> MembershipReconciler::AwaitRemoval() {
-  std::vector<std::string> endpoints{setup_.advertised.client};
-  const NodeId self = setup_.replica.identity().node;
-  FIRN_TRY_ASSIGN(const auto others, Ask(std::move(endpoints)));
-  for (int silent = 0; others->Pause();) {
-    const ReplicaStatus status = setup_.replica.Status();
+void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
+  const NodeId self = replica_.identity().node;
+  for (int silent = 0; prober.Pause();) {
+    const ReplicaStatus status = replica_.Status();
     const MemberStatus* own = FindMember(status, self);
     const bool is_told = own == nullptr && !status.members.empty();
     const bool may_be_removed =
         own != nullptr && !own->is_learner && status.raft.leader == NodeId{};
     silent = may_be_removed ? silent + 1 : 0;
-    if (is_told || (silent >= kSilentRounds && PeerConfirmsRemoval(*others))) {
-      setup_.on_removed();
+    if (is_told || (silent >= kSilentRounds && PeerConfirmsRemoval(prober))) {
+      on_removed_();
       Log(LogLevel::kError, "this node was removed from its cluster",
-          {{"advice", "delete " + setup_.directory +
+          {{"advice", "delete " + node_.config.data +
                           ", and start it with --join to let it take "
                           "part again"}});
-      return {};
+      return;
     }
     silent %= kSilentRounds;
   }
-  return {};
 }
 
 // A peer that has applied at least as much as this voter and does not list it has applied its
 // removal.
-bool MembershipReconciler::PeerConfirmsRemoval(ClusterClient& others) const {
-  const Identity& self = setup_.replica.identity();
-  const ReplicaStatus status = setup_.replica.Status();
+bool MembershipReconciler::PeerConfirmsRemoval(const ClusterClient& prober) const {
+  const Identity& self = replica_.identity();
+  const ReplicaStatus status = replica_.Status();
   return std::ranges::any_of(status.members, [&](const MemberStatus& member) {
     if (member.id == self.node || member.member.client_address.empty()) {
       return false;
     }
-    const Result<Neighbour> met = others.Ask(member.member.client_address);
-    return met && met->cluster == self.cluster && !met->members.empty() &&
-           met->applied >= status.applied.value && std::ranges::count(met->members, self.node) == 0;
+    const auto other = prober.Probe(member.member.client_address);
+    return other && other->cluster_id() == self.cluster && !other->members().empty() &&
+           other->applied_index() >= status.applied.value &&
+           std::ranges::count(other->members(), self.node.value, &v1::Member::node_id) == 0;
   });
 }
 

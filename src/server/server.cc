@@ -7,14 +7,10 @@
 #include "server/server.h"
 
 #include <algorithm>
-#include <atomic>
-#include <optional>
-#include <string>
+#include <functional>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
-#include "base/mutex.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "etcd/service/etcd_api.h"
@@ -22,44 +18,16 @@
 #include "rpc/socket.h"
 #include "rpc/support/log.h"
 #include "server/cluster_client.h"
-#include "server/foreign_cluster_guard.h"
-#include "server/founding_rules.h"
 #include "server/http/node_pages.h"
 #include "server/membership_reconciler.h"
-#include "server/node_setup.h"
 #include "server/process.h"
 #include "server/services/access_guard.h"
 #include "server/services/client_port.h"
 #include "server/services/cluster_service.h"
 #include "server/services/kv_service.h"
-#include "server/services/service_context.h"
 #include "server/services/storage_service.h"
 
 namespace firn::server {
-
-// Tracks startup progress for the status pages. Thread-safe.
-class StartupProgress {
- public:
-  void Set(const std::string& why) FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    why_ = why;
-  }
-  // Marks startup as complete.
-  void End() FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    why_.reset();
-  }
-  // Returns what startup is waiting for, or nullopt once the node is serving.
-  std::optional<std::string> Get() const FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    return why_;
-  }
-
- private:
-  mutable Mutex mutex_;
-  std::optional<std::string> why_ FIRN_GUARDED_BY(mutex_) = "the node starts";
-};
-
 namespace {
 
 using std::chrono::milliseconds;
@@ -74,6 +42,19 @@ constexpr milliseconds kLookInterval{5};
 constexpr milliseconds kFarewell{250};
 constexpr milliseconds kStreamShutdownGrace{1'000};
 constexpr std::size_t kWorkersMin = 4;
+
+NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler) {
+  NodeSetup setup;
+  setup.environment.files = PosixFileSystem();
+  setup.environment.scheduler = scheduler;
+  setup.environment.seed = EntropySeed();
+  setup.directory = config.data;
+  setup.engine = config.engine;
+  setup.durability = config.durability;
+  setup.boot_id = BootId();
+  setup.log_segment_bytes = config.log_segment_bytes;
+  return setup;
+}
 
 // Adds the name of the setting to change to a bind error.
 template <typename Listening>
@@ -92,106 +73,24 @@ Result<Listening> Naming(const std::string& setting, Result<Listening> listening
 
 }  // namespace
 
-class Server::Node {
- public:
-  Node(const Config& config, Events events)
-      : config_(config),
-        events_(std::move(events)),
-        clock_(scheduler_->clock()),
-        started_(clock_.Now()),
-        pins_(clock_,
-              {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
-        streams_(clock_,
-                 {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
-        backups_(clock_, {.count_max = config.limits.backups_max,
-                          .idle_max = config.limits.backup_idle_max}) {}
-  ~Node();
-  Node(const Node&) = delete;
-  Node& operator=(const Node&) = delete;
+Server::Server(const Config& config, Events events)
+    : config_(config),
+      events_(std::move(events)),
+      clock_(scheduler_->clock()),
+      started_(clock_.Now()),
+      pins_(clock_,
+            {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
+      streams_(clock_,
+               {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
+      backups_(clock_, {.count_max = config.limits.backups_max,
+                        .idle_max = config.limits.backup_idle_max}) {}
 
-  Result<void> Start();
-  Result<void> ReadCertificates();
-  Result<void> Drain();
-
-  const Identity& identity() const { return admitted_.identity; }
-  Arrival arrival() const { return admitted_.arrival; }
-  const ServerAddresses& addresses() const { return addresses_; }
-
- private:
-  Result<void> Admit(const NodeSetup& setup, const std::string& peer_address,
-                     std::unique_ptr<ClientListener>& listener);
-  PeerTransportConfig WireAt(const std::string& peer_address) const;
-  Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
-  void StartAccessControl();
-  Result<void> StartServices(std::unique_ptr<ClientListener> listener);
-  Result<void> StartEtcd(std::unique_ptr<ClientListener> listener);
-  MemberContext AsMember() const {
-    return {.config = config_, .scheduler = scheduler_, .replica = *replica_, .proofs = *proofs_};
-  }
-  Result<void> StartPages(const std::string& listen);
-  NodeReport Report() const;
-  Result<void> StartReconciler();
-  void OnClaim(const std::string& by);
-  void OnRemoved();
-  void Watch();
-  void LogFullDisk(bool is_full);
-  void HandOver();
-  void AwaitCalls();
-  void StopTimers();
-  const char* DurabilityName() const {
-    return config_.durability == Durability::kDisk ? "disk" : "process";
-  }
-
-  const Config config_;
-  const Events events_;
-  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
-  const Clock& clock_;
-  const std::chrono::nanoseconds started_;
-  AdmittedNode admitted_;
-  ServerAddresses addresses_;
-  AdvertisedAddresses advertised_;
-  StartupProgress startup_;
-  Mutex ending_mutex_;  // Serializes shutdown of the etcd API.
-  PageTokenSeal seal_;
-  ScanPins pins_;
-  StreamWatch streams_;
-  StreamWatch backups_;
-  RpcCounts counts_;
-  AccessLog access_log_{clock_};
-  NodeTimings timings_;
-  LatencyWindow past_;
-  std::atomic<bool> stopping_{false};  // Reported by health checks.
-  Availability availability_;
-  ForeignClusterGuard claims_{config_.data, availability_};
-  std::unique_ptr<PeerTransport> transport_;
-  std::unique_ptr<Replica> replica_;
-  std::optional<StatusWatch> status_watch_;
-  std::optional<NodeKeys> keys_;
-  std::optional<NodeProofs> proofs_;
-  std::optional<ClusterLevel> level_;
-  std::optional<AccessControl> access_;
-  std::optional<AccessGuard> guard_;
-  std::unique_ptr<WorkerPool> maintenance_;
-  std::unique_ptr<WorkerPool> copying_;
-  std::unique_ptr<WorkerPool> workers_;
-  std::optional<ServiceContext> serving_;
-  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
-  std::unique_ptr<ClientPort> port_;
-  std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
-  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.
-  std::unique_ptr<NodePages> http_;
-  std::unique_ptr<MembershipReconciler> care_;
-  std::vector<TimerId> timers_;
-  // Used by the timer thread.
-  Mutex watch_mutex_;           // Startup calls Watch while its timer is running.
-  std::optional<bool> health_;  // Last reported value.
-  std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
-};
-
-Server::Node::~Node() {
+Server::~Server() {
   stopping_.store(true);
   availability_.Drain();
-  StopTimers();
+  for (const TimerId timer : timers_) {
+    scheduler_->Cancel(timer);
+  }
   care_.reset();
   if (status_watch_) {
     status_watch_->End();
@@ -210,11 +109,20 @@ Server::Node::~Node() {
   replica_.reset();
 }
 
-Result<void> Server::Node::Start() {
+Result<std::unique_ptr<Server>> Server::Start(const Config& config, Events events) {
+  if (!events.is_stopping) {
+    events.is_stopping = [] { return false; };
+  }
+  std::unique_ptr<Server> node(new Server(config, std::move(events)));
+  FIRN_TRY(node->Open());
+  return node;
+}
+
+Result<void> Server::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
-  FIRN_TRY_ASSIGN(const BoundAddresses former, FormerAddresses(config_.data));
+  FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
   FIRN_TRY_ASSIGN(
       auto listener,
       Naming("listen", ClientListener::Bind(WithFormerPort(config_.listen, former.client))));
@@ -233,46 +141,44 @@ Result<void> Server::Node::Start() {
                                               WithFormerPort(config_.peer_listen, former.peer))));
     advertised_ = {.client = AdvertisedOr(config_.advertise, addresses_.client),
                    .peer = AdvertisedOr(config_.peer_advertise, peer_port.address())};
-    FIRN_TRY(Admit(setup, peer_port.address(), listener));
-    FIRN_TRY(claims_.Recall(WireAt(peer_port.address()), *scheduler_, events_.is_stopping));
+    // Status pages are served meanwhile, and so are RPCs if the node has to wait.
+    const LocalNode local{config_, *scheduler_, events_.is_stopping};
+    FIRN_TRY_ASSIGN(admitted_,
+                    Admit({.local = local,
+                           .node = setup,
+                           .advertised = advertised_,
+                           .wire = WireAt(peer_port.address()),
+                           .listener = listener,
+                           .on_wait = [this](const auto& why) { SetStartupStatus(why); }}));
+    if (!listener) {
+      FIRN_TRY_ASSIGN(listener, ClientListener::Bind(addresses_.client));
+    }
+    FIRN_TRY(RecheckClaim(local, WireAt(peer_port.address()), availability_));
     FIRN_TRY(StartReplica(setup, peer_port.address()));
   }
   FIRN_TRY(StartServices(std::move(listener)));
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
-  startup_.End();
-  FIRN_TRY(WriteAddressesFile(config_.data, {.client = addresses_.client,
-                                             .peer = addresses_.peer,
-                                             .http = addresses_.http,
-                                             .etcd = addresses_.etcd}));
-  return StartReconciler();
-}
-
-// Status pages are served meanwhile, and so are RPCs if the node has to wait.
-Result<void> Server::Node::Admit(const NodeSetup& setup, const std::string& peer_address,
-                                 std::unique_ptr<ClientListener>& listener) {
-  FIRN_TRY_ASSIGN(
-      admitted_, server::Admit({.config = config_,
-                                .node = setup,
-                                .scheduler = scheduler_,
-                                .advertised = advertised_,
-                                .wire = WireAt(peer_address),
-                                .listener = listener,
-                                .ask =
-                                    [this](std::vector<std::string> endpoints) {
-                                      return MakeNewcomerClient(
-                                          config_, scheduler_,
-                                          {std::move(endpoints), events_.is_stopping});
-                                    },
-                                .is_stopping = events_.is_stopping,
-                                .on_wait = [this](const std::string& why) { startup_.Set(why); }}));
-  if (!listener) {
-    FIRN_TRY_ASSIGN(listener, ClientListener::Bind(addresses_.client));
+  SetStartupStatus("");
+  FIRN_TRY(WriteAddressesFile(config_.data, addresses_));
+  if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
+    FIRN_TRY(DeleteJoinFile(config_.data));
   }
+  care_ = std::make_unique<MembershipReconciler>(AsMember(), *transport_, advertised_,
+                                                 [this] { OnRemoved(); });
   return {};
 }
 
+void Server::SetStartupStatus(const std::string& why) {
+  const MutexLock lock(startup_mutex_);
+  startup_status_ = why;
+}
+
+LocalNode Server::AsMember() const {
+  return {config_, *scheduler_, [this] { return stopping_.load(); }, replica_.get(), &*proofs_};
+}
+
 // Client ports reload their certificates for each connection, so those are only checked here.
-Result<void> Server::Node::ReadCertificates() {
+Result<void> Server::ReadCertificates() {
   if (const Result<void> fit = CheckTlsFiles(config_.tls); !fit) {
     return Error{fit.error().code,
                  fit.error().context + "; clients still see the former certificate"};
@@ -280,7 +186,7 @@ Result<void> Server::Node::ReadCertificates() {
   return transport_->ReadCertificates();
 }
 
-PeerTransportConfig Server::Node::WireAt(const std::string& peer_address) const {
+PeerTransportConfig Server::WireAt(const std::string& peer_address) const {
   PeerTransportConfig wire;
   wire.identity = admitted_.identity;
   wire.listen = peer_address;
@@ -292,7 +198,7 @@ PeerTransportConfig Server::Node::WireAt(const std::string& peer_address) const 
   return wire;
 }
 
-Result<void> Server::Node::StartReplica(const NodeSetup& setup, const std::string& peer_address) {
+Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& peer_address) {
   FIRN_TRY_ASSIGN(transport_, PeerTransport::Listen(WireAt(peer_address)));
   addresses_.peer = transport_->address();
 
@@ -315,21 +221,16 @@ Result<void> Server::Node::StartReplica(const NodeSetup& setup, const std::strin
   return {};
 }
 
-void Server::Node::StartAccessControl() {
+void Server::StartAccessControl() {
   keys_.emplace(NodeKeys::ClusterOf(*replica_, *scheduler_), config_.data, clock_);
   proofs_.emplace(*keys_, identity(), config_.peer_tls.authority, clock_);
-  level_.emplace(ClusterLevel::Setup{
-      .replica = *replica_,
-      .scheduler = *scheduler_,
-      .clock = clock_,
-      .workers = *workers_,
-      .ask = [this](const MemberStatus& member) -> Result<std::uint64_t> {
-        FIRN_TRY_ASSIGN(const auto client,
-                        MakeMemberClient(AsMember(), {{member.member.client_address}}));
-        return client->AskLevel(identity().cluster, member);
-      },
-      .is_stopping = [this] { return stopping_.load(); },
-      .serves_etcd = !config_.etcd_listen.empty()});
+  level_.emplace(ClusterLevel::Setup{.replica = *replica_,
+                                     .scheduler = *scheduler_,
+                                     .clock = clock_,
+                                     .workers = *workers_,
+                                     .ask = std::bind_front(ProbeLevel, AsMember()),
+                                     .is_stopping = [this] { return stopping_.load(); },
+                                     .serves_etcd = !config_.etcd_listen.empty()});
   access_.emplace(*replica_, *keys_, *level_);
   guard_.emplace(AccessGuard::Setup{
       .replica = *replica_,
@@ -342,7 +243,7 @@ void Server::Node::StartAccessControl() {
       .etcd_status_of_command = EtcdStatusOf});
 }
 
-Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listener) {
+Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
   const std::size_t worker_count =
       config_.workers != 0 ? config_.workers : std::max(kWorkersMin, 2 * ProcessorCount());
   workers_ = std::make_unique<WorkerPool>("firn-worker", worker_count);
@@ -397,7 +298,7 @@ Result<void> Server::Node::StartServices(std::unique_ptr<ClientListener> listene
   return {};
 }
 
-Result<void> Server::Node::StartEtcd(std::unique_ptr<ClientListener> listener) {
+Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   if (!listener) {
     return {};
   }
@@ -414,18 +315,14 @@ Result<void> Server::Node::StartEtcd(std::unique_ptr<ClientListener> listener) {
                       .seed = EntropySeed(),
                       .retention = config_.etcd_retention,
                       .progress_interval = config_.etcd_progress,
-                      .change_at_leader =
-                          [this](const MembershipRequest& request) {
-                            return ChangeAtLeader(AsMember(), request,
-                                                  [this] { return stopping_.load(); });
-                          },
+                      .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
                       .render_metrics = [this] { return RenderMetrics(Report()); }}));
   published_etcd_ = etcd_.get();
   Watch();
   return {};
 }
 
-Result<void> Server::Node::StartPages(const std::string& listen) {
+Result<void> Server::StartPages(const std::string& listen) {
   if (listen.empty()) {
     return {};
   }
@@ -436,9 +333,9 @@ Result<void> Server::Node::StartPages(const std::string& listen) {
   return {};
 }
 
-NodeReport Server::Node::Report() const {
-  if (const std::optional<std::string> why = startup_.Get()) {
-    return {.version = FIRN_VERSION, .durability = DurabilityName(), .awaits = *why};
+NodeReport Server::Report() const {
+  if (const MutexLock lock(startup_mutex_); !startup_status_.empty()) {
+    return {.version = FIRN_VERSION, .durability = DurabilityName(), .awaits = startup_status_};
   }
   const std::shared_ptr<Engine> engine = replica_->engine();
   const ClientListener::Statistics connections = port_->listener().GetStatistics();
@@ -465,33 +362,15 @@ NodeReport Server::Node::Report() const {
           .slow_because = std::move(causes)};
 }
 
-Result<void> Server::Node::StartReconciler() {
-  if (config_.learner) {
-    FIRN_TRY(DeleteJoinFile(config_.data));
-  }
-  care_ = std::make_unique<MembershipReconciler>(MembershipReconciler::Setup{
-      .replica = *replica_,
-      .transport = *transport_,
-      .on_removed = [this] { OnRemoved(); },
-      .advertised = advertised_,
-      .others = SplitAddresses(config_.join),
-      .directory = config_.data,
-      .ask =
-          [this](std::vector<std::string> endpoints, std::function<bool()> is_stopping) {
-            return MakeMemberClient(AsMember(), {std::move(endpoints), std::move(is_stopping)});
-          }});
-  return {};
-}
-
 // A multi-node cluster ignores claims.
-void Server::Node::OnClaim(const std::string& by) {
+void Server::OnClaim(const std::string& by) {
   if (replica_->Status().members.size() == 1) {
-    claims_.Take(by);
+    RecordClaim(config_.data, by, availability_);
   }
 }
 
 // etcd clients stick to a node as long as it accepts connections, and would hang here.
-void Server::Node::OnRemoved() {
+void Server::OnRemoved() {
   availability_.NoteRemoved();
   const MutexLock lock(ending_mutex_);
   if (etcd_) {
@@ -500,7 +379,7 @@ void Server::Node::OnRemoved() {
   }
 }
 
-void Server::Node::Watch() {
+void Server::Watch() {
   const MutexLock lock(watch_mutex_);
   const ReplicaStatus status = replica_->Status();
   const bool serves = !stopping_.load() && availability_.is_open() &&
@@ -517,7 +396,7 @@ void Server::Node::Watch() {
   level_->Tend();
 }
 
-void Server::Node::LogFullDisk(bool is_full) {
+void Server::LogFullDisk(bool is_full) {
   const std::chrono::nanoseconds now = clock_.Now();
   if (is_full) {
     if (!disk_full_at_) {
@@ -531,13 +410,7 @@ void Server::Node::LogFullDisk(bool is_full) {
   }
 }
 
-void Server::Node::StopTimers() {
-  for (const TimerId timer : std::exchange(timers_, {})) {
-    scheduler_->Cancel(timer);
-  }
-}
-
-void Server::Node::HandOver() {
+void Server::HandOver() {
   const ReplicaStatus status = replica_->Status();
   const NodeId self = identity().node;
   const bool has_heir = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
@@ -558,7 +431,7 @@ void Server::Node::HandOver() {
 
 // Waits for calls, not for connections, which idle clients keep open. A requested compaction may
 // take minutes; closing the store ends it.
-void Server::Node::AwaitCalls() {
+void Server::AwaitCalls() {
   const std::chrono::nanoseconds limit = clock_.Now() + config_.drain;
   while (counts_.under_way() > 0 && clock_.Now() < limit) {
     scheduler_->Pause(kLookInterval);
@@ -572,7 +445,7 @@ void Server::Node::AwaitCalls() {
   }
 }
 
-Result<void> Server::Node::Drain() {
+Result<void> Server::Drain() {
   stopping_.store(true);
   port_->health().SetServing(false);
   port_->listener().Stop();
@@ -580,7 +453,6 @@ Result<void> Server::Node::Drain() {
     const MutexLock lock(ending_mutex_);
     etcd_->StopAccepting();
   }
-  care_->Stop();
   HandOver();
   availability_.Drain();
   pins_.Clear();
@@ -597,20 +469,5 @@ Result<void> Server::Node::Drain() {
   }
   return {};
 }
-
-Result<std::unique_ptr<Server>> Server::Start(const Config& config, Events events) {
-  auto node = std::make_unique<Node>(config, std::move(events));
-  FIRN_TRY(node->Start());
-  return std::unique_ptr<Server>(new Server(std::move(node)));
-}
-
-Server::Server(std::unique_ptr<Node> node) : node_(std::move(node)) {}
-Server::~Server() = default;
-
-const Identity& Server::identity() const { return node_->identity(); }
-Arrival Server::arrival() const { return node_->arrival(); }
-const ServerAddresses& Server::addresses() const { return node_->addresses(); }
-Result<void> Server::ReadCertificates() { return node_->ReadCertificates(); }
-Result<void> Server::Drain() { return node_->Drain(); }
 
 }  // namespace firn::server

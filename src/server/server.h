@@ -4,23 +4,27 @@
 // the client services. Use one instance per process.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "base/mutex.h"
 #include "firn/result.h"
 #include "replica/identity.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
+#include "server/founding_rules.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 
-struct ServerAddresses {
-  std::string client;
-  std::string peer;
-  std::string http;  // Empty if disabled.
-  std::string etcd;  // Empty if disabled.
-};
+class ClientPort;
+class EtcdApi;
+class MembershipReconciler;
+class NodePages;
 
 class Server {
  public:
@@ -39,9 +43,9 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  const Identity& identity() const;
-  Arrival arrival() const;
-  const ServerAddresses& addresses() const;
+  const Identity& identity() const { return admitted_.identity; }
+  Arrival arrival() const { return admitted_.arrival; }
+  const ServerAddresses& addresses() const { return addresses_; }
 
   // Reloads the certificates that new peer connections present and verify against. Client ports
   // reload theirs automatically. Fails like Start, in which case nothing changes.
@@ -52,9 +56,73 @@ class Server {
   Result<void> Drain();
 
  private:
-  class Node;
-  explicit Server(std::unique_ptr<Node> node);
-  const std::unique_ptr<Node> node_;
+  Server(const Config& config, Events events);
+
+  Result<void> Open();
+  PeerTransportConfig WireAt(const std::string& peer_address) const;
+  Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
+  void StartAccessControl();
+  Result<void> StartServices(std::unique_ptr<ClientListener> listener);
+  Result<void> StartEtcd(std::unique_ptr<ClientListener> listener);
+  LocalNode AsMember() const;
+  void SetStartupStatus(const std::string& why) FIRN_EXCLUDES(startup_mutex_);
+  Result<void> StartPages(const std::string& listen);
+  NodeReport Report() const;
+  void OnClaim(const std::string& by);
+  void OnRemoved();
+  void Watch();
+  void LogFullDisk(bool is_full);
+  void HandOver();
+  void AwaitCalls();
+  const char* DurabilityName() const {
+    return config_.durability == Durability::kDisk ? "disk" : "process";
+  }
+
+  const Config config_;
+  const Events events_;
+  const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
+  const Clock& clock_;
+  const std::chrono::nanoseconds started_;
+  AdmittedNode admitted_;
+  ServerAddresses addresses_;
+  AdvertisedAddresses advertised_;
+  mutable Mutex startup_mutex_;
+  // What startup is waiting for; empty once the node is serving.
+  std::string startup_status_ FIRN_GUARDED_BY(startup_mutex_) = "the node starts";
+  Mutex ending_mutex_;  // Serializes shutdown of the etcd API.
+  PageTokenSeal seal_;
+  ScanPins pins_;
+  StreamWatch streams_;
+  StreamWatch backups_;
+  RpcCounts counts_;
+  AccessLog access_log_{clock_};
+  NodeTimings timings_;
+  LatencyWindow past_;
+  std::atomic<bool> stopping_{false};  // Reported by health checks.
+  Availability availability_;
+  std::unique_ptr<PeerTransport> transport_;
+  std::unique_ptr<Replica> replica_;
+  std::optional<StatusWatch> status_watch_;
+  std::optional<NodeKeys> keys_;
+  std::optional<NodeProofs> proofs_;
+  std::optional<ClusterLevel> level_;
+  std::optional<AccessControl> access_;
+  std::optional<AccessGuard> guard_;
+  std::unique_ptr<WorkerPool> maintenance_;
+  std::unique_ptr<WorkerPool> copying_;
+  std::unique_ptr<WorkerPool> workers_;
+  std::optional<ServiceContext> serving_;
+  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
+  std::unique_ptr<ClientPort> port_;
+  std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
+  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the replica's task.
+  std::unique_ptr<NodePages> http_;
+  std::unique_ptr<MembershipReconciler> care_;
+  std::vector<TimerId> timers_;
+  // Used by the timer thread.
+  Mutex watch_mutex_;           // Startup calls Watch while its timer is running.
+  std::optional<bool> health_;  // Last reported value.
+  std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
 };
 
 }  // namespace firn::server
