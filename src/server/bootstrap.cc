@@ -39,7 +39,7 @@ constexpr NodeId kFirstNode{1};
 constexpr LogIndex kFirstIndex{1};
 constexpr Term kFirstTerm{1};
 // How long the first listed node waits for unreachable nodes before founding without them.
-constexpr std::chrono::milliseconds kPatience{5'000};
+constexpr std::chrono::milliseconds kDiscoveryTimeout{5'000};
 constexpr std::chrono::milliseconds kStopPollInterval{20};
 // Added to the maximum redial interval to allow for a dial in flight.
 constexpr std::chrono::milliseconds kDialMargin{500};
@@ -47,9 +47,9 @@ constexpr std::string_view kClaimFileName = "CLAIMED";
 
 // Members redial each other constantly. Returns the first peer that dials this node as a member of
 // its cluster, or "" if none does within the maximum redial interval.
-Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig wire) {
+Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig peer_config) {
   const Clock& clock = node.scheduler.clock();
-  const std::chrono::nanoseconds deadline = clock.Now() + wire.redial_max + kDialMargin;
+  const std::chrono::nanoseconds deadline = clock.Now() + peer_config.redial_max + kDialMargin;
   std::atomic<bool> is_claimed = false;
   std::string caller;  // Owned by the transport's thread until Stop.
   const auto on_claim = [&](const std::string& by) {
@@ -57,7 +57,7 @@ Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig 
       caller = by;
     }
   };
-  FIRN_TRY_ASSIGN(const auto transport, PeerTransport::Listen(std::move(wire)));
+  FIRN_TRY_ASSIGN(const auto transport, PeerTransport::Listen(std::move(peer_config)));
   transport->Start({.receive = [](NodeId, PeerMessageKind, const std::string&) {},
                     .unreachable = [](NodeId) {},
                     .claimed = on_claim});
@@ -69,36 +69,36 @@ Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig 
 }
 
 // "a:7101 does not answer, b:7101 waits too"
-std::string Describe(const std::vector<ProbeResult>& met) {
+std::string Describe(const std::vector<ProbeResult>& probes) {
   std::string text;
-  for (const ProbeResult& other : met) {
-    const char* what = other.kind == ProbeResult::Kind::kNobody ? " does not answer"
-                       : other.kind == ProbeResult::Kind::kSelf ? " is this node"
-                                                                : " waits too";
+  for (const ProbeResult& other : probes) {
+    const char* what = other.kind == ProbeResult::Kind::kUnreachable ? " does not answer"
+                       : other.kind == ProbeResult::Kind::kSelf      ? " is this node"
+                                                                     : " waits too";
     text += (text.empty() ? "" : ", ") + other.address + what;
   }
   return text;
 }
 
-class Admitter {
+class Bootstrapper {
  public:
-  explicit Admitter(const AdmissionSetup& setup) : setup_(setup) {}
+  explicit Bootstrapper(const BootstrapOptions& setup) : setup_(setup) {}
 
-  Result<AdmittedNode> Run();
+  Result<BootstrapResult> Run();
 
  private:
-  Result<AdmittedNode> Found(std::uint64_t directory);
+  Result<BootstrapResult> CreateCluster(std::uint64_t directory);
   // Returns a member that dials this node's peer address. A new cluster has none.
-  Result<std::string> FindCaller(std::uint64_t directory);
+  Result<std::string> FindFormerPeer(std::uint64_t directory);
   // Rejects requests until stopped, because another cluster considers this node a member.
-  Error AwaitEnd(const std::string& caller);
+  Error RejectUntilStopped(const std::string& caller);
 
-  Result<AdmittedNode> Enter(const std::string& through);
-  std::vector<ProbeResult> Meet(const ClusterClient& others);
-  Result<AdmittedNode> Join(const ClusterClient& members, std::uint64_t cluster);
+  Result<BootstrapResult> Discover(const std::string& join_list);
+  std::vector<ProbeResult> ProbeAll(const ClusterClient& others);
+  Result<BootstrapResult> Join(const ClusterClient& members, std::uint64_t cluster);
   Result<void> StartPreJoinService(const std::string& why);
 
-  const AdmissionSetup& setup_;
+  const BootstrapOptions& setup_;
   const Config& config_ = setup_.local.config;
   Scheduler& scheduler_ = setup_.local.scheduler;
   JoinAttempt attempt_;
@@ -107,10 +107,10 @@ class Admitter {
   std::unique_ptr<ClientPort> port_;  // Null unless the pre-join service is running.
 };
 
-Result<AdmittedNode> Admitter::Run() {
+Result<BootstrapResult> Bootstrapper::Run() {
   Result<Identity> known = ReadIdentity(*setup_.node.environment.files, config_.data);
   if (known) {
-    return AdmittedNode{.identity = *known, .arrival = Arrival::kReturned};
+    return BootstrapResult{.identity = *known, .arrival = Arrival::kReturned};
   }
   if (known.error().code != ErrorCode::kNotFound) {
     return known.error();
@@ -118,29 +118,29 @@ Result<AdmittedNode> Admitter::Run() {
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(config_.data));
   const std::uint64_t directory = attempt ? attempt->directory : NewId();
   if (config_.join.empty() && !attempt) {
-    FIRN_TRY_ASSIGN(const std::string caller, FindCaller(directory));
-    return caller.empty() ? Found(directory) : AwaitEnd(caller);
+    FIRN_TRY_ASSIGN(const std::string caller, FindFormerPeer(directory));
+    return caller.empty() ? CreateCluster(directory) : RejectUntilStopped(caller);
   }
   attempt_ = {.directory = directory,
-              .through = config_.join.empty() ? attempt->through : config_.join,
+              .join_list = config_.join.empty() ? attempt->join_list : config_.join,
               .client_address = setup_.advertised.client,
               .peer_address = setup_.advertised.peer};
   if (attempt_ != attempt) {  // Persist it before contacting any node.
     FIRN_TRY(WriteJoinFile(config_.data, attempt_));
   }
-  return Enter(attempt_.through);
+  return Discover(attempt_.join_list);
 }
 
-Result<std::string> Admitter::FindCaller(std::uint64_t directory) {
+Result<std::string> Bootstrapper::FindFormerPeer(std::uint64_t directory) {
   if (config_.peer_listen.ends_with(":0")) {
     return std::string();
   }
-  PeerTransportConfig wire = setup_.wire;
-  wire.identity = {.cluster = NewId(), .node = kFirstNode, .directory = directory};
-  return ListenForCallers(setup_.local, std::move(wire));
+  PeerTransportConfig peer_config = setup_.peer_config;
+  peer_config.identity = {.cluster = NewId(), .node = kFirstNode, .directory = directory};
+  return ListenForCallers(setup_.local, std::move(peer_config));
 }
 
-Result<AdmittedNode> Admitter::Found(std::uint64_t directory) {
+Result<BootstrapResult> Bootstrapper::CreateCluster(std::uint64_t directory) {
   const Identity identity{.cluster = NewId(), .node = kFirstNode, .directory = directory};
   ReplicaState initial;
   initial.index = kFirstIndex;
@@ -151,10 +151,10 @@ Result<AdmittedNode> Admitter::Found(std::uint64_t directory) {
                                  .client_address = setup_.advertised.client};
   initial.largest_node = kFirstNode;
   FIRN_TRY(CreateNode(setup_.node, identity, initial));
-  return AdmittedNode{.identity = identity, .arrival = Arrival::kFounded};
+  return BootstrapResult{.identity = identity, .arrival = Arrival::kFounded};
 }
 
-Error Admitter::AwaitEnd(const std::string& caller) {
+Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
   const std::string why = caller + " takes this node for a member, but " + config_.data +
                           " is empty: if its disk is not mounted, mount it and start again; if it "
                           "is lost, start with --join and the client address of a member";
@@ -168,72 +168,73 @@ Error Admitter::AwaitEnd(const std::string& caller) {
   return {ErrorCode::kClosed, why};
 }
 
-Result<AdmittedNode> Admitter::Enter(const std::string& through) {
-  list_ = SplitAddresses(through);
+Result<BootstrapResult> Bootstrapper::Discover(const std::string& join_list) {
+  list_ = SplitAddresses(join_list);
   FIRN_TRY_ASSIGN(const auto others, ClusterClient::Make(setup_.local, list_));
-  Log(LogLevel::kInfo, "asking to be added to a cluster", {{"through", through}});
+  Log(LogLevel::kInfo, "asking to be added to a cluster", {{"through", join_list}});
   if (list_.size() > 1) {  // Other listed nodes may probe this one first.
-    FIRN_TRY(StartPreJoinService("it asks " + through));
+    FIRN_TRY(StartPreJoinService("it asks " + join_list));
   }
   std::string caller;
-  const std::chrono::nanoseconds patience = scheduler_.clock().Now() + kPatience;
-  for (bool is_told = false;;) {
-    const std::vector<ProbeResult> met = Meet(others);
-    const bool is_patience_over = scheduler_.clock().Now() >= patience;
-    const BootstrapDecision beginning = Decide(met, FormatId(attempt_.directory), is_patience_over);
-    if (beginning == BootstrapDecision::kJoin) {
+  const std::chrono::nanoseconds deadline = scheduler_.clock().Now() + kDiscoveryTimeout;
+  for (bool has_warned = false;;) {
+    const std::vector<ProbeResult> probes = ProbeAll(others);
+    const bool has_timed_out = scheduler_.clock().Now() >= deadline;
+    const BootstrapDecision decision = Decide(probes, FormatId(attempt_.directory), has_timed_out);
+    if (decision == BootstrapDecision::kJoin) {
       const auto member =
-          std::ranges::find_if(met, [](const ProbeResult& other) { return other.cluster != 0; });
-      return Join(others, member == met.end() ? 0 : member->cluster);
+          std::ranges::find_if(probes, [](const ProbeResult& other) { return other.cluster != 0; });
+      return Join(others, member == probes.end() ? 0 : member->cluster);
     }
-    if (beginning == BootstrapDecision::kFound && caller.empty()) {
-      FIRN_TRY_ASSIGN(caller, FindCaller(attempt_.directory));
+    if (decision == BootstrapDecision::kCreate && caller.empty()) {
+      FIRN_TRY_ASSIGN(caller, FindFormerPeer(attempt_.directory));
       if (caller.empty()) {
-        FIRN_TRY_ASSIGN(const AdmittedNode founded, Found(attempt_.directory));
+        FIRN_TRY_ASSIGN(const BootstrapResult founded, CreateCluster(attempt_.directory));
         FIRN_TRY(DeleteJoinFile(config_.data));
         return founded;
       }
       Log(LogLevel::kError, "no cluster is founded here",
           {{"why", caller + " takes this node for a member, whose disk is lost or not mounted"}});
     }
-    if (is_patience_over && !std::exchange(is_told, true)) {
-      Log(LogLevel::kWarning, "nobody is found who belongs to a cluster", {{"met", Describe(met)}});
+    if (has_timed_out && !std::exchange(has_warned, true)) {
+      Log(LogLevel::kWarning, "nobody is found who belongs to a cluster",
+          {{"met", Describe(probes)}});
     }
-    FIRN_TRY(StartPreJoinService("it waits for a member of a cluster at " + through));
+    FIRN_TRY(StartPreJoinService("it waits for a member of a cluster at " + join_list));
     if (!others.Pause()) {
       return Error{ErrorCode::kClosed,
-                   "told to stop before a member of a cluster was found at " + through};
+                   "told to stop before a member of a cluster was found at " + join_list};
     }
   }
 }
 
-std::vector<ProbeResult> Admitter::Meet(const ClusterClient& others) {
-  std::vector<ProbeResult> met;
+std::vector<ProbeResult> Bootstrapper::ProbeAll(const ClusterClient& others) {
+  std::vector<ProbeResult> probes;
   for (const std::string& address : list_) {
-    ProbeResult& encounter = met.emplace_back(ProbeResult{.address = address});
+    ProbeResult& probe = probes.emplace_back(ProbeResult{.address = address});
     if (address == setup_.advertised.client) {
-      encounter.kind = ProbeResult::Kind::kSelf;
+      probe.kind = ProbeResult::Kind::kSelf;
       continue;
     }
     const auto status = others.Probe(address);
     if (!status) {
-      encounter.kind = status.error().code == ErrorCode::kIo ? ProbeResult::Kind::kNobody
-                                                             : ProbeResult::Kind::kMember;
+      probe.kind = status.error().code == ErrorCode::kIo ? ProbeResult::Kind::kUnreachable
+                                                         : ProbeResult::Kind::kMember;
     } else if (status->cluster_id() != 0) {
-      encounter.kind = ProbeResult::Kind::kMember;
-      encounter.cluster = status->cluster_id();
+      probe.kind = ProbeResult::Kind::kMember;
+      probe.cluster = status->cluster_id();
     } else {
       const bool is_self = status->directory_id() == FormatId(attempt_.directory);
-      encounter.kind = is_self ? ProbeResult::Kind::kSelf : ProbeResult::Kind::kWaiting;
-      encounter.directory = status->directory_id();
-      encounter.awaited_addresses.assign(status->awaited_addresses().begin(),
-                                         status->awaited_addresses().end());
+      probe.kind = is_self ? ProbeResult::Kind::kSelf : ProbeResult::Kind::kWaiting;
+      probe.directory = status->directory_id();
+      probe.awaited_addresses.assign(status->awaited_addresses().begin(),
+                                     status->awaited_addresses().end());
     }
   }
-  return met;
+  return probes;
 }
 
-Result<AdmittedNode> Admitter::Join(const ClusterClient& members, std::uint64_t cluster) {
+Result<BootstrapResult> Bootstrapper::Join(const ClusterClient& members, std::uint64_t cluster) {
   FIRN_TRY_ASSIGN(const auto admission,
                   members.AddMember({.directory = FormatId(attempt_.directory),
                                      .peer_address = setup_.advertised.peer,
@@ -249,12 +250,12 @@ Result<AdmittedNode> Admitter::Join(const ClusterClient& members, std::uint64_t 
                                            .client_address = member.client_address()};
   }
   FIRN_TRY(CreateNode(setup_.node, identity, initial));
-  return AdmittedNode{.identity = identity, .arrival = Arrival::kJoined};
+  return BootstrapResult{.identity = identity, .arrival = Arrival::kJoined};
 }
 
 // Serves the client port until the node is in a cluster. GetStatus reports cluster 0, so waiting
 // nodes can discover each other. All other calls fail with advice to try another node.
-Result<void> Admitter::StartPreJoinService(const std::string& why) {
+Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
   setup_.on_wait(why);
   if (port_ != nullptr) {
     return {};
@@ -282,7 +283,9 @@ Result<void> Admitter::StartPreJoinService(const std::string& why) {
 
 }  // namespace
 
-Result<AdmittedNode> Admit(const AdmissionSetup& setup) { return Admitter(setup).Run(); }
+Result<BootstrapResult> Bootstrap(const BootstrapOptions& setup) {
+  return Bootstrapper(setup).Run();
+}
 
 RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
                                 MethodMap methods) {
@@ -314,13 +317,13 @@ void RecordClaim(const std::string& data, const std::string& by, Availability& a
   }
 }
 
-Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig wire,
+Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
                           Availability& availability) {
   const std::string path = JoinPath(node.config.data, kClaimFileName);
   if (!ReadWholeFile(*PosixFileSystem(), path)) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::string by, ListenForCallers(node, std::move(wire)));
+  FIRN_TRY_ASSIGN(const std::string by, ListenForCallers(node, std::move(peer_config)));
   if (by.empty()) {
     return PosixFileSystem()->Delete(path);
   }

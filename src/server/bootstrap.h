@@ -28,17 +28,17 @@ struct AdvertisedAddresses {
 
 enum class Arrival : std::uint8_t { kReturned, kFounded, kJoined };
 
-struct AdmittedNode {
+struct BootstrapResult {
   Identity identity;
   Arrival arrival = Arrival::kReturned;
 };
 
-struct AdmissionSetup {
+struct BootstrapOptions {
   LocalNode local;
   const NodeSetup& node;
   AdvertisedAddresses advertised;
   // Transport settings for the peer address, with no identity yet.
-  PeerTransportConfig wire;
+  PeerTransportConfig peer_config;
   // Bound but not started. Consumed if the node has to wait.
   std::unique_ptr<ClientListener>& listener;
   // Called with the reason the node is still waiting.
@@ -47,7 +47,7 @@ struct AdmissionSetup {
 
 // Blocks until the directory has an identity. Returns kClosed if stopped first, kInvalidArgument if
 // the cluster rejects the node, or an error from CreateNode.
-Result<AdmittedNode> Admit(const AdmissionSetup& setup);
+Result<BootstrapResult> Bootstrap(const BootstrapOptions& setup);
 
 // Options for a client port, before or after joining. `clock` and `budget` outlive the server.
 RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
@@ -62,7 +62,7 @@ RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, Reques
 
 void RecordClaim(const std::string& data, const std::string& by, Availability& availability);
 // Call before opening the peer port.
-Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig wire,
+Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
                           Availability& availability);
 
 }  // namespace firn::server

@@ -27,7 +27,7 @@ constexpr std::chrono::milliseconds kRetry{200};
 constexpr std::chrono::seconds kChangeMax{10};
 
 // Whether the code may mean a failed connection or a timeout rather than a server's reply.
-bool IsSilence(grpc::StatusCode code) {
+bool IsUnreachable(grpc::StatusCode code) {
   return code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::DEADLINE_EXCEEDED ||
          code == grpc::StatusCode::CANCELLED;
 }
@@ -42,7 +42,7 @@ std::unique_ptr<v1::ClusterService::Stub> StubOf(
   return v1::ClusterService::NewStub(grpc::CreateCustomChannel(endpoint, credentials, arguments));
 }
 
-void EndWithin(grpc::ClientContext& context, std::chrono::milliseconds limit) {
+void SetTimeout(grpc::ClientContext& context, std::chrono::milliseconds limit) {
   context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                     gpr_time_from_millis(limit.count(), GPR_TIMESPAN)));
 }
@@ -113,12 +113,12 @@ bool ClusterClient::Pause() const {
 Result<v1::GetStatusResponse> ClusterClient::Probe(const std::string& endpoint) const {
   const auto stub = StubOf(endpoint, credentials_);
   grpc::ClientContext context;
-  EndWithin(context, kProbeTimeout);
+  SetTimeout(context, kProbeTimeout);
   v1::GetStatusResponse response;
   const grpc::Status status = stub->GetStatus(&context, {}, &response);
   if (!status.ok()) {
-    const bool is_silent = IsSilence(status.error_code());
-    return Error{is_silent ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
+    const bool is_unreachable = IsUnreachable(status.error_code());
+    return Error{is_unreachable ? ErrorCode::kIo : ErrorCode::kInvalidArgument,
                  endpoint + ": " + status.error_message()};
   }
   return response;
@@ -190,7 +190,7 @@ Result<v1::AddMemberResponse> ClusterClient::SendWithToken(
   for (const std::string& endpoint : endpoints_) {
     const auto stub = StubOf(endpoint, credentials_);
     grpc::ClientContext context;
-    EndWithin(context, kAttemptMax);
+    SetTimeout(context, kAttemptMax);
     context.AddMetadata("token", token_);
     v1::AddMemberResponse response;
     const grpc::Status status = stub->AddMember(&context, request, &response);
@@ -223,8 +223,8 @@ Result<v1::AddMemberResponse> ClusterClient::AddMember(const Member& member,
     if (!token_.empty()) {
       return SendWithToken(request);
     }
-    return Send(request,
-                ProveAsNewcomer(node_.config.peer_tls, cluster, request, node_.scheduler.clock()));
+    return Send(request, ProveWithCertificate(node_.config.peer_tls, cluster, request,
+                                              node_.scheduler.clock()));
   });
 }
 

@@ -20,7 +20,7 @@
 namespace firn::server {
 namespace {
 
-Error Bad(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
+Error InvalidConfig(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
 // --- Exposed ports.
 //
@@ -61,8 +61,8 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
     const std::string exposed = std::string(listener.setting) + " " + listener.address +
                                 " can be reached from other machines ";
     if (listener.requires_insecure && !config.insecure) {
-      return Bad(exposed +
-                 "without TLS: configure certificates, or pass --insecure on a trusted network");
+      return InvalidConfig(
+          exposed + "without TLS: configure certificates, or pass --insecure on a trusted network");
     }
     warnings.push_back(exposed + std::string(listener.risk));
   }
@@ -143,11 +143,11 @@ Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::stri
                     const std::string& origin) {
   const Setting* setting = Find(name);
   if (setting == nullptr) {
-    return Bad(origin + ": there is no setting '" + std::string(name) + "'; the nearest is '" +
-               std::string(NearestTo(name)) + "'");
+    return InvalidConfig(origin + ": there is no setting '" + std::string(name) +
+                         "'; the nearest is '" + std::string(NearestTo(name)) + "'");
   }
   if (Result<void> set = setting->set(loaded.config, text); !set) {
-    return Bad(origin + ": " + std::string(name) + ": " + set.error().context);
+    return InvalidConfig(origin + ": " + std::string(name) + ": " + set.error().context);
   }
   loaded.origins[std::string(name)] = origin;
   return {};
@@ -168,8 +168,8 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
       continue;
     }
     if (Find(name) == nullptr || EnvironmentName(name) != variable) {
-      return Bad("environment: there is no setting behind " + variable + "; the nearest is " +
-                 EnvironmentName(NearestTo(name)));
+      return InvalidConfig("environment: there is no setting behind " + variable +
+                           "; the nearest is " + EnvironmentName(NearestTo(name)));
     }
     FIRN_TRY(Assign(loaded, name, text, "environment " + variable));
   }
@@ -179,7 +179,7 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
 // Accepts top-level keys with string, integer or boolean values.
 Result<void> AssignFile(LoadedConfig& loaded, const std::string& path) {
   const auto error_at = [&path](const toml::source_region& source, const std::string& what) {
-    return Bad(path + " line " + std::to_string(source.begin.line) + ": " + what);
+    return InvalidConfig(path + " line " + std::to_string(source.begin.line) + ": " + what);
   };
   FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
   const toml::parse_result parsed = toml::parse(content);
@@ -228,7 +228,8 @@ void FitToMemory(LoadedConfig& loaded) {
 
 Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
   if (tls.is_on() == tls.key.empty()) {
-    return Bad(prefix + "-certificate and " + prefix + "-key go together: give both or neither");
+    return InvalidConfig(prefix + "-certificate and " + prefix +
+                         "-key go together: give both or neither");
   }
   return {};
 }
@@ -238,8 +239,8 @@ Result<void> CheckAdvertisedAddress(const std::string& prefix, const std::string
                                     const std::string& advertised) {
   const std::string host = address.substr(0, address.rfind(':'));
   if (advertised.empty() && (host == "0.0.0.0" || host == "[::]" || host == "*")) {
-    return Bad(prefix + "listen " + address + " is a wildcard address: set " + prefix +
-               "advertise to the address that others should connect to");
+    return InvalidConfig(prefix + "listen " + address + " is a wildcard address: set " + prefix +
+                         "advertise to the address that others should connect to");
   }
   return {};
 }
@@ -248,38 +249,39 @@ Result<void> CheckLimits(const Config& config) {
   const Limits& limits = config.limits;
   const std::size_t quarter = config.engine.memory_budget_bytes / 4;
   if (config.engine.memory_budget_bytes < kMemoryMin) {
-    return Bad("memory " + FormatBytes(config.engine.memory_budget_bytes) + ": at least " +
-               FormatBytes(kMemoryMin));
+    return InvalidConfig("memory " + FormatBytes(config.engine.memory_budget_bytes) +
+                         ": at least " + FormatBytes(kMemoryMin));
   }
   if (limits.value_bytes_max > kValueBytesMax || limits.batch_bytes_max > kBatchBytesMax) {
-    return Bad("value-max is " + FormatBytes(kValueBytesMax) + " at most, batch-max " +
-               FormatBytes(kBatchBytesMax));
+    return InvalidConfig("value-max is " + FormatBytes(kValueBytesMax) + " at most, batch-max " +
+                         FormatBytes(kBatchBytesMax));
   }
   const std::size_t largest = std::max(limits.value_bytes_max, limits.batch_bytes_max);
   if (largest == 0 || largest + kBatchMargin > quarter) {
-    return Bad("value-max " + FormatBytes(limits.value_bytes_max) + " and batch-max " +
-               FormatBytes(limits.batch_bytes_max) + ": at least 1, and with " +
-               FormatBytes(kBatchMargin) + " to spare within a quarter of memory, " +
-               FormatBytes(quarter));
+    return InvalidConfig("value-max " + FormatBytes(limits.value_bytes_max) + " and batch-max " +
+                         FormatBytes(limits.batch_bytes_max) + ": at least 1, and with " +
+                         FormatBytes(kBatchMargin) + " to spare within a quarter of memory, " +
+                         FormatBytes(quarter));
   }
   constexpr std::size_t kOperationsMax = kGroupOperationsMax - 1'000;
   if (limits.batch_operations_max == 0 || limits.batch_operations_max > kOperationsMax) {
-    return Bad("batch-operations-max: from 1 to " + std::to_string(kOperationsMax));
+    return InvalidConfig("batch-operations-max: from 1 to " + std::to_string(kOperationsMax));
   }
   if (limits.etcd_request_bytes_max == 0 ||
       limits.etcd_request_bytes_max > limits.batch_bytes_max) {
-    return Bad("etcd-request-max " + FormatBytes(limits.etcd_request_bytes_max) +
-               ": at least 1, and at most batch-max, " + FormatBytes(limits.batch_bytes_max));
+    return InvalidConfig("etcd-request-max " + FormatBytes(limits.etcd_request_bytes_max) +
+                         ": at least 1, and at most batch-max, " +
+                         FormatBytes(limits.batch_bytes_max));
   }
   constexpr int kEtcdOperationsMax = 10'000;
   if (limits.etcd_operations_max < 1 || limits.etcd_operations_max > kEtcdOperationsMax) {
-    return Bad("etcd-operations-max: from 1 to " + std::to_string(kEtcdOperationsMax));
+    return InvalidConfig("etcd-operations-max: from 1 to " + std::to_string(kEtcdOperationsMax));
   }
   if (limits.page_bytes_max < kPageMin) {
-    return Bad("page-max: at least " + FormatBytes(kPageMin));
+    return InvalidConfig("page-max: at least " + FormatBytes(kPageMin));
   }
   if (limits.connections_max < 1 || limits.streams_max < 1 || limits.scans_max < 1) {
-    return Bad("connections-max, streams-max and scans-max: at least 1");
+    return InvalidConfig("connections-max, streams-max and scans-max: at least 1");
   }
   return {};
 }
@@ -300,15 +302,15 @@ Result<void> CheckEngine(Options options) {
     }
   }
   constexpr std::string_view kOption = "option ";
-  return Bad(text.starts_with(kOption) ? text.substr(kOption.size()) : text);
+  return InvalidConfig(text.starts_with(kOption) ? text.substr(kOption.size()) : text);
 }
 
 Result<void> CheckConfig(const Config& config) {
   if (config.data.empty()) {
-    return Bad("data is empty: name a directory");
+    return InvalidConfig("data is empty: name a directory");
   }
   if (config.listen.empty() || config.peer_listen.empty()) {
-    return Bad("listen and peer-listen have to be host:port");
+    return InvalidConfig("listen and peer-listen have to be host:port");
   }
   FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
   FIRN_TRY(CheckAdvertisedAddress("peer-", config.peer_listen, config.peer_advertise));
@@ -316,22 +318,23 @@ Result<void> CheckConfig(const Config& config) {
   FIRN_TRY(CheckTls(config.tls, "tls"));
   FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
   if (config.peer_tls.is_on() && config.peer_tls.authority.empty()) {
-    return Bad("peer-tls-ca is missing: nodes check each other's certificates");
+    return InvalidConfig("peer-tls-ca is missing: nodes check each other's certificates");
   }
   if (config.client_certificates != ClientCertificates::kIgnored &&
       (!config.tls.is_on() || config.tls.authority.empty())) {
-    return Bad("tls-client-certificates needs tls-certificate, tls-key and tls-client-ca");
+    return InvalidConfig(
+        "tls-client-certificates needs tls-certificate, tls-key and tls-client-ca");
   }
   constexpr std::chrono::milliseconds kProgressMin{100};
   if (config.etcd_progress < kProgressMin) {
-    return Bad("etcd-progress " + FormatDuration(config.etcd_progress) + ": at least " +
-               FormatDuration(kProgressMin));
+    return InvalidConfig("etcd-progress " + FormatDuration(config.etcd_progress) + ": at least " +
+                         FormatDuration(kProgressMin));
   }
   constexpr std::chrono::milliseconds kTickMin{5};
   constexpr std::chrono::milliseconds kTickMax{5'000};
   if (config.tick < kTickMin || config.tick > kTickMax) {
-    return Bad("tick " + FormatDuration(config.tick) + ": from " + FormatDuration(kTickMin) +
-               " to " + FormatDuration(kTickMax));
+    return InvalidConfig("tick " + FormatDuration(config.tick) + ": from " +
+                         FormatDuration(kTickMin) + " to " + FormatDuration(kTickMax));
   }
   FIRN_TRY(CheckLimits(config));
   return CheckEngine(config.engine);
@@ -362,8 +365,8 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
   FIRN_TRY(AssignEnvironment(loaded, sources.environment));
   for (const auto& [name, text] : sources.flags) {
     if (const Setting* setting = Find(name); setting != nullptr && setting->is_secret) {
-      return Bad("flag --" + name + ": others on this machine could read it; set " +
-                 EnvironmentName(name) + " instead");
+      return InvalidConfig("flag --" + name + ": others on this machine could read it; set " +
+                           EnvironmentName(name) + " instead");
     }
     FIRN_TRY(Assign(loaded, name, text, "flag --" + name));
   }

@@ -66,8 +66,8 @@ class FewDescriptors {
 
 // Blocks until the peer closes the connection. Returns false on timeout.
 bool IsClosedByPeer(const posix::Descriptor& socket) {
-  const timeval patience{.tv_sec = 60, .tv_usec = 0};
-  ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+  const timeval deadline{.tv_sec = 60, .tv_usec = 0};
+  ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &deadline, sizeof deadline);
   char byte = 0;
   for (;;) {
     const ssize_t got = posix::RetryOnEintr([&] { return ::read(socket.get(), &byte, 1); });
@@ -118,17 +118,17 @@ TEST_F(FloodTest, ResetsConnectionsOverLimitAndRecovers) {
 TEST_F(FloodTest, ClosesSilentConnection) {
   config_.limits.handshake_max = std::chrono::milliseconds(100);
   Start();
-  const posix::Descriptor silent = ConnectTo(server_->addresses().client);
-  ASSERT_TRUE(silent.valid());
-  EXPECT_TRUE(IsClosedByPeer(silent));
+  const posix::Descriptor leaderless = ConnectTo(server_->addresses().client);
+  ASSERT_TRUE(leaderless.valid());
+  EXPECT_TRUE(IsClosedByPeer(leaderless));
   EXPECT_TRUE(IsServed());
 }
 
 TEST_F(FloodTest, TheServerSendsItsSettingsWithoutWaitingForTheClient) {
   Start();
-  const posix::Descriptor silent = ConnectTo(server_->addresses().client);
+  const posix::Descriptor leaderless = ConnectTo(server_->addresses().client);
   char byte = 0;
-  EXPECT_EQ(posix::RetryOnEintr([&] { return ::read(silent.get(), &byte, 1); }), 1);
+  EXPECT_EQ(posix::RetryOnEintr([&] { return ::read(leaderless.get(), &byte, 1); }), 1);
 }
 
 // The HTTP/2 preface is enough to keep a connection while there is room.
@@ -137,14 +137,14 @@ TEST_F(FloodTest, EvictsConnectionsThatNeverSendRequests) {
   config_.limits.handshake_max = std::chrono::milliseconds(100);
   Start();
   const std::string greeting("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33);
-  std::vector<posix::Descriptor> silent;
+  std::vector<posix::Descriptor> leaderless;
   for (int i = 0; i < 8; ++i) {
-    silent.push_back(ConnectTo(server_->addresses().client));
-    ASSERT_EQ(::send(silent.back().get(), greeting.data(), greeting.size(), MSG_NOSIGNAL),
+    leaderless.push_back(ConnectTo(server_->addresses().client));
+    ASSERT_EQ(::send(leaderless.back().get(), greeting.data(), greeting.size(), MSG_NOSIGNAL),
               static_cast<ssize_t>(greeting.size()));
   }
   EXPECT_TRUE(IsServed());
-  for (const posix::Descriptor& socket : silent) {
+  for (const posix::Descriptor& socket : leaderless) {
     EXPECT_TRUE(IsClosedByPeer(socket));
   }
 }

@@ -22,30 +22,31 @@ namespace {
 using Kind = ProbeResult::Kind;
 
 // Whether `other` is first in its own list, which must then differ from ours.
-bool TakesItselfForFirst(const ProbeResult& other) {
+bool IsFirstInOwnList(const ProbeResult& other) {
   return !other.awaited_addresses.empty() && other.awaited_addresses.front() == other.address;
 }
 
 }  // namespace
 
-BootstrapDecision Decide(const std::vector<ProbeResult>& met, const std::string& directory,
-                         bool is_patience_over) {
-  const auto any = [&](const auto& holds) { return std::ranges::any_of(met, holds); };
+BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::string& directory,
+                         bool has_timed_out) {
+  const auto any = [&](const auto& holds) { return std::ranges::any_of(probes, holds); };
   if (any([](const ProbeResult& other) { return other.kind == Kind::kMember; })) {
     return BootstrapDecision::kJoin;
   }
-  if (met.empty() || met.front().kind != Kind::kSelf) {
+  if (probes.empty() || probes.front().kind != Kind::kSelf) {
     return BootstrapDecision::kWait;
   }
   // If two nodes each head their own list, the smaller directory id founds and the other joins.
   if (any([&](const ProbeResult& other) {
-        return other.kind == Kind::kWaiting && TakesItselfForFirst(other) &&
+        return other.kind == Kind::kWaiting && IsFirstInOwnList(other) &&
                other.directory < directory;
       })) {
     return BootstrapDecision::kWait;
   }
-  const bool all_wait = !any([](const ProbeResult& other) { return other.kind == Kind::kNobody; });
-  return all_wait || is_patience_over ? BootstrapDecision::kFound : BootstrapDecision::kWait;
+  const bool all_wait =
+      !any([](const ProbeResult& other) { return other.kind == Kind::kUnreachable; });
+  return all_wait || has_timed_out ? BootstrapDecision::kCreate : BootstrapDecision::kWait;
 }
 
 std::vector<std::string> SplitAddresses(const std::string& list) {
@@ -94,14 +95,14 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
   }
   auto values = ParseLines(*text);
   JoinAttempt attempt{.directory = 0,
-                      .through = values["through"],
+                      .join_list = values["through"],
                       .client_address = values["client"],
                       .peer_address = values["peer"]};
   const std::string& id = values["directory"];
   const auto [end, error] =
       std::from_chars(id.data(), id.data() + id.size(), attempt.directory, 16);
   if (error != std::errc() || end != id.data() + id.size() || attempt.directory == 0 ||
-      attempt.through.empty() || attempt.client_address.empty() || attempt.peer_address.empty()) {
+      attempt.join_list.empty() || attempt.client_address.empty() || attempt.peer_address.empty()) {
     return Error{ErrorCode::kCorruption,
                  path + ": is not what a joining node wrote; delete the directory and join anew"};
   }
@@ -114,7 +115,7 @@ Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& atte
     return made;
   }
   return ReplaceFile(JoinPath(directory, kJoinFileName),
-                     "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.through +
+                     "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.join_list +
                          "\nclient " + attempt.client_address + "\npeer " + attempt.peer_address +
                          "\n");
 }

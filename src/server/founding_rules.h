@@ -19,14 +19,14 @@ namespace firn::server {
 
 struct ProbeResult {
   enum class Kind {
-    kNobody,   // No response.
-    kSelf,     // The probing node itself.
-    kWaiting,  // Another node with a new directory.
-    kMember,   // A member of any cluster, or a server that rejects the probe.
+    kUnreachable,  // No response.
+    kSelf,         // The probing node itself.
+    kWaiting,      // Another node with a new directory.
+    kMember,       // A member of any cluster, or a server that rejects the probe.
   };
 
   std::string address;
-  Kind kind = Kind::kNobody;
+  Kind kind = Kind::kUnreachable;
   std::uint64_t cluster = 0;  // Set if a member reports it.
   std::string directory{};    // This and the join list below are set for kWaiting.
   std::vector<std::string> awaited_addresses{};
@@ -34,13 +34,13 @@ struct ProbeResult {
 
 enum class BootstrapDecision {
   kWait,
-  kFound,
+  kCreate,
   kJoin,
 };
 
-// `met` is in list order. `is_patience_over` means the wait for unreachable nodes has timed out.
-BootstrapDecision Decide(const std::vector<ProbeResult>& met, const std::string& directory,
-                         bool is_patience_over);
+// `probes` is in list order. `has_timed_out` means the wait for unreachable nodes has timed out.
+BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::string& directory,
+                         bool has_timed_out);
 
 // Splits "a:1,b:1" at commas, ignoring blanks.
 std::vector<std::string> SplitAddresses(const std::string& list);
@@ -55,7 +55,7 @@ std::vector<std::string> SplitAddresses(const std::string& list);
 
 struct JoinAttempt {
   std::uint64_t directory = 0;
-  std::string through;         // The join list.
+  std::string join_list;       // The join list.
   std::string client_address;  // As advertised.
   std::string peer_address;
 

@@ -26,11 +26,11 @@ ProbeResult Nobody(const std::string& address) { return {.address = address}; }
 
 TEST(FoundingRules, OnlyFirstListedNodeFounds) {
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Waiting("c:1")}, "7", false),
-            BootstrapDecision::kFound);
-  for (const bool is_patience_over : {false, true}) {
-    EXPECT_EQ(Decide({Waiting("a:1"), Self("b:1"), Waiting("c:1")}, "1", is_patience_over),
+            BootstrapDecision::kCreate);
+  for (const bool has_timed_out : {false, true}) {
+    EXPECT_EQ(Decide({Waiting("a:1"), Self("b:1"), Waiting("c:1")}, "1", has_timed_out),
               BootstrapDecision::kWait);
-    EXPECT_EQ(Decide({Nobody("a:1"), Self("b:1"), Nobody("c:1")}, "1", is_patience_over),
+    EXPECT_EQ(Decide({Nobody("a:1"), Self("b:1"), Nobody("c:1")}, "1", has_timed_out),
               BootstrapDecision::kWait);
   }
 }
@@ -46,8 +46,8 @@ TEST(FoundingRules, FirstNodeWaitsBrieflyForUnreachableNodes) {
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", false),
             BootstrapDecision::kWait);
   EXPECT_EQ(Decide({Self("a:1"), Waiting("b:1"), Nobody("c:1")}, "1", true),
-            BootstrapDecision::kFound);
-  EXPECT_EQ(Decide({Self("a:1")}, "1", false), BootstrapDecision::kFound);
+            BootstrapDecision::kCreate);
+  EXPECT_EQ(Decide({Self("a:1")}, "1", false), BootstrapDecision::kCreate);
 }
 
 TEST(FoundingRules, UnlistedNodeNeverFounds) {
@@ -57,7 +57,7 @@ TEST(FoundingRules, UnlistedNodeNeverFounds) {
 
 TEST(FoundingRules, SmallerDirectoryIdFoundsWhenListsDiffer) {
   const ProbeResult other = Waiting("b:1", "5", {"b:1", "a:1"});
-  EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), BootstrapDecision::kFound);
+  EXPECT_EQ(Decide({Self("a:1"), other}, "4", true), BootstrapDecision::kCreate);
   EXPECT_EQ(Decide({Self("a:1"), other}, "6", true), BootstrapDecision::kWait);
 }
 

@@ -14,9 +14,9 @@ namespace firn::server {
 namespace {
 
 // This many probe rounds take about as long as an election.
-constexpr int kMeetingRounds = 8;
+constexpr int kProbeRounds = 8;
 // This many rounds without a leader take longer than an election.
-constexpr int kSilentRounds = 15;
+constexpr int kLeaderlessRounds = 15;
 
 }  // namespace
 
@@ -39,10 +39,10 @@ MembershipReconciler::MembershipReconciler(LocalNode node, PeerTransport& transp
 
 Result<void> MembershipReconciler::Run() {
   FIRN_TRY_ASSIGN(const auto prober, ClusterClient::Make(node_, {advertised_.client}));
-  FIRN_TRY(FindOthers(prober));
-  FIRN_TRY(TellAddresses());
-  FIRN_TRY(SeekVote());
-  TellOfOtherClusters(prober);
+  FIRN_TRY(FindMovedMembers(prober));
+  FIRN_TRY(PublishAddresses());
+  FIRN_TRY(RequestPromotion());
+  WarnAboutOtherClusters(prober);
   AwaitRemoval(prober);
   return {};
 }
@@ -50,14 +50,14 @@ Result<void> MembershipReconciler::Run() {
 // While a leader is known, members find each other unaided. A leader that cannot reach this node
 // stays unknown, so reaching any member that can relay our address is enough. Nodes that start
 // later do their own probing.
-Result<void> MembershipReconciler::FindOthers(const ClusterClient& prober) {
+Result<void> MembershipReconciler::FindMovedMembers(const ClusterClient& prober) {
   if (join_list_.empty()) {
     return {};
   }
   const Identity& self = replica_.identity();
-  bool has_met = false;
+  bool has_found_member = false;
   for (int round = 0; replica_.Status().raft.leader == NodeId{}; ++round) {
-    if (has_met && round >= kMeetingRounds) {
+    if (has_found_member && round >= kProbeRounds) {
       return {};
     }
     for (const std::string& address : join_list_) {
@@ -65,7 +65,7 @@ Result<void> MembershipReconciler::FindOthers(const ClusterClient& prober) {
       if (other && other->cluster_id() == self.cluster && other->node_id() != self.node.value &&
           !other->peer_address().empty()) {
         transport_.Suggest({other->node_id()}, other->peer_address());
-        has_met = true;
+        has_found_member = true;
       }
     }
     if (!prober.Pause()) {
@@ -75,7 +75,7 @@ Result<void> MembershipReconciler::FindOthers(const ClusterClient& prober) {
   return {};
 }
 
-Result<void> MembershipReconciler::TellAddresses() {
+Result<void> MembershipReconciler::PublishAddresses() {
   const ReplicaStatus status = replica_.Status();
   const MemberStatus* self = FindMember(status, replica_.identity().node);
   if (self == nullptr || (self->member.peer_address == advertised_.peer &&
@@ -101,12 +101,13 @@ Result<void> MembershipReconciler::TellAddresses() {
 
 // A new node is a learner until it catches up. It requests its own promotion as long as JOIN
 // exists, even after a restart.
-Result<void> MembershipReconciler::SeekVote() {
+Result<void> MembershipReconciler::RequestPromotion() {
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(node_.config.data));
   if (!attempt) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const auto cluster, ClusterClient::Make(node_, SplitAddresses(attempt->through)));
+  FIRN_TRY_ASSIGN(const auto cluster,
+                  ClusterClient::Make(node_, SplitAddresses(attempt->join_list)));
   Result<void> promoted = cluster.PromoteMember(replica_.identity().node, true);
   if (promoted) {
     Log(LogLevel::kInfo, "this node has its vote");
@@ -114,13 +115,13 @@ Result<void> MembershipReconciler::SeekVote() {
     return promoted;
   } else {
     Log(LogLevel::kError, "this node stays a learner",
-        {{"through", attempt->through}, {"why", promoted.error().context}});
+        {{"through", attempt->join_list}, {"why", promoted.error().context}});
   }
   return DeleteJoinFile(node_.config.data);
 }
 
 // Only warns: a node with data stays in its cluster regardless of --join.
-void MembershipReconciler::TellOfOtherClusters(const ClusterClient& prober) {
+void MembershipReconciler::WarnAboutOtherClusters(const ClusterClient& prober) {
   for (const std::string& address : join_list_) {
     const auto other = prober.Probe(address);
     if (other && other->cluster_id() != 0 && other->cluster_id() != replica_.identity().cluster) {
@@ -136,14 +137,14 @@ void MembershipReconciler::TellOfOtherClusters(const ClusterClient& prober) {
 // a provisional member list, in which it is a learner, so it cannot tell yet.
 void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
   const NodeId self = replica_.identity().node;
-  for (int silent = 0; prober.Pause();) {
+  for (int leaderless = 0; prober.Pause();) {
     const ReplicaStatus status = replica_.Status();
     const MemberStatus* own = FindMember(status, self);
-    const bool is_told = own == nullptr && !status.members.empty();
+    const bool is_unlisted = own == nullptr && !status.members.empty();
     const bool may_be_removed =
         own != nullptr && !own->is_learner && status.raft.leader == NodeId{};
-    silent = may_be_removed ? silent + 1 : 0;
-    if (is_told || (silent >= kSilentRounds && PeerConfirmsRemoval(prober))) {
+    leaderless = may_be_removed ? leaderless + 1 : 0;
+    if (is_unlisted || (leaderless >= kLeaderlessRounds && PeerConfirmsRemoval(prober))) {
       on_removed_();
       Log(LogLevel::kError, "this node was removed from its cluster",
           {{"advice", "delete " + node_.config.data +
@@ -151,7 +152,7 @@ void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
                           "part again"}});
       return;
     }
-    silent %= kSilentRounds;
+    leaderless %= kLeaderlessRounds;
   }
 }
 

@@ -26,10 +26,10 @@ class MembershipReconciler {
 
  private:
   Result<void> Run();
-  Result<void> FindOthers(const ClusterClient& prober);
-  Result<void> TellAddresses();
-  Result<void> SeekVote();
-  void TellOfOtherClusters(const ClusterClient& prober);
+  Result<void> FindMovedMembers(const ClusterClient& prober);
+  Result<void> PublishAddresses();
+  Result<void> RequestPromotion();
+  void WarnAboutOtherClusters(const ClusterClient& prober);
   void AwaitRemoval(const ClusterClient& prober);
   bool PeerConfirmsRemoval(const ClusterClient& prober) const;
 

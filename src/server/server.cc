@@ -34,12 +34,12 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kWatchInterval{50};
 constexpr milliseconds kSweepInterval{1'000};
-constexpr milliseconds kHandOverMax{2'000};
+constexpr milliseconds kStepDownTimeout{2'000};
 // A full disk intermittently has free space, until a compaction fills it again.
-constexpr std::chrono::seconds kSpaceAgain{10};
-constexpr milliseconds kLookInterval{5};
+constexpr std::chrono::seconds kDiskRecoveryDelay{10};
+constexpr milliseconds kPollInterval{5};
 // Grace period for clients to read the last responses and notice the shutdown.
-constexpr milliseconds kFarewell{250};
+constexpr milliseconds kShutdownGrace{250};
 constexpr milliseconds kStreamShutdownGrace{1'000};
 constexpr std::size_t kWorkersMin = 4;
 
@@ -58,7 +58,7 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
 
 // Adds the name of the setting to change to a bind error.
 template <typename Listening>
-Result<Listening> Naming(const std::string& setting, Result<Listening> listening) {
+Result<Listening> ExplainBindError(const std::string& setting, Result<Listening> listening) {
   if (listening || (listening.error().code != ErrorCode::kBusy &&
                     listening.error().code != ErrorCode::kNotFound)) {
     return listening;
@@ -91,7 +91,7 @@ Server::~Server() {
   for (const TimerId timer : timers_) {
     scheduler_->Cancel(timer);
   }
-  care_.reset();
+  reconciler_.reset();
   if (status_watch_) {
     status_watch_->End();
   }
@@ -101,7 +101,7 @@ Server::~Server() {
   etcd_.reset();
   workers_.reset();
   maintenance_.reset();
-  copying_.reset();
+  backup_pool_.reset();
   pins_.Clear();
   if (transport_) {
     transport_->Stop();
@@ -123,37 +123,37 @@ Result<void> Server::Open() {
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
   FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
-  FIRN_TRY_ASSIGN(
-      auto listener,
-      Naming("listen", ClientListener::Bind(WithFormerPort(config_.listen, former.client))));
+  FIRN_TRY_ASSIGN(auto listener, ExplainBindError("listen", ClientListener::Bind(WithFormerPort(
+                                                                config_.listen, former.client))));
   addresses_.client = listener->address();
   std::unique_ptr<ClientListener> etcd_listener;
   if (!config_.etcd_listen.empty()) {
-    FIRN_TRY_ASSIGN(etcd_listener, Naming("etcd-listen", ClientListener::Bind(WithFormerPort(
-                                                             config_.etcd_listen, former.etcd))));
+    FIRN_TRY_ASSIGN(etcd_listener,
+                    ExplainBindError("etcd-listen", ClientListener::Bind(WithFormerPort(
+                                                        config_.etcd_listen, former.etcd))));
     addresses_.etcd = etcd_listener->address();
   }
   FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
   const NodeSetup setup = NodeSetupOf(config_, scheduler_);
   {
     FIRN_TRY_ASSIGN(const PortReservation peer_port,
-                    Naming("peer-listen", PortReservation::Take(
-                                              WithFormerPort(config_.peer_listen, former.peer))));
+                    ExplainBindError("peer-listen", PortReservation::Take(WithFormerPort(
+                                                        config_.peer_listen, former.peer))));
     advertised_ = {.client = AdvertisedOr(config_.advertise, addresses_.client),
                    .peer = AdvertisedOr(config_.peer_advertise, peer_port.address())};
     // Status pages are served meanwhile, and so are RPCs if the node has to wait.
     const LocalNode local{config_, *scheduler_, events_.is_stopping};
-    FIRN_TRY_ASSIGN(admitted_,
-                    Admit({.local = local,
-                           .node = setup,
-                           .advertised = advertised_,
-                           .wire = WireAt(peer_port.address()),
-                           .listener = listener,
-                           .on_wait = [this](const auto& why) { SetStartupStatus(why); }}));
+    FIRN_TRY_ASSIGN(bootstrap_,
+                    Bootstrap({.local = local,
+                               .node = setup,
+                               .advertised = advertised_,
+                               .peer_config = PeerConfigFor(peer_port.address()),
+                               .listener = listener,
+                               .on_wait = [this](const auto& why) { SetStartupStatus(why); }}));
     if (!listener) {
       FIRN_TRY_ASSIGN(listener, ClientListener::Bind(addresses_.client));
     }
-    FIRN_TRY(RecheckClaim(local, WireAt(peer_port.address()), availability_));
+    FIRN_TRY(RecheckClaim(local, PeerConfigFor(peer_port.address()), availability_));
     FIRN_TRY(StartReplica(setup, peer_port.address()));
   }
   FIRN_TRY(StartServices(std::move(listener)));
@@ -163,8 +163,8 @@ Result<void> Server::Open() {
   if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
     FIRN_TRY(DeleteJoinFile(config_.data));
   }
-  care_ = std::make_unique<MembershipReconciler>(AsMember(), *transport_, advertised_,
-                                                 [this] { OnRemoved(); });
+  reconciler_ = std::make_unique<MembershipReconciler>(AsMember(), *transport_, advertised_,
+                                                       [this] { OnRemoved(); });
   return {};
 }
 
@@ -186,20 +186,20 @@ Result<void> Server::ReadCertificates() {
   return transport_->ReadCertificates();
 }
 
-PeerTransportConfig Server::WireAt(const std::string& peer_address) const {
-  PeerTransportConfig wire;
-  wire.identity = admitted_.identity;
-  wire.listen = peer_address;
-  wire.advertise = advertised_.peer;
-  wire.tls = config_.peer_tls;
-  wire.log = [](const std::string& line, bool is_refusal) {
+PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const {
+  PeerTransportConfig peer_config;
+  peer_config.identity = bootstrap_.identity;
+  peer_config.listen = peer_address;
+  peer_config.advertise = advertised_.peer;
+  peer_config.tls = config_.peer_tls;
+  peer_config.log = [](const std::string& line, bool is_refusal) {
     Log(is_refusal ? LogLevel::kWarning : LogLevel::kInfo, "peers", {{"what", line}});
   };
-  return wire;
+  return peer_config;
 }
 
 Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& peer_address) {
-  FIRN_TRY_ASSIGN(transport_, PeerTransport::Listen(WireAt(peer_address)));
+  FIRN_TRY_ASSIGN(transport_, PeerTransport::Listen(PeerConfigFor(peer_address)));
   addresses_.peer = transport_->address();
 
   ReplicaSetup replica;
@@ -248,14 +248,14 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
       config_.workers != 0 ? config_.workers : std::max(kWorkersMin, 2 * ProcessorCount());
   workers_ = std::make_unique<WorkerPool>("firn-worker", worker_count);
   maintenance_ = std::make_unique<WorkerPool>("firn-maint", 1);
-  copying_ = std::make_unique<WorkerPool>("firn-backup", 1);
+  backup_pool_ = std::make_unique<WorkerPool>("firn-backup", 1);
   status_watch_.emplace(*replica_, clock_);
   StartAccessControl();
-  serving_.emplace(ServiceContext{.replica = *replica_,
+  context_.emplace(ServiceContext{.replica = *replica_,
                                   .limits = config_.limits,
                                   .workers = *workers_,
                                   .maintenance = *maintenance_,
-                                  .copying = *copying_,
+                                  .copying = *backup_pool_,
                                   .pins = pins_,
                                   .streams = streams_,
                                   .backups = backups_,
@@ -264,7 +264,7 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
                                   .counts = counts_,
                                   .clock = clock_,
                                   .timings = timings_,
-                                  .past = past_,
+                                  .past = latency_window_,
                                   .availability = availability_,
                                   .access = *access_,
                                   .proofs = *proofs_,
@@ -275,19 +275,19 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
                                   .peers = *transport_,
                                   .peer_address = advertised_.peer});
   MethodMap methods;
-  AddKvService(methods, *serving_);
-  AddStorageService(methods, *serving_);
-  AddClusterService(methods, *serving_,
+  AddKvService(methods, *context_);
+  AddStorageService(methods, *context_);
+  AddClusterService(methods, *context_,
                     {.version = FIRN_VERSION, .durability = DurabilityName(), .started = started_});
   FIRN_TRY_ASSIGN(port_, ClientPort::Create(
                              {.listener = std::move(listener),
                               .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),
                               .reflection = config_.reflection}));
   port_->Listen(config_.limits);
-  Watch();
-  timers_.push_back(scheduler_->Every(kWatchInterval, [this] { Watch(); }));
+  PollStatus();
+  timers_.push_back(scheduler_->Every(kWatchInterval, [this] { PollStatus(); }));
   timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
-    past_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
+    latency_window_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
   }));
   timers_.push_back(scheduler_->Every(kSweepInterval, [this] {
     pins_.Sweep();
@@ -305,7 +305,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
   FIRN_TRY_ASSIGN(
       etcd_,
-      EtcdApi::Start({.node = *serving_,
+      EtcdApi::Start({.node = *context_,
                       .directory = config_.data,
                       .scheduler = scheduler_,
                       .listener = std::move(listener),
@@ -318,7 +318,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
                       .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
                       .render_metrics = [this] { return RenderMetrics(Report()); }}));
   published_etcd_ = etcd_.get();
-  Watch();
+  PollStatus();
   return {};
 }
 
@@ -326,7 +326,7 @@ Result<void> Server::StartPages(const std::string& listen) {
   if (listen.empty()) {
     return {};
   }
-  FIRN_TRY_ASSIGN(auto listener, Naming("http-listen", ClientListener::Bind(listen)));
+  FIRN_TRY_ASSIGN(auto listener, ExplainBindError("http-listen", ClientListener::Bind(listen)));
   FIRN_TRY_ASSIGN(http_,
                   NodePages::Start(std::move(listener), clock_, [this] { return Report(); }));
   addresses_.http = http_->address();
@@ -335,14 +335,15 @@ Result<void> Server::StartPages(const std::string& listen) {
 
 NodeReport Server::Report() const {
   if (const MutexLock lock(startup_mutex_); !startup_status_.empty()) {
-    return {.version = FIRN_VERSION, .durability = DurabilityName(), .awaits = startup_status_};
+    return {
+        .version = FIRN_VERSION, .durability = DurabilityName(), .startup_status = startup_status_};
   }
   const std::shared_ptr<Engine> engine = replica_->engine();
   const ClientListener::Statistics connections = port_->listener().GetStatistics();
   const Measured times = Measure(timings_, engine->GetStatistics());
   ReplicaStatus replica = replica_->Status();
   std::vector<std::string> causes =
-      DiagnoseLatency(past_.Since(times), LatencyWindow::kLength, replica.needs_space);
+      DiagnoseLatency(latency_window_.Since(times), LatencyWindow::kLength, replica.needs_space);
   return {.version = FIRN_VERSION,
           .durability = DurabilityName(),
           .identity = identity(),
@@ -372,14 +373,14 @@ void Server::OnClaim(const std::string& by) {
 // etcd clients stick to a node as long as it accepts connections, and would hang here.
 void Server::OnRemoved() {
   availability_.NoteRemoved();
-  const MutexLock lock(ending_mutex_);
+  const MutexLock lock(etcd_shutdown_mutex_);
   if (etcd_) {
     etcd_->StopAccepting();
     etcd_->Shutdown(kStreamShutdownGrace);
   }
 }
 
-void Server::Watch() {
+void Server::PollStatus() {
   const MutexLock lock(watch_mutex_);
   const ReplicaStatus status = replica_->Status();
   const bool serves = !stopping_.load() && availability_.is_open() &&
@@ -393,7 +394,7 @@ void Server::Watch() {
   }
   LogFullDisk(status.needs_space);
   status_watch_->Poll();
-  level_->Tend();
+  level_->MaybeRaiseInBackground();
 }
 
 void Server::LogFullDisk(bool is_full) {
@@ -404,19 +405,19 @@ void Server::LogFullDisk(bool is_full) {
           {{"data", config_.data}});
     }
     disk_full_at_ = now;
-  } else if (disk_full_at_ && now - *disk_full_at_ >= kSpaceAgain) {
+  } else if (disk_full_at_ && now - *disk_full_at_ >= kDiskRecoveryDelay) {
     Log(LogLevel::kInfo, "the disk has space again");
     disk_full_at_.reset();
   }
 }
 
-void Server::HandOver() {
+void Server::StepDown() {
   const ReplicaStatus status = replica_->Status();
   const NodeId self = identity().node;
-  const bool has_heir = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
+  const bool has_successor = std::ranges::any_of(status.members, [&](const MemberStatus& member) {
     return member.id != self && !member.is_learner && member.is_active;
   });
-  if (status.raft.role != RaftRole::kLeader || !IsVoter(status, self) || !has_heir) {
+  if (status.raft.role != RaftRole::kLeader || !IsVoter(status, self) || !has_successor) {
     return;
   }
   const bool has_moved = status_watch_->WaitFor(
@@ -424,7 +425,7 @@ void Server::HandOver() {
       [self](const ReplicaStatus& now) {
         return now.raft.leader != self && now.raft.leader.value != 0;
       },
-      kHandOverMax);
+      kStepDownTimeout);
   Log(has_moved ? LogLevel::kInfo : LogLevel::kWarning,
       has_moved ? "leadership was handed over" : "nobody took over the leadership in time");
 }
@@ -433,12 +434,12 @@ void Server::HandOver() {
 // take minutes; closing the store ends it.
 void Server::AwaitCalls() {
   const std::chrono::nanoseconds limit = clock_.Now() + config_.drain;
-  while (counts_.under_way() > 0 && clock_.Now() < limit) {
-    scheduler_->Pause(kLookInterval);
+  while (counts_.in_flight() > 0 && clock_.Now() < limit) {
+    scheduler_->Pause(kPollInterval);
   }
-  if (counts_.under_way() > 0) {
+  if (counts_.in_flight() > 0) {
     Log(LogLevel::kWarning, "calls are cut short",
-        {{"under_way", std::to_string(counts_.under_way())}});
+        {{"under_way", std::to_string(counts_.in_flight())}});
     replica_->GiveUpWaiting();
     static_cast<void>(replica_->engine()->Flush());
     static_cast<void>(replica_->engine()->Close());
@@ -450,19 +451,19 @@ Result<void> Server::Drain() {
   port_->health().SetServing(false);
   port_->listener().Stop();
   if (etcd_) {
-    const MutexLock lock(ending_mutex_);
+    const MutexLock lock(etcd_shutdown_mutex_);
     etcd_->StopAccepting();
   }
-  HandOver();
+  StepDown();
   availability_.Drain();
   pins_.Clear();
   if (etcd_) {
-    const MutexLock lock(ending_mutex_);
+    const MutexLock lock(etcd_shutdown_mutex_);
     etcd_->Shutdown(kStreamShutdownGrace);
   }
   port_->server().BeginDrain();
   AwaitCalls();
-  port_->server().Shutdown(kFarewell);
+  port_->server().Shutdown(kShutdownGrace);
   const Result<FlushResult> flushed = replica_->engine()->Flush();
   if (!flushed && flushed.error().code != ErrorCode::kClosed) {
     return flushed.error();

@@ -43,8 +43,8 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  const Identity& identity() const { return admitted_.identity; }
-  Arrival arrival() const { return admitted_.arrival; }
+  const Identity& identity() const { return bootstrap_.identity; }
+  Arrival arrival() const { return bootstrap_.arrival; }
   const ServerAddresses& addresses() const { return addresses_; }
 
   // Reloads the certificates that new peer connections present and verify against. Client ports
@@ -59,7 +59,7 @@ class Server {
   Server(const Config& config, Events events);
 
   Result<void> Open();
-  PeerTransportConfig WireAt(const std::string& peer_address) const;
+  PeerTransportConfig PeerConfigFor(const std::string& peer_address) const;
   Result<void> StartReplica(const NodeSetup& setup, const std::string& peer_address);
   void StartAccessControl();
   Result<void> StartServices(std::unique_ptr<ClientListener> listener);
@@ -70,9 +70,9 @@ class Server {
   NodeReport Report() const;
   void OnClaim(const std::string& by);
   void OnRemoved();
-  void Watch();
+  void PollStatus();
   void LogFullDisk(bool is_full);
-  void HandOver();
+  void StepDown();
   void AwaitCalls();
   const char* DurabilityName() const {
     return config_.durability == Durability::kDisk ? "disk" : "process";
@@ -83,13 +83,13 @@ class Server {
   const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   const Clock& clock_;
   const std::chrono::nanoseconds started_;
-  AdmittedNode admitted_;
+  BootstrapResult bootstrap_;
   ServerAddresses addresses_;
   AdvertisedAddresses advertised_;
   mutable Mutex startup_mutex_;
   // What startup is waiting for; empty once the node is serving.
   std::string startup_status_ FIRN_GUARDED_BY(startup_mutex_) = "the node starts";
-  Mutex ending_mutex_;  // Serializes shutdown of the etcd API.
+  Mutex etcd_shutdown_mutex_;  // Serializes shutdown of the etcd API.
   PageTokenSeal seal_;
   ScanPins pins_;
   StreamWatch streams_;
@@ -97,7 +97,7 @@ class Server {
   RpcCounts counts_;
   AccessLog access_log_{clock_};
   NodeTimings timings_;
-  LatencyWindow past_;
+  LatencyWindow latency_window_;
   std::atomic<bool> stopping_{false};  // Reported by health checks.
   Availability availability_;
   std::unique_ptr<PeerTransport> transport_;
@@ -109,15 +109,15 @@ class Server {
   std::optional<AccessControl> access_;
   std::optional<AccessGuard> guard_;
   std::unique_ptr<WorkerPool> maintenance_;
-  std::unique_ptr<WorkerPool> copying_;
+  std::unique_ptr<WorkerPool> backup_pool_;
   std::unique_ptr<WorkerPool> workers_;
-  std::optional<ServiceContext> serving_;
+  std::optional<ServiceContext> context_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
   std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the replica's task.
   std::unique_ptr<NodePages> http_;
-  std::unique_ptr<MembershipReconciler> care_;
+  std::unique_ptr<MembershipReconciler> reconciler_;
   std::vector<TimerId> timers_;
   // Used by the timer thread.
   Mutex watch_mutex_;           // Startup calls Watch while its timer is running.

@@ -182,7 +182,7 @@ TEST_F(WholeServerTest, InterruptedJoinResumesAsSameNode) {
   Start();
   Put("k", "v");
   const JoinAttempt attempt{.directory = 0x1234,
-                            .through = server_->addresses().client,
+                            .join_list = server_->addresses().client,
                             .client_address = "127.0.0.1:0",
                             .peer_address = "127.0.0.1:0"};
   ASSERT_TRUE(WriteJoinFile(directory_ / "second", attempt).has_value());

@@ -30,7 +30,7 @@ constexpr std::array kByteUnits = {Unit{"GiB", std::uint64_t{1} << 30},
 constexpr std::array kTimeUnits = {Unit{"ms", 1}, Unit{"s", 1'000}, Unit{"m", 60'000},
                                    Unit{"h", 3'600'000}};
 
-Error Unfit(std::string_view text, std::string_view wanted) {
+Error InvalidInput(std::string_view text, std::string_view wanted) {
   return {ErrorCode::kInvalidArgument, "'" + std::string(text) + "' is not " + std::string(wanted)};
 }
 
@@ -44,11 +44,11 @@ Result<std::uint64_t> ParseWithUnit(std::string_view text, const std::array<Unit
   const auto found = std::find_if(units.begin(), units.end(),
                                   [unit](const Unit& known) { return known.name == unit; });
   if (error != std::errc() || (found == units.end() && (unit_is_needed || !unit.empty()))) {
-    return Unfit(text, wanted);
+    return InvalidInput(text, wanted);
   }
   const std::uint64_t factor = found == units.end() ? 1 : found->factor;
   if (number > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max()) / factor) {
-    return Unfit(text, wanted);
+    return InvalidInput(text, wanted);
   }
   return number * factor;
 }
@@ -89,7 +89,7 @@ Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max) {
   const char* const text_end = text.data() + text.size();
   const auto [end, error] = std::from_chars(text.data(), text_end, count);
   if (error != std::errc() || end != text_end || count > max) {
-    return Unfit(text, "a number from 0 to " + std::to_string(max));
+    return InvalidInput(text, "a number from 0 to " + std::to_string(max));
   }
   return count;
 }
@@ -98,15 +98,15 @@ Result<void> CheckAddress(std::string_view text) {
   constexpr std::string_view kWanted = "an address: give host:port, an IPv6 host in brackets";
   const std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos || colon == 0) {
-    return Unfit(text, kWanted);
+    return InvalidInput(text, kWanted);
   }
   const std::string_view host = text.substr(0, colon);
   const bool is_bracketed = host.front() == '[' && host.back() == ']' && host.size() > 2;
   if (!is_bracketed && host.find_first_of(":[] /") != std::string_view::npos) {
-    return Unfit(text, kWanted);
+    return InvalidInput(text, kWanted);
   }
   if (!ParseCount(text.substr(colon + 1), std::numeric_limits<std::uint16_t>::max())) {
-    return Unfit(text, kWanted);
+    return InvalidInput(text, kWanted);
   }
   return {};
 }
@@ -126,7 +126,7 @@ Result<bool> ParseBoolean(std::string_view text) {
       return false;
     }
   }
-  return Unfit(text, "true or false");
+  return InvalidInput(text, "true or false");
 }
 
 Result<std::string> ParseText(std::string_view text) { return std::string(text); }
@@ -207,7 +207,7 @@ ValueType<Value> Choice(std::string_view placeholder) {
       }
       known += (known.empty() ? "" : ", ") + std::string(name);
     }
-    return Unfit(text, "one of " + known);
+    return InvalidInput(text, "one of " + known);
   };
   const auto format = [](Value value) {
     const auto found = std::ranges::find(Names, value, &std::pair<std::string_view, Value>::second);

@@ -40,7 +40,7 @@ IncomingConnection::IncomingConnection(TransportCore& core, tcp::socket socket,
       decoder_(core.config.frame_bytes_max) {}
 
 void IncomingConnection::Start() {
-  core_.tally.Update([](PeerTransportStatistics& all) {
+  core_.stats.Update([](PeerTransportStatistics& all) {
     ++all.accepted;
     ++all.incoming_handshakes;
   });
@@ -50,7 +50,7 @@ void IncomingConnection::Start() {
     }
     const std::string waited = std::to_string(core_.config.handshake_timeout.count()) + " ms";
     if (is_open_) {
-      Lose(LossCause::kStalled, "it did not take the answer in " + waited);
+      Disconnect(LossCause::kStalled, "it did not take the answer in " + waited);
     } else {
       Refuse(HandshakeError::kTimeout, "no hello in " + waited);
     }
@@ -72,8 +72,8 @@ void IncomingConnection::OnHello(std::uint32_t version) {
     hello_ = *std::move(hello);
     SendAnswer(AnswerTo(hello_));
   } else if (hello.error().code == ErrorCode::kUnsupported) {
-    SendAnswer(AnswerNo(core_.config.identity,
-                        {.why = HandshakeError::kVersion, .text = hello.error().context}));
+    SendAnswer(RejectHello(core_.config.identity,
+                           {.why = HandshakeError::kVersion, .text = hello.error().context}));
   } else {
     Refuse(HandshakeError::kNotAPeer, hello.error().context);
   }
@@ -102,7 +102,7 @@ Answer IncomingConnection::AnswerTo(const Hello& hello) {
 
 void IncomingConnection::SendAnswer(const Answer& answer) {
   if (is_open_) {
-    core_.tally.Update([](PeerTransportStatistics& all) {
+    core_.stats.Update([](PeerTransportStatistics& all) {
       --all.incoming_handshakes;
       ++all.incoming_open;
     });
@@ -112,22 +112,22 @@ void IncomingConnection::SendAnswer(const Answer& answer) {
       return Refuse(answer.refused->why, answer.refused->text);
     }
     if (error) {
-      return Lose(LossCause::kClosed, Describe(error));
+      return Disconnect(LossCause::kClosed, Describe(error));
     }
     is_reading_ = true;
     input_.resize(kReadBytes);
-    WatchForSilence();
+    StartIdleTimer();
     Read();
   });
 }
 
-void IncomingConnection::WatchForSilence() {
+void IncomingConnection::StartIdleTimer() {
   SetTimer(core_.config.silence_max, [this] {
-    if (!std::exchange(has_heard_, false)) {
-      Lose(LossCause::kSilent,
-           "silent for " + std::to_string(core_.config.silence_max.count()) + " ms");
+    if (!std::exchange(has_read_, false)) {
+      Disconnect(LossCause::kSilent,
+                 "silent for " + std::to_string(core_.config.silence_max.count()) + " ms");
     } else {
-      WatchForSilence();
+      StartIdleTimer();
     }
   });
 }
@@ -136,7 +136,7 @@ void IncomingConnection::Read() {
   ReadSome([this](const asio::error_code& error, std::size_t bytes) {
     if (error) {
       const bool is_cut = !decoder_.is_between_frames();
-      Lose(LossCause::kClosed, Describe(error) + (is_cut ? ", in the midst of a frame" : ""));
+      Disconnect(LossCause::kClosed, Describe(error) + (is_cut ? ", in the midst of a frame" : ""));
     } else {
       OnRead({input_.data(), bytes});
     }
@@ -145,25 +145,25 @@ void IncomingConnection::Read() {
 
 // Event handlers never call back into the transport, so they cannot close this connection.
 void IncomingConnection::OnRead(std::string_view bytes) {
-  has_heard_ = true;
+  has_read_ = true;
   std::uint64_t messages = 0;
   const Result<void> fed = decoder_.Feed(bytes, [&](PeerMessageKind kind, std::string payload) {
     ++messages;
     core_.events.receive(hello_.from, kind, std::move(payload));
   });
-  core_.tally.Update([&](PeerTransportStatistics& all) {
+  core_.stats.Update([&](PeerTransportStatistics& all) {
     all.bytes_received += bytes.size();
     all.frames_received += messages;
   });
   if (fed) {
     Read();
   } else {
-    Lose(LossCause::kMalformed, fed.error().context);
+    Disconnect(LossCause::kMalformed, fed.error().context);
   }
 }
 
 void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
-  core_.tally.Update([&](PeerTransportStatistics& all) {
+  core_.stats.Update([&](PeerTransportStatistics& all) {
     ++all.Incoming(why);
     --all.incoming_handshakes;
   });
@@ -171,8 +171,8 @@ void IncomingConnection::Refuse(HandshakeError why, const std::string& text) {
   End();
 }
 
-void IncomingConnection::Lose(LossCause cause, const std::string& text) {
-  core_.tally.Update([&](PeerTransportStatistics& all) {
+void IncomingConnection::Disconnect(LossCause cause, const std::string& text) {
+  core_.stats.Update([&](PeerTransportStatistics& all) {
     ++all.Of(cause);
     --all.incoming_open;
   });
@@ -242,11 +242,11 @@ void PeerAcceptor::Accept() {
       return;
     }
     if (error) {
-      core_.tally.Update([](PeerTransportStatistics& all) { ++all.accept_failures; });
+      core_.stats.Update([](PeerTransportStatistics& all) { ++all.accept_failures; });
       PauseAccepting();
       return;
     }
-    Welcome(std::move(socket));
+    StartHandshake(std::move(socket));
     Accept();
   });
 }
@@ -261,7 +261,7 @@ void PeerAcceptor::PauseAccepting() {
   });
 }
 
-void PeerAcceptor::Welcome(tcp::socket socket) {
+void PeerAcceptor::StartHandshake(tcp::socket socket) {
   if (handshakes_.size() >= core_.config.handshakes_max) {
     const Connection oldest = handshakes_.front();
     oldest->Refuse(HandshakeError::kTooMany,
@@ -275,11 +275,12 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
   const NodeId peer = connection.hello().from;
   const auto older = open_.find(peer);
   if (older != open_.end()) {
-    if (std::optional<Refused> twin = CheckTwin(connection.hello(), older->second->hello())) {
-      return twin;
+    if (std::optional<Refused> duplicate =
+            CheckDuplicate(connection.hello(), older->second->hello())) {
+      return duplicate;
     }
     const Connection replaced = older->second;
-    replaced->Lose(LossCause::kReplaced, "the peer dialled anew");
+    replaced->Disconnect(LossCause::kReplaced, "the peer dialled anew");
   } else if (!MakeRoomFor(peer)) {
     return Refused{HandshakeError::kTooMany, "all " + std::to_string(core_.config.connections_max) +
                                                  " connections for peers are taken"};
@@ -287,11 +288,11 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
   open_[peer] = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
   const std::string& address = connection.hello().address;
   core_.reach.Update(peer, [&](PeerReach& reach) {
-    reach.is_heard = true;
+    reach.has_incoming = true;
     reach.advertised = address;
   });
   if (!address.empty()) {
-    core_.sightings[peer] = address;
+    core_.fallback_addresses[peer] = address;
   }
   std::erase_if(handshakes_, [&](const Connection& other) { return other.get() == &connection; });
   AnnounceChange(peer);
@@ -300,7 +301,7 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
 
 // A peer that has moved is gone from its old address. If it is still connected there while another
 // node claims its identity, its directory was copied.
-std::optional<Refused> PeerAcceptor::CheckTwin(const Hello& hello, const Hello& older) const {
+std::optional<Refused> PeerAcceptor::CheckDuplicate(const Hello& hello, const Hello& older) const {
   if (hello.address == older.address || core_.reach.Of(hello.from).address != older.address) {
     return std::nullopt;
   }
@@ -314,13 +315,13 @@ bool PeerAcceptor::MakeRoomFor(NodeId peer) {
   if (open_.size() < core_.config.connections_max) {
     return true;
   }
-  const auto stranger = std::ranges::find_if(
+  const auto non_member = std::ranges::find_if(
       open_, [&](const auto& entry) { return !core_.members.contains(entry.first); });
-  if (!core_.members.contains(peer) || stranger == open_.end()) {
+  if (!core_.members.contains(peer) || non_member == open_.end()) {
     return false;
   }
-  const Connection crowded_out = stranger->second;
-  crowded_out->Lose(LossCause::kCrowdedOut, "a member needed the room");
+  const Connection crowded_out = non_member->second;
+  crowded_out->Disconnect(LossCause::kCrowdedOut, "a member needed the room");
   return true;
 }
 
@@ -328,7 +329,7 @@ void PeerAcceptor::Remove(IncomingConnection& connection) {
   std::erase_if(handshakes_, [&](const Connection& other) { return other.get() == &connection; });
   if (std::erase_if(open_, [&](const auto& entry) { return entry.second.get() == &connection; })) {
     const NodeId peer = connection.hello().from;
-    core_.reach.Update(peer, [](PeerReach& reach) { reach.is_heard = false; });
+    core_.reach.Update(peer, [](PeerReach& reach) { reach.has_incoming = false; });
     AnnounceChange(peer);
   }
 }
@@ -343,14 +344,14 @@ void PeerAcceptor::AnnounceChange(NodeId peer) {
 }
 
 std::map<NodeId, PeerToDial> PeerAcceptor::UnknownPeers() const {
-  std::map<NodeId, PeerToDial> strangers;
+  std::map<NodeId, PeerToDial> non_members;
   for (const auto& [id, connection] : open_) {
     const Hello& hello = connection->hello();
     if (!core_.members.contains(id) && hello.to_member && !hello.address.empty()) {
-      strangers[id] = {.id = id, .directory = hello.directory, .address = hello.address};
+      non_members[id] = {.id = id, .directory = hello.directory, .address = hello.address};
     }
   }
-  return strangers;
+  return non_members;
 }
 
 void PeerAcceptor::OnMembersChanged() {
@@ -363,7 +364,7 @@ void PeerAcceptor::OnMembersChanged() {
     }
   }
   for (const Connection& connection : wrong) {
-    connection->Lose(LossCause::kNotNeeded, "the member has another directory");
+    connection->Disconnect(LossCause::kNotNeeded, "the member has another directory");
   }
 }
 
@@ -378,13 +379,13 @@ void PeerAcceptor::Close() {
   }
   while (!open_.empty()) {
     const Connection connection = open_.begin()->second;
-    connection->Lose(LossCause::kNotNeeded, "this node stops");
+    connection->Disconnect(LossCause::kNotNeeded, "this node stops");
   }
 }
 
 // Anyone can trigger refusals, so log only the 1st, 2nd, 4th, ... of each kind.
 void PeerAcceptor::Report(HandshakeError why, const std::string& text) {
-  const std::uint64_t count = core_.tally.Snapshot().Incoming(why);
+  const std::uint64_t count = core_.stats.Snapshot().Incoming(why);
   if (std::has_single_bit(count) && !is_closed_) {
     core_.Log("connection from " + text + " (" + std::string(Name(why)) + ", " +
                   std::to_string(count) + " so far)",

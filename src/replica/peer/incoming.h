@@ -33,7 +33,7 @@ class IncomingConnection final : public PeerStream {
 
   void Start();
   // Closes an open connection.
-  void Lose(LossCause cause, const std::string& text);
+  void Disconnect(LossCause cause, const std::string& text);
   void Refuse(HandshakeError why, const std::string& text) override;
 
   const Hello& hello() const { return hello_; }  // Valid once open.
@@ -44,14 +44,14 @@ class IncomingConnection final : public PeerStream {
   void SendAnswer(const Answer& answer);
   void Read();
   void OnRead(std::string_view bytes);
-  void WatchForSilence();
+  void StartIdleTimer();
   void End();
 
   PeerAcceptor& acceptor_;
   std::string from_;         // The other side's address, for the log.
   bool is_open_ = false;     // Admitted; the answer may still be in flight.
   bool is_reading_ = false;  // Reading frames.
-  bool has_heard_ = false;   // Data arrived since the timer was last set.
+  bool has_read_ = false;    // Data arrived since the timer was last set.
   Hello hello_;
   FrameDecoder decoder_;
 };
@@ -85,11 +85,11 @@ class PeerAcceptor {
   using Connection = std::shared_ptr<IncomingConnection>;
 
   asio::error_code ListenOn(const asio::ip::tcp::endpoint& wanted);
-  void Welcome(asio::ip::tcp::socket socket);
+  void StartHandshake(asio::ip::tcp::socket socket);
   void PauseAccepting();
   // Admits or refuses the peer. An admitted connection counts as open.
   std::optional<Refused> Admit(IncomingConnection& connection);
-  std::optional<Refused> CheckTwin(const Hello& hello, const Hello& older) const;
+  std::optional<Refused> CheckDuplicate(const Hello& hello, const Hello& older) const;
   bool MakeRoomFor(NodeId peer);
   void Remove(IncomingConnection& connection);
   void AnnounceChange(NodeId peer);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The peer sends nothing after its answer, so reading only detects a closed connection. The kernel
-// detects a dead peer (TCP_USER_TIMEOUT on the heartbeats), and Beat detects a live one that has
-// stopped reading.
+// detects a dead peer (TCP_USER_TIMEOUT on the heartbeats), and OnHeartbeat detects a live one that
+// has stopped reading.
 #include "replica/peer/outgoing.h"
 
 #include <asio/connect.hpp>
@@ -42,7 +42,7 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
       resolver_(core.io) {}
 
 void OutgoingConnection::Dial() {
-  core_.tally.Update([](PeerTransportStatistics& all) { ++all.dials; });
+  core_.stats.Update([](PeerTransportStatistics& all) { ++all.dials; });
   SetTimer(core_.config.handshake_timeout, [this] {
     if (!is_open_) {
       Refuse(HandshakeError::kTimeout,
@@ -67,12 +67,12 @@ void OutgoingConnection::Dial() {
 
 void OutgoingConnection::Connect(const tcp::resolver::results_type& endpoints) {
   const auto connected = [this](const tcp::endpoint&) {
-    Secure(asio::ssl::stream_base::client, [this] { SayHello(); });
+    Secure(asio::ssl::stream_base::client, [this] { SendHello(); });
   };
   asio::async_connect(socket_, endpoints, HandshakeStep("connect", connected));
 }
 
-void OutgoingConnection::SayHello() {
+void OutgoingConnection::SendHello() {
   if (!CertificateNames(peer_, address_)) {
     Refuse(HandshakeError::kCertificate,
            "its certificate does not name node " + std::to_string(peer_.value) + " at " + address_);
@@ -106,9 +106,9 @@ void OutgoingConnection::OnAnswer() {
 
 void OutgoingConnection::Open() {
   is_open_ = true;
-  core_.tally.Update([](PeerTransportStatistics& all) { ++all.outgoing_open; });
+  core_.stats.Update([](PeerTransportStatistics& all) { ++all.outgoing_open; });
   WatchForEnd();
-  SetTimer(core_.config.heartbeat, [this] { Beat(); });
+  SetTimer(core_.config.heartbeat, [this] { OnHeartbeat(); });
   link_->OnOpened();
   Pump();
 }
@@ -118,9 +118,9 @@ void OutgoingConnection::WatchForEnd() {
   ReadSome([this](const asio::error_code& error, std::size_t) {
     if (error) {
       // Let a failed write report first: only one gets the cause.
-      asio::post(core_.io, UnlessClosed([this, error] { LoseBy(error); }));
+      asio::post(core_.io, UnlessClosed([this, error] { OnIoError(error); }));
     } else {
-      Lose(LossCause::kMalformed, "it spoke out of turn");
+      Disconnect(LossCause::kMalformed, "it spoke out of turn");
     }
   });
 }
@@ -147,7 +147,7 @@ void OutgoingConnection::Write() {
   }
   WriteSome(buffers_, [this](const asio::error_code& error, std::size_t bytes) {
     if (error) {
-      LoseBy(error);
+      OnIoError(error);
     } else {
       OnWritten(bytes);
     }
@@ -155,7 +155,7 @@ void OutgoingConnection::Write() {
 }
 
 void OutgoingConnection::OnWritten(std::size_t bytes) {
-  has_moved_ = true;
+  has_written_ = true;
   std::uint64_t messages = 0;
   sent_ += bytes;
   while (!frames_.empty() && sent_ >= frames_.front().size()) {
@@ -163,7 +163,7 @@ void OutgoingConnection::OnWritten(std::size_t bytes) {
     messages += IsHeartbeat(frames_.front()) ? 0 : 1;
     frames_.pop_front();
   }
-  core_.tally.Update([&](PeerTransportStatistics& all) {
+  core_.stats.Update([&](PeerTransportStatistics& all) {
     all.bytes_sent += bytes;
     all.frames_sent += messages;
   });
@@ -175,44 +175,44 @@ void OutgoingConnection::OnWritten(std::size_t bytes) {
   Pump();
 }
 
-void OutgoingConnection::Beat() {
-  if (std::exchange(has_moved_, false)) {
+void OutgoingConnection::OnHeartbeat() {
+  if (std::exchange(has_written_, false)) {
     stalled_ = {};
   } else if (is_writing_) {
     stalled_ += core_.config.heartbeat;
     if (stalled_ >= core_.config.stall_max) {
-      LoseStalled();
+      OnStalled();
       return;
     }
   } else {
     frames_.push_back(EncodeHeartbeat());
     Write();
   }
-  SetTimer(core_.config.heartbeat, [this] { Beat(); });
+  SetTimer(core_.config.heartbeat, [this] { OnHeartbeat(); });
 }
 
 void OutgoingConnection::Refuse(HandshakeError why, const std::string& text) {
-  core_.tally.Update([&](PeerTransportStatistics& all) { ++all.Outgoing(why); });
+  core_.stats.Update([&](PeerTransportStatistics& all) { ++all.Outgoing(why); });
   End(text, NeedsOperator(why));
 }
 
-void OutgoingConnection::Lose(LossCause cause, const std::string& text) {
-  core_.tally.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
+void OutgoingConnection::Disconnect(LossCause cause, const std::string& text) {
+  core_.stats.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
   End("connection lost: " + text);
 }
 
 // The kernel applies the same timeout to unacknowledged data, and may fire first.
-void OutgoingConnection::LoseBy(const asio::error_code& error) {
+void OutgoingConnection::OnIoError(const asio::error_code& error) {
   if (error == asio::error::timed_out) {
-    LoseStalled();
+    OnStalled();
   } else {
-    Lose(LossCause::kClosed, Describe(error));
+    Disconnect(LossCause::kClosed, Describe(error));
   }
 }
 
-void OutgoingConnection::LoseStalled() {
-  Lose(LossCause::kStalled,
-       "it took nothing for " + std::to_string(core_.config.stall_max.count()) + " ms");
+void OutgoingConnection::OnStalled() {
+  Disconnect(LossCause::kStalled,
+             "it took nothing for " + std::to_string(core_.config.stall_max.count()) + " ms");
 }
 
 void OutgoingConnection::Close() {
@@ -221,7 +221,7 @@ void OutgoingConnection::Close() {
     return;
   }
   if (is_open_) {
-    Lose(LossCause::kNotNeeded, "not needed");
+    Disconnect(LossCause::kNotNeeded, "not needed");
   } else {
     End("not needed");
   }
@@ -229,7 +229,7 @@ void OutgoingConnection::Close() {
 
 void OutgoingConnection::End(const std::string& reason, bool is_refusal) {
   if (std::exchange(is_open_, false)) {
-    core_.tally.Update([](PeerTransportStatistics& all) { --all.outgoing_open; });
+    core_.stats.Update([](PeerTransportStatistics& all) { --all.outgoing_open; });
   }
   resolver_.cancel();
   Shutdown();
@@ -244,13 +244,14 @@ void OutgoingConnection::End(const std::string& reason, bool is_refusal) {
 // backoff, two processes with the same identity would evict each other in a tight loop.
 
 PeerLink::PeerLink(TransportCore& core, PeerToDial peer)
-    : core_(core), peer_(std::move(peer)), timer_(core.io), pause_(core.config.redial_min) {}
+    : core_(core), peer_(std::move(peer)), timer_(core.io), backoff_(core.config.redial_min) {}
 
 bool PeerLink::Adopt(const PeerToDial& peer) {
   PeerToDial moved = peer_;
   moved.address = peer.address;
-  const bool is_there = peer.address == peer_.address || (is_open_ && peer.address == dialled_);
-  if (moved != peer || !is_there) {
+  const bool is_same_address =
+      peer.address == peer_.address || (is_open_ && peer.address == dialled_);
+  if (moved != peer || !is_same_address) {
     return false;
   }
   peer_ = peer;
@@ -259,8 +260,8 @@ bool PeerLink::Adopt(const PeerToDial& peer) {
 
 // Alternates if there are two addresses.
 std::string PeerLink::NextAddress() const {
-  const auto seen = core_.sightings.find(peer_.id);
-  const bool has_choice = seen != core_.sightings.end() && seen->second != peer_.address;
+  const auto seen = core_.fallback_addresses.find(peer_.id);
+  const bool has_choice = seen != core_.fallback_addresses.end() && seen->second != peer_.address;
   return has_choice && dialled_ == peer_.address ? seen->second : peer_.address;
 }
 
@@ -282,7 +283,7 @@ void PeerLink::OnOpened() {
   timer_.expires_after(core_.config.redial_max);
   timer_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (!error) {
-      self->pause_ = self->core_.config.redial_min;
+      self->backoff_ = self->core_.config.redial_min;
     }
   });
 }
@@ -291,7 +292,7 @@ void PeerLink::OnEnded(const std::string& reason, bool is_refusal) {
   connection_ = nullptr;
   NoteEnd();
   const std::size_t dropped = core_.queues.Clear(peer_.id);
-  core_.tally.Update(
+  core_.stats.Update(
       [&](PeerTransportStatistics& all) { all.Of(DropCause::kUnreachable) += dropped; });
   Report(reason, is_refusal);
   DialLater();
@@ -305,9 +306,9 @@ void PeerLink::NoteEnd() {
 }
 
 void PeerLink::DialLater() {
-  const auto half = static_cast<std::uint64_t>(pause_.count()) / 2;
+  const auto half = static_cast<std::uint64_t>(backoff_.count()) / 2;
   const std::chrono::milliseconds pause(half + core_.random.Below(half + 1));
-  pause_ = std::min(2 * pause_, core_.config.redial_max);
+  backoff_ = std::min(2 * backoff_, core_.config.redial_max);
   timer_.expires_after(pause);
   timer_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (!error) {
@@ -322,7 +323,7 @@ void PeerLink::Pump() {
   }
 }
 
-void PeerLink::Nudge() {
+void PeerLink::RedialNow() {
   if (connection_ == nullptr && timer_.cancel() > 0) {
     Dial();
   } else if (connection_ != nullptr && !is_open_ && NextAddress() != dialled_) {

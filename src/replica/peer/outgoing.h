@@ -46,19 +46,19 @@ class OutgoingConnection final : public PeerStream {
 
  private:
   void Connect(const asio::ip::tcp::resolver::results_type& endpoints);
-  void SayHello();
+  void SendHello();
   void OnPreamble(const Preamble& preamble);
   void OnAnswer();
   void Open();
   void WatchForEnd();
   void Write();
   void OnWritten(std::size_t bytes);
-  void Beat();
+  void OnHeartbeat();
 
   void Refuse(HandshakeError why, const std::string& text) override;
-  void Lose(LossCause cause, const std::string& text);
-  void LoseBy(const asio::error_code& error);
-  void LoseStalled();
+  void Disconnect(LossCause cause, const std::string& text);
+  void OnIoError(const asio::error_code& error);
+  void OnStalled();
   void End(const std::string& reason, bool is_refusal = false);
 
   const NodeId peer_;
@@ -72,7 +72,7 @@ class OutgoingConnection final : public PeerStream {
   std::size_t sent_ = 0;  // Bytes of the first frame already written.
   std::vector<asio::const_buffer> buffers_;
   bool is_writing_ = false;
-  bool has_moved_ = false;  // Bytes were written since the last Beat.
+  bool has_written_ = false;  // Bytes were written since the last OnHeartbeat.
   std::chrono::milliseconds stalled_{0};
 };
 
@@ -92,7 +92,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // Sends the peer's queued frames.
   void Pump();
   // Skips the backoff, because the peer is known to be up or has a new address.
-  void Nudge();
+  void RedialNow();
   void Close();
 
  private:
@@ -110,7 +110,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::string dialled_;                             // The address of the latest attempt.
   std::shared_ptr<OutgoingConnection> connection_;  // Null between attempts.
   asio::steady_timer timer_;  // Until the next attempt, or until the connection counts as stable.
-  std::chrono::milliseconds pause_;
+  std::chrono::milliseconds backoff_;
   std::map<std::string, std::string> reported_;  // The last message logged per address.
   bool is_open_ = false;
   bool is_closed_ = false;

@@ -167,11 +167,11 @@ TEST(PeerHandshake, PrefersMembersAtTheConnectionLimit) {
   config.connections_max = 2;
   TestNode one(config);
   one.transport().SetMembers({{kTwo, {}}});
-  const RawSocket stranger = ConnectAs(7, one);
+  const RawSocket non_member = ConnectAs(7, one);
   const RawSocket another = ConnectAs(8, one);
   EXPECT_EQ(WhyRefused(one, TestHello(9, 1)), HandshakeError::kTooMany);
   const RawSocket member = ConnectAs(2, one);
-  stranger.AwaitEnd();
+  non_member.AwaitEnd();
   EXPECT_EQ(one.statistics().Of(LossCause::kCrowdedOut), 1u);
   EXPECT_EQ(one.statistics().incoming_open, 2u);
 }

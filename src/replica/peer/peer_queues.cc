@@ -10,20 +10,20 @@ namespace firn {
 void PeerQueues::SetMembers(std::set<NodeId> members) {
   MutexLock lock(mutex_);
   members_ = std::move(members);
-  FitPeers();
+  ReconcileQueues();
 }
 
-void PeerQueues::SetStrangers(std::set<NodeId> strangers) {
+void PeerQueues::SetNonMembers(std::set<NodeId> non_members) {
   MutexLock lock(mutex_);
-  strangers_ = std::move(strangers);
-  FitPeers();
+  non_members_ = std::move(non_members);
+  ReconcileQueues();
 }
 
-void PeerQueues::FitPeers() {
+void PeerQueues::ReconcileQueues() {
   std::erase_if(peers_, [&](const auto& entry) FIRN_REQUIRES(mutex_) {
-    return !members_.contains(entry.first) && !strangers_.contains(entry.first);
+    return !members_.contains(entry.first) && !non_members_.contains(entry.first);
   });
-  for (const std::set<NodeId>* peers : {&members_, &strangers_}) {
+  for (const std::set<NodeId>* peers : {&members_, &non_members_}) {
     for (const NodeId peer : *peers) {
       peers_.try_emplace(peer, Peer{.queue = SendQueue(limits_)});
     }

@@ -81,7 +81,7 @@ class PeerQueues {
 
   // Set the valid destinations: members and known non-members. All other queues are discarded.
   void SetMembers(std::set<NodeId> members) FIRN_EXCLUDES(mutex_);
-  void SetStrangers(std::set<NodeId> strangers) FIRN_EXCLUDES(mutex_);
+  void SetNonMembers(std::set<NodeId> non_members) FIRN_EXCLUDES(mutex_);
   PushResult Add(Push push) FIRN_EXCLUDES(mutex_);
   // Returns the peers passed to Add since the last call, even if the frame was rejected.
   std::vector<Touched> TakeTouched() FIRN_EXCLUDES(mutex_);
@@ -97,12 +97,12 @@ class PeerQueues {
     bool has_lost = false;
   };
 
-  void FitPeers() FIRN_REQUIRES(mutex_);
+  void ReconcileQueues() FIRN_REQUIRES(mutex_);
 
   const SendQueueLimits limits_;
   Mutex mutex_;
   std::set<NodeId> members_ FIRN_GUARDED_BY(mutex_);
-  std::set<NodeId> strangers_ FIRN_GUARDED_BY(mutex_);
+  std::set<NodeId> non_members_ FIRN_GUARDED_BY(mutex_);
   std::map<NodeId, Peer> peers_ FIRN_GUARDED_BY(mutex_);
   bool is_touched_ FIRN_GUARDED_BY(mutex_) = false;
 };

@@ -102,11 +102,11 @@ TEST(PeerQueues, RejectUnknownPeers) {
 
 TEST(PeerQueues, KeepNonMembersWhileTheyAreKnown) {
   PeerQueues queues(kLimits);
-  queues.SetStrangers({{7}, {8}});
+  queues.SetNonMembers({{7}, {8}});
   queues.SetMembers({{1}, {8}});
   EXPECT_EQ(queues.Add({{7}, SendClass::kUrgent, "a"}).pushed, Pushed::kTaken);
   EXPECT_EQ(queues.Add({{8}, SendClass::kUrgent, "b"}).pushed, Pushed::kTaken);
-  queues.SetStrangers({});
+  queues.SetNonMembers({});
   EXPECT_EQ(queues.Add({{7}, SendClass::kUrgent, "a"}).pushed, Pushed::kUnknownPeer);
   Frames frames;
   queues.Take({8}, 100, frames);

@@ -129,7 +129,7 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, std::string_view bytes
 }
 
 void PeerTransport::Drop(DropCause cause) {
-  core_->tally.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
+  core_->stats.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
 }
 
 void PeerTransport::Flush() {
@@ -157,7 +157,7 @@ void PeerTransport::SetMembers(const std::map<NodeId, Member>& members) {
     asio::post(core_->io, [this, members] {
       core_->members = members;
       acceptor_->OnMembersChanged();
-      FitLinks();
+      ReconcileLinks();
     });
   }
 }
@@ -182,27 +182,28 @@ void PeerTransport::Suggest(NodeId member, const std::string& address) {
   }
   asio::post(core_->io, [this, member, address] {
     const auto link = links_.find(member);
-    if (std::exchange(core_->sightings[member], address) != address && link != links_.end()) {
-      link->second->Nudge();
+    if (std::exchange(core_->fallback_addresses[member], address) != address &&
+        link != links_.end()) {
+      link->second->RedialNow();
     }
   });
 }
 
 void PeerTransport::OnPeer(NodeId peer) {
-  FitLinks();
+  ReconcileLinks();
   const auto link = links_.find(peer);
   if (link != links_.end() && acceptor_->IsOpen(peer)) {
-    link->second->Nudge();
+    link->second->RedialNow();
   }
 }
 
-void PeerTransport::FitLinks() {
+void PeerTransport::ReconcileLinks() {
   std::map<NodeId, PeerToDial> wanted = acceptor_->UnknownPeers();
-  std::set<NodeId> strangers;
+  std::set<NodeId> non_members;
   for (const auto& [id, peer] : wanted) {
-    strangers.insert(id);
+    non_members.insert(id);
   }
-  core_->queues.SetStrangers(std::move(strangers));
+  core_->queues.SetNonMembers(std::move(non_members));
   for (const auto& [id, member] : core_->members) {
     if (IsPeer(id, member)) {
       wanted[id] = {.id = id,
@@ -228,7 +229,7 @@ void PeerTransport::FitLinks() {
   }
 }
 
-PeerTransportStatistics PeerTransport::Statistics() const { return core_->tally.Snapshot(); }
+PeerTransportStatistics PeerTransport::Statistics() const { return core_->stats.Snapshot(); }
 PeerReach PeerTransport::ReachOf(NodeId peer) const { return core_->reach.Of(peer); }
 
 // --- Peer statistics.

@@ -91,11 +91,11 @@ struct PeerTransportStatistics {
 
 struct PeerReach {
   // The peer has a verified, open connection to this node.
-  bool is_heard = false;
+  bool has_incoming = false;
   std::string advertised;  // The address in its hello.
   std::string address;     // The address of the open outgoing connection, if any.
 
-  bool is_there() const { return is_heard || !address.empty(); }
+  bool is_connected() const { return has_incoming || !address.empty(); }
 };
 
 // --- Peer transport.
@@ -187,7 +187,7 @@ class PeerTransport final : public PeerSender {
   bool IsPeer(NodeId id, const Member& member) const;
   void OnPeer(NodeId peer);
   // Keeps exactly one link to each peer that can be dialled.
-  void FitLinks();
+  void ReconcileLinks();
 
   const std::unique_ptr<TransportCore> core_;
   const std::unique_ptr<PeerAcceptor> acceptor_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// State shared by a transport's connections. Except for `tally`, `reach` and `queues`, it is used
+// State shared by a transport's connections. Except for `stats`, `reach` and `queues`, it is used
 // only on the thread that runs `io`.
 #pragma once
 
@@ -17,7 +17,7 @@
 namespace firn {
 
 // Thread-safe.
-class PeerTally {
+class PeerStats {
  public:
   template <typename Change>
   void Update(const Change& change) FIRN_EXCLUDES(mutex_) {
@@ -46,7 +46,7 @@ class ReachTable {
   void Update(NodeId peer, const Change& change) FIRN_EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
     change(peers_[peer]);
-    if (!peers_[peer].is_there()) {
+    if (!peers_[peer].is_connected()) {
       peers_.erase(peer);
     }
   }
@@ -74,12 +74,12 @@ struct TransportCore {
   PeerEvents events;
   Random random;
   PeerQueues queues;
-  PeerTally tally;
+  PeerStats stats;
   ReachTable reach;
   std::map<NodeId, Member> members;
   // Addresses that members advertised or Suggest supplied. Tried only if the registered address
   // fails, and verified in the same way.
-  std::map<NodeId, std::string> sightings;
+  std::map<NodeId, std::string> fallback_addresses;
   std::optional<asio::ssl::context> tls;
   asio::io_context io{1};  // Declared last: destroying its pending handlers may use the rest.
 };

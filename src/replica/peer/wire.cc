@@ -172,7 +172,7 @@ Result<Answer> DecodeAnswer(std::string_view body) {
   return answer;
 }
 
-Answer AnswerNo(const Identity& self, Refused refused) {
+Answer RejectHello(const Identity& self, Refused refused) {
   return {.cluster = self.cluster,
           .node = self.node,
           .directory = FormatId(self.directory),
@@ -181,7 +181,7 @@ Answer AnswerNo(const Identity& self, Refused refused) {
 
 Answer CheckHello(const Hello& hello, const Identity& self, const std::string& known_directory) {
   const auto refuse = [&](HandshakeError why, std::string text) {
-    return AnswerNo(self, {.why = why, .text = std::move(text)});
+    return RejectHello(self, {.why = why, .text = std::move(text)});
   };
   if (hello.cluster != self.cluster) {
     return refuse(HandshakeError::kOtherCluster, NodeLabel(hello.from) + " is of cluster " +

@@ -104,7 +104,7 @@ Result<Answer> DecodeAnswer(std::string_view body);
 Answer CheckHello(const Hello& hello, const Identity& self, const std::string& known_directory);
 // Returns nothing if the intended node accepted the hello.
 std::optional<Refused> Check(const Answer& answer, const Hello& hello);
-Answer AnswerNo(const Identity& self, Refused refused);
+Answer RejectHello(const Identity& self, Refused refused);
 
 // --- Frames.
 //

@@ -298,7 +298,7 @@ struct FreeStack {
   void operator()(STACK_OF(X509) * certificates) const { sk_X509_free(certificates); }
 };
 
-Error Unfit(const std::string& why) {
+Error InvalidInput(const std::string& why) {
   ERR_clear_error();
   return {ErrorCode::kInvalidArgument, why};
 }
@@ -321,7 +321,7 @@ Result<std::string> ToDer(const X509& certificate) {
   unsigned char* bytes = nullptr;
   const int length = i2d_X509(&certificate, &bytes);
   if (length <= 0) {
-    return Unfit("a certificate cannot be written as DER");
+    return InvalidInput("a certificate cannot be written as DER");
   }
   std::string der(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(length));
   OPENSSL_free(bytes);
@@ -334,12 +334,12 @@ Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) 
     const unsigned char* at = openssl::Bytes(der);
     Certificate certificate(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
     if (certificate == nullptr) {
-      return Unfit("the certificate cannot be read");
+      return InvalidInput("the certificate cannot be read");
     }
     certificates.push_back(std::move(certificate));
   }
   if (certificates.empty() || certificates.size() > kChainMax) {
-    return Unfit("there is no certificate, or there are too many");
+    return InvalidInput("there is no certificate, or there are too many");
   }
   return certificates;
 }
@@ -349,7 +349,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   const StoreContext context(X509_STORE_CTX_new());
   const std::unique_ptr<STACK_OF(X509), FreeStack> others(sk_X509_new_null());
   if (trusted == nullptr || context == nullptr || others == nullptr) {
-    return Unfit("there is no memory to check a certificate");
+    return InvalidInput("there is no memory to check a certificate");
   }
   for (const Certificate& authority : ReadCertificates(authorities)) {
     X509_STORE_add_cert(trusted.get(), authority.get());
@@ -361,8 +361,8 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
       X509_STORE_CTX_set_purpose(context.get(), X509_PURPOSE_SSL_CLIENT) != 1 ||
       X509_verify_cert(context.get()) != 1) {
     const int why = X509_STORE_CTX_get_error(context.get());
-    return Unfit(std::string("the certificate does not count: ") +
-                 X509_verify_cert_error_string(why));
+    return InvalidInput(std::string("the certificate does not count: ") +
+                        X509_verify_cert_error_string(why));
   }
   return {};
 }
@@ -372,7 +372,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
 Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message) {
   const Result<Signer> parsed = FromPem(signer);
   if (!parsed) {
-    return Unfit("the certificate and its key do not belong together");
+    return InvalidInput("the certificate and its key do not belong together");
   }
   CertifiedSignature made;
   FIRN_TRY_ASSIGN(made.signature, openssl::Sign(*parsed->key, message));
@@ -390,7 +390,7 @@ Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authori
   FIRN_TRY(CheckChain(authorities, chain));
   EVP_PKEY* const key = X509_get0_pubkey(chain.front().get());
   if (key == nullptr || !openssl::Verify(*key, message, signed_message.signature)) {
-    return Unfit("the signature is not that of the certificate's key for this request");
+    return InvalidInput("the signature is not that of the certificate's key for this request");
   }
   return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
 }
@@ -438,7 +438,7 @@ std::string NodeUri(NodeId node) {
   return std::string(kNodeScheme) + (node == kAnyNode ? "*" : std::to_string(node.value));
 }
 
-bool IsOfNode(const x509_st& certificate, const std::string& address) {
+bool IsNodeCertificate(const x509_st& certificate, const std::string& address) {
   return !NodeUris(certificate).empty() || NamesHost(certificate, address);
 }
 

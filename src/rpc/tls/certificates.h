@@ -85,7 +85,7 @@ inline constexpr NodeId kAnyNode{UINT64_MAX};
 std::string NodeUri(NodeId node);
 
 // Whether the certificate has any node URI or names the host in "host:port".
-bool IsOfNode(const x509_st& certificate, const std::string& address);
+bool IsNodeCertificate(const x509_st& certificate, const std::string& address);
 
 // Whether the untrusted certificate names this node at "host:port". Does not check its issuer.
 bool NamesNode(const x509_st& certificate, NodeId node, const std::string& address);

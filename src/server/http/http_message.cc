@@ -104,7 +104,7 @@ struct RequestParser::Callbacks {
   }
 
   static int OnEnd(llhttp_t* parser) {
-    Of(parser).is_whole_ = true;
+    Of(parser).is_complete_ = true;
     Of(parser).keeps_alive_ = llhttp_should_keep_alive(parser) == 1;
     return HPE_PAUSED;
   }
@@ -184,7 +184,7 @@ std::size_t RequestParser::FeedBody(std::string_view bytes) {
     Refuse(400, "the framing of a chunked body above " + std::to_string(limits_.header_bytes_max) +
                     " bytes");
   }
-  if (is_whole_ && state_ == State::kBody) {
+  if (is_complete_ && state_ == State::kBody) {
     state_ = State::kComplete;
   }
   return taken;
@@ -273,7 +273,7 @@ HttpRequest RequestParser::TakeRequest() {
   last_ = 0;
   is_in_value_ = false;
   has_headers_ = false;
-  is_whole_ = false;
+  is_complete_ = false;
   awaits_continue_ = false;
   return request;
 }
@@ -304,7 +304,7 @@ void ResponseWriter::Send(HttpResponse response) {
   {
     MutexLock lock(mutex_);
     if (!has_ended_ && !is_closed_) {
-      news_.response = std::move(response);
+      output_.response = std::move(response);
     }
   }
   End();
@@ -314,9 +314,9 @@ void ResponseWriter::Begin(HttpResponse response) {
   {
     MutexLock lock(mutex_);
     if (!has_ended_ && !is_closed_) {
-      news_.is_stream = true;
-      news_.parts = std::exchange(response.body, {});
-      news_.response = std::move(response);
+      output_.is_stream = true;
+      output_.parts = std::exchange(response.body, {});
+      output_.response = std::move(response);
     }
   }
   Write({});  // Wakes the connection.
@@ -329,7 +329,7 @@ void ResponseWriter::Write(std::string part) {
     if (has_ended_ || is_closed_) {
       return;
     }
-    news_.parts.empty() ? std::swap(news_.parts, part) : void(news_.parts += part);
+    output_.parts.empty() ? std::swap(output_.parts, part) : void(output_.parts += part);
     wakes = Wakes();
   }
   if (wakes) {
@@ -348,8 +348,8 @@ void ResponseWriter::Finish(bool was_dropped) {
       return;
     }
     std::swap(dropped, events_);
-    news_.has_ended = true;
-    news_.was_dropped = was_dropped;
+    output_.has_ended = true;
+    output_.was_dropped = was_dropped;
     wakes = Wakes();
   }
   if (wakes) {
@@ -359,18 +359,18 @@ void ResponseWriter::Finish(bool was_dropped) {
 
 bool ResponseWriter::HasRoom() {
   MutexLock lock(mutex_);
-  const bool has_room = news_.parts.size() < room_;
+  const bool has_room = output_.parts.size() < room_;
   was_full_ = was_full_ || !has_room;
   return has_room;
 }
 
-ResponseWriter::News ResponseWriter::Take() {
+ResponseWriter::Output ResponseWriter::Take() {
   std::function<void()> has_room_again;
-  News news;
+  Output output;
   {
     MutexLock lock(mutex_);
     is_woken_ = false;
-    std::swap(news, news_);
+    std::swap(output, output_);
     if (std::exchange(was_full_, false)) {
       has_room_again = events_.has_room_again;
     }
@@ -378,7 +378,7 @@ ResponseWriter::News ResponseWriter::Take() {
   if (has_room_again) {
     has_room_again();
   }
-  return news;
+  return output;
 }
 
 void ResponseWriter::Cancel() {
@@ -396,11 +396,11 @@ void ResponseWriter::Cancel() {
 void ResponseWriter::Close() {
   Cancel();
   Events dropped;
-  News unsent;
+  Output unsent;
   MutexLock lock(mutex_);
   is_closed_ = true;
   std::swap(dropped, events_);
-  std::swap(unsent, news_);
+  std::swap(unsent, output_);
 }
 
 }  // namespace firn::server

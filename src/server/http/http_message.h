@@ -164,7 +164,7 @@ class RequestParser {
   char last_ = 0;  // The previous header byte.
   bool is_in_value_ = false;
   bool has_headers_ = false;  // Later fields are trailers, which are ignored.
-  bool is_whole_ = false;
+  bool is_complete_ = false;
   bool is_http_1_0_ = false;
   bool keeps_alive_ = false;
   bool awaits_continue_ = false;
@@ -199,7 +199,7 @@ class ResponseWriter {
   friend class HttpConnection;
 
   // Output since the last Take.
-  struct News {
+  struct Output {
     std::optional<HttpResponse> response{};
     bool is_stream = false;
     std::string parts{};
@@ -212,7 +212,7 @@ class ResponseWriter {
       : room_(room), wake_(std::move(wake)) {}
   // Returns the handler's reference. Dropping it finishes the writer.
   static std::shared_ptr<ResponseWriter> HandleOf(const std::shared_ptr<ResponseWriter>& writer);
-  News Take() FIRN_EXCLUDES(mutex_);
+  Output Take() FIRN_EXCLUDES(mutex_);
   void Cancel() FIRN_EXCLUDES(mutex_);
   // Discards pending and future output.
   void Close() FIRN_EXCLUDES(mutex_);
@@ -224,7 +224,7 @@ class ResponseWriter {
   const std::function<void()> wake_;
   Mutex mutex_;
   Events events_ FIRN_GUARDED_BY(mutex_);
-  News news_ FIRN_GUARDED_BY(mutex_);
+  Output output_ FIRN_GUARDED_BY(mutex_);
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_woken_ FIRN_GUARDED_BY(mutex_) = false;
   bool was_full_ FIRN_GUARDED_BY(mutex_) = false;

@@ -38,12 +38,12 @@ class HttpConnection final : public EventLoop::Connection {
 
   // Closes after the response in flight.
   void Stop();
-  void Cut();
+  void Abort();
 
  private:
   enum class Phase : std::uint8_t {
     kReading,
-    kAnswering,
+    kResponding,
     kClosing,    // Flushing the remaining output.
     kLingering,  // Done writing. Closing immediately could lose the response.
   };
@@ -56,12 +56,12 @@ class HttpConnection final : public EventLoop::Connection {
   void NoteProgress(RequestParser::State before);
   void CountBody();
   void Handle();
-  void CancelAnswer();
+  void CancelResponse();
 
-  void TakeAnswer();
+  void TakeResponse();
   void SendHead(const HttpResponse& response, bool is_stream);
   void SendPart(std::string_view part);
-  void EndAnswer();
+  void EndResponse();
   void Refuse(int status, const std::string& reason);
   void Close();
 
@@ -77,7 +77,7 @@ class HttpConnection final : public EventLoop::Connection {
   const bool is_spare_;
   const std::shared_ptr<HttpConnection*> self_ = std::make_shared<HttpConnection*>(this);
   Phase phase_ = Phase::kReading;
-  bool is_over_ = false;
+  bool is_finished_ = false;
   bool has_hung_up_ = false;  // The client has half-closed.
 
   RequestParser parser_{limits_};
@@ -90,7 +90,7 @@ class HttpConnection final : public EventLoop::Connection {
   bool is_for_head_ = false;
   bool is_http_1_0_ = false;
   bool keeps_alive_ = false;
-  bool has_begun_answer_ = false;
+  bool has_sent_head_ = false;
   bool is_chunked_ = false;
 
   std::deque<std::string> output_;
@@ -177,12 +177,12 @@ HttpConnection::~HttpConnection() {
 
 void HttpConnection::OnReady(std::uint32_t events) {
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
-    is_over_ = true;
+    is_finished_ = true;
     return;
   }
   has_hung_up_ = has_hung_up_ || (events & EPOLLRDHUP) != 0;
-  if (phase_ == Phase::kAnswering && has_hung_up_) {
-    CancelAnswer();
+  if (phase_ == Phase::kResponding && has_hung_up_) {
+    CancelResponse();
   }
   Read();
 }
@@ -195,12 +195,12 @@ void HttpConnection::OnDeadline() {
                            ? "the body took too long"
                            : "request line and headers took too long");
   }
-  is_over_ = true;
+  is_finished_ = true;
 }
 
 // Reading pauses until the previous response is sent.
 bool HttpConnection::MayRead() const {
-  return !is_over_ &&
+  return !is_finished_ &&
          (phase_ == Phase::kLingering || (phase_ == Phase::kReading && output_.empty()));
 }
 
@@ -212,7 +212,7 @@ void HttpConnection::Read() {
     }
     const ssize_t size = socket_.Read(loop_.buffer());
     if (size <= 0) {
-      is_over_ = size == 0 || errno != EAGAIN;
+      is_finished_ = size == 0 || errno != EAGAIN;
       return;
     }
     if (phase_ == Phase::kLingering) {
@@ -236,7 +236,7 @@ void HttpConnection::Parse(std::string_view bytes) {
       NoteProgress(before);
     }
   }
-  if (phase_ == Phase::kReading || phase_ == Phase::kAnswering) {
+  if (phase_ == Phase::kReading || phase_ == Phase::kResponding) {
     input_ = bytes;
   }
 }
@@ -274,51 +274,51 @@ void HttpConnection::Handle() {
   }
   request.certificate_name = socket_.CertificateName();
   request.address = socket_.address();
-  phase_ = Phase::kAnswering;
+  phase_ = Phase::kResponding;
   read_deadline_ = EventLoop::kNever;
-  has_begun_answer_ = false;
+  has_sent_head_ = false;
   socket_.NoteRequest();
-  server_.quota_.BeginAnswer(id_);
+  server_.quota_.BeginResponse(id_);
   writer_.reset(
       new ResponseWriter(limits_.stream_bytes_max,
                          [mailbox = loop_.mailbox(), wake = Waker()] { mailbox->Post(wake); }));
   server_.setup_.handle(std::move(request), ResponseWriter::HandleOf(writer_));
   if (has_hung_up_) {
-    CancelAnswer();
+    CancelResponse();
   }
 }
 
 // A half-closed client still gets a complete response, but not a stream.
-void HttpConnection::CancelAnswer() {
-  is_over_ = is_over_ || has_begun_answer_;
+void HttpConnection::CancelResponse() {
+  is_finished_ = is_finished_ || has_sent_head_;
   writer_->Cancel();
 }
 
-void HttpConnection::TakeAnswer() {
-  if (phase_ != Phase::kAnswering) {
+void HttpConnection::TakeResponse() {
+  if (phase_ != Phase::kResponding) {
     return;
   }
-  ResponseWriter::News news = writer_->Take();
-  if (news.response) {
-    SendHead(*news.response, news.is_stream);
-    if (!news.is_stream && !is_for_head_) {
-      Send(std::move(news.response->body));
+  ResponseWriter::Output output = writer_->Take();
+  if (output.response) {
+    SendHead(*output.response, output.is_stream);
+    if (!output.is_stream && !is_for_head_) {
+      Send(std::move(output.response->body));
     }
-    is_over_ = is_over_ || (news.is_stream && has_hung_up_);
+    is_finished_ = is_finished_ || (output.is_stream && has_hung_up_);
   }
-  SendPart(news.parts);
-  if (!news.has_ended) {
+  SendPart(output.parts);
+  if (!output.has_ended) {
     return;
   }
-  if (news.was_dropped && !has_begun_answer_) {
+  if (output.was_dropped && !has_sent_head_) {
     return Refuse(500, "the request was not answered");
   }
-  is_over_ = is_over_ || news.was_dropped;
-  EndAnswer();
+  is_finished_ = is_finished_ || output.was_dropped;
+  EndResponse();
 }
 
 void HttpConnection::SendHead(const HttpResponse& response, bool is_stream) {
-  has_begun_answer_ = true;
+  has_sent_head_ = true;
   is_chunked_ = is_stream && !is_http_1_0_;
   keeps_alive_ = keeps_alive_ && !server_.is_stopping_ && (!is_stream || is_chunked_);
   std::string head = "HTTP/1.1 " + std::to_string(response.status) + " ";
@@ -349,7 +349,7 @@ void HttpConnection::SendPart(std::string_view part) {
   Send(std::move(chunk));
 }
 
-void HttpConnection::EndAnswer() {
+void HttpConnection::EndResponse() {
   if (is_chunked_ && !is_for_head_) {
     Send("0\r\n\r\n");
   }
@@ -361,7 +361,7 @@ void HttpConnection::EndAnswer() {
   }
   phase_ = Phase::kReading;
   read_deadline_ = loop_.now() + limits_.idle_time;
-  server_.quota_.EndAnswer(id_);
+  server_.quota_.EndResponse(id_);
 }
 
 // Closes the connection, because the end of a rejected request is unknown.
@@ -384,22 +384,22 @@ void HttpConnection::Close() {
   input_.clear();
   static_cast<void>(parser_.TakeRequest());
   CountBody();
-  server_.quota_.EndAnswer(id_);
+  server_.quota_.EndResponse(id_);
 }
 
 void HttpConnection::Stop() {
   keeps_alive_ = false;
-  if (phase_ == Phase::kAnswering) {
+  if (phase_ == Phase::kResponding) {
     writer_->Cancel();
   } else if (phase_ == Phase::kReading) {
     Close();
   }
-  is_over_ = is_over_ || phase_ == Phase::kLingering;
+  is_finished_ = is_finished_ || phase_ == Phase::kLingering;
   loop_.Touch(*this);
 }
 
-void HttpConnection::Cut() {
-  is_over_ = true;
+void HttpConnection::Abort() {
+  is_finished_ = true;
   loop_.Touch(*this);
 }
 
@@ -419,7 +419,7 @@ void HttpConnection::WriteOutput() {
   while (!output_.empty()) {
     const ssize_t size = socket_.Write(std::string_view(output_.front()).substr(sent_of_first_));
     if (size <= 0) {
-      is_over_ = size == 0 || errno != EAGAIN;
+      is_finished_ = size == 0 || errno != EAGAIN;
       break;
     }
     sent_ += static_cast<std::size_t>(size);
@@ -438,9 +438,9 @@ void HttpConnection::WriteOutput() {
 }
 
 bool HttpConnection::Flush() {
-  for (int turn = 0; !is_over_; ++turn) {
+  for (int turn = 0; !is_finished_; ++turn) {
     if (output_.empty()) {
-      TakeAnswer();
+      TakeResponse();
     }
     if (output_.empty()) {
       break;
@@ -457,16 +457,16 @@ bool HttpConnection::Flush() {
       break;
     }
   }
-  if (!is_over_ && output_.empty() && phase_ == Phase::kClosing) {
+  if (!is_finished_ && output_.empty() && phase_ == Phase::kClosing) {
     socket_.EndWriting();
     phase_ = Phase::kLingering;
     read_deadline_ = loop_.now() + kLingerTime;
-    is_over_ = server_.is_stopping_;
+    is_finished_ = server_.is_stopping_;
   }
-  if (!is_over_) {
+  if (!is_finished_) {
     SetNext();
   }
-  return !is_over_;
+  return !is_finished_;
 }
 
 void HttpConnection::SetNext() {
@@ -493,7 +493,7 @@ constexpr int kKeepAliveSeconds = 60;
 constexpr int kProbeSeconds = 10;
 constexpr int kProbes = 3;
 
-void NoticeVanishedClients(int socket) {
+void EnableKeepAlive(int socket) {
   const int on = 1;
   ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
   ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &kKeepAliveSeconds, sizeof kKeepAliveSeconds);
@@ -528,7 +528,7 @@ HttpServer::~HttpServer() {
   }
   setup_.loop.PostAndWait([this] {
     for (const auto& [id, connection] : connections_) {
-      connection->Cut();
+      connection->Abort();
     }
   });
   MutexLock lock(mutex_);
@@ -545,12 +545,12 @@ void HttpServer::AddConnection(const std::shared_ptr<AcceptedSocket>& accepted) 
   if (is_stopping_) {
     return;
   }
-  NoticeVanishedClients(accepted->descriptor());
+  EnableKeepAlive(accepted->descriptor());
   StreamSocket socket(accepted, tls_->Get());
   const ConnectionQuota::Id id = next_id_++;
   const ConnectionQuota::Admission admission = quota_.Admit(id, socket.address());
   if (admission.evicted) {
-    connections_.at(*admission.evicted)->Cut();
+    connections_.at(*admission.evicted)->Abort();
   }
   if (!admission.is_admitted) {
     return;
@@ -607,7 +607,7 @@ void ConnectionQuota::Wait(Id id, Member& member) {
   networks_[member.network].waiting.insert(*member.waits_since);
 }
 
-void ConnectionQuota::BeginAnswer(Id id) {
+void ConnectionQuota::BeginResponse(Id id) {
   const auto found = members_.find(id);
   if (found != members_.end() && found->second.waits_since) {
     waiting_.erase(*found->second.waits_since);
@@ -616,7 +616,7 @@ void ConnectionQuota::BeginAnswer(Id id) {
   }
 }
 
-void ConnectionQuota::EndAnswer(Id id) {
+void ConnectionQuota::EndResponse(Id id) {
   const auto found = members_.find(id);
   if (found != members_.end() && !found->second.waits_since) {
     Wait(id, found->second);
@@ -624,7 +624,7 @@ void ConnectionQuota::EndAnswer(Id id) {
 }
 
 void ConnectionQuota::Remove(Id id) {
-  BeginAnswer(id);
+  BeginResponse(id);
   const auto found = members_.find(id);
   if (found == members_.end()) {
     return;

@@ -45,8 +45,8 @@ class ConnectionQuota {
   // Adds a connection in the waiting state. An evicted connection no longer counts.
   Admission Admit(Id id, const std::string& address);
   // A connection cannot be evicted between these two calls.
-  void BeginAnswer(Id id);
-  void EndAnswer(Id id);
+  void BeginResponse(Id id);
+  void EndResponse(Id id);
   void Remove(Id id);
 
  private:

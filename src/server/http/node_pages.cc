@@ -34,8 +34,8 @@ std::string WhyNotReady(const NodeReport& report) {
   if (report.replica.failure) {
     return "the node has stopped taking part: " + report.replica.failure->Describe();
   }
-  if (!report.awaits.empty()) {
-    return report.awaits;
+  if (!report.startup_status.empty()) {
+    return report.startup_status;
   }
   const auto is_this = [&](const MemberStatus& member) {
     return member.id == report.identity.node;

@@ -125,7 +125,7 @@ TEST(StatusPage, RendersNodeStateAsJson) {
 
 TEST(StatusPage, ReplacesInvalidUtf8) {
   NodeReport report;
-  report.awaits = "/data/\xff";
+  report.startup_status = "/data/\xff";
   EXPECT_EQ(nlohmann::json::parse(RenderStatus(report))["reason"], "/data/\uFFFD");
 }
 
@@ -185,7 +185,7 @@ TEST_F(NodePagesTest, ReportsWhyNodeIsNotReady) {
   report.claimed_by = "node 2";
   Set(report);
   EXPECT_NE(Get(*pages_, "/readyz").find("node 2 takes this node for a member"), std::string::npos);
-  report.awaits = "it waits";
+  report.startup_status = "it waits";
   Set(report);
   EXPECT_TRUE(Get(*pages_, "/readyz").ends_with("it waits\n"));
   EXPECT_TRUE(Get(*pages_, "/livez").starts_with("HTTP/1.1 200"));

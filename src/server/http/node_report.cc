@@ -8,10 +8,10 @@ constexpr std::uint64_t kSlowSyncUs = 20'000;
 constexpr std::uint64_t kSlowWriteUs = 50'000;
 constexpr std::uint64_t kSlowReadUs = 50'000;
 constexpr std::uint64_t kSlowApplyUs = 20'000;
-constexpr double kHeldBackPart = 0.1;
+constexpr double kStalledFraction = 0.1;
 
 // "120 ms"
-std::string Shown(std::uint64_t microseconds) {
+std::string FormatMillis(std::uint64_t microseconds) {
   return std::to_string((microseconds + 500) / 1'000) + " ms";
 }
 
@@ -23,7 +23,7 @@ Measured Measured::Since(const Measured& earlier) const {
           .groups = groups.Since(earlier.groups),
           .reads = reads.Since(earlier.reads),
           .writes = writes.Since(earlier.writes),
-          .held_back = held_back - earlier.held_back};
+          .write_stalls = write_stalls - earlier.write_stalls};
 }
 
 Measured Measure(const NodeTimings& timings, const Statistics& engine) {
@@ -32,13 +32,13 @@ Measured Measure(const NodeTimings& timings, const Statistics& engine) {
           .groups = timings.replica.groups.Get(),
           .reads = timings.reads.Get(),
           .writes = timings.writes.Get(),
-          .held_back = engine.delay_memtables + engine.delay_level0 + engine.delay_debt};
+          .write_stalls = engine.delay_memtables + engine.delay_level0 + engine.delay_debt};
 }
 
-std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::nanoseconds time,
+std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::nanoseconds time,
                                          bool needs_space) {
-  const std::uint64_t sync = lately.log_writes.Quantile(0.5);
-  const std::uint64_t write = lately.writes.Quantile(0.5);
+  const std::uint64_t sync = recent.log_writes.Quantile(0.5);
+  const std::uint64_t write = recent.writes.Quantile(0.5);
   std::vector<std::string> causes;
   if (needs_space) {
     causes.emplace_back(
@@ -46,29 +46,29 @@ std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::na
         "until then; a node that has lagged for long needs as much space again as its data take");
   }
   if (sync >= kSlowSyncUs) {
-    causes.push_back("the disk of this node is slow: it takes about " + Shown(sync) +
+    causes.push_back("the disk of this node is slow: it takes about " + FormatMillis(sync) +
                      " to sync the log, where a few are usual; look for other programs that write "
                      "to it, or give the node a faster one");
   }
   if (write >= kSlowWriteUs && sync < write / 2) {
     causes.push_back(
-        "writes take about " + Shown(write) + ", of which the disk of this node needs " +
-        Shown(sync) +
+        "writes take about " + FormatMillis(write) + ", of which the disk of this node needs " +
+        FormatMillis(sync) +
         ": the other nodes answer late; look at their `firn stats`, and at the network "
         "between them");
   }
-  if (lately.applies.Quantile(0.5) >= kSlowApplyUs) {
-    causes.push_back("it takes about " + Shown(lately.applies.Quantile(0.5)) +
+  if (recent.applies.Quantile(0.5) >= kSlowApplyUs) {
+    causes.push_back("it takes about " + FormatMillis(recent.applies.Quantile(0.5)) +
                      " to apply an entry of the log: the machine has too little processor time, or "
                      "conditions of writes read from the disk");
   }
-  if (lately.held_back > kHeldBackPart * time) {
+  if (recent.write_stalls > kStalledFraction * time) {
     causes.emplace_back(
         "writes are held back, since flushes and merges do not keep up with them: the disk is too "
         "slow for so many bytes");
   }
-  if (lately.reads.Quantile(0.5) >= kSlowReadUs) {
-    causes.push_back("reads take about " + Shown(lately.reads.Quantile(0.5)) +
+  if (recent.reads.Quantile(0.5) >= kSlowReadUs) {
+    causes.push_back("reads take about " + FormatMillis(recent.reads.Quantile(0.5)) +
                      ": more memory would keep more of the data off the disk, unless the leader is "
                      "slow to confirm them");
   }
@@ -77,15 +77,15 @@ std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::na
 
 void LatencyWindow::Note(const Measured& measured) {
   MutexLock lock(mutex_);
-  notes_.push_back(measured);
-  if (notes_.size() > static_cast<std::size_t>(kLength / kStep)) {
-    notes_.pop_front();
+  samples_.push_back(measured);
+  if (samples_.size() > static_cast<std::size_t>(kLength / kStep)) {
+    samples_.pop_front();
   }
 }
 
 Measured LatencyWindow::Since(const Measured& now) const {
   MutexLock lock(mutex_);
-  return notes_.empty() ? now : now.Since(notes_.front());
+  return samples_.empty() ? now : now.Since(samples_.front());
 }
 
 }  // namespace firn::server

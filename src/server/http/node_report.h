@@ -42,7 +42,7 @@ struct Measured {
   Histogram::Values groups{};
   Histogram::Values reads{};
   Histogram::Values writes{};
-  std::chrono::nanoseconds held_back{0};  // Write stalls due to flush or compaction backlog.
+  std::chrono::nanoseconds write_stalls{0};  // Write stalls due to flush or compaction backlog.
 
   Measured Since(const Measured& earlier) const;
 };
@@ -50,7 +50,7 @@ Measured Measure(const NodeTimings& timings, const Statistics& engine);
 
 // Returns one sentence per cause, or none if nothing is slow. `time` is the measurement window;
 // `needs_space` comes from the replica's status.
-std::vector<std::string> DiagnoseLatency(const Measured& lately, std::chrono::nanoseconds time,
+std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::nanoseconds time,
                                          bool needs_space = false);
 
 // Keeps a 30-second sliding window of measurements.
@@ -65,7 +65,7 @@ class LatencyWindow {
 
  private:
   mutable Mutex mutex_;
-  std::deque<Measured> notes_ FIRN_GUARDED_BY(mutex_);
+  std::deque<Measured> samples_ FIRN_GUARDED_BY(mutex_);
 };
 
 // --- Node report.
@@ -91,7 +91,7 @@ struct NodeReport {
   std::string durability;  // "disk": acknowledged writes are synced on a quorum.
   Identity identity{};
   std::chrono::seconds uptime{0};
-  std::string awaits{};  // What startup is waiting for; empty once serving.
+  std::string startup_status{};  // What startup is waiting for; empty once serving.
   bool is_draining = false;
   std::string claimed_by{};  // The foreign member that claims this node, if any.
   bool was_removed = false;  // The node has detected its removal from the cluster.

@@ -156,8 +156,8 @@ TEST(ConnectionQuota, EvictsLongestWaitingConnection) {
   EXPECT_TRUE(quota.Admit(1, "a").is_admitted);
   EXPECT_TRUE(quota.Admit(2, "b").is_admitted);
   EXPECT_EQ(quota.Admit(3, "c").evicted, std::nullopt);
-  quota.BeginAnswer(1);
-  quota.EndAnswer(1);
+  quota.BeginResponse(1);
+  quota.EndResponse(1);
   const ConnectionQuota::Admission admission = quota.Admit(4, "d");
   EXPECT_TRUE(admission.is_admitted && !admission.is_spare);
   EXPECT_EQ(admission.evicted, 2);
@@ -176,13 +176,13 @@ TEST(ConnectionQuota, KeepsSparesForMonitoringWhenAllAreBusy) {
   ConnectionQuota quota(kFew);
   for (const ConnectionQuota::Id id : std::initializer_list<ConnectionQuota::Id>{1, 2, 3}) {
     quota.Admit(id, std::to_string(id));
-    quota.BeginAnswer(id);
+    quota.BeginResponse(id);
   }
   EXPECT_TRUE(quota.Admit(4, "d").is_spare);
   const ConnectionQuota::Admission next = quota.Admit(5, "e");
   EXPECT_TRUE(next.is_admitted && next.is_spare);
   EXPECT_EQ(next.evicted, 4) << "it has not asked yet";
-  quota.BeginAnswer(5);
+  quota.BeginResponse(5);
   EXPECT_FALSE(quota.Admit(6, "f").is_admitted);
   quota.Remove(5);
   EXPECT_TRUE(quota.Admit(7, "g").is_spare);

@@ -29,9 +29,9 @@ std::optional<std::string> UserOfLegacyToken(const std::string& token,
     return std::nullopt;
   }
   const std::string expected = MakeLegacyToken(state, user);
-  const bool is_right = expected.size() == token.size() &&
+  const bool is_valid = expected.size() == token.size() &&
                         CRYPTO_memcmp(expected.data(), token.data(), token.size()) == 0;
-  return is_right ? std::optional(std::move(user)) : std::nullopt;
+  return is_valid ? std::optional(std::move(user)) : std::nullopt;
 }
 
 }  // namespace
@@ -81,7 +81,7 @@ Result<AccessControl::Known> AccessControl::Get() const {
   return read;
 }
 
-bool AccessControl::IdentifiesAtOnce(const Credentials& caller) const {
+bool AccessControl::CanIdentifyWithoutBlocking(const Credentials& caller) const {
   const std::uint64_t revision = replica_.etcd().state.auth_revision;
   {
     MutexLock lock(mutex_);

@@ -88,7 +88,8 @@ class AccessControl {
   // Cheap.
   bool is_on() const { return replica_.is_auth_enabled(); }
   // Whether Identify neither reads the store nor verifies a signature.
-  bool IdentifiesAtOnce(const Credentials& caller) const FIRN_EXCLUDES(mutex_, verified_mutex_);
+  bool CanIdentifyWithoutBlocking(const Credentials& caller) const
+      FIRN_EXCLUDES(mutex_, verified_mutex_);
   // May fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller) const FIRN_EXCLUDES(mutex_);
   // Returns the current users and roles.

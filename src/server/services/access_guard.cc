@@ -73,36 +73,35 @@ struct AccessGuard::Pending {
   Then then;
 };
 
-void AccessGuard::Run(Method method, CallContext& exchange,
-                      const google::protobuf::Message& request,
+void AccessGuard::Run(Method method, CallContext& call, const google::protobuf::Message& request,
                       std::function<void()> handler) const {
-  exchange.guard_ = this;
-  exchange.method_ = method;
-  exchange.request_ = &request;
-  exchange.handler_ = std::move(handler);
-  Ask(exchange, false);
+  call.guard_ = this;
+  call.method_ = method;
+  call.request_ = &request;
+  call.handler_ = std::move(handler);
+  Ask(call, false);
 }
 
 void CallContext::Restart() { guard_->Ask(*this, true); }
 
 bool CallContext::NeedsRestart() const { return guard_->revision() != access_.revision(); }
 
-void AccessGuard::Ask(CallContext& exchange, bool has_changed) const {
+void AccessGuard::Ask(CallContext& call, bool has_changed) const {
   if (!is_on()) {
-    exchange.access_ = Access();
-    return exchange.handler_();
+    call.access_ = Access();
+    return call.handler_();
   }
-  Admit({.method = exchange.method_,
-         .credentials = exchange.GetCredentials(),
-         .request = *exchange.request_,
+  Admit({.method = call.method_,
+         .credentials = call.GetCredentials(),
+         .request = *call.request_,
          .has_changed = has_changed},
-        exchange, [&exchange](const Verdict& verdict) {
+        call, [&call](const Verdict& verdict) {
           if (!verdict.status.ok()) {
-            return exchange.End(verdict.status);
+            return call.End(verdict.status);
           }
-          exchange.access_ = verdict.access;
-          exchange.is_fresh_ = verdict.is_fresh;
-          exchange.handler_();
+          call.access_ = verdict.access;
+          call.is_fresh_ = verdict.is_fresh;
+          call.handler_();
         });
 }
 
@@ -151,7 +150,8 @@ std::optional<AccessGuard::Verdict> AccessGuard::TryToDecide(const Question& que
                                                              bool may_wait) const {
   const bool is_by_proof = RuleOf(question.method).who == Who::kAdministratorOrMember &&
                            !question.credentials.node_proof.empty();
-  if (!may_wait && (is_by_proof || !setup_.control.IdentifiesAtOnce(question.credentials))) {
+  if (!may_wait &&
+      (is_by_proof || !setup_.control.CanIdentifyWithoutBlocking(question.credentials))) {
     return std::nullopt;
   }
   if (is_by_proof) {
@@ -215,7 +215,7 @@ constexpr std::pair<LogLevel, std::string_view> kAccessEvents[] = {
     {LogLevel::kInfo, "users changed"}};
 
 // Only truncates; the logger does the escaping.
-std::string Cut(const std::string& text) {
+std::string Truncate(const std::string& text) {
   return text.size() <= kTextMax ? text : text.substr(0, kTextMax) + "...";
 }
 
@@ -236,7 +236,7 @@ void AccessLog::NoteRefusal(Method method, const std::string& user, const std::s
     MutexLock lock(mutex_);
     ++counters_.refusals[std::string(reason)];
   }
-  Write(kRefusal, {{"user", Cut(user)},
+  Write(kRefusal, {{"user", Truncate(user)},
                    {"address", address},
                    {"method", std::string(Name(method))},
                    {"reason", std::string(reason)}});
@@ -247,15 +247,15 @@ void AccessLog::NoteLogin(const std::string& user, const std::string& address, b
     MutexLock lock(mutex_);
     ++(succeeded ? counters_.logins_succeeded : counters_.logins_failed);
   }
-  Write(succeeded ? kLogin : kFailedLogin, {{"user", Cut(user)}, {"address", address}});
+  Write(succeeded ? kLogin : kFailedLogin, {{"user", Truncate(user)}, {"address", address}});
 }
 
 void AccessLog::NoteChange(Method method, const std::string& user, const std::string& address,
                            const std::string& what) {
-  Write(kChange, {{"user", Cut(user)},
+  Write(kChange, {{"user", Truncate(user)},
                   {"address", address},
                   {"method", std::string(Name(method))},
-                  {"what", Cut(what)}});
+                  {"what", Truncate(what)}});
 }
 
 void AccessLog::ReportOmitted() {

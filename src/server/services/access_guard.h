@@ -120,7 +120,7 @@ class AccessGuard {
 
   // Runs `handler` if the call is authorized, and otherwise ends the call. Call it on the
   // CallContext's thread, where the handler also runs.
-  void Run(Method method, CallContext& exchange, const google::protobuf::Message& request,
+  void Run(Method method, CallContext& call, const google::protobuf::Message& request,
            std::function<void()> handler) const;
 
   struct Verdict {
@@ -146,7 +146,7 @@ class AccessGuard {
   friend class CallContext;
   struct Pending;
 
-  void Ask(CallContext& exchange, bool has_changed) const;
+  void Ask(CallContext& call, bool has_changed) const;
   void Decide(const std::shared_ptr<const Pending>& pending, bool is_fresh) const;
   // Returns nullopt if deciding could block and `may_wait` is false.
   std::optional<Verdict> TryToDecide(const Question& question, bool may_wait) const;

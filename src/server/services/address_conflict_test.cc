@@ -36,8 +36,8 @@ TEST_F(AddressConflictTest, ANewAddressIsFree) {
 TEST_F(AddressConflictTest, NewcomerReplacesUnreachableMemberAtSameAddress) {
   EXPECT_EQ(LookFor(At("d3", "n2:1")).lost, NodeId{2});
   for (const PeerReach& there :
-       {PeerReach{.is_heard = true, .advertised = "n2:1", .address = {}},
-        PeerReach{.is_heard = false, .advertised = {}, .address = "n2:1"}}) {
+       {PeerReach{.has_incoming = true, .advertised = "n2:1", .address = {}},
+        PeerReach{.has_incoming = false, .advertised = {}, .address = "n2:1"}}) {
     reach_[{2}] = there;
     const AddressConflict conflict = LookFor(At("d3", "n2:1"));
     ASSERT_TRUE(conflict.refusal);
@@ -47,9 +47,9 @@ TEST_F(AddressConflictTest, NewcomerReplacesUnreachableMemberAtSameAddress) {
 
 TEST_F(AddressConflictTest, MemberMayMoveUnlessActiveAtOldAddress) {
   EXPECT_FALSE(LookFor(At("d2", "new:1")).refusal);
-  reach_[{2}] = {.is_heard = true, .advertised = "new:1", .address = {}};
+  reach_[{2}] = {.has_incoming = true, .advertised = "new:1", .address = {}};
   EXPECT_FALSE(LookFor(At("d2", "new:1")).refusal);
-  reach_[{2}] = {.is_heard = true, .advertised = "n2:1", .address = {}};
+  reach_[{2}] = {.has_incoming = true, .advertised = "n2:1", .address = {}};
   const AddressConflict conflict = LookFor(At("d2", "new:1"));
   ASSERT_TRUE(conflict.refusal);
   EXPECT_NE(conflict.refusal->text.find("a copy of the same directory"), std::string::npos);

@@ -10,10 +10,10 @@
 namespace firn::server {
 namespace {
 
-constexpr std::chrono::seconds kAskAgain{5};
+constexpr std::chrono::seconds kRetryDelay{5};
 // Timeout for the leader's reply: about two elections.
-constexpr std::chrono::seconds kPatience{3};
-constexpr std::chrono::milliseconds kLookInterval{50};
+constexpr std::chrono::seconds kReplyTimeout{3};
+constexpr std::chrono::milliseconds kPollInterval{50};
 
 constexpr const char* kNoLeader = "no leader has answered in time";
 
@@ -28,7 +28,7 @@ struct PendingRequest {
     Scheduler& scheduler = waiter.scheduler;
     const std::chrono::nanoseconds deadline = scheduler.clock().Now() + waiter.timeout;
     MutexLock lock(mutex);
-    while (!scheduler.WaitFor(mutex, completed, kLookInterval,
+    while (!scheduler.WaitFor(mutex, completed, kPollInterval,
                               [this]() FIRN_REQUIRES(mutex) { return reply.has_value(); })) {
       if (waiter.is_stopping() || scheduler.clock().Now() >= deadline) {
         return {.status = CommandStatus::kUnknown, .outcome = {}};
@@ -71,22 +71,22 @@ bool ClusterLevel::RaiseFor(Trigger trigger) {
   const Clock& clock = setup_.clock;
   {
     MutexLock lock(mutex_);
-    if (is_busy_ || clock.Now() < ask_again_at_[trigger]) {
+    if (is_busy_ || clock.Now() < retry_at_[trigger]) {
       return false;
     }
     is_busy_ = true;
   }
   const std::string obstacle = TryToRaise();
-  bool is_news = false;
+  bool has_changed = false;
   {
     MutexLock lock(mutex_);
     is_busy_ = false;
-    ask_again_at_[trigger] = obstacle.empty() ? clock.Now() : clock.Now() + kAskAgain;
-    is_news = std::exchange(obstacle_, obstacle) != obstacle;
+    retry_at_[trigger] = obstacle.empty() ? clock.Now() : clock.Now() + kRetryDelay;
+    has_changed = std::exchange(obstacle_, obstacle) != obstacle;
   }
   if (obstacle.empty()) {
     Log(LogLevel::kInfo, "every member supports writes that carry their users, and large deletes");
-  } else if (is_news) {
+  } else if (has_changed) {
     Log(LogLevel::kInfo, "writes do not carry their users yet, and large deletes are refused",
         {{"why", obstacle},
          {"advice", "upgrade every member, and start or remove those that are down"}});
@@ -94,7 +94,7 @@ bool ClusterLevel::RaiseFor(Trigger trigger) {
   return obstacle.empty();
 }
 
-void ClusterLevel::Tend() {
+void ClusterLevel::MaybeRaiseInBackground() {
   if (is_raised()) {
     return;
   }
@@ -106,14 +106,15 @@ void ClusterLevel::Tend() {
 }
 
 std::string ClusterLevel::TryToRaise() {
-  const BlockingReplica replica{setup_.replica, setup_.scheduler, kPatience, setup_.is_stopping};
+  const BlockingReplica replica{setup_.replica, setup_.scheduler, kReplyTimeout,
+                                setup_.is_stopping};
   if (replica.CatchUp() != CommandStatus::kDone) {
     return kNoLeader;
   }
   if (is_raised()) {
     return "";
   }
-  if (std::string member = WhoLacksIt(); !member.empty()) {
+  if (std::string member = FindBlockingMember(); !member.empty()) {
     return member;
   }
   const CommandReply reply =
@@ -122,7 +123,7 @@ std::string ClusterLevel::TryToRaise() {
   return reply.status == CommandStatus::kDone && is_raised() ? "" : kNoLeader;
 }
 
-std::string ClusterLevel::WhoLacksIt() const {
+std::string ClusterLevel::FindBlockingMember() const {
   for (const MemberStatus& member : setup_.replica.Status().members) {
     if (member.id == setup_.replica.identity().node) {
       continue;

@@ -58,7 +58,7 @@ class ClusterLevel {
 
   // Call periodically. The leader raises the level in the background if the etcd API, including
   // auth, is in use.
-  void Tend();
+  void MaybeRaiseInBackground();
 
  private:
   // Each backs off separately: a failure in the background must not delay enabling users.
@@ -67,12 +67,12 @@ class ClusterLevel {
   bool RaiseFor(Trigger trigger) FIRN_EXCLUDES(mutex_);
   // Returns the reason for failure, or "" on success.
   std::string TryToRaise();
-  std::string WhoLacksIt() const;
+  std::string FindBlockingMember() const;
 
   const Setup setup_;
   Mutex mutex_;
   bool is_busy_ FIRN_GUARDED_BY(mutex_) = false;
-  std::map<Trigger, std::chrono::nanoseconds> ask_again_at_ FIRN_GUARDED_BY(mutex_);
+  std::map<Trigger, std::chrono::nanoseconds> retry_at_ FIRN_GUARDED_BY(mutex_);
   std::string obstacle_ FIRN_GUARDED_BY(mutex_);  // The last one logged.
 };
 

@@ -111,7 +111,7 @@ TEST_F(ClusterLevelTest, StaysRaisedThroughARestart) {
 
 TEST_F(ClusterLevelTest, IsNotRaisedWhileEtcdApiIsUnused) {
   answer_ = kClusterLevel;
-  level_->Tend();
+  level_->MaybeRaiseInBackground();
   std::promise<void> ended;
   workers_.Post([&ended] { ended.set_value(); });
   ended.get_future().get();

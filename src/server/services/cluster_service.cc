@@ -139,7 +139,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
       }
     }
     if (RemovesLeader(request, status, node.id())) {
-      return HandOver();
+      return StepDown();
     }
     if (request.replaces != NodeId{} && status.raft.role == RaftRole::kLeader) {
       node.workers.Post([this, request] {
@@ -151,7 +151,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
     if (request.kind != MembershipRequest::Kind::kAdd || status.raft.role != RaftRole::kLeader) {
       return Change(request);
     }
-    const PeerReach own{.is_heard = true, .advertised = node.peer_address, .address = {}};
+    const PeerReach own{.has_incoming = true, .advertised = node.peer_address, .address = {}};
     const auto reach_of = [&](NodeId id) { return id == node.id() ? own : node.peers.ReachOf(id); };
     const AddressConflict conflict = FindAddressConflict(request.member, status.members, reach_of);
     if (conflict.refusal) {
@@ -187,14 +187,14 @@ class ChangeCall final : public TypedCall<Request, Response> {
     this->node_.replica.ChangeMembership(
         request, [this, replaces = request.replaces](const MembershipReply& reply) {
           reply_ = reply;
-          const bool hands_over =
+          const bool steps_down =
               reply.status == CommandStatus::kNotLeader && replaces == this->node_.id();
-          this->Post([this, hands_over] { hands_over ? HandOver() : Complete(); });
+          this->Post([this, steps_down] { steps_down ? StepDown() : Complete(); });
         });
   }
 
   // The departing leader transfers leadership, then redirects the client.
-  void HandOver() {
+  void StepDown() {
     TransferLeadership(this->node_, {}, [this](NodeId) {
       this->Post([this] { this->Refuse(CommandStatus::kNotLeader, RequestKind::kMembership); });
     });
@@ -202,8 +202,8 @@ class ChangeCall final : public TypedCall<Request, Response> {
 
   void Complete() {
     const Replica& replica = this->node_.replica;
-    if (reply_.status == CommandStatus::kNotLeader && IsForNewcomerWithToken()) {
-      return Vouch();
+    if (reply_.status == CommandStatus::kNotLeader && IsJoinWithToken()) {
+      return RedirectWithProof();
     }
     if (reply_.status != CommandStatus::kDone) {
       return this->Refuse(
@@ -214,13 +214,13 @@ class ChangeCall final : public TypedCall<Request, Response> {
   }
 
   // Whether this is an AddMember call authenticated as a user rather than a node.
-  bool IsForNewcomerWithToken() const {
+  bool IsJoinWithToken() const {
     return std::is_same_v<Request, v1::AddMemberRequest> && !this->access().user().empty() &&
            this->access().node() == nullptr;
   }
 
   // Returns a proof that the newcomer can send to the leader instead of its token.
-  void Vouch() {
+  void RedirectWithProof() {
     this->node_.workers.Post([this] {
       const Result<std::string> proof =
           this->node_.proofs.Prove(this->request_, ProofFor::kAdministrator);
@@ -352,7 +352,7 @@ std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& p
       members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
   if (known != members.end()) {
     const bool is_unchanged = known->member == newcomer;
-    return is_unchanged || proof.IsOf(known->id, known->member.peer_address)
+    return is_unchanged || proof.IsSignedBy(known->id, known->member.peer_address)
                ? std::nullopt
                : std::optional(Denied(proof.name() + " cannot change the addresses of " +
                                       NodeLabel(known->id) + ": that node itself or root can"));
@@ -360,11 +360,11 @@ std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& p
   const auto occupant =
       std::ranges::find(members, newcomer.peer_address,
                         [](const MemberStatus& each) { return each.member.peer_address; });
-  if (occupant != members.end() && !proof.IsOf(occupant->id, newcomer.peer_address)) {
+  if (occupant != members.end() && !proof.IsSignedBy(occupant->id, newcomer.peer_address)) {
     return Denied(proof.name() + " cannot replace " + NodeLabel(occupant->id) + " at " +
                   newcomer.peer_address + ": it takes a certificate for that address, or root");
   }
-  return proof.IsOfNewcomer(newcomer.peer_address)
+  return proof.HasCertificateFor(newcomer.peer_address)
              ? std::nullopt
              : std::optional(Denied(proof.name() + " cannot add a node at " +
                                     newcomer.peer_address +
@@ -383,7 +383,7 @@ std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const N
       }
       const auto member = std::ranges::find(members, request.node, &MemberStatus::id);
       const std::string address = member == members.end() ? "" : member->member.peer_address;
-      return proof.IsOf(request.node, address)
+      return proof.IsSignedBy(request.node, address)
                  ? std::nullopt
                  : std::optional(Denied("only " + NodeLabel(request.node) +
                                         " itself or root can ask for "
@@ -403,7 +403,7 @@ AddressConflict FindAddressConflict(const Member& newcomer,
   for (const MemberStatus& member : members) {
     known[member.id] = member.member;
     const PeerReach reach = reach_of(member.id);
-    if (member.member.directory == newcomer.directory && reach.is_heard &&
+    if (member.member.directory == newcomer.directory && reach.has_incoming &&
         reach.advertised != newcomer.peer_address) {
       return {.refusal = Overloaded(NodeLabel(member.id) + " is at " + reach.advertised +
                                         ", not at " + newcomer.peer_address +
@@ -416,7 +416,7 @@ AddressConflict FindAddressConflict(const Member& newcomer,
   if (occupant == NodeId{}) {
     return {};
   }
-  if (reach_of(occupant).is_there()) {
+  if (reach_of(occupant).is_connected()) {
     return {.refusal = Overloaded(NodeLabel(occupant) + " is at " + newcomer.peer_address +
                                       " and answers: give the newcomer an address of its own",
                                   kRetryMs),

@@ -332,14 +332,14 @@ std::string WithCluster(std::uint64_t cluster, const std::string& signed_bytes) 
   return bytes + signed_bytes;
 }
 
-Error Unfit(const std::string& why) { return {ErrorCode::kInvalidArgument, why}; }
+Error InvalidInput(const std::string& why) { return {ErrorCode::kInvalidArgument, why}; }
 
 Result<Statement> DecodeStatement(Decoder& in) {
   const auto signer = in.Little<std::uint8_t>();
   const auto purpose = in.Little<std::uint8_t>();
   const auto signed_at = in.Little<std::uint64_t>();
   if (!in.ok() || (signer != 1 && signer != 2) || purpose > 1) {
-    return Unfit("the node's proof cannot be read");
+    return InvalidInput("the node's proof cannot be read");
   }
   return Statement{.signer = static_cast<Signer>(signer),
                    .purpose = static_cast<ProofFor>(purpose),
@@ -351,29 +351,29 @@ Result<void> CheckTime(std::uint64_t signed_at, const Clock& clock) {
   const std::uint64_t apart = std::max(now, signed_at) - std::min(now, signed_at);
   constexpr auto kMax = static_cast<std::uint64_t>(milliseconds(NodeProofs::kToleranceMax).count());
   if (apart > kMax) {
-    return Unfit("the node's proof was made " + std::to_string(apart / 1'000) + " s " +
-                 (now > signed_at ? "ago" : "from now") +
-                 " by the clock here: set the clocks of both machines");
+    return InvalidInput("the node's proof was made " + std::to_string(apart / 1'000) + " s " +
+                        (now > signed_at ? "ago" : "from now") +
+                        " by the clock here: set the clocks of both machines");
   }
   return {};
 }
 
 }  // namespace
 
-bool NodeProof::IsOf(NodeId member, const std::string& address) const {
+bool NodeProof::IsSignedBy(NodeId member, const std::string& address) const {
   return certificate_ == nullptr ? member == member_ : NamesNode(*certificate_, member, address);
 }
 
-bool NodeProof::IsOfNewcomer(const std::string& address) const {
-  return certificate_ != nullptr && IsOfNode(*certificate_, address);
+bool NodeProof::HasCertificateFor(const std::string& address) const {
+  return certificate_ != nullptr && IsNodeCertificate(*certificate_, address);
 }
 
 std::string NodeProof::name() const {
   return certificate_ == nullptr ? "node " + std::to_string(member_.value) : "a node's certificate";
 }
 
-Result<std::string> ProveAsNewcomer(const TlsFiles& peer_tls, std::uint64_t cluster,
-                                    const Message& request, const Clock& clock) {
+Result<std::string> ProveWithCertificate(const TlsFiles& peer_tls, std::uint64_t cluster,
+                                         const Message& request, const Clock& clock) {
   if (!peer_tls.is_on()) {
     return std::string();
   }
@@ -415,14 +415,14 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
   const std::string signed_bytes = SignedBytes(statement, request);
   if (statement.signer == Signer::kMember) {
     const NodeId member{in.Little<std::uint64_t>()};
-    FIRN_TRY_ASSIGN(const bool is_right, keys_.Verify(member, kContext, signed_bytes, signature));
-    if (!in.ok() || !is_right) {
-      return Unfit("node " + std::to_string(member.value) + " has not signed this request");
+    FIRN_TRY_ASSIGN(const bool is_valid, keys_.Verify(member, kContext, signed_bytes, signature));
+    if (!in.ok() || !is_valid) {
+      return InvalidInput("node " + std::to_string(member.value) + " has not signed this request");
     }
     return std::make_shared<const NodeProof>(member, statement.purpose);
   }
   if (peer_authority_.empty() || statement.purpose != ProofFor::kItself) {
-    return Unfit("nodes have no certificates here, and so none to join with");
+    return InvalidInput("nodes have no certificates here, and so none to join with");
   }
   CertifiedSignature made{.chain = {}, .signature = signature};
   while (in.ok() && !in.done()) {

@@ -113,9 +113,9 @@ class NodeProof {
 
   bool is_for_administrator() const { return for_ == ProofFor::kAdministrator; }
   // Whether the signer is `member`, whose known address is `address` ("host:port").
-  bool IsOf(NodeId member, const std::string& address) const;
+  bool IsSignedBy(NodeId member, const std::string& address) const;
   // Whether the signer, member or not, holds a node certificate valid for `address`.
-  bool IsOfNewcomer(const std::string& address) const;
+  bool HasCertificateFor(const std::string& address) const;
   // "node 3", "a node's certificate"
   std::string name() const;
 
@@ -126,8 +126,9 @@ class NodeProof {
 };
 
 // Signs for a node that is not in a cluster yet. Returns "" if it has no peer certificate.
-Result<std::string> ProveAsNewcomer(const TlsFiles& peer_tls, std::uint64_t cluster,
-                                    const google::protobuf::Message& request, const Clock& clock);
+Result<std::string> ProveWithCertificate(const TlsFiles& peer_tls, std::uint64_t cluster,
+                                         const google::protobuf::Message& request,
+                                         const Clock& clock);
 
 class NodeProofs {
  public:

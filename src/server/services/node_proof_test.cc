@@ -65,7 +65,7 @@ TEST_F(NodeProofTest, MemberProofIsValidForOneRequestAndFiveMinutes) {
   const NodeProofs proofs = Proofs("");
   const std::string proof = proofs.Prove(request_, ProofFor::kItself).value();
   const auto checked = proofs.Check(request_, proof).value();
-  EXPECT_TRUE(checked->IsOf({1}, ""));
+  EXPECT_TRUE(checked->IsSignedBy({1}, ""));
   EXPECT_FALSE(checked->is_for_administrator());
 
   v1::PromoteMemberRequest other;
@@ -99,16 +99,16 @@ TEST_F(NodeProofTest, RejectsTamperedProofAndRemovedSigner) {
 
 TEST_F(NodeProofTest, NewcomerProofIsBoundToOneCluster) {
   const TlsFiles tls = CertificateOf({2});
-  const std::string proof = ProveAsNewcomer(tls, identity_.cluster, addition_, clock_).value();
+  const std::string proof = ProveWithCertificate(tls, identity_.cluster, addition_, clock_).value();
   const auto checked = Proofs(tls.authority).Check(addition_, proof).value();
-  EXPECT_TRUE(checked->IsOfNewcomer("db2:7201"));
-  EXPECT_TRUE(checked->IsOf({2}, "db2:7201"));
-  EXPECT_FALSE(checked->IsOf({1}, "db2:7201"));
+  EXPECT_TRUE(checked->HasCertificateFor("db2:7201"));
+  EXPECT_TRUE(checked->IsSignedBy({2}, "db2:7201"));
+  EXPECT_FALSE(checked->IsSignedBy({1}, "db2:7201"));
 
   EXPECT_FALSE(Proofs("").Check(addition_, proof)) << "nodes have no certificates there";
-  const std::string elsewhere = ProveAsNewcomer(tls, 8, addition_, clock_).value();
+  const std::string elsewhere = ProveWithCertificate(tls, 8, addition_, clock_).value();
   EXPECT_FALSE(Proofs(tls.authority).Check(addition_, elsewhere));
-  EXPECT_EQ(ProveAsNewcomer({}, identity_.cluster, addition_, clock_).value(), "");
+  EXPECT_EQ(ProveWithCertificate({}, identity_.cluster, addition_, clock_).value(), "");
 }
 
 }  // namespace

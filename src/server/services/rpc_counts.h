@@ -121,16 +121,16 @@ class RpcCounts {
         1, std::memory_order_relaxed);
   }
   // Bracket a call, from its request until its response has been sent.
-  void Begin() { under_way_.fetch_add(1, std::memory_order_relaxed); }
-  void Done() { under_way_.fetch_sub(1, std::memory_order_relaxed); }
-  std::int64_t under_way() const { return under_way_.load(std::memory_order_relaxed); }
+  void Begin() { in_flight_.fetch_add(1, std::memory_order_relaxed); }
+  void Done() { in_flight_.fetch_sub(1, std::memory_order_relaxed); }
+  std::int64_t in_flight() const { return in_flight_.load(std::memory_order_relaxed); }
   // Returns the nonzero counts, keyed by method and status name.
   std::map<std::pair<std::string, std::string>, std::uint64_t> All() const;
 
  private:
   static constexpr std::size_t kStatusCount = 17;
 
-  std::atomic<std::int64_t> under_way_{0};
+  std::atomic<std::int64_t> in_flight_{0};
   std::array<std::array<std::atomic<std::uint64_t>, kStatusCount>, kMethodCount> counts_{};
 };
 
