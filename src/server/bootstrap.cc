@@ -68,13 +68,13 @@ Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig 
   return caller;
 }
 
-// "a:7101 does not answer, b:7101 waits too"
+// "a:7101 is unreachable, b:7101 is also waiting"
 std::string Describe(const std::vector<ProbeResult>& probes) {
   std::string text;
   for (const ProbeResult& other : probes) {
-    const char* what = other.kind == ProbeResult::Kind::kUnreachable ? " does not answer"
+    const char* what = other.kind == ProbeResult::Kind::kUnreachable ? " is unreachable"
                        : other.kind == ProbeResult::Kind::kSelf      ? " is this node"
-                                                                     : " waits too";
+                                                                     : " is also waiting";
     text += (text.empty() ? "" : ", ") + other.address + what;
   }
   return text;
@@ -155,10 +155,10 @@ Result<BootstrapResult> Bootstrapper::CreateCluster(std::uint64_t directory) {
 }
 
 Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
-  const std::string why = caller + " takes this node for a member, but " + config_.data +
-                          " is empty: if its disk is not mounted, mount it and start again; if it "
-                          "is lost, start with --join and the client address of a member";
-  Log(LogLevel::kError, "no cluster is founded here", {{"why", why}});
+  const std::string why = caller + " considers this node a member, but " + config_.data +
+                          " is empty: mount the disk and restart, or if the data is lost, restart "
+                          "with --join and a member's client address";
+  Log(LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
   if (const Result<void> opened = StartPreJoinService(why); !opened) {
     return opened.error();
   }
@@ -171,9 +171,9 @@ Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
 Result<BootstrapResult> Bootstrapper::Discover(const std::string& join_list) {
   list_ = SplitAddresses(join_list);
   FIRN_TRY_ASSIGN(const auto others, ClusterClient::Make(setup_.local, list_));
-  Log(LogLevel::kInfo, "asking to be added to a cluster", {{"through", join_list}});
+  Log(LogLevel::kInfo, "joining a cluster", {{"through", join_list}});
   if (list_.size() > 1) {  // Other listed nodes may probe this one first.
-    FIRN_TRY(StartPreJoinService("it asks " + join_list));
+    FIRN_TRY(StartPreJoinService("contacting " + join_list));
   }
   std::string caller;
   const std::chrono::nanoseconds deadline = scheduler_.clock().Now() + kDiscoveryTimeout;
@@ -193,17 +193,16 @@ Result<BootstrapResult> Bootstrapper::Discover(const std::string& join_list) {
         FIRN_TRY(DeleteJoinFile(config_.data));
         return founded;
       }
-      Log(LogLevel::kError, "no cluster is founded here",
-          {{"why", caller + " takes this node for a member, whose disk is lost or not mounted"}});
+      Log(LogLevel::kError, "refusing to create a new cluster",
+          {{"why", caller + " considers this node a member: its disk is lost or not mounted"}});
     }
     if (has_timed_out && !std::exchange(has_warned, true)) {
-      Log(LogLevel::kWarning, "nobody is found who belongs to a cluster",
+      Log(LogLevel::kWarning, "no cluster member found yet: check --join",
           {{"met", Describe(probes)}});
     }
-    FIRN_TRY(StartPreJoinService("it waits for a member of a cluster at " + join_list));
+    FIRN_TRY(StartPreJoinService("waiting for a cluster member at " + join_list));
     if (!others.Pause()) {
-      return Error{ErrorCode::kClosed,
-                   "told to stop before a member of a cluster was found at " + join_list};
+      return Error{ErrorCode::kClosed, "stopped before finding a cluster member at " + join_list};
     }
   }
 }
@@ -267,7 +266,7 @@ Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
     status.add_awaited_addresses(address);
   }
   status.set_version(FIRN_VERSION);
-  status.set_failure("in no cluster yet: " + why);
+  status.set_failure("not in a cluster yet: " + why);
   const auto reply = [&status](const RpcStatus& outcome) {
     return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
   };
@@ -306,14 +305,13 @@ void RecordClaim(const std::string& data, const std::string& by, Availability& a
   if (!availability.Claim(by)) {
     return;
   }
-  Log(LogLevel::kError, "this node takes no requests",
-      {{"why", by +
-                   " takes it for a member of its own: if the disk of this node was lost, stop it, "
-                   "empty " +
-                   data +
-                   " and start it with --join; if not, remove it there and start it again"}});
+  Log(LogLevel::kError, "rejecting all requests",
+      {{"why",
+        by + " considers this node a member: if this node lost its disk, stop it, empty " + data +
+            " and start it with --join; otherwise remove it from that cluster and restart it"}});
   if (const Result<void> noted = ReplaceFile(JoinPath(data, kClaimFileName), by); !noted) {
-    Log(LogLevel::kWarning, "the next start will not know of it", {{"why", noted.error().context}});
+    Log(LogLevel::kWarning, "cannot persist the claim for the next startup",
+        {{"why", noted.error().context}});
   }
 }
 

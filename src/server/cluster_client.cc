@@ -138,12 +138,12 @@ auto ClusterClient::Retry(bool retry_refusals, const Attempt& attempt) const
       return Error{ErrorCode::kInvalidArgument, error.context};
     }
     if (std::exchange(reported, error.context) != error.context) {  // Do not log repeats.
-      Log(retry_refusals ? LogLevel::kInfo : LogLevel::kWarning,
-          "the cluster was asked and will be again", {{"answer", error.context}});
+      Log(retry_refusals ? LogLevel::kInfo : LogLevel::kWarning, "retrying membership change",
+          {{"answer", error.context}});
     }
     if (!Pause()) {
       return Error{ErrorCode::kClosed,
-                   "told to stop before the cluster had agreed: " + error.context};
+                   "stopped before the membership change completed: " + error.context};
     }
   }
 }

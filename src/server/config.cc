@@ -44,16 +44,16 @@ bool IsLoopback(std::string_view address) {
 // Adds one warning per exposed port.
 Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
   constexpr std::string_view kClients =
-      "without TLS: passwords, tokens and data can be read on their way, and unless users are "
-      "enabled, anybody there reads and writes everything";
+      "without TLS: passwords, tokens and data are sent in plain text, and unless auth is enabled, "
+      "anyone can read and write all keys";
   const Listener listeners[] = {
       {"listen", config.listen, config.tls.is_on(), true, kClients},
       {"etcd-listen", config.etcd_listen, config.tls.is_on(), true, kClients},
       {"peer-listen", config.peer_listen, config.peer_tls.is_on(), true,
-       "without peer certificates: anybody there can pose as a node, which reads and changes "
-       "everything, also while users are enabled"},
+       "without peer certificates: anyone can impersonate a member and read or change all data, "
+       "even with auth enabled"},
       {"http-listen", config.http_listen, false, false,
-       "and its pages have no login: they show metrics, and the addresses of all nodes"}};
+       "without authentication: its pages expose metrics and the addresses of all members"}};
   for (const Listener& listener : listeners) {
     if (listener.address.empty() || listener.has_tls || IsLoopback(listener.address)) {
       continue;
@@ -143,8 +143,8 @@ Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::stri
                     const std::string& origin) {
   const Setting* setting = Find(name);
   if (setting == nullptr) {
-    return InvalidConfig(origin + ": there is no setting '" + std::string(name) +
-                         "'; the nearest is '" + std::string(NearestTo(name)) + "'");
+    return InvalidConfig(origin + ": unknown setting '" + std::string(name) +
+                         "'; the closest match is '" + std::string(NearestTo(name)) + "'");
   }
   if (Result<void> set = setting->set(loaded.config, text); !set) {
     return InvalidConfig(origin + ": " + std::string(name) + ": " + set.error().context);
@@ -161,15 +161,15 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
     const std::string name = SettingName(variable);
     if (Find(name) == nullptr && IsServiceLink(variable)) {
       if (!IsValueOfServiceLink(variable, text)) {
-        loaded.warnings.push_back(variable + ("=" + text) +
-                                  " is passed over: there is no such setting, and Kubernetes sets "
-                                  "variables of such names");
+        loaded.warnings.push_back(
+            variable + ("=" + text) +
+            " is ignored: it is not a setting, and its name matches a Kubernetes service variable");
       }
       continue;
     }
     if (Find(name) == nullptr || EnvironmentName(name) != variable) {
-      return InvalidConfig("environment: there is no setting behind " + variable +
-                           "; the nearest is " + EnvironmentName(NearestTo(name)));
+      return InvalidConfig("environment: unknown variable " + variable + "; the closest match is " +
+                           EnvironmentName(NearestTo(name)));
     }
     FIRN_TRY(Assign(loaded, name, text, "environment " + variable));
   }
@@ -216,7 +216,7 @@ void FitToMemory(LoadedConfig& loaded) {
   const auto shrink = [&loaded](std::string_view name, std::size_t& value, std::size_t max) {
     if (value > max && loaded.origins.find(name)->second == kDefaultOrigin) {
       value = max;
-      loaded.origins[std::string(name)] = "default, for so much memory";
+      loaded.origins[std::string(name)] = "default, reduced to fit memory";
     }
   };
   Config& config = loaded.config;
@@ -228,8 +228,7 @@ void FitToMemory(LoadedConfig& loaded) {
 
 Result<void> CheckTls(const TlsFiles& tls, const std::string& prefix) {
   if (tls.is_on() == tls.key.empty()) {
-    return InvalidConfig(prefix + "-certificate and " + prefix +
-                         "-key go together: give both or neither");
+    return InvalidConfig(prefix + "-certificate and " + prefix + "-key must be set together");
   }
   return {};
 }
@@ -250,38 +249,40 @@ Result<void> CheckLimits(const Config& config) {
   const std::size_t quarter = config.engine.memory_budget_bytes / 4;
   if (config.engine.memory_budget_bytes < kMemoryMin) {
     return InvalidConfig("memory " + FormatBytes(config.engine.memory_budget_bytes) +
-                         ": at least " + FormatBytes(kMemoryMin));
+                         ": must be at least " + FormatBytes(kMemoryMin));
   }
   if (limits.value_bytes_max > kValueBytesMax || limits.batch_bytes_max > kBatchBytesMax) {
-    return InvalidConfig("value-max is " + FormatBytes(kValueBytesMax) + " at most, batch-max " +
-                         FormatBytes(kBatchBytesMax));
+    return InvalidConfig("value-max must be at most " + FormatBytes(kValueBytesMax) +
+                         ", and batch-max at most " + FormatBytes(kBatchBytesMax));
   }
   const std::size_t largest = std::max(limits.value_bytes_max, limits.batch_bytes_max);
   if (largest == 0 || largest + kBatchMargin > quarter) {
     return InvalidConfig("value-max " + FormatBytes(limits.value_bytes_max) + " and batch-max " +
-                         FormatBytes(limits.batch_bytes_max) + ": at least 1, and with " +
-                         FormatBytes(kBatchMargin) + " to spare within a quarter of memory, " +
+                         FormatBytes(limits.batch_bytes_max) + ": must be positive and at least " +
+                         FormatBytes(kBatchMargin) + " below a quarter of memory, which is " +
                          FormatBytes(quarter));
   }
   constexpr std::size_t kOperationsMax = kGroupOperationsMax - 1'000;
   if (limits.batch_operations_max == 0 || limits.batch_operations_max > kOperationsMax) {
-    return InvalidConfig("batch-operations-max: from 1 to " + std::to_string(kOperationsMax));
+    return InvalidConfig("batch-operations-max must be between 1 and " +
+                         std::to_string(kOperationsMax));
   }
   if (limits.etcd_request_bytes_max == 0 ||
       limits.etcd_request_bytes_max > limits.batch_bytes_max) {
     return InvalidConfig("etcd-request-max " + FormatBytes(limits.etcd_request_bytes_max) +
-                         ": at least 1, and at most batch-max, " +
+                         ": must be between 1 and batch-max, which is " +
                          FormatBytes(limits.batch_bytes_max));
   }
   constexpr int kEtcdOperationsMax = 10'000;
   if (limits.etcd_operations_max < 1 || limits.etcd_operations_max > kEtcdOperationsMax) {
-    return InvalidConfig("etcd-operations-max: from 1 to " + std::to_string(kEtcdOperationsMax));
+    return InvalidConfig("etcd-operations-max must be between 1 and " +
+                         std::to_string(kEtcdOperationsMax));
   }
   if (limits.page_bytes_max < kPageMin) {
-    return InvalidConfig("page-max: at least " + FormatBytes(kPageMin));
+    return InvalidConfig("page-max must be at least " + FormatBytes(kPageMin));
   }
   if (limits.connections_max < 1 || limits.streams_max < 1 || limits.scans_max < 1) {
-    return InvalidConfig("connections-max, streams-max and scans-max: at least 1");
+    return InvalidConfig("connections-max, streams-max and scans-max must be at least 1");
   }
   return {};
 }
@@ -307,10 +308,10 @@ Result<void> CheckEngine(Options options) {
 
 Result<void> CheckConfig(const Config& config) {
   if (config.data.empty()) {
-    return InvalidConfig("data is empty: name a directory");
+    return InvalidConfig("data is empty: specify a directory");
   }
   if (config.listen.empty() || config.peer_listen.empty()) {
-    return InvalidConfig("listen and peer-listen have to be host:port");
+    return InvalidConfig("listen and peer-listen must be set to host:port");
   }
   FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
   FIRN_TRY(CheckAdvertisedAddress("peer-", config.peer_listen, config.peer_advertise));
@@ -318,7 +319,7 @@ Result<void> CheckConfig(const Config& config) {
   FIRN_TRY(CheckTls(config.tls, "tls"));
   FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
   if (config.peer_tls.is_on() && config.peer_tls.authority.empty()) {
-    return InvalidConfig("peer-tls-ca is missing: nodes check each other's certificates");
+    return InvalidConfig("peer-tls-ca is missing: it is required to verify peer certificates");
   }
   if (config.client_certificates != ClientCertificates::kIgnored &&
       (!config.tls.is_on() || config.tls.authority.empty())) {
@@ -327,13 +328,13 @@ Result<void> CheckConfig(const Config& config) {
   }
   constexpr std::chrono::milliseconds kProgressMin{100};
   if (config.etcd_progress < kProgressMin) {
-    return InvalidConfig("etcd-progress " + FormatDuration(config.etcd_progress) + ": at least " +
-                         FormatDuration(kProgressMin));
+    return InvalidConfig("etcd-progress " + FormatDuration(config.etcd_progress) +
+                         ": must be at least " + FormatDuration(kProgressMin));
   }
   constexpr std::chrono::milliseconds kTickMin{5};
   constexpr std::chrono::milliseconds kTickMax{5'000};
   if (config.tick < kTickMin || config.tick > kTickMax) {
-    return InvalidConfig("tick " + FormatDuration(config.tick) + ": from " +
+    return InvalidConfig("tick " + FormatDuration(config.tick) + ": must be from " +
                          FormatDuration(kTickMin) + " to " + FormatDuration(kTickMax));
   }
   FIRN_TRY(CheckLimits(config));
@@ -365,7 +366,7 @@ Result<LoadedConfig> LoadConfig(const ConfigSources& sources) {
   FIRN_TRY(AssignEnvironment(loaded, sources.environment));
   for (const auto& [name, text] : sources.flags) {
     if (const Setting* setting = Find(name); setting != nullptr && setting->is_secret) {
-      return InvalidConfig("flag --" + name + ": others on this machine could read it; set " +
+      return InvalidConfig("flag --" + name + ": other local users can see command lines; set " +
                            EnvironmentName(name) + " instead");
     }
     FIRN_TRY(Assign(loaded, name, text, "flag --" + name));

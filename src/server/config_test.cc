@@ -65,13 +65,12 @@ TEST_F(ConfigTest, TheEnvironmentMayNameTheFile) {
 
 TEST_F(ConfigTest, UnknownSettingSuggestsClosestName) {
   EXPECT_EQ(ErrorOf({.flags = {{"memmory", "1GiB"}}}),
-            "flag --memmory: there is no setting 'memmory'; the nearest is 'memory'");
+            "flag --memmory: unknown setting 'memmory'; the closest match is 'memory'");
   EXPECT_EQ(ErrorOf({.environment = {{"FIRN_PEER_LISTN", "x"}}}),
-            "environment: there is no setting behind FIRN_PEER_LISTN; the nearest is "
-            "FIRN_PEER_LISTEN");
+            "environment: unknown variable FIRN_PEER_LISTN; the closest match is FIRN_PEER_LISTEN");
   const std::string file = File("lisen = \"127.0.0.1:1\"\n");
   EXPECT_EQ(ErrorOf({.file = file}),
-            "file " + file + ": there is no setting 'lisen'; the nearest is 'listen'");
+            "file " + file + ": unknown setting 'lisen'; the closest match is 'listen'");
   EXPECT_EQ(ErrorOf({.environment = {{"FIRN_ENDPOINTS", "of the clients"},
                                      {"FIRN_CLIENT_TLS_CA", "of the clients"},
                                      {"FIRN_CLIENT_TOKEN", "of the clients"}}}),
@@ -95,7 +94,7 @@ TEST_F(ConfigTest, IgnoresKubernetesServiceVariables) {
   EXPECT_TRUE(loaded.warnings.empty());
   const LoadedConfig meant = LoadConfig({.environment = {{"FIRN_PORT", "7102"}}}).value();
   ASSERT_EQ(meant.warnings.size(), 1U);
-  EXPECT_NE(meant.warnings.front().find("FIRN_PORT=7102 is passed over"), std::string::npos);
+  EXPECT_NE(meant.warnings.front().find("FIRN_PORT=7102 is ignored"), std::string::npos);
   for (const char* typo :
        {"FIRN_SERVICE", "FIRN_EXPORT", "FIRN_SERVICE_HOST_A", "FIRN_PORT_A_TCP"}) {
     EXPECT_NE(ErrorOf({.environment = {{typo, "x"}}}), "") << typo;
@@ -128,7 +127,8 @@ TEST_F(ConfigTest, InvalidFileReportsErrorLocation) {
 
 TEST_F(ConfigTest, InvalidValueReportsExpectedFormat) {
   EXPECT_EQ(ErrorOf({.flags = {{"memory", "much"}}}),
-            "flag --memory: memory: 'much' is not a size: give bytes, or 16KiB, 64MiB, 1GiB");
+            "flag --memory: memory: 'much' is not a size: use a byte count or a value like 16KiB, "
+            "64MiB or 1GiB");
   EXPECT_NE(ErrorOf({.flags = {{"drain", "10"}}}).find("250ms"), std::string::npos);
   EXPECT_NE(ErrorOf({.flags = {{"listen", "7101"}}}).find("host:port"), std::string::npos);
   EXPECT_NE(ErrorOf({.flags = {{"listen", "h:70000"}}}).find("host:port"), std::string::npos);
@@ -168,8 +168,8 @@ TEST_F(ConfigTest, WarnsAboutEachExposedPort) {
   ASSERT_EQ(warnings.size(), 4U);
   EXPECT_TRUE(warnings[0].starts_with("listen db1:7101 can be reached from other machines"));
   EXPECT_TRUE(warnings[1].starts_with("etcd-listen db1:2379 "));
-  EXPECT_NE(warnings[2].find("pose as a node"), std::string::npos);
-  EXPECT_NE(warnings[3].find("no login"), std::string::npos);
+  EXPECT_NE(warnings[2].find("impersonate a member"), std::string::npos);
+  EXPECT_NE(warnings[3].find("without authentication"), std::string::npos);
   EXPECT_TRUE(LoadConfig({}).value().warnings.empty());
 }
 
@@ -189,7 +189,7 @@ TEST_F(ConfigTest, SmallMemoryShrinksDefaultsButNotExplicitValues) {
   const LoadedConfig loaded = LoadConfig({.flags = {{"memory", "32MiB"}}}).value();
   EXPECT_EQ(loaded.config.engine.memtable_bytes, std::size_t{8} << 20);
   EXPECT_LT(loaded.config.limits.value_bytes_max, std::size_t{8} << 20);
-  EXPECT_EQ(OriginOf(loaded, "memtable"), "default, for so much memory");
+  EXPECT_EQ(OriginOf(loaded, "memtable"), "default, reduced to fit memory");
   EXPECT_NE(ErrorOf({.flags = {{"memory", "32MiB"}, {"value-max", "16MiB"}}}).find("value-max"),
             std::string::npos);
 }

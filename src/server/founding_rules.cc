@@ -104,7 +104,7 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
   if (error != std::errc() || end != id.data() + id.size() || attempt.directory == 0 ||
       attempt.join_list.empty() || attempt.client_address.empty() || attempt.peer_address.empty()) {
     return Error{ErrorCode::kCorruption,
-                 path + ": is not what a joining node wrote; delete the directory and join anew"};
+                 path + ": invalid join state; delete the data directory and join again"};
   }
   return std::optional(std::move(attempt));
 }

@@ -31,7 +31,7 @@ MembershipReconciler::MembershipReconciler(LocalNode node, PeerTransport& transp
   thread_.Post([this] {
     const Result<void> ran = Run();
     if (!ran && ran.error().code != ErrorCode::kClosed) {  // The next startup finishes the work.
-      Log(LogLevel::kError, "the membership of this node is not as it should be",
+      Log(LogLevel::kError, "cannot update this node's membership: restart it to retry",
           {{"why", ran.error().context}});
     }
   });
@@ -69,7 +69,7 @@ Result<void> MembershipReconciler::FindMovedMembers(const ClusterClient& prober)
       }
     }
     if (!prober.Pause()) {
-      return Error{ErrorCode::kClosed, "told to stop"};
+      return Error{ErrorCode::kClosed, "the node is stopping"};
     }
   }
   return {};
@@ -94,7 +94,7 @@ Result<void> MembershipReconciler::PublishAddresses() {
                               .peer_address = advertised_.peer,
                               .client_address = advertised_.client},
                              replica_.identity().cluster));
-  Log(LogLevel::kInfo, "the cluster knows where this node is now",
+  Log(LogLevel::kInfo, "member addresses updated",
       {{"clients", advertised_.client}, {"peers", advertised_.peer}});
   return {};
 }
@@ -110,11 +110,11 @@ Result<void> MembershipReconciler::RequestPromotion() {
                   ClusterClient::Make(node_, SplitAddresses(attempt->join_list)));
   Result<void> promoted = cluster.PromoteMember(replica_.identity().node, true);
   if (promoted) {
-    Log(LogLevel::kInfo, "this node has its vote");
+    Log(LogLevel::kInfo, "promoted to voter");
   } else if (promoted.error().code == ErrorCode::kClosed) {
     return promoted;
   } else {
-    Log(LogLevel::kError, "this node stays a learner",
+    Log(LogLevel::kError, "promotion failed: this node remains a learner",
         {{"through", attempt->join_list}, {"why", promoted.error().context}});
   }
   return DeleteJoinFile(node_.config.data);
@@ -125,7 +125,7 @@ void MembershipReconciler::WarnAboutOtherClusters(const ClusterClient& prober) {
   for (const std::string& address : join_list_) {
     const auto other = prober.Probe(address);
     if (other && other->cluster_id() != 0 && other->cluster_id() != replica_.identity().cluster) {
-      Log(LogLevel::kWarning, "--join names a node of another cluster, which this node is not in",
+      Log(LogLevel::kWarning, "--join lists a node in another cluster",
           {{"address", address},
            {"advice",
             "to join it, stop this node, empty " + node_.config.data + " and start it again"}});
@@ -147,9 +147,7 @@ void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
     if (is_unlisted || (leaderless >= kLeaderlessRounds && PeerConfirmsRemoval(prober))) {
       on_removed_();
       Log(LogLevel::kError, "this node was removed from its cluster",
-          {{"advice", "delete " + node_.config.data +
-                          ", and start it with --join to let it take "
-                          "part again"}});
+          {{"advice", "delete " + node_.config.data + " and restart with --join to rejoin"}});
       return;
     }
     leaderless %= kLeaderlessRounds;

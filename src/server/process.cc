@@ -58,7 +58,7 @@ bool IsIgnored(int signal) {
 Result<StopSignals> StopSignals::Install(Hangup hangup) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
-    return posix::SystemError("make a pipe for", "signals", errno);
+    return posix::SystemError("create a pipe for", "signals", errno);
   }
   StopSignals signals{posix::Descriptor(ends[0]), posix::Descriptor(ends[1])};
   pipe_end.store(ends[1]);
@@ -136,7 +136,8 @@ Result<void> NotifyServiceManager(std::string_view state) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path) {
-    return Error{ErrorCode::kInvalidArgument, "NOTIFY_SOCKET " + path + ": longer than a socket's"};
+    return Error{ErrorCode::kInvalidArgument,
+                 "NOTIFY_SOCKET " + path + ": socket path is too long"};
   }
   std::memcpy(address.sun_path, path.data(), path.size());
   if (path.front() == '@') {

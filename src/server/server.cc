@@ -66,9 +66,9 @@ Result<Listening> ExplainBindError(const std::string& setting, Result<Listening>
   const bool is_taken = listening.error().code == ErrorCode::kBusy;
   return Error{ErrorCode::kInvalidArgument,
                listening.error().context + ": " +
-                   (is_taken ? "end the process that has the port (`ss -ltnp` shows it), or "
+                   (is_taken ? "stop the process that is using the port (see `ss -ltnp`), or "
                              : "this machine has no such address; ") +
-                   "give --" + setting + " another"};
+                   "set --" + setting + " to another address"};
 }
 
 }  // namespace
@@ -181,7 +181,7 @@ LocalNode Server::AsMember() const {
 Result<void> Server::ReadCertificates() {
   if (const Result<void> fit = CheckTlsFiles(config_.tls); !fit) {
     return Error{fit.error().code,
-                 fit.error().context + "; clients still see the former certificate"};
+                 fit.error().context + "; clients still get the previous certificate"};
   }
   return transport_->ReadCertificates();
 }
@@ -211,7 +211,7 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
   replica.driver.timings = &timings_.replica;
   FIRN_TRY_ASSIGN(replica_, Replica::Start(std::move(replica)));
   if (!replica_->notice().empty()) {
-    Log(LogLevel::kWarning, "what was synced", {{"what", replica_->notice()}});
+    Log(LogLevel::kWarning, "log recovery", {{"what", replica_->notice()}});
   }
   transport_->Start(
       {.receive = [this](NodeId from, PeerMessageKind kind,
@@ -401,7 +401,7 @@ void Server::LogFullDisk(bool is_full) {
   const std::chrono::nanoseconds now = clock_.Now();
   if (is_full) {
     if (!disk_full_at_) {
-      Log(LogLevel::kWarning, "the disk is full: this node writes again when there is space",
+      Log(LogLevel::kWarning, "the disk is full: writes resume once space is freed",
           {{"data", config_.data}});
     }
     disk_full_at_ = now;
@@ -427,7 +427,7 @@ void Server::StepDown() {
       },
       kStepDownTimeout);
   Log(has_moved ? LogLevel::kInfo : LogLevel::kWarning,
-      has_moved ? "leadership was handed over" : "nobody took over the leadership in time");
+      has_moved ? "leadership transferred" : "leadership transfer timed out");
 }
 
 // Waits for calls, not for connections, which idle clients keep open. A requested compaction may
@@ -438,7 +438,7 @@ void Server::AwaitCalls() {
     scheduler_->Pause(kPollInterval);
   }
   if (counts_.in_flight() > 0) {
-    Log(LogLevel::kWarning, "calls are cut short",
+    Log(LogLevel::kWarning, "drain timed out: in-flight calls are cut short",
         {{"under_way", std::to_string(counts_.in_flight())}});
     replica_->GiveUpWaiting();
     static_cast<void>(replica_->engine()->Flush());

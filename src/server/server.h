@@ -88,7 +88,7 @@ class Server {
   AdvertisedAddresses advertised_;
   mutable Mutex startup_mutex_;
   // What startup is waiting for; empty once the node is serving.
-  std::string startup_status_ FIRN_GUARDED_BY(startup_mutex_) = "the node starts";
+  std::string startup_status_ FIRN_GUARDED_BY(startup_mutex_) = "the node is starting";
   Mutex etcd_shutdown_mutex_;  // Serializes shutdown of the etcd API.
   PageTokenSeal seal_;
   ScanPins pins_;

@@ -106,7 +106,7 @@ TEST_F(WholeServerTest, ReportsPortInUse) {
   const auto second = Server::Start(config, {.on_failure = {}, .is_stopping = {}});
   ASSERT_FALSE(second.has_value());
   EXPECT_NE(second.error().context.find(config.listen), std::string::npos);
-  EXPECT_NE(second.error().context.find("give --listen another"), std::string::npos);
+  EXPECT_NE(second.error().context.find("set --listen to another"), std::string::npos);
 }
 
 TEST_F(WholeServerTest, JoinedNodesBecomeVotersServeReadsAndForwardWrites) {

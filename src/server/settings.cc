@@ -56,7 +56,8 @@ Result<std::uint64_t> ParseWithUnit(std::string_view text, const std::array<Unit
 }  // namespace
 
 Result<std::size_t> ParseBytes(std::string_view text) {
-  return ParseWithUnit(text, kByteUnits, false, "a size: give bytes, or 16KiB, 64MiB, 1GiB");
+  return ParseWithUnit(text, kByteUnits, false,
+                       "a size: use a byte count or a value like 16KiB, 64MiB or 1GiB");
 }
 
 std::string FormatBytes(std::size_t bytes) {
@@ -69,8 +70,9 @@ std::string FormatBytes(std::size_t bytes) {
 }
 
 Result<std::chrono::milliseconds> ParseDuration(std::string_view text) {
-  FIRN_TRY_ASSIGN(const std::uint64_t milliseconds,
-                  ParseWithUnit(text, kTimeUnits, true, "a duration: give 250ms, 10s, 5m or 1h"));
+  FIRN_TRY_ASSIGN(
+      const std::uint64_t milliseconds,
+      ParseWithUnit(text, kTimeUnits, true, "a duration: use a value like 250ms, 10s, 5m or 1h"));
   return std::chrono::milliseconds(static_cast<std::int64_t>(milliseconds));
 }
 
@@ -95,7 +97,7 @@ Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max) {
 }
 
 Result<void> CheckAddress(std::string_view text) {
-  constexpr std::string_view kWanted = "an address: give host:port, an IPv6 host in brackets";
+  constexpr std::string_view kWanted = "an address: use host:port or [ipv6]:port";
   const std::size_t colon = text.rfind(':');
   if (colon == std::string_view::npos || colon == 0) {
     return InvalidInput(text, kWanted);

@@ -92,7 +92,7 @@ async def test_old_members_do_not_disrupt_the_recovered_cluster(grown, tmp_path)
         await new.ready()
         old.start()
         deadline = time.monotonic() + SECONDS_MAX
-        while ", this one of " not in new.log():  # It has refused one of another cluster.
+        while ", this node to " not in new.log():  # It has refused one of another cluster.
             assert time.monotonic() < deadline, new.log()
             await asyncio.sleep(processes.POLL_SECONDS)
         run("put", "key", "value", "--node", new.client_address)

@@ -101,12 +101,12 @@ async def test_first_node_does_not_bootstrap_again_after_disk_loss(grown):
         await write(cluster.endpoints, b"before")
         lose_disk(first)
         first.start()
-        await until(lambda: "takes this node for a member" in first.log(), first.log)
-        assert " error no cluster is founded here" in first.log()
+        await until(lambda: "considers this node a member" in first.log(), first.log)
+        assert " error refusing to create a new cluster" in first.log()
         with pytest.raises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"http://{first.addresses['http']}/readyz", timeout=SECONDS_MAX)
         assert refused.value.code == 503
-        assert "takes this node for a member" in refused.value.read().decode()
+        assert "considers this node a member" in refused.value.read().decode()
         with pytest.raises(firn.FirnError):
             async with firn.Client([first.client_address], timeout=2) as client:
                 await client.Put(key=b"lost", value=b"value")
@@ -129,13 +129,13 @@ async def test_cluster_bootstrapped_while_the_others_were_down_rejects_requests(
         for node in others:
             node.start()
             await node.ready()
-        await until(lambda: " error this node takes no requests" in first.log(), first.log)
+        await until(lambda: " error rejecting all requests" in first.log(), first.log)
         async with firn.Client(cluster.endpoints, timeout=SECONDS_MAX) as client:
             assert (await client.Get(key=b"before")).value == b"value"
         first.stop()
         first.start()
         await first.ready()
-        assert first.log().count(" error this node takes no requests") == 2
+        assert first.log().count(" error rejecting all requests") == 2
 
 
 async def test_one_command_line_starts_all_nodes_in_any_order(tmp_path):

@@ -121,7 +121,7 @@ class JoiningTest(unittest.TestCase):
     def test_rejects_a_certificate_from_another_ca(self):
         with self.server("one", *self.peer_certificate()) as one:
             self.enable_users(one)
-            with self.assertRaisesRegex(AssertionError, "certificate does not count"):
+            with self.assertRaisesRegex(AssertionError, "certificate verification failed"):
                 with self.server("two", "--join", one.ready["client"],
                                  *self.peer_certificate("others")):
                     pass

@@ -44,7 +44,7 @@ GUARDED_HEADERS = [
     ("google/protobuf", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
     ("firn/v1/", (*SERVICES, "src/client/", "src/cli/", "bench/cluster/",
                   "fuzz/request_fuzz.cc")),
-    ("toml++/", ("src/server/config_file.cc",)),
+    ("toml++/", ("src/server/config.cc",)),
 ]
 FOR_TESTS = re.compile(r"(env/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.

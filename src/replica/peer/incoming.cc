@@ -26,7 +26,7 @@ constexpr std::size_t kReadBytes = std::size_t{64} << 10;
 std::string RemoteAddress(const tcp::socket& socket) {
   asio::error_code error;
   const tcp::endpoint endpoint = socket.remote_endpoint(error);
-  return error ? std::string("somebody")
+  return error ? std::string("an unknown address")
                : Format({.host = endpoint.address().to_string(), .port = endpoint.port()});
 }
 
@@ -50,7 +50,7 @@ void IncomingConnection::Start() {
     }
     const std::string waited = std::to_string(core_.config.handshake_timeout.count()) + " ms";
     if (is_open_) {
-      Disconnect(LossCause::kStalled, "it did not take the answer in " + waited);
+      Disconnect(LossCause::kStalled, "sending the handshake reply timed out after " + waited);
     } else {
       Refuse(HandshakeError::kTimeout, "no hello in " + waited);
     }
@@ -93,7 +93,7 @@ Answer IncomingConnection::AnswerTo(const Hello& hello) {
     answer.refused = acceptor_.Admit(*this);
   } else if (answer.refused->why == HandshakeError::kOtherCluster && hello.to_member &&
              core_.events.claimed && CertificateNames(hello.from, hello.address)) {
-    core_.events.claimed(NodeLabel(hello.from) + " at " + hello.address + ", of cluster " +
+    core_.events.claimed(NodeLabel(hello.from) + " at " + hello.address + " in cluster " +
                          FormatId(hello.cluster));
   }
   is_open_ = !answer.refused;
@@ -124,8 +124,8 @@ void IncomingConnection::SendAnswer(const Answer& answer) {
 void IncomingConnection::StartIdleTimer() {
   SetTimer(core_.config.silence_max, [this] {
     if (!std::exchange(has_read_, false)) {
-      Disconnect(LossCause::kSilent,
-                 "silent for " + std::to_string(core_.config.silence_max.count()) + " ms");
+      Disconnect(LossCause::kSilent, "no data received for " +
+                                         std::to_string(core_.config.silence_max.count()) + " ms");
     } else {
       StartIdleTimer();
     }
@@ -136,7 +136,8 @@ void IncomingConnection::Read() {
   ReadSome([this](const asio::error_code& error, std::size_t bytes) {
     if (error) {
       const bool is_cut = !decoder_.is_between_frames();
-      Disconnect(LossCause::kClosed, Describe(error) + (is_cut ? ", in the midst of a frame" : ""));
+      Disconnect(LossCause::kClosed,
+                 Describe(error) + (is_cut ? ", in the middle of a frame" : ""));
     } else {
       OnRead({input_.data(), bytes});
     }
@@ -264,8 +265,7 @@ void PeerAcceptor::PauseAccepting() {
 void PeerAcceptor::StartHandshake(tcp::socket socket) {
   if (handshakes_.size() >= core_.config.handshakes_max) {
     const Connection oldest = handshakes_.front();
-    oldest->Refuse(HandshakeError::kTooMany,
-                   "too many connections that have not said who they are");
+    oldest->Refuse(HandshakeError::kTooMany, "too many pending handshakes");
   }
   handshakes_.push_back(std::make_shared<IncomingConnection>(core_, std::move(socket), *this));
   handshakes_.back()->Start();
@@ -280,10 +280,10 @@ std::optional<Refused> PeerAcceptor::Admit(IncomingConnection& connection) {
       return duplicate;
     }
     const Connection replaced = older->second;
-    replaced->Disconnect(LossCause::kReplaced, "the peer dialled anew");
+    replaced->Disconnect(LossCause::kReplaced, "the peer reconnected");
   } else if (!MakeRoomFor(peer)) {
     return Refused{HandshakeError::kTooMany, "all " + std::to_string(core_.config.connections_max) +
-                                                 " connections for peers are taken"};
+                                                 " peer connections are in use"};
   }
   open_[peer] = std::static_pointer_cast<IncomingConnection>(connection.shared_from_this());
   const std::string& address = connection.hello().address;
@@ -306,9 +306,9 @@ std::optional<Refused> PeerAcceptor::CheckDuplicate(const Hello& hello, const He
     return std::nullopt;
   }
   return Refused{HandshakeError::kSenderDirectory,
-                 NodeLabel(hello.from) + " is at " + older.address + ", and somebody at " +
+                 NodeLabel(hello.from) + " is at " + older.address + ", but a node at " +
                      hello.address +
-                     " passes for it: two nodes have a copy of the same directory; stop one"};
+                     " has the same id: two nodes have a copy of the same directory; stop one"};
 }
 
 bool PeerAcceptor::MakeRoomFor(NodeId peer) {
@@ -321,7 +321,7 @@ bool PeerAcceptor::MakeRoomFor(NodeId peer) {
     return false;
   }
   const Connection crowded_out = non_member->second;
-  crowded_out->Disconnect(LossCause::kCrowdedOut, "a member needed the room");
+  crowded_out->Disconnect(LossCause::kCrowdedOut, "evicted to make room for a member");
   return true;
 }
 
@@ -364,7 +364,7 @@ void PeerAcceptor::OnMembersChanged() {
     }
   }
   for (const Connection& connection : wrong) {
-    connection->Disconnect(LossCause::kNotNeeded, "the member has another directory");
+    connection->Disconnect(LossCause::kNotNeeded, "the member's directory id changed");
   }
 }
 
@@ -375,11 +375,11 @@ void PeerAcceptor::Close() {
   timer_.cancel();
   while (!handshakes_.empty()) {
     const Connection connection = handshakes_.front();
-    connection->Refuse(HandshakeError::kUnreachable, "this node stops");
+    connection->Refuse(HandshakeError::kUnreachable, "this node is stopping");
   }
   while (!open_.empty()) {
     const Connection connection = open_.begin()->second;
-    connection->Disconnect(LossCause::kNotNeeded, "this node stops");
+    connection->Disconnect(LossCause::kNotNeeded, "this node is stopping");
   }
 }
 

@@ -120,7 +120,7 @@ void OutgoingConnection::WatchForEnd() {
       // Let a failed write report first: only one gets the cause.
       asio::post(core_.io, UnlessClosed([this, error] { OnIoError(error); }));
     } else {
-      Disconnect(LossCause::kMalformed, "it spoke out of turn");
+      Disconnect(LossCause::kMalformed, "unexpected data after the handshake");
     }
   });
 }
@@ -212,7 +212,7 @@ void OutgoingConnection::OnIoError(const asio::error_code& error) {
 
 void OutgoingConnection::OnStalled() {
   Disconnect(LossCause::kStalled,
-             "it took nothing for " + std::to_string(core_.config.stall_max.count()) + " ms");
+             "the peer read nothing for " + std::to_string(core_.config.stall_max.count()) + " ms");
 }
 
 void OutgoingConnection::Close() {

@@ -32,8 +32,8 @@ TEST(PeerHandshake, KeepsClustersApart) {
   config.identity.cluster = 0xBAD;
   TestNode two(config);
   two.transport().SetMembers({{kOne, one.member()}});
-  two.AwaitLog(": node 2 is of cluster 0000000000000bad, this one of 0000000000c0ffee");
-  one.AwaitLog("refused: node 2 is of cluster");
+  two.AwaitLog(": node 2 belongs to cluster 0000000000000bad, this node to 0000000000c0ffee");
+  one.AwaitLog("refused: node 2 belongs to cluster");
   EXPECT_GE(one.statistics().Incoming(HandshakeError::kOtherCluster), 1u);
   EXPECT_GE(two.statistics().Outgoing(HandshakeError::kOtherCluster), 1u);
   EXPECT_EQ(one.statistics().incoming_open, 0u);
@@ -43,7 +43,7 @@ TEST(PeerHandshake, NoticesAnotherNodeAtTheAddress) {
   TestNode one(1);
   TestNode three(3);
   one.transport().SetMembers({{kTwo, three.member()}});
-  one.AwaitLog(": node 2 was meant, this is node 3");
+  one.AwaitLog(": node 2 was expected, but this is node 3");
 }
 
 TEST(PeerHandshake, RefusesAWipedNodeUnderItsOldId) {
@@ -57,13 +57,14 @@ TEST(PeerHandshake, RefusesAWipedNodeUnderItsOldId) {
   one.Send(kTwo, PeerMessageKind::kRaft, "x");
   EXPECT_EQ(two.Take().bytes, "x");
   wiped.transport().SetMembers({{kOne, one.member()}});
-  wiped.AwaitLog("node 2 is known with directory 00000000000000d2, not 0000000000001234");
+  wiped.AwaitLog("node 2 is registered with directory 00000000000000d2, not 0000000000001234");
 
   TestNode three(3);
   Member member = two.member();
   member.peer_address = wiped.transport().address();
   three.transport().SetMembers({{kTwo, member}});
-  three.AwaitLog("node 2 was meant with directory 00000000000000d2, this one is 0000000000001234");
+  three.AwaitLog(
+      "node 2 was expected to have directory 00000000000000d2, but has 0000000000001234");
 }
 
 TEST(PeerHandshake, ClosesWhenTheMembershipLearnsOfAnotherDirectory) {
@@ -200,7 +201,7 @@ TEST(PeerFrames, MalformedFrameClosesTheConnection) {
   TestNode one(1);
   for (const auto& [bytes, reason] : std::vector<std::pair<std::string, std::string>>{
            {crafted(UINT32_MAX, 1), "frame of kind 1 with 4294967295 bytes, at most"},
-           {crafted(0, 99), "frame of kind 99, this program knows kinds up to"},
+           {crafted(0, 99), "frame of kind 99, but this release supports kinds up to"},
            {damaged, "its checksum does not match"},
            {std::string(64, '\xff'), "frame of kind 255"}}) {
     const RawSocket socket = ConnectAs(2, one);
@@ -219,7 +220,7 @@ TEST(PeerFrames, TruncatedFrameIsNotDelivered) {
   const std::string frame = EncodeFrame(PeerMessageKind::kRaft, "vote");
   EXPECT_TRUE(socket.Write(frame.substr(0, frame.size() - 1)));
   socket.EndWriting();
-  one.AwaitLog("in the midst of a frame");
+  one.AwaitLog("in the middle of a frame");
   EXPECT_FALSE(one.has_received());
 }
 
@@ -230,7 +231,7 @@ TEST(PeerFrames, FrameFromTheAcceptorClosesTheConnection) {
       {{kTwo, {.directory = {}, .peer_address = listener.address(), .client_address = {}}}});
   const RawSocket socket = AcceptAs(2, listener);
   EXPECT_TRUE(socket.Write(EncodeHeartbeat()));
-  one.AwaitLog("it spoke out of turn");
+  one.AwaitLog("unexpected data after the handshake");
 }
 
 TEST(PeerFrames, IdleConnectionSendsHeartbeats) {
@@ -280,7 +281,7 @@ TEST(PeerFrames, AreDroppedForAStalledPeer) {
   one.Send(three.id(), PeerMessageKind::kRaft, "not for you");
   EXPECT_EQ(three.Take().bytes, "not for you");
   one.AwaitUnreachable(kTwo);
-  one.AwaitLog("connection lost: it took nothing for 50 ms");
+  one.AwaitLog("connection lost: the peer read nothing for 50 ms");
   EXPECT_GE(one.statistics().Of(LossCause::kStalled), 1u);
 }
 

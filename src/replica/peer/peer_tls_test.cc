@@ -201,7 +201,7 @@ TEST_F(PeerTlsTest, PlaintextAndTlsNodesRejectEachOther) {
   TestNode plain(2);
   Introduce({&secure, &plain});
   secure.AwaitLog("refused: TLS: ");
-  plain.AwaitLog("refused: these are not the words of a firn node");
+  plain.AwaitLog("refused: not a firn peer handshake");
   EXPECT_EQ(secure.statistics().incoming_open + plain.statistics().incoming_open, 0u);
 }
 

@@ -24,21 +24,21 @@ namespace {
 Result<void> Check(const PeerTransportConfig& config) {
   const auto refuse = [](const char* what) { return Error{ErrorCode::kInvalidArgument, what}; };
   if (config.identity.node == NodeId{}) {
-    return refuse("peer transport of a node without an id");
+    return refuse("peer transport: the node id must not be 0");
   }
   if (config.frame_bytes_max > UINT32_MAX) {
-    return refuse("frames of peers: at most 4 GiB");
+    return refuse("peer transport: the frame limit must be below 4 GiB");
   }
   if (config.connections_max == 0 || config.handshakes_max == 0) {
-    return refuse("connections of peers: at least one has to be allowed");
+    return refuse("peer transport: connection limits must be at least 1");
   }
   const std::chrono::milliseconds none{0};
   if (config.handshake_timeout <= none || config.heartbeat <= none || config.redial_min <= none ||
       config.accept_pause <= none || config.stall_max < config.heartbeat ||
       config.silence_max <= config.heartbeat || config.redial_max < config.redial_min) {
     return refuse(
-        "timeouts of peers: none may be zero, silence must be longer than a heartbeat, a stall not "
-        "shorter, and the longest pause not shorter than the shortest");
+        "peer transport: timeouts must be positive, with silence_max > heartbeat, stall_max >= "
+        "heartbeat and redial_max >= redial_min");
   }
   return {};
 }
@@ -109,7 +109,7 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, std::string_view bytes
   if (bytes.size() > core_->config.frame_bytes_max) {
     Drop(DropCause::kTooLarge);
     core_->Log("peer " + std::to_string(to.value) + ": a message of " +
-               std::to_string(bytes.size()) + " bytes is above the limit of a frame, " +
+               std::to_string(bytes.size()) + " bytes exceeds the frame limit of " +
                std::to_string(core_->config.frame_bytes_max));
     return;
   }

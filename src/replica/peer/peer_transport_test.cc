@@ -195,7 +195,7 @@ TEST(PeerTransport, DropsOversizedMessages) {
   one.Send(kTwo, PeerMessageKind::kRaft, std::string(100, 'x'));
   EXPECT_EQ(two.Take().bytes.size(), 100u);
   EXPECT_EQ(one.statistics().Of(DropCause::kTooLarge), 1u);
-  one.AwaitLog("peer 2: a message of 101 bytes is above the limit of a frame, 100");
+  one.AwaitLog("peer 2: a message of 101 bytes exceeds the frame limit of 100");
 }
 
 TEST(PeerTransport, RejectsInvalidConfigurations) {

@@ -143,18 +143,19 @@ Result<void> ConfigureTls(asio::ssl::context& context, const TransportCore& core
   SSL_CTX_set_num_tickets(native, 0);
   asio::error_code error;
   context.load_verify_file(files.authority, error);
-  FIRN_TRY(CheckFile(error, "authority of peers", files.authority));
+  FIRN_TRY(CheckFile(error, "peer CA", files.authority));
   context.use_certificate_chain_file(files.certificate, error);
-  FIRN_TRY(CheckFile(error, "certificate for peers", files.certificate));
+  FIRN_TRY(CheckFile(error, "peer certificate", files.certificate));
   context.use_private_key_file(files.key, asio::ssl::context::pem, error);
-  FIRN_TRY(CheckFile(error, "key for peers", files.key));
+  FIRN_TRY(CheckFile(error, "peer key", files.key));
   context.set_verify_mode(asio::ssl::verify_peer | asio::ssl::verify_fail_if_no_peer_cert, error);
-  FIRN_TRY(CheckFile(error, "certificate for peers", files.certificate));
+  FIRN_TRY(CheckFile(error, "peer certificate", files.certificate));
   const X509* certificate = SSL_CTX_get0_certificate(native);
   if (certificate == nullptr || !NamesNode(*certificate, self, core.advertised)) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "certificate for peers " + files.certificate + " names neither the host of " +
-                     core.advertised + " nor " + NodeUri(self) + ": use the one of this node"};
+    return Error{ErrorCode::kInvalidArgument, "peer certificate " + files.certificate +
+                                                  " names neither the host of " + core.advertised +
+                                                  " nor " + NodeUri(self) +
+                                                  ": use a certificate issued for this node"};
   }
   return {};
 }

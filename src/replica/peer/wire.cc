@@ -38,11 +38,11 @@ std::string Frame(const std::string& fields) {
 // Verifies and strips the checksum.
 Result<std::string_view> CheckedFields(std::string_view body) {
   if (body.size() < kChecksumBytes) {
-    return Error{ErrorCode::kCorruption, "handshake is cut short"};
+    return Error{ErrorCode::kCorruption, "truncated handshake"};
   }
   const std::string_view fields = body.substr(0, body.size() - kChecksumBytes);
   if (LoadLittle<std::uint32_t>(body.data() + fields.size()) != Crc32c(fields)) {
-    return Error{ErrorCode::kCorruption, "checksum of the handshake does not match"};
+    return Error{ErrorCode::kCorruption, "handshake checksum mismatch"};
   }
   return fields;
 }
@@ -53,9 +53,9 @@ Error Malformed(std::string_view what) {
 
 Result<void> CheckFeatures(std::uint32_t features) {
   if (features != 0) {
-    return Error{ErrorCode::kUnsupported, "handshake asks for features " +
+    return Error{ErrorCode::kUnsupported, "handshake requires unsupported features " +
                                               std::to_string(features) +
-                                              ", this program knows none: upgrade this node first"};
+                                              ": upgrade this node first"};
   }
   return {};
 }
@@ -119,8 +119,8 @@ Result<Preamble> DecodePreamble(std::string_view bytes) {
                           .body_bytes = in.Little<std::uint32_t>()};
   if (!in.ok() || !in.done() || magic != kMagic) {
     return Error{ErrorCode::kCorruption,
-                 "these are not the words of a firn node: is this its peer port, and TLS on both "
-                 "sides or on neither?"};
+                 "not a firn peer handshake: check that the address is a peer port, and that TLS "
+                 "is enabled on both sides or neither"};
   }
   if (preamble.body_bytes > kBodyBytesMax) {
     return Error{ErrorCode::kCorruption, "handshake of " + std::to_string(preamble.body_bytes) +
@@ -184,29 +184,32 @@ Answer CheckHello(const Hello& hello, const Identity& self, const std::string& k
     return RejectHello(self, {.why = why, .text = std::move(text)});
   };
   if (hello.cluster != self.cluster) {
-    return refuse(HandshakeError::kOtherCluster, NodeLabel(hello.from) + " is of cluster " +
-                                                     FormatId(hello.cluster) + ", this one of " +
+    return refuse(HandshakeError::kOtherCluster, NodeLabel(hello.from) + " belongs to cluster " +
+                                                     FormatId(hello.cluster) + ", this node to " +
                                                      FormatId(self.cluster));
   }
   if (hello.to != self.node) {
-    return refuse(HandshakeError::kOtherNode, NodeLabel(hello.to) + " was meant, this is node " +
-                                                  std::to_string(self.node.value));
+    return refuse(
+        HandshakeError::kOtherNode,
+        NodeLabel(hello.to) + " was expected, but this is node " + std::to_string(self.node.value));
   }
   if (hello.from == self.node || hello.from == NodeId{}) {
-    return refuse(HandshakeError::kSenderIsSelf,
-                  NodeLabel(hello.from) + " dials this one, which has that id itself");
+    return refuse(
+        HandshakeError::kSenderIsSelf,
+        NodeLabel(hello.from) + " cannot connect: its id is 0 or the same as this node's");
   }
   const std::string directory = FormatId(self.directory);
   if (!hello.to_directory.empty() && hello.to_directory != directory) {
     return refuse(HandshakeError::kOtherDirectory,
-                  NodeLabel(self.node) + " was meant with directory " + hello.to_directory +
-                      ", this one is " + directory +
-                      ": an id is never used again, join with a new one");
+                  NodeLabel(self.node) + " was expected to have directory " + hello.to_directory +
+                      ", but has " + directory +
+                      ": node ids cannot be reused, so join as a new node");
   }
   if (!known_directory.empty() && hello.directory != known_directory) {
     return refuse(HandshakeError::kSenderDirectory,
-                  NodeLabel(hello.from) + " is known with directory " + known_directory + ", not " +
-                      Shown(hello.directory) + ": an id is never used again, join with a new one");
+                  NodeLabel(hello.from) + " is registered with directory " + known_directory +
+                      ", not " + Shown(hello.directory) +
+                      ": node ids cannot be reused, so join as a new node");
   }
   return {.cluster = self.cluster, .node = self.node, .directory = directory, .refused = {}};
 }
@@ -216,8 +219,9 @@ std::optional<Refused> Check(const Answer& answer, const Hello& hello) {
     return answer.refused;
   }
   if (answer.cluster != hello.cluster) {
-    return Refused{HandshakeError::kOtherCluster, "it is of cluster " + FormatId(answer.cluster) +
-                                                      ", not " + FormatId(hello.cluster)};
+    return Refused{
+        HandshakeError::kOtherCluster,
+        "it belongs to cluster " + FormatId(answer.cluster) + ", not " + FormatId(hello.cluster)};
   }
   if (answer.node != hello.to) {
     return Refused{HandshakeError::kOtherNode, "it is node " + std::to_string(answer.node.value) +
@@ -259,9 +263,10 @@ std::uint32_t FrameDecoder::length() const { return LoadLittle<std::uint32_t>(he
 
 Result<void> FrameDecoder::CheckHeader() const {
   if (kind() > kKindMax) {
-    return Error{ErrorCode::kUnsupported,
-                 "frame of kind " + std::to_string(kind()) + ", this program knows kinds up to " +
-                     std::to_string(kKindMax) + ": upgrade this node first"};
+    return Error{ErrorCode::kUnsupported, "frame of kind " + std::to_string(kind()) +
+                                              ", but this release supports kinds up to " +
+                                              std::to_string(kKindMax) +
+                                              ": upgrade this node first"};
   }
   const std::size_t length_max = kind() == kHeartbeatFrame ? 0 : payload_bytes_max_;
   if (length() > length_max) {

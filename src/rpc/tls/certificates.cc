@@ -121,7 +121,7 @@ Result<Signer> FromPem(const PemPair& pair) {
       X509_check_private_key(signer.certificate.get(), signer.key.get()) != 1) {
     ERR_clear_error();
     return Error{ErrorCode::kInvalidArgument,
-                 "certificate authority: no certificate with its key, both as PEM"};
+                 "certificate authority: expected a PEM certificate and its matching key"};
   }
   return signer;
 }
@@ -169,12 +169,12 @@ Result<void> AddHost(GENERAL_NAMES& names, const std::string& host) {
              host.find_first_not_of(kHostCharacters) != std::string::npos) {
     ERR_clear_error();
     return Error{ErrorCode::kInvalidArgument,
-                 "host '" + Printable(host) + "' is neither a name nor an address"};
+                 "host '" + Printable(host) + "' is not a valid host name or IP address"};
   } else {
     is_added = AddName(names, GEN_DNS, host);
   }
   if (!is_added) {
-    return OpenSslFailed("name a host");
+    return OpenSslFailed("add a host to the certificate");
   }
   return {};
 }
@@ -217,7 +217,7 @@ Result<PemPair> Issue(const Request& request, const Signer* signer) {
   const Key key(EVP_EC_gen("P-256"));
   const Certificate certificate(X509_new());
   if (key == nullptr || certificate == nullptr) {
-    return OpenSslFailed("make a key");
+    return OpenSslFailed("generate a key");
   }
   X509& issuer = signer != nullptr ? *signer->certificate : *certificate;
   EVP_PKEY& issuer_key = signer != nullptr ? *signer->key : *key;
@@ -234,7 +234,7 @@ Result<PemPair> Issue(const Request& request, const Signer* signer) {
       X509_sign(certificate.get(), &issuer_key, EVP_sha256()) > 0;
   const Bio text(BIO_new(BIO_s_mem()));
   if (!is_made || text == nullptr || PEM_write_bio_X509(text.get(), certificate.get()) != 1) {
-    return OpenSslFailed("make a certificate");
+    return OpenSslFailed("issue a certificate");
   }
   FIRN_TRY_ASSIGN(std::string key_text, openssl::PrivateKeyToPem(*key));
   return PemPair{.certificate = openssl::Contents(*text), .key = std::move(key_text)};
@@ -259,7 +259,7 @@ Result<PemPair> IssueNodeCertificate(const PemPair& authority, NodeId node,
   Names names(sk_GENERAL_NAME_new_null());
   const bool has_number = node != NodeId{};
   if (names == nullptr || (has_number && !AddName(*names, GEN_URI, NodeUri(node)))) {
-    return OpenSslFailed("name a node");
+    return OpenSslFailed("add the node URI to the certificate");
   }
   for (const char* host : {"localhost", "127.0.0.1", "::1"}) {
     FIRN_TRY(AddHost(*names, host));
@@ -334,12 +334,12 @@ Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) 
     const unsigned char* at = openssl::Bytes(der);
     Certificate certificate(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
     if (certificate == nullptr) {
-      return InvalidInput("the certificate cannot be read");
+      return InvalidInput("malformed certificate");
     }
     certificates.push_back(std::move(certificate));
   }
   if (certificates.empty() || certificates.size() > kChainMax) {
-    return InvalidInput("there is no certificate, or there are too many");
+    return InvalidInput("the certificate chain is empty or too long");
   }
   return certificates;
 }
@@ -349,7 +349,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
   const StoreContext context(X509_STORE_CTX_new());
   const std::unique_ptr<STACK_OF(X509), FreeStack> others(sk_X509_new_null());
   if (trusted == nullptr || context == nullptr || others == nullptr) {
-    return InvalidInput("there is no memory to check a certificate");
+    return InvalidInput("out of memory while verifying a certificate");
   }
   for (const Certificate& authority : ReadCertificates(authorities)) {
     X509_STORE_add_cert(trusted.get(), authority.get());
@@ -361,7 +361,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
       X509_STORE_CTX_set_purpose(context.get(), X509_PURPOSE_SSL_CLIENT) != 1 ||
       X509_verify_cert(context.get()) != 1) {
     const int why = X509_STORE_CTX_get_error(context.get());
-    return InvalidInput(std::string("the certificate does not count: ") +
+    return InvalidInput(std::string("certificate verification failed: ") +
                         X509_verify_cert_error_string(why));
   }
   return {};
@@ -372,7 +372,7 @@ Result<void> CheckChain(const std::string& authorities, const std::vector<Certif
 Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message) {
   const Result<Signer> parsed = FromPem(signer);
   if (!parsed) {
-    return InvalidInput("the certificate and its key do not belong together");
+    return InvalidInput("the private key does not match the certificate");
   }
   CertifiedSignature made;
   FIRN_TRY_ASSIGN(made.signature, openssl::Sign(*parsed->key, message));
@@ -390,7 +390,7 @@ Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authori
   FIRN_TRY(CheckChain(authorities, chain));
   EVP_PKEY* const key = X509_get0_pubkey(chain.front().get());
   if (key == nullptr || !openssl::Verify(*key, message, signed_message.signature)) {
-    return InvalidInput("the signature is not that of the certificate's key for this request");
+    return InvalidInput("the signature does not match the certificate and request");
   }
   return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
 }

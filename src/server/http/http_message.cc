@@ -161,7 +161,7 @@ std::size_t RequestParser::FeedHeaders(std::string_view bytes) {
   header_bytes_ += taken;
   for (const char c : part.substr(0, taken)) {
     if (std::exchange(last_, c) == '\n' && (c == ' ' || c == '\t')) {
-      Refuse(400, "a header goes on in the next line");
+      Refuse(400, "folded header lines are not supported");
     }
   }
   if (has_headers_ && state_ != State::kRefused) {
@@ -171,7 +171,7 @@ std::size_t RequestParser::FeedHeaders(std::string_view bytes) {
       FeedBody({});  // The body may be empty.
     }
   } else if (header_bytes_ == limits_.header_bytes_max) {
-    Refuse(431, "request line and headers above " + std::to_string(header_bytes_) + " bytes");
+    Refuse(431, "request line and headers exceed " + std::to_string(header_bytes_) + " bytes");
   }
   return taken;
 }
@@ -181,8 +181,7 @@ std::size_t RequestParser::FeedBody(std::string_view bytes) {
   const std::size_t taken = Execute(bytes);
   framing_bytes_ += taken - (request_.body.size() - before);
   if (framing_bytes_ > limits_.header_bytes_max + chunks_ * kChunkFramingBytes) {
-    Refuse(400, "the framing of a chunked body above " + std::to_string(limits_.header_bytes_max) +
-                    " bytes");
+    Refuse(400, "chunk framing exceeds " + std::to_string(limits_.header_bytes_max) + " bytes");
   }
   if (is_complete_ && state_ == State::kBody) {
     state_ = State::kComplete;
@@ -192,27 +191,27 @@ std::size_t RequestParser::FeedBody(std::string_view bytes) {
 
 void RequestParser::CheckHeaders() {
   if (parser_.http_major != 1 || parser_.http_minor > 1) {
-    return Refuse(505, "HTTP/1.1 and HTTP/1.0 are spoken here");
+    return Refuse(505, "only HTTP/1.1 and HTTP/1.0 are supported");
   }
   is_http_1_0_ = parser_.http_minor == 0;
   if (parser_.method == HTTP_CONNECT) {
-    return Refuse(501, "this is no proxy");
+    return Refuse(501, "CONNECT is not supported");
   }
   const auto count = [this](std::string_view name) {
     return std::ranges::count(request_.headers, name, &std::pair<std::string, std::string>::first);
   };
   if (count("") != 0) {
-    return Refuse(400, "a header without a name");
+    return Refuse(400, "empty header name");
   }
   if (count("host") > 1) {  // Some health checks send none.
     return Refuse(400, "only one Host header is allowed");
   }
   if (const auto codings = count("transfer-encoding"); codings != 0) {
     if (is_http_1_0_) {
-      return Refuse(400, "HTTP/1.0 knows no Transfer-Encoding");
+      return Refuse(400, "Transfer-Encoding requires HTTP/1.1");
     }
     if (codings > 1 || !EqualsIgnoringCase(request_.Header("transfer-encoding"), "chunked")) {
-      return Refuse(501, "the only Transfer-Encoding understood is chunked");
+      return Refuse(501, "only Transfer-Encoding: chunked is supported");
     }
   }
   if (count("content-length") != 0 && request_.Header("content-length").empty()) {
@@ -227,7 +226,7 @@ void RequestParser::CheckHeaders() {
 // Checks the declared length of the body or its next chunk.
 void RequestParser::CheckLength() {
   if (parser_.content_length > limits_.body_bytes_max - request_.body.size()) {
-    Refuse(413, "a body above " + std::to_string(limits_.body_bytes_max) + " bytes");
+    Refuse(413, "request body exceeds " + std::to_string(limits_.body_bytes_max) + " bytes");
   }
 }
 
@@ -237,7 +236,7 @@ void RequestParser::CheckExpectation() {
     return;
   }
   if (!EqualsIgnoringCase(expected, "100-continue")) {
-    return Refuse(417, "the only expectation understood is 100-continue");
+    return Refuse(417, "only Expect: 100-continue is supported");
   }
   awaits_continue_ = true;
 }

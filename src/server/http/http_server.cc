@@ -192,8 +192,8 @@ void HttpConnection::OnDeadline() {
   if (now >= read_deadline_ && now < send_deadline_ && phase_ == Phase::kReading &&
       parser_.has_begun()) {
     return Refuse(408, parser_.state() == RequestParser::State::kBody
-                           ? "the body took too long"
-                           : "request line and headers took too long");
+                           ? "timed out reading the request body"
+                           : "timed out reading the request headers");
   }
   is_finished_ = true;
 }
@@ -231,7 +231,7 @@ void HttpConnection::Parse(std::string_view bytes) {
     bytes.remove_prefix(parser_.Feed(bytes));
     CountBody();
     if (server_.body_bytes_ > limits_.bodies_bytes_max && counted_body_ > 0) {
-      Refuse(503, "too many bodies are being received: try again");
+      Refuse(503, "too many concurrent uploads: try again");
     } else {
       NoteProgress(before);
     }
@@ -270,7 +270,7 @@ void HttpConnection::Handle() {
   CountBody();
   is_for_head_ = request.method == "HEAD";
   if (is_spare_ && !IsForMonitors(request)) {
-    return Refuse(503, "all connections are taken: try again, or ask another node");
+    return Refuse(503, "connection limit reached: try again, or use another node");
   }
   request.certificate_name = socket_.CertificateName();
   request.address = socket_.address();
@@ -311,7 +311,7 @@ void HttpConnection::TakeResponse() {
     return;
   }
   if (output.was_dropped && !has_sent_head_) {
-    return Refuse(500, "the request was not answered");
+    return Refuse(500, "the handler sent no response");
   }
   is_finished_ = is_finished_ || output.was_dropped;
   EndResponse();

@@ -20,10 +20,10 @@ namespace {
 constexpr const char* kText = "text/plain; charset=utf-8";
 constexpr const char* kIndex =
     "firn node\n\n"
-    "/metrics        for Prometheus\n"
-    "/livez          200 while the process works\n"
-    "/readyz         200 while the node should be sent requests\n"
-    "/api/v1/status  who it is and where it stands, in JSON\n";
+    "/metrics        Prometheus metrics\n"
+    "/livez          200 unless the node has failed\n"
+    "/readyz         200 if the node is ready for requests\n"
+    "/api/v1/status  node status as JSON\n";
 
 constexpr const char* kHtml =
 #include "node_page.html.inc"
@@ -32,7 +32,7 @@ constexpr const char* kHtml =
 // Returns "" if the node is ready for requests.
 std::string WhyNotReady(const NodeReport& report) {
   if (report.replica.failure) {
-    return "the node has stopped taking part: " + report.replica.failure->Describe();
+    return "the node has failed: " + report.replica.failure->Describe();
   }
   if (!report.startup_status.empty()) {
     return report.startup_status;
@@ -45,7 +45,7 @@ std::string WhyNotReady(const NodeReport& report) {
     return "the node was removed from its cluster: delete its data, and start it with --join";
   }
   if (!report.claimed_by.empty()) {
-    return report.claimed_by + " takes this node for a member of its own; see its log";
+    return report.claimed_by + " considers this node a member; see this node's log";
   }
   if (report.is_draining) {
     return "the node is draining";
@@ -67,7 +67,7 @@ HttpResponse HealthPage(const std::string& problem) {
 
 HttpResponse Page(const HttpRequest& request, const std::function<NodeReport()>& report) {
   if (request.method != "GET" && request.method != "HEAD") {
-    return {.status = 405, .type = kText, .body = "pages are asked for with GET\n"};
+    return {.status = 405, .type = kText, .body = "method not allowed: use GET or HEAD\n"};
   }
   if (request.path == "/") {
     return request.Header("accept").find("text/html") == std::string_view::npos
@@ -184,35 +184,35 @@ class Families {
 };
 
 void AddNode(Families& all, const NodeReport& report) {
-  all.Gauge("firn_info", "Always 1; who this is.");
+  all.Gauge("firn_info", "Node identity and version; always 1.");
   all.Sample(1, {{"version", report.version},
                  {"cluster", FormatId(report.identity.cluster)},
                  {"node", std::to_string(report.identity.node.value)},
                  {"durability", report.durability}});
-  all.Gauge("firn_uptime_seconds", "Since the node was started.", report.uptime.count());
-  all.Gauge("firn_ready", "1 while the node should be sent requests.",
+  all.Gauge("firn_uptime_seconds", "Time since the node started.", report.uptime.count());
+  all.Gauge("firn_ready", "1 if the node is ready for requests.",
             WhyNotReady(report).empty() ? 1 : 0);
-  all.Gauge("firn_failed", "1 once the node has stopped taking part.",
+  all.Gauge("firn_failed", "1 if the node stopped after a fatal error.",
             report.replica.failure ? 1 : 0);
 }
 
 void AddRaft(Families& all, const ReplicaStatus& replica) {
   const RaftRole role = replica.raft.role;
-  all.Gauge("firn_raft_leader", "1 on the node that leads.", role == RaftRole::kLeader ? 1 : 0);
+  all.Gauge("firn_raft_leader", "1 if this node is the leader.", role == RaftRole::kLeader ? 1 : 0);
   all.Gauge("firn_raft_leader_known", "1 while a leader is known.",
             replica.raft.leader == NodeId{} ? 0 : 1);
-  all.Gauge("firn_raft_term", "Term of Raft.", replica.raft.hard.term.value);
+  all.Gauge("firn_raft_term", "Current Raft term.", replica.raft.hard.term.value);
   all.Gauge("firn_raft_commit_index", "Last entry known to be committed.",
             replica.raft.hard.commit.value);
   all.Gauge("firn_raft_durable_index", "Last entry synced on this node.", replica.durable.value);
   all.Gauge("firn_raft_applied_index", "Last entry applied on this node.", replica.applied.value);
-  all.Gauge("firn_raft_waiting_bytes", "Commands taken and not applied yet.",
+  all.Gauge("firn_raft_waiting_bytes", "Size of accepted commands not yet applied.",
             replica.waiting_bytes);
-  all.Gauge("firn_raft_write_overdue_ticks", "For how long a write to the log has not returned.",
+  all.Gauge("firn_raft_write_overdue_ticks", "Ticks for which a log write has been stalled.",
             replica.write_overdue_ticks);
-  all.Gauge("firn_disk_full", "1 while the node waits for space on its disk.",
+  all.Gauge("firn_disk_full", "1 if the node is waiting for disk space.",
             replica.needs_space ? 1 : 0);
-  all.Gauge("firn_raft_members", "Members, by what they are.");
+  all.Gauge("firn_raft_members", "Cluster members, by kind.");
   all.Sample(std::ranges::count(replica.members, false, &MemberStatus::is_learner),
              {{"kind", "voter"}});
   all.Sample(std::ranges::count(replica.members, true, &MemberStatus::is_learner),
@@ -220,41 +220,39 @@ void AddRaft(Families& all, const ReplicaStatus& replica) {
   if (role != RaftRole::kLeader) {
     return;
   }
-  all.Gauge("firn_raft_member_match_index", "Last entry a member has written, by its leader.");
+  all.Gauge("firn_raft_member_match_index", "Last entry replicated to each member (leader only).");
   for (const MemberStatus& member : replica.members) {
     all.Sample(member.match.value, {{"member", std::to_string(member.id.value)}});
   }
 }
 
 void AddTimes(Families& all, const Measured& times) {
-  all.Histogram("firn_raft_log_write_seconds", "Until a write to the log is durable here.",
+  all.Histogram("firn_raft_log_write_seconds", "Latency of Raft log writes, including sync.",
                 times.log_writes);
-  all.Histogram("firn_raft_apply_seconds", "Time to apply an entry of the log.", times.applies);
-  all.Histogram("firn_raft_group_commands", "Commands that share an entry of the log.",
-                times.groups, 1);
-  all.Histogram("firn_client_write_seconds", "Time of calls that write.", times.writes);
-  all.Histogram("firn_client_read_seconds", "Time of calls that read.", times.reads);
+  all.Histogram("firn_raft_apply_seconds", "Latency of applying a log entry.", times.applies);
+  all.Histogram("firn_raft_group_commands", "Commands per log entry.", times.groups, 1);
+  all.Histogram("firn_client_write_seconds", "Latency of client writes.", times.writes);
+  all.Histogram("firn_client_read_seconds", "Latency of client reads.", times.reads);
 }
 
 void AddWrites(Families& all, const Statistics& engine) {
   all.Counter("firn_engine_writes_total", "Batches and single operations applied.", engine.writes);
-  all.Counter("firn_engine_user_bytes_total", "Keys and values of those.", engine.user_bytes);
-  all.Gauge("firn_engine_memtable_bytes", "Held by memtables.", engine.memtable_bytes);
-  all.Counter("firn_engine_write_delays_total", "Writes that were slowed or stopped.",
+  all.Counter("firn_engine_user_bytes_total", "Key and value bytes written.", engine.user_bytes);
+  all.Gauge("firn_engine_memtable_bytes", "Memory used by memtables.", engine.memtable_bytes);
+  all.Counter("firn_engine_write_delays_total", "Writes that were throttled or stalled.",
               engine.write_delays);
-  all.Counter("firn_engine_write_delay_seconds_total", "For how long in all, by cause.");
+  all.Counter("firn_engine_write_delay_seconds_total", "Time spent in write stalls, by cause.");
   all.Sample(Seconds(engine.delay_memtables), {{"cause", "memtables"}});
   all.Sample(Seconds(engine.delay_level0), {{"cause", "level0"}});
   all.Sample(Seconds(engine.delay_debt), {{"cause", "debt"}});
-  all.Counter("firn_engine_flushes_total", "Memtables written to tables.", engine.flushes);
-  all.Counter("firn_engine_flush_written_bytes_total", "Bytes of those tables.",
+  all.Counter("firn_engine_flushes_total", "Memtable flushes.", engine.flushes);
+  all.Counter("firn_engine_flush_written_bytes_total", "Bytes written by flushes.",
               engine.flush_bytes_written);
-  all.Counter("firn_engine_compactions_total", "Compactions done.", engine.compactions);
-  all.Gauge("firn_engine_compactions_pending", "Compactions that are due.",
-            engine.compactions_pending);
-  all.Counter("firn_engine_compaction_read_bytes_total", "Read by compactions.",
+  all.Counter("firn_engine_compactions_total", "Completed compactions.", engine.compactions);
+  all.Gauge("firn_engine_compactions_pending", "Pending compactions.", engine.compactions_pending);
+  all.Counter("firn_engine_compaction_read_bytes_total", "Bytes read by compactions.",
               engine.compaction_bytes_read);
-  all.Counter("firn_engine_compaction_written_bytes_total", "Written by compactions.",
+  all.Counter("firn_engine_compaction_written_bytes_total", "Bytes written by compactions.",
               engine.compaction_bytes_written);
   all.Counter("firn_engine_compaction_dropped_entries_total", "Versions and tombstones dropped.",
               engine.compaction_entries_dropped);
@@ -265,27 +263,26 @@ void AddReads(Families& all, const Statistics& engine) {
   all.Counter("firn_engine_gets_found_total", "Point reads that found the key.", engine.gets_found);
   all.Counter("firn_engine_memtable_hits_total", "Point reads answered by memtables.",
               engine.memtable_hits);
-  all.Counter("firn_engine_filter_checks_total", "Tables asked by their filter.",
-              engine.filter_checks);
+  all.Counter("firn_engine_filter_checks_total", "Table filter lookups.", engine.filter_checks);
   all.Counter("firn_engine_filter_useful_total", "Tables ruled out by their filter.",
               engine.filter_useful);
-  all.Counter("firn_engine_filter_false_positives_total",
-              "Tables not ruled out that did not have the key.", engine.filter_false_positives);
+  all.Counter("firn_engine_filter_false_positives_total", "Table filter false positives.",
+              engine.filter_false_positives);
   all.Counter("firn_engine_blocks_consulted_total", "Data blocks searched by point reads.",
               engine.blocks_consulted);
-  all.Counter("firn_engine_cache_hits_total", "Blocks found in the cache.", engine.cache_hits);
-  all.Counter("firn_engine_cache_misses_total", "Blocks not found in the cache.",
-              engine.cache_misses);
-  all.Gauge("firn_engine_cache_bytes", "Held by the cache.", engine.cache_bytes);
-  all.Counter("firn_engine_table_read_bytes_total", "Read from tables.", engine.table_bytes_read);
+  all.Counter("firn_engine_cache_hits_total", "Block cache hits.", engine.cache_hits);
+  all.Counter("firn_engine_cache_misses_total", "Block cache misses.", engine.cache_misses);
+  all.Gauge("firn_engine_cache_bytes", "Block cache size.", engine.cache_bytes);
+  all.Counter("firn_engine_table_read_bytes_total", "Bytes read from tables.",
+              engine.table_bytes_read);
 }
 
 void AddLevels(Families& all, const std::vector<LevelInfo>& levels) {
-  all.Gauge("firn_engine_level_tables", "Tables of a level.");
+  all.Gauge("firn_engine_level_tables", "Number of tables, by level.");
   for (const LevelInfo& level : levels) {
     all.Sample(level.tables.size(), {{"level", std::to_string(level.level)}});
   }
-  all.Gauge("firn_engine_level_bytes", "Bytes of a level's tables.");
+  all.Gauge("firn_engine_level_bytes", "Total table size, by level.");
   for (const LevelInfo& level : levels) {
     all.Sample(level.total_bytes, {{"level", std::to_string(level.level)}});
   }
@@ -304,40 +301,40 @@ void AddByCause(Families& all, const std::array<std::uint64_t, Count>& counts,
 void AddPeers(Families& all, const PeerTransportStatistics& peers) {
   const Labels incoming{{"direction", "incoming"}};
   const Labels outgoing{{"direction", "outgoing"}};
-  all.Gauge("firn_peer_connections", "Open connections between nodes.");
+  all.Gauge("firn_peer_connections", "Open peer connections.");
   all.Sample(peers.incoming_open, incoming);
   all.Sample(peers.outgoing_open, outgoing);
-  all.Gauge("firn_peer_handshakes", "Connections accepted from nodes and not open yet.",
+  all.Gauge("firn_peer_handshakes", "Incoming peer handshakes in progress.",
             peers.incoming_handshakes);
-  all.Counter("firn_peer_dials_total", "Attempts to connect to nodes.", peers.dials);
-  all.Counter("firn_peer_accepted_total", "Connections accepted.", peers.accepted);
-  all.Counter("firn_peer_accept_failures_total", "Connections that could not be accepted.",
+  all.Counter("firn_peer_dials_total", "Outgoing peer connection attempts.", peers.dials);
+  all.Counter("firn_peer_accepted_total", "Accepted peer connections.", peers.accepted);
+  all.Counter("firn_peer_accept_failures_total", "Failures to accept a peer connection.",
               peers.accept_failures);
-  all.Counter("firn_peer_messages_total", "Messages between nodes.");
+  all.Counter("firn_peer_messages_total", "Peer messages, by direction.");
   all.Sample(peers.frames_received, incoming);
   all.Sample(peers.frames_sent, outgoing);
-  all.Counter("firn_peer_bytes_total", "Bytes between nodes, before TLS.");
+  all.Counter("firn_peer_bytes_total", "Peer traffic, excluding TLS overhead.");
   all.Sample(peers.bytes_received, incoming);
   all.Sample(peers.bytes_sent, outgoing);
-  all.Counter("firn_peer_dropped_messages_total", "Messages not sent, by cause.");
+  all.Counter("firn_peer_dropped_messages_total", "Dropped peer messages, by cause.");
   AddByCause<DropCause>(all, peers.drops);
-  all.Counter("firn_peer_lost_connections_total", "Open connections that ended, by cause.");
+  all.Counter("firn_peer_lost_connections_total", "Lost peer connections, by cause.");
   AddByCause<LossCause>(all, peers.losses);
-  all.Counter("firn_peer_refused_handshakes_total", "Handshakes that failed, by cause.");
+  all.Counter("firn_peer_refused_handshakes_total", "Failed peer handshakes, by cause.");
   AddByCause<HandshakeError>(all, peers.refused_incoming, incoming, 1);
   AddByCause<HandshakeError>(all, peers.refused_outgoing, outgoing, 1);
 }
 
 void AddRpc(Families& all, const RpcCounters& rpc) {
-  all.Counter("firn_client_connections_accepted_total", "Connections of clients accepted.",
+  all.Counter("firn_client_connections_accepted_total", "Accepted client connections.",
               rpc.connections_accepted);
-  all.Counter("firn_client_connections_refused_total", "Connections of clients refused.",
+  all.Counter("firn_client_connections_refused_total", "Refused client connections.",
               rpc.connections_refused);
-  all.Counter("firn_logins_total", "Logins by password, by result.");
+  all.Counter("firn_logins_total", "Password logins, by result.");
   all.Sample(rpc.access.logins_failed, {{"result", "failed"}});
   all.Sample(rpc.access.logins_succeeded, {{"result", "succeeded"}});
   if (!rpc.access.refusals.empty()) {
-    all.Counter("firn_access_refused_total", "Calls that access control refused, by reason.");
+    all.Counter("firn_access_refused_total", "Calls denied by access control, by reason.");
     for (const auto& [reason, count] : rpc.access.refusals) {
       all.Sample(count, {{"reason", reason}});
     }
@@ -345,7 +342,7 @@ void AddRpc(Families& all, const RpcCounters& rpc) {
   if (rpc.calls.empty()) {
     return;
   }
-  all.Counter("firn_client_calls_total", "Calls of clients, by method and status.");
+  all.Counter("firn_client_calls_total", "Completed client calls, by method and status.");
   for (const auto& [call, count] : rpc.calls) {
     all.Sample(count, {{"method", call.first}, {"status", call.second}});
   }

@@ -184,7 +184,7 @@ TEST_F(NodePagesTest, ReportsWhyNodeIsNotReady) {
   EXPECT_TRUE(Get(*pages_, "/readyz").ends_with("no leader is known\n"));
   report.claimed_by = "node 2";
   Set(report);
-  EXPECT_NE(Get(*pages_, "/readyz").find("node 2 takes this node for a member"), std::string::npos);
+  EXPECT_NE(Get(*pages_, "/readyz").find("node 2 considers this node a member"), std::string::npos);
   report.startup_status = "it waits";
   Set(report);
   EXPECT_TRUE(Get(*pages_, "/readyz").ends_with("it waits\n"));

@@ -42,35 +42,32 @@ std::vector<std::string> DiagnoseLatency(const Measured& recent, std::chrono::na
   std::vector<std::string> causes;
   if (needs_space) {
     causes.emplace_back(
-        "the disk of this node is full: it goes on by itself when there is space, and lags behind "
-        "until then; a node that has lagged for long needs as much space again as its data take");
+        "this node's disk is full: it lags until space is freed, then resumes automatically; after "
+        "a long outage it needs free space equal to its data size");
   }
   if (sync >= kSlowSyncUs) {
-    causes.push_back("the disk of this node is slow: it takes about " + FormatMillis(sync) +
-                     " to sync the log, where a few are usual; look for other programs that write "
-                     "to it, or give the node a faster one");
+    causes.push_back(
+        "this node's disk is slow: it takes about " + FormatMillis(sync) +
+        " to sync the log, instead of a few ms; check for competing I/O, or use a faster disk");
   }
   if (write >= kSlowWriteUs && sync < write / 2) {
-    causes.push_back(
-        "writes take about " + FormatMillis(write) + ", of which the disk of this node needs " +
-        FormatMillis(sync) +
-        ": the other nodes answer late; look at their `firn stats`, and at the network "
-        "between them");
+    causes.push_back("writes take about " + FormatMillis(write) +
+                     ", but the local sync takes only " + FormatMillis(sync) +
+                     ": followers are slow to respond; check their `firn stats` and the network");
   }
   if (recent.applies.Quantile(0.5) >= kSlowApplyUs) {
     causes.push_back("it takes about " + FormatMillis(recent.applies.Quantile(0.5)) +
-                     " to apply an entry of the log: the machine has too little processor time, or "
-                     "conditions of writes read from the disk");
+                     " to apply a log entry: the CPU is overloaded, or conditional writes are "
+                     "reading from disk");
   }
   if (recent.write_stalls > kStalledFraction * time) {
     causes.emplace_back(
-        "writes are held back, since flushes and merges do not keep up with them: the disk is too "
-        "slow for so many bytes");
+        "writes are stalled because flushes and compactions cannot keep up: reduce the write rate, "
+        "or use a faster disk");
   }
   if (recent.reads.Quantile(0.5) >= kSlowReadUs) {
     causes.push_back("reads take about " + FormatMillis(recent.reads.Quantile(0.5)) +
-                     ": more memory would keep more of the data off the disk, unless the leader is "
-                     "slow to confirm them");
+                     ": increase --memory to cache more data, or check the latency to the leader");
   }
   return causes;
 }

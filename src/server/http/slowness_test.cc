@@ -30,7 +30,7 @@ TEST(Slowness, ReportsSlowDiskWithSyncLatency) {
     timings.replica.log_writes.Add(121'000);
     timings.writes.Add(125'000);
   }
-  EXPECT_TRUE(FirstCause(timings).starts_with("the disk of this node is slow: it takes about 12"))
+  EXPECT_TRUE(FirstCause(timings).starts_with("this node's disk is slow: it takes about 12"))
       << FirstCause(timings);
 }
 
@@ -38,18 +38,17 @@ TEST(Slowness, BlamesPeersForSlowWritesOnFastDisk) {
   NodeTimings timings;
   timings.replica.log_writes.Add(2'000);
   timings.writes.Add(130'000);
-  EXPECT_NE(FirstCause(timings).find("the other nodes answer late"), std::string::npos);
+  EXPECT_NE(FirstCause(timings).find("followers are slow"), std::string::npos);
 }
 
 TEST(Slowness, ReportsWriteStalls) {
   Statistics engine;
   engine.delay_level0 = std::chrono::seconds(10);
-  EXPECT_NE(FirstCause({}, engine).find("held back"), std::string::npos);
+  EXPECT_NE(FirstCause({}, engine).find("stalled"), std::string::npos);
 }
 
 TEST(Slowness, ReportsFullDiskFirst) {
-  EXPECT_TRUE(
-      DiagnoseLatency({}, kTime, true).front().starts_with("the disk of this node is full"));
+  EXPECT_TRUE(DiagnoseLatency({}, kTime, true).front().starts_with("this node's disk is full"));
 }
 
 TEST(Slowness, OnlyTheLastHalfMinuteCounts) {

@@ -44,23 +44,23 @@ RpcError DenialOf(Method method, const std::string& user, Access::Denial denial)
   if (denial == Access::Denial::kNobody && method == Method::kAddMember) {
     return {.code = RpcCode::kUnauthenticated,
             .text =
-                "users are enabled: a node joins with a certificate (--peer-tls-certificate) or a "
-                "token of root (--join-token-file)"};
+                "users are enabled: join with a peer certificate (--peer-tls-certificate) or a "
+                "root token (--join-token-file)"};
   }
   if (denial == Access::Denial::kNobody) {
     return {.code = RpcCode::kUnauthenticated,
             .text =
-                "users are enabled: send a token (`firn etcd token` gets one, `--token` takes it) "
-                "as metadata `token`, or show a certificate"};
+                "users are enabled: get a token with `firn etcd token` and pass it as `--token` or "
+                "metadata `token`, or use a client certificate"};
   }
   if (denial == Access::Denial::kBadToken) {
     return {.code = RpcCode::kUnauthenticated,
-            .text = "the token is not valid any more: ask for a new one"};
+            .text = "the token is not valid: get a new one with `firn etcd token`"};
   }
   return {.code = RpcCode::kPermissionDenied,
           .text = "permission denied: " + std::string(Name(method)) + " needs " +
-                  std::string(RuleOf(method).needs) + ", which no role of user \"" + user +
-                  "\" permits"};
+                  std::string(RuleOf(method).needs) + ", which user \"" + user +
+                  "\" does not have"};
 }
 
 AccessGuard::Verdict VerdictOf(const RpcError& refusal) { return {.status = StatusOf(refusal)}; }
@@ -272,7 +272,7 @@ void AccessLog::EndWindow(Kind kind) {
   }
   if (lines > kLinesPerSecond) {
     const auto& [level, event] = kAccessEvents[kind];
-    sink_(level, FormatEvent(std::string(event) + ", lines left out",
+    sink_(level, FormatEvent(std::string(event) + ", lines suppressed",
                              {{"count", std::to_string(lines - kLinesPerSecond)}}));
   }
 }
@@ -312,7 +312,7 @@ void GuardedStream::Receive(const google::protobuf::Message& request) {
     }
     if (waiting_.size() == kWaitingMax) {
       return setup_.outbox->End({RpcCode::kResourceExhausted,
-                                 "too many requests of this stream wait: send fewer at once"});
+                                 "too many pending requests on this stream: send fewer at once"});
     }
     waiting_.emplace_back(request.New())->CopyFrom(request);
     if (waiting_.size() > 1) {

@@ -52,7 +52,7 @@ TEST_F(AccessLogTest, RateLimitsEachKindOfLineSeparately) {
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 1);  // The window is still open.
   clock_.Advance(std::chrono::seconds(1));
   log_.ReportOmitted();
-  EXPECT_EQ(lines_.back(), "access refused, lines left out count=980");
+  EXPECT_EQ(lines_.back(), "access refused, lines suppressed count=980");
   log_.ReportOmitted();
   EXPECT_EQ(lines_.size(), AccessLog::kLinesPerSecond + 2);
   log_.NoteRefusal(Method::kGet, "eve", "10.0.0.9", refusal_reason::kPermissionDenied);

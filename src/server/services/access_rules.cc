@@ -220,19 +220,19 @@ constexpr AccessRule User(Method method) {
   return {.method = method, .who = Who::kUser, .needs = "a login"};
 }
 constexpr AccessRule Administrator(Method method) {
-  return {.method = method, .who = Who::kAdministrator, .needs = "the role root"};
+  return {.method = method, .who = Who::kAdministrator, .needs = "the root role"};
 }
 // For changes that carry the auth revision into the log.
 constexpr AccessRule LoggedAdministrator(Method method) {
   return {.method = method,
           .who = Who::kAdministrator,
-          .needs = "the role root",
+          .needs = "the root role",
           .freshness = Freshness::kLog};
 }
 constexpr AccessRule AdministratorOrMember(Method method) {
   return {.method = method,
           .who = Who::kAdministratorOrMember,
-          .needs = "the role root, or a member's signature"};
+          .needs = "the root role or a member's signature"};
 }
 template <auto Function>
 constexpr AccessRule ByRequest(Method method, std::string_view needs,
@@ -250,13 +250,16 @@ constexpr AccessRule OrStale(AccessRule rule, bool (*may_be_stale)(const Message
 
 // In the order of Method.
 constexpr std::array kRules = std::to_array<AccessRule>({
-    OrStale(ByRequest<CheckGet>(Method::kGet, "read the key"), IsStale<v1::GetRequest>),
-    ByRequest<CheckWrite<v1::PutRequest>>(Method::kPut, "write the key", Freshness::kLog),
-    ByRequest<CheckWrite<v1::DeleteRequest>>(Method::kDelete, "write the key", Freshness::kLog),
-    OrStale(ByRequest<CheckScan>(Method::kScan, "read the range"), IsStale<v1::ScanRequest>),
-    OrStale(ByRequest<CheckScan>(Method::kScanStream, "read the range"), IsStale<v1::ScanRequest>),
-    ByRequest<CheckBatch>(Method::kBatchWrite, "write each key", Freshness::kLog),
-    ByRequest<CheckCompareAndSet>(Method::kCompareAndSet, "read and write the key",
+    OrStale(ByRequest<CheckGet>(Method::kGet, "read access to the key"), IsStale<v1::GetRequest>),
+    ByRequest<CheckWrite<v1::PutRequest>>(Method::kPut, "write access to the key", Freshness::kLog),
+    ByRequest<CheckWrite<v1::DeleteRequest>>(Method::kDelete, "write access to the key",
+                                             Freshness::kLog),
+    OrStale(ByRequest<CheckScan>(Method::kScan, "read access to the range"),
+            IsStale<v1::ScanRequest>),
+    OrStale(ByRequest<CheckScan>(Method::kScanStream, "read access to the range"),
+            IsStale<v1::ScanRequest>),
+    ByRequest<CheckBatch>(Method::kBatchWrite, "write access to each key", Freshness::kLog),
+    ByRequest<CheckCompareAndSet>(Method::kCompareAndSet, "read-write access to the key",
                                   Freshness::kLog),
     User(Method::kOpenSession),
     User(Method::kCloseSession),  // The log treats other users' sessions as unknown.
@@ -270,30 +273,35 @@ constexpr std::array kRules = std::to_array<AccessRule>({
     AdministratorOrMember(Method::kPromoteMember),
     AdministratorOrMember(Method::kRemoveMember),
     Administrator(Method::kTransferLeadership),
-    OrStale(ByRequest<CheckRange>(Method::kEtcdRange, "read the range"), IsSerializableRange),
-    ByRequest<CheckPut>(Method::kEtcdPut,
-                        "write the key and those of the lease; read it for prev_kv",
-                        Freshness::kLog),
-    ByRequest<CheckDeleteRange>(Method::kEtcdDeleteRange, "write the range; read it for prev_kv",
+    OrStale(ByRequest<CheckRange>(Method::kEtcdRange, "read access to the range"),
+            IsSerializableRange),
+    ByRequest<CheckPut>(
+        Method::kEtcdPut,
+        "write access to the key and the lease's keys (and read access for prev_kv)",
+        Freshness::kLog),
+    ByRequest<CheckDeleteRange>(Method::kEtcdDeleteRange,
+                                "write access to the range (and read access for prev_kv)",
                                 Freshness::kLog),
-    OrStale(ByRequest<CheckTxn>(Method::kEtcdTxn, "what each comparison and operation needs"),
+    OrStale(ByRequest<CheckTxn>(Method::kEtcdTxn, "access for each comparison and operation"),
             IsWriteOrSerializable),
     LoggedAdministrator(Method::kEtcdCompact),
-    OrStale(ByRequest<CheckRange>(Method::kEtcdRangeStream, "read the range"), IsSerializableRange),
-    ByRequest<CheckWatch>(Method::kEtcdWatch, "read the range", Freshness::kQuorumIfAny),
+    OrStale(ByRequest<CheckRange>(Method::kEtcdRangeStream, "read access to the range"),
+            IsSerializableRange),
+    ByRequest<CheckWatch>(Method::kEtcdWatch, "read access to the range", Freshness::kQuorumIfAny),
     User(Method::kEtcdLeaseGrant),
     ByRequest<CheckLease<etcdserverpb::LeaseRevokeRequest>>(Method::kEtcdLeaseRevoke,
-                                                            "write the keys of the lease"),
+                                                            "write access to the lease's keys"),
     ByRequest<CheckLease<etcdserverpb::LeaseKeepAliveRequest>>(
-        Method::kEtcdLeaseKeepAlive, "write the keys of the lease", Freshness::kQuorumIfAny),
-    ByRequest<CheckTimeToLive>(Method::kEtcdLeaseTimeToLive, "a login; read the keys to see them"),
-    ByRequest<CheckLeases>(Method::kEtcdLeaseLeases, "read the keys of every lease"),
+        Method::kEtcdLeaseKeepAlive, "write access to the lease's keys", Freshness::kQuorumIfAny),
+    ByRequest<CheckTimeToLive>(Method::kEtcdLeaseTimeToLive,
+                               "a login (and read access to list keys)"),
+    ByRequest<CheckLeases>(Method::kEtcdLeaseLeases, "read access to all leased keys"),
     Administrator(Method::kEtcdMemberAdd),
     Administrator(Method::kEtcdMemberRemove),
     Administrator(Method::kEtcdMemberUpdate),
     User(Method::kEtcdMemberList),
     Administrator(Method::kEtcdMemberPromote),
-    ByRequest<CheckAlarm>(Method::kEtcdAlarm, "a login; the role root to change one",
+    ByRequest<CheckAlarm>(Method::kEtcdAlarm, "a login (and the root role to change alarms)",
                           Freshness::kQuorumIfAny),
     User(Method::kEtcdStatus),
     Administrator(Method::kEtcdDefragment),
@@ -307,30 +315,31 @@ constexpr std::array kRules = std::to_array<AccessRule>({
     Administrator(Method::kEtcdAuthStatus),
     Everybody(Method::kEtcdAuthenticate),
     LoggedAdministrator(Method::kEtcdUserAdd),
-    ByRequest<CheckUserGet>(Method::kEtcdUserGet, "to be that user, or the role root"),
+    ByRequest<CheckUserGet>(Method::kEtcdUserGet, "that user's login or the root role"),
     Administrator(Method::kEtcdUserList),
     LoggedAdministrator(Method::kEtcdUserDelete),
     LoggedAdministrator(Method::kEtcdUserChangePassword),
     LoggedAdministrator(Method::kEtcdUserGrantRole),
     LoggedAdministrator(Method::kEtcdUserRevokeRole),
     LoggedAdministrator(Method::kEtcdRoleAdd),
-    ByRequest<CheckRoleGet>(Method::kEtcdRoleGet, "to have that role, or the role root"),
+    ByRequest<CheckRoleGet>(Method::kEtcdRoleGet, "that role or the root role"),
     Administrator(Method::kEtcdRoleList),
     LoggedAdministrator(Method::kEtcdRoleDelete),
     LoggedAdministrator(Method::kEtcdRoleGrantPermission),
     LoggedAdministrator(Method::kEtcdRoleRevokePermission),
     ByRequest<CheckQueue<v3lockpb::LockRequest>>(Method::kEtcdLock,
-                                                 "read and write below the name"),
-    ByRequest<CheckWrite<v3lockpb::UnlockRequest>>(Method::kEtcdUnlock, "write the key",
+                                                 "read-write access to the name prefix"),
+    ByRequest<CheckWrite<v3lockpb::UnlockRequest>>(Method::kEtcdUnlock, "write access to the key",
                                                    Freshness::kLog),
     ByRequest<CheckQueue<v3electionpb::CampaignRequest>>(Method::kEtcdCampaign,
-                                                         "read and write below the name"),
+                                                         "read-write access to the name prefix"),
     ByRequest<CheckLeaderKey<v3electionpb::ProclaimRequest>>(
-        Method::kEtcdProclaim, "read and write the leader's key", Freshness::kLog),
-    ByRequest<CheckLeader>(Method::kEtcdLeader, "read below the name"),
-    ByRequest<CheckLeader>(Method::kEtcdObserve, "read below the name", Freshness::kQuorumIfAny),
+        Method::kEtcdProclaim, "read-write access to the leader key", Freshness::kLog),
+    ByRequest<CheckLeader>(Method::kEtcdLeader, "read access to the name prefix"),
+    ByRequest<CheckLeader>(Method::kEtcdObserve, "read access to the name prefix",
+                           Freshness::kQuorumIfAny),
     ByRequest<CheckLeaderKey<v3electionpb::ResignRequest>>(
-        Method::kEtcdResign, "read and write the leader's key", Freshness::kLog),
+        Method::kEtcdResign, "read-write access to the leader key", Freshness::kLog),
     LoggedAdministrator(Method::kEtcdImport),
 });
 

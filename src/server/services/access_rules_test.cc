@@ -15,7 +15,7 @@
 namespace firn::server::access_rules_test {
 namespace {
 
-// "KVService/Get          by request       read the key"
+// "KVService/Get          by request       read access to the key"
 std::string DescribeRules() {
   std::string text;
   for (const AccessRule& rule : AccessRules()) {

@@ -41,7 +41,8 @@ TEST_F(AddressConflictTest, NewcomerReplacesUnreachableMemberAtSameAddress) {
     reach_[{2}] = there;
     const AddressConflict conflict = LookFor(At("d3", "n2:1"));
     ASSERT_TRUE(conflict.refusal);
-    EXPECT_NE(conflict.refusal->text.find("node 2 is at n2:1 and answers"), std::string::npos);
+    EXPECT_NE(conflict.refusal->text.find("node 2 is at n2:1 and is still running"),
+              std::string::npos);
   }
 }
 

@@ -16,8 +16,8 @@ SessionOptions SessionOptionsFor(const Limits& limits, MethodMap methods) {
           .metadata_bytes_max = limits.metadata_bytes_max,
           .streams_max = static_cast<std::uint32_t>(limits.streams_max),
           .handshake_timeout = limits.handshake_max,
-          .overloaded =
-              StatusOf(Overloaded("the calls in progress fill --request-memory", kBudgetRetryMs))};
+          .overloaded = StatusOf(
+              Overloaded("in-flight calls have used up --request-memory", kBudgetRetryMs))};
 }
 
 ClientPort::ClientPort(Setup& setup)

@@ -15,7 +15,7 @@ constexpr std::chrono::seconds kRetryDelay{5};
 constexpr std::chrono::seconds kReplyTimeout{3};
 constexpr std::chrono::milliseconds kPollInterval{50};
 
-constexpr const char* kNoLeader = "no leader has answered in time";
+constexpr const char* kNoLeader = "timed out waiting for a leader";
 
 // A request to the replica. The reply may arrive after the waiter has given up.
 struct PendingRequest {
@@ -87,7 +87,9 @@ bool ClusterLevel::RaiseFor(Trigger trigger) {
   if (obstacle.empty()) {
     Log(LogLevel::kInfo, "every member supports writes that carry their users, and large deletes");
   } else if (has_changed) {
-    Log(LogLevel::kInfo, "writes do not carry their users yet, and large deletes are refused",
+    Log(LogLevel::kInfo,
+        "cannot raise the cluster level: writes do not record their user, and large deletes are "
+        "rejected",
         {{"why", obstacle},
          {"advice", "upgrade every member, and start or remove those that are down"}});
   }
@@ -132,7 +134,7 @@ std::string ClusterLevel::FindBlockingMember() const {
     if (!supported || *supported < kClusterLevel) {
       return "member " + std::to_string(member.id.value) +
              (supported ? " runs an older release"
-                        : " does not answer: " + supported.error().context);
+                        : " is unreachable: " + supported.error().context);
     }
   }
   return "";

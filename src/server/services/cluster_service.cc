@@ -165,7 +165,7 @@ class ChangeCall final : public TypedCall<Request, Response> {
 
   // First removes the member that had the newcomer's address and lost its disk.
   void Replace(NodeId lost, const MembershipRequest& newcomer) {
-    Log(LogLevel::kWarning, "a member's disk is lost, another takes its place",
+    Log(LogLevel::kWarning, "replacing a member that lost its disk",
         {{"member", std::to_string(lost.value)}, {"peers", newcomer.member.peer_address}});
     this->node_.replica.ChangeMembership(
         {.kind = MembershipRequest::Kind::kRemove, .node = lost, .member = {}},
@@ -267,17 +267,17 @@ class TransferCall final
       return std::nullopt;
     }
     return RpcErrorOf(CommandStatus::kRefused, RequestKind::kMembership, {},
-                      to_.value == 0 ? "no other voter could lead: add and promote one first"
+                      to_.value == 0 ? "there is no other voter: add and promote one first"
                                      : "node " + std::to_string(to_.value) +
-                                           " is no voter: name one of those that GetStatus shows");
+                                           " is not a voter: choose one from the cluster status");
   }
 
   void Complete(NodeId leader) {
     if (leader.value == 0) {
       return Refuse({.code = RpcCode::kUnavailable,
-                     .text = "leadership has not moved within " +
+                     .text = "leadership transfer timed out after " +
                              std::to_string(kTransferMax.count()) +
-                             " s; look at the members' lag and activity, then ask again"});
+                             " s; check that the members are active and caught up, then retry"});
     }
     response_.set_leader_id(leader.value);
     Succeed();
@@ -355,20 +355,21 @@ std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& p
     return is_unchanged || proof.IsSignedBy(known->id, known->member.peer_address)
                ? std::nullopt
                : std::optional(Denied(proof.name() + " cannot change the addresses of " +
-                                      NodeLabel(known->id) + ": that node itself or root can"));
+                                      NodeLabel(known->id) + ": only that node or root can"));
   }
   const auto occupant =
       std::ranges::find(members, newcomer.peer_address,
                         [](const MemberStatus& each) { return each.member.peer_address; });
   if (occupant != members.end() && !proof.IsSignedBy(occupant->id, newcomer.peer_address)) {
     return Denied(proof.name() + " cannot replace " + NodeLabel(occupant->id) + " at " +
-                  newcomer.peer_address + ": it takes a certificate for that address, or root");
+                  newcomer.peer_address +
+                  ": this requires a certificate for that address, or root");
   }
   return proof.HasCertificateFor(newcomer.peer_address)
              ? std::nullopt
              : std::optional(Denied(proof.name() + " cannot add a node at " +
                                     newcomer.peer_address +
-                                    ": it takes a certificate for that address, or root"));
+                                    ": this requires a certificate for that address, or root"));
 }
 
 }  // namespace
@@ -386,8 +387,7 @@ std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const N
       return proof.IsSignedBy(request.node, address)
                  ? std::nullopt
                  : std::optional(Denied("only " + NodeLabel(request.node) +
-                                        " itself or root can ask for "
-                                        "its vote"));
+                                        " itself or root can request its promotion"));
     }
     case MembershipRequest::Kind::kRemove: break;
   }
@@ -417,10 +417,11 @@ AddressConflict FindAddressConflict(const Member& newcomer,
     return {};
   }
   if (reach_of(occupant).is_connected()) {
-    return {.refusal = Overloaded(NodeLabel(occupant) + " is at " + newcomer.peer_address +
-                                      " and answers: give the newcomer an address of its own",
-                                  kRetryMs),
-            .lost = {}};
+    return {
+        .refusal = Overloaded(NodeLabel(occupant) + " is at " + newcomer.peer_address +
+                                  " and is still running: give the new node a different address",
+                              kRetryMs),
+        .lost = {}};
   }
   return {.refusal = {}, .lost = occupant};
 }

@@ -57,8 +57,8 @@ Result<Key> FromPem(const std::string& path, const std::string& pem) {
   if (key == nullptr || EVP_PKEY_get_id(key.get()) != EVP_PKEY_ED25519) {
     return Error{ErrorCode::kCorruption,
                  path +
-                     ": is no Ed25519 key; delete the file, and the node makes another: tokens "
-                     "that it has issued end then"};
+                     ": not an Ed25519 key; delete the file to generate a new one, which revokes "
+                     "the tokens that this node issued"};
   }
   return key;
 }
@@ -339,7 +339,7 @@ Result<Statement> DecodeStatement(Decoder& in) {
   const auto purpose = in.Little<std::uint8_t>();
   const auto signed_at = in.Little<std::uint64_t>();
   if (!in.ok() || (signer != 1 && signer != 2) || purpose > 1) {
-    return InvalidInput("the node's proof cannot be read");
+    return InvalidInput("malformed node proof");
   }
   return Statement{.signer = static_cast<Signer>(signer),
                    .purpose = static_cast<ProofFor>(purpose),
@@ -351,9 +351,9 @@ Result<void> CheckTime(std::uint64_t signed_at, const Clock& clock) {
   const std::uint64_t apart = std::max(now, signed_at) - std::min(now, signed_at);
   constexpr auto kMax = static_cast<std::uint64_t>(milliseconds(NodeProofs::kToleranceMax).count());
   if (apart > kMax) {
-    return InvalidInput("the node's proof was made " + std::to_string(apart / 1'000) + " s " +
+    return InvalidInput("the node proof is dated " + std::to_string(apart / 1'000) + " s " +
                         (now > signed_at ? "ago" : "from now") +
-                        " by the clock here: set the clocks of both machines");
+                        ": synchronize the clocks of both machines");
   }
   return {};
 }
@@ -422,7 +422,9 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
     return std::make_shared<const NodeProof>(member, statement.purpose);
   }
   if (peer_authority_.empty() || statement.purpose != ProofFor::kItself) {
-    return InvalidInput("nodes have no certificates here, and so none to join with");
+    return InvalidInput(
+        "this cluster does not accept peer certificates: join with a root token "
+        "(--join-token-file)");
   }
   CertifiedSignature made{.chain = {}, .signature = signature};
   while (in.ok() && !in.done()) {
