@@ -62,7 +62,7 @@ TEST_F(BackupStreamTest, ReturnsChunksWithALongTimeoutOnceStarted) {
 }
 
 TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
-  Script({FailsBecause(v1::ErrorDetail::NO_LEADER), FailsWith(StatusCode::kDeadlineExceeded),
+  Script({FailsBecause(v1::ErrorDetail::NO_LEADER), FailsWith(StatusCode::DEADLINE_EXCEEDED),
           Part(""), Part("x"), EndOfStream()});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(Drain(backup), "x |");
@@ -71,7 +71,7 @@ TEST_F(BackupStreamTest, RetriesUntilANodeStartsTheBackup) {
 
 TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
   for (const Attempt& failure :
-       {FailsWith(StatusCode::kUnavailable), FailsBecause(v1::ErrorDetail::DRAINING)}) {
+       {FailsWith(StatusCode::UNAVAILABLE), FailsBecause(v1::ErrorDetail::DRAINING)}) {
     Script({Part(""), Part("x"), failure, Part("y")});
     BackupStream backup = client_->Backup({.endpoint = "b:2"});
     const std::string end = "| unavailable: b:2: the backup broke off: as scripted";
@@ -79,7 +79,7 @@ TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
     EXPECT_EQ(Drain(backup), end);
     EXPECT_EQ(backup.endpoint(), "b:2");
   }
-  Script({Part(""), FailsWith(StatusCode::kDataLoss)});
+  Script({Part(""), FailsWith(StatusCode::DATA_LOSS)});
   BackupStream damaged = client_->Backup();
   EXPECT_EQ(damaged.Next().error().kind, FailureKind::kServer);
 }
@@ -93,7 +93,7 @@ TEST_F(BackupStreamTest, FailsAfterTheClientIsClosed) {
 }
 
 TEST_F(BackupStreamTest, SuggestsUpgradingAnOlderNode) {
-  Script({FailsWith(StatusCode::kUnimplemented)});
+  Script({FailsWith(StatusCode::UNIMPLEMENTED)});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(backup.Next().error().context,
             "a:1: this node runs an older version, which makes no backups: update it");

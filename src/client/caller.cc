@@ -34,8 +34,8 @@ constexpr int kDoublingsMax = 10;
 
 class Caller::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(Caller& caller, CallSetup setup, Done done, bool has_id)
-      : caller_(caller), setup_(std::move(setup)), done_(std::move(done)), has_id_(has_id) {
+  Call(Caller& caller, CallSetup setup, Done done)
+      : caller_(caller), setup_(std::move(setup)), done_(std::move(done)) {
     const milliseconds timeout =
         setup_.options.timeout.count() > 0 ? setup_.options.timeout : caller_.options_.timeout;
     began_ = caller_.world_.clock->Now();
@@ -43,7 +43,9 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   }
 
   void Prepare() {
-    if (!has_id_ || tag_.session != 0) {
+    const bool needs_id =
+        caller_.options_.has_request_ids && setup_.method.repeat == Repeat::kWithRequestId;
+    if (!needs_id || tag_.session != 0) {
       return Send();
     }
     caller_.SessionsAt(setup_.options.endpoint)
@@ -124,7 +126,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       endpoint_ = attempt.endpoint;
     }
     Note(attempt);
-    if (attempt.code == StatusCode::kOk) {
+    if (attempt.code == StatusCode::OK) {
       if (setup_.options.endpoint.empty()) {
         const MutexLock lock(caller_.mutex_);
         caller_.endpoints_.Serves(endpoint_);
@@ -159,7 +161,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
 
   // Records the attempt's timeout and reachability information.
   void Note(const Attempt& attempt) {
-    const bool is_late = attempt.code == StatusCode::kDeadlineExceeded;
+    const bool is_late = attempt.code == StatusCode::DEADLINE_EXCEEDED;
     timeouts_ += is_late && !may_forward_ ? 1 : 0;
     answer_is_slow_ = is_late && attempt.has_begun;
     const MutexLock lock(caller_.mutex_);
@@ -267,7 +269,6 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   Caller& caller_;  // Outlives every call.
   const CallSetup setup_;
   const Done done_;
-  const bool has_id_;
   std::chrono::nanoseconds began_{0};
   std::chrono::nanoseconds deadline_{0};
   RequestTag tag_;
@@ -307,8 +308,11 @@ void Caller::Close() {
 }
 
 void Caller::Start(CallSetup setup, Done done) {
-  const bool has_id = options_.has_request_ids && setup.method.repeat == Repeat::kWithRequestId;
-  Run(std::move(setup), std::move(done), has_id);
+  {
+    const MutexLock lock(mutex_);
+    ++calls_;
+  }
+  std::make_shared<Call>(*this, std::move(setup), std::move(done))->Prepare();
 }
 
 // The state is shared because the callback may still be running when the waiter returns.
@@ -331,34 +335,23 @@ Reply<Caller::Answer> Caller::Await(CallSetup setup) {
   return *std::move(meeting->answer);
 }
 
-void Caller::Run(CallSetup setup, Done done, bool has_id) {
-  {
-    const MutexLock lock(mutex_);
-    ++calls_;
-  }
-  std::make_shared<Call>(*this, std::move(setup), std::move(done), has_id)->Prepare();
-}
-
 // Uses a single attempt's timeout, so that a write with a short deadline is not stuck behind one
 // with a long deadline. Each write retries on its own.
 void Caller::OpenSession(const std::string& endpoint) {
   CallSetup setup{.method = MethodOf<v1::OpenSessionRequest>::kInfo,
                   .encode = [](const RequestTag&) { return std::string(); },
                   .options = {.timeout = options_.attempt_timeout, .endpoint = endpoint}};
-  Run(
-      std::move(setup),
-      [&sessions = SessionsAt(endpoint)](const Reply<Answer>& reply) {
-        if (!reply) {
-          return sessions.Opened(reply.error());
-        }
-        v1::OpenSessionResponse opened;
-        if (!opened.ParseFromString(reply->response) || opened.session() == 0) {
-          return sessions.Opened(
-              Failure{FailureKind::kServer, reply->endpoint + ": this is no session"});
-        }
-        sessions.Opened(opened.session());
-      },
-      false);
+  Start(std::move(setup), [&sessions = SessionsAt(endpoint)](const Reply<Answer>& reply) {
+    if (!reply) {
+      return sessions.Opened(reply.error());
+    }
+    v1::OpenSessionResponse opened;
+    if (!opened.ParseFromString(reply->response) || opened.session() == 0) {
+      return sessions.Opened(
+          Failure{FailureKind::kServer, reply->endpoint + ": this is no session"});
+    }
+    sessions.Opened(opened.session());
+  });
 }
 
 Sessions& Caller::SessionsAt(const std::string& endpoint) {

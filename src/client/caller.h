@@ -30,9 +30,7 @@
 namespace firn::client {
 
 // Picks the next node to try: the presumed leader, or round robin if there is none. The leader need
-// not be one of the configured addresses.
-
-// Not thread-safe: the client's mutex guards it.
+// not be one of the configured addresses. Not thread-safe: the client's mutex guards it.
 class Endpoints {
  public:
   // Requires at least one address. They are tried in order.
@@ -193,7 +191,6 @@ class Caller {
   Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
-  void Run(CallSetup setup, Done done, bool has_id) FIRN_EXCLUDES(mutex_);
   void CallEnds() FIRN_EXCLUDES(mutex_);
 
   const ClientOptions options_;

@@ -251,7 +251,7 @@ TEST(ClientOverGrpc, DistinguishesAPartialResponseFromNoResponse) {
         {.path = path, .endpoint = node.address(), .request = request, .timeout = timeout},
         [&landed](Attempt attempt) { landed.set_value(std::move(attempt)); });
     const Attempt attempt = landed.get_future().get();
-    EXPECT_EQ(attempt.code, StatusCode::kDeadlineExceeded) << attempt.text;
+    EXPECT_EQ(attempt.code, StatusCode::DEADLINE_EXCEEDED) << attempt.text;
     return attempt.has_begun;
   };
   v1::GetRequest get;

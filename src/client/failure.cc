@@ -36,27 +36,25 @@ namespace {
 // request or the client guarantee that nothing was applied.
 Diagnosis DiagnoseBareStatus(StatusCode code) {
   switch (code) {
-    case StatusCode::kUnavailable:
-    case StatusCode::kDeadlineExceeded:
-    case StatusCode::kCancelled:
-    case StatusCode::kInternal:  // Includes stream resets.
-    case StatusCode::kUnknown:
+    case StatusCode::UNAVAILABLE:
+    case StatusCode::DEADLINE_EXCEEDED:
+    case StatusCode::CANCELLED:
+    case StatusCode::INTERNAL:  // Includes stream resets.
+    case StatusCode::UNKNOWN:
       return {.remedy = Remedy::kAskOther, .perhaps_done = true, .kind = FailureKind::kUnavailable};
-    case StatusCode::kInvalidArgument:
-    case StatusCode::kOutOfRange:
-    case StatusCode::kUnimplemented: return {.kind = FailureKind::kInvalid};
-    case StatusCode::kResourceExhausted:
+    case StatusCode::INVALID_ARGUMENT:
+    case StatusCode::OUT_OF_RANGE:
+    case StatusCode::UNIMPLEMENTED: return {.kind = FailureKind::kInvalid};
+    case StatusCode::RESOURCE_EXHAUSTED:
       return {.remedy = Remedy::kAskSame, .perhaps_done = true, .kind = FailureKind::kUnavailable};
-    case StatusCode::kPermissionDenied:
-    case StatusCode::kUnauthenticated: return {.kind = FailureKind::kRefused};
-    case StatusCode::kFailedPrecondition:
-    case StatusCode::kNotFound:
-    case StatusCode::kAlreadyExists: return {.perhaps_done = true, .kind = FailureKind::kRefused};
-    case StatusCode::kAborted: return {.kind = FailureKind::kScanExpired};
-    case StatusCode::kOk:
-    case StatusCode::kDataLoss: break;
+    case StatusCode::PERMISSION_DENIED:
+    case StatusCode::UNAUTHENTICATED: return {.kind = FailureKind::kRefused};
+    case StatusCode::FAILED_PRECONDITION:
+    case StatusCode::NOT_FOUND:
+    case StatusCode::ALREADY_EXISTS: return {.perhaps_done = true, .kind = FailureKind::kRefused};
+    case StatusCode::ABORTED: return {.kind = FailureKind::kScanExpired};
+    default: return {.perhaps_done = true, .kind = FailureKind::kServer};
   }
-  return {.perhaps_done = true, .kind = FailureKind::kServer};
 }
 
 }  // namespace

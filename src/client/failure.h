@@ -27,7 +27,7 @@ enum class FailureKind : std::uint8_t {
   kClosed,          // The client was closed. Treat like kUnknownOutcome.
 };
 
-// "unknown outcome"
+// Returns a name such as "unknown outcome".
 std::string_view Name(FailureKind kind);
 
 struct Failure {

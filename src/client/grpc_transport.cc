@@ -12,6 +12,7 @@
 #include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/client_callback.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <map>
@@ -20,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -28,38 +30,147 @@
 #include "client/transport.h"
 
 namespace firn::client {
+namespace {
+
+using std::chrono::milliseconds;
+
+// --- Conversions.
+
+std::string_view TrailerOf(const grpc::ClientContext& context, const char* name) {
+  const auto& trailers = context.GetServerTrailingMetadata();
+  const auto found = trailers.find(name);
+  return found == trailers.end() ? std::string_view()
+                                 : std::string_view(found->second.data(), found->second.size());
+}
+
+std::uint64_t NumberOf(std::string_view text) {
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+v1::ErrorDetail DetailOf(const grpc::ClientContext& context) {
+  v1::ErrorDetail detail;
+  v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
+  if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(context, "firn-reason")), &reason)) {
+    detail.set_reason(reason);
+  }
+  detail.set_leader_id(NumberOf(TrailerOf(context, "firn-leader-id")));
+  detail.set_leader_address(std::string(TrailerOf(context, "firn-leader")));
+  detail.set_retry_after_ms(NumberOf(TrailerOf(context, "firn-retry-after-ms")));
+  return detail;
+}
+
+// peer() is a resolved address once the call has a connection, and the target name before that.
+bool WasSent(const grpc::ClientContext& context) {
+  const std::string peer = context.peer();
+  return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") || peer.starts_with("unix:");
+}
+
+// Translates gRPC's error messages into actionable ones.
+void Explain(const grpc::Status& status, Attempt& attempt) {
+  const auto says = [&status](const char* words) {
+    return status.error_message().find(words) != std::string::npos;
+  };
+  if (attempt.code == StatusCode::RESOURCE_EXHAUSTED && says("message larger than max")) {
+    attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
+    attempt.text = "the request is larger than this node takes: " + attempt.text;
+  } else if (attempt.code == StatusCode::DEADLINE_EXCEEDED && says("Deadline Exceeded")) {
+    attempt.text = "no answer in time";
+  } else if (!attempt.was_sent && (says("Socket closed") || says("Connection reset"))) {
+    attempt.text += "; the node may want TLS, or a certificate";
+  } else if (!attempt.was_sent && says("wrong version number")) {
+    attempt.text += "; the node speaks without TLS";
+  }
+}
+
+// Returns the deadline `delay` from now, on gRPC's monotonic clock.
+gpr_timespec In(std::chrono::milliseconds delay) {
+  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
+                      gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
+}
+
+Attempt ReadResponse(const grpc::ByteBuffer& buffer) {
+  std::vector<grpc::Slice> slices;
+  if (!buffer.Dump(&slices).ok()) {
+    return {.code = StatusCode::INTERNAL, .text = "cannot read the response"};
+  }
+  Attempt attempt;
+  attempt.response.reserve(buffer.Length());
+  for (const grpc::Slice& slice : slices) {
+    attempt.response.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
+  }
+  return attempt;
+}
+
+// --- Calls in flight.
+//
+// A gRPC channel must not be destroyed on a gRPC callback thread. Its destructor waits for those
+// threads, and a thread that waits for itself goes on to use a freed queue. A call's context
+// references its channel, so the transport, whose thread may block, must release the channel last.
+// It therefore waits for every CallHold first.
+
+struct CallsInFlight {
+  Mutex mutex;
+  ConditionVariable released;
+  bool is_cancelled FIRN_GUARDED_BY(mutex) = false;
+  std::size_t count FIRN_GUARDED_BY(mutex) = 0;
+  std::unordered_set<grpc::ClientContext*> contexts FIRN_GUARDED_BY(mutex);
+};
+
+// Owns one call's context and stub, and releases them together.
+class CallHold {
+ public:
+  CallHold(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
+      : calls_(std::move(calls)), stub_(std::move(stub)) {
+    const MutexLock lock(calls_->mutex);
+    ++calls_->count;
+    calls_->contexts.insert(&*context_);
+    if (calls_->is_cancelled) {
+      context_->TryCancel();
+    }
+  }
+
+  ~CallHold() {
+    {
+      const MutexLock lock(calls_->mutex);
+      calls_->contexts.erase(&*context_);
+    }
+    context_.reset();
+    stub_.reset();
+    const MutexLock lock(calls_->mutex);
+    --calls_->count;
+    calls_->released.NotifyAll();
+  }
+
+  grpc::ClientContext& context() { return *context_; }
+  grpc::GenericStub& stub() { return *stub_; }
+
+ private:
+  const std::shared_ptr<CallsInFlight> calls_;
+  std::optional<grpc::ClientContext> context_{std::in_place};
+  std::shared_ptr<grpc::GenericStub> stub_;
+};
 
 // --- Streaming calls.
 //
 // A server-streaming call whose responses are read on demand.
-
-std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsInFlight> calls,
-                                               std::shared_ptr<grpc::GenericStub> stub,
-                                               const Sending& sending);
-
 // The call lives until OnDone, whether the reader drains or abandons it. Reads start outside gRPC's
 // reactions, so a hold keeps gRPC from finishing the call. The hold is released at the end of the
 // stream or when the stream is abandoned.
 
-namespace {
-
-using std::chrono::milliseconds;
 using Reactor = grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
 
 class StreamCall final : public Reactor, public std::enable_shared_from_this<StreamCall> {
  public:
-  StreamCall(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub,
-             const Sending& sending)
-      : hold_(std::make_unique<CallHold>(std::move(calls), std::move(stub))) {
-    const grpc::Slice slice(sending.request);
-    request_ = grpc::ByteBuffer(&slice, 1);
-  }
+  explicit StreamCall(std::unique_ptr<CallHold> hold) : hold_(std::move(hold)) {}
 
   void Begin(const Sending& sending) FIRN_EXCLUDES(mutex_) {
+    const grpc::Slice slice(sending.request);
+    request_ = grpc::ByteBuffer(&slice, 1);
     self_ = shared_from_this();
     {
       const MutexLock lock(mutex_);
-      hold_->AddMetadata(sending);
       hold_->stub().PrepareBidiStreamingCall(&hold_->context(), sending.path, grpc::StubOptions(),
                                              this);
     }
@@ -100,11 +211,9 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
     if (!is_there) {
       return ReleaseHold();  // OnDone delivers the status.
     }
-    std::optional<std::string> bytes = BytesOf(response_);
+    Attempt attempt = ReadResponse(response_);
     response_.Clear();
-    TakeReader()(
-        bytes ? Attempt{.response = *std::move(bytes)}
-              : Attempt{.code = StatusCode::kInternal, .text = "the response cannot be read"});
+    TakeReader()(std::move(attempt));
   }
 
   // gRPC's final callback.
@@ -121,7 +230,7 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
     hold.reset();  // The callback may destroy the transport.
     end.is_end = status.ok();
     if (is_late && !status.ok()) {
-      end = {.code = StatusCode::kDeadlineExceeded, .text = "nothing came in time"};
+      end = {.code = StatusCode::DEADLINE_EXCEEDED, .text = "nothing came in time"};
     }
     bool is_awaited = false;
     {
@@ -195,31 +304,17 @@ class GrpcStream final : public ResponseStream {
   const std::shared_ptr<StreamCall> call_;
 };
 
-}  // namespace
-
-std::unique_ptr<ResponseStream> OpenGrpcStream(std::shared_ptr<CallsInFlight> calls,
-                                               std::shared_ptr<grpc::GenericStub> stub,
-                                               const Sending& sending) {
-  auto call = std::make_shared<StreamCall>(std::move(calls), std::move(stub), sending);
-  call->Begin(sending);
-  return std::make_unique<GrpcStream>(std::move(call));
-}
-
 // --- Unary calls, transport and alarms.
-
-namespace {
 
 // Owns itself until OnDone.
 class UnaryCall final : public grpc::ClientUnaryReactor {
  public:
-  UnaryCall(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub,
-            std::function<void(Attempt)> done)
-      : hold_(std::in_place, std::move(calls), std::move(stub)), done_(std::move(done)) {}
+  UnaryCall(std::unique_ptr<CallHold> hold, std::function<void(Attempt)> done)
+      : hold_(std::move(hold)), done_(std::move(done)) {}
 
   static void Begin(std::unique_ptr<UnaryCall> call, const Sending& sending) {
     grpc::ClientContext& context = call->hold_->context();
     context.set_deadline(In(sending.timeout));
-    call->hold_->AddMetadata(sending);
     const grpc::Slice slice(sending.request);
     call->request_ = grpc::ByteBuffer(&slice, 1);
     call->hold_->stub().PrepareUnaryCall(&context, sending.path, grpc::StubOptions(),
@@ -231,26 +326,14 @@ class UnaryCall final : public grpc::ClientUnaryReactor {
 
   void OnDone(const grpc::Status& status) override {
     const std::unique_ptr<UnaryCall> self(this);
-    Attempt attempt = Landed(status);
+    Attempt attempt = status.ok() ? ReadResponse(response_) : AttemptOf(status, hold_->context());
+    attempt.has_begun = has_begun_;
     hold_.reset();  // The callback may destroy the transport.
     done_(std::move(attempt));
   }
 
  private:
-  Attempt Landed(const grpc::Status& status) {
-    Attempt attempt = AttemptOf(status, hold_->context());
-    attempt.has_begun = has_begun_;
-    if (status.ok()) {
-      std::optional<std::string> response = BytesOf(response_);
-      if (!response) {
-        return {.code = StatusCode::kInternal, .text = "the response cannot be read"};
-      }
-      attempt.response = *std::move(response);
-    }
-    return attempt;
-  }
-
-  std::optional<CallHold> hold_;
+  std::unique_ptr<CallHold> hold_;
   const std::function<void(Attempt)> done_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
@@ -287,20 +370,32 @@ class GrpcTransport final : public Transport {
         token_(options.token),
         connections_(static_cast<std::size_t>(std::max(options.connections, 1))) {}
 
-  ~GrpcTransport() override { calls_->AwaitNone(); }
+  // All calls must have finished or been cancelled.
+  ~GrpcTransport() override {
+    const MutexLock lock(calls_->mutex);
+    while (calls_->count > 0) {
+      calls_->released.Wait(calls_->mutex);
+    }
+  }
 
   void Send(Sending sending, std::function<void(Attempt)> done) override {
-    sending.token = token_;
-    UnaryCall::Begin(
-        std::make_unique<UnaryCall>(calls_, StubFor(sending.endpoint), std::move(done)), sending);
+    UnaryCall::Begin(std::make_unique<UnaryCall>(Prepare(sending), std::move(done)), sending);
   }
 
   std::unique_ptr<ResponseStream> Open(Sending sending) override {
-    sending.token = token_;
-    return OpenGrpcStream(calls_, StubFor(sending.endpoint), sending);
+    auto call = std::make_shared<StreamCall>(Prepare(sending));
+    call->Begin(sending);
+    return std::make_unique<GrpcStream>(std::move(call));
   }
 
-  void CancelAll() override { calls_->CancelAll(); }
+  // The lock keeps the contexts alive. TryCancel only requests cancellation.
+  void CancelAll() override {
+    const MutexLock lock(calls_->mutex);
+    calls_->is_cancelled = true;
+    for (grpc::ClientContext* context : calls_->contexts) {
+      context->TryCancel();
+    }
+  }
 
  private:
   // One node's channels, used round robin.
@@ -308,6 +403,20 @@ class GrpcTransport final : public Transport {
     std::vector<std::shared_ptr<grpc::GenericStub>> stubs;
     std::size_t turn = 0;
   };
+
+  std::unique_ptr<CallHold> Prepare(const Sending& sending) {
+    auto hold = std::make_unique<CallHold>(calls_, StubFor(sending.endpoint));
+    if (!sending.may_forward) {
+      hold->context().AddMetadata("firn-forward", "no");
+    }
+    if (!token_.empty()) {
+      hold->context().AddMetadata("token", token_);
+    }
+    for (const auto& [name, value] : sending.metadata) {
+      hold->context().AddMetadata(name, value);
+    }
+    return hold;
+  }
 
   std::shared_ptr<grpc::GenericStub> StubFor(const std::string& endpoint) FIRN_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
@@ -374,128 +483,8 @@ std::shared_ptr<Transport> MakeGrpcTransport(const ClientOptions& options) {
 
 std::shared_ptr<Alarms> MakeGrpcAlarms() { return std::make_shared<GrpcAlarms>(); }
 
-// --- Status conversion and calls in flight.
-
-namespace {
-
-std::string_view TrailerOf(const grpc::ClientContext& context, const char* name) {
-  const auto& trailers = context.GetServerTrailingMetadata();
-  const auto found = trailers.find(name);
-  return found == trailers.end() ? std::string_view()
-                                 : std::string_view(found->second.data(), found->second.size());
-}
-
-std::uint64_t NumberOf(std::string_view text) {
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
-v1::ErrorDetail DetailOf(const grpc::ClientContext& context) {
-  v1::ErrorDetail detail;
-  v1::ErrorDetail::Reason reason = v1::ErrorDetail::REASON_UNSPECIFIED;
-  if (v1::ErrorDetail::Reason_Parse(std::string(TrailerOf(context, "firn-reason")), &reason)) {
-    detail.set_reason(reason);
-  }
-  detail.set_leader_id(NumberOf(TrailerOf(context, "firn-leader-id")));
-  detail.set_leader_address(std::string(TrailerOf(context, "firn-leader")));
-  detail.set_retry_after_ms(NumberOf(TrailerOf(context, "firn-retry-after-ms")));
-  return detail;
-}
-
-// peer() is a resolved address once the call has a connection, and the target name before that.
-bool WasSent(const grpc::ClientContext& context) {
-  const std::string peer = context.peer();
-  return peer.starts_with("ipv4:") || peer.starts_with("ipv6:") || peer.starts_with("unix:");
-}
-
-// Translates gRPC's error messages into actionable ones.
-void Explain(const grpc::Status& status, Attempt& attempt) {
-  const auto says = [&status](const char* words) {
-    return status.error_message().find(words) != std::string::npos;
-  };
-  if (attempt.code == StatusCode::kResourceExhausted && says("message larger than max")) {
-    attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
-    attempt.text = "the request is larger than this node takes: " + attempt.text;
-  } else if (attempt.code == StatusCode::kDeadlineExceeded && says("Deadline Exceeded")) {
-    attempt.text = "no answer in time";
-  } else if (!attempt.was_sent && (says("Socket closed") || says("Connection reset"))) {
-    attempt.text += "; the node may want TLS, or a certificate";
-  } else if (!attempt.was_sent && says("wrong version number")) {
-    attempt.text += "; the node speaks without TLS";
-  }
-}
-
-}  // namespace
-
-// The lock keeps the contexts alive. TryCancel only requests cancellation.
-void CallsInFlight::CancelAll() {
-  const MutexLock lock(mutex_);
-  is_cancelled_ = true;
-  for (grpc::ClientContext* context : contexts_) {
-    context->TryCancel();
-  }
-}
-
-void CallsInFlight::AwaitNone() {
-  const MutexLock lock(mutex_);
-  while (count_ > 0) {
-    left_.Wait(mutex_);
-  }
-}
-
-void CallsInFlight::Enter(grpc::ClientContext& context) {
-  const MutexLock lock(mutex_);
-  ++count_;
-  contexts_.insert(&context);
-  if (is_cancelled_) {
-    context.TryCancel();
-  }
-}
-
-void CallsInFlight::Forget(grpc::ClientContext& context) {
-  const MutexLock lock(mutex_);
-  contexts_.erase(&context);
-}
-
-void CallsInFlight::Leave() {
-  const MutexLock lock(mutex_);
-  --count_;
-  left_.NotifyAll();
-}
-
-CallHold::CallHold(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
-    : calls_(std::move(calls)), stub_(std::move(stub)) {
-  context_.emplace();
-  calls_->Enter(*context_);
-}
-
-void CallHold::AddMetadata(const Sending& sending) {
-  if (!sending.may_forward) {
-    context_->AddMetadata("firn-forward", "no");
-  }
-  if (!sending.token.empty()) {
-    context_->AddMetadata("token", sending.token);
-  }
-  for (const auto& [name, value] : sending.metadata) {
-    context_->AddMetadata(name, value);
-  }
-}
-
-CallHold::~CallHold() {
-  calls_->Forget(*context_);
-  context_.reset();
-  stub_.reset();
-  calls_->Leave();
-}
-
-gpr_timespec In(std::chrono::milliseconds delay) {
-  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                      gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
-}
-
 Attempt AttemptOf(const grpc::Status& status, const grpc::ClientContext& context) {
-  Attempt attempt{.code = static_cast<StatusCode>(status.error_code())};
+  Attempt attempt{.code = status.error_code()};
   if (!status.ok()) {
     attempt.text = status.error_message();
     attempt.detail = DetailOf(context);
@@ -503,19 +492,6 @@ Attempt AttemptOf(const grpc::Status& status, const grpc::ClientContext& context
     Explain(status, attempt);
   }
   return attempt;
-}
-
-std::optional<std::string> BytesOf(const grpc::ByteBuffer& buffer) {
-  std::vector<grpc::Slice> slices;
-  if (!buffer.Dump(&slices).ok()) {
-    return std::nullopt;
-  }
-  std::string bytes;
-  bytes.reserve(buffer.Length());
-  for (const grpc::Slice& slice : slices) {
-    bytes.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
-  }
-  return bytes;
 }
 
 }  // namespace firn::client

@@ -24,96 +24,35 @@ struct MethodInfo {
   bool is_slow = false;  // One attempt may use the whole call's timeout.
 };
 
-template <typename ResponseMessage>
-struct Answers {
-  using Response = ResponseMessage;
-};
-
 template <typename Request>
 struct MethodOf;
 
-template <>
-struct MethodOf<v1::GetRequest> : Answers<v1::GetResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/Get"};
-};
-template <>
-struct MethodOf<v1::PutRequest> : Answers<v1::PutResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/Put",
-                                    .repeat = Repeat::kWithRequestId};
-};
-template <>
-struct MethodOf<v1::DeleteRequest> : Answers<v1::DeleteResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/Delete",
-                                    .repeat = Repeat::kWithRequestId};
-};
-template <>
-struct MethodOf<v1::ScanRequest> : Answers<v1::ScanResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/Scan"};
-};
-template <>
-struct MethodOf<v1::BatchWriteRequest> : Answers<v1::BatchWriteResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/BatchWrite",
-                                    .repeat = Repeat::kWithRequestId};
-};
-template <>
-struct MethodOf<v1::CompareAndSetRequest> : Answers<v1::CompareAndSetResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/CompareAndSet",
-                                    .repeat = Repeat::kWithRequestId};
-};
-template <>
-struct MethodOf<v1::OpenSessionRequest> : Answers<v1::OpenSessionResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/OpenSession"};
-};
-template <>
-struct MethodOf<v1::CloseSessionRequest> : Answers<v1::CloseSessionResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.KVService/CloseSession"};
-};
+#define FIRN_CLIENT_METHOD(service, name, retry, is_slow)                                      \
+  template <>                                                                                  \
+  struct MethodOf<v1::name##Request> {                                                         \
+    using Response = v1::name##Response;                                                       \
+    static constexpr MethodInfo kInfo{"/firn.v1." #service "/" #name, Repeat::retry, is_slow}; \
+  }
 
-template <>
-struct MethodOf<v1::FlushMemTableRequest> : Answers<v1::FlushMemTableResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.StorageService/FlushMemTable",
-                                    .is_slow = true};
-};
-template <>
-struct MethodOf<v1::TriggerCompactionRequest> : Answers<v1::TriggerCompactionResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.StorageService/TriggerCompaction",
-                                    .is_slow = true};
-};
-template <>
-struct MethodOf<v1::GetLevelsRequest> : Answers<v1::GetLevelsResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.StorageService/GetLevels"};
-};
-template <>
-struct MethodOf<v1::GetStorageStatsRequest> : Answers<v1::GetStorageStatsResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.StorageService/GetStorageStats"};
-};
+FIRN_CLIENT_METHOD(KVService, Get, kFreely, false);
+FIRN_CLIENT_METHOD(KVService, Put, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, Delete, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, Scan, kFreely, false);
+FIRN_CLIENT_METHOD(KVService, BatchWrite, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, CompareAndSet, kWithRequestId, false);
+FIRN_CLIENT_METHOD(KVService, OpenSession, kFreely, false);
+FIRN_CLIENT_METHOD(KVService, CloseSession, kFreely, false);
+FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kFreely, true);
+FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kFreely, true);
+FIRN_CLIENT_METHOD(StorageService, GetLevels, kFreely, false);
+FIRN_CLIENT_METHOD(StorageService, GetStorageStats, kFreely, false);
+FIRN_CLIENT_METHOD(ClusterService, GetStatus, kFreely, false);
+FIRN_CLIENT_METHOD(ClusterService, AddMember, kFreely, true);
+FIRN_CLIENT_METHOD(ClusterService, PromoteMember, kIfNotDone, true);
+FIRN_CLIENT_METHOD(ClusterService, RemoveMember, kIfNotDone, true);
+FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotDone, true);
 
-template <>
-struct MethodOf<v1::GetStatusRequest> : Answers<v1::GetStatusResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.ClusterService/GetStatus"};
-};
-template <>
-struct MethodOf<v1::AddMemberRequest> : Answers<v1::AddMemberResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.ClusterService/AddMember", .is_slow = true};
-};
-template <>
-struct MethodOf<v1::PromoteMemberRequest> : Answers<v1::PromoteMemberResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.ClusterService/PromoteMember",
-                                    .repeat = Repeat::kIfNotDone,
-                                    .is_slow = true};
-};
-template <>
-struct MethodOf<v1::RemoveMemberRequest> : Answers<v1::RemoveMemberResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.ClusterService/RemoveMember",
-                                    .repeat = Repeat::kIfNotDone,
-                                    .is_slow = true};
-};
-template <>
-struct MethodOf<v1::TransferLeadershipRequest> : Answers<v1::TransferLeadershipResponse> {
-  static constexpr MethodInfo kInfo{.path = "/firn.v1.ClusterService/TransferLeadership",
-                                    .repeat = Repeat::kIfNotDone,
-                                    .is_slow = true};
-};
+#undef FIRN_CLIENT_METHOD
 
 template <typename Request>
 using ResponseTo = typename MethodOf<Request>::Response;

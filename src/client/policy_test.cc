@@ -23,15 +23,15 @@ TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
 
 // When a node runs low on memory, gRPC may abort any call, even one that has committed.
 TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
-  for (int code = 1; code <= static_cast<int>(StatusCode::kUnauthenticated); ++code) {
+  for (int code = 1; code <= static_cast<int>(StatusCode::UNAUTHENTICATED); ++code) {
     const auto status = static_cast<StatusCode>(code);
     const bool is_fault_of_request =
-        status == StatusCode::kInvalidArgument || status == StatusCode::kOutOfRange ||
-        status == StatusCode::kUnimplemented || status == StatusCode::kPermissionDenied ||
-        status == StatusCode::kUnauthenticated || status == StatusCode::kAborted;
+        status == StatusCode::INVALID_ARGUMENT || status == StatusCode::OUT_OF_RANGE ||
+        status == StatusCode::UNIMPLEMENTED || status == StatusCode::PERMISSION_DENIED ||
+        status == StatusCode::UNAUTHENTICATED || status == StatusCode::ABORTED;
     EXPECT_EQ(Diagnose(FailsWith(status)).perhaps_done, !is_fault_of_request) << code;
   }
-  EXPECT_EQ(Diagnose(FailsWith(StatusCode::kResourceExhausted)).remedy, Remedy::kAskSame);
+  EXPECT_EQ(Diagnose(FailsWith(StatusCode::RESOURCE_EXHAUSTED)).remedy, Remedy::kAskSame);
 }
 
 TEST(Diagnosis, UnsentRequestWasNotApplied) {
@@ -46,7 +46,7 @@ TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
 
 TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
   Attempt attempt = FailsBecause(static_cast<Detail::Reason>(99));
-  attempt.code = StatusCode::kInvalidArgument;
+  attempt.code = StatusCode::INVALID_ARGUMENT;
   EXPECT_EQ(Diagnose(attempt), (Diagnosis{.kind = FailureKind::kInvalid}));
 }
 

@@ -75,7 +75,7 @@ TEST_F(ScanStreamTest, EmptyScanEndsImmediately) {
 }
 
 TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
-  Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::kUnavailable), Page({"a"}),
+  Script({FailsBecause(Detail::NO_LEADER), FailsWith(StatusCode::UNAVAILABLE), Page({"a"}),
           EndOfStream()});
   ScanStream stream = Open();
   EXPECT_EQ(Drain(stream), "a |");
@@ -85,7 +85,7 @@ TEST_F(ScanStreamTest, RetriesUntilTheFirstPageArrives) {
 }
 
 TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
-  Script({Page({"a", "b"}), FailsWith(StatusCode::kUnavailable)});
+  Script({Page({"a", "b"}), FailsWith(StatusCode::UNAVAILABLE)});
   ScanStream stream = Open();
   const std::string end =
       "| scan expired: a:1: the stream of the scan broke in the middle: as scripted; begin the "
@@ -98,7 +98,7 @@ TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
 TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
   scan_.set_start("a");
   scan_.set_end("x");
-  Script({Page({"a", "b"}), FailsWith(StatusCode::kUnavailable), FailsBecause(Detail::DRAINING),
+  Script({Page({"a", "b"}), FailsWith(StatusCode::UNAVAILABLE), FailsBecause(Detail::DRAINING),
           Page({"c"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "a b c |");
@@ -111,7 +111,7 @@ TEST_F(ScanStreamTest, ResumesAfterTheLastEntryIfAllowed) {
 
 TEST_F(ScanStreamTest, ResumesAReverseScan) {
   scan_.set_reverse(true);
-  Script({Page({"d", "c"}), FailsWith(StatusCode::kCancelled), Page({"b"}), EndOfStream()});
+  Script({Page({"d", "c"}), FailsWith(StatusCode::CANCELLED), Page({"b"}), EndOfStream()});
   ScanStream stream = Open({.may_change_state = true});
   EXPECT_EQ(Drain(stream), "d c b |");
   EXPECT_EQ(Sent(1).start(), "");
@@ -119,10 +119,10 @@ TEST_F(ScanStreamTest, ResumesAReverseScan) {
 }
 
 TEST_F(ScanStreamTest, ReportsPermanentErrorsUnchanged) {
-  Script({FailsWith(StatusCode::kInvalidArgument)});
+  Script({FailsWith(StatusCode::INVALID_ARGUMENT)});
   ScanStream refused = Open();
   EXPECT_EQ(refused.Next().error().kind, FailureKind::kInvalid);
-  Script({Page({"a"}), FailsWith(StatusCode::kDataLoss)});
+  Script({Page({"a"}), FailsWith(StatusCode::DATA_LOSS)});
   ScanStream damaged = Open({.may_change_state = true});
   EXPECT_EQ(Drain(damaged), "a | server failure: a:1: as scripted");
 }
@@ -134,7 +134,7 @@ TEST_F(ScanStreamTest, FailsOnAMalformedPage) {
 }
 
 TEST_F(ScanStreamTest, GivesUpWhenNoNodeAnswersInTime) {
-  std::vector<Attempt> script(200, FailsWith(StatusCode::kUnavailable));
+  std::vector<Attempt> script(200, FailsWith(StatusCode::UNAVAILABLE));
   Script(script);
   ScanStream stream = Open({.timeout = milliseconds(1'000)});
   EXPECT_EQ(stream.Next().error().kind, FailureKind::kUnavailable);
@@ -156,7 +156,7 @@ TEST_F(ScanStreamTest, OnlyRetryableReadsUseTheAttemptTimeout) {
 }
 
 TEST_F(ScanStreamTest, UsesOnlyThePinnedEndpoint) {
-  Script({FailsWith(StatusCode::kUnavailable), Page({"a"}), EndOfStream()});
+  Script({FailsWith(StatusCode::UNAVAILABLE), Page({"a"}), EndOfStream()});
   ScanStream stream = Open({.endpoint = "b:2"});
   EXPECT_EQ(Drain(stream), "a |");
   EXPECT_EQ(transport_->sent[0].endpoint, "b:2");

@@ -17,116 +17,82 @@ namespace firn::client {
 
 // --- Scan stream.
 
-// Used by the reader's thread and the transport's thread, never concurrently.
-class ScanStream::Source {
- public:
-  Source(std::shared_ptr<Caller> caller, v1::ScanRequest request, StreamOptions options)
-      : caller_(std::move(caller)), request_(std::move(request)), options_(std::move(options)) {}
+namespace {
 
-  bool is_complete() const { return is_complete_; }
-  std::uint64_t state_changes() const { return state_changes_; }
+Attempt Broken(const std::string& why) {
+  return {.code = StatusCode::ABORTED,
+          .text = "the stream of the scan broke in the middle: " + why + "; begin the scan anew"};
+}
 
-  // Returns an empty page at the end.
-  Reply<v1::ScanResponse> TakePage() {
-    CallSetup setup{
-        .method = {.path = "/firn.v1.KVService/ScanStream",
-                   .is_slow = has_begun_ && !options_.may_change_state},
-        .encode = [](const RequestTag&) { return std::string(); },
-        .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
-        .send = [this](const Sending& sending,
-                       std::function<void(Attempt)> done) { Read(sending, std::move(done)); }};
-    FIRN_TRY_ASSIGN(const Caller::Answer answer, caller_->Await(std::move(setup)));
-    v1::ScanResponse page;
-    if (!page.ParseFromString(answer.response)) {
-      stream_.reset();
-      return Failure{FailureKind::kServer, answer.endpoint + ": the response makes no sense"};
-    }
-    if (page.entries_size() > 0) {
-      has_begun_ = true;
-      ContinueAfter(page.entries(page.entries_size() - 1).key());
-    }
-    return page;
+}  // namespace
+
+Reply<v1::ScanResponse> ScanStream::TakePage() {
+  CallSetup setup{
+      .method = {.path = "/firn.v1.KVService/ScanStream",
+                 .is_slow = has_begun_ && !options_.may_change_state},
+      .encode = [](const RequestTag&) { return std::string(); },
+      .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
+      .send = [this](const Sending& sending,
+                     std::function<void(Attempt)> done) { Read(sending, std::move(done)); }};
+  FIRN_TRY_ASSIGN(const Caller::Answer answer, caller_->Await(std::move(setup)));
+  v1::ScanResponse page;
+  if (!page.ParseFromString(answer.response)) {
+    stream_.reset();
+    return Failure{FailureKind::kServer, answer.endpoint + ": the response makes no sense"};
   }
-
- private:
-  void Read(const Sending& sending, std::function<void(Attempt)> done) {
-    if (stream_ == nullptr) {
-      if (has_begun_ && !options_.may_change_state) {
-        return done(Broken("the state that it was reading is gone"));
-      }
-      Open(sending);
-    }
-    stream_->Read(sending.timeout, [this, done = std::move(done)](Attempt attempt) {
-      if (attempt.code != StatusCode::kOk) {
-        stream_.reset();
-        attempt = Judged(std::move(attempt));
-      } else {
-        state_changes_ += std::exchange(is_other_state_, false) ? 1 : 0;
-        is_complete_ = attempt.is_end;
-      }
-      attempt.endpoint = endpoint_;
-      done(std::move(attempt));
-    });
-  }
-
-  void Open(const Sending& sending) {
-    is_other_state_ = has_begun_;
-    endpoint_ = sending.endpoint;
-    Sending opening = sending;
-    opening.request = request_.SerializeAsString();
-    stream_ = caller_->transport().Open(std::move(opening));
-  }
-
-  // Leaves non-retryable errors unchanged. A closing client reports its own error.
-  Attempt Judged(Attempt attempt) const {
-    const bool stands = !has_begun_ || options_.may_change_state ||
-                        Diagnose(attempt).remedy == Remedy::kGiveUp || caller_->is_closing();
-    return stands ? std::move(attempt) : Broken(attempt.text);
-  }
-
-  static Attempt Broken(const std::string& why) {
-    return {.code = StatusCode::kAborted,
-            .text = "the stream of the scan broke in the middle: " + why + "; begin the scan anew"};
-  }
-
-  void ContinueAfter(const std::string& last_key) {
+  if (page.entries_size() > 0) {
+    has_begun_ = true;
+    const std::string& last_key = page.entries(page.entries_size() - 1).key();
     if (request_.reverse()) {
       request_.set_end(last_key);
     } else {
       request_.set_start(last_key + '\0');  // The immediate successor.
     }
   }
+  return page;
+}
 
-  const std::shared_ptr<Caller> caller_;
-  v1::ScanRequest request_;  // Covers the remaining range.
-  const StreamOptions options_;
-  std::unique_ptr<ResponseStream> stream_;
-  std::string endpoint_;  // The node serving stream_.
-  bool has_begun_ = false;
-  bool is_complete_ = false;
-  bool is_other_state_ = false;  // stream_ was reopened and has not responded yet.
-  std::uint64_t state_changes_ = 0;
-};
+void ScanStream::Read(const Sending& sending, std::function<void(Attempt)> done) {
+  if (stream_ == nullptr) {
+    if (has_begun_ && !options_.may_change_state) {
+      return done(Broken("the state that it was reading is gone"));
+    }
+    is_other_state_ = has_begun_;
+    endpoint_ = sending.endpoint;
+    Sending opening = sending;
+    opening.request = request_.SerializeAsString();
+    stream_ = caller_->transport().Open(std::move(opening));
+  }
+  stream_->Read(sending.timeout, [this, done = std::move(done)](Attempt attempt) {
+    if (attempt.code != StatusCode::OK) {
+      stream_.reset();
+      attempt = Judged(std::move(attempt));
+    } else {
+      state_changes_ += std::exchange(is_other_state_, false) ? 1 : 0;
+      is_complete_ = attempt.is_end;
+    }
+    attempt.endpoint = endpoint_;
+    done(std::move(attempt));
+  });
+}
 
-ScanStream::ScanStream(std::shared_ptr<Caller> caller, v1::ScanRequest request,
-                       const StreamOptions& options)
-    : source_(std::make_unique<Source>(std::move(caller), std::move(request), options)) {}
-ScanStream::ScanStream(ScanStream&&) noexcept = default;
-ScanStream& ScanStream::operator=(ScanStream&&) noexcept = default;
-ScanStream::~ScanStream() = default;
+// Leaves non-retryable errors unchanged. A closing client reports its own error.
+Attempt ScanStream::Judged(Attempt attempt) const {
+  const bool stands = !has_begun_ || options_.may_change_state ||
+                      Diagnose(attempt).remedy == Remedy::kGiveUp || caller_->is_closing();
+  return stands ? std::move(attempt) : Broken(attempt.text);
+}
 
 Reply<std::optional<v1::KeyValue>> ScanStream::Next() {
   while (taken_ == page_.entries_size()) {
-    if (source_->is_complete()) {
+    if (is_complete_) {
       return std::optional<v1::KeyValue>();
     }
-    FIRN_TRY_ASSIGN(page_, source_->TakePage());
+    FIRN_TRY_ASSIGN(page_, TakePage());
     taken_ = 0;
   }
   return std::optional(std::move(*page_.mutable_entries(taken_++)));
 }
-
-std::uint64_t ScanStream::state_changes() const { return source_->state_changes(); }
 
 // --- Backup stream.
 
@@ -179,10 +145,10 @@ void BackupStream::Read(const Sending& sending, std::function<void(Attempt)> don
     stream_ = caller_->transport().Open(sending);
   }
   stream_->Read(sending.timeout, [this, done = std::move(done)](Attempt attempt) {
-    if (attempt.code == StatusCode::kUnimplemented) {
+    if (attempt.code == StatusCode::UNIMPLEMENTED) {
       attempt.text = "this node runs an older version, which makes no backups: update it";
     }
-    if (attempt.code != StatusCode::kOk) {
+    if (attempt.code != StatusCode::OK) {
       stream_.reset();
       attempt = has_begun_ ? Judged(std::move(attempt)) : std::move(attempt);
     } else {
@@ -198,7 +164,7 @@ Attempt BackupStream::Judged(Attempt attempt) {
   if (!caller_->is_closing()) {
     failure_ =
         Failure{Diagnose(attempt).kind, endpoint_ + ": the backup broke off: " + attempt.text};
-    attempt.code = StatusCode::kDataLoss;  // Never retried.
+    attempt.code = StatusCode::DATA_LOSS;  // Never retried.
     attempt.detail.Clear();
   }
   return attempt;

@@ -26,22 +26,33 @@ namespace firn::client {
 
 class ScanStream {
  public:
-  ScanStream(std::shared_ptr<Caller> caller, v1::ScanRequest request, const StreamOptions& options);
-  ScanStream(ScanStream&&) noexcept;
-  ScanStream& operator=(ScanStream&&) noexcept;
-  ~ScanStream();  // Cancels the rest of the scan.
+  // Destruction cancels the rest of the scan.
+  ScanStream(std::shared_ptr<Caller> caller, v1::ScanRequest request, StreamOptions options)
+      : caller_(std::move(caller)), request_(std::move(request)), options_(std::move(options)) {}
 
   // Returns the next entry, or nullopt at the end. May block. After kUnavailable it may be called
   // again, and resumes if the options allow it. kScanExpired is permanent.
   Reply<std::optional<v1::KeyValue>> Next();
 
   // Number of times the scan resumed in a new snapshot.
-  std::uint64_t state_changes() const;
+  std::uint64_t state_changes() const { return state_changes_; }
 
  private:
-  class Source;
+  // Returns an empty page at the end.
+  Reply<v1::ScanResponse> TakePage();
+  void Read(const Sending& sending, std::function<void(Attempt)> done);
+  Attempt Judged(Attempt attempt) const;
 
-  std::unique_ptr<Source> source_;  // Needs a stable address.
+  // The transport's thread uses these only while the reader is blocked in Next.
+  std::shared_ptr<Caller> caller_;
+  v1::ScanRequest request_;  // Covers the remaining range.
+  StreamOptions options_;
+  std::unique_ptr<ResponseStream> stream_;
+  std::string endpoint_;  // The node serving stream_.
+  bool has_begun_ = false;
+  bool is_complete_ = false;
+  bool is_other_state_ = false;  // stream_ was reopened and has not responded yet.
+  std::uint64_t state_changes_ = 0;
   v1::ScanResponse page_;
   int taken_ = 0;  // Entries consumed from page_.
 };

@@ -5,40 +5,24 @@
 // and run each callback exactly once, either inline or on their own thread.
 #pragma once
 
+#include <grpcpp/support/status.h>
+
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "firn/v1/kv.pb.h"
 
 namespace firn::client {
 
-// Values match gRPC's status codes.
-enum class StatusCode : std::uint8_t {
-  kOk = 0,
-  kCancelled = 1,
-  kUnknown = 2,
-  kInvalidArgument = 3,
-  kDeadlineExceeded = 4,
-  kNotFound = 5,
-  kAlreadyExists = 6,
-  kPermissionDenied = 7,
-  kResourceExhausted = 8,
-  kFailedPrecondition = 9,
-  kAborted = 10,
-  kOutOfRange = 11,
-  kUnimplemented = 12,
-  kInternal = 13,
-  kUnavailable = 14,
-  kDataLoss = 15,
-  kUnauthenticated = 16,
-};
+using grpc::StatusCode;
 
 // The result of sending a request to a node once.
 struct Attempt {
-  StatusCode code = StatusCode::kOk;
+  StatusCode code = StatusCode::OK;
   std::string text{};        // Error message.
   v1::ErrorDetail detail{};  // Set if the node gave a reason for the failure.
   std::string response{};    // Set on success.
@@ -48,13 +32,13 @@ struct Attempt {
   std::string endpoint{};    // The responding node, if different from the target.
 };
 
+// The parameters of one attempt.
 struct Sending {
   const char* path = "";   // Static.
   std::string endpoint{};  // "host:port"
   std::string request{};   // Serialised.
   std::chrono::milliseconds timeout{0};
   bool may_forward = false;  // A follower may forward the request to the leader.
-  std::string token{};       // Auth token; may be empty.
   std::vector<std::pair<std::string, std::string>> metadata{};
 };
 
