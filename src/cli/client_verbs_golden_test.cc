@@ -16,7 +16,7 @@
 
 #include "cli/client_verbs.h"
 #include "cli/client_words.h"
-#include "client/testing_surroundings.h"
+#include "client/testing_transport.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
 
@@ -37,8 +37,8 @@ std::unique_ptr<proto::Message> NewMessage(const std::string& name) {
 
 class Nodes final : public client::Transport {
  public:
-  void Send(client::Sending sending, std::function<void(client::Attempt)> done) override {
-    const std::string path = sending.path;
+  void Send(client::OutgoingRequest outgoing, std::function<void(client::Attempt)> done) override {
+    const std::string path = outgoing.path;
     const std::string method = path.substr(path.rfind('/') + 1);
     if (method == "OpenSession") {
       v1::OpenSessionResponse session;
@@ -46,13 +46,13 @@ class Nodes final : public client::Transport {
       return done(client::Answer(session));
     }
     const auto request = NewMessage(method + "Request");
-    EXPECT_TRUE(request != nullptr && request->ParseFromString(sending.request)) << path;
-    sent += sending.endpoint + " " + method;
+    EXPECT_TRUE(request != nullptr && request->ParseFromString(outgoing.request)) << path;
+    sent += outgoing.endpoint + " " + method;
     const std::string fields = request->ShortDebugString();
     sent += fields.empty() ? "\n" : " " + fields + "\n";
     done(Answer());
   }
-  std::unique_ptr<client::ResponseStream> Open(client::Sending sending) override {
+  std::unique_ptr<client::ResponseStream> Open(client::OutgoingRequest outgoing) override {
     class Stream final : public client::ResponseStream {
      public:
       explicit Stream(Nodes& nodes) : nodes_(nodes) {}
@@ -63,15 +63,15 @@ class Nodes final : public client::Transport {
      private:
       Nodes& nodes_;
     };
-    EXPECT_STREQ(sending.path, "/firn.v1.StorageService/Backup") << "no other verb streams";
-    sent += sending.endpoint + " Backup\n";
+    EXPECT_STREQ(outgoing.path, "/firn.v1.StorageService/Backup") << "no other verb streams";
+    sent += outgoing.endpoint + " Backup\n";
     return std::make_unique<Stream>(*this);
   }
   void CancelAll() override {}
 
   client::Attempt Answer() {
     if (script.empty()) {
-      client::Attempt refused = client::NeverLeft();
+      client::Attempt refused = client::Unreachable();
       refused.text = "connection refused";
       return refused;
     }
@@ -189,7 +189,7 @@ struct Play {
               const auto clock = std::make_shared<ManualClock>();
               return client::Client::Make(std::move(options),
                                           {.transport = nodes,
-                                           .alarms = std::make_shared<client::JumpingAlarms>(clock),
+                                           .alarms = std::make_shared<client::InstantAlarms>(clock),
                                            .clock = clock,
                                            .seed = 1});
             }};

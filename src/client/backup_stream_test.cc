@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "client/client.h"
-#include "client/testing_surroundings.h"
+#include "client/testing_transport.h"
 #include "firn/v1/storage.pb.h"
 
 namespace firn::client::backup_stream_test {
@@ -44,7 +44,7 @@ class BackupStreamTest : public ::testing::Test {
   std::shared_ptr<ManualClock> clock_ = std::make_shared<ManualClock>();
   std::unique_ptr<Client> client_ = Client::Make({.endpoints = {"a:1", "b:2"}},
                                                  {.transport = transport_,
-                                                  .alarms = std::make_shared<JumpingAlarms>(clock_),
+                                                  .alarms = std::make_shared<InstantAlarms>(clock_),
                                                   .clock = clock_,
                                                   .seed = 1})
                                         .value();
@@ -96,7 +96,7 @@ TEST_F(BackupStreamTest, SuggestsUpgradingAnOlderNode) {
   Script({FailsWith(StatusCode::UNIMPLEMENTED)});
   BackupStream backup = client_->Backup();
   EXPECT_EQ(backup.Next().error().context,
-            "a:1: this node runs an older version, which makes no backups: update it");
+            "a:1: this node's version does not support backups; upgrade it");
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ constexpr milliseconds kElectionTime{1'500};
 constexpr milliseconds kElectionWaitMax{100};
 // Every Nth attempt allows forwarding, in case this client cannot reach the leader. Direct attempts
 // find a new leader sooner than a node that is still waiting for the old one.
-constexpr int kAttemptsARound = 4;
+constexpr int kForwardInterval = 4;
 // The attempt timeout is extended by the request's transfer time at 8 Mbit/s.
 constexpr std::size_t kBytesPerMillisecond = 1'000;
 constexpr int kDoublingsMax = 10;
@@ -34,27 +34,28 @@ constexpr int kDoublingsMax = 10;
 
 class Caller::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(Caller& caller, CallSetup setup, Done done)
-      : caller_(caller), setup_(std::move(setup)), done_(std::move(done)) {
+  Call(Caller& caller, CallSpec spec, Done done)
+      : caller_(caller), spec_(std::move(spec)), done_(std::move(done)) {
     const milliseconds timeout =
-        setup_.options.timeout.count() > 0 ? setup_.options.timeout : caller_.options_.timeout;
-    began_ = caller_.world_.clock->Now();
+        spec_.options.timeout.count() > 0 ? spec_.options.timeout : caller_.options_.timeout;
+    began_ = caller_.deps_.clock->Now();
     deadline_ = began_ + timeout;
   }
 
   void Prepare() {
     const bool needs_id =
-        caller_.options_.has_request_ids && setup_.method.repeat == Repeat::kWithRequestId;
+        caller_.options_.has_request_ids && spec_.method.retry == RetryPolicy::kWithRequestId;
     if (!needs_id || tag_.session != 0) {
       return Send();
     }
-    caller_.SessionsAt(setup_.options.endpoint)
-        .Take([self = shared_from_this()](const Reply<RequestTag>& tag) { self->Identified(tag); });
+    caller_.SessionsAt(spec_.options.endpoint)
+        .Take(
+            [self = shared_from_this()](const Reply<RequestTag>& tag) { self->OnRequestId(tag); });
   }
 
  private:
   milliseconds Remaining() const {
-    return std::chrono::duration_cast<milliseconds>(deadline_ - caller_.world_.clock->Now());
+    return std::chrono::duration_cast<milliseconds>(deadline_ - caller_.deps_.clock->Now());
   }
 
   // Returns the next attempt's timeout. The link may be slower than assumed, so the timeout doubles
@@ -63,30 +64,30 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   // leader.
   milliseconds AttemptTime() const {
     const milliseconds remaining = Remaining();
-    if (setup_.method.is_slow || answer_is_slow_) {
+    if (spec_.method.is_slow || answer_is_slow_) {
       return remaining;
     }
-    const bool is_brief = may_forward_ && MayRepeat();
+    const bool is_brief = may_forward_ && MayRetry();
     const milliseconds time = caller_.options_.attempt_timeout / (is_brief ? 4 : 1) +
                               milliseconds(request_.size() / kBytesPerMillisecond);
-    const int doublings = is_brief ? attempts_ / kAttemptsARound - 1 : timeouts_;
+    const int doublings = is_brief ? attempts_ / kForwardInterval - 1 : timeouts_;
     return std::min(remaining, time * (1 << std::min(doublings, kDoublingsMax)));
   }
 
-  bool MayRepeat() const { return setup_.method.repeat == Repeat::kFreely || tag_.session != 0; }
+  bool MayRetry() const { return spec_.method.retry == RetryPolicy::kAlways || tag_.session != 0; }
 
-  void Identified(const Reply<RequestTag>& tag) {
+  void OnRequestId(const Reply<RequestTag>& tag) {
     if (tag) {
       tag_ = *tag;
       request_.clear();
       return Send();
     }
-    problem_ = "no session could be opened: " + tag.error().context;
+    last_error_ = "cannot open a session: " + tag.error().context;
     if (tag.error().kind != FailureKind::kUnavailable) {
-      return Fail(tag.error().kind, problem_);
+      return Fail(tag.error().kind, last_error_);
     }
-    if (caller_.AllUnreachable(setup_.options.endpoint)) {
-      return OutOfTime();
+    if (caller_.AllUnreachable(spec_.options.endpoint)) {
+      return TimeOut();
     }
     AwaitLeader();
   }
@@ -96,54 +97,54 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       return Fail(FailureKind::kClosed, "the client was closed");
     }
     if (Remaining().count() <= 0) {
-      return OutOfTime();
+      return TimeOut();
     }
     if (request_.empty()) {
-      request_ = setup_.encode(tag_);
+      request_ = spec_.encode(tag_);
     }
-    Sending sending{
-        .path = setup_.method.path, .endpoint = setup_.options.endpoint, .request = request_};
-    sending.metadata = setup_.options.metadata;
-    if (sending.endpoint.empty()) {
+    OutgoingRequest outgoing{
+        .path = spec_.method.path, .endpoint = spec_.options.endpoint, .request = request_};
+    outgoing.metadata = spec_.options.metadata;
+    if (outgoing.endpoint.empty()) {
       const MutexLock lock(caller_.mutex_);
-      sending.endpoint = caller_.endpoints_.Next();
+      outgoing.endpoint = caller_.endpoints_.Next();
     }
-    may_forward_ = ++attempts_ % kAttemptsARound == 0;
-    sending.may_forward = may_forward_;
-    sending.timeout = AttemptTime();
-    endpoint_ = sending.endpoint;
+    may_forward_ = ++attempts_ % kForwardInterval == 0;
+    outgoing.may_forward = may_forward_;
+    outgoing.timeout = AttemptTime();
+    endpoint_ = outgoing.endpoint;
     auto done = [self = shared_from_this()](Attempt attempt) {
-      self->Attempted(std::move(attempt));
+      self->OnAttemptDone(std::move(attempt));
     };
-    if (setup_.send) {
-      return setup_.send(std::move(sending), std::move(done));
+    if (spec_.send) {
+      return spec_.send(std::move(outgoing), std::move(done));
     }
-    caller_.world_.transport->Send(std::move(sending), std::move(done));
+    caller_.deps_.transport->Send(std::move(outgoing), std::move(done));
   }
 
-  void Attempted(Attempt attempt) {
+  void OnAttemptDone(Attempt attempt) {
     if (!attempt.endpoint.empty()) {
       endpoint_ = attempt.endpoint;
     }
-    Note(attempt);
+    RecordAttempt(attempt);
     if (attempt.code == StatusCode::OK) {
-      if (setup_.options.endpoint.empty()) {
+      if (spec_.options.endpoint.empty()) {
         const MutexLock lock(caller_.mutex_);
-        caller_.endpoints_.Serves(endpoint_);
+        caller_.endpoints_.OnSuccess(endpoint_);
       }
       return Finish(Answer{.response = std::move(attempt.response), .endpoint = endpoint_});
     }
     const Diagnosis diagnosis = Diagnose(attempt);
     Describe(attempt, diagnosis);
-    perhaps_done_ |= diagnosis.perhaps_done;
+    maybe_applied_ |= diagnosis.maybe_applied;
     if (diagnosis.remedy == Remedy::kGiveUp) {
-      return Fail(diagnosis.kind, problem_);
+      return Fail(diagnosis.kind, last_error_);
     }
-    if (perhaps_done_ && !MayRepeat()) {
-      return Fail(FailureKind::kUnknownOutcome, problem_);
+    if (maybe_applied_ && !MayRetry()) {
+      return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
-    if (!attempt.was_sent && caller_.AllUnreachable(setup_.options.endpoint)) {
-      return OutOfTime();
+    if (!attempt.was_sent && caller_.AllUnreachable(spec_.options.endpoint)) {
+      return TimeOut();
     }
     ApplyRemedy(diagnosis.remedy, attempt.detail);
   }
@@ -151,73 +152,73 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   // Keeps a node's reason for pushing back (overload, full disk) in the error text, even if a later
   // attempt gets no response.
   void Describe(const Attempt& attempt, const Diagnosis& diagnosis) {
-    problem_ = endpoint_ + ": " + attempt.text;
+    last_error_ = endpoint_ + ": " + attempt.text;
     if (attempt.detail.reason() == v1::ErrorDetail::REASON_UNSPECIFIED) {
-      problem_ += why_busy_.empty() ? "" : "; before that, " + why_busy_;
+      last_error_ += overload_reason_.empty() ? "" : "; previous error: " + overload_reason_;
     } else {
-      why_busy_ = diagnosis.remedy == Remedy::kAskSame ? problem_ : "";
+      overload_reason_ = diagnosis.remedy == Remedy::kRetrySameNode ? last_error_ : "";
     }
   }
 
   // Records the attempt's timeout and reachability information.
-  void Note(const Attempt& attempt) {
-    const bool is_late = attempt.code == StatusCode::DEADLINE_EXCEEDED;
-    timeouts_ += is_late && !may_forward_ ? 1 : 0;
-    answer_is_slow_ = is_late && attempt.has_begun;
+  void RecordAttempt(const Attempt& attempt) {
+    const bool timed_out = attempt.code == StatusCode::DEADLINE_EXCEEDED;
+    timeouts_ += timed_out && !may_forward_ ? 1 : 0;
+    answer_is_slow_ = timed_out && attempt.has_begun;
     const MutexLock lock(caller_.mutex_);
     if (attempt.was_sent) {
-      caller_.endpoints_.IsThere();
+      caller_.endpoints_.MarkReachable();
     } else {
-      caller_.endpoints_.IsAway(endpoint_, caller_.world_.clock->Now());
+      caller_.endpoints_.MarkUnreachable(endpoint_, caller_.deps_.clock->Now());
     }
   }
 
   void ApplyRemedy(Remedy remedy, const v1::ErrorDetail& detail) {
     switch (remedy) {
-      case Remedy::kAskLeader: return AskLeader(detail.leader_address());
-      case Remedy::kAskOther: return AskOther();
+      case Remedy::kFollowRedirect: return FollowRedirect(detail.leader_address());
+      case Remedy::kTryNextNode: return TryNextNode();
       case Remedy::kRenewSession: return RenewSession();
-      case Remedy::kAskSame:
+      case Remedy::kRetrySameNode:
       case Remedy::kGiveUp: break;
     }
     // Cap the hint: waiting for hours amounts to never retrying.
     Wait(milliseconds(std::min<std::uint64_t>(detail.retry_after_ms(), 60'000)));
   }
 
-  void AskLeader(const std::string& leader) {
-    if (!setup_.options.endpoint.empty()) {
-      return Fail(FailureKind::kRefused, problem_);
+  void FollowRedirect(const std::string& leader) {
+    if (!spec_.options.endpoint.empty()) {
+      return Fail(FailureKind::kRefused, last_error_);
     }
     {
       const MutexLock lock(caller_.mutex_);
-      caller_.endpoints_.Leads(leader);
+      caller_.endpoints_.SetLeader(leader);
     }
-    if (leader != endpoint_ && hops_at_once_++ < kImmediateRedirectsMax) {
+    if (leader != endpoint_ && immediate_redirects_++ < kImmediateRedirectsMax) {
       return Send();
     }
     AwaitLeader();
   }
 
-  void AskOther() {
+  void TryNextNode() {
     {
       const MutexLock lock(caller_.mutex_);
-      caller_.endpoints_.Fails(endpoint_);
+      caller_.endpoints_.OnFailure(endpoint_);
     }
     AwaitLeader();
   }
 
   void AwaitLeader() {
     BackOffLimits limits = caller_.options_.back_off;
-    if (caller_.world_.clock->Now() - began_ < kElectionTime) {
+    if (caller_.deps_.clock->Now() - began_ < kElectionTime) {
       limits.last = std::min(limits.last, kElectionWaitMax);
     }
     Wait(milliseconds(0), limits);
   }
 
   void RenewSession() {
-    caller_.SessionsAt(setup_.options.endpoint).Expired(tag_.session);
-    if (perhaps_done_ || tag_.session == 0) {
-      return Fail(FailureKind::kUnknownOutcome, problem_);
+    caller_.SessionsAt(spec_.options.endpoint).Expired(tag_.session);
+    if (maybe_applied_ || tag_.session == 0) {
+      return Fail(FailureKind::kUnknownOutcome, last_error_);
     }
     tag_ = {};
     if (renewals_++ == 0) {
@@ -229,7 +230,7 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   // Schedules the next attempt after a backoff of at least `least`.
   void Wait(milliseconds least) { Wait(least, caller_.options_.back_off); }
   void Wait(milliseconds least, const BackOffLimits& limits) {
-    hops_at_once_ = 0;
+    immediate_redirects_ = 0;
     milliseconds wait = least;
     bool is_closing = false;
     {
@@ -238,59 +239,59 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
       is_closing = caller_.is_closing_;
     }
     if (is_closing) {
-      return Fail(FailureKind::kClosed, problem_);
+      return Fail(FailureKind::kClosed, last_error_);
     }
     if (wait >= Remaining()) {
-      return OutOfTime();
+      return TimeOut();
     }
-    caller_.world_.alarms->After(wait, [self = shared_from_this()] { self->Prepare(); });
+    caller_.deps_.alarms->After(wait, [self = shared_from_this()] { self->Prepare(); });
   }
 
-  void OutOfTime() {
-    Fail(FailureKind::kUnavailable, problem_.empty() ? "no time was left" : problem_);
+  void TimeOut() {
+    Fail(FailureKind::kUnavailable, last_error_.empty() ? "deadline exceeded" : last_error_);
   }
 
   // An earlier attempt may have been applied, regardless of how the last one failed.
   void Fail(FailureKind kind, const std::string& context) {
-    const bool says_not_done = kind != FailureKind::kServer && kind != FailureKind::kClosed;
+    const bool implies_not_applied = kind != FailureKind::kServer && kind != FailureKind::kClosed;
     const bool is_unknown =
-        perhaps_done_ && setup_.method.repeat != Repeat::kFreely && says_not_done;
+        maybe_applied_ && spec_.method.retry != RetryPolicy::kAlways && implies_not_applied;
     Finish(Failure{is_unknown ? FailureKind::kUnknownOutcome : kind, context});
   }
 
   void Finish(Reply<Answer> reply) {
     if (tag_.session != 0) {
-      caller_.SessionsAt(setup_.options.endpoint).Return(tag_);
+      caller_.SessionsAt(spec_.options.endpoint).Return(tag_);
     }
     done_(std::move(reply));
-    caller_.CallEnds();
+    caller_.OnCallFinished();
   }
 
   Caller& caller_;  // Outlives every call.
-  const CallSetup setup_;
+  const CallSpec spec_;
   const Done done_;
   std::chrono::nanoseconds began_{0};
   std::chrono::nanoseconds deadline_{0};
   RequestTag tag_;
   std::string request_;
-  std::string endpoint_;  // Target of the last attempt.
-  std::string problem_;   // Error text of the last attempt.
-  std::string why_busy_;  // Set if the last reason a node gave was overload.
-  bool perhaps_done_ = false;
+  std::string endpoint_;         // Target of the last attempt.
+  std::string last_error_;       // Error text of the last attempt.
+  std::string overload_reason_;  // Set if the last reason a node gave was overload.
+  bool maybe_applied_ = false;
   int attempts_ = 0;
   bool may_forward_ = false;  // Whether the last attempt allowed forwarding.
   int timeouts_ = 0;
   bool answer_is_slow_ = false;
-  int hops_at_once_ = 0;
+  int immediate_redirects_ = 0;
   int renewals_ = 0;
   int waits_ = 0;
 };
 
-Caller::Caller(ClientOptions options, Surroundings surroundings)
+Caller::Caller(ClientOptions options, Dependencies dependencies)
     : options_(std::move(options)),
-      world_(std::move(surroundings)),
+      deps_(std::move(dependencies)),
       endpoints_(options_.endpoints),
-      random_(world_.seed) {}
+      random_(deps_.seed) {}
 
 Caller::~Caller() { Close(); }
 
@@ -299,56 +300,56 @@ void Caller::Close() {
     const MutexLock lock(mutex_);
     is_closing_ = true;
   }
-  world_.transport->CancelAll();
-  world_.alarms->CancelAll();
+  deps_.transport->CancelAll();
+  deps_.alarms->CancelAll();
   const MutexLock lock(mutex_);
   while (calls_ > 0) {
     call_ended_.Wait(mutex_);
   }
 }
 
-void Caller::Start(CallSetup setup, Done done) {
+void Caller::Start(CallSpec spec, Done done) {
   {
     const MutexLock lock(mutex_);
     ++calls_;
   }
-  std::make_shared<Call>(*this, std::move(setup), std::move(done))->Prepare();
+  std::make_shared<Call>(*this, std::move(spec), std::move(done))->Prepare();
 }
 
 // The state is shared because the callback may still be running when the waiter returns.
-Reply<Caller::Answer> Caller::Await(CallSetup setup) {
-  struct Meeting {
+Reply<Caller::Answer> Caller::Await(CallSpec spec) {
+  struct Waiter {
     Mutex mutex;
     ConditionVariable done;
     std::optional<Reply<Answer>> answer FIRN_GUARDED_BY(mutex);
   };
-  const auto meeting = std::make_shared<Meeting>();
-  Start(std::move(setup), [meeting](Reply<Answer> answer) {
-    const MutexLock lock(meeting->mutex);
-    meeting->answer = std::move(answer);
-    meeting->done.NotifyOne();
+  const auto waiter = std::make_shared<Waiter>();
+  Start(std::move(spec), [waiter](Reply<Answer> answer) {
+    const MutexLock lock(waiter->mutex);
+    waiter->answer = std::move(answer);
+    waiter->done.NotifyOne();
   });
-  const MutexLock lock(meeting->mutex);
-  while (!meeting->answer) {
-    meeting->done.Wait(meeting->mutex);
+  const MutexLock lock(waiter->mutex);
+  while (!waiter->answer) {
+    waiter->done.Wait(waiter->mutex);
   }
-  return *std::move(meeting->answer);
+  return *std::move(waiter->answer);
 }
 
 // Uses a single attempt's timeout, so that a write with a short deadline is not stuck behind one
 // with a long deadline. Each write retries on its own.
 void Caller::OpenSession(const std::string& endpoint) {
-  CallSetup setup{.method = MethodOf<v1::OpenSessionRequest>::kInfo,
-                  .encode = [](const RequestTag&) { return std::string(); },
-                  .options = {.timeout = options_.attempt_timeout, .endpoint = endpoint}};
-  Start(std::move(setup), [&sessions = SessionsAt(endpoint)](const Reply<Answer>& reply) {
+  CallSpec spec{.method = MethodOf<v1::OpenSessionRequest>::kInfo,
+                .encode = [](const RequestTag&) { return std::string(); },
+                .options = {.timeout = options_.attempt_timeout, .endpoint = endpoint}};
+  Start(std::move(spec), [&sessions = SessionsAt(endpoint)](const Reply<Answer>& reply) {
     if (!reply) {
       return sessions.Opened(reply.error());
     }
     v1::OpenSessionResponse opened;
     if (!opened.ParseFromString(reply->response) || opened.session() == 0) {
       return sessions.Opened(
-          Failure{FailureKind::kServer, reply->endpoint + ": this is no session"});
+          Failure{FailureKind::kServer, reply->endpoint + ": malformed OpenSession response"});
     }
     sessions.Opened(opened.session());
   });
@@ -366,10 +367,10 @@ Sessions& Caller::SessionsAt(const std::string& endpoint) {
 bool Caller::AllUnreachable(const std::string& endpoint) const {
   const MutexLock lock(mutex_);
   return options_.absence_timeout.count() > 0 &&
-         endpoints_.AwayFor(endpoint, world_.clock->Now()) >= options_.absence_timeout;
+         endpoints_.UnreachableFor(endpoint, deps_.clock->Now()) >= options_.absence_timeout;
 }
 
-void Caller::CallEnds() {
+void Caller::OnCallFinished() {
   const MutexLock lock(mutex_);
   --calls_;
   call_ended_.NotifyAll();
@@ -402,24 +403,24 @@ bool Sessions::Serve(std::vector<Grant>& grants) {
   return false;
 }
 
-void Sessions::Hand(const std::vector<Grant>& grants, bool must_open) {
+void Sessions::Deliver(const std::vector<Grant>& grants, bool must_open) {
   for (const Grant& grant : grants) {
-    grant.taker(grant.tag);
+    grant.callback(grant.tag);
   }
   if (must_open) {
     open_();
   }
 }
 
-void Sessions::Take(Taker taker) {
+void Sessions::Take(Callback callback) {
   std::vector<Grant> grants;
   bool must_open = false;
   {
     const MutexLock lock(mutex_);
-    waiting_.push_back(std::move(taker));
+    waiting_.push_back(std::move(callback));
     must_open = Serve(grants);
   }
-  Hand(grants, must_open);
+  Deliver(grants, must_open);
 }
 
 void Sessions::Return(const RequestTag& tag) {
@@ -432,7 +433,7 @@ void Sessions::Return(const RequestTag& tag) {
     in_use_.erase(tag.sequence);
     Serve(grants);
   }
-  Hand(grants, false);
+  Deliver(grants, false);
 }
 
 void Sessions::Opened(const Reply<std::uint64_t>& session) {
@@ -446,13 +447,13 @@ void Sessions::Opened(const Reply<std::uint64_t>& session) {
       in_use_.clear();
       Serve(grants);
     } else {
-      for (Taker& taker : waiting_) {
-        grants.push_back({std::move(taker), session.error()});
+      for (Callback& callback : waiting_) {
+        grants.push_back({std::move(callback), session.error()});
       }
       waiting_.clear();
     }
   }
-  Hand(grants, false);
+  Deliver(grants, false);
 }
 
 void Sessions::Expired(std::uint64_t session) {
@@ -466,7 +467,7 @@ void Sessions::Expired(std::uint64_t session) {
     session_ = 0;
     must_open = Serve(grants);
   }
-  Hand(grants, must_open);
+  Deliver(grants, must_open);
 }
 
 std::uint64_t Sessions::current() const {

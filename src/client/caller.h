@@ -39,16 +39,16 @@ class Endpoints {
   const std::string& Next() const { return leader_.empty() ? addresses_[turn_] : leader_; }
   const std::string& leader() const { return leader_; }  // Empty if unknown.
 
-  void Leads(std::string address) { leader_ = std::move(address); }
+  void SetLeader(std::string address) { leader_ = std::move(address); }
   // Sticks with a node that responded successfully, unless a leader is known.
-  void Serves(const std::string& address) {
+  void OnSuccess(const std::string& address) {
     if (leader_.empty()) {
       leader_ = address;
     }
   }
   // Advances only if the failed node is the current one, so that many calls failing together
   // advance by a single node.
-  void Fails(const std::string& address) {
+  void OnFailure(const std::string& address) {
     if (address == leader_) {
       leader_.clear();
       if (addresses_[turn_] != address) {
@@ -61,26 +61,29 @@ class Endpoints {
   }
 
   // Record whether a node was reachable, in the order the results arrive.
-  void IsThere() { away_.clear(); }
-  void IsAway(const std::string& address, std::chrono::nanoseconds now) {
-    away_since_ = away_.empty() ? now : away_since_;
-    away_.insert(address);
+  void MarkReachable() { unreachable_.clear(); }
+  void MarkUnreachable(const std::string& address, std::chrono::nanoseconds now) {
+    unreachable_since_ = unreachable_.empty() ? now : unreachable_since_;
+    unreachable_.insert(address);
   }
   // Returns how long `address` has been unreachable, or all endpoints if it is empty.
-  std::chrono::nanoseconds AwayFor(const std::string& address, std::chrono::nanoseconds now) const {
-    const auto is_away = [this](const std::string& known) { return away_.contains(known); };
-    const bool all_are = address.empty()
-                             ? std::all_of(addresses_.begin(), addresses_.end(), is_away)
-                             : is_away(address);
-    return all_are ? now - away_since_ : std::chrono::nanoseconds(0);
+  std::chrono::nanoseconds UnreachableFor(const std::string& address,
+                                          std::chrono::nanoseconds now) const {
+    const auto is_unreachable = [this](const std::string& known) {
+      return unreachable_.contains(known);
+    };
+    const bool all_down = address.empty()
+                              ? std::all_of(addresses_.begin(), addresses_.end(), is_unreachable)
+                              : is_unreachable(address);
+    return all_down ? now - unreachable_since_ : std::chrono::nanoseconds(0);
   }
 
  private:
   std::vector<std::string> addresses_;
   std::size_t turn_ = 0;
   std::string leader_;
-  std::set<std::string> away_;
-  std::chrono::nanoseconds away_since_{0};
+  std::set<std::string> unreachable_;
+  std::chrono::nanoseconds unreachable_since_{0};
 };
 
 // --- Sessions.
@@ -103,13 +106,13 @@ class Sessions {
   static constexpr std::uint64_t kWindow = 768;  // Safely below the 1,024 results a session keeps.
 
   // Receives an id, or the reason why no session could be opened.
-  using Taker = std::function<void(const Reply<RequestTag>&)>;
+  using Callback = std::function<void(const Reply<RequestTag>&)>;
 
   // `open` starts opening a session and must lead to a call of Opened. It runs outside the lock,
   // and at most one is in flight.
   explicit Sessions(std::function<void()> open) : open_(std::move(open)) {}
 
-  void Take(Taker taker) FIRN_EXCLUDES(mutex_);
+  void Take(Callback callback) FIRN_EXCLUDES(mutex_);
   // Releases the id of a finished request, which must not be retried.
   void Return(const RequestTag& tag) FIRN_EXCLUDES(mutex_);
   // A failure is reported to all waiters.
@@ -121,12 +124,12 @@ class Sessions {
 
  private:
   struct Grant {
-    Taker taker;
+    Callback callback;
     Reply<RequestTag> tag;
   };
   // Grants ids to waiters as the window allows. Returns whether a session must be opened.
   bool Serve(std::vector<Grant>& grants) FIRN_REQUIRES(mutex_);
-  void Hand(const std::vector<Grant>& grants, bool must_open) FIRN_EXCLUDES(mutex_);
+  void Deliver(const std::vector<Grant>& grants, bool must_open) FIRN_EXCLUDES(mutex_);
 
   const std::function<void()> open_;
   mutable Mutex mutex_;
@@ -134,22 +137,22 @@ class Sessions {
   bool is_opening_ FIRN_GUARDED_BY(mutex_) = false;
   std::uint64_t last_sequence_ FIRN_GUARDED_BY(mutex_) = 0;
   std::set<std::uint64_t> in_use_ FIRN_GUARDED_BY(mutex_);
-  std::deque<Taker> waiting_ FIRN_GUARDED_BY(mutex_);
+  std::deque<Callback> waiting_ FIRN_GUARDED_BY(mutex_);
 };
 
 // --- Caller.
 
-struct CallSetup {
+struct CallSpec {
   MethodInfo method;
   // Serializes the request with this id. Called again only if a new session changes the id.
   std::function<std::string(const RequestTag&)> encode;
   CallOptions options{};
   // If set, replaces Transport::Send for each attempt.
-  std::function<void(Sending, std::function<void(Attempt)>)> send{};
+  std::function<void(OutgoingRequest, std::function<void(Attempt)>)> send{};
 };
 
 // The client's injectable dependencies.
-struct Surroundings {
+struct Dependencies {
   std::shared_ptr<Transport> transport;
   std::shared_ptr<Alarms> alarms;
   std::shared_ptr<const Clock> clock;
@@ -165,23 +168,23 @@ class Caller {
   };
   using Done = std::function<void(Reply<Answer>)>;
 
-  Caller(ClientOptions options, Surroundings surroundings);
+  Caller(ClientOptions options, Dependencies dependencies);
   // Calls Close.
   ~Caller();
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
 
   // `done` is called exactly once and must be quick, because it runs on a transport thread.
-  void Start(CallSetup setup, Done done) FIRN_EXCLUDES(mutex_);
+  void Start(CallSpec spec, Done done) FIRN_EXCLUDES(mutex_);
   // Blocking version of Start.
-  Reply<Answer> Await(CallSetup setup) FIRN_EXCLUDES(mutex_);
+  Reply<Answer> Await(CallSpec spec) FIRN_EXCLUDES(mutex_);
   // Fails all current and future calls with kClosed, and waits for their callbacks. Must not be
   // called from such a callback.
   void Close() FIRN_EXCLUDES(mutex_);
 
   std::string leader() const FIRN_EXCLUDES(mutex_);  // Empty if unknown.
   bool is_closing() const FIRN_EXCLUDES(mutex_);
-  Transport& transport() const { return *world_.transport; }
+  Transport& transport() const { return *deps_.transport; }
 
  private:
   class Call;
@@ -191,10 +194,10 @@ class Caller {
   Sessions& SessionsAt(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   void OpenSession(const std::string& endpoint) FIRN_EXCLUDES(mutex_);
   bool AllUnreachable(const std::string& endpoint) const FIRN_EXCLUDES(mutex_);
-  void CallEnds() FIRN_EXCLUDES(mutex_);
+  void OnCallFinished() FIRN_EXCLUDES(mutex_);
 
   const ClientOptions options_;
-  const Surroundings world_;
+  const Dependencies deps_;
   mutable Mutex mutex_;
   ConditionVariable call_ended_;
   bool is_closing_ FIRN_GUARDED_BY(mutex_) = false;

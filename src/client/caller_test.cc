@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "client/client.h"
-#include "client/testing_surroundings.h"
+#include "client/testing_transport.h"
 
 namespace firn::client::caller_test {
 namespace {
@@ -52,14 +52,14 @@ class CallerTest : public ::testing::Test {
   }
   std::vector<std::string> Asked() const {
     std::vector<std::string> nodes;
-    for (const Sending& sending : transport_->sent) {
-      nodes.push_back(sending.endpoint);
+    for (const OutgoingRequest& outgoing : transport_->sent) {
+      nodes.push_back(outgoing.endpoint);
     }
     return nodes;
   }
-  v1::RequestId IdOf(std::size_t sending) const {
+  v1::RequestId IdOf(std::size_t outgoing) const {
     v1::PutRequest request;
-    EXPECT_TRUE(request.ParseFromString(transport_->sent[sending].request));
+    EXPECT_TRUE(request.ParseFromString(transport_->sent[outgoing].request));
     return request.request_id();
   }
   using Nodes = std::vector<std::string>;
@@ -67,7 +67,7 @@ class CallerTest : public ::testing::Test {
   ClientOptions options_{.endpoints = {"a:1", "b:2", "c:3"}};
   std::shared_ptr<ScriptedTransport> transport_ = std::make_shared<ScriptedTransport>();
   std::shared_ptr<ManualClock> clock_ = std::make_shared<ManualClock>();
-  std::shared_ptr<JumpingAlarms> alarms_ = std::make_shared<JumpingAlarms>(clock_);
+  std::shared_ptr<InstantAlarms> alarms_ = std::make_shared<InstantAlarms>(clock_);
   std::unique_ptr<Client> client_;
 };
 
@@ -132,7 +132,8 @@ TEST_F(CallerTest, TimeoutDoesNotHideTheOverloadReason) {
   }
   const Reply<std::uint64_t> reply = client().Put("k", "v");
   ASSERT_FALSE(reply);
-  EXPECT_TRUE(reply.error().context.ends_with(": as scripted; before that, a:1: the disk is full"))
+  EXPECT_TRUE(
+      reply.error().context.ends_with(": as scripted; previous error: a:1: the disk is full"))
       << reply.error().context;
 }
 
@@ -215,7 +216,7 @@ TEST_F(CallerTest, DoesNotRetryAnAmbiguousMembershipChange) {
 
 // This happens when the first endpoint is the dead node being removed.
 TEST_F(CallerTest, RetriesAnUnsentMembershipChange) {
-  Script({NeverLeft(), FailsBecause(Detail::NOT_LEADER, "x:9"), NeverLeft(),
+  Script({Unreachable(), FailsBecause(Detail::NOT_LEADER, "x:9"), Unreachable(),
           Answer(v1::RemoveMemberResponse())});
   v1::RemoveMemberRequest request;
   request.set_node_id(3);
@@ -240,7 +241,7 @@ TEST_F(CallerTest, AmbiguousWriteStaysUnknownAfterALaterRejection) {
 TEST_F(CallerTest, AbsenceTimeoutFailsFastWhenNoNodeIsReachable) {
   options_.absence_timeout = milliseconds(1'000);
   for (int i = 0; i < 1000; ++i) {
-    transport_->script.push_back(NeverLeft());
+    transport_->script.push_back(Unreachable());
   }
   EXPECT_EQ(client().Put("k", "v").error().kind, FailureKind::kUnavailable);
   EXPECT_LT(clock_->Now(), milliseconds(2'000));
@@ -252,7 +253,7 @@ TEST_F(CallerTest, AbsenceTimeoutFailsFastWhenNoNodeIsReachable) {
 TEST_F(CallerTest, KeepsRetryingWhileAnyNodeIsReachable) {
   options_.absence_timeout = milliseconds(100);
   for (int i = 0; i < 20; ++i) {
-    transport_->script.push_back(i % 3 == 2 ? FailsBecause(Detail::NO_LEADER) : NeverLeft());
+    transport_->script.push_back(i % 3 == 2 ? FailsBecause(Detail::NO_LEADER) : Unreachable());
   }
   transport_->script.push_back(Answer(Found("v")));
   EXPECT_EQ(client().Get("k").value(), "v");
@@ -353,8 +354,8 @@ TEST_F(CallerTest, AllowsForwardingOnlyAfterDirectAttemptsFail) {
   transport_->script.push_back(Answer(Found("v")));
   EXPECT_EQ(client().Get("k").value(), "v");
   std::vector<bool> forwarded;
-  for (const Sending& sending : transport_->sent) {
-    forwarded.push_back(sending.may_forward);
+  for (const OutgoingRequest& outgoing : transport_->sent) {
+    forwarded.push_back(outgoing.may_forward);
   }
   EXPECT_EQ(forwarded, (std::vector<bool>{false, false, false, true, false}));
 }

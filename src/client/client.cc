@@ -18,7 +18,7 @@ Result<void> Check(ClientOptions& options) {
     return Error{ErrorCode::kInvalidArgument, "client: " + std::move(what)};
   };
   if (options.endpoints.empty()) {
-    return invalid("no endpoint is given, name a node as host:port");
+    return invalid("no endpoints; specify at least one node as host:port");
   }
   for (std::string& endpoint : options.endpoints) {
     Result<std::string> read = ReadEndpoint(endpoint, options.tls.is_on);
@@ -28,13 +28,13 @@ Result<void> Check(ClientOptions& options) {
     endpoint = *std::move(read);
   }
   if (options.timeout.count() <= 0 || options.attempt_timeout.count() <= 0) {
-    return invalid("a timeout is not positive");
+    return invalid("timeouts must be positive");
   }
   if (options.connections < 1) {
-    return invalid("at least one connection is needed");
+    return invalid("the number of connections must be at least 1");
   }
   if (options.tls.certificate.empty() != options.tls.key.empty()) {
-    return invalid("a certificate needs its key, and a key its certificate");
+    return invalid("a TLS certificate and its key must be specified together");
   }
   return {};
 }
@@ -43,17 +43,17 @@ Result<void> Check(ClientOptions& options) {
 
 Result<std::unique_ptr<Client>> Client::Make(ClientOptions options) {
   FIRN_TRY(Check(options));
-  Surroundings surroundings{.transport = MakeGrpcTransport(options),
+  Dependencies dependencies{.transport = MakeGrpcTransport(options),
                             .alarms = MakeGrpcAlarms(),
                             .clock = std::make_shared<MonotonicClock>(),
                             .seed = EntropySeed()};
-  return Make(std::move(options), std::move(surroundings));
+  return Make(std::move(options), std::move(dependencies));
 }
 
-Result<std::unique_ptr<Client>> Client::Make(ClientOptions options, Surroundings surroundings) {
+Result<std::unique_ptr<Client>> Client::Make(ClientOptions options, Dependencies dependencies) {
   FIRN_TRY(Check(options));
   return std::unique_ptr<Client>(
-      new Client(std::make_shared<Caller>(std::move(options), std::move(surroundings))));
+      new Client(std::make_shared<Caller>(std::move(options), std::move(dependencies))));
 }
 
 Client::~Client() { caller_->Close(); }
@@ -120,7 +120,7 @@ Result<std::string> ReadEndpoint(std::string_view text, bool has_tls) {
   if (const std::size_t scheme_end = address.find("://"); scheme_end != std::string_view::npos) {
     const std::string_view scheme = address.substr(0, scheme_end);
     if (scheme == "https" && !has_tls) {
-      return invalid("wants TLS, which is not switched on");
+      return invalid("requires TLS, but TLS is not enabled");
     }
     if (scheme != "http" && scheme != "https" && scheme != "grpc") {
       return invalid("is not host:port");

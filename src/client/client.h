@@ -34,7 +34,7 @@ class Client {
   // Returns kInvalidArgument for an invalid option.
   static Result<std::unique_ptr<Client>> Make(ClientOptions options);
   // The same with injected dependencies.
-  static Result<std::unique_ptr<Client>> Make(ClientOptions options, Surroundings surroundings);
+  static Result<std::unique_ptr<Client>> Make(ClientOptions options, Dependencies dependencies);
   ~Client();  // Calls Close.
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -73,7 +73,7 @@ class Client {
   explicit Client(std::shared_ptr<Caller> caller) : caller_(std::move(caller)) {}
 
   template <typename Request>
-  static CallSetup SetupOf(Request request, const CallOptions& options);
+  static CallSpec MakeSpec(Request request, const CallOptions& options);
   template <typename Response>
   static Reply<Response> Parse(const Reply<Caller::Answer>& answer);
 
@@ -81,11 +81,11 @@ class Client {
 };
 
 template <typename Request>
-CallSetup Client::SetupOf(Request request, const CallOptions& options) {
+CallSpec Client::MakeSpec(Request request, const CallOptions& options) {
   return {.method = MethodOf<Request>::kInfo,
           .encode =
               [request = std::move(request)](const RequestTag& tag) mutable {
-                if constexpr (MethodOf<Request>::kInfo.repeat == Repeat::kWithRequestId) {
+                if constexpr (MethodOf<Request>::kInfo.retry == RetryPolicy::kWithRequestId) {
                   request.clear_request_id();
                   if (tag.session != 0) {
                     request.mutable_request_id()->set_session(tag.session);
@@ -104,7 +104,7 @@ Reply<Response> Client::Parse(const Reply<Caller::Answer>& answer) {
   }
   Response response;
   if (!response.ParseFromString(answer->response)) {
-    return Failure{FailureKind::kServer, answer->endpoint + ": the response makes no sense"};
+    return Failure{FailureKind::kServer, answer->endpoint + ": malformed response"};
   }
   return response;
 }
@@ -112,7 +112,7 @@ Reply<Response> Client::Parse(const Reply<Caller::Answer>& answer) {
 template <typename Request>
 Reply<ResponseTo<Request>> Client::Call(const Request& request, const CallOptions& options,
                                         std::string* answered_by) {
-  const Reply<Caller::Answer> answer = caller_->Await(SetupOf(request, options));
+  const Reply<Caller::Answer> answer = caller_->Await(MakeSpec(request, options));
   if (answer && answered_by != nullptr) {
     *answered_by = answer->endpoint;
   }
@@ -122,7 +122,7 @@ Reply<ResponseTo<Request>> Client::Call(const Request& request, const CallOption
 template <typename Request>
 void Client::Start(Request request, const CallOptions& options,
                    std::function<void(Reply<ResponseTo<Request>>)> done) {
-  caller_->Start(SetupOf(std::move(request), options),
+  caller_->Start(MakeSpec(std::move(request), options),
                  [done = std::move(done)](const Reply<Caller::Answer>& answer) {
                    done(Parse<ResponseTo<Request>>(answer));
                  });

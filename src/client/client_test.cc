@@ -216,11 +216,12 @@ TEST(ClientOverGrpc, ExplainsGrpcErrorMessages) {
   const auto text = [&never_sent](grpc::StatusCode code, const char* words) {
     return AttemptOf(grpc::Status(code, words), never_sent).text;
   };
-  EXPECT_EQ(text(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"), "no answer in time");
+  EXPECT_EQ(text(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"),
+            "timed out waiting for a response");
   EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
-            "Socket closed; the node may want TLS, or a certificate");
+            "Socket closed; the node may require TLS or a client certificate");
   EXPECT_EQ(text(grpc::StatusCode::UNAVAILABLE, "handshake failed: wrong version number"),
-            "handshake failed: wrong version number; the node speaks without TLS");
+            "handshake failed: wrong version number; the node does not use TLS");
 }
 
 TEST(ClientOverGrpc, RejectsAnOversizedRequestImmediately) {
@@ -228,7 +229,7 @@ TEST(ClientOverGrpc, RejectsAnOversizedRequestImmediately) {
   const auto client = Client::Make({.endpoints = {node.address()}}).value();
   const Reply<std::uint64_t> put = client->Put("k", std::string(std::size_t{5} << 20, 'v'));
   EXPECT_EQ(put.error().kind, FailureKind::kRefused);
-  EXPECT_NE(put.error().context.find("the request is larger than this node takes"),
+  EXPECT_NE(put.error().context.find("the request exceeds the node's size limit"),
             std::string::npos);
 }
 
@@ -341,7 +342,7 @@ TEST(ClientOverGrpc, StalledStreamCostsOneTimeout) {
   ScanStream stream = client->ScanStream(request, {.timeout = milliseconds(50)});
   const Reply<std::uint64_t> count = Count(stream);
   EXPECT_EQ(count.error().kind, FailureKind::kScanExpired);
-  EXPECT_NE(count.error().context.find("nothing came in time"), std::string::npos);
+  EXPECT_NE(count.error().context.find("timed out reading from the stream"), std::string::npos);
 }
 
 TEST(ClientOverGrpc, StreamCanBeAbandonedMidway) {

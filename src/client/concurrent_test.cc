@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/client.h"
-#include "client/testing_surroundings.h"
+#include "client/testing_transport.h"
 
 namespace firn::client::concurrent_test {
 namespace {
@@ -73,11 +73,11 @@ class LossyNode final : public Transport, public Alarms {
  public:
   explicit LossyNode(Workers& workers) : workers_(workers) {}
 
-  void Send(Sending sending, std::function<void(Attempt)> done) override {
+  void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
     workers_.Add(
-        [this, sending = std::move(sending), done = std::move(done)] { done(Handle(sending)); });
+        [this, outgoing = std::move(outgoing), done = std::move(done)] { done(Handle(outgoing)); });
   }
-  std::unique_ptr<ResponseStream> Open(Sending) override { return nullptr; }
+  std::unique_ptr<ResponseStream> Open(OutgoingRequest) override { return nullptr; }
   void After(std::chrono::milliseconds, std::function<void()> wake) override {
     workers_.Add(std::move(wake));
   }
@@ -89,15 +89,15 @@ class LossyNode final : public Transport, public Alarms {
   }
 
  private:
-  Attempt Handle(const Sending& sending) FIRN_EXCLUDES(mutex_) {
+  Attempt Handle(const OutgoingRequest& outgoing) FIRN_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
-    if (std::string_view(sending.path) == MethodOf<v1::OpenSessionRequest>::kInfo.path) {
+    if (std::string_view(outgoing.path) == MethodOf<v1::OpenSessionRequest>::kInfo.path) {
       v1::OpenSessionResponse opened;
       opened.set_session(++sessions_);
       return Answer(opened);
     }
     v1::PutRequest request;
-    EXPECT_TRUE(request.ParseFromString(sending.request));
+    EXPECT_TRUE(request.ParseFromString(outgoing.request));
     const std::pair id(request.request_id().session(), request.request_id().sequence());
     v1::PutResponse response;
     response.set_revision(results_.emplace(id, results_.size() + 1).first->second);

@@ -23,7 +23,7 @@ TEST(Endpoint, NamesTheInvalidEndpointInTheError) {
     EXPECT_EQ(endpoint.error().context, "endpoint '" + std::string(text) + "' is not host:port");
   }
   EXPECT_EQ(ReadEndpoint("https://db1:7101", false).error().context,
-            "endpoint 'https://db1:7101' wants TLS, which is not switched on");
+            "endpoint 'https://db1:7101' requires TLS, but TLS is not enabled");
 }
 
 }  // namespace

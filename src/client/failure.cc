@@ -41,19 +41,22 @@ Diagnosis DiagnoseBareStatus(StatusCode code) {
     case StatusCode::CANCELLED:
     case StatusCode::INTERNAL:  // Includes stream resets.
     case StatusCode::UNKNOWN:
-      return {.remedy = Remedy::kAskOther, .perhaps_done = true, .kind = FailureKind::kUnavailable};
+      return {
+          .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
     case StatusCode::INVALID_ARGUMENT:
     case StatusCode::OUT_OF_RANGE:
     case StatusCode::UNIMPLEMENTED: return {.kind = FailureKind::kInvalid};
     case StatusCode::RESOURCE_EXHAUSTED:
-      return {.remedy = Remedy::kAskSame, .perhaps_done = true, .kind = FailureKind::kUnavailable};
+      return {.remedy = Remedy::kRetrySameNode,
+              .maybe_applied = true,
+              .kind = FailureKind::kUnavailable};
     case StatusCode::PERMISSION_DENIED:
     case StatusCode::UNAUTHENTICATED: return {.kind = FailureKind::kRefused};
     case StatusCode::FAILED_PRECONDITION:
     case StatusCode::NOT_FOUND:
-    case StatusCode::ALREADY_EXISTS: return {.perhaps_done = true, .kind = FailureKind::kRefused};
+    case StatusCode::ALREADY_EXISTS: return {.maybe_applied = true, .kind = FailureKind::kRefused};
     case StatusCode::ABORTED: return {.kind = FailureKind::kScanExpired};
-    default: return {.perhaps_done = true, .kind = FailureKind::kServer};
+    default: return {.maybe_applied = true, .kind = FailureKind::kServer};
   }
 }
 
@@ -61,26 +64,27 @@ Diagnosis DiagnoseBareStatus(StatusCode code) {
 
 Diagnosis Diagnose(const Attempt& attempt) {
   if (!attempt.was_sent) {
-    return {.remedy = Remedy::kAskOther, .kind = FailureKind::kUnavailable};
+    return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
   }
   switch (attempt.detail.reason()) {
     case v1::ErrorDetail::NOT_LEADER:
-      return {.remedy =
-                  attempt.detail.leader_address().empty() ? Remedy::kAskOther : Remedy::kAskLeader,
+      return {.remedy = attempt.detail.leader_address().empty() ? Remedy::kTryNextNode
+                                                                : Remedy::kFollowRedirect,
               .kind = FailureKind::kUnavailable};
     case v1::ErrorDetail::NO_LEADER:
     case v1::ErrorDetail::DRAINING:
     case v1::ErrorDetail::TOO_STALE:
-      return {.remedy = Remedy::kAskOther, .kind = FailureKind::kUnavailable};
+      return {.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable};
     case v1::ErrorDetail::OVERLOADED:
-      return {.remedy = Remedy::kAskSame, .kind = FailureKind::kUnavailable};
+      return {.remedy = Remedy::kRetrySameNode, .kind = FailureKind::kUnavailable};
     case v1::ErrorDetail::OUTCOME_UNKNOWN:
     case v1::ErrorDetail::NODE_STOPPED:
-      return {.remedy = Remedy::kAskOther, .perhaps_done = true, .kind = FailureKind::kUnavailable};
+      return {
+          .remedy = Remedy::kTryNextNode, .maybe_applied = true, .kind = FailureKind::kUnavailable};
     case v1::ErrorDetail::SESSION_EXPIRED:
       return {.remedy = Remedy::kRenewSession, .kind = FailureKind::kUnavailable};
     case v1::ErrorDetail::RESULT_FORGOTTEN:
-      return {.perhaps_done = true, .kind = FailureKind::kUnknownOutcome};
+      return {.maybe_applied = true, .kind = FailureKind::kUnknownOutcome};
     case v1::ErrorDetail::SCAN_EXPIRED: return {.kind = FailureKind::kScanExpired};
     case v1::ErrorDetail::REFUSED: return {.kind = FailureKind::kRefused};
     default: return DiagnoseBareStatus(attempt.code);  // Includes reasons from newer versions.

@@ -87,16 +87,16 @@ class [[nodiscard]] Reply {
 // remembers that across all later attempts.
 
 enum class Remedy : std::uint8_t {
-  kGiveUp,        // A retry would fail the same way.
-  kAskLeader,     // The node redirected to the leader.
-  kAskSame,       // The node is healthy but overloaded.
-  kAskOther,      // The node cannot serve requests right now.
-  kRenewSession,  // Retry in a new session, if nothing was applied in the old one.
+  kGiveUp,          // A retry would fail the same way.
+  kFollowRedirect,  // The node redirected to the leader.
+  kRetrySameNode,   // The node is healthy but overloaded.
+  kTryNextNode,     // The node cannot serve requests right now.
+  kRenewSession,    // Retry in a new session, if nothing was applied in the old one.
 };
 
 struct Diagnosis {
   Remedy remedy = Remedy::kGiveUp;
-  bool perhaps_done = false;
+  bool maybe_applied = false;
   FailureKind kind = FailureKind::kServer;  // Reported if the call gives up.
 
   friend bool operator==(const Diagnosis&, const Diagnosis&) = default;

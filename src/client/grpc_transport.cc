@@ -69,23 +69,23 @@ bool WasSent(const grpc::ClientContext& context) {
 
 // Translates gRPC's error messages into actionable ones.
 void Explain(const grpc::Status& status, Attempt& attempt) {
-  const auto says = [&status](const char* words) {
+  const auto contains = [&status](const char* words) {
     return status.error_message().find(words) != std::string::npos;
   };
-  if (attempt.code == StatusCode::RESOURCE_EXHAUSTED && says("message larger than max")) {
+  if (attempt.code == StatusCode::RESOURCE_EXHAUSTED && contains("message larger than max")) {
     attempt.detail.set_reason(v1::ErrorDetail::REFUSED);  // The node never received it.
-    attempt.text = "the request is larger than this node takes: " + attempt.text;
-  } else if (attempt.code == StatusCode::DEADLINE_EXCEEDED && says("Deadline Exceeded")) {
-    attempt.text = "no answer in time";
-  } else if (!attempt.was_sent && (says("Socket closed") || says("Connection reset"))) {
-    attempt.text += "; the node may want TLS, or a certificate";
-  } else if (!attempt.was_sent && says("wrong version number")) {
-    attempt.text += "; the node speaks without TLS";
+    attempt.text = "the request exceeds the node's size limit: " + attempt.text;
+  } else if (attempt.code == StatusCode::DEADLINE_EXCEEDED && contains("Deadline Exceeded")) {
+    attempt.text = "timed out waiting for a response";
+  } else if (!attempt.was_sent && (contains("Socket closed") || contains("Connection reset"))) {
+    attempt.text += "; the node may require TLS or a client certificate";
+  } else if (!attempt.was_sent && contains("wrong version number")) {
+    attempt.text += "; the node does not use TLS";
   }
 }
 
 // Returns the deadline `delay` from now, on gRPC's monotonic clock.
-gpr_timespec In(std::chrono::milliseconds delay) {
+gpr_timespec DeadlineAfter(std::chrono::milliseconds delay) {
   return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                       gpr_time_from_millis(delay.count(), GPR_TIMESPAN));
 }
@@ -108,7 +108,7 @@ Attempt ReadResponse(const grpc::ByteBuffer& buffer) {
 // A gRPC channel must not be destroyed on a gRPC callback thread. Its destructor waits for those
 // threads, and a thread that waits for itself goes on to use a freed queue. A call's context
 // references its channel, so the transport, whose thread may block, must release the channel last.
-// It therefore waits for every CallHold first.
+// It therefore waits for every CallContext first.
 
 struct CallsInFlight {
   Mutex mutex;
@@ -119,9 +119,9 @@ struct CallsInFlight {
 };
 
 // Owns one call's context and stub, and releases them together.
-class CallHold {
+class CallContext {
  public:
-  CallHold(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
+  CallContext(std::shared_ptr<CallsInFlight> calls, std::shared_ptr<grpc::GenericStub> stub)
       : calls_(std::move(calls)), stub_(std::move(stub)) {
     const MutexLock lock(calls_->mutex);
     ++calls_->count;
@@ -131,7 +131,7 @@ class CallHold {
     }
   }
 
-  ~CallHold() {
+  ~CallContext() {
     {
       const MutexLock lock(calls_->mutex);
       calls_->contexts.erase(&*context_);
@@ -163,16 +163,17 @@ using Reactor = grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
 
 class StreamCall final : public Reactor, public std::enable_shared_from_this<StreamCall> {
  public:
-  explicit StreamCall(std::unique_ptr<CallHold> hold) : hold_(std::move(hold)) {}
+  explicit StreamCall(std::unique_ptr<CallContext> call_context)
+      : call_context_(std::move(call_context)) {}
 
-  void Begin(const Sending& sending) FIRN_EXCLUDES(mutex_) {
-    const grpc::Slice slice(sending.request);
+  void Begin(const OutgoingRequest& outgoing) FIRN_EXCLUDES(mutex_) {
+    const grpc::Slice slice(outgoing.request);
     request_ = grpc::ByteBuffer(&slice, 1);
     self_ = shared_from_this();
     {
       const MutexLock lock(mutex_);
-      hold_->stub().PrepareBidiStreamingCall(&hold_->context(), sending.path, grpc::StubOptions(),
-                                             this);
+      call_context_->stub().PrepareBidiStreamingCall(&call_context_->context(), outgoing.path,
+                                                     grpc::StubOptions(), this);
     }
     AddHold();
     StartWriteLast(&request_, grpc::WriteOptions());
@@ -200,15 +201,15 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
   void Abandon() FIRN_EXCLUDES(mutex_) {
     {
       const MutexLock lock(mutex_);
-      if (hold_) {
-        hold_->context().TryCancel();
+      if (call_context_) {
+        call_context_->context().TryCancel();
       }
     }
     ReleaseHold();
   }
 
-  void OnReadDone(bool is_there) override FIRN_EXCLUDES(mutex_) {
-    if (!is_there) {
+  void OnReadDone(bool ok) override FIRN_EXCLUDES(mutex_) {
+    if (!ok) {
       return ReleaseHold();  // OnDone delivers the status.
     }
     Attempt attempt = ReadResponse(response_);
@@ -219,18 +220,18 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
   // gRPC's final callback.
   void OnDone(const grpc::Status& status) override FIRN_EXCLUDES(mutex_) {
     const std::shared_ptr<StreamCall> self = std::move(self_);
-    std::unique_ptr<CallHold> hold;
-    bool is_late = false;
+    std::unique_ptr<CallContext> call_context;
+    bool timed_out = false;
     {
       const MutexLock lock(mutex_);
-      hold = std::move(hold_);
-      is_late = is_late_;
+      call_context = std::move(call_context_);
+      timed_out = timed_out_;
     }
-    Attempt end = AttemptOf(status, hold->context());
-    hold.reset();  // The callback may destroy the transport.
+    Attempt end = AttemptOf(status, call_context->context());
+    call_context.reset();  // The callback may destroy the transport.
     end.is_end = status.ok();
-    if (is_late && !status.ok()) {
-      end = {.code = StatusCode::DEADLINE_EXCEEDED, .text = "nothing came in time"};
+    if (timed_out && !status.ok()) {
+      end = {.code = StatusCode::DEADLINE_EXCEEDED, .text = "timed out reading from the stream"};
     }
     bool is_awaited = false;
     {
@@ -246,25 +247,25 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
  private:
   std::function<void(Attempt)> TakeReader() FIRN_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
-    ++reading_;
+    ++read_id_;
     alarm_->Cancel();
     return std::exchange(done_, nullptr);
   }
 
   void SetAlarm(milliseconds timeout) FIRN_REQUIRES(mutex_) {
     alarm_ = std::make_shared<grpc::Alarm>();
-    alarm_->Set(In(timeout), [self = weak_from_this(), reading = reading_](bool is_due) {
+    alarm_->Set(DeadlineAfter(timeout), [self = weak_from_this(), read_id = read_id_](bool is_due) {
       if (const auto call = self.lock(); call && is_due) {
-        call->GiveUp(reading);
+        call->OnReadTimeout(read_id);
       }
     });
   }
 
-  void GiveUp(std::uint64_t reading) FIRN_EXCLUDES(mutex_) {
+  void OnReadTimeout(std::uint64_t read_id) FIRN_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
-    if (reading == reading_ && hold_) {
-      is_late_ = true;
-      hold_->context().TryCancel();
+    if (read_id == read_id_ && call_context_) {
+      timed_out_ = true;
+      call_context_->context().TryCancel();
     }
   }
 
@@ -283,11 +284,11 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
   grpc::ByteBuffer response_;
   std::shared_ptr<StreamCall> self_;  // Keeps the call alive until OnDone.
   Mutex mutex_;
-  std::unique_ptr<CallHold> hold_ FIRN_GUARDED_BY(mutex_);  // Null after OnDone.
+  std::unique_ptr<CallContext> call_context_ FIRN_GUARDED_BY(mutex_);  // Null after OnDone.
   std::function<void(Attempt)> done_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<grpc::Alarm> alarm_ FIRN_GUARDED_BY(mutex_);  // Times out the current read.
-  std::uint64_t reading_ FIRN_GUARDED_BY(mutex_) = 0;
-  bool is_late_ FIRN_GUARDED_BY(mutex_) = false;
+  std::uint64_t read_id_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool timed_out_ FIRN_GUARDED_BY(mutex_) = false;
   bool is_released_ FIRN_GUARDED_BY(mutex_) = false;
   std::optional<Attempt> end_ FIRN_GUARDED_BY(mutex_);
 };
@@ -309,16 +310,16 @@ class GrpcStream final : public ResponseStream {
 // Owns itself until OnDone.
 class UnaryCall final : public grpc::ClientUnaryReactor {
  public:
-  UnaryCall(std::unique_ptr<CallHold> hold, std::function<void(Attempt)> done)
-      : hold_(std::move(hold)), done_(std::move(done)) {}
+  UnaryCall(std::unique_ptr<CallContext> call_context, std::function<void(Attempt)> done)
+      : call_context_(std::move(call_context)), done_(std::move(done)) {}
 
-  static void Begin(std::unique_ptr<UnaryCall> call, const Sending& sending) {
-    grpc::ClientContext& context = call->hold_->context();
-    context.set_deadline(In(sending.timeout));
-    const grpc::Slice slice(sending.request);
+  static void Begin(std::unique_ptr<UnaryCall> call, const OutgoingRequest& outgoing) {
+    grpc::ClientContext& context = call->call_context_->context();
+    context.set_deadline(DeadlineAfter(outgoing.timeout));
+    const grpc::Slice slice(outgoing.request);
     call->request_ = grpc::ByteBuffer(&slice, 1);
-    call->hold_->stub().PrepareUnaryCall(&context, sending.path, grpc::StubOptions(),
-                                         &call->request_, &call->response_, call.get());
+    call->call_context_->stub().PrepareUnaryCall(&context, outgoing.path, grpc::StubOptions(),
+                                                 &call->request_, &call->response_, call.get());
     call.release()->StartCall();  // OnDone deletes it.
   }
 
@@ -326,14 +327,15 @@ class UnaryCall final : public grpc::ClientUnaryReactor {
 
   void OnDone(const grpc::Status& status) override {
     const std::unique_ptr<UnaryCall> self(this);
-    Attempt attempt = status.ok() ? ReadResponse(response_) : AttemptOf(status, hold_->context());
+    Attempt attempt =
+        status.ok() ? ReadResponse(response_) : AttemptOf(status, call_context_->context());
     attempt.has_begun = has_begun_;
-    hold_.reset();  // The callback may destroy the transport.
+    call_context_.reset();  // The callback may destroy the transport.
     done_(std::move(attempt));
   }
 
  private:
-  std::unique_ptr<CallHold> hold_;
+  std::unique_ptr<CallContext> call_context_;
   const std::function<void(Attempt)> done_;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
@@ -378,13 +380,13 @@ class GrpcTransport final : public Transport {
     }
   }
 
-  void Send(Sending sending, std::function<void(Attempt)> done) override {
-    UnaryCall::Begin(std::make_unique<UnaryCall>(Prepare(sending), std::move(done)), sending);
+  void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
+    UnaryCall::Begin(std::make_unique<UnaryCall>(Prepare(outgoing), std::move(done)), outgoing);
   }
 
-  std::unique_ptr<ResponseStream> Open(Sending sending) override {
-    auto call = std::make_shared<StreamCall>(Prepare(sending));
-    call->Begin(sending);
+  std::unique_ptr<ResponseStream> Open(OutgoingRequest outgoing) override {
+    auto call = std::make_shared<StreamCall>(Prepare(outgoing));
+    call->Begin(outgoing);
     return std::make_unique<GrpcStream>(std::move(call));
   }
 
@@ -404,18 +406,18 @@ class GrpcTransport final : public Transport {
     std::size_t turn = 0;
   };
 
-  std::unique_ptr<CallHold> Prepare(const Sending& sending) {
-    auto hold = std::make_unique<CallHold>(calls_, StubFor(sending.endpoint));
-    if (!sending.may_forward) {
-      hold->context().AddMetadata("firn-forward", "no");
+  std::unique_ptr<CallContext> Prepare(const OutgoingRequest& outgoing) {
+    auto call_context = std::make_unique<CallContext>(calls_, StubFor(outgoing.endpoint));
+    if (!outgoing.may_forward) {
+      call_context->context().AddMetadata("firn-forward", "no");
     }
     if (!token_.empty()) {
-      hold->context().AddMetadata("token", token_);
+      call_context->context().AddMetadata("token", token_);
     }
-    for (const auto& [name, value] : sending.metadata) {
-      hold->context().AddMetadata(name, value);
+    for (const auto& [name, value] : outgoing.metadata) {
+      call_context->context().AddMetadata(name, value);
     }
-    return hold;
+    return call_context;
   }
 
   std::shared_ptr<grpc::GenericStub> StubFor(const std::string& endpoint) FIRN_EXCLUDES(mutex_) {
@@ -445,7 +447,7 @@ class GrpcAlarms final : public Alarms {
     const auto alarm = std::make_shared<grpc::Alarm>();
     const MutexLock lock(waiting_->mutex);  // Held across Set, so CancelAll cannot miss it.
     waiting_->alarms.emplace(alarm.get(), alarm);
-    alarm->Set(In(waiting_->is_cancelled ? std::chrono::milliseconds(0) : delay),
+    alarm->Set(DeadlineAfter(waiting_->is_cancelled ? std::chrono::milliseconds(0) : delay),
                [key = alarm.get(), waiting = waiting_, wake = std::move(wake)](bool) {
                  waiting->Remove(key);
                  wake();

@@ -12,45 +12,46 @@
 
 namespace firn::client {
 
-enum class Repeat : std::uint8_t {
-  kFreely,         // Idempotent.
+enum class RetryPolicy : std::uint8_t {
+  kAlways,         // Idempotent.
   kWithRequestId,  // Idempotent because it carries a request id.
-  kIfNotDone,      // Retried only if the previous attempt certainly had no effect.
+  kIfNotApplied,   // Retried only if the previous attempt certainly had no effect.
 };
 
 struct MethodInfo {
   const char* path;
-  Repeat repeat = Repeat::kFreely;
+  RetryPolicy retry = RetryPolicy::kAlways;
   bool is_slow = false;  // One attempt may use the whole call's timeout.
 };
 
 template <typename Request>
 struct MethodOf;
 
-#define FIRN_CLIENT_METHOD(service, name, retry, is_slow)                                      \
-  template <>                                                                                  \
-  struct MethodOf<v1::name##Request> {                                                         \
-    using Response = v1::name##Response;                                                       \
-    static constexpr MethodInfo kInfo{"/firn.v1." #service "/" #name, Repeat::retry, is_slow}; \
+#define FIRN_CLIENT_METHOD(service, name, retry, is_slow)                                 \
+  template <>                                                                             \
+  struct MethodOf<v1::name##Request> {                                                    \
+    using Response = v1::name##Response;                                                  \
+    static constexpr MethodInfo kInfo{"/firn.v1." #service "/" #name, RetryPolicy::retry, \
+                                      is_slow};                                           \
   }
 
-FIRN_CLIENT_METHOD(KVService, Get, kFreely, false);
+FIRN_CLIENT_METHOD(KVService, Get, kAlways, false);
 FIRN_CLIENT_METHOD(KVService, Put, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, Delete, kWithRequestId, false);
-FIRN_CLIENT_METHOD(KVService, Scan, kFreely, false);
+FIRN_CLIENT_METHOD(KVService, Scan, kAlways, false);
 FIRN_CLIENT_METHOD(KVService, BatchWrite, kWithRequestId, false);
 FIRN_CLIENT_METHOD(KVService, CompareAndSet, kWithRequestId, false);
-FIRN_CLIENT_METHOD(KVService, OpenSession, kFreely, false);
-FIRN_CLIENT_METHOD(KVService, CloseSession, kFreely, false);
-FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kFreely, true);
-FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kFreely, true);
-FIRN_CLIENT_METHOD(StorageService, GetLevels, kFreely, false);
-FIRN_CLIENT_METHOD(StorageService, GetStorageStats, kFreely, false);
-FIRN_CLIENT_METHOD(ClusterService, GetStatus, kFreely, false);
-FIRN_CLIENT_METHOD(ClusterService, AddMember, kFreely, true);
-FIRN_CLIENT_METHOD(ClusterService, PromoteMember, kIfNotDone, true);
-FIRN_CLIENT_METHOD(ClusterService, RemoveMember, kIfNotDone, true);
-FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotDone, true);
+FIRN_CLIENT_METHOD(KVService, OpenSession, kAlways, false);
+FIRN_CLIENT_METHOD(KVService, CloseSession, kAlways, false);
+FIRN_CLIENT_METHOD(StorageService, FlushMemTable, kAlways, true);
+FIRN_CLIENT_METHOD(StorageService, TriggerCompaction, kAlways, true);
+FIRN_CLIENT_METHOD(StorageService, GetLevels, kAlways, false);
+FIRN_CLIENT_METHOD(StorageService, GetStorageStats, kAlways, false);
+FIRN_CLIENT_METHOD(ClusterService, GetStatus, kAlways, false);
+FIRN_CLIENT_METHOD(ClusterService, AddMember, kAlways, true);
+FIRN_CLIENT_METHOD(ClusterService, PromoteMember, kIfNotApplied, true);
+FIRN_CLIENT_METHOD(ClusterService, RemoveMember, kIfNotApplied, true);
+FIRN_CLIENT_METHOD(ClusterService, TransferLeadership, kIfNotApplied, true);
 
 #undef FIRN_CLIENT_METHOD
 

@@ -3,7 +3,7 @@
 
 #include "client/caller.h"
 #include "client/failure.h"
-#include "client/testing_surroundings.h"
+#include "client/testing_transport.h"
 
 namespace firn::client::policy_test {
 namespace {
@@ -14,10 +14,10 @@ using Detail = v1::ErrorDetail;
 TEST(Diagnosis, OnlyExplicitRejectionsCountAsNotApplied) {
   for (int reason = Detail::Reason_MIN; reason <= Detail::Reason_MAX; ++reason) {
     const Diagnosis diagnosis = Diagnose(FailsBecause(static_cast<Detail::Reason>(reason)));
-    const bool perhaps_done = reason == Detail::REASON_UNSPECIFIED ||
-                              reason == Detail::OUTCOME_UNKNOWN || reason == Detail::NODE_STOPPED ||
-                              reason == Detail::RESULT_FORGOTTEN;
-    EXPECT_EQ(diagnosis.perhaps_done, perhaps_done) << reason;
+    const bool maybe_applied = reason == Detail::REASON_UNSPECIFIED ||
+                               reason == Detail::OUTCOME_UNKNOWN ||
+                               reason == Detail::NODE_STOPPED || reason == Detail::RESULT_FORGOTTEN;
+    EXPECT_EQ(diagnosis.maybe_applied, maybe_applied) << reason;
   }
 }
 
@@ -29,19 +29,19 @@ TEST(Diagnosis, BareStatusCountsAsNotAppliedOnlyForRequestErrors) {
         status == StatusCode::INVALID_ARGUMENT || status == StatusCode::OUT_OF_RANGE ||
         status == StatusCode::UNIMPLEMENTED || status == StatusCode::PERMISSION_DENIED ||
         status == StatusCode::UNAUTHENTICATED || status == StatusCode::ABORTED;
-    EXPECT_EQ(Diagnose(FailsWith(status)).perhaps_done, !is_fault_of_request) << code;
+    EXPECT_EQ(Diagnose(FailsWith(status)).maybe_applied, !is_fault_of_request) << code;
   }
-  EXPECT_EQ(Diagnose(FailsWith(StatusCode::RESOURCE_EXHAUSTED)).remedy, Remedy::kAskSame);
+  EXPECT_EQ(Diagnose(FailsWith(StatusCode::RESOURCE_EXHAUSTED)).remedy, Remedy::kRetrySameNode);
 }
 
 TEST(Diagnosis, UnsentRequestWasNotApplied) {
-  EXPECT_EQ(Diagnose(NeverLeft()),
-            (Diagnosis{.remedy = Remedy::kAskOther, .kind = FailureKind::kUnavailable}));
+  EXPECT_EQ(Diagnose(Unreachable()),
+            (Diagnosis{.remedy = Remedy::kTryNextNode, .kind = FailureKind::kUnavailable}));
 }
 
 TEST(Diagnosis, RedirectsOnlyIfALeaderIsNamed) {
-  EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER)).remedy, Remedy::kAskOther);
-  EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER, "a:1")).remedy, Remedy::kAskLeader);
+  EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER)).remedy, Remedy::kTryNextNode);
+  EXPECT_EQ(Diagnose(FailsBecause(Detail::NOT_LEADER, "a:1")).remedy, Remedy::kFollowRedirect);
 }
 
 TEST(Diagnosis, UnknownReasonsFallBackToTheStatusCode) {
@@ -64,13 +64,13 @@ TEST(BackOff, StaysWithinItsBoundAndUsesAllOfIt) {
 
 TEST(Endpoints, SimultaneousFailuresAdvanceByOneNode) {
   Endpoints endpoints({"a", "b", "c"});
-  endpoints.Fails("a");
-  endpoints.Fails("a");
+  endpoints.OnFailure("a");
+  endpoints.OnFailure("a");
   EXPECT_EQ(endpoints.Next(), "b");
-  endpoints.Leads("x");
-  endpoints.Fails("b");  // A late failure from a node that is no longer the target.
+  endpoints.SetLeader("x");
+  endpoints.OnFailure("b");  // A late failure from a node that is no longer the target.
   EXPECT_EQ(endpoints.Next(), "x");
-  endpoints.Fails("x");
+  endpoints.OnFailure("x");
   EXPECT_EQ(endpoints.Next(), "c");
 }
 

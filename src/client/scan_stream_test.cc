@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "client/client.h"
-#include "client/testing_surroundings.h"
+#include "client/testing_transport.h"
 
 namespace firn::client::scan_stream_test {
 namespace {
@@ -42,16 +42,16 @@ class ScanStreamTest : public ::testing::Test {
       text += (*entry)->key() + " ";
     }
   }
-  v1::ScanRequest Sent(std::size_t sending) const {
+  v1::ScanRequest Sent(std::size_t outgoing) const {
     v1::ScanRequest request;
-    EXPECT_TRUE(request.ParseFromString(transport_->sent.at(sending).request));
+    EXPECT_TRUE(request.ParseFromString(transport_->sent.at(outgoing).request));
     return request;
   }
 
   v1::ScanRequest scan_;
   std::shared_ptr<ScriptedTransport> transport_ = std::make_shared<ScriptedTransport>();
   std::shared_ptr<ManualClock> clock_ = std::make_shared<ManualClock>();
-  std::shared_ptr<JumpingAlarms> alarms_ = std::make_shared<JumpingAlarms>(clock_);
+  std::shared_ptr<InstantAlarms> alarms_ = std::make_shared<InstantAlarms>(clock_);
   std::unique_ptr<Client> client_ =
       Client::Make({.endpoints = {"a:1", "b:2", "c:3"}},
                    {.transport = transport_, .alarms = alarms_, .clock = clock_, .seed = 1})
@@ -88,8 +88,7 @@ TEST_F(ScanStreamTest, ReportsScanExpiredWhenTheStreamBreaks) {
   Script({Page({"a", "b"}), FailsWith(StatusCode::UNAVAILABLE)});
   ScanStream stream = Open();
   const std::string end =
-      "| scan expired: a:1: the stream of the scan broke in the middle: as scripted; begin the "
-      "scan anew";
+      "| scan expired: a:1: the scan was interrupted: as scripted; restart the scan";
   EXPECT_EQ(Drain(stream), "a b " + end);
   EXPECT_EQ(stream.Next().error().kind, FailureKind::kScanExpired) << "it is not begun again";
   EXPECT_EQ(transport_->sent.size(), 1U);

@@ -36,7 +36,7 @@ TEST_F(SessionsTest, OpensOneSessionForAllWaiters) {
 TEST_F(SessionsTest, ReportsAFailedOpenToAllWaitersAndRetriesOnDemand) {
   Take();
   Take();
-  sessions_.Opened(Failure{FailureKind::kUnavailable, "nobody is there"});
+  sessions_.Opened(Failure{FailureKind::kUnavailable, "connection refused"});
   EXPECT_EQ(refused_, 2);
   Take();
   EXPECT_EQ(opened_, 2);

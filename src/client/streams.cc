@@ -21,24 +21,24 @@ namespace {
 
 Attempt Broken(const std::string& why) {
   return {.code = StatusCode::ABORTED,
-          .text = "the stream of the scan broke in the middle: " + why + "; begin the scan anew"};
+          .text = "the scan was interrupted: " + why + "; restart the scan"};
 }
 
 }  // namespace
 
-Reply<v1::ScanResponse> ScanStream::TakePage() {
-  CallSetup setup{
+Reply<v1::ScanResponse> ScanStream::FetchPage() {
+  CallSpec spec{
       .method = {.path = "/firn.v1.KVService/ScanStream",
                  .is_slow = has_begun_ && !options_.may_change_state},
       .encode = [](const RequestTag&) { return std::string(); },
       .options = {.timeout = options_.timeout, .endpoint = options_.endpoint},
-      .send = [this](const Sending& sending,
-                     std::function<void(Attempt)> done) { Read(sending, std::move(done)); }};
-  FIRN_TRY_ASSIGN(const Caller::Answer answer, caller_->Await(std::move(setup)));
+      .send = [this](const OutgoingRequest& outgoing,
+                     std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); }};
+  FIRN_TRY_ASSIGN(const Caller::Answer answer, caller_->Await(std::move(spec)));
   v1::ScanResponse page;
   if (!page.ParseFromString(answer.response)) {
     stream_.reset();
-    return Failure{FailureKind::kServer, answer.endpoint + ": the response makes no sense"};
+    return Failure{FailureKind::kServer, answer.endpoint + ": malformed response"};
   }
   if (page.entries_size() > 0) {
     has_begun_ = true;
@@ -52,23 +52,23 @@ Reply<v1::ScanResponse> ScanStream::TakePage() {
   return page;
 }
 
-void ScanStream::Read(const Sending& sending, std::function<void(Attempt)> done) {
+void ScanStream::Read(const OutgoingRequest& outgoing, std::function<void(Attempt)> done) {
   if (stream_ == nullptr) {
     if (has_begun_ && !options_.may_change_state) {
-      return done(Broken("the state that it was reading is gone"));
+      return done(Broken("its snapshot was released"));
     }
-    is_other_state_ = has_begun_;
-    endpoint_ = sending.endpoint;
-    Sending opening = sending;
+    is_reopened_ = has_begun_;
+    endpoint_ = outgoing.endpoint;
+    OutgoingRequest opening = outgoing;
     opening.request = request_.SerializeAsString();
     stream_ = caller_->transport().Open(std::move(opening));
   }
-  stream_->Read(sending.timeout, [this, done = std::move(done)](Attempt attempt) {
+  stream_->Read(outgoing.timeout, [this, done = std::move(done)](Attempt attempt) {
     if (attempt.code != StatusCode::OK) {
       stream_.reset();
-      attempt = Judged(std::move(attempt));
+      attempt = OnStreamError(std::move(attempt));
     } else {
-      state_changes_ += std::exchange(is_other_state_, false) ? 1 : 0;
+      state_changes_ += std::exchange(is_reopened_, false) ? 1 : 0;
       is_complete_ = attempt.is_end;
     }
     attempt.endpoint = endpoint_;
@@ -77,10 +77,10 @@ void ScanStream::Read(const Sending& sending, std::function<void(Attempt)> done)
 }
 
 // Leaves non-retryable errors unchanged. A closing client reports its own error.
-Attempt ScanStream::Judged(Attempt attempt) const {
-  const bool stands = !has_begun_ || options_.may_change_state ||
-                      Diagnose(attempt).remedy == Remedy::kGiveUp || caller_->is_closing();
-  return stands ? std::move(attempt) : Broken(attempt.text);
+Attempt ScanStream::OnStreamError(Attempt attempt) const {
+  const bool unchanged = !has_begun_ || options_.may_change_state ||
+                         Diagnose(attempt).remedy == Remedy::kGiveUp || caller_->is_closing();
+  return unchanged ? std::move(attempt) : Broken(attempt.text);
 }
 
 Reply<std::optional<v1::KeyValue>> ScanStream::Next() {
@@ -88,7 +88,7 @@ Reply<std::optional<v1::KeyValue>> ScanStream::Next() {
     if (is_complete_) {
       return std::optional<v1::KeyValue>();
     }
-    FIRN_TRY_ASSIGN(page_, TakePage());
+    FIRN_TRY_ASSIGN(page_, FetchPage());
     taken_ = 0;
   }
   return std::optional(std::move(*page_.mutable_entries(taken_++)));
@@ -125,32 +125,32 @@ Reply<std::string> BackupStream::Take() {
       {.method = {.path = "/firn.v1.StorageService/Backup", .is_slow = has_begun_},
        .encode = [](const RequestTag&) { return v1::BackupRequest().SerializeAsString(); },
        .options = options,
-       .send = [this](const Sending& sending,
-                      std::function<void(Attempt)> done) { Read(sending, std::move(done)); }});
+       .send = [this](const OutgoingRequest& outgoing,
+                      std::function<void(Attempt)> done) { Read(outgoing, std::move(done)); }});
   if (!answer) {
     return failure_ ? *failure_ : answer.error();
   }
   has_begun_ = true;
   v1::BackupResponse response;
   if (!response.ParseFromString(answer->response)) {
-    failure_ = Failure{FailureKind::kServer, endpoint_ + ": the response makes no sense"};
+    failure_ = Failure{FailureKind::kServer, endpoint_ + ": malformed response"};
     return *failure_;
   }
   return std::move(*response.mutable_part());
 }
 
-void BackupStream::Read(const Sending& sending, std::function<void(Attempt)> done) {
+void BackupStream::Read(const OutgoingRequest& outgoing, std::function<void(Attempt)> done) {
   if (stream_ == nullptr) {
-    endpoint_ = sending.endpoint;
-    stream_ = caller_->transport().Open(sending);
+    endpoint_ = outgoing.endpoint;
+    stream_ = caller_->transport().Open(outgoing);
   }
-  stream_->Read(sending.timeout, [this, done = std::move(done)](Attempt attempt) {
+  stream_->Read(outgoing.timeout, [this, done = std::move(done)](Attempt attempt) {
     if (attempt.code == StatusCode::UNIMPLEMENTED) {
-      attempt.text = "this node runs an older version, which makes no backups: update it";
+      attempt.text = "this node's version does not support backups; upgrade it";
     }
     if (attempt.code != StatusCode::OK) {
       stream_.reset();
-      attempt = has_begun_ ? Judged(std::move(attempt)) : std::move(attempt);
+      attempt = has_begun_ ? OnStreamError(std::move(attempt)) : std::move(attempt);
     } else {
       is_complete_ = attempt.is_end;
     }
@@ -160,7 +160,7 @@ void BackupStream::Read(const Sending& sending, std::function<void(Attempt)> don
 }
 
 // Makes a mid-stream failure final, even if another call would retry it.
-Attempt BackupStream::Judged(Attempt attempt) {
+Attempt BackupStream::OnStreamError(Attempt attempt) {
   if (!caller_->is_closing()) {
     failure_ =
         Failure{Diagnose(attempt).kind, endpoint_ + ": the backup broke off: " + attempt.text};

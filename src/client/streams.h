@@ -39,9 +39,9 @@ class ScanStream {
 
  private:
   // Returns an empty page at the end.
-  Reply<v1::ScanResponse> TakePage();
-  void Read(const Sending& sending, std::function<void(Attempt)> done);
-  Attempt Judged(Attempt attempt) const;
+  Reply<v1::ScanResponse> FetchPage();
+  void Read(const OutgoingRequest& outgoing, std::function<void(Attempt)> done);
+  Attempt OnStreamError(Attempt attempt) const;
 
   // The transport's thread uses these only while the reader is blocked in Next.
   std::shared_ptr<Caller> caller_;
@@ -51,7 +51,7 @@ class ScanStream {
   std::string endpoint_;  // The node serving stream_.
   bool has_begun_ = false;
   bool is_complete_ = false;
-  bool is_other_state_ = false;  // stream_ was reopened and has not responded yet.
+  bool is_reopened_ = false;  // stream_ was reopened and has not responded yet.
   std::uint64_t state_changes_ = 0;
   v1::ScanResponse page_;
   int taken_ = 0;  // Entries consumed from page_.
@@ -84,8 +84,8 @@ class BackupStream {
  private:
   // Returns the next chunk, which may be empty.
   Reply<std::string> Take();
-  void Read(const Sending& sending, std::function<void(Attempt)> done);
-  Attempt Judged(Attempt attempt);
+  void Read(const OutgoingRequest& outgoing, std::function<void(Attempt)> done);
+  Attempt OnStreamError(Attempt attempt);
 
   const std::shared_ptr<Caller> caller_;
   const CallOptions options_;

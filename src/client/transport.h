@@ -33,7 +33,7 @@ struct Attempt {
 };
 
 // The parameters of one attempt.
-struct Sending {
+struct OutgoingRequest {
   const char* path = "";   // Static.
   std::string endpoint{};  // "host:port"
   std::string request{};   // Serialised.
@@ -54,9 +54,9 @@ class ResponseStream {
 class Transport {
  public:
   virtual ~Transport() = default;
-  virtual void Send(Sending sending, std::function<void(Attempt)> done) = 0;
+  virtual void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) = 0;
   // Starts a streaming call. Ignores `sending.timeout`; each read has its own.
-  virtual std::unique_ptr<ResponseStream> Open(Sending sending) = 0;
+  virtual std::unique_ptr<ResponseStream> Open(OutgoingRequest outgoing) = 0;
   // Makes all current and future calls fail promptly with kCancelled.
   virtual void CancelAll() = 0;
 };

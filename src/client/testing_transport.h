@@ -31,7 +31,7 @@ inline Attempt FailsBecause(v1::ErrorDetail::Reason reason, const std::string& l
 inline Attempt FailsWith(StatusCode code) { return {.code = code, .text = "as scripted"}; }
 
 // An attempt that was never sent because the node was unreachable.
-inline Attempt NeverLeft() {
+inline Attempt Unreachable() {
   Attempt attempt = FailsWith(StatusCode::UNAVAILABLE);
   attempt.was_sent = false;
   return attempt;
@@ -47,11 +47,11 @@ inline Attempt EndOfStream() {
 // `sent`, and its reads consume the same script.
 class ScriptedTransport final : public Transport {
  public:
-  void Send(Sending sending, std::function<void(Attempt)> done) override {
-    sent.push_back(std::move(sending));
+  void Send(OutgoingRequest outgoing, std::function<void(Attempt)> done) override {
+    sent.push_back(std::move(outgoing));
     Answer(std::move(done));
   }
-  std::unique_ptr<ResponseStream> Open(Sending sending) override {
+  std::unique_ptr<ResponseStream> Open(OutgoingRequest outgoing) override {
     class Stream final : public ResponseStream {
      public:
       explicit Stream(ScriptedTransport& transport) : transport_(transport) {}
@@ -63,7 +63,7 @@ class ScriptedTransport final : public Transport {
      private:
       ScriptedTransport& transport_;
     };
-    sent.push_back(std::move(sending));
+    sent.push_back(std::move(outgoing));
     return std::make_unique<Stream>(*this);
   }
   void Answer(std::function<void(Attempt)> done) {
@@ -82,14 +82,14 @@ class ScriptedTransport final : public Transport {
   }
 
   std::deque<Attempt> script;
-  std::vector<Sending> sent;
+  std::vector<OutgoingRequest> sent;
   std::vector<std::chrono::milliseconds> readings;  // The timeout of each stream read.
   std::vector<std::function<void(Attempt)>> waiting;
 };
 
-class JumpingAlarms final : public Alarms {
+class InstantAlarms final : public Alarms {
  public:
-  explicit JumpingAlarms(std::shared_ptr<ManualClock> clock) : clock_(std::move(clock)) {}
+  explicit InstantAlarms(std::shared_ptr<ManualClock> clock) : clock_(std::move(clock)) {}
   void After(std::chrono::milliseconds delay, std::function<void()> wake) override {
     delays.push_back(delay);
     clock_->Advance(delay);
