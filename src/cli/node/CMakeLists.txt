@@ -6,7 +6,7 @@ firn_part(node
   LINKS nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)
   firn_test(node_test
-    SOURCES data_directory_test.cc json_message_test.cc json_writer_test.cc line_splitter_test.cc
+    SOURCES data_directory_test.cc json_message_test.cc line_splitter_test.cc
     node_golden_test.cc node_test.cc plain_log_test.cc stdio_loop_test.cc
     LINKS firn_node
     SLOW JsonMessage.Survives*)

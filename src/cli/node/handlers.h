@@ -17,21 +17,7 @@ Options NodeOptions();
 
 inline constexpr std::size_t kScanReplyBytesMax = std::size_t{256} << 20;
 
-// memtable_put, _get, _delete, _scan
-void AddMemtableHandlers(Node& node, Engine& engine,
-                         std::size_t scan_reply_bytes_max = kScanReplyBytesMax);
-void AddTableHandlers(Node& node, Engine& engine);       // sstable_flush, sstable_lookup
-void AddLevelHandlers(Node& node, Engine& engine);       // lsm_level_info, lsm_read, lsm_compact…
-void AddStatisticsHandlers(Node& node, Engine& engine);  // stats
-void AddLogHandlers(Node& node, PlainLog& log);          // wal_append, _read, _info, _recover
-
-// Registers all of the above.
-void AddHandlers(Node& node, Engine& engine, PlainLog& log);
-
-// Names the source that resolved a read: "memtable", "L0", …, or "" if none did.
-std::string PlaceOf(const ReadTrace& trace);
-
-// Writes the field, as null if there is no value.
-void TextOrNull(JsonWriter& reply, std::string_view name, const std::optional<std::string>& value);
+void AddHandlers(Node& node, Engine& engine, PlainLog& log,
+                 std::size_t scan_reply_bytes_max = kScanReplyBytesMax);
 
 }  // namespace firn::node

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Message parsing, typed field access and error codes for the line protocol
+// Parsing, serialization, typed field access and error codes for the line protocol
 // (docs/protocol/node.md). A line holds the envelope {"src", "dest", "body"}. Input is untrusted,
 // so depth, value count and field count are bounded, and duplicate fields are rejected. Memory and
 // time are linear in the line length. Stateless and thread-safe.
 #pragma once
+
+#include <nlohmann/json.hpp>
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "firn/result.h"
 
@@ -19,37 +20,13 @@ namespace firn::node {
 
 // --- Parsing.
 
-// A JSON value. The only numbers stored are 64-bit integers, since no message uses others.
-struct JsonValue {
-  enum class Kind : std::uint8_t {
-    kNull,
-    kBoolean,
-    kInteger,
-    kOtherNumber,
-    kString,
-    kArray,
-    kObject,
-  };
-
-  Kind kind = Kind::kNull;
-  bool boolean = false;
-  std::int64_t integer = 0;
-  std::string text;
-  std::string name;                 // Set for an object member.
-  std::vector<JsonValue> elements;  // Array elements or object members.
-
-  // Returns the named member, or null.
-  const JsonValue* Find(std::string_view member) const;
-};
-
-// Returns "string", "integer" and so on, for error messages.
-std::string_view Name(JsonValue::Kind kind);
+using JsonValue = nlohmann::json;
 
 inline constexpr std::size_t kJsonDepthMax = 32;
 inline constexpr std::size_t kJsonFieldsMax = 64;  // Per object.
 inline constexpr std::size_t kJsonValuesMax = std::size_t{1} << 18;
 
-struct JsonMessage {
+struct JsonMessage {  // NOLINT(bugprone-exception-escape): a null JsonValue cannot throw.
   std::string source;
   std::string destination;  // Empty if the line has no "dest".
   std::int64_t id = 0;
@@ -64,6 +41,15 @@ struct JsonMessage {
 // offset), or lacks "src" or "msg_id".
 Result<JsonMessage> ParseMessage(std::string_view line);
 
+// --- Serialization.
+
+// Keeps fields in insertion order.
+using Reply = nlohmann::ordered_json;
+
+// Appends `value` in the protocol's format: ", " and ": " as separators, and non-ASCII characters
+// as \uXXXX. A binary value holds JSON that is already serialized, and is copied unchanged.
+void AppendJson(std::string& out, const Reply& value);
+
 // --- Error codes.
 //
 // The protocol uses Maelstrom's error codes, and ReplyCodeOf maps engine errors to them. Codes
@@ -74,7 +60,6 @@ enum class ReplyCode {
   kTemporarilyUnavailable = 11,  // Not initialised, out of space or read-only. Retry later.
   kMalformed = 12,               // The message can never succeed.
   kCrash = 13,                   // Corruption or I/O error. The outcome is unknown.
-  kAbort = 14,                   // Rejected and not applied.
   kDoesNotExist = 20,            // No such table or log entry.
   kAlreadyExists = 21,
 };
@@ -88,34 +73,20 @@ ReplyCode ReplyCodeOf(ErrorCode code);
 
 class Request {
  public:
-  struct Range {
-    std::int64_t min = 0;
-    std::int64_t max = INT64_MAX;
-  };
-
   // `fields` is a message body or a nested object, and must outlive the request.
   explicit Request(const JsonValue& fields) : fields_(fields) {}
 
+  bool Has(std::string_view name) const;
+  // Returns a required field. `type` is "string", "integer", "boolean", "array" or "object".
+  Result<const JsonValue*> Field(std::string_view name, std::string_view type) const;
+  Result<const JsonValue*> Array(std::string_view name, std::string_view element_type) const;
   Result<std::string_view> Text(std::string_view name) const;
-  Result<std::optional<std::string_view>> OptionalText(std::string_view name) const;
   // Returns the field "key", which must be 1 to kKeyBytesMax bytes long.
   Result<std::string_view> Key() const;
-
-  Result<std::uint64_t> Integer(std::string_view name, Range range) const;
-  Result<std::optional<std::uint64_t>> OptionalInteger(std::string_view name, Range range) const;
-  // Defaults to false.
-  Result<bool> OptionalBoolean(std::string_view name) const;
-
-  // Requires an array of objects.
-  Result<const std::vector<JsonValue>*> Objects(std::string_view name) const;
-  Result<void> CheckTexts(std::string_view name) const;  // Requires an array of strings.
+  Result<std::uint64_t> Integer(std::string_view name, std::int64_t min = 0,
+                                std::int64_t max = INT64_MAX) const;
 
  private:
-  // Returns null if the field is missing, and an error if it has the wrong type.
-  Result<const JsonValue*> Optional(std::string_view name, JsonValue::Kind kind) const;
-  Result<const JsonValue*> Required(std::string_view name, JsonValue::Kind kind) const;
-  Result<const JsonValue*> ArrayOf(std::string_view name, JsonValue::Kind kind) const;
-
   const JsonValue& fields_;
 };
 

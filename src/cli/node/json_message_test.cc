@@ -35,17 +35,9 @@ TEST(JsonMessage, KeepsEveryKindOfValue) {
       R"("a": null, "b": true, "c": -5, "d": 1.5, "e": "x", "f": [1, "y"], "g": {"h": 2})"));
   ASSERT_TRUE(message);
   EXPECT_FALSE(message->fault);
-  const JsonValue& body = message->body;
-  using Kind = JsonValue::Kind;
-  EXPECT_EQ(body.Find("a")->kind, Kind::kNull);
-  EXPECT_TRUE(body.Find("b")->boolean);
-  EXPECT_EQ(body.Find("c")->integer, -5);
-  EXPECT_EQ(body.Find("d")->kind, Kind::kOtherNumber);
-  EXPECT_EQ(body.Find("e")->text, "x");
-  ASSERT_EQ(body.Find("f")->elements.size(), 2u);
-  EXPECT_EQ(body.Find("f")->elements[1].text, "y");
-  EXPECT_EQ(body.Find("g")->Find("h")->integer, 2);
-  EXPECT_EQ(body.Find("z"), nullptr);
+  EXPECT_EQ(message->body.dump(),
+            R"({"a":null,"b":true,"c":-5,"d":1.5,"e":"x","f":[1,"y"],"g":{"h":2},)"
+            R"("msg_id":3,"type":"t"})");
 }
 
 TEST(JsonMessage, IsRefusedButAnsweredWhenNestedTooDeep) {
@@ -82,7 +74,7 @@ TEST(JsonMessage, IsRefusedWithTooManyValuesOrFields) {
   for (std::size_t i = 0; i < kJsonFieldsMax; ++i) {
     fields += ", \"f" + std::to_string(i) + "\": {\"a\": [1]}";
   }
-  EXPECT_EQ(FaultOf(WithBody(fields)), "an object of more than 64 fields");
+  EXPECT_EQ(FaultOf(WithBody(fields)), "an object has more than 64 fields");
 }
 
 TEST(JsonMessage, NamesTheByteThatIsNotUtf8) {
@@ -121,6 +113,49 @@ TEST(JsonMessage, SurvivesEveryFlippedByte) {
   for (std::size_t length = 0; length < line.size(); ++length) {
     EXPECT_FALSE(ParseMessage(std::string_view(line).substr(0, length)));
   }
+}
+
+std::string Serialized(const Reply& value) {
+  std::string out;
+  AppendJson(out, value);
+  return out;
+}
+
+TEST(AppendJson, UsesTheProtocolsSeparators) {
+  const std::string out = Serialized({{"a", "["},
+                                      {"empty", Reply::array()},
+                                      {"list", {{{"n", nullptr}}, {{"t", true}, {"f", false}}}},
+                                      {"o", Reply::object()},
+                                      {"z", "{"},
+                                      {"i", INT64_MIN},
+                                      {"u", UINT64_MAX}});
+  EXPECT_EQ(out,
+            R"({"a": "[", "empty": [], "list": [{"n": null}, {"t": true, "f": false}], "o": {}, )"
+            R"("z": "{", "i": -9223372036854775808, "u": 18446744073709551615})");
+}
+
+TEST(AppendJson, EscapesSpecialAndNonAsciiCharacters) {
+  EXPECT_EQ(Serialized("a~ \x7F"), "\"a~ \x7F\"");
+  EXPECT_EQ(Serialized("\"\\/"), R"("\"\\/")");
+  EXPECT_EQ(Serialized(std::string{"\0\b\f\n\r\t\x1F", 7}), R"("\u0000\b\f\n\r\t\u001f")");
+  EXPECT_EQ(Serialized("ü€"), R"("\u00fc\u20ac")");
+  EXPECT_EQ(Serialized("\U0001F600\U0010FFFF\U00010000"),
+            R"("\ud83d\ude00\udbff\udfff\ud800\udc00")");
+}
+
+TEST(AppendJson, ReplacesBytesThatAreNotUtf8) {
+  EXPECT_EQ(Serialized("a\xFF"
+                       "b"),
+            R"("a\ufffdb")");
+  EXPECT_EQ(Serialized("\xE2\x82"), R"("\ufffd\ufffd")");
+  EXPECT_EQ(Serialized("\xED\xA0\x80"), R"("\ufffd\ufffd\ufffd")");
+}
+
+TEST(AppendJson, PrintsRealsWithAFractionOrExponent) {
+  EXPECT_EQ(Serialized(0.0), "0.0");
+  EXPECT_EQ(Serialized(3.0), "3.0");
+  EXPECT_EQ(Serialized(0.1), "0.1");
+  EXPECT_EQ(Serialized(1e300), "1e+300");
 }
 
 }  // namespace

@@ -25,8 +25,7 @@ class Feed {
   void Give(std::string_view bytes, std::size_t piece = LineSplitter::kChunkBytes) {
     while (!bytes.empty()) {
       const std::size_t length = std::min(piece, bytes.size());
-      bytes.copy(lines_.Room().data(), length);
-      lines_.Take(length);
+      lines_.Append(bytes.substr(0, length));
       bytes.remove_prefix(length);
       while (const auto line = lines_.Next()) {
         seen_.push_back(Describe(*line));

@@ -5,10 +5,9 @@
 // leaves all other message types to handlers.
 //
 //   Node node;
-//   node.On("echo", [](const Request& request, JsonWriter& reply) -> Result<void> {
+//   node.On("echo", [](const Request& request) -> Result<Reply> {
 //     FIRN_TRY_ASSIGN(const std::string_view text, request.Text("text"));
-//     reply.Text("text", text);
-//     return {};
+//     return Reply{{"text", text}};
 //   });
 //   node.Answer(line, out);
 //
@@ -22,7 +21,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/json_writer.h"
 #include "cli/node/json_message.h"
 #include "env/file_system.h"
 #include "firn/result.h"
@@ -31,9 +29,8 @@ namespace firn::node {
 
 class Node {
  public:
-  // Writes the reply's fields. On error, partial output is discarded, and the client gets the error
-  // text with the code from ReplyCodeOf.
-  using Handler = std::function<Result<void>(const Request& request, JsonWriter& reply)>;
+  // Returns the reply's fields. On error, the client gets its text and the code from ReplyCodeOf.
+  using Handler = std::function<Result<Reply>(const Request& request)>;
 
   // Registers the handler for a new message type. Such messages are rejected before `init`.
   void On(std::string type, Handler handler);
@@ -42,23 +39,12 @@ class Node {
   // kInvalidArgument.
   Result<void> Answer(std::string_view line, std::string& out);
 
-  // Empty before `init`.
-  const std::string& id() const { return id_; }
-
  private:
-  struct Failure {
-    ReplyCode code;
-    std::string text;
-  };
-
-  Result<void> Initialise(const Request& request);
-  void Act(const JsonMessage& message, std::string& out);
-  void Refuse(const JsonMessage& message, const Failure& failure, std::string& out);
-  JsonWriter BeginReply(const JsonMessage& message, std::string& out) const;
-  void EndReply(JsonWriter& reply, std::string& out);
+  Result<Reply> Dispatch(const JsonMessage& message);
+  Result<Reply> Initialise(const Request& request);
 
   std::map<std::string, Handler, std::less<>> handlers_;
-  std::string id_;
+  std::string id_;  // Empty before `init`.
   std::uint64_t next_message_id_ = 0;
 };
 

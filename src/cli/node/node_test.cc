@@ -11,13 +11,10 @@
 namespace firn::node::node_test {
 namespace {
 
-TEST(Node, DiscardsPartialOutputOfAFailedHandler) {
+TEST(Node, AppendsOnlyAnErrorReplyForAFailedHandler) {
   Node node;
-  node.On("half", [](const Request&, JsonWriter& reply) -> Result<void> {
-    reply.Text("a", "b");
-    reply.BeginArray("open");
-    return Error{ErrorCode::kNotFound, "gone"};
-  });
+  node.On("half",
+          [](const Request&) -> Result<Reply> { return Error{ErrorCode::kNotFound, "gone"}; });
   std::string out = "before\n";
   ASSERT_TRUE(node.Answer(
       R"({"src":"c","dest":"n","body":{"type":"init","msg_id":1,"node_id":"n","node_ids":[]}})",
@@ -70,7 +67,8 @@ TEST(Node, RefusesAScanWhoseReplyWouldBeTooLarge) {
     store.SayBody(Put("k" + std::to_string(i), std::string(100, 'v')));
   }
   Node node;
-  AddMemtableHandlers(node, store.engine(), 1000);
+  PlainLog log(std::make_shared<MemoryFileSystem>(), "/");
+  AddHandlers(node, store.engine(), log, 1000);
   std::string out;
   auto say = [&](const std::string& body) {
     out.clear();
@@ -79,7 +77,7 @@ TEST(Node, RefusesAScanWhoseReplyWouldBeTooLarge) {
   };
   say(R"({"type": "init", "msg_id": 1, "node_id": "n", "node_ids": []})");
   const std::string refused = say(R"({"type": "memtable_scan", "msg_id": 2})");
-  EXPECT_NE(refused.find(R"("code": 12, "text": "the range needs a reply of more than 1000 bytes)"),
+  EXPECT_NE(refused.find(R"("code": 12, "text": "the reply would exceed 1000 bytes)"),
             std::string::npos)
       << refused;
   EXPECT_LT(refused.size(), 200u);

@@ -28,39 +28,27 @@ std::string FileName(std::uint64_t base) {
 }
 
 std::optional<std::uint64_t> ParseFileName(std::string_view name) {
-  if (name.size() != kPrefix.size() + kNumberDigits + kSuffix.size() ||
-      !name.starts_with(kPrefix) || !name.ends_with(kSuffix)) {
-    return std::nullopt;
-  }
-  const std::string_view digits = name.substr(kPrefix.size(), kNumberDigits);
   std::uint64_t base = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), base);
-  if (error != std::errc() || end != digits.end()) {
-    return std::nullopt;
+  if (name.starts_with(kPrefix)) {
+    std::from_chars(name.data() + kPrefix.size(), name.data() + name.size(), base);
   }
-  return base;
+  return name == FileName(base) ? std::optional(base) : std::nullopt;
 }
-
-struct StoredEntry {
-  std::string payload;
-  bool checksum_is_valid = false;
-  std::uint64_t bytes() const { return kHeaderBytes + payload.size(); }
-};
 
 // Reads the entry at `offset`, or returns nullopt if none fits in the file's `size`. An all-zero
 // header is not an entry, because a crash may have left that space unwritten.
-Result<std::optional<StoredEntry>> ReadEntry(const ReadableFile& file, std::uint64_t size,
-                                             std::uint64_t offset) {
+Result<std::optional<PlainLog::Entry>> ReadEntry(const ReadableFile& file, std::uint64_t size,
+                                                 std::uint64_t offset) {
   char header[kHeaderBytes];
   if (size - offset < kHeaderBytes) {
-    return std::optional<StoredEntry>();
+    return std::optional<PlainLog::Entry>();
   }
   FIRN_TRY_ASSIGN(const std::size_t got, file.Read(offset, header));
   const auto length = LoadLittle<std::uint32_t>(header);
   if (got < kHeaderBytes || length == 0 || size - offset - kHeaderBytes < length) {
-    return std::optional<StoredEntry>();
+    return std::optional<PlainLog::Entry>();
   }
-  StoredEntry entry;
+  PlainLog::Entry entry;
   entry.payload.resize(length);
   FIRN_TRY_ASSIGN(const std::size_t payload_got, file.Read(offset + kHeaderBytes, entry.payload));
   entry.checksum_is_valid =
@@ -89,18 +77,19 @@ Result<void> PlainLog::EnsureOpen() {
   }
   std::ranges::sort(bases);
   for (std::size_t i = 0; i < bases.size(); ++i) {
-    FIRN_TRY(TakeFile(bases[i], i + 1 < bases.size() ? std::optional(bases[i + 1]) : std::nullopt));
+    FIRN_TRY(
+        IndexFile(bases[i], i + 1 < bases.size() ? std::optional(bases[i + 1]) : std::nullopt));
     last_base_ = bases[i];
   }
   is_open_ = true;
   return {};
 }
 
-Result<void> PlainLog::TakeFile(std::uint64_t base, std::optional<std::uint64_t> next) {
+Result<void> PlainLog::IndexFile(std::uint64_t base, std::optional<std::uint64_t> next) {
   const std::string path = PathOf(base);
   if (base != end_) {
     return Error{ErrorCode::kCorruption, path + ": starts at " + std::to_string(base) +
-                                             ", the file before it ends at " +
+                                             ", but the previous file ends at " +
                                              std::to_string(end_)};
   }
   FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files_->OpenReadable(path));
@@ -112,7 +101,7 @@ Result<void> PlainLog::TakeFile(std::uint64_t base, std::optional<std::uint64_t>
       break;
     }
     entries_.push_back({.offset = base + offset, .file = base});
-    offset += entry->bytes();
+    offset += kHeaderBytes + entry->payload.size();
     if (entry->checksum_is_valid || next) {
       acknowledged = entries_.size();
       end_ = base + offset;
@@ -148,11 +137,10 @@ Result<void> PlainLog::Write(std::string_view entry) {
 Result<PlainLog::Appended> PlainLog::Append(std::string_view payload) {
   FIRN_TRY(EnsureOpen());
   if (failure_) {
-    return Error{ErrorCode::kReadOnly, "the log has ended with " + failure_->Describe()};
+    return Error{ErrorCode::kReadOnly, "the log is read-only after " + failure_->Describe()};
   }
   if (payload.empty()) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "an empty entry could not be told from space that was never written"};
+    return Error{ErrorCode::kInvalidArgument, "the payload must not be empty"};
   }
   const Appended appended{.offset = end_, .checksum = Crc32(payload)};
   std::string entry(kHeaderBytes, '\0');
@@ -170,20 +158,20 @@ Result<PlainLog::Appended> PlainLog::Append(std::string_view payload) {
 
 Result<PlainLog::Entry> PlainLog::Read(std::uint64_t offset) {
   FIRN_TRY(EnsureOpen());
-  const auto place = std::ranges::lower_bound(entries_, offset, {}, &Place::offset);
-  if (place == entries_.end() || place->offset != offset) {
+  const auto location = std::ranges::lower_bound(entries_, offset, {}, &Location::offset);
+  if (location == entries_.end() || location->offset != offset) {
     return Error{ErrorCode::kNotFound, "no entry starts at offset " + std::to_string(offset) +
                                            " of the log, which ends at " + std::to_string(end_)};
   }
-  const std::string path = PathOf(place->file);
+  const std::string path = PathOf(location->file);
   FIRN_TRY_ASSIGN(const std::unique_ptr<ReadableFile> file, files_->OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
-  FIRN_TRY_ASSIGN(auto entry, ReadEntry(*file, size, offset - place->file));
+  FIRN_TRY_ASSIGN(auto entry, ReadEntry(*file, size, offset - location->file));
   if (!entry) {
-    return Error{ErrorCode::kCorruption, path + " @" + std::to_string(offset - place->file) +
-                                             ": the entry that was here is not any more"};
+    return Error{ErrorCode::kCorruption, path + " @" + std::to_string(offset - location->file) +
+                                             ": the entry was truncated or overwritten"};
   }
-  return Entry{.payload = std::move(entry->payload), .checksum_is_valid = entry->checksum_is_valid};
+  return *std::move(entry);
 }
 
 Result<PlainLog::Info> PlainLog::GetInfo() {

@@ -51,14 +51,14 @@ class PlainLog {
   Result<Info> GetInfo();
 
  private:
-  struct Place {
+  struct Location {
     std::uint64_t offset = 0;  // In the log.
     std::uint64_t file = 0;    // The offset in the log at which its file starts.
   };
 
   Result<void> EnsureOpen();
   // Indexes the file that starts at `base`. `next` is the start offset of the following file.
-  Result<void> TakeFile(std::uint64_t base, std::optional<std::uint64_t> next);
+  Result<void> IndexFile(std::uint64_t base, std::optional<std::uint64_t> next);
   Result<void> StartFile();
   Result<void> Write(std::string_view entry);
   std::string PathOf(std::uint64_t base) const;
@@ -66,7 +66,7 @@ class PlainLog {
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
   bool is_open_ = false;
-  std::vector<Place> entries_;  // Sorted by offset.
+  std::vector<Location> entries_;  // Sorted by offset.
   std::uint64_t end_ = 0;
   std::optional<std::uint64_t> last_base_;  // Start offset of the newest file.
   std::unique_ptr<AppendableFile> file_;    // This run's file; null before the first append.

@@ -110,7 +110,7 @@ TEST_F(PlainLogTest, ReportsAcknowledgedEntriesThatAreLost) {
                          " @0: no entry, but the next file starts at 11");
   ASSERT_TRUE(memory_->Delete(kFirstFile));
   EXPECT_EQ(State(),
-            "corruption: /data/plain-00000000000000000011.log: starts at 11, the file before it "
+            "corruption: /data/plain-00000000000000000011.log: starts at 11, but the previous file "
             "ends at 0");
 }
 

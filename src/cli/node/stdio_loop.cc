@@ -11,8 +11,8 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <system_error>
+#include <utility>
 
 #include "base/check.h"
 
@@ -23,8 +23,8 @@ namespace firn::node {
 namespace {
 
 constexpr std::size_t kAnswersFlushBytes = std::size_t{64} << 10;
-constexpr int kPatienceMilliseconds = 1000;  // Timeout for a stalled reader during shutdown.
-constexpr std::size_t kAnswersKeptBytes = std::size_t{1} << 20;
+constexpr int kDrainTimeoutMs = 1000;  // Timeout for a stalled reader during shutdown.
+constexpr std::size_t kRetainedBytesMax = std::size_t{1} << 20;
 
 Error Failed(const std::string& operation, int error_number) {
   return {ErrorCode::kIo, operation + ": " + std::generic_category().message(error_number)};
@@ -44,10 +44,10 @@ Result<StdioLoop::Wake> StdioLoop::Wait(int descriptor, short events) const {
 }
 
 Result<bool> StdioLoop::ReadSome() {
-  const std::span<char> room = lines_.Room();
-  const ssize_t got = ::read(descriptors_.input, room.data(), room.size());
+  char chunk[LineSplitter::kChunkBytes];
+  const ssize_t got = ::read(descriptors_.input, chunk, sizeof chunk);
   if (got >= 0) {
-    lines_.Take(static_cast<std::size_t>(got));
+    lines_.Append({chunk, static_cast<std::size_t>(got)});
     return got > 0;
   }
   if (errno == EINTR || errno == EAGAIN) {
@@ -57,16 +57,16 @@ Result<bool> StdioLoop::ReadSome() {
 }
 
 void StdioLoop::AnswerLine(const LineSplitter::Line& line) {
-  const std::string place = "line " + std::to_string(line.number) + ": ";
+  const std::string prefix = "line " + std::to_string(line.number) + ": ";
   if (line.too_long) {
-    report_(place + "longer than " + std::to_string(kLineBytesMax) + " bytes; skipped");
+    report_(prefix + "longer than " + std::to_string(kLineBytesMax) + " bytes; skipped");
     return;
   }
   if (line.text.find_first_not_of(" \t") == std::string_view::npos) {
     return;
   }
   if (Result<void> answered = node_.Answer(line.text, answers_); !answered) {
-    report_(place + answered.error().context + "; skipped");
+    report_(prefix + answered.error().context + "; skipped");
   }
 }
 
@@ -103,16 +103,16 @@ Result<void> StdioLoop::Flush() {
     if (stopping_) {
       // Keep flushing as long as the reader makes progress.
       pollfd polled{.fd = descriptors_.output, .events = POLLOUT, .revents = 0};
-      if (::poll(&polled, 1, kPatienceMilliseconds) <= 0) {
-        return Error{ErrorCode::kIo, "stopped with " + std::to_string(left.size()) +
-                                         " bytes of answers that nobody read"};
+      if (::poll(&polled, 1, kDrainTimeoutMs) <= 0) {
+        return Error{ErrorCode::kIo,
+                     "stopped with " + std::to_string(left.size()) + " bytes of answers that nobody read"};
       }
     }
     FIRN_TRY_ASSIGN(const std::size_t written, WriteSome(left));
     left.remove_prefix(written);
   }
   answers_.clear();
-  if (answers_.capacity() > kAnswersKeptBytes) {
+  if (answers_.capacity() > kRetainedBytesMax) {
     answers_.shrink_to_fit();
   }
   return {};
@@ -138,60 +138,39 @@ Result<void> StdioLoop::Run() {
 
 // --- Line splitter.
 
-void LineSplitter::Reallocate(std::size_t capacity) {
-  auto buffer = std::make_unique_for_overwrite<char[]>(capacity);
-  if (end_ > begin_) {
-    std::memcpy(buffer.get(), buffer_.get() + begin_, end_ - begin_);
+void LineSplitter::Append(std::string_view bytes) {
+  buffer_.erase(0, begin_);
+  if (begin_ > kRetainedBytesMax) {
+    buffer_.shrink_to_fit();
   }
-  buffer_ = std::move(buffer);
-  capacity_ = capacity;
-}
-
-std::span<char> LineSplitter::Room() {
-  const std::size_t kept = end_ - begin_;
-  const std::size_t need = kept + kChunkBytes;
-  constexpr std::size_t kSmallBytes = 4 * kChunkBytes;
-  if (capacity_ < need) {
-    Reallocate(std::max(kSmallBytes, 2 * need));
-  } else if (capacity_ > kSmallBytes && need <= kSmallBytes) {
-    Reallocate(kSmallBytes);
-  } else if (capacity_ - end_ < kChunkBytes) {
-    std::memmove(buffer_.get(), buffer_.get() + begin_, kept);
-  } else {
-    return {buffer_.get() + end_, kChunkBytes};
-  }
-  scanned_ -= begin_;
-  begin_ = 0;
-  end_ = kept;
-  return {buffer_.get() + end_, kChunkBytes};
+  scanned_ -= std::exchange(begin_, 0);
+  buffer_ += bytes;
 }
 
 std::optional<LineSplitter::Line> LineSplitter::Next() {
-  const char* const start = buffer_.get() + scanned_;
-  const void* newline = end_ > scanned_ ? std::memchr(start, '\n', end_ - scanned_) : nullptr;
-  if (newline != nullptr) {
-    return Finish(static_cast<std::size_t>(static_cast<const char*>(newline) - buffer_.get()));
+  if (const std::size_t newline = buffer_.find('\n', scanned_); newline != std::string::npos) {
+    return Finish(newline);
   }
-  if (discarding_ || end_ - begin_ > line_bytes_max_) {
+  scanned_ = buffer_.size();
+  if (discarding_ || scanned_ - begin_ > line_bytes_max_) {
     discarding_ = true;
-    begin_ = end_ = 0;
+    begin_ = scanned_;
   }
-  scanned_ = end_;
   return std::nullopt;
 }
 
 std::optional<LineSplitter::Line> LineSplitter::Last() {
-  if (begin_ == end_ && !discarding_) {
+  if (begin_ == buffer_.size() && !discarding_) {
     return std::nullopt;
   }
-  return Finish(end_);
+  return Finish(buffer_.size());
 }
 
 LineSplitter::Line LineSplitter::Finish(std::size_t end_of_line) {
   Line line{.number = ++lines_,
-            .text = {buffer_.get() + begin_, end_of_line - begin_},
+            .text = {buffer_.data() + begin_, end_of_line - begin_},
             .too_long = discarding_ || end_of_line - begin_ > line_bytes_max_};
-  begin_ = scanned_ = std::min(end_of_line + 1, end_);
+  begin_ = scanned_ = std::min(end_of_line + 1, buffer_.size());
   discarding_ = false;
   if (line.too_long) {
     line.text = {};

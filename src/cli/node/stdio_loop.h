@@ -11,9 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -24,8 +22,7 @@ namespace firn::node {
 
 // --- Line splitter.
 //
-// Splits a byte stream into lines. Bytes are read directly into the buffer and lines are views of
-// it, so a line is copied only if it crosses the buffer's end. An overlong line is discarded as it
+// Splits a byte stream into lines. An overlong line is discarded as it
 // arrives, and reported by number when it ends.
 //
 // Uses up to twice the maximum line length, and shrinks again after a long line. Not thread-safe.
@@ -40,12 +37,10 @@ class LineSplitter {
     bool too_long = false;     // If set, `text` is empty.
   };
 
-  // Returns kChunkBytes of space for the next read. Invalidates earlier lines.
-  std::span<char> Room();
-  // Commits the bytes that were read into Room().
-  void Take(std::size_t bytes) { end_ += bytes; }
+  // Invalidates earlier lines.
+  void Append(std::string_view bytes);
 
-  // Returns the next complete line, or nullopt if it needs more input. Valid until Room is called.
+  // Returns the next complete line, or nullopt if it needs more input.
   std::optional<Line> Next();
   // Returns the unterminated last line, if any. Call at the end of the stream.
   std::optional<Line> Last();
@@ -53,15 +48,12 @@ class LineSplitter {
   static constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
 
  private:
-  void Reallocate(std::size_t capacity);
   Line Finish(std::size_t end_of_line);
 
   const std::size_t line_bytes_max_;
-  std::unique_ptr<char[]> buffer_;
-  std::size_t capacity_ = 0;
+  std::string buffer_;
   std::size_t begin_ = 0;    // Start of the next line.
   std::size_t scanned_ = 0;  // No newline in [begin_, scanned_).
-  std::size_t end_ = 0;
   bool discarding_ = false;  // The current line is too long and is being dropped.
   std::uint64_t lines_ = 0;
 };

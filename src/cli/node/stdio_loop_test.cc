@@ -58,10 +58,9 @@ class Pipe {
 class StdioLoopTest : public testing::Test {
  protected:
   StdioLoopTest() {
-    node_.On("echo", [](const Request& request, JsonWriter& reply) -> Result<void> {
+    node_.On("echo", [](const Request& request) -> Result<Reply> {
       FIRN_TRY_ASSIGN(const std::string_view text, request.Text("text"));
-      reply.Text("text", text);
-      return {};
+      return Reply{{"text", text}};
     });
     std::string ignored;
     FIRN_CHECK(node_
@@ -113,14 +112,14 @@ TEST_F(StdioLoopTest, ReportsBadLinesByNumber) {
   ASSERT_TRUE(Run());
   ASSERT_EQ(reports_.size(), 2u);
   EXPECT_TRUE(reports_[0].starts_with("line 2: not JSON at byte")) << reports_[0];
-  EXPECT_EQ(reports_[1], "line 4: no src to answer to; skipped");
+  EXPECT_EQ(reports_[1], "line 4: no src to reply to; skipped");
   EXPECT_EQ(std::ranges::count(Answers(), '\n'), 1);
 }
 
 TEST_F(StdioLoopTest, StopsWhileWaitingForInput) {
-  node_.On("stop", [this](const Request&, JsonWriter&) -> Result<void> {
+  node_.On("stop", [this](const Request&) -> Result<Reply> {
     stop_.Fill("x");
-    return {};
+    return Reply::object();
   });
   input_.Fill(Echo("one") + "\n" + Line(R"({"type": "stop", "msg_id": 2})") + "\n");
   ASSERT_TRUE(Run());  // The input is empty but still open.
@@ -130,16 +129,14 @@ TEST_F(StdioLoopTest, StopsWhileWaitingForInput) {
 }
 
 TEST_F(StdioLoopTest, StopsEvenIfRepliesAreNotRead) {
-  node_.On("stop", [this](const Request&, JsonWriter& reply) -> Result<void> {
+  node_.On("stop", [this](const Request&) -> Result<Reply> {
     stop_.Fill("x");
-    reply.Text("text", std::string(1 << 20, 'x'));  // More than a pipe holds.
-    return {};
+    return Reply{{"text", std::string(1 << 20, 'x')}};  // More than a pipe holds.
   });
   input_.Fill(Line(R"({"type": "stop", "msg_id": 1})") + "\n");
   const Result<void> ran = Run();
   ASSERT_FALSE(ran);
-  EXPECT_TRUE(ran.error().context.ends_with("bytes of answers that nobody read"))
-      << ran.error().context;
+  EXPECT_TRUE(ran.error().context.ends_with("bytes of answers that nobody read")) << ran.error().context;
 }
 
 TEST_F(StdioLoopTest, ReportsOutputFailure) {
