@@ -26,9 +26,13 @@ namespace firn::client {
 
 class ScanStream {
  public:
-  // Destruction cancels the rest of the scan.
   ScanStream(std::shared_ptr<Caller> caller, v1::ScanRequest request, StreamOptions options)
       : caller_(std::move(caller)), request_(std::move(request)), options_(std::move(options)) {}
+  ScanStream(ScanStream&&) noexcept = default;
+  ScanStream& operator=(ScanStream&&) noexcept = default;
+  // Cancels the rest of the scan. The transport's destructor waits for open streams, so stream_
+  // must be released before caller_, both here and on assignment.
+  ~ScanStream() { stream_.reset(); }
 
   // Returns the next entry, or nullopt at the end. May block. After kUnavailable it may be called
   // again, and resumes if the options allow it. kScanExpired is permanent.
@@ -44,10 +48,10 @@ class ScanStream {
   Attempt OnStreamError(Attempt attempt) const;
 
   // The transport's thread uses these only while the reader is blocked in Next.
+  std::unique_ptr<ResponseStream> stream_;
   std::shared_ptr<Caller> caller_;
   v1::ScanRequest request_;  // Covers the remaining range.
   StreamOptions options_;
-  std::unique_ptr<ResponseStream> stream_;
   std::string endpoint_;  // The node serving stream_.
   bool has_begun_ = false;
   bool is_complete_ = false;
