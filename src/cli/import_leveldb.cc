@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "cli/commands.h"
 #include "cli/places.h"
+#include "env/posix_descriptor.h"
 #include "firn/database.h"
 
 namespace firn::cli {
@@ -90,7 +91,7 @@ Result<void> Exchange(const std::string& directory, const std::string& imported,
                                                         "; the new "
                                                         "database is " +
                                                         imported})
-               : Result<void>();
+               : posix::SyncDirectoryAt(posix::ParentOf(directory));
 }
 
 }  // namespace

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The command line: exit codes, where output goes, and the tools on files."""
+import ctypes
 import os
 import shutil
+import subprocess
 import tempfile
 import unittest
 
@@ -93,6 +95,35 @@ class Certificates(unittest.TestCase):
             done = run("cert", "dev", "--directory", parent, "--host", "a,b")
             self.assertEqual(done.returncode, 1)
             self.assertEqual(os.listdir(parent), [])
+
+
+class ImportLevelDB(unittest.TestCase):
+    # Fails the sync of a directory in which "db" is already a Firn database.
+    FAILING_FSYNC = """
+        #include <errno.h>
+        #include <unistd.h>
+        int fsync(int fd) {
+          if (faccessat(fd, "db/SUPER", F_OK, 0) != 0) return 0;
+          errno = EIO;
+          return -1;
+        }"""
+
+    def test_success_requires_syncing_the_renames(self):
+        with tempfile.TemporaryDirectory() as parent:
+            database, shim = os.path.join(parent, "db"), os.path.join(parent, "shim.so")
+            leveldb = ctypes.CDLL("libleveldb.so")
+            leveldb.leveldb_options_create.restype = leveldb.leveldb_open.restype = ctypes.c_void_p
+            options = ctypes.c_void_p(leveldb.leveldb_options_create())
+            leveldb.leveldb_options_set_create_if_missing(options, 1)
+            opened = leveldb.leveldb_open(options, database.encode(),
+                                          ctypes.byref(ctypes.c_char_p()))
+            leveldb.leveldb_close(ctypes.c_void_p(opened))
+            subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", shim],
+                           input=self.FAILING_FSYNC, text=True, check=True)
+            done = run("import", "leveldb", database, env={
+                **os.environ, "LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"})
+            self.assertEqual((done.returncode, done.stdout), (1, ""))
+            self.assertRegex(done.stderr, f"sync.*{os.path.basename(parent)}: ")
 
 
 class Tools(unittest.TestCase):
