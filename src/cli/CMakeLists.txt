@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 find_package(CLI11 REQUIRED)
 firn_part(client_verbs
-  SOURCES atomic_file.cc backup_verb.cc child_process.cc client_arguments.cc client_verbs.cc
-    client_words.cc cluster_verbs.cc demo_load.cc demo_play.cc demo_script.cc input.cc
-    levels_drawing.cc notation.cc output.cc storage_verbs.cc
+  SOURCES atomic_file.cc child_process.cc client_command.cc cluster_commands.cc command_line.cc
+    demo_load.cc demo_play.cc demo_script.cc input.cc key_commands.cc levels_command.cc notation.cc
+    output.cc storage_commands.cc
   USES client backup node tls env base
   LINKS CLI11::CLI11 PRECOMPILED rpc)
-firn_literal(levels_page.html levels_drawing.cc)
+firn_literal(levels_page.html levels_command.cc)
 if(FIRN_TESTS)
   firn_test(cli_test
     SOURCES atomic_file_test.cc batch_lines_test.cc client_against_server_test.cc
-    client_verbs_golden_test.cc demo_script_test.cc notation_test.cc private_files_test.cc
+    client_commands_golden_test.cc demo_script_test.cc notation_test.cc private_files_test.cc
     LINKS firn_client_verbs firn_server
     CONCURRENT *)
 endif()
@@ -19,8 +19,8 @@ find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 add_executable(firn_cli
-  cert_command.cc commands.cc demo_command.cc etcd_verbs.cc import_leveldb.cc inspect.cc main.cc
-    open_command.cc places.cc repair.cc restore.cc server_verbs.cc)
+  cert_command.cc etcd_commands.cc import_leveldb.cc inspect.cc main.cc open_command.cc paths.cc
+  repair.cc restore.cc server_commands.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")

@@ -29,20 +29,20 @@ namespace firn::cli {
 
 namespace {
 
-std::array<char, PATH_MAX> draft_to_remove{};  // May be empty.
+std::array<char, PATH_MAX> path_to_remove{};  // May be empty.
 
-void RemoveDraft(int signal) {
-  ::unlink(draft_to_remove.data());
+void RemoveTempFile(int signal) {
+  ::unlink(path_to_remove.data());
   ::raise(signal);  // Delivered with the default action once this handler returns.
 }
 
 // Signals that were ignored at startup stay ignored.
-void RemoveOnSignals(const std::string& draft) {
-  draft_to_remove.fill('\0');
-  std::copy_n(draft.begin(), std::min(draft.size(), draft_to_remove.size() - 1),
-              draft_to_remove.begin());
+void RemoveOnSignals(const std::string& temp_path) {
+  path_to_remove.fill('\0');
+  std::copy_n(temp_path.begin(), std::min(temp_path.size(), path_to_remove.size() - 1),
+              path_to_remove.begin());
   struct sigaction action{};
-  action.sa_handler = RemoveDraft;
+  action.sa_handler = RemoveTempFile;
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   sigemptyset(&action.sa_mask);
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
@@ -71,54 +71,55 @@ std::string ProcPathOf(const posix::Descriptor& file) {
   return "/proc/self/fd/" + std::to_string(file.get());
 }
 
-Error IsThere(const std::string& path) {
-  return {ErrorCode::kAlreadyExists, path + " is there: name another file, or say --force"};
+Error AlreadyExists(const std::string& path) {
+  return {ErrorCode::kAlreadyExists,
+          path + ": choose another file, or use --force to overwrite it"};
 }
 
 }  // namespace
 
 Result<AtomicFile> AtomicFile::Begin(const std::string& path, bool may_replace) {
   if (path.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "the name of the file is empty"};
+    return Error{ErrorCode::kInvalidArgument, "the file name is empty"};
   }
   AtomicFile file(path, may_replace);
   const Kind kind = KindOf(path);
   if (kind == Kind::kOther) {
-    return Error{ErrorCode::kInvalidArgument, path + " is a directory or device: name a file"};
+    return Error{ErrorCode::kInvalidArgument, path + " is a directory or device; specify a file"};
   }
   if (kind == Kind::kStream) {
     FIRN_TRY_ASSIGN(file.file_, posix::OpenDescriptor("open", path, O_WRONLY));
     return file;
   }
   if (kind == Kind::kFile && !may_replace) {
-    return IsThere(path);
+    return AlreadyExists(path);
   }
-  std::array<char, 32> ending{};
-  std::snprintf(ending.data(), ending.size(), ".%08llx.part",
+  std::array<char, 32> suffix{};
+  std::snprintf(suffix.data(), suffix.size(), ".%08llx.part",
                 static_cast<unsigned long long>(EntropySeed() & 0xffffffff));
-  const std::string draft = path + ending.data();
-  RemoveOnSignals(draft);
-  Result<posix::Descriptor> made =
+  const std::string temp_path = path + suffix.data();
+  RemoveOnSignals(temp_path);
+  Result<posix::Descriptor> created =
       posix::OpenDescriptor("create", posix::ParentOf(path), O_WRONLY | O_TMPFILE);
   // A name that is too long fails below, before anything is written.
-  file.is_unnamed_ = made && ::access(ProcPathOf(*made).c_str(), F_OK) == 0 &&
-                     ::access(draft.c_str(), F_OK) != 0 && errno == ENOENT;
+  file.is_unnamed_ = created && ::access(ProcPathOf(*created).c_str(), F_OK) == 0 &&
+                     ::access(temp_path.c_str(), F_OK) != 0 && errno == ENOENT;
   if (!file.is_unnamed_) {
-    made = posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_EXCL);
+    created = posix::OpenDescriptor("create", temp_path, O_WRONLY | O_CREAT | O_EXCL);
   }
-  if (!made) {  // Report the final path; the temporary one means nothing to the user.
-    Error error = made.error();
-    error.context.replace(error.context.find(draft), draft.size(), path);
+  if (!created) {  // Report the final path; the temporary one means nothing to the user.
+    Error error = created.error();
+    error.context.replace(error.context.find(temp_path), temp_path.size(), path);
     return error;
   }
-  file.file_ = *std::move(made);
-  file.draft_ = draft;
+  file.file_ = *std::move(created);
+  file.temp_path_ = temp_path;
   return file;
 }
 
 AtomicFile::~AtomicFile() {
-  if (!draft_.empty()) {
-    ::unlink(draft_.c_str());
+  if (!temp_path_.empty()) {
+    ::unlink(temp_path_.c_str());
   }
 }
 
@@ -133,11 +134,11 @@ Result<void> AtomicFile::Append(std::string_view bytes) {
 }
 
 Result<void> AtomicFile::Finish() {
-  if (draft_.empty()) {
+  if (temp_path_.empty()) {
     return file_.Close() == 0 ? Result<void>() : posix::SystemError("close", path_, errno);
   }
   FIRN_TRY(posix::SyncData(file_.get(), path_));
-  if (is_unnamed_ && ::linkat(AT_FDCWD, ProcPathOf(file_).c_str(), AT_FDCWD, draft_.c_str(),
+  if (is_unnamed_ && ::linkat(AT_FDCWD, ProcPathOf(file_).c_str(), AT_FDCWD, temp_path_.c_str(),
                               AT_SYMLINK_FOLLOW) != 0) {
     return posix::SystemError("create", path_, errno);
   }
@@ -145,50 +146,16 @@ Result<void> AtomicFile::Finish() {
     return posix::SystemError("close", path_, errno);
   }
   if (!may_replace_ && KindOf(path_) != Kind::kNone) {
-    return IsThere(path_);
+    return AlreadyExists(path_);
   }
-  if (std::rename(draft_.c_str(), path_.c_str()) != 0) {
+  if (std::rename(temp_path_.c_str(), path_.c_str()) != 0) {
     return posix::SystemError("rename to", path_, errno);
   }
-  draft_.clear();
+  temp_path_.clear();
   return posix::SyncDirectoryAt(posix::ParentOf(path_));
 }
 
 // --- Private files.
-
-namespace {
-
-namespace fs = std::filesystem;
-
-constexpr mode_t kPermissions = 07777;
-
-class Closer {
- public:
-  explicit Closer(mode_t taken) : taken_(taken) {}
-
-  void Close(const std::string& path) {
-    struct stat status{};
-    const bool is_there = ::lstat(path.c_str(), &status) == 0;
-    const bool has_mode = S_ISREG(status.st_mode) || S_ISDIR(status.st_mode);
-    if (!is_there || !has_mode || status.st_uid != ::geteuid() || (status.st_mode & taken_) == 0) {
-      return;
-    }
-    if (::chmod(path.c_str(), status.st_mode & kPermissions & ~taken_) == 0) {
-      ++closed_;
-    } else if (errno != ENOENT && !failure_) {
-      failure_ = posix::SystemError("change the permissions of", path, errno);
-    }
-  }
-
-  Result<std::size_t> End() const { return failure_ ? Result<std::size_t>(*failure_) : closed_; }
-
- private:
-  const mode_t taken_;
-  std::size_t closed_ = 0;
-  std::optional<Error> failure_;
-};
-
-}  // namespace
 
 mode_t KeepNewFilesPrivate() { return ::umask(S_IRWXG | S_IRWXO); }
 
@@ -206,21 +173,36 @@ Result<std::size_t> RestrictToOwner(const std::string& directory) {
     return std::size_t{0};
   }
   const bool is_shared = (status.st_mode & S_ISGID) != 0;
-  Closer closer(is_shared ? S_IRWXO : S_IRWXG | S_IRWXO);
+  const mode_t revoked = is_shared ? S_IRWXO : S_IRWXG | S_IRWXO;
+  std::size_t changed = 0;
+  std::optional<Error> failure;
+  const auto revoke_access = [&](const std::string& path) {
+    const bool exists = ::lstat(path.c_str(), &status) == 0;
+    const bool has_mode = S_ISREG(status.st_mode) || S_ISDIR(status.st_mode);
+    if (!exists || !has_mode || status.st_uid != ::geteuid() || (status.st_mode & revoked) == 0) {
+      return;
+    }
+    if (::chmod(path.c_str(), status.st_mode & ALLPERMS & ~revoked) == 0) {
+      ++changed;
+    } else if (errno != ENOENT && !failure) {
+      failure = posix::SystemError("change the permissions of", path, errno);
+    }
+  };
+  namespace fs = std::filesystem;
   std::error_code error;
   const fs::path top = fs::canonical(directory, error);
   if (!error) {
-    closer.Close(top.string());
+    revoke_access(top.string());
   }
   constexpr auto kSkip = fs::directory_options::skip_permission_denied;
   for (fs::recursive_directory_iterator entry(top, kSkip, error), end; !error && entry != end;
        entry.increment(error)) {
-    closer.Close(entry->path().string());
+    revoke_access(entry->path().string());
   }
   if (error && error != std::errc::no_such_file_or_directory) {  // Files may vanish concurrently.
     return Error{ErrorCode::kIo, "list " + directory + ": " + error.message()};
   }
-  return closer.End();
+  return failure ? Result<std::size_t>(*failure) : changed;
 }
 
 }  // namespace firn::cli

@@ -27,7 +27,7 @@ class AtomicFile {
   AtomicFile(AtomicFile&& other) noexcept
       : path_(std::move(other.path_)),
         may_replace_(other.may_replace_),
-        draft_(std::exchange(other.draft_, {})),
+        temp_path_(std::exchange(other.temp_path_, {})),
         is_unnamed_(other.is_unnamed_),
         file_(std::move(other.file_)) {}
   AtomicFile& operator=(AtomicFile&&) = delete;
@@ -43,8 +43,8 @@ class AtomicFile {
 
   std::string path_;
   bool may_replace_ = false;
-  std::string draft_;        // Temporary path; empty if there is none.
-  bool is_unnamed_ = false;  // Finish has yet to link the file to `draft_`.
+  std::string temp_path_;    // Temporary path; empty if there is none.
+  bool is_unnamed_ = false;  // Finish has yet to link the file to `temp_path_`.
   posix::Descriptor file_;
 };
 

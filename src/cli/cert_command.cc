@@ -5,40 +5,27 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <memory>
 #include <utility>
 
 #include "base/check.h"
-#include "cli/commands.h"
+#include "cli/command_line.h"
+#include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "rpc/tls/certificates.h"
 
 namespace firn::cli {
 namespace {
 
-constexpr const char* kAuthority = "ca";
-constexpr const char* kClient = "client";
-
-std::string NodeStem(std::uint64_t node) { return "node-" + std::to_string(node); }
-
-bool IsThere(const std::string& path) {
+bool Exists(const std::string& path) {
   struct stat status{};
   return ::stat(path.c_str(), &status) == 0;
 }
 
-Result<void> MakeDirectory(const std::string& directory) {
-  if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) {
-    return Error{errno == ENOENT ? ErrorCode::kNotFound : ErrorCode::kIo,
-                 directory + ": " + std::strerror(errno)};
-  }
-  return {};
-}
-
 // Reuses an existing CA, so that the certificates it has signed stay valid.
-Result<PemPair> AuthorityIn(const std::string& directory) {
-  const std::string stem = directory + "/" + kAuthority;
-  if (!IsThere(stem + ".pem") && !IsThere(stem + ".key")) {
+Result<PemPair> LoadOrCreateCa(const std::string& directory) {
+  const std::string stem = directory + "/ca";
+  if (!Exists(stem + ".pem") && !Exists(stem + ".key")) {
     return MakeCertificateAuthority("firn development authority");
   }
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
@@ -48,73 +35,75 @@ Result<PemPair> AuthorityIn(const std::string& directory) {
   return authority;
 }
 
-using Named = std::pair<std::string, PemPair>;  // STEM of STEM.pem and STEM.key.
-
-// Issues all certificates before writing any, because a partial set is useless.
-Result<std::vector<Named>> IssueMissing(const CertificateRequest& request,
-                                        const PemPair& authority) {
-  const std::string in = request.directory + "/";
-  std::vector<Named> issued;
-  if (!IsThere(in + kAuthority + ".pem")) {
-    issued.emplace_back(kAuthority, authority);
+// Creates the missing NAME.pem and NAME.key files, and returns a list of their names.
+Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nodes,
+                                 const std::vector<std::string>& hosts) {
+  if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) {
+    return posix::SystemError("create", directory, errno);
   }
-  if (!IsThere(in + kClient + ".pem")) {
-    FIRN_TRY_ASSIGN(PemPair client, IssueClientCertificate(authority, "firn client"));
-    issued.emplace_back(kClient, std::move(client));
+  FIRN_TRY_ASSIGN(const PemPair authority, LoadOrCreateCa(directory));
+  // Issue all certificates before writing any, because a partial set is useless.
+  std::vector<std::pair<std::string, PemPair>> issued;
+  if (!Exists(directory + "/ca.pem")) {
+    issued.emplace_back("ca", authority);
   }
-  for (std::uint64_t node = 1; node <= request.nodes; ++node) {
-    if (!IsThere(in + NodeStem(node) + ".pem")) {
-      FIRN_TRY_ASSIGN(PemPair pair, IssueNodeCertificate(authority, kAnyNode, request.hosts));
-      issued.emplace_back(NodeStem(node), std::move(pair));
+  if (!Exists(directory + "/client.pem")) {
+    FIRN_TRY_ASSIGN(PemPair pair, IssueClientCertificate(authority, "firn client"));
+    issued.emplace_back("client", std::move(pair));
+  }
+  for (std::uint64_t id = 1; id <= nodes; ++id) {
+    const std::string name = "node-" + std::to_string(id);
+    if (!Exists(JoinPath(directory, name + ".pem"))) {
+      FIRN_TRY_ASSIGN(PemPair pair, IssueNodeCertificate(authority, kAnyNode, hosts));
+      issued.emplace_back(name, std::move(pair));
     }
   }
-  return issued;
-}
-
-// Returns the stems of the new files.
-Result<std::vector<std::string>> MakeMissing(const CertificateRequest& request) {
-  FIRN_TRY(MakeDirectory(request.directory));
-  FIRN_TRY_ASSIGN(const PemPair authority, AuthorityIn(request.directory));
-  FIRN_TRY_ASSIGN(const std::vector<Named> issued, IssueMissing(request, authority));
-  std::vector<std::string> stems;
-  for (const auto& [stem, pair] : issued) {
-    FIRN_TRY(WritePem(request.directory + "/" + stem, pair));
-    stems.push_back(stem);
+  if (issued.empty()) {
+    return Error{
+        ErrorCode::kAlreadyExists,
+        directory + " already has all certificates; raise --nodes, or delete those to reissue"};
   }
-  if (stems.empty()) {
-    return Error{ErrorCode::kAlreadyExists,
-                 request.directory + " has certificates for " + std::to_string(request.nodes) +
-                     " nodes, and none is overwritten: ask for more --nodes, or delete what is to "
-                     "be made anew"};
+  std::string names;
+  for (const auto& [name, pair] : issued) {
+    FIRN_TRY(WritePem(JoinPath(directory, name), pair));
+    names += (names.empty() ? "" : ", ") + name;
   }
-  return stems;
+  return names;
 }
 
 }  // namespace
 
-int MakeDevelopmentCertificates(const CertificateRequest& request) {
-  const Result<std::vector<std::string>> made = MakeMissing(request);
-  if (!made) {
-    return Fail("cert dev", made.error());
-  }
-  std::string names;
-  for (const std::string& stem : *made) {
-    names += (names.empty() ? "" : ", ") + stem;
-  }
-  const char* in = request.directory.c_str();
-  std::printf(
-      "%s: made %s, each .pem and .key\n\n"
-      "A node shows its certificate to clients and to other nodes, whatever number it gets:\n"
-      "  firn serve --tls-certificate %s/node-1.pem --tls-key %s/node-1.key \\\n"
-      "    --peer-tls-certificate %s/node-1.pem --peer-tls-key %s/node-1.key --peer-tls-ca "
-      "%s/ca.pem\n"
-      "A client holds what it is shown against the authority:\n"
-      "  firn status --tls-ca %s/ca.pem\n"
-      "More nodes later: the same command with a higher --nodes, and the --host they are on.\n\n"
-      "Whoever has ca.key can make any node: keep it, and no server needs it. For development; in\n"
-      "production use an authority of your own, whose certificates name the hosts of the nodes.\n",
-      in, names.c_str(), in, in, in, in, in, in);
-  return kOk;
+void AddCertCommand(const Command& firn) {
+  const Command cert = firn.Add("cert", "Generate TLS certificates", R"(Examples:
+  firn cert dev                                     for five nodes on this machine, in ./certs
+  firn cert dev --directory tls --nodes 3 --host db1.example.org --host 10.0.0.7
+
+Node and client certificates are valid for 825 days, the CA for ten years.
+Existing files are kept.)");
+  const Command dev = cert.Add("dev", "Create a development CA with node and client certificates");
+  const auto& directory = dev.Option<std::string>("--directory", "Output directory", "certs");
+  const auto& nodes =
+      dev.Option<std::uint64_t>("--nodes", "Number of node certificates", 5, CLI::Range(1U, 1000U));
+  const auto& hosts = dev.Option<std::vector<std::string>>(
+      "--host", "Host name or IP address in addition to localhost (repeatable)");
+  dev.app().get_option("--host")->allow_extra_args(false);
+  dev.Run([&]() -> Result<int> {
+    FIRN_TRY_ASSIGN(const std::string names, IssueMissing(directory, nodes, hosts));
+    const char* in = directory.c_str();
+    std::printf(
+        "%s: made %s, each .pem and .key\n\n"
+        "Start a node (a certificate works with any node ID):\n"
+        "  firn serve --tls-certificate %s/node-1.pem --tls-key %s/node-1.key \\\n"
+        "    --peer-tls-certificate %s/node-1.pem --peer-tls-key %s/node-1.key --peer-tls-ca "
+        "%s/ca.pem\n"
+        "Connect a client:\n"
+        "  firn status --tls-ca %s/ca.pem\n"
+        "To add nodes later, rerun this command with a higher --nodes and their --host.\n\n"
+        "Keep ca.key secret: it can issue any certificate, and no server needs it.\n"
+        "In production, use your own CA and certificates that list the nodes' host names.\n",
+        in, names.c_str(), in, in, in, in, in, in);
+    return kOk;
+  });
 }
 
 }  // namespace firn::cli

@@ -23,32 +23,38 @@ Error Failed(const std::string& what) {
 }
 
 // Runs in the child.
-[[noreturn]] void Become(char* const* words, const char* log) {
+[[noreturn]] void Exec(char* const* arguments, const char* log) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   ::setpgid(0, 0);
   const int none = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   const int out = ::open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   if (none >= 0 && out >= 0 && ::dup2(none, 0) == 0 && ::dup2(out, 1) == 1 && ::dup2(out, 2) == 2) {
-    ::execv(words[0], words);
+    ::execv(arguments[0], arguments);
   }
   ::_exit(127);
 }
 
 }  // namespace
 
-Result<ChildProcess> ChildProcess::Start(std::vector<std::string> words, const std::string& log) {
+std::vector<char*> MakeArgv(std::vector<std::string>& arguments) {
   std::vector<char*> pointers;
-  pointers.reserve(words.size() + 1);
-  for (std::string& word : words) {
-    pointers.push_back(word.data());
+  pointers.reserve(arguments.size() + 1);
+  for (std::string& argument : arguments) {
+    pointers.push_back(argument.data());
   }
   pointers.push_back(nullptr);
+  return pointers;
+}
+
+Result<ChildProcess> ChildProcess::Start(std::vector<std::string> arguments,
+                                         const std::string& log) {
+  const std::vector<char*> pointers = MakeArgv(arguments);
   const pid_t process = ::fork();
   if (process < 0) {
     return Failed("fork");
   }
   if (process == 0) {
-    Become(pointers.data(), log.c_str());
+    Exec(pointers.data(), log.c_str());
   }
   return ChildProcess(process);
 }
@@ -74,17 +80,17 @@ void ChildProcess::Kill() {
   }
 }
 
-void EndAll(const std::vector<ChildProcess*>& processes, std::chrono::milliseconds patience) {
+void EndAll(const std::vector<ChildProcess*>& processes, std::chrono::milliseconds grace) {
   constexpr int kStepMs = 20;
   for (ChildProcess* process : processes) {
-    process->Signal(patience.count() > 0 ? SIGTERM : SIGKILL);
+    process->Signal(grace.count() > 0 ? SIGTERM : SIGKILL);
     process->Signal(SIGCONT);
   }
   const auto all_ended = [&processes] {
     return std::ranges::all_of(processes,
                                [](ChildProcess* process) { return process->HasEnded(); });
   };
-  for (std::int64_t left = patience.count(); left > 0 && !all_ended(); left -= kStepMs) {
+  for (std::int64_t left = grace.count(); left > 0 && !all_ended(); left -= kStepMs) {
     ::poll(nullptr, 0, kStepMs);
   }
   for (ChildProcess* process : processes) {

@@ -19,9 +19,9 @@ namespace firn::cli {
 class ChildProcess {
  public:
   ChildProcess() = default;
-  // words[0] is the program's path. Output is appended to `log`. If exec fails, the child exits
+  // arguments[0] is the program's path. Output is appended to `log`. If exec fails, the child exits
   // with code 127. Returns kIo if fork fails.
-  static Result<ChildProcess> Start(std::vector<std::string> words, const std::string& log);
+  static Result<ChildProcess> Start(std::vector<std::string> arguments, const std::string& log);
   ChildProcess(ChildProcess&& other) noexcept : id_(std::exchange(other.id_, -1)) {}
   ChildProcess& operator=(ChildProcess&& other) noexcept {
     std::swap(id_, other.id_);
@@ -44,8 +44,11 @@ class ChildProcess {
   pid_t id_ = -1;
 };
 
-// Sends SIGTERM to all processes, including stopped ones, and kills those left after `patience`.
-void EndAll(const std::vector<ChildProcess*>& processes, std::chrono::milliseconds patience);
+// Sends SIGTERM to all processes, including stopped ones, and kills those left after `grace`.
+void EndAll(const std::vector<ChildProcess*>& processes, std::chrono::milliseconds grace);
+
+// Returns null-terminated pointers into `arguments`, for execv.
+std::vector<char*> MakeArgv(std::vector<std::string>& arguments);
 
 // Returns the path of the running executable, or kIo.
 Result<std::string> OwnProgram();

@@ -18,7 +18,7 @@ using std::chrono::milliseconds;
 constexpr const char* kPrefix = "demo/";
 constexpr const char* kPrefixEnd = "demo0";
 constexpr std::uint64_t kWritesPerCheck = 8;
-constexpr milliseconds kPatience{60'000};
+constexpr milliseconds kWriteTimeout{60'000};
 constexpr milliseconds kAttemptTimeout{1'000};
 
 std::string KeyOf(std::size_t writer, std::uint64_t number) {
@@ -31,7 +31,7 @@ std::string KeyOf(std::size_t writer, std::uint64_t number) {
 std::string ValueOf(std::uint64_t number) { return "written as number " + std::to_string(number); }
 
 // The inverse of KeyOf.
-std::pair<std::size_t, std::uint64_t> PlaceOf(const std::string& key) {
+std::pair<std::size_t, std::uint64_t> ParseKey(const std::string& key) {
   if (key.size() < 9) {
     return {SIZE_MAX, 0};  // Not one of ours.
   }
@@ -48,7 +48,7 @@ DemoLoad::DemoLoad(client::ClientOptions options, int writers)
 Result<std::unique_ptr<DemoLoad>> DemoLoad::Make(std::vector<std::string> endpoints, int writers) {
   client::ClientOptions options;
   options.endpoints = std::move(endpoints);
-  options.timeout = kPatience;
+  options.timeout = kWriteTimeout;
   options.attempt_timeout = kAttemptTimeout;
   options.back_off.last = milliseconds(100);
   std::unique_ptr<DemoLoad> load(new DemoLoad(options, writers));
@@ -77,7 +77,7 @@ void DemoLoad::Start() {
 void DemoLoad::Stop() {
   client_->Close();
   const MutexLock lock(mutex_);
-  is_over_ = true;
+  is_stopped_ = true;
 }
 
 void DemoLoad::Write(std::size_t writer) {
@@ -94,11 +94,11 @@ void DemoLoad::Write(std::size_t writer) {
     if (!put && put.error().kind == FailureKind::kClosed) {
       return;
     }
-    Written(writer, number, put.has_value());
+    OnWriteDone(writer, number, put.has_value());
   });
 }
 
-void DemoLoad::Written(std::size_t writer, std::uint64_t number, bool is_acknowledged) {
+void DemoLoad::OnWriteDone(std::size_t writer, std::uint64_t number, bool is_acknowledged) {
   std::uint64_t checked = 0;
   {
     const MutexLock lock(mutex_);
@@ -107,7 +107,7 @@ void DemoLoad::Written(std::size_t writer, std::uint64_t number, bool is_acknowl
     if (is_acknowledged) {
       NoteAcknowledgement();
     } else {
-      ++tally_.unknown;
+      ++totals_.unknown;
     }
     const std::uint64_t candidate = 1 + random_.Below(number);
     checked = number % kWritesPerCheck == 0 && acknowledged[candidate] ? candidate : 0;
@@ -118,10 +118,10 @@ void DemoLoad::Written(std::size_t writer, std::uint64_t number, bool is_acknowl
 void DemoLoad::NoteAcknowledgement() {
   const std::chrono::nanoseconds now = clock_.Now();
   const auto gap = std::chrono::duration_cast<milliseconds>(now - last_acknowledgement_);
-  if (++tally_.acknowledged > 1 && gap > kGapMin) {
-    tally_.unavailable += gap;
-    tally_.longest = std::max(tally_.longest, gap);
-    ++tally_.gaps;
+  if (++totals_.acknowledged > 1 && gap > kGapMin) {
+    totals_.unavailable += gap;
+    totals_.longest = std::max(totals_.longest, gap);
+    ++totals_.gaps;
   }
   last_acknowledgement_ = now;
 }
@@ -135,23 +135,23 @@ void DemoLoad::Check(std::size_t writer, std::uint64_t number) {
     }
     if (got) {
       const MutexLock lock(mutex_);
-      ++tally_.checked;
-      tally_.lost += got->found() && got->value() == ValueOf(number) ? 0 : 1;
+      ++totals_.checked;
+      totals_.lost += got->found() && got->value() == ValueOf(number) ? 0 : 1;
     }
     Write(writer);
   });
 }
 
-DemoLoad::Tally DemoLoad::tally() const {
+DemoLoad::Totals DemoLoad::totals() const {
   const MutexLock lock(mutex_);
-  Tally tally = tally_;
+  Totals totals = totals_;
   const auto gap = std::chrono::duration_cast<milliseconds>(clock_.Now() - last_acknowledgement_);
-  if (!is_over_ && tally.acknowledged > 0 && gap > kGapMin) {
-    tally.unavailable += gap;
-    tally.longest = std::max(tally.longest, gap);
-    ++tally.gaps;
+  if (!is_stopped_ && totals.acknowledged > 0 && gap > kGapMin) {
+    totals.unavailable += gap;
+    totals.longest = std::max(totals.longest, gap);
+    ++totals.gaps;
   }
-  return tally;
+  return totals;
 }
 
 // Retries the scan a few times, because a restart or leader change may interrupt it.
@@ -175,7 +175,7 @@ Reply<std::uint64_t> DemoLoad::CountMissing() {
       std::string endpoint;
       FIRN_TRY_ASSIGN(const v1::ScanResponse page, (*reader)->Call(request, options, &endpoint));
       for (const v1::KeyValue& entry : page.entries()) {
-        const auto [writer, number] = PlaceOf(entry.key());
+        const auto [writer, number] = ParseKey(entry.key());
         if (writer < missing.size() && number < missing[writer].acknowledged.size() &&
             entry.value() == ValueOf(number)) {
           missing[writer].acknowledged[number] = false;

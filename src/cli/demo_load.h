@@ -22,7 +22,7 @@ class DemoLoad {
  public:
   static constexpr std::chrono::milliseconds kGapMin{100};
 
-  struct Tally {
+  struct Totals {
     std::uint64_t acknowledged = 0;
     std::uint64_t unknown = 0;  // Writes with an unknown outcome.
     std::uint64_t checked = 0;  // Reads of acknowledged writes.
@@ -43,7 +43,7 @@ class DemoLoad {
   // Cancels the requests in flight.
   void Stop();
   // Includes the current gap, if any.
-  Tally tally() const FIRN_EXCLUDES(mutex_);
+  Totals totals() const FIRN_EXCLUDES(mutex_);
   // Scans all keys and returns the number of missing acknowledged writes. Call after Stop. Blocks.
   client::Reply<std::uint64_t> CountMissing() FIRN_EXCLUDES(mutex_);
 
@@ -55,7 +55,7 @@ class DemoLoad {
 
   DemoLoad(client::ClientOptions options, int writers);
   void Write(std::size_t writer) FIRN_EXCLUDES(mutex_);
-  void Written(std::size_t writer, std::uint64_t number, bool is_acknowledged)
+  void OnWriteDone(std::size_t writer, std::uint64_t number, bool is_acknowledged)
       FIRN_EXCLUDES(mutex_);
   void Check(std::size_t writer, std::uint64_t number) FIRN_EXCLUDES(mutex_);
   void NoteAcknowledgement() FIRN_REQUIRES(mutex_);
@@ -66,8 +66,8 @@ class DemoLoad {
   mutable Mutex mutex_;
   Random random_ FIRN_GUARDED_BY(mutex_);
   std::vector<Writer> writers_ FIRN_GUARDED_BY(mutex_);
-  Tally tally_ FIRN_GUARDED_BY(mutex_);
-  bool is_over_ FIRN_GUARDED_BY(mutex_) = false;
+  Totals totals_ FIRN_GUARDED_BY(mutex_);
+  bool is_stopped_ FIRN_GUARDED_BY(mutex_) = false;
   std::chrono::nanoseconds last_acknowledgement_ FIRN_GUARDED_BY(mutex_){0};
 };
 

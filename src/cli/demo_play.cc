@@ -1,41 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// `firn demo` starts a loopback cluster under load, injects faults from key presses or a script,
+// then restarts all nodes and verifies every acknowledged write. It is single-threaded; load,
+// checks and status polls run on the clients' threads.
 #include "cli/demo_play.h"
 
 #include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
+#include <termios.h>
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <system_error>
+#include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
+#include "cli/child_process.h"
+#include "cli/command_line.h"
+#include "cli/demo_load.h"
+#include "cli/demo_script.h"
 #include "cli/input.h"
 #include "cli/output.h"
+#include "env/posix_descriptor.h"
 
 namespace firn::cli {
-
-// --- Driver.
-
 namespace {
 
 using std::chrono::milliseconds;
-using Deed = DemoStep::Deed;
-using State = DemoCluster::State;
+using Action = DemoStep::Action;
 
-constexpr milliseconds kTurn{100};
-constexpr milliseconds kStartTurn{20};
+constexpr milliseconds kTick{100};
+constexpr milliseconds kStartupTick{20};
 constexpr milliseconds kStartMax{60'000};    // Startup timeout per node.
 constexpr milliseconds kReportEvery{1'000};  // Progress interval without a terminal.
+constexpr milliseconds kPollTimeout{400};
+constexpr milliseconds kShutdownGrace{5'000};
+constexpr const char* kAnyPort = "127.0.0.1:0";
 
-std::string Describe(const DemoLoad::Tally& tally) {
-  return "acknowledged " + std::to_string(tally.acknowledged) + ", lost " +
-         std::to_string(tally.lost) + ", unavailable " + std::to_string(tally.unavailable.count()) +
-         " ms (longest " + std::to_string(tally.longest.count()) + " ms)";
+volatile sig_atomic_t stop_requested = 0;
+
+std::string Describe(const DemoLoad::Totals& totals) {
+  return "acknowledged " + std::to_string(totals.acknowledged) + ", lost " +
+         std::to_string(totals.lost) + ", unavailable " +
+         std::to_string(totals.unavailable.count()) + " ms (longest " +
+         std::to_string(totals.longest.count()) + " ms)";
 }
 
 std::string Seconds(milliseconds duration) {
@@ -44,515 +56,438 @@ std::string Seconds(milliseconds duration) {
   return text;
 }
 
-const char* PastOf(Deed deed) {
-  switch (deed) {
-    case Deed::kKill: return "killed";
-    case Deed::kPause: return "paused";
-    case Deed::kRestart: return "brought back";
-    case Deed::kWait: break;
-  }
-  return "";
-}
-
-std::string RoleOf(State state, const std::optional<v1::GetStatusResponse>& status) {
-  if (state != State::kRuns) {
-    return state == State::kDead ? "dead" : "paused";
-  }
-  if (!status) {
-    return "does not answer";
-  }
-  switch (status->role()) {
-    case v1::ROLE_LEADER: return "leader";
-    case v1::ROLE_CANDIDATE: return "candidate";
-    case v1::ROLE_LEARNER: return "learner";
-    default: return "follower";
-  }
-}
-
-}  // namespace
-
-milliseconds DemoPlay::Elapsed() const {
-  return std::chrono::duration_cast<milliseconds>(clock_.Now() - started_);
-}
-
-Result<bool> DemoPlay::Run() {
-  FIRN_TRY_ASSIGN(const bool have_started, StartNodes());
-  if (!have_started) {
-    return true;
-  }
-  FIRN_TRY_ASSIGN(const bool all_vote, BeginLoad());
-  if (!all_vote) {
-    return true;
-  }
-  started_ = clock_.Now();
-  while (!IsOver()) {
-    FIRN_TRY(Turn());
-  }
-  return CheckAnswer();
-}
-
-Result<bool> DemoPlay::StartNodes() {
-  for (int node = 0; node < arguments_.nodes; ++node) {
-    FIRN_TRY(cluster_.AddNode());
-    FIRN_TRY_ASSIGN(const bool is_ready, AwaitLast());
-    if (!is_ready) {
-      return false;
+// Reads key presses and redraws a panel below the regular output. Both are disabled without a
+// terminal. Only one instance may exist per process.
+class DemoTerminal {
+ public:
+  DemoTerminal() : draws_(::isatty(STDOUT_FILENO) != 0) {
+    if (::isatty(STDIN_FILENO) == 0 || ::tcgetattr(STDIN_FILENO, &saved_) != 0) {
+      return;
     }
-    terminal_.Say("node " + std::to_string(node + 1) + " serves at " + cluster_.address(node));
+    termios changed = saved_;
+    changed.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
+    has_keys_ = ::tcsetattr(STDIN_FILENO, TCSANOW, &changed) == 0;
   }
-  return true;
-}
 
-// Until all nodes are voters, losing a single one may break the quorum.
-Result<bool> DemoPlay::AwaitVotes() {
-  const std::chrono::nanoseconds deadline = clock_.Now() + kStartMax;
-  while (!StopRequested()) {
-    board_->Ask();
-    const int leader = board_->Leader();
-    const auto statuses = board_->Statuses();
-    if (leader >= 0 && statuses[static_cast<std::size_t>(leader)]) {
-      const auto& members = statuses[static_cast<std::size_t>(leader)]->members();
-      if (std::count_if(members.begin(), members.end(), [](const v1::Member& member) {
-            return !member.is_learner();
-          }) == cluster_.size()) {
+  ~DemoTerminal() {
+    if (has_keys_) {
+      ::tcsetattr(STDIN_FILENO, TCSANOW, &saved_);
+    }
+  }
+
+  bool draws() const { return draws_; }
+
+  // Waits for a key press. Returns 0 on timeout.
+  char Key(std::chrono::milliseconds limit) {
+    pollfd input{.fd = has_keys_ ? STDIN_FILENO : -1, .events = POLLIN, .revents = 0};
+    char key = 0;
+    if (::poll(&input, 1, static_cast<int>(limit.count())) > 0 &&
+        ::read(STDIN_FILENO, &key, 1) != 1) {
+      has_keys_ = false;  // The terminal is gone.
+      return 0;
+    }
+    return key;
+  }
+
+  // Replaces the previous panel.
+  void Draw(const std::string& panel) {
+    if (drawn_lines_ > 0) {
+      std::printf("\x1b[%dA\x1b[J", drawn_lines_);
+    }
+    std::fwrite(panel.data(), 1, panel.size(), stdout);
+    std::fflush(stdout);
+    drawn_lines_ = static_cast<int>(std::count(panel.begin(), panel.end(), '\n'));
+  }
+
+  // Prints a permanent line.
+  void Print(const std::string& line) {
+    Draw(line + "\n");
+    drawn_lines_ = 0;
+  }
+
+ private:
+  bool has_keys_ = false;
+  bool draws_ = false;
+  int drawn_lines_ = 0;
+  termios saved_{};
+};
+
+// A `firn serve` process with its own directory. It keeps its client address across restarts.
+struct DemoNode {
+  enum class State : std::uint8_t { kRunning, kPaused, kDead };
+
+  // Launches the process without waiting for it. A new node without `join` bootstraps the cluster.
+  Result<void> Start(const std::string& join = "") {
+    FIRN_TRY_ASSIGN(const std::string program, OwnProgram());
+    if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) {
+      return posix::SystemError("create", directory, errno);
+    }
+    const std::string ready = directory + "/ready";
+    ::unlink(ready.c_str());
+    std::vector<std::string> words = {program,         "serve",
+                                      "--data",        directory + "/data",
+                                      "--listen",      address.empty() ? kAnyPort : address,
+                                      "--peer-listen", kAnyPort,
+                                      "--http-listen", kAnyPort,
+                                      "--ready-file",  ready};
+    if (!join.empty()) {
+      words.insert(words.end(), {"--join", join});
+    }
+    FIRN_TRY_ASSIGN(process, ChildProcess::Start(std::move(words), directory + "/log"));
+    state = State::kRunning;
+    return {};
+  }
+
+  // Reads the address once the node is serving. Returns an Error if it never will.
+  Result<bool> IsReady() {
+    if (process.HasEnded()) {
+      return Error{ErrorCode::kIo, "a node exited during startup; see " + directory + "/log"};
+    }
+    const Json ready =
+        Json::parse(ReadInput(directory + "/ready", nullptr).value_or(""), nullptr, false);
+    if (ready.contains("client") && ready["client"].is_string()) {
+      address = ready["client"].get<std::string>();
+    }
+    return !address.empty();
+  }
+
+  // Returns false if the node is already in the requested state.
+  Result<bool> Apply(Action action) {
+    const State before = state;
+    if (action == Action::kKill) {
+      process.Kill();
+      state = State::kDead;
+    } else if (action == Action::kPause && state == State::kRunning) {
+      process.Signal(SIGSTOP);
+      state = State::kPaused;
+    } else if (action == Action::kRestart && state == State::kPaused) {
+      process.Signal(SIGCONT);
+      state = State::kRunning;
+    } else if (action == Action::kRestart && state == State::kDead) {
+      FIRN_TRY(Start());
+    }
+    return state != before;
+  }
+
+  // Refreshes `state` and `status`, and starts another status request unless one is in flight.
+  void Poll(client::Client& poller) FIRN_EXCLUDES(mutex) {
+    if (process.HasEnded()) {
+      state = State::kDead;
+    }
+    {
+      const MutexLock lock(mutex);
+      status = polled;
+      if (std::exchange(is_polling, true)) {
+        return;
+      }
+    }
+    poller.Start(v1::GetStatusRequest(), {.timeout = kPollTimeout, .endpoint = address},
+                 [this](const client::Reply<v1::GetStatusResponse>& reply) {
+                   const MutexLock lock(mutex);
+                   is_polling = false;
+                   polled = reply ? std::optional(*reply) : std::nullopt;
+                 });
+  }
+
+  std::string Role() const {
+    if (state != State::kRunning) {
+      return state == State::kDead ? "dead" : "paused";
+    }
+    if (!status) {
+      return "does not answer";
+    }
+    switch (status->role()) {
+      case v1::ROLE_LEADER: return "leader";
+      case v1::ROLE_CANDIDATE: return "candidate";
+      case v1::ROLE_LEARNER: return "learner";
+      default: return "follower";
+    }
+  }
+
+  int id = 0;
+  std::string directory;
+  std::string address;  // Empty until the node is ready.
+  ChildProcess process;
+  State state = State::kDead;
+  std::optional<v1::GetStatusResponse> status;  // Empty if the node does not respond.
+  Mutex mutex;
+  bool is_polling FIRN_GUARDED_BY(mutex) = false;
+  std::optional<v1::GetStatusResponse> polled FIRN_GUARDED_BY(mutex);
+};
+
+class Demo {
+ public:
+  Demo(int nodes, std::vector<DemoStep> script)
+      : nodes_(static_cast<std::size_t>(nodes)), script_(std::move(script)) {}
+
+  ~Demo() {
+    load_.reset();
+    poller_.reset();
+    std::vector<ChildProcess*> processes;
+    processes.reserve(nodes_.size());
+    for (DemoNode& node : nodes_) {
+      processes.push_back(&node.process);
+    }
+    EndAll(processes, kShutdownGrace);
+  }
+
+  // Returns kFailed if a write was lost, and kClosed if a signal interrupts the startup.
+  Result<int> Run(const std::string& directory, int writers, double seconds) {
+    FIRN_TRY(Start(directory, writers));
+    started_ = clock_.Now();
+    for (char key = 0; key != 'q' && !StopRequested() && !IsOver(seconds);) {
+      key = terminal_.Key(kTick);
+      Poll();
+      FIRN_TRY(HandleKey(key));
+      FIRN_TRY(FollowScript());
+      Show();
+    }
+    return VerifyWrites();
+  }
+
+ private:
+  milliseconds Elapsed() const {
+    return std::chrono::duration_cast<milliseconds>(clock_.Now() - started_);
+  }
+
+  bool IsOver(double seconds) const {
+    if (seconds > 0) {
+      return static_cast<double>(Elapsed().count()) >= seconds * 1000;
+    }
+    return !script_.empty() && next_step_ == script_.size() && Elapsed() >= step_due_;
+  }
+
+  // Waits for a startup condition. The log of `node` explains a timeout.
+  Result<void> Await(const DemoNode& node, const std::function<Result<bool>()>& condition) {
+    const std::chrono::nanoseconds deadline = clock_.Now() + kStartMax;
+    while (!StopRequested()) {
+      FIRN_TRY_ASSIGN(const bool holds, condition());
+      if (holds) {
+        return {};
+      }
+      if (clock_.Now() > deadline) {
+        return Error{ErrorCode::kIo, "startup timed out; see " + node.directory + "/log"};
+      }
+      terminal_.Key(kStartupTick);
+    }
+    return Error{ErrorCode::kClosed, "interrupted"};
+  }
+
+  Result<void> Start(const std::string& directory, int writers) {
+    std::vector<std::string> endpoints;
+    std::string joined;
+    for (DemoNode& node : nodes_) {
+      node.id = static_cast<int>(endpoints.size()) + 1;
+      node.directory = directory + "/node" + std::to_string(node.id);
+      FIRN_TRY(node.Start(nodes_.front().address));
+      FIRN_TRY(Await(node, [&] { return node.IsReady(); }));
+      terminal_.Print("node " + std::to_string(node.id) + " serves at " + node.address);
+      endpoints.push_back(node.address);
+      joined += (joined.empty() ? "" : ",") + node.address;
+    }
+    FIRN_TRY_ASSIGN(poller_, client::Client::Make({.endpoints = endpoints}));
+    // Until all nodes are voters, losing a single one may break the quorum.
+    FIRN_TRY(Await(nodes_.front(), [this] {
+      Poll();
+      return leader_ != nullptr &&
+             std::count_if(leader_->status->members().begin(), leader_->status->members().end(),
+                           std::not_fn(&v1::Member::is_learner)) == std::ssize(nodes_);
+    }));
+    FIRN_TRY_ASSIGN(load_, DemoLoad::Make(endpoints, writers));
+    terminal_.Print("from another terminal: firn status --endpoints " + joined);
+    if (script_.empty() && terminal_.draws()) {
+      terminal_.Print("press 1 to " + std::to_string(nodes_.size()) +
+                      " to kill a node, p to pause the leader, r to restart all, q to quit");
+    }
+    load_->Start();
+    return {};
+  }
+
+  void Poll() {
+    leader_ = nullptr;
+    for (DemoNode& node : nodes_) {
+      node.Poll(*poller_);
+      if (node.status && node.status->role() == v1::ROLE_LEADER &&
+          (leader_ == nullptr || node.status->term() >= leader_->status->term())) {
+        leader_ = &node;
+      }
+    }
+  }
+
+  Result<void> HandleKey(char key) {
+    if (key == 'p') {
+      FIRN_TRY_ASSIGN(const bool found,
+                      RunStep({.action = Action::kPause, .node = DemoStep::kLeader}));
+      if (!found) {
+        terminal_.Print("there is currently no leader");
+      }
+    } else if (key == 'r') {
+      FIRN_TRY(RunStep({.action = Action::kRestart, .node = DemoStep::kAll}));
+    } else if (key >= '1' && key <= '9') {
+      FIRN_TRY(RunStep({.action = Action::kKill, .node = key - '0'}));
+    }
+    return {};
+  }
+
+  Result<void> FollowScript() {
+    while (next_step_ < script_.size() && Elapsed() >= step_due_) {
+      const DemoStep& step = script_[next_step_];
+      if (step.action == Action::kWait) {
+        step_due_ = Elapsed() + step.duration;
+      } else {
+        FIRN_TRY_ASSIGN(const bool was_done, RunStep(step));
+        if (!was_done) {
+          return {};  // Retry on the next tick.
+        }
+      }
+      ++next_step_;
+    }
+    return {};
+  }
+
+  bool Matches(const DemoNode& node, int target) const {
+    const bool is_running = node.state == DemoNode::State::kRunning;
+    switch (target) {
+      case DemoStep::kAll: return true;
+      case DemoStep::kLeader: return is_running && &node == leader_;
+      case DemoStep::kFollower: return is_running && leader_ != nullptr && &node != leader_;
+      default: return node.id == target;
+    }
+  }
+
+  // Returns false if no node currently matches the step.
+  Result<bool> RunStep(const DemoStep& step) {
+    const bool restarts = step.action == Action::kRestart;
+    const char* event = restarts                       ? "brought back"
+                        : step.action == Action::kKill ? "killed"
+                                                       : "paused";
+    for (DemoNode& node : nodes_) {
+      if (!Matches(node, step.node)) {
+        continue;
+      }
+      FIRN_TRY_ASSIGN(const bool changed, node.Apply(step.action));
+      if (changed) {
+        terminal_.Print(Seconds(Elapsed()) + "  node " + std::to_string(node.id) +
+                        (&node == leader_ && !restarts ? ", the leader, was " : " was ") + event);
+      }
+      if (step.node != DemoStep::kAll) {
         return true;
       }
     }
-    if (clock_.Now() > deadline) {
-      return Error{ErrorCode::kIo, "not all nodes get their votes; see " + cluster_.LogPath(0)};
-    }
-    terminal_.Key(kStartTurn);
+    return step.node == DemoStep::kAll;
   }
-  return false;
-}
 
-Result<bool> DemoPlay::AwaitLast() {
-  const std::chrono::nanoseconds deadline = clock_.Now() + kStartMax;
-  while (!StopRequested()) {
-    FIRN_TRY_ASSIGN(const bool is_ready, cluster_.LastIsReady());
-    if (is_ready) {
-      return true;
-    }
-    if (clock_.Now() > deadline) {
-      return Error{ErrorCode::kIo, "node " + std::to_string(cluster_.size()) +
-                                       " does not serve in time; see " +
-                                       cluster_.LogPath(cluster_.size() - 1)};
-    }
-    terminal_.Key(kStartTurn);
-  }
-  return false;
-}
-
-Result<bool> DemoPlay::BeginLoad() {
-  std::vector<std::string> endpoints;
-  std::string joined;
-  for (int node = 0; node < cluster_.size(); ++node) {
-    endpoints.push_back(cluster_.address(node));
-    joined += (node == 0 ? "" : ",") + endpoints.back();
-  }
-  FIRN_TRY_ASSIGN(board_, DemoBoard::Make(endpoints));
-  FIRN_TRY_ASSIGN(const bool all_vote, AwaitVotes());
-  if (!all_vote) {
-    return false;
-  }
-  FIRN_TRY_ASSIGN(load_, DemoLoad::Make(endpoints, arguments_.writers));
-  terminal_.Say("from another terminal: firn status --endpoints " + joined);
-  if (script_.empty() && terminal_.draws()) {
-    terminal_.Say("press 1 to " + std::to_string(cluster_.size()) +
-                  " to kill a node, p to pause the leader, r to bring all back, q to end");
-  }
-  load_->Start();
-  return true;
-}
-
-Result<void> DemoPlay::Turn() {
-  const char key = terminal_.Key(kTurn);
-  cluster_.Reap();
-  board_->Ask();
-  FIRN_TRY(Obey(key));
-  FIRN_TRY(FollowScript());
-  Show();
-  return {};
-}
-
-bool DemoPlay::IsOver() const {
-  if (StopRequested() || quits_) {
-    return true;
-  }
-  if (arguments_.seconds > 0) {
-    return static_cast<double>(Elapsed().count()) >= arguments_.seconds * 1000;
-  }
-  return !script_.empty() && next_step_ == script_.size() && Elapsed() >= step_due_;
-}
-
-Result<void> DemoPlay::Obey(char key) {
-  DemoStep step{.deed = Deed::kWait};
-  if (key == 'q') {
-    quits_ = true;
-  } else if (key == 'p') {
-    step = {.deed = Deed::kPause, .node = DemoStep::kLeader};
-  } else if (key == 'r') {
-    step = {.deed = Deed::kRestart, .node = DemoStep::kAll};
-  } else if (key >= '1' && key < '1' + cluster_.size()) {
-    step = {.deed = Deed::kKill, .node = key - '0'};
-  }
-  if (step.deed != Deed::kWait) {
-    FIRN_TRY_ASSIGN(const bool was_done, Do(step));
-    if (!was_done) {
-      terminal_.Say("nobody leads at the moment");
-    }
-  }
-  return {};
-}
-
-Result<void> DemoPlay::FollowScript() {
-  while (next_step_ < script_.size() && Elapsed() >= step_due_) {
-    const DemoStep& step = script_[next_step_];
-    if (step.deed == Deed::kWait) {
-      step_due_ = Elapsed() + step.duration;
-    } else {
-      FIRN_TRY_ASSIGN(const bool was_done, Do(step));
-      if (!was_done) {
-        return {};  // Retry on the next turn.
+  void Show() {
+    const std::string summary = Seconds(Elapsed()) + "  " + Describe(load_->totals());
+    if (terminal_.draws()) {
+      std::vector<TextRow> rows{{"NODE", "ADDRESS", "STATE", "TERM", "APPLIED"}};
+      for (const DemoNode& node : nodes_) {
+        rows.push_back({std::to_string(node.id), node.address, node.Role(),
+                        node.status ? std::to_string(node.status->term()) : "",
+                        node.status ? std::to_string(node.status->applied_index()) : ""});
       }
-    }
-    ++next_step_;
-  }
-  return {};
-}
-
-// Resolves a step's target to a node index, or -1 if none matches.
-int DemoPlay::Whom(int node) const {
-  const int leader = board_->Leader();
-  if (node == DemoStep::kLeader) {
-    return leader >= 0 && cluster_.state(leader) == State::kRuns ? leader : -1;
-  }
-  if (node > 0) {
-    return node - 1;
-  }
-  for (int follower = 0; leader >= 0 && follower < cluster_.size(); ++follower) {
-    if (follower != leader && cluster_.state(follower) == State::kRuns) {
-      return follower;
+      terminal_.Draw("\n" + TextTable(rows) + "\n" + summary + "\n");
+    } else if (Elapsed() - reported_ >= kReportEvery) {
+      reported_ = Elapsed();
+      terminal_.Print(summary);
     }
   }
-  return -1;
-}
 
-Result<bool> DemoPlay::Do(const DemoStep& step) {
-  if (step.node == DemoStep::kAll) {
-    for (int node = 0; node < cluster_.size(); ++node) {
-      FIRN_TRY(DoTo(step, node));
-    }
-    return true;
-  }
-  const int node = Whom(step.node);
-  if (node < 0) {
-    return false;
-  }
-  FIRN_TRY(DoTo(step, node));
-  return true;
-}
-
-Result<void> DemoPlay::DoTo(const DemoStep& step, int node) {
-  const State before = cluster_.state(node);
-  switch (step.deed) {
-    case Deed::kKill: cluster_.Kill(node); break;
-    case Deed::kPause: cluster_.Pause(node); break;
-    case Deed::kRestart: FIRN_TRY(cluster_.Restart(node)); break;
-    case Deed::kWait: break;
-  }
-  if (cluster_.state(node) != before) {
-    const std::string role = node == board_->Leader() ? ", the leader, was " : " was ";
-    terminal_.Say(Seconds(Elapsed()) + "  node " + std::to_string(node + 1) +
-                  (step.deed == Deed::kRestart ? " was " : role) + PastOf(step.deed));
-  }
-  return {};
-}
-
-void DemoPlay::Show() {
-  if (terminal_.draws()) {
-    terminal_.Draw(Panel());
-  } else if (Elapsed() - reported_ >= kReportEvery) {
-    reported_ = Elapsed();
-    terminal_.Say(Seconds(reported_) + "  " + Describe(load_->tally()));
-  }
-}
-
-std::string DemoPlay::Panel() const {
-  std::vector<TextRow> rows{{"NODE", "ADDRESS", "STATE", "TERM", "APPLIED"}};
-  const std::vector<std::optional<v1::GetStatusResponse>> statuses = board_->Statuses();
-  for (int node = 0; node < cluster_.size(); ++node) {
-    const auto& status = statuses[static_cast<std::size_t>(node)];
-    rows.push_back({std::to_string(node + 1), cluster_.address(node),
-                    RoleOf(cluster_.state(node), status),
-                    status ? std::to_string(status->term()) : "",
-                    status ? std::to_string(status->applied_index()) : ""});
-  }
-  return "\n" + TextTable(rows) + "\n" + Seconds(Elapsed()) + "  " + Describe(load_->tally()) +
-         "\n";
-}
-
-// Skips the restart and the final scan after a stop signal.
-Result<bool> DemoPlay::CheckAnswer() {
-  load_->Stop();
-  DemoLoad::Tally tally = load_->tally();
-  if (!StopRequested()) {
-    for (int node = 0; node < cluster_.size(); ++node) {
-      FIRN_TRY(DoTo({.deed = Deed::kRestart}, node));
-    }
-    terminal_.Say("reading everything that was acknowledged");
-    const client::Reply<std::uint64_t> missing = load_->CountMissing();
-    if (!missing) {
-      return Error{ErrorCode::kIo, "the cluster did not come back: " + missing.error().Describe()};
-    }
-    tally.lost = std::max(tally.lost, *missing);
-  }
-  terminal_.Say(Describe(tally) + ", " + std::to_string(tally.checked) + " read back on the way");
-  return tally.lost == 0;
-}
-
-// --- Status polling.
-
-namespace {
-
-constexpr std::chrono::milliseconds kTimeout{400};
-
-}  // namespace
-
-DemoBoard::DemoBoard(std::vector<std::string> endpoints) {
-  for (std::string& endpoint : endpoints) {
-    nodes_.push_back({.endpoint = std::move(endpoint), .status = std::nullopt});
-  }
-}
-
-Result<std::unique_ptr<DemoBoard>> DemoBoard::Make(std::vector<std::string> endpoints) {
-  client::ClientOptions options;
-  options.endpoints = endpoints;
-  FIRN_TRY_ASSIGN(std::unique_ptr<client::Client> client, client::Client::Make(options));
-  std::unique_ptr<DemoBoard> board(new DemoBoard(std::move(endpoints)));
-  board->client_ = std::move(client);
-  return board;
-}
-
-void DemoBoard::Ask() {
-  std::vector<std::pair<std::size_t, std::string>> asked;
-  {
-    const MutexLock lock(mutex_);
-    for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      if (!std::exchange(nodes_[i].is_asked, true)) {
-        asked.emplace_back(i, nodes_[i].endpoint);
+  // Skips the restart and the final scan after a stop signal.
+  Result<int> VerifyWrites() {
+    load_->Stop();
+    DemoLoad::Totals totals = load_->totals();
+    if (!StopRequested()) {
+      FIRN_TRY(RunStep({.action = Action::kRestart, .node = DemoStep::kAll}));
+      terminal_.Print("reading everything that was acknowledged");
+      const client::Reply<std::uint64_t> missing = load_->CountMissing();
+      if (!missing) {
+        return Error{ErrorCode::kIo, "the cluster did not recover: " + missing.error().Describe()};
       }
+      totals.lost = std::max(totals.lost, *missing);
     }
+    terminal_.Print(Describe(totals) + ", " + std::to_string(totals.checked) +
+                    " read back on the way");
+    return totals.lost == 0 ? kOk : kFailed;
   }
-  for (const auto& [i, endpoint] : asked) {
-    client_->Start(v1::GetStatusRequest(), {.timeout = kTimeout, .endpoint = endpoint},
-                   [this, i](const client::Reply<v1::GetStatusResponse>& reply) {
-                     const MutexLock lock(mutex_);
-                     nodes_[i].is_asked = false;
-                     nodes_[i].status = reply ? std::optional(*reply) : std::nullopt;
-                   });
+
+  std::vector<DemoNode> nodes_;
+  const DemoNode* leader_ = nullptr;  // The node that claims leadership in the highest term.
+  const std::vector<DemoStep> script_;
+  const MonotonicClock clock_;
+  DemoTerminal terminal_;
+  std::unique_ptr<client::Client> poller_;
+  std::unique_ptr<DemoLoad> load_;
+  std::chrono::nanoseconds started_{0};
+  std::size_t next_step_ = 0;
+  std::chrono::milliseconds step_due_{0};
+  std::chrono::milliseconds reported_{0};
+};
+
+// Creates `path`, or a temporary directory if it is empty.
+Result<std::string> CreateDemoDirectory(std::string path) {
+  std::error_code error;
+  if (path.empty()) {
+    path = std::filesystem::temp_directory_path(error) / "firn-demo-XXXXXX";
+    error.assign(::mkdtemp(path.data()) == nullptr ? errno : 0, std::generic_category());
+  } else {
+    std::filesystem::create_directories(path, error);
   }
+  return error ? posix::SystemError("create", path, error.value()) : Result<std::string>(path);
 }
-
-std::vector<std::optional<v1::GetStatusResponse>> DemoBoard::Statuses() const {
-  const MutexLock lock(mutex_);
-  std::vector<std::optional<v1::GetStatusResponse>> statuses;
-  statuses.reserve(nodes_.size());
-  for (const Node& node : nodes_) {
-    statuses.push_back(node.status);
-  }
-  return statuses;
-}
-
-int DemoBoard::Leader() const {
-  const MutexLock lock(mutex_);
-  int leader = -1;
-  std::uint64_t term = 0;
-  for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    const std::optional<v1::GetStatusResponse>& status = nodes_[i].status;
-    if (status && status->role() == v1::ROLE_LEADER && status->term() >= term) {
-      leader = static_cast<int>(i);
-      term = status->term();
-    }
-  }
-  return leader;
-}
-
-// --- Node processes.
-
-namespace {
-
-constexpr const char* kAnyPort = "127.0.0.1:0";
-
-}  // namespace
-
-Result<void> DemoCluster::Start(Node& node, const std::string& join) {
-  const std::string ready = node.directory + "/ready";
-  ::unlink(ready.c_str());
-  std::vector<std::string> words = {program_,        "serve",
-                                    "--data",        node.directory + "/data",
-                                    "--listen",      node.address.empty() ? kAnyPort : node.address,
-                                    "--peer-listen", kAnyPort,
-                                    "--http-listen", kAnyPort,
-                                    "--ready-file",  ready};
-  if (!join.empty()) {
-    words.insert(words.end(), {"--join", join});
-  }
-  FIRN_TRY_ASSIGN(node.process, ChildProcess::Start(std::move(words), node.directory + "/log"));
-  node.state = State::kRuns;
-  return {};
-}
-
-Result<void> DemoCluster::AddNode() {
-  const std::string join = nodes_.empty() ? "" : nodes_.front().address;
-  Node node{.directory = directory_ + "/node" + std::to_string(nodes_.size() + 1)};
-  if (::mkdir(node.directory.c_str(), 0755) != 0 && errno != EEXIST) {
-    return Error{ErrorCode::kIo,
-                 "make " + node.directory + ": " + std::generic_category().message(errno)};
-  }
-  nodes_.push_back(std::move(node));
-  return Start(nodes_.back(), join);
-}
-
-Result<bool> DemoCluster::LastIsReady() {
-  Node& node = nodes_.back();
-  if (HasEnded(node)) {
-    return Error{ErrorCode::kIo, "node " + std::to_string(nodes_.size()) +
-                                     " ended before it served; see " + node.directory + "/log"};
-  }
-  if (::access((node.directory + "/ready").c_str(), R_OK) != 0) {
-    return false;
-  }
-  FIRN_TRY(ReadAddress(node));
-  return true;
-}
-
-Result<void> DemoCluster::ReadAddress(Node& node) {
-  FIRN_TRY_ASSIGN(const std::string text, ReadInput(node.directory + "/ready", nullptr));
-  const auto json = nlohmann::json::parse(text, nullptr, false);
-  if (!json.is_object() || !json.contains("client") || !json["client"].is_string()) {
-    return Error{ErrorCode::kCorruption, node.directory + "/ready: names no client address"};
-  }
-  node.address = json["client"].get<std::string>();
-  return {};
-}
-
-bool DemoCluster::HasEnded(Node& node) {
-  if (node.process.HasEnded()) {
-    node.state = State::kDead;
-  }
-  return node.process.id() < 0;
-}
-
-void DemoCluster::Reap() {
-  for (Node& node : nodes_) {
-    HasEnded(node);
-  }
-}
-
-void DemoCluster::Kill(int node) {
-  At(node).process.Kill();
-  At(node).state = State::kDead;
-}
-
-void DemoCluster::Pause(int node) {
-  if (At(node).state == State::kRuns) {
-    At(node).process.Signal(SIGSTOP);
-    At(node).state = State::kPaused;
-  }
-}
-
-Result<void> DemoCluster::Restart(int node) {
-  Node& restarted = At(node);
-  if (restarted.state == State::kPaused) {
-    restarted.process.Signal(SIGCONT);
-    restarted.state = State::kRuns;
-  } else if (restarted.state == State::kDead) {
-    return Start(restarted, "");
-  }
-  return {};
-}
-
-void DemoCluster::Stop(std::chrono::milliseconds patience) {
-  std::vector<ChildProcess*> processes;
-  processes.reserve(nodes_.size());
-  for (Node& node : nodes_) {
-    processes.push_back(&node.process);
-  }
-  EndAll(processes, patience);
-  Reap();
-}
-
-// --- Terminal.
-
-namespace {
-
-volatile sig_atomic_t told_to_stop = 0;
-
-void NoteStop(int) { told_to_stop = 1; }
 
 }  // namespace
 
 bool StopRequested() {
   static const bool is_installed = [] {
     struct sigaction action{};
-    action.sa_handler = NoteStop;
+    action.sa_handler = [](int) { stop_requested = 1; };
     sigemptyset(&action.sa_mask);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
       ::sigaction(signal, &action, nullptr);
     }
     return true;
   }();
-  return is_installed && told_to_stop != 0;
+  return is_installed && stop_requested != 0;
 }
 
-DemoTerminal::DemoTerminal() : draws_(::isatty(STDOUT_FILENO) != 0) {
-  if (::isatty(STDIN_FILENO) == 0 || ::tcgetattr(STDIN_FILENO, &former_) != 0) {
-    return;
-  }
-  termios changed = former_;
-  changed.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
-  has_keys_ = ::tcsetattr(STDIN_FILENO, TCSANOW, &changed) == 0;
-}
+void AddDemoCommand(const Command& firn) {
+  const Command command =
+      firn.Add("demo", "Run a local cluster under load and inject faults", R"(Examples:
+  firn demo                                        keys: 1-5 kill, p pause, r restart, q quit
+  firn demo --script 'kill leader; wait 3; restart; wait 2'
+  firn demo --nodes 3 --script 'pause leader; wait 5; restart' --seconds 10
 
-DemoTerminal::~DemoTerminal() {
-  if (has_keys_) {
-    ::tcsetattr(STDIN_FILENO, TCSANOW, &former_);
-  }
-}
-
-char DemoTerminal::Key(std::chrono::milliseconds limit) {
-  pollfd input{.fd = has_keys_ ? STDIN_FILENO : -1, .events = POLLIN, .revents = 0};
-  char key = 0;
-  if (::poll(&input, 1, static_cast<int>(limit.count())) > 0 &&
-      ::read(STDIN_FILENO, &key, 1) != 1) {
-    has_keys_ = false;  // The terminal is gone.
-    return 0;
-  }
-  return key;
-}
-
-void DemoTerminal::Erase() {
-  if (drawn_lines_ > 0) {
-    std::printf("\x1b[%dA\x1b[J", drawn_lines_);
-    drawn_lines_ = 0;
-  }
-}
-
-void DemoTerminal::Say(const std::string& line) {
-  Erase();
-  std::printf("%s\n", line.c_str());
-  std::fflush(stdout);
-}
-
-void DemoTerminal::Draw(const std::string& panel) {
-  if (!draws_) {
-    return;
-  }
-  Erase();
-  std::fwrite(panel.data(), 1, panel.size(), stdout);
-  std::fflush(stdout);
-  drawn_lines_ = static_cast<int>(std::count(panel.begin(), panel.end(), '\n'));
+Starts nodes on free loopback ports and reports acknowledged writes, lost writes and downtime.
+Script steps are kill TARGET, pause TARGET, restart [NODE] and wait SECONDS, where TARGET is leader,
+follower or a node ID. Finally restarts all nodes and verifies every write.
+Ctrl-C stops all nodes.)");
+  const auto& data = command.Option("--data", "Keep the nodes' data and logs in this directory");
+  const int& nodes = command.Option("--nodes", "Number of nodes", 5, CLI::Range(1, 9));
+  const int& writers = command.Option("--writers", "Concurrent writers", 8, CLI::Range(1, 999));
+  const auto& script = command.Option("--script", "Fault injection steps, separated by semicolons");
+  const double& seconds =
+      command.Option<double>("--seconds", "Duration [until the script ends or you quit]");
+  command.Run([&]() -> Result<int> {
+    const auto steps = seconds >= 0
+                           ? ParseDemoScript(script, nodes)
+                           : Error{ErrorCode::kInvalidArgument, "--seconds must not be negative"};
+    if (!steps) {
+      Fail("demo", steps.error());
+      return kUsage;
+    }
+    StopRequested();  // Installs the signal handlers for a clean shutdown.
+    FIRN_TRY_ASSIGN(const std::string directory, CreateDemoDirectory(data));
+    Result<int> result = Demo(nodes, *steps).Run(directory, writers, seconds);
+    if (result ? *result != kOk : result.error().code != ErrorCode::kClosed) {
+      return result;  // Keep the logs.
+    }
+    if (data.empty()) {
+      std::error_code ignored;
+      std::filesystem::remove_all(directory, ignored);
+    }
+    return kOk;
+  });
 }
 
 }  // namespace firn::cli

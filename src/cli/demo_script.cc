@@ -11,7 +11,7 @@
 namespace firn::cli {
 namespace {
 
-using Deed = DemoStep::Deed;
+using Action = DemoStep::Action;
 
 constexpr std::int64_t kWaitMsMax = 3'600'000;
 
@@ -23,30 +23,30 @@ std::string_view TakeWord(std::string_view& text) {
   return word;
 }
 
-std::optional<Deed> DeedOf(std::string_view word) {
+std::optional<Action> ParseAction(std::string_view word) {
   if (word == "kill") {
-    return Deed::kKill;
+    return Action::kKill;
   }
   if (word == "pause") {
-    return Deed::kPause;
+    return Action::kPause;
   }
   if (word == "restart" || word == "resume") {
-    return Deed::kRestart;
+    return Action::kRestart;
   }
   if (word == "wait") {
-    return Deed::kWait;
+    return Action::kWait;
   }
   return std::nullopt;
 }
 
-std::optional<int> NodeOf(Deed deed, std::string_view word, int nodes) {
-  if (deed == Deed::kRestart && word.empty()) {
+std::optional<int> ParseTarget(Action action, std::string_view word, int nodes) {
+  if (action == Action::kRestart && word.empty()) {
     return DemoStep::kAll;
   }
-  if (deed != Deed::kRestart && word == "leader") {
+  if (action != Action::kRestart && word == "leader") {
     return DemoStep::kLeader;
   }
-  if (deed != Deed::kRestart && word == "follower") {
+  if (action != Action::kRestart && word == "follower") {
     return DemoStep::kFollower;
   }
   int node = 0;
@@ -56,7 +56,7 @@ std::optional<int> NodeOf(Deed deed, std::string_view word, int nodes) {
   return is_node ? std::optional(node) : std::nullopt;
 }
 
-std::optional<std::chrono::milliseconds> DurationOf(std::string_view word) {
+std::optional<std::chrono::milliseconds> ParseDuration(std::string_view word) {
   double seconds = 0;
   const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), seconds);
   if (error != std::errc() || end != word.data() + word.size() ||
@@ -71,19 +71,19 @@ Result<DemoStep> ParseStep(std::string_view text, int nodes) {
     return Error{ErrorCode::kInvalidArgument, "step '" + std::string(text) + "': " + why};
   };
   std::string_view rest = text;
-  const std::optional<Deed> deed = DeedOf(TakeWord(rest));
-  const std::string_view whom = TakeWord(rest);
-  if (!deed || !TakeWord(rest).empty()) {
-    return bad("steps are kill WHOM, pause WHOM, restart [NODE] and wait SECONDS");
+  const std::optional<Action> action = ParseAction(TakeWord(rest));
+  const std::string_view argument = TakeWord(rest);
+  if (!action || !TakeWord(rest).empty()) {
+    return bad("expected kill TARGET, pause TARGET, restart [NODE] or wait SECONDS");
   }
-  if (*deed == Deed::kWait) {
-    const std::optional<std::chrono::milliseconds> duration = DurationOf(whom);
-    return duration ? Result<DemoStep>({.deed = Deed::kWait, .duration = *duration})
-                    : bad("wait for how many seconds?");
+  if (*action == Action::kWait) {
+    const std::optional<std::chrono::milliseconds> duration = ParseDuration(argument);
+    return duration ? Result<DemoStep>({.action = Action::kWait, .duration = *duration})
+                    : bad("expected a duration of 0 to 3600 seconds");
   }
-  const std::optional<int> node = NodeOf(*deed, whom, nodes);
-  return node ? Result<DemoStep>({.deed = *deed, .node = *node})
-              : bad("whom? Nodes have numbers from 1, or say leader or follower");
+  const std::optional<int> node = ParseTarget(*action, argument, nodes);
+  return node ? Result<DemoStep>({.action = *action, .node = *node})
+              : bad("expected a node ID; kill and pause also accept leader or follower");
 }
 
 }  // namespace

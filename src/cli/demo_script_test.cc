@@ -6,16 +6,16 @@
 namespace firn::cli::demo_script_test {
 namespace {
 
-using Deed = DemoStep::Deed;
+using Action = DemoStep::Action;
 
 TEST(DemoScript, ParsesSteps) {
   const std::vector<DemoStep> expected = {
-      {.deed = Deed::kKill, .node = DemoStep::kLeader},
-      {.deed = Deed::kWait, .duration = std::chrono::milliseconds(2500)},
-      {.deed = Deed::kPause, .node = 3},
-      {.deed = Deed::kRestart, .node = 3},
-      {.deed = Deed::kKill, .node = DemoStep::kFollower},
-      {.deed = Deed::kRestart, .node = DemoStep::kAll}};
+      {.action = Action::kKill, .node = DemoStep::kLeader},
+      {.action = Action::kWait, .duration = std::chrono::milliseconds(2500)},
+      {.action = Action::kPause, .node = 3},
+      {.action = Action::kRestart, .node = 3},
+      {.action = Action::kKill, .node = DemoStep::kFollower},
+      {.action = Action::kRestart, .node = DemoStep::kAll}};
   EXPECT_EQ(ParseDemoScript("kill leader; wait 2.5;pause 3 ;\n resume 3;kill follower;;restart;", 5)
                 .value(),
             expected);

@@ -9,8 +9,8 @@
 #include <memory>
 
 #include "base/check.h"
-#include "cli/commands.h"
-#include "cli/places.h"
+#include "cli/command_line.h"
+#include "cli/paths.h"
 #include "env/posix_descriptor.h"
 #include "firn/database.h"
 
@@ -22,7 +22,7 @@ namespace fs = std::filesystem;
 Result<std::unique_ptr<leveldb::DB>> OpenOld(const std::string& directory) {
   std::error_code ignored;
   if (!fs::exists(directory + "/CURRENT", ignored)) {
-    return Error{ErrorCode::kNotFound, directory + ": no database of LevelDB in it"};
+    return Error{ErrorCode::kNotFound, directory + ": not a LevelDB database"};
   }
   leveldb::Options options;
   options.paranoid_checks = true;  // Report corruption instead of skipping it.
@@ -62,10 +62,10 @@ Result<std::uint64_t> Fill(Database& database, leveldb::DB& old) {
 // A failed copy removes the files it created.
 Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
   FIRN_TRY_ASSIGN(const std::unique_ptr<leveldb::DB> old, OpenOld(from));
-  const std::string place = PlaceOf(to).string();
+  const std::string resolved = ResolvePath(to).string();
   std::error_code ignored;
-  const bool has_other_files = fs::exists(place, ignored) && !fs::is_empty(place, ignored);
-  const auto owner = has_other_files ? std::nullopt : IntendedOwner(place, from);
+  const bool has_other_files = fs::exists(resolved, ignored) && !fs::is_empty(resolved, ignored);
+  const auto owner = has_other_files ? std::nullopt : IntendedOwner(resolved, from);
   Result<std::uint64_t> copied = 0;
   {
     FIRN_TRY_ASSIGN(Database database, Database::Open(to, {.error_if_exists = true}));
@@ -75,58 +75,62 @@ Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
     static_cast<void>(Database::Destroy(to).has_value());
     return copied;
   }
-  FIRN_TRY(TransferOwnership(place, owner));
+  FIRN_TRY(TransferOwnership(resolved, owner));
   return copied;
 }
 
-// Renames the old database to `kept` and moves the new one into its place.
-Result<void> Exchange(const std::string& directory, const std::string& imported,
-                      const std::string& kept) {
+Result<int> ImportInPlace(const std::string& directory) {
+  const std::string kept = directory + ".leveldb";
+  const std::string staging = directory + ".importing";
   std::error_code error;
+  if (fs::exists(kept, error)) {
+    return Error{ErrorCode::kAlreadyExists, kept + ": this path is needed for the old database"};
+  }
+  fs::remove_all(staging, error);  // Left over from an interrupted import.
+  FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(directory, staging));
   fs::rename(directory, kept, error);
   if (!error) {
-    fs::rename(imported, directory, error);
+    fs::rename(staging, directory, error);
   }
-  return error ? Result<void>(Error{ErrorCode::kIo, directory + ": " + error.message() +
-                                                        "; the new "
-                                                        "database is " +
-                                                        imported})
-               : posix::SyncDirectoryAt(posix::ParentOf(directory));
+  if (error) {
+    return Error{ErrorCode::kIo, "replace " + directory + ": " + error.message() +
+                                     "; the new database is in " + staging};
+  }
+  // Otherwise a power loss could undo the renames, and with them all later writes.
+  FIRN_TRY(posix::SyncDirectoryAt(posix::ParentOf(directory)));
+  std::printf("%llu keys are in %s; LevelDB's files are in %s, delete them when all is well\n",
+              keys, directory.c_str(), kept.c_str());
+  return kOk;
 }
 
 }  // namespace
 
-int ImportLevelDB(const std::string& from, const std::string& to) {
-  std::error_code error;
-  // Canonicalize: "." cannot be renamed, and "x/" cannot take a suffix.
-  const std::string directory = fs::weakly_canonical(from, error).string();
-  if (error || directory.empty()) {
-    return Fail("import leveldb", {ErrorCode::kInvalidArgument,
-                                   "\"" + from + "\": " + (error ? error.message() : "no name")});
-  }
-  const std::string kept = directory + ".leveldb";
-  const std::string target = to.empty() ? directory + ".importing" : to;
-  if (to.empty() && fs::exists(kept, error)) {
-    return Fail("import leveldb",
-                {ErrorCode::kAlreadyExists, kept + ": here the old database would be kept"});
-  }
-  if (to.empty()) {
-    fs::remove_all(target, error);  // Left over from an interrupted import.
-  }
-  const Result<std::uint64_t> copied = Copy(directory, target);
-  if (!copied) {
-    return Fail("import leveldb", copied.error());
-  }
-  if (to.empty()) {
-    if (const Result<void> exchanged = Exchange(directory, target, kept); !exchanged) {
-      return Fail("import leveldb", exchanged.error());
+void AddImportCommand(const Command& firn) {
+  const Command parent = firn.Add("import", "Migrate a database from another engine", R"(Examples:
+  firn import leveldb /var/lib/app/db
+  firn import leveldb /var/lib/app/db --to /var/lib/app/new
+
+Copies all keys and values into a Firn database. Without --to, the new database replaces DIR and the
+old one is kept as DIR.leveldb. Stop the application first. Afterwards, start it with
+LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
+  const Command command = parent.Add("leveldb", "Migrate a LevelDB database");
+  const auto& from = command.Required("DIR", "LevelDB directory");
+  const auto& to = command.Option("--to", "Directory for the new database");
+  command.Run([&]() -> Result<int> {
+    std::error_code error;
+    // Canonicalize: "." cannot be renamed, and "x/" cannot take a suffix.
+    const std::string directory = fs::weakly_canonical(from, error).string();
+    if (error || directory.empty()) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "\"" + from + "\": " + (error ? error.message() : "empty path")};
     }
-    std::printf("%llu keys are in %s; LevelDB's files are in %s, delete them when all is well\n",
-                static_cast<unsigned long long>(*copied), directory.c_str(), kept.c_str());
-  } else {
-    std::printf("%llu keys are in %s\n", static_cast<unsigned long long>(*copied), target.c_str());
-  }
-  return kOk;
+    if (to.empty()) {
+      return ImportInPlace(directory);
+    }
+    FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(directory, to));
+    std::printf("%llu keys are in %s\n", keys, to.c_str());
+    return kOk;
+  });
 }
 
 }  // namespace firn::cli

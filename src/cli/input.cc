@@ -67,7 +67,7 @@ Result<std::optional<std::string>> InputLines::Next() {
   while ((byte = ::getc_unlocked(file_.get())) != EOF && byte != '\n') {
     line += static_cast<char>(byte);
     if (line.size() > kLineBytesMax) {
-      return Error{ErrorCode::kInvalidArgument, name_ + ": a line is longer than any value"};
+      return Error{ErrorCode::kInvalidArgument, name_ + ": line too long"};
     }
   }
   if (std::ferror(file_.get()) != 0) {
@@ -80,14 +80,14 @@ Result<std::optional<std::string>> InputLines::Next() {
 
 namespace {
 
-constexpr std::string_view kBetweenWords = " \t\r";
+constexpr std::string_view kWhitespace = " \t\r";
 
-Error NotALine(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
+Error BadLine(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
 // Removes and returns the next word.
 std::string_view NextWord(std::string_view& line) {
-  const std::size_t start = std::min(line.find_first_not_of(kBetweenWords), line.size());
-  const std::size_t end = std::min(line.find_first_of(kBetweenWords, start), line.size());
+  const std::size_t start = std::min(line.find_first_not_of(kWhitespace), line.size());
+  const std::size_t end = std::min(line.find_first_of(kWhitespace, start), line.size());
   const std::string_view word = line.substr(start, end - start);
   line.remove_prefix(end);
   return word;
@@ -95,7 +95,7 @@ std::string_view NextWord(std::string_view& line) {
 
 std::string_view FirstWord(std::string_view line) { return NextWord(line); }
 
-bool IsVerb(std::string_view word) { return word == "put" || word == "del"; }
+bool IsOperation(std::string_view word) { return word == "put" || word == "del"; }
 
 bool IsEntry(std::string_view line) { return std::count(line.begin(), line.end(), '\t') == 1; }
 
@@ -103,16 +103,16 @@ bool IsEntry(std::string_view line) { return std::count(line.begin(), line.end()
 std::string KeyText(Notation notation, std::string_view key) {
   std::string text = Write(notation, key);
   const std::string_view word = FirstWord(text);
-  if (word.empty() || IsVerb(word)) {
+  if (word.empty() || IsOperation(word)) {
     text.replace(0, 1, "\\x" + Write(Notation::kHex, text.substr(0, 1)));
   }
   return text;
 }
 
 // Strips the BOM that some editors and shells add. Rejects UTF-16.
-Result<void> TakeByteOrderMark(std::string& line) {
+Result<void> StripByteOrderMark(std::string& line) {
   if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
-    return NotALine("the text is UTF-16; save it as UTF-8");
+    return BadLine("the text is UTF-16; save it as UTF-8");
   }
   if (line.starts_with("\xef\xbb\xbf")) {
     line.erase(0, 3);
@@ -134,20 +134,20 @@ std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
 }
 
 // Literal text cannot represent a newline, so it is parsed as escaped text.
-Result<std::string> BatchLines::BytesOf(std::string_view text) const {
+Result<std::string> BatchLines::Decode(std::string_view text) const {
   return Read(format_.notation == Notation::kLiteral ? Notation::kEscaped : format_.notation, text);
 }
 
-Result<void> BatchLines::Settle(Kind kind) {
+Result<void> BatchLines::SetKind(Kind kind) {
   if (kind_ != Kind::kUnknown && kind_ != kind) {
-    return NotALine(kind == Kind::kEntries
-                        ? "neither 'put KEY VALUE' nor 'del KEY'"
-                        : "an operation among lines of 'firn scan', which are KEY, tab, VALUE");
+    return BadLine(kind == Kind::kEntries
+                       ? "expected 'put KEY VALUE' or 'del KEY'"
+                       : "cannot mix operations with 'firn scan' output (KEY, tab, VALUE)");
   }
   kind_ = kind;
-  const std::vector<std::string> unsettled = std::exchange(unsettled_, {});
+  const std::vector<std::string> ambiguous = std::exchange(ambiguous_, {});
   if (kind == Kind::kEntries) {
-    for (const std::string& line : unsettled) {
+    for (const std::string& line : ambiguous) {
       FIRN_TRY(ReadEntry(line));
     }
   }
@@ -157,15 +157,15 @@ Result<void> BatchLines::Settle(Kind kind) {
 Result<void> BatchLines::ReadEntry(std::string_view line) {
   const std::size_t tab = line.find('\t');
   v1::Operation::PutOperation& put = *Add().mutable_put();
-  FIRN_TRY_ASSIGN(*put.mutable_key(), BytesOf(line.substr(0, tab)));
-  FIRN_TRY_ASSIGN(*put.mutable_value(), BytesOf(line.substr(tab + 1)));
+  FIRN_TRY_ASSIGN(*put.mutable_key(), Decode(line.substr(0, tab)));
+  FIRN_TRY_ASSIGN(*put.mutable_value(), Decode(line.substr(tab + 1)));
   return {};
 }
 
 Result<void> BatchLines::ReadJson(std::string_view line) {
   const Json json = Json::parse(line, nullptr, false);
   if (json.is_discarded()) {
-    return NotALine("this is not JSON");
+    return BadLine("invalid JSON");
   }
   v1::Operation::PutOperation& put = *Add().mutable_put();
   FIRN_TRY_ASSIGN(*put.mutable_key(), TakeBytes(json, "key", format_.notation));
@@ -174,21 +174,21 @@ Result<void> BatchLines::ReadJson(std::string_view line) {
 }
 
 // "put KEY VALUE" or "del KEY".
-Result<void> BatchLines::ReadWords(std::string_view line) {
+Result<void> BatchLines::ReadOperation(std::string_view line) {
   const std::string_view verb = NextWord(line);
   const std::string_view key = NextWord(line);
-  if (!IsVerb(verb) || key.empty()) {
-    return NotALine("neither 'put KEY VALUE' nor 'del KEY'");
+  if (!IsOperation(verb) || key.empty()) {
+    return BadLine("expected 'put KEY VALUE' or 'del KEY'");
   }
   v1::Operation& operation = Add();
   if (verb == "put") {
-    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_key(), BytesOf(key));
-    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_value(), BytesOf(NextWord(line)));
+    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_key(), Decode(key));
+    FIRN_TRY_ASSIGN(*operation.mutable_put()->mutable_value(), Decode(NextWord(line)));
   } else {
-    FIRN_TRY_ASSIGN(*operation.mutable_delete_()->mutable_key(), BytesOf(key));
+    FIRN_TRY_ASSIGN(*operation.mutable_delete_()->mutable_key(), Decode(key));
   }
   if (!NextWord(line).empty()) {
-    return NotALine("more words than needed; a blank within a key or value is written \\x20");
+    return BadLine("too many arguments; escape spaces in keys and values as \\x20");
   }
   return {};
 }
@@ -206,32 +206,32 @@ Result<void> BatchLines::ReadLine(std::string_view line) {
       return ReadEntry(line);
     }
     if (IsEntry(line) && kind_ == Kind::kUnknown) {
-      unsettled_.emplace_back(line);
+      ambiguous_.emplace_back(line);
     }
     return {};
   }
   if (format_.is_json && word.front() == '{') {
-    FIRN_TRY(Settle(Kind::kEntries));
+    FIRN_TRY(SetKind(Kind::kEntries));
     return ReadJson(line);
   }
-  if (!IsVerb(word) && IsEntry(line)) {
-    FIRN_TRY(Settle(Kind::kEntries));
+  if (!IsOperation(word) && IsEntry(line)) {
+    FIRN_TRY(SetKind(Kind::kEntries));
     return ReadEntry(line);
   }
-  FIRN_TRY(Settle(Kind::kOperations));
-  return ReadWords(line);
+  FIRN_TRY(SetKind(Kind::kOperations));
+  return ReadOperation(line);
 }
 
-Result<bool> BatchLines::ReadOn() {
+Result<bool> BatchLines::ParseNextLine() {
   FIRN_TRY_ASSIGN(std::optional<std::string> line, lines_.Next());
   if (!line) {
-    if (!unsettled_.empty()) {
-      return NotALine("all begin with #, as comments do; for such keys give both verbs --hex");
+    if (!ambiguous_.empty()) {
+      return BadLine("all lines look like comments; for keys that start with #, use --hex");
     }
     return false;
   }
   const bool is_first = ++number_ == 1;
-  Result<void> read = is_first ? TakeByteOrderMark(*line) : Result<void>();
+  Result<void> read = is_first ? StripByteOrderMark(*line) : Result<void>();
   if (read) {
     read = ReadLine(*line);
   }
@@ -255,7 +255,7 @@ Result<v1::BatchWriteRequest> BatchLines::Next() {
       }
       *batch.add_operations() = std::move(pending_.front());
     }
-    FIRN_TRY_ASSIGN(const bool has_more, ReadOn());
+    FIRN_TRY_ASSIGN(const bool has_more, ParseNextLine());
     if (!has_more) {
       return batch;
     }

@@ -81,21 +81,21 @@ class BatchLines {
  private:
   enum class Kind : std::uint8_t { kUnknown, kOperations, kEntries };
 
-  Result<bool> ReadOn();  // False at the end.
+  Result<bool> ParseNextLine();  // False at the end.
   Result<void> ReadLine(std::string_view line);
-  Result<void> ReadWords(std::string_view line);
+  Result<void> ReadOperation(std::string_view line);
   Result<void> ReadEntry(std::string_view line);
   Result<void> ReadJson(std::string_view line);
-  Result<void> Settle(Kind kind);
+  Result<void> SetKind(Kind kind);
   v1::Operation& Add() { return pending_.emplace_back(); }
-  Result<std::string> BytesOf(std::string_view text) const;
+  Result<std::string> Decode(std::string_view text) const;
 
   InputLines lines_;
   const LineFormat format_;
   const Limits limits_;
   Kind kind_ = Kind::kUnknown;
   std::size_t number_ = 0;
-  std::vector<std::string> unsettled_;  // Comments, or entries whose keys begin with #.
+  std::vector<std::string> ambiguous_;  // Comments, or entries whose keys begin with #.
   std::deque<v1::Operation> pending_;   // Parsed but not yet returned.
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cli/notation.h"
 
+#include <charconv>
 #include <optional>
 
 #include "base/text.h"
@@ -12,21 +13,9 @@ constexpr std::string_view kHexDigits = "0123456789abcdef";
 constexpr std::string_view kBase64Digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-Error NotIn(const char* notation, std::string_view text, std::size_t at, const char* wanted) {
-  return {ErrorCode::kInvalidArgument, std::string(notation) + " text of " +
-                                           std::to_string(text.size()) + " characters, at " +
-                                           std::to_string(at) + ": " + wanted};
-}
-
-std::optional<unsigned> HexDigit(char c) {
-  if (c >= '0' && c <= '9') {
-    return static_cast<unsigned>(c - '0');
-  }
-  const char lower = static_cast<char>(c | 0x20);
-  if (lower >= 'a' && lower <= 'f') {
-    return static_cast<unsigned>(lower - 'a' + 10);
-  }
-  return std::nullopt;
+Error Malformed(const std::string& notation, std::size_t at, const char* hint) {
+  return {ErrorCode::kInvalidArgument,
+          "invalid " + notation + " text at offset " + std::to_string(at) + ": " + hint};
 }
 
 // Decodes the two hex digits at `at`.
@@ -34,12 +23,10 @@ std::optional<char> HexByte(std::string_view text, std::size_t at) {
   if (at + 2 > text.size()) {
     return std::nullopt;
   }
-  const std::optional<unsigned> high = HexDigit(text[at]);
-  const std::optional<unsigned> low = HexDigit(text[at + 1]);
-  if (!high || !low) {
-    return std::nullopt;
-  }
-  return static_cast<char>(*high << 4 | *low);
+  unsigned char byte = 0;
+  const char* const end = text.data() + at + 2;
+  const bool is_valid = std::from_chars(end - 2, end, byte, 16).ptr == end;
+  return is_valid ? std::optional(static_cast<char>(byte)) : std::nullopt;
 }
 
 // Excludes control, bidirectional formatting and invisible characters.
@@ -99,7 +86,7 @@ Result<std::string> ReadHex(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); at += 2) {
     const std::optional<char> byte = HexByte(text, at);
     if (!byte) {
-      return NotIn("hexadecimal", text, at, "two digits are needed for each byte");
+      return Malformed("hexadecimal", at, "expected two digits per byte");
     }
     bytes += *byte;
   }
@@ -131,7 +118,7 @@ Result<std::string> ReadEscaped(std::string_view text) {
     }
     const std::optional<char> byte = ReadEscape(text, at);
     if (!byte) {
-      return NotIn("escaped", text, start, "write \\\\ for a backslash and \\xNN for a byte");
+      return Malformed("escaped", start, "write \\\\ for a backslash and \\xNN for a byte");
     }
     bytes += *byte;
   }
@@ -141,14 +128,14 @@ Result<std::string> ReadEscaped(std::string_view text) {
 Result<std::string> ReadBase64(std::string_view text) {
   const std::size_t end = text.find_last_not_of('=') + 1;  // 0 if the text is all padding.
   if (text.size() % 4 != 0 || text.size() - end > 2) {
-    return NotIn("base64", text, text.size(), "the length is a multiple of four, padded by =");
+    return Malformed("base64", text.size(), "pad it with = to a multiple of four characters");
   }
   std::string bytes;
   unsigned bits = 0;
   for (std::size_t at = 0; at < end; ++at) {
     const std::size_t digit = kBase64Digits.find(text[at]);
     if (digit == std::string_view::npos) {
-      return NotIn("base64", text, at, "only A-Z a-z 0-9 + and / are digits");
+      return Malformed("base64", at, "expected A-Z, a-z, 0-9, + or /");
     }
     bits = (bits << 6 | static_cast<unsigned>(digit)) & 0xFFFFFF;
     if (at % 4 != 0) {

@@ -102,7 +102,7 @@ Result<std::string> TakeBytes(const Json& json, const std::string& name, Notatio
   if (const auto text = json.find(name + kBase64Suffix); text != json.end() && text->is_string()) {
     return Read(Notation::kBase64, text->get_ref<const std::string&>());
   }
-  return Error{ErrorCode::kInvalidArgument, "there is no string \"" + name + "\""};
+  return Error{ErrorCode::kInvalidArgument, "missing string field \"" + name + "\""};
 }
 
 }  // namespace firn::cli

@@ -51,36 +51,33 @@ Result<std::string> TakeBytes(const Json& json, const std::string& name, Notatio
 
 class ProgressLine {
  public:
-  ProgressLine(std::FILE* err, bool is_asked_for)
-      : err_(err), is_terminal_(::isatty(::fileno(err)) == 1), is_asked_for_(is_asked_for) {}
+  ProgressLine(std::FILE* err, bool is_forced)
+      : err_(err), is_terminal_(::isatty(::fileno(err)) == 1), is_forced_(is_forced) {}
 
   void Show(std::uint64_t done, std::uint64_t all) {
-    if (done < next_ || !(is_terminal_ || is_asked_for_)) {
+    if (done < next_ || !(is_terminal_ || is_forced_)) {
       return;
     }
-    next_ = done + all / (is_terminal_ ? kStepsOfTerminal : kSteps) + 1;
-    has_shown_ = true;
+    next_ = done + all / (is_terminal_ ? kTerminalSteps : kSteps) + 1;
     std::fprintf(err_, is_terminal_ ? "\r%s of %s \033[K" : "%s of %s\n", Bytes(done).c_str(),
                  Bytes(all).c_str());
     std::fflush(err_);
   }
   // Clears the line for subsequent output.
-  void End() {
-    if (is_terminal_ && has_shown_) {
+  ~ProgressLine() {
+    if (is_terminal_ && next_ > 0) {
       std::fputs("\r\033[K", err_);
     }
-    has_shown_ = false;
   }
 
  private:
-  static constexpr std::uint64_t kStepsOfTerminal = 200;
+  static constexpr std::uint64_t kTerminalSteps = 200;
   static constexpr std::uint64_t kSteps = 10;
 
   std::FILE* const err_;
   const bool is_terminal_;
-  const bool is_asked_for_;
+  const bool is_forced_;
   std::uint64_t next_ = 0;
-  bool has_shown_ = false;
 };
 
 }  // namespace firn::cli

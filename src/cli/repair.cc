@@ -13,7 +13,7 @@
 #include "cli/atomic_file.h"
 #include "cli/commands.h"
 #include "cli/output.h"
-#include "cli/places.h"
+#include "cli/paths.h"
 #include "env/posix_file_system.h"
 #include "server/process.h"
 
@@ -93,11 +93,11 @@ int Report(const std::string& to, const RepairReport& report) {
 }  // namespace
 
 int Repair(const std::string& from, const std::string& to) {
-  const fs::path original = PlaceOf(from);
+  const fs::path original = ResolvePath(from);
   if (IsNode(original)) {
     return RefuseNode(from);
   }
-  if (IsWithin(PlaceOf(to), original)) {
+  if (IsWithin(ResolvePath(to), original)) {
     return Fail(kRepairVerb, {ErrorCode::kInvalidArgument,
                               to + ": lies in " + from + ", which a repair does not touch"});
   }
@@ -106,7 +106,7 @@ int Repair(const std::string& from, const std::string& to) {
   if (!signals) {
     return Fail(kRepairVerb, signals.error());
   }
-  const std::string place = PlaceOf(to).string();
+  const std::string place = ResolvePath(to).string();
   const auto owner = IntendedOwner(to, from);
   Progress progress(*signals);
   const Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),

@@ -8,7 +8,6 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <functional>
 #include <iostream>
 #include <string>
 #include <vector>
@@ -16,90 +15,68 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "cli/atomic_file.h"
-#include "cli/commands.h"
+#include "cli/command_line.h"
 #include "cli/output.h"
-#include "cli/places.h"
+#include "cli/paths.h"
 #include "env/posix_file_system.h"
 #include "replica/backup.h"
 #include "replica/recovery.h"
 #include "server/process.h"
 
 namespace firn::cli {
-
-// --- `firn restore`.
-//
-// A signal aborts it like any other failure: partial output is removed first.
-
 namespace {
 
-constexpr const char* kRestoring = "restore";
+constexpr std::size_t kReadBytes = std::size_t{1} << 20;
 
-// A file or a pipe.
-class Input {
- public:
-  static Result<Input> Open(const std::string& path, const server::StopSignals& signals) {
-    if (path == "-") {
-      if (::isatty(STDIN_FILENO) == 1) {
-        return Error{ErrorCode::kInvalidArgument,
-                     "standard input is a terminal: name a file, or read from a pipe"};
-      }
-      return Input("standard input", posix::Descriptor(), signals);
-    }
-    FIRN_TRY_ASSIGN(posix::Descriptor file, posix::OpenDescriptor("open", path, O_RDONLY));
-    struct stat status{};
-    if (::fstat(file.get(), &status) == 0 && S_ISDIR(status.st_mode)) {
+// Returns an invalid descriptor for standard input.
+Result<posix::Descriptor> OpenBackup(const std::string& path) {
+  if (path == "-") {
+    if (::isatty(STDIN_FILENO) == 1) {
       return Error{ErrorCode::kInvalidArgument,
-                   path + " is a directory, and a backup is a file: 'firn backup' makes one"};
+                   "standard input is a terminal: specify a file or use a pipe"};
     }
-    return Input(path, std::move(file), signals);
+    return posix::Descriptor();
   }
-
-  const std::string& name() const { return name_; }
-
-  // Returns the next bytes, an empty view at the end, or kClosed after a signal.
-  Result<std::string_view> Read() {
-    pollfd awaited[] = {{.fd = number(), .events = POLLIN, .revents = 0},
-                        {.fd = signals_->descriptor(), .events = POLLIN, .revents = 0}};
-    posix::RetryOnEintr([&] { return ::poll(awaited, std::size(awaited), -1); });
-    if (signals_->HasReason()) {
-      return Error{ErrorCode::kClosed, "interrupted"};
-    }
-    const ssize_t count =
-        posix::RetryOnEintr([&] { return ::read(number(), buffer_.data(), buffer_.size()); });
-    if (count < 0) {
-      return posix::SystemError("read", name_, errno);
-    }
-    return std::string_view(buffer_.data(), static_cast<std::size_t>(count));
+  FIRN_TRY_ASSIGN(posix::Descriptor file, posix::OpenDescriptor("open", path, O_RDONLY));
+  struct stat status{};
+  if (::fstat(file.get(), &status) == 0 && S_ISDIR(status.st_mode)) {
+    return Error{ErrorCode::kInvalidArgument,
+                 path + " is a directory; expected a file written by 'firn backup'"};
   }
-
- private:
-  static constexpr std::size_t kReadAtOnce = std::size_t{1} << 20;
-
-  Input(std::string name, posix::Descriptor file, const server::StopSignals& signals)
-      : name_(std::move(name)), file_(std::move(file)), signals_(&signals) {}
-
-  int number() const { return file_.valid() ? file_.get() : STDIN_FILENO; }
-
-  std::string name_;
-  posix::Descriptor file_;  // Invalid when reading standard input.
-  const server::StopSignals* signals_;
-  std::vector<char> buffer_ = std::vector<char>(kReadAtOnce);
-};
-
-// Passes all input to `take`, which feeds `reader`. Progress is read from `reader`.
-Result<void> PassOn(Input& input, const std::function<Result<void>(std::string_view)>& take,
-                    const BackupReader& reader, ProgressLine& progress) {
-  while (true) {
-    FIRN_TRY_ASSIGN(const std::string_view bytes, input.Read());
-    if (bytes.empty()) {
-      return {};
-    }
-    FIRN_TRY(take(bytes));
-    if (reader.head()) {
-      progress.Show(reader.file_bytes(), reader.head()->bytes);
-    }
-  }
+  return file;
 }
+
+struct BackupInput {
+  // Passes all input to `sink`, which feeds `reader`. A stop signal aborts it with kClosed, so that
+  // partial output is removed as after any other failure.
+  template <typename Sink>
+  Result<void> CopyTo(Sink& sink, const BackupReader& reader) const {
+    ProgressLine progress(stderr, show_progress);
+    std::vector<char> buffer(kReadBytes);
+    while (true) {
+      pollfd polled[] = {{.fd = descriptor, .events = POLLIN, .revents = 0},
+                         {.fd = signals.descriptor(), .events = POLLIN, .revents = 0}};
+      posix::RetryOnEintr([&] { return ::poll(polled, std::size(polled), -1); });
+      if (signals.HasReason()) {
+        return Error{ErrorCode::kClosed, "interrupted; nothing was restored"};
+      }
+      const ssize_t count =
+          posix::RetryOnEintr([&] { return ::read(descriptor, buffer.data(), buffer.size()); });
+      if (count <= 0) {
+        return count == 0 ? Result<void>() : posix::SystemError("read", name, errno);
+      }
+      FIRN_TRY(sink.Take({buffer.data(), static_cast<std::size_t>(count)}));
+      if (reader.head()) {
+        progress.Show(reader.file_bytes(), reader.head()->bytes);
+      }
+    }
+  }
+
+  std::string name;
+  int descriptor;
+  const server::StopSignals& signals;
+  bool show_progress;
+};
 
 // "5.2 MiB of cluster 000000000000004d up to revision 655359"
 std::string Describe(const BackupHead& head) {
@@ -107,87 +84,58 @@ std::string Describe(const BackupHead& head) {
          std::to_string(head.revision);
 }
 
-Result<std::string> Check(Input& input, ProgressLine& progress) {
-  BackupReader::Visitor nobody;
-  BackupReader reader(input.name(), nobody);
-  FIRN_TRY(
-      PassOn(input, [&](std::string_view bytes) { return reader.Take(bytes); }, reader, progress));
-  FIRN_TRY(reader.End());
-  return input.name() + ": whole, " + Describe(*reader.head()) + "\n";
-}
-
-Result<std::string> Make(Input& input, const std::string& directory, ProgressLine& progress) {
+NodeSetup NewNodeSetup(const std::string& directory) {
   NodeSetup setup;
   setup.environment = {
       .files = PosixFileSystem(), .scheduler = MakeThreadScheduler(), .seed = EntropySeed()};
-  const std::string place = PlaceOf(directory).string();
-  const auto owner = IntendedOwner(place);
-  setup.directory = place;
-  Restoration restoration(std::move(setup), input.name());
-  FIRN_TRY(PassOn(
-      input, [&](std::string_view bytes) { return restoration.Take(bytes); }, restoration.reader(),
-      progress));
-  FIRN_TRY_ASSIGN(const Identity made, restoration.Finish());
-  FIRN_TRY(TransferOwnership(place, owner));
-  return directory + ": node " + std::to_string(made.node.value) + ", the first of cluster " +
-         FormatId(made.cluster) + ", with " + Describe(*restoration.reader().head()) +
-         "\nstart it with 'firn serve --data " + directory +
-         "', then others with empty directories and --join\n";
+  setup.directory = directory;
+  return setup;
 }
 
-}  // namespace
-
-int Restore(const RestoreArguments& arguments) {
-  KeepNewFilesPrivate();
-  if (!arguments.is_check && arguments.directory.empty()) {
-    std::fputs("firn restore: say where the new node goes, --data DIR, or only --check\n", stderr);
-    return kUsage;
-  }
-  const Result<server::StopSignals> signals = server::StopSignals::Install();
-  if (!signals) {
-    return Fail(kRestoring, signals.error());
-  }
-  Result<Input> input = Input::Open(arguments.file, *signals);
-  if (!input) {
-    return Fail(kRestoring, input.error());
-  }
-  ProgressLine progress(stderr, arguments.shows_progress);
-  const Result<std::string> done =
-      arguments.is_check ? Check(*input, progress) : Make(*input, arguments.directory, progress);
-  progress.End();
-  if (done) {
-    std::fputs(done->c_str(), stdout);
-    return kOk;
-  }
-  if (done.error().code == ErrorCode::kClosed) {
-    std::fputs("firn restore: interrupted; nothing was restored\n", stderr);
-    return kFailed;
-  }
-  return Fail(kRestoring, done.error());
+void PrintNewCluster(const std::string& directory, const Identity& identity,
+                     const std::string& details) {
+  std::printf(
+      "%s: node %llu, the first of cluster %s%s\n"
+      "start it with 'firn serve --data %s', then others with empty directories and --join\n",
+      directory.c_str(), static_cast<unsigned long long>(identity.node.value),
+      FormatId(identity.cluster).c_str(), details.c_str(), directory.c_str());
 }
 
-// --- `firn recover`.
+Result<int> CheckBackup(const BackupInput& input) {
+  BackupReader::Visitor discard;
+  BackupReader reader(input.name, discard);
+  FIRN_TRY(input.CopyTo(reader, reader));
+  FIRN_TRY(reader.End());
+  std::printf("%s: whole, %s\n", input.name.c_str(), Describe(*reader.head()).c_str());
+  return kOk;
+}
 
-namespace {
+Result<int> RestoreBackup(const BackupInput& input, const std::string& directory) {
+  const std::string target = ResolvePath(directory).string();
+  const auto owner = IntendedOwner(target);
+  Restoration restoration(NewNodeSetup(target), input.name);
+  FIRN_TRY(input.CopyTo(restoration, restoration.reader()));
+  FIRN_TRY_ASSIGN(const Identity identity, restoration.Finish());
+  FIRN_TRY(TransferOwnership(target, owner));
+  PrintNewCluster(directory, identity, ", with " + Describe(*restoration.reader().head()));
+  return kOk;
+}
 
-constexpr const char* kRecoverVerb = "recover";
-
-void TellWhatMayBeLost(const std::string& from, const Recovery& recovery) {
+void WarnOfDataLoss(const std::string& from, const Recovery& recovery) {
   std::fprintf(
       stderr,
       "%s: node %llu of cluster %s\n"
       "last entry: term %llu, index %llu\n"
-      "Writes that this node did not get before the others were lost are lost too. Compare\n"
-      "all survivors, and take the one with the highest term; where that is the same, the\n"
-      "highest index. None of the old nodes may serve again.\n",
+      "Writes that never reached this node will be lost. Compare all survivors and choose the\n"
+      "one with the highest term, then the highest index. Never restart any of the old nodes.\n",
       from.c_str(), static_cast<unsigned long long>(recovery.former().node.value),
       FormatId(recovery.former().cluster).c_str(),
       static_cast<unsigned long long>(recovery.last().term.value),
       static_cast<unsigned long long>(recovery.last().index.value));
 }
 
-bool Agrees(const std::string& to) {
-  std::fprintf(stderr, "Make a new cluster of it in %s? Type yes: ", to.c_str());
+bool Confirm(const std::string& to) {
+  std::fprintf(stderr, "Create a new cluster in %s? Type yes: ", to.c_str());
   std::string answer;
   std::getline(std::cin, answer);
   return answer == "yes";
@@ -195,47 +143,74 @@ bool Agrees(const std::string& to) {
 
 }  // namespace
 
-int Recover(const std::string& from, const std::string& to, bool is_agreed) {
-  KeepNewFilesPrivate();
-  if (!is_agreed && ::isatty(STDIN_FILENO) == 0) {
-    std::fputs("firn recover: there is no terminal to ask on; say --yes to agree beforehand\n",
-               stderr);
-    return kUsage;
-  }
-  const std::filesystem::path original = PlaceOf(from);
-  const std::filesystem::path place = PlaceOf(to);
-  if (IsWithin(place, original)) {
-    return Fail(kRecoverVerb, {ErrorCode::kInvalidArgument,
-                               to + ": lies in " + from + ", which a recovery does not touch"});
-  }
-  const auto owner = IntendedOwner(to, from);
-  NodeSetup setup;
-  setup.environment = {
-      .files = PosixFileSystem(), .scheduler = MakeThreadScheduler(), .seed = EntropySeed()};
-  setup.directory = place.string();
-  const Result<std::unique_ptr<Recovery>> recovery =
-      Recovery::Begin(std::move(setup), original.string());
-  if (!recovery) {
-    return Fail(kRecoverVerb, recovery.error());
-  }
-  TellWhatMayBeLost(from, **recovery);
-  if (!is_agreed && !Agrees(to)) {
-    std::fputs("firn recover: nothing was done\n", stderr);
-    return kUsage;
-  }
-  const Result<Identity> made = (*recovery)->Finish();
-  if (!made) {
-    return Fail(kRecoverVerb, made.error());
-  }
-  if (const Result<void> given = TransferOwnership(place.string(), owner); !given) {
-    return Fail(kRecoverVerb, given.error());
-  }
-  std::printf(
-      "%s: node %llu, the first of cluster %s\n"
-      "start it with 'firn serve --data %s', then others with empty directories and --join\n",
-      to.c_str(), static_cast<unsigned long long>(made->node.value),
-      FormatId(made->cluster).c_str(), to.c_str());
-  return kOk;
+void AddRestoreCommand(const Command& firn) {
+  const Command command = firn.Add("restore", "Create a new cluster from a backup", R"(Examples:
+  firn restore monday.firn --data /var/lib/firn
+  zstd -dc monday.firn.zst | firn restore - --data /var/lib/firn
+  firn restore monday.firn --check
+
+Creates the first node of a new cluster from the output of 'firn backup', preserving values and
+revisions. The data directory must be missing or empty. The backup is verified while it is read.
+
+Exit codes: 0 success, 1 failure (partial output removed), 2 usage error.)");
+  const auto& path = command.Required("FILE", "Backup file, or - for standard input");
+  auto& directory = command.Option("--data", "Data directory of the new node (env: FIRN_DATA)");
+  DefaultFromEnvironment("FIRN_DATA", directory);
+  const bool& check = command.Flag("--check", "Only verify the backup");
+  const bool& progress = command.Flag("--progress", "Show progress even without a terminal");
+  command.Run([&]() -> Result<int> {
+    KeepNewFilesPrivate();
+    if (!check && directory.empty()) {
+      std::fputs("firn restore: specify --data DIR, or --check to verify the backup\n", stderr);
+      return kUsage;
+    }
+    FIRN_TRY_ASSIGN(const server::StopSignals signals, server::StopSignals::Install());
+    FIRN_TRY_ASSIGN(const posix::Descriptor file, OpenBackup(path));
+    const BackupInput input{.name = file.valid() ? path : "standard input",
+                            .descriptor = file.valid() ? file.get() : STDIN_FILENO,
+                            .signals = signals,
+                            .show_progress = progress};
+    return check ? CheckBackup(input) : RestoreBackup(input, directory);
+  });
+}
+
+void AddRecoverCommand(const Command& firn) {
+  const Command command =
+      firn.Add("recover", "Create a new cluster from a survivor of quorum loss", R"(Examples:
+  firn recover /var/lib/firn --to /var/lib/firn.new
+
+Use this when a majority of the voters is permanently lost. Creates the first node of a new cluster
+from one survivor's values, revisions and sessions, after reporting what may be lost and asking for
+confirmation. DIR is not modified, and its node must be stopped. The target must be missing or
+empty, and needs about as much space as DIR.
+
+Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
+  const auto& from = command.Required("DIR", "Data directory of the surviving node");
+  const auto& to = command.Required("--to", "Data directory of the new node");
+  const bool& yes = command.Flag("--yes", "Do not ask for confirmation");
+  command.Run([&]() -> Result<int> {
+    KeepNewFilesPrivate();
+    if (!yes && ::isatty(STDIN_FILENO) == 0) {
+      std::fputs("firn recover: standard input is not a terminal; use --yes to confirm\n", stderr);
+      return kUsage;
+    }
+    const std::string source = ResolvePath(from).string();
+    const std::string target = ResolvePath(to).string();
+    if (IsWithin(target, source)) {
+      return Error{ErrorCode::kInvalidArgument, to + ": the target must be outside " + from};
+    }
+    const auto owner = IntendedOwner(to, from);
+    FIRN_TRY_ASSIGN(const auto recovery, Recovery::Begin(NewNodeSetup(target), source));
+    WarnOfDataLoss(from, *recovery);
+    if (!yes && !Confirm(to)) {
+      std::fputs("firn recover: aborted; nothing was changed\n", stderr);
+      return kUsage;
+    }
+    FIRN_TRY_ASSIGN(const Identity identity, recovery->Finish());
+    FIRN_TRY(TransferOwnership(target, owner));
+    PrintNewCluster(to, identity, "");
+    return kOk;
+  });
 }
 
 }  // namespace firn::cli

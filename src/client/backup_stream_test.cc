@@ -74,7 +74,7 @@ TEST_F(BackupStreamTest, DoesNotRestartABrokenStream) {
        {FailsWith(StatusCode::UNAVAILABLE), FailsBecause(v1::ErrorDetail::DRAINING)}) {
     Script({Part(""), Part("x"), failure, Part("y")});
     BackupStream backup = client_->Backup({.endpoint = "b:2"});
-    const std::string end = "| unavailable: b:2: the backup broke off: as scripted";
+    const std::string end = "| unavailable: b:2: the backup was interrupted: as scripted";
     EXPECT_EQ(Drain(backup), "x " + end);
     EXPECT_EQ(Drain(backup), end);
     EXPECT_EQ(backup.endpoint(), "b:2");

@@ -162,8 +162,8 @@ void BackupStream::Read(const OutgoingRequest& outgoing, std::function<void(Atte
 // Makes a mid-stream failure final, even if another call would retry it.
 Attempt BackupStream::OnStreamError(Attempt attempt) {
   if (!caller_->is_closing()) {
-    failure_ =
-        Failure{Diagnose(attempt).kind, endpoint_ + ": the backup broke off: " + attempt.text};
+    failure_ = Failure{Diagnose(attempt).kind,
+                       endpoint_ + ": the backup was interrupted: " + attempt.text};
     attempt.code = StatusCode::DATA_LOSS;  // Never retried.
     attempt.detail.Clear();
   }

@@ -107,7 +107,7 @@ async def test_backup_works_through_pipes_and_truncation_is_detected(grown, tmp_
             node.kill()
             received = begun + cut.stdout.read()
             assert cut.wait(SECONDS_MAX) == NOT_AVAILABLE
-            assert b"the backup broke off" in cut.stderr.read()
+            assert b"the backup was interrupted" in cut.stderr.read()
         said = run("restore", "-", "--data", tmp_path / "cut", given=received, exit_code=FAILED)
         assert "standard input is truncated after" in said
         assert not (tmp_path / "cut").exists()

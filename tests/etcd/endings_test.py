@@ -55,7 +55,7 @@ def test_node_stops_while_clients_keep_watching():
         exit_code, log = server.stop()
         watcher.join()
         assert exit_code == 0
-        assert "cut short" not in log
+        assert "forcing exit" not in log
 
 
 def http2_frame(kind, flags, stream, payload=b""):
@@ -91,4 +91,4 @@ def test_stalled_client_blocks_neither_others_nor_shutdown():
         assert int(re.search(r"VmHWM:\s*(\d+)", status)[1]) < 1 << 20  # KiB, with sanitizers.
         assert len(stalled.recv(10_000, socket.MSG_WAITALL)) == 10_000  # Responses are flowing.
         exit_code, log = server.stop()
-        assert exit_code == 0 and "cut short" not in log, log
+        assert exit_code == 0 and "forcing exit" not in log, log

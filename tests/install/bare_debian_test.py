@@ -145,7 +145,7 @@ class Installed(unittest.TestCase):
         self.systemctl("stop", "firn")
         self.assertEqual(self.property("Result"), "success")
         log = self.run_there("journalctl", "--unit=firn", "--output=cat")
-        self.assertIn("certificates and log level were read again", log)
+        self.assertIn("reloaded certificates and log level", log)
         self.assertIn("stopped", log)
         self.assertNotRegex(log, "error|warning")
 

@@ -59,7 +59,7 @@ def test_data_is_taken_along(tmp_path):
 def test_what_is_no_leveldb_is_refused(tmp_path):
     done = import_leveldb(tmp_path)
     assert done.returncode == 1
-    assert "no database of LevelDB in it" in done.stderr
+    assert "not a LevelDB database" in done.stderr
     assert not list(tmp_path.iterdir())
 
 

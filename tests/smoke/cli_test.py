@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The command line: exit codes, where output goes, and the tools on files."""
+"""The command line: exit codes, output streams and the offline tools."""
 import ctypes
 import os
 import shutil
@@ -11,7 +11,7 @@ from firn_process import PROGRAM, Node, run
 
 
 class CommandLine(unittest.TestCase):
-    def test_usage_errors_are_2_and_speak_on_standard_error(self):
+    def test_usage_errors_exit_with_2_and_print_to_stderr(self):
         for arguments in ([], ["nonsense"], ["node", "--nonsense"], ["node", "extra"], ["inspect"],
                           ["inspect", "wal"], ["verify"], ["repair"], ["repair", "x"],
                           ["recover", "x"]):
@@ -20,11 +20,11 @@ class CommandLine(unittest.TestCase):
             self.assertEqual(done.stdout, "", arguments)
             self.assertNotEqual(done.stderr, "", arguments)
 
-    def test_a_verb_of_other_programs_names_the_one_that_is_meant(self):
+    def test_unknown_command_suggests_a_similar_one(self):
         for other, meant in (("delete", "del"), ("set", "put"), ("stauts", "status")):
-            self.assertIn(f"the nearest is '{meant}'", run(other, "a").stderr)
+            self.assertIn(f"did you mean '{meant}'", run(other, "a").stderr)
 
-    def test_every_verb_has_help_with_an_example(self):
+    def test_every_command_has_help_with_an_example(self):
         for arguments in ([], ["node"], ["inspect"], ["inspect", "wal"], ["verify"], ["repair"],
                           ["recover"], ["cert"], ["cert", "dev"]):
             done = run(*arguments, "--help")
@@ -33,13 +33,18 @@ class CommandLine(unittest.TestCase):
                 self.assertIn("firn " + arguments[0], done.stdout)
         self.assertIn("Exit codes", run("--help").stdout)
 
+    def test_help_does_not_reveal_the_token(self):
+        done = run("get", "--help", env={**os.environ, "FIRN_CLIENT_TOKEN": "hunter2"})
+        self.assertIn("FIRN_CLIENT_TOKEN", done.stdout)
+        self.assertNotIn("hunter2", done.stdout)
+
     def test_version_is_one_line(self):
         for way in ("version", "--version"):
             done = run(way)
             self.assertRegex(done.stdout, r"^firn \d+\.\d+\.\d+\n$")
             self.assertEqual(done.returncode, 0)
 
-    def test_failures_are_1_and_say_what_to_do(self):
+    def test_failures_exit_with_1_and_suggest_a_fix(self):
         for arguments in (["verify", "/nonexistent/firn"], ["inspect", "table", "/dev/null"],
                           ["inspect", "wal", "/etc/hostname"], ["inspect", "manifest", "x"],
                           ["repair", "/nonexistent/firn", "--to", "/nonexistent/new"],
@@ -50,7 +55,7 @@ class CommandLine(unittest.TestCase):
             self.assertEqual(done.stdout, "", arguments)
             self.assertEqual(len(done.stderr.splitlines()), 2, done.stderr)
 
-    def test_bench_runs_the_program_beside_it_and_says_when_there_is_none(self):
+    def test_bench_runs_the_adjacent_program_or_reports_it_missing(self):
         with tempfile.TemporaryDirectory() as directory:
             program = os.path.join(directory, "firn")
             shutil.copy(PROGRAM, program)
@@ -66,7 +71,7 @@ class CommandLine(unittest.TestCase):
 
 
 class Certificates(unittest.TestCase):
-    def test_a_set_is_made_once_and_its_keys_are_private(self):
+    def test_files_are_never_overwritten_and_keys_are_private(self):
         with tempfile.TemporaryDirectory() as parent:
             directory = os.path.join(parent, "certs")
             done = run("cert", "dev", "--directory", directory, "--nodes", "2", "--host", "db1")
@@ -81,14 +86,14 @@ class Certificates(unittest.TestCase):
             before = os.stat(os.path.join(directory, "ca.key")).st_mtime_ns
             done = run("cert", "dev", "--directory", directory, "--nodes", "2")
             self.assertEqual((done.returncode, done.stdout), (1, ""))
-            self.assertIn("none is overwritten", done.stderr)
+            self.assertIn("already has all certificates", done.stderr)
             done = run("cert", "dev", "--directory", directory, "--nodes", "3")
             self.assertEqual((done.returncode, done.stderr), (0, ""))
             self.assertIn("made node-3, ", done.stdout)
             self.assertEqual(os.stat(os.path.join(directory, "ca.key")).st_mtime_ns, before)
             self.assertEqual(len(os.listdir(directory)), 10)
 
-    def test_what_makes_no_sense_is_refused(self):
+    def test_rejects_invalid_arguments(self):
         for arguments in ([], ["dev", "--nodes", "0"], ["dev", "--nodes", "x"]):
             self.assertEqual(run("cert", *arguments).returncode, 2, arguments)
         with tempfile.TemporaryDirectory() as parent:
@@ -149,7 +154,7 @@ class Tools(unittest.TestCase):
         return os.path.join(self.directory, sorted(names)[-1])
 
     def damage(self, path, offset):
-        """A copy of the file, under its own name, with one byte changed."""
+        """Returns a copy of the file, with the same name and one bit flipped."""
         with open(path, "rb") as file:
             content = bytearray(file.read())
         content[offset] ^= 0x40
@@ -158,7 +163,7 @@ class Tools(unittest.TestCase):
             file.write(content)
         return copy
 
-    def test_verify_finds_a_sound_database_sound_and_changes_nothing(self):
+    def test_verify_accepts_an_intact_database_without_changing_it(self):
         before = sorted(os.listdir(self.directory))
         done = run("verify", self.directory)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -171,7 +176,7 @@ class Tools(unittest.TestCase):
         self.assertRegex(done.stdout, r"entries +2000\n")
         self.assertRegex(done.stdout, r"smallest key +key00000\n")
 
-    def test_inspect_wal_shows_what_is_not_in_tables(self):
+    def test_inspect_wal_shows_unflushed_writes(self):
         done = run("inspect", "wal", self.path(".wal"))
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("put later (10 bytes)", done.stdout)
@@ -181,7 +186,7 @@ class Tools(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("+ L0 L0_001.sst 2000 entries", done.stdout)
 
-    def test_damage_is_found(self):
+    def test_inspect_detects_corruption(self):
         for kind, suffix, offset in (("table", ".sst", 100), ("wal", ".wal", 4100),
                                      ("manifest", "MANIFEST-000001", -1)):
             done = run("inspect", kind, self.damage(self.path(suffix), offset))
@@ -189,7 +194,7 @@ class Tools(unittest.TestCase):
             self.assertIn("corruption: ", done.stderr)
 
     def read(self, directory):
-        """Everything in it, by opening it."""
+        """Opens the database and reads three sample keys."""
         with Node(directory) as node:
             node.init()
             pairs = {key: node.ask(type="lsm_read", key=key).get("value")
@@ -204,7 +209,7 @@ class Tools(unittest.TestCase):
                 files[name] = file.read()
         return files
 
-    def test_repair_makes_a_whole_copy_of_a_whole_database(self):
+    def test_repair_copies_an_intact_database_completely(self):
         before = self.contents(self.directory)
         new = os.path.join(self.parent.name, "whole")
         done = run("repair", self.directory, "--to", new)
@@ -218,7 +223,7 @@ class Tools(unittest.TestCase):
         self.assertEqual((again.returncode, again.stdout), (1, ""))
         self.assertIn("already exists: ", again.stderr)
 
-    def test_repair_keeps_what_can_be_read_and_says_what_is_lost(self):
+    def test_repair_salvages_readable_data_and_reports_losses(self):
         damaged = os.path.join(self.parent.name, "damaged")
         shutil.copytree(self.directory, damaged)
         shutil.copy(self.damage(self.path(".sst"), 100), damaged)
@@ -231,7 +236,7 @@ class Tools(unittest.TestCase):
         self.assertEqual(self.read(new), {"key00000": None, "key01999": "value1999",
                                           "later": "in the log"})
 
-    def test_repair_refuses_what_is_in_use_a_node_and_the_original_itself(self):
+    def test_repair_rejects_an_open_database_a_nested_target_and_a_node(self):
         used = os.path.join(self.parent.name, "used")
         new = os.path.join(self.parent.name, "never")
         with Node(used) as node:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""firn demo: its script is carried out, its figures add up, and it leaves nothing behind."""
+"""firn demo: scripts, reported totals and process cleanup."""
 import os
 import re
 import select
@@ -12,7 +12,7 @@ from firn_process import PROGRAM, SECONDS_MAX, run
 
 
 def processes_of(directory):
-    """The processes whose command line names the directory."""
+    """Returns the processes whose command line contains the directory."""
     found = []
     for process in filter(str.isdigit, os.listdir("/proc")):
         try:
@@ -20,7 +20,7 @@ def processes_of(directory):
                 if directory.encode() in command.read() and int(process) != os.getpid():
                     found.append(int(process))
         except OSError:
-            pass  # It has ended meanwhile.
+            pass  # The process has exited.
     return found
 
 
@@ -33,7 +33,7 @@ class Demo(unittest.TestCase):
         self.assertEqual(processes_of(self.directory), [])
         self.parent.cleanup()
 
-    def test_a_killed_leader_costs_no_write(self):
+    def test_failover_loses_no_writes(self):
         done = run("demo", "--data", self.directory, "--nodes", "3", "--script",
                    "wait 1; kill leader; wait 2; restart; pause leader; wait 2; restart; wait 1")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -44,7 +44,7 @@ class Demo(unittest.TestCase):
         self.assertGreater(int(figures[1]), 0)
         self.assertGreater(int(figures[2]), 0)  # Replacing the paused leader takes a timeout.
 
-    def test_an_interrupt_leaves_nothing_running(self):
+    def test_interrupt_stops_all_nodes(self):
         demo = subprocess.Popen([PROGRAM, "demo", "--data", self.directory, "--nodes", "3"],
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         with demo:
@@ -57,7 +57,7 @@ class Demo(unittest.TestCase):
             self.assertEqual(demo.wait(SECONDS_MAX), 0, rest)
             self.assertIn("lost 0", rest)
 
-    def test_a_killed_demo_takes_its_nodes_along(self):
+    def test_killing_the_demo_kills_its_nodes(self):
         demo = subprocess.Popen([PROGRAM, "demo", "--data", self.directory, "--nodes", "1"],
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         with demo:
@@ -71,7 +71,7 @@ class Demo(unittest.TestCase):
             finally:
                 os.close(ended)
 
-    def test_what_makes_no_sense_is_refused(self):
+    def test_rejects_invalid_arguments(self):
         for arguments in (["--script", "kill nobody"], ["--nodes", "0"], ["--nodes", "10"],
                           ["--writers", "0"], ["--seconds", "-1"], ["extra"]):
             done = run("demo", "--data", self.directory, *arguments)

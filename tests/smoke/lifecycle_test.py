@@ -68,7 +68,7 @@ class Lifecycle(unittest.TestCase):
             self.assertEqual(node.process.stdout.read(1), b"{")
             node.process.send_signal(signal.SIGTERM)
             self.assertEqual(node.process.wait(SECONDS_MAX), 1)
-            self.assertIn("answers that nobody read", node.report())
+            self.assertIn("unread replies", node.report())
             self.assertEqual(self.temporary(), [])
 
     def test_exits_with_an_error_when_output_is_closed(self):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`firn open`: commands from a pipe, and from a person at a terminal."""
+"""`firn open`: commands from a pipe and from a terminal."""
 import json
 import os
 import pty
@@ -22,7 +22,7 @@ keyspaces
 flush
 levels
 """
-SAID = r"""Alice "A." Brown
+EXPECTED = r"""Alice "A." Brown
 user:1  Alice "A." Brown
 user:2  Bob\x00\xff
 a key  é
@@ -38,28 +38,28 @@ class Open(unittest.TestCase):
         self.folder = folder.name
         self.database = os.path.join(folder.name, "app")
 
-    def test_lines_do_what_they_say(self):
+    def test_runs_commands_from_a_pipe(self):
         done = run("open", self.database, "--create", input=LINES)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
-        self.assertTrue(done.stdout.startswith(SAID), done.stdout)
+        self.assertTrue(done.stdout.startswith(EXPECTED), done.stdout)
         self.assertRegex(done.stdout, r"L0_\d+\.sst +\d.* +\d +a key +user:2")
         again = run("open", self.database, "--read-only", input="get 'x'\nget user:1\nput a b\n")
         self.assertEqual((again.returncode, again.stdout), (1, "Alice \"A.\" Brown\n"))
         self.assertEqual(len(again.stderr.splitlines()), 2, again.stderr)
 
-    def test_what_makes_no_sense_is_said_and_passed_over(self):
+    def test_reports_and_skips_invalid_commands(self):
         done = run("open", self.database, "--create",
                    input='get\nfly\nput "a b\nuse x\nhelp\nquit\nfly')
         self.assertEqual(done.returncode, 1)
-        for text in ("say get KEY", "no command 'fly': help", "a quote has no end",
-                     "no keyspace x"):
+        for text in ("usage: get KEY", "unknown command 'fly'; try 'help'", "unterminated quote",
+                     "no such keyspace: x"):
             self.assertIn(text, done.stderr)
         self.assertEqual(len(done.stderr.splitlines()), 4, done.stderr)
         self.assertIn("scan [PREFIX [COUNT]]", done.stdout)
         self.assertEqual(run("open", self.database + "2", input="").returncode, 1)
 
-    def test_the_store_of_a_node_can_only_be_read(self):
-        """The other nodes would not have what is written."""
+    def test_a_nodes_store_is_read_only(self):
+        """Direct writes would bypass replication."""
         node = os.path.join(self.folder, "node")
         os.mkdir(node)
         store = os.path.join(node, "store-1")
@@ -84,13 +84,13 @@ class Open(unittest.TestCase):
                 try:
                     while more := os.read(screen, 4096):
                         shown += more
-                except OSError:  # So it ends on Linux.
+                except OSError:  # Linux reports a closed terminal as EIO.
                     pass
                 self.assertEqual(shell.wait(), 0, shown)
             os.close(screen)
             self.assertIn(b"\r\n1\r\n", shown)
 
-    def test_levels_are_drawn_of_the_files(self):
+    def test_levels_renders_a_local_database(self):
         lines = "put a 1\nflush\nput </script> x\nflush\n"
         self.assertEqual(run("open", self.database, "--create", input=lines).returncode, 0)
         drawn = run("levels", self.database).stdout

@@ -130,7 +130,7 @@ class Serve(unittest.TestCase):
             server.process.send_signal(signal.SIGHUP)
             server.put(b"hello", b"world")
             self.assertEqual(server.stop(), 0)
-            self.assertNotIn("read again", server.report())
+            self.assertNotIn("reload", server.report())
 
     def test_other_users_cannot_read_its_data(self):
         with Server(self.directory) as server:
@@ -157,10 +157,10 @@ class Serve(unittest.TestCase):
         path.write_text('log-level = "info"\n')
         with Server(self.directory, "--config", str(path)) as server:
             server.process.send_signal(signal.SIGHUP)
-            self.await_report(server, "were read again")
+            self.await_report(server, "reloaded certificates")
             path.write_text('log-level = "nonsense"\n')
             server.process.send_signal(signal.SIGHUP)
-            self.await_report(server, "what holds goes on to hold")
+            self.await_report(server, "keeping the current ones")
             path.write_text('log-level = "error"\n')
             server.process.send_signal(signal.SIGHUP)
             server.put(b"hello", b"world")

@@ -105,7 +105,7 @@ Result<void> StdioLoop::Flush() {
       pollfd polled{.fd = descriptors_.output, .events = POLLOUT, .revents = 0};
       if (::poll(&polled, 1, kDrainTimeoutMs) <= 0) {
         return Error{ErrorCode::kIo,
-                     "stopped with " + std::to_string(left.size()) + " bytes of answers that nobody read"};
+                     "stopped with " + std::to_string(left.size()) + " bytes of unread replies"};
       }
     }
     FIRN_TRY_ASSIGN(const std::size_t written, WriteSome(left));

@@ -136,7 +136,7 @@ TEST_F(StdioLoopTest, StopsEvenIfRepliesAreNotRead) {
   input_.Fill(Line(R"({"type": "stop", "msg_id": 1})") + "\n");
   const Result<void> ran = Run();
   ASSERT_FALSE(ran);
-  EXPECT_TRUE(ran.error().context.ends_with("bytes of answers that nobody read")) << ran.error().context;
+  EXPECT_TRUE(ran.error().context.ends_with("bytes of unread replies")) << ran.error().context;
 }
 
 TEST_F(StdioLoopTest, ReportsOutputFailure) {

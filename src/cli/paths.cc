@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/places.h"
+#include "cli/paths.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -19,17 +19,14 @@ namespace firn::cli {
 
 namespace fs = std::filesystem;
 
-fs::path PlaceOf(const std::string& path) {
+fs::path ResolvePath(const std::string& path) {
   std::error_code ignored;
-  fs::path place = fs::weakly_canonical(fs::absolute(path, ignored), ignored);
-  return place.has_filename() ? place : place.parent_path();
+  fs::path resolved = fs::weakly_canonical(fs::absolute(path, ignored), ignored);
+  return resolved.has_filename() ? resolved : resolved.parent_path();
 }
 
 bool IsWithin(const fs::path& inner, const fs::path& outer) {
-  const auto [in_outer, in_inner] =
-      std::mismatch(outer.begin(), outer.end(), inner.begin(), inner.end());
-  static_cast<void>(in_inner);
-  return in_outer == outer.end();
+  return std::mismatch(outer.begin(), outer.end(), inner.begin(), inner.end()).first == outer.end();
 }
 
 bool IsNode(const fs::path& directory) {
@@ -37,16 +34,15 @@ bool IsNode(const fs::path& directory) {
   return fs::exists(directory / kIdentityFileName, ignored);
 }
 
-Result<void> RequireNoNode(const std::string& directory) {
-  const fs::path place = PlaceOf(directory);
-  if (!IsNode(place) && !IsNode(place.parent_path())) {
+Result<void> RejectNodeDirectory(const std::string& directory) {
+  const fs::path resolved = ResolvePath(directory);
+  if (!IsNode(resolved) && !IsNode(resolved.parent_path())) {
     return {};
   }
   return Error{ErrorCode::kInvalidArgument,
                directory +
-                   " belongs to a node, and what is written there the others of its cluster would "
-                   "not have: write through the node, as `firn put` does, or read the database in "
-                   "it, store-1 or the like, with `firn open --read-only`"};
+                   " belongs to a node, and direct writes would bypass replication; write with "
+                   "`firn put`, or read its store (such as store-1) with `firn open --read-only`"};
 }
 
 // --- Ownership.
@@ -88,7 +84,7 @@ std::optional<FileOwner> IntendedOwner(const std::string& directory, const std::
   if (::geteuid() != 0) {
     return std::nullopt;
   }
-  const std::string parent = PlaceOf(directory).parent_path().string();
+  const std::string parent = ResolvePath(directory).parent_path().string();
   for (const std::string& path : {directory, original.empty() ? parent : original}) {
     struct stat status{};
     if (::stat(path.c_str(), &status) == 0 && status.st_uid != 0) {

@@ -14,7 +14,7 @@
 namespace firn::cli {
 
 // Returns the canonical path, so that "data", "./data/" and a symlink to it compare equal.
-std::filesystem::path PlaceOf(const std::string& path);
+std::filesystem::path ResolvePath(const std::string& path);
 
 bool IsWithin(const std::filesystem::path& inner, const std::filesystem::path& outer);
 
@@ -23,7 +23,7 @@ bool IsNode(const std::filesystem::path& directory);
 
 // Rejects a node's data directory and its direct children, because writes there would bypass
 // replication.
-Result<void> RequireNoNode(const std::string& directory);
+Result<void> RejectNodeDirectory(const std::string& directory);
 
 // --- Ownership.
 //
@@ -42,7 +42,7 @@ std::optional<FileOwner> IntendedOwner(const std::string& directory,
                                        const std::string& original = {});
 
 // Chowns the directory and root's files in it to `owner`, if set. Skips links, hidden files and
-// lost+found. Resolve `directory` (PlaceOf) before filling it. The error says how to finish by
+// lost+found. Resolve `directory` (ResolvePath) before filling it. The error says how to finish by
 // hand.
 Result<void> TransferOwnership(const std::string& directory, const std::optional<FileOwner>& owner);
 

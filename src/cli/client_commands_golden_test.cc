@@ -14,13 +14,12 @@
 #include <cstdlib>
 #include <sstream>
 
-#include "cli/client_verbs.h"
-#include "cli/client_words.h"
+#include "cli/client_command.h"
 #include "client/testing_transport.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
 
-namespace firn::cli::client_verbs_golden_test {
+namespace firn::cli::client_commands_golden_test {
 namespace {
 
 namespace proto = google::protobuf;
@@ -84,7 +83,7 @@ class Nodes final : public client::Transport {
   std::string sent;
 };
 
-client::Attempt Refusal(std::istringstream& words) {
+client::Attempt ParseFailure(std::istringstream& words) {
   std::string reason;
   std::string leader;
   std::string text;
@@ -141,12 +140,12 @@ std::vector<client::Attempt> BackupOf(std::istringstream& words) {
 }
 
 // One command's scripted nodes, input and environment.
-struct Play {
+struct Scenario {
   std::shared_ptr<Nodes> nodes = std::make_shared<Nodes>();
   std::string in;
   std::vector<std::string> variables;
 
-  ~Play() {
+  ~Scenario() {
     for (const std::string& variable : variables) {
       ::unsetenv(variable.c_str());
     }
@@ -159,7 +158,7 @@ struct Play {
       words >> kind;
       std::string rest;
       if (kind == "fails") {
-        nodes->script.push_back(Refusal(words));
+        nodes->script.push_back(ParseFailure(words));
         continue;
       }
       if (kind == "backup") {
@@ -184,7 +183,7 @@ struct Play {
     }
   }
 
-  ClientProgram Program(Streams streams) const {
+  ClientEnvironment MakeEnvironment(Streams streams) const {
     return {.streams = streams, .connect = [nodes = nodes](client::ClientOptions options) {
               const auto clock = std::make_shared<ManualClock>();
               return client::Client::Make(std::move(options),
@@ -196,36 +195,34 @@ struct Play {
   }
 };
 
-int Parse(const std::vector<std::string>& words, const ClientProgram& program) {
-  CLI::App app("", "firn");
-  int exit_code = 0;
-  AddClientVerbs(app, program, exit_code);
-  Result<std::vector<std::string>> arranged = ArrangeWords(app, words);
-  if (!arranged) {
-    std::fprintf(program.streams.err, "%s\n", arranged.error().context.c_str());
-    return kInvalidUsage;
-  }
+int Parse(const std::vector<std::string>& words, const ClientEnvironment& environment) {
+  CommandLine line;
+  AddClientCommands({Command(line), environment});
   try {
-    app.parse(*std::move(arranged));
+    const Result<int> exit_code = line.Run(words);
+    if (exit_code) {
+      return *exit_code;
+    }
+    std::fprintf(environment.streams.err, "%s\n", exit_code.error().context.c_str());
   } catch (const CLI::ParseError& error) {
-    std::fprintf(program.streams.err, "%s\n", error.what());
-    return kInvalidUsage;
+    std::fprintf(environment.streams.err, "%s\n", error.what());
   }
-  return exit_code;
+  return kUsage;
 }
 
 std::string Perform(const golden::Command& command) {
-  Play play;
-  play.Read(command);
+  Scenario scenario;
+  scenario.Read(command);
   char* out = nullptr;
   char* err = nullptr;
   std::size_t out_size = 0;
   std::size_t err_size = 0;
-  Streams streams{.in = play.in.empty() ? std::fopen("/dev/null", "r")
-                                        : ::fmemopen(play.in.data(), play.in.size(), "r"),
+  Streams streams{.in = scenario.in.empty()
+                            ? std::fopen("/dev/null", "r")
+                            : ::fmemopen(scenario.in.data(), scenario.in.size(), "r"),
                   .out = ::open_memstream(&out, &out_size),
                   .err = ::open_memstream(&err, &err_size)};
-  const int exit_code = Parse(command.words, play.Program(streams));
+  const int exit_code = Parse(command.words, scenario.MakeEnvironment(streams));
   std::fclose(streams.in);
   std::fclose(streams.out);
   std::fclose(streams.err);
@@ -237,16 +234,16 @@ std::string Perform(const golden::Command& command) {
     text += (text.empty() || text.back() == '\n' ? "" : "\n") + std::string("exit code ") +
             std::to_string(exit_code) + "\n";
   }
-  return command.name == "sends" ? play.nodes->sent : text;
+  return command.name == "sends" ? scenario.nodes->sent : text;
 }
 
-TEST(ClientVerbs, OutputMatchesTheDocumentation) {
+TEST(ClientCommands, OutputMatchesTheDocumentation) {
   golden::RunFile(FIRN_SOURCE_ROOT "/docs/protocol/cli.md", Perform);
 }
 
-TEST(ClientVerbs, RequestsAndOutputMatchTheGoldenFile) {
-  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/client_verbs.golden", Perform);
+TEST(ClientCommands, RequestsAndOutputMatchTheGoldenFile) {
+  golden::RunFile(FIRN_TEST_SOURCE_DIR "/testdata/client_commands.golden", Perform);
 }
 
 }  // namespace
-}  // namespace firn::cli::client_verbs_golden_test
+}  // namespace firn::cli::client_commands_golden_test

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/client_command.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "cli/input.h"
+#include "rpc/tls/certificates.h"
+
+namespace firn::cli {
+namespace {
+
+using client::FailureKind;
+
+constexpr const char* kFooter = R"(
+Keys and values are taken literally. In the output, \\ is a backslash and \xNN is an arbitrary byte.
+--escaped accepts these escapes in arguments too; --hex and --base64 apply to arguments and output.
+Put -- before a key or value that looks like an option.
+
+Exit codes: 0 success, 1 key not found or condition failed, 2 usage error, 3 unavailable (not
+applied), 4 refused (not applied), 5 outcome unknown, 6 other failure.)";
+
+// Without --timeout, fail fast if no node is reachable. This is still enough for a node restart.
+constexpr std::chrono::milliseconds kAbsenceTimeout{1'000};
+
+// Ignores a trailing comma, and quotes that shells and config files leave around the list.
+std::vector<std::string> Split(std::string_view list) {
+  while (list.size() > 1 && list.front() == list.back() &&
+         (list.front() == '"' || list.front() == '\'')) {
+    list = list.substr(1, list.size() - 2);
+  }
+  std::vector<std::string> parts;
+  for (std::size_t at = 0; at <= list.size();) {
+    const std::size_t comma = std::min(list.find(',', at), list.size());
+    if (comma > at || parts.empty()) {
+      parts.emplace_back(list.substr(at, comma - at));
+    }
+    at = comma + 1;
+  }
+  return parts;
+}
+
+std::pair<int, const char*> ExitCodeAndAdvice(FailureKind kind) {
+  switch (kind) {
+    case FailureKind::kInvalid: return {kUsage, "correct the command and retry"};
+    case FailureKind::kRefused: return {kRefused, "resolve the problem above and retry"};
+    case FailureKind::kUnavailable:
+      return {kUnavailable, "not applied; check --endpoints and that the nodes are running"};
+    case FailureKind::kUnknownOutcome:
+      return {kOutcomeUnknown, "the request may have been applied; check before retrying"};
+    case FailureKind::kScanExpired: return {kOtherFailure, "restart the scan"};
+    case FailureKind::kServer: return {kOtherFailure, "check the node's log"};
+    case FailureKind::kClosed: break;
+  }
+  return {kOtherFailure, "retry the command"};
+}
+
+// Timeout for asking a node whether it knows a leader.
+constexpr std::chrono::milliseconds kLeaderTimeout{500};
+
+// Without a quorum, nodes hold a call until it times out, so its error does not show the cause.
+bool IsLeaderless(const ClientContext& context) {
+  const client::Reply<v1::GetStatusResponse> status = context.client->Call(
+      v1::GetStatusRequest(), {.timeout = kLeaderTimeout, .endpoint = context.options.endpoint});
+  return status && status->leader_id() == 0;
+}
+
+}  // namespace
+
+int ClientContext::Report(const Outcome& outcome) const {
+  if (const int* exit_code = std::get_if<int>(&outcome)) {
+    return *exit_code;
+  }
+  if (const Error* error = std::get_if<Error>(&outcome)) {
+    Warn(error->Describe());
+    return error->code == ErrorCode::kInvalidArgument ? kUsage : kOtherFailure;
+  }
+  const auto& failure = std::get<client::Failure>(outcome);
+  const auto [exit_code, advice] = ExitCodeAndAdvice(failure.kind);
+  Warn(failure.Describe());
+  if ((exit_code == kUnavailable || exit_code == kOutcomeUnknown) && IsLeaderless(*this)) {
+    Warn("no leader is known; an election needs a quorum, see 'firn status' for the live nodes");
+  }
+  Warn(advice);
+  return exit_code;
+}
+
+void ClientContext::Warn(const std::string& text) const {
+  std::fprintf(streams.err, "firn %s: %s\n", command.c_str(), text.c_str());
+}
+
+void ClientContext::Print(const std::string& text) const {
+  std::fwrite(text.data(), 1, text.size(), streams.out);
+}
+
+int ClientContext::PrintResult(const Json& json, const std::string& text) const {
+  Print(is_json ? JsonLine(json) : text);
+  return kOk;
+}
+
+struct ClientCommand::Flags {
+  // Replaces the paths in options.tls with the files' contents.
+  Result<void> LoadTlsFiles(std::FILE* in) {
+    client::TlsOptions& tls = options.tls;
+    const std::string mismatch =
+        "key " + tls.key + " does not match certificate " + tls.certificate;
+    tls.is_on = tls.is_on || !tls.authorities.empty() || !tls.certificate.empty();
+    for (std::string* pem : {&tls.authorities, &tls.certificate, &tls.key}) {
+      if (const std::string path = *pem; !path.empty()) {
+        FIRN_TRY_ASSIGN(*pem, ReadInput(path, in));
+        if (pem->find("-----BEGIN ") == std::string::npos) {
+          return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
+        }
+      }
+    }
+    if (!tls.certificate.empty() && !tls.key.empty() &&
+        !KeyMatchesCertificate({.certificate = tls.certificate, .key = tls.key})) {
+      return Error{ErrorCode::kInvalidArgument, mismatch};
+    }
+    return {};
+  }
+
+  Result<void> Connect(const ClientEnvironment& environment, ClientContext& context) {
+    options.endpoints = node.empty() ? Split(endpoints) : std::vector{node};
+    if (!timeout_seconds) {
+      options.absence_timeout = kAbsenceTimeout;
+    } else if (*timeout_seconds > 0 && *timeout_seconds <= 86'400) {
+      options.timeout = std::chrono::milliseconds(std::llround(std::ceil(*timeout_seconds * 1000)));
+      context.options.timeout = options.timeout;
+    } else {
+      return Error{ErrorCode::kInvalidArgument, "--timeout must be positive and at most 86400"};
+    }
+    FIRN_TRY(LoadTlsFiles(environment.streams.in));
+    if (!node.empty()) {
+      FIRN_TRY_ASSIGN(context.options.endpoint, client::ReadEndpoint(node, options.tls.is_on));
+    }
+    ::setenv("GRPC_VERBOSITY", "NONE", 0);  // Our error text already includes gRPC's.
+    FIRN_TRY_ASSIGN(context.client, environment.connect(options));
+    return {};
+  }
+
+  client::ClientOptions options;
+  std::string endpoints = options.endpoints.front();
+  std::string node;
+  std::optional<double> timeout_seconds;
+  bool is_json = false;
+  bool is_escaped = false;
+  bool is_hex = false;
+  bool is_base64 = false;
+};
+
+ClientCommand::ClientCommand(const ClientRoot& root, const std::string& name,
+                             const std::string& summary, const std::string& examples)
+    : Command(root.firn.Add(name, summary, "Examples:\n" + examples + kFooter)),
+      environment_(root.environment),
+      flags_(New<Flags>()) {
+  const auto add = [this](const char* flag, const char* variable, std::string& value,
+                          const std::string& help) {
+    DefaultFromEnvironment(variable, value);
+    return app().add_option(flag, value, help + " (env: " + variable + ")");
+  };
+  add("--endpoints", "FIRN_ENDPOINTS", flags_.endpoints, "Comma-separated host:port of any nodes")
+      ->capture_default_str();
+  app().add_option("--node", flags_.node, "Send requests only to this node (host:port)");
+  app().add_option("--timeout", flags_.timeout_seconds,
+                   "Timeout in seconds, including retries [10, or 1 if no node is reachable]");
+  app().add_flag("--json", flags_.is_json, "Print JSON");
+  app().add_flag("--escaped", flags_.is_escaped, "Accept \\xNN escapes in keys and values");
+  app().add_flag("--hex", flags_.is_hex, "Hex-encode keys and values")->excludes("--escaped");
+  app()
+      .add_flag("--base64", flags_.is_base64, "Base64-encode keys and values")
+      ->excludes("--hex", "--escaped");
+  client::TlsOptions& tls = flags_.options.tls;
+  app().add_flag("--tls", tls.is_on, "Use TLS with the system's trust store");
+  add("--tls-ca", "FIRN_CLIENT_TLS_CA", tls.authorities, "Use TLS with this CA bundle (PEM)");
+  add("--tls-cert", "FIRN_CLIENT_TLS_CERT", tls.certificate, "Client certificate file (PEM)");
+  add("--tls-key", "FIRN_CLIENT_TLS_KEY", tls.key, "Client private key file (PEM)");
+  add("--token", "FIRN_CLIENT_TOKEN", flags_.options.token, "Auth token from 'firn etcd token'");
+}
+
+void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) const {
+  Command::Run([*this, action = std::move(action)] {
+    ClientContext context{
+        .command = name(), .streams = environment_.streams, .is_json = flags_.is_json};
+    context.notation = flags_.is_hex       ? Notation::kHex
+                       : flags_.is_base64  ? Notation::kBase64
+                       : flags_.is_escaped ? Notation::kEscaped
+                                           : Notation::kLiteral;
+    const Result<void> connected = flags_.Connect(environment_, context);
+    const int exit_code = context.Report(connected ? action(context) : connected.error());
+    if (std::fflush(context.streams.out) != 0 || std::ferror(context.streams.out) != 0) {
+      context.Warn("cannot write to standard output");
+      return kOtherFailure;
+    }
+    return exit_code;
+  });
+}
+
+void AddClientCommands(const ClientRoot& root) {
+  AddKeyCommands(root);
+  AddClusterCommands(root);
+  AddLevelsCommand(root);
+  AddStorageCommands(root);
+}
+
+std::string ClusterName(std::uint64_t cluster_id) {
+  char text[17];
+  std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(cluster_id));
+  return text;
+}
+
+}  // namespace firn::cli

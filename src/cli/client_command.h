@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Support for the commands that talk to a cluster: common flags, connecting, output and exit codes.
+// docs/protocol/cli.md documents their output, and a test checks it.
+#pragma once
+
+#include <cstdio>
+#include <functional>
+#include <memory>
+#include <string>
+#include <variant>
+
+#include "cli/command_line.h"
+#include "cli/notation.h"
+#include "cli/output.h"
+#include "client/client.h"
+
+namespace firn::cli {
+
+// Exit codes besides kOk and kUsage.
+inline constexpr int kNotFoundOrMismatch = 1;  // Key not found, or condition failed.
+inline constexpr int kUnavailable = 3;         // Not applied. Retry later.
+inline constexpr int kRefused = 4;             // Not applied. The message says why.
+inline constexpr int kOutcomeUnknown = 5;      // May or may not have been applied.
+inline constexpr int kOtherFailure = 6;
+
+struct Streams {
+  std::FILE* in = stdin;
+  std::FILE* out = stdout;
+  std::FILE* err = stderr;
+};
+
+// The commands' dependencies, which tests replace.
+struct ClientEnvironment {
+  Streams streams{};
+  std::function<Result<std::unique_ptr<client::Client>>(client::ClientOptions)> connect =
+      [](client::ClientOptions options) { return client::Client::Make(std::move(options)); };
+};
+
+// An exit code, or an error to report. FIRN_TRY propagates both kinds of error.
+using Outcome = std::variant<int, Error, client::Failure>;
+
+// The connection and output settings of a running command.
+struct ClientContext {
+  template <typename Request>
+  auto Call(const Request& request) const {
+    return client->Call(request, options);
+  }
+
+  // Prints the error, if any, and returns the exit code.
+  int Report(const Outcome& outcome) const;
+  // Writes a line to standard error.
+  void Warn(const std::string& text) const;
+  // Writes to standard output.
+  void Print(const std::string& text) const;
+  // Prints `json` with --json and `text` otherwise. Returns kOk.
+  int PrintResult(const Json& json, const std::string& text) const;
+  // Encode output and decode arguments in the selected notation.
+  std::string Encode(std::string_view bytes) const { return Write(notation, bytes); }
+  Result<std::string> Decode(const std::string& text) const { return Read(notation, text); }
+
+  std::string command;
+  Streams streams;
+  std::unique_ptr<client::Client> client{};
+  client::CallOptions options{};
+  Notation notation = Notation::kLiteral;
+  bool is_json = false;
+};
+
+// The program that client commands are added to. `environment` must outlive parsing.
+struct ClientRoot {
+  const Command& firn;
+  const ClientEnvironment& environment;
+};
+
+// A subcommand with the common flags.
+class ClientCommand : public Command {
+ public:
+  ClientCommand(const ClientRoot& root, const std::string& name, const std::string& summary,
+                const std::string& examples);
+
+  // Sets the action, which runs once the client has been created.
+  void Run(std::function<Outcome(const ClientContext&)> action) const;
+
+ private:
+  struct Flags;
+
+  const ClientEnvironment& environment_;
+  Flags& flags_;
+};
+
+void AddKeyCommands(const ClientRoot& root);
+void AddClusterCommands(const ClientRoot& root);
+void AddLevelsCommand(const ClientRoot& root);
+void AddStorageCommands(const ClientRoot& root);
+// Adds all of the above.
+void AddClientCommands(const ClientRoot& root);
+
+// Formats the id as in node logs. As a number, it would overflow some JSON parsers.
+std::string ClusterName(std::uint64_t cluster_id);
+
+}  // namespace firn::cli
