@@ -115,7 +115,7 @@ class Server {
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
-  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the replica's task.
+  std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.
   std::unique_ptr<NodePages> http_;
   std::unique_ptr<MembershipReconciler> reconciler_;
   std::vector<TimerId> timers_;
