@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The file system interface and helpers built on it (ProvisionalFile, TwoSlotFile). All storage
-// goes through a FileSystem: the real one (posix_file_system.h), an in-memory one that simulates
-// crashes (testing/memory_file_system.h), or one that injects faults
-// (testing/faulty_file_system.h).
+// goes through a FileSystem: the real one (posix_file_system.h) or the in-memory one
+// (volatile_file_system.h). The layers in testing/ simulate crashes and inject faults.
 //
 // Paths are opaque strings joined by '/'. Any call may block on the device. Errors name the
 // operation and path; the code is kNotFound, kAlreadyExists, kBusy, kNoSpace, kUnsupported, or else
@@ -43,10 +42,7 @@ class ReadableFile {
   virtual Result<std::uint64_t> NextData(std::uint64_t offset) const { return offset; }
   // Hints that the range will be read soon, so that the device can prefetch it. There is no other
   // readahead. Never blocks or fails.
-  virtual void WillRead(std::uint64_t offset, std::uint64_t length) const {
-    static_cast<void>(offset);
-    static_cast<void>(length);
-  }
+  virtual void WillRead(std::uint64_t /*offset*/, std::uint64_t /*length*/) const {}
 };
 
 // A sequentially written file, for tables and manifests. Appends may be buffered until Sync or
@@ -111,12 +107,12 @@ class FileSystem {
   // Reserves `capacity` bytes that read as zeros. If the file system honors the reservation, only
   // this call can return kNoSpace, never Commit.
   virtual Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path,
-                                                     std::uint64_t capacity, WalAppend way) = 0;
+                                                     std::uint64_t capacity, WalAppend mode) = 0;
   // Like CreateLog, but renames the segment `from` and reuses its space. A crash leaves zeros under
   // either name, never the old content under the new one.
   virtual Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from,
                                                       const std::string& path,
-                                                      std::uint64_t capacity, WalAppend way) = 0;
+                                                      std::uint64_t capacity, WalAppend mode) = 0;
 
   virtual Result<void> Delete(const std::string& path) = 0;
   virtual Result<void> Link(const std::string& from, const std::string& to) = 0;

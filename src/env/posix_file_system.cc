@@ -26,19 +26,12 @@
 #include "env/posix_readable_file.h"
 
 namespace firn::posix {
+namespace {
 
 // --- File locks.
 //
 // These ensure that only one process writes to a directory. Thread-safe.
-
-// See FileSystem::Lock and FileSystem::IsLocked.
-Result<std::unique_ptr<FileLock>> LockFile(const std::string& path);
-Result<bool> IsFileLocked(const std::string& path);
-
-// Syncs the names in a directory. A failed sync is final, so if the process is out of descriptors,
-// this syncs the whole file system through the descriptor of a lock in that directory.
-Result<void> SyncNamesIn(const std::string& directory);
-
+//
 // Uses open file description (OFD) locks. Unlike classic record locks, they also exclude a second
 // open in this process, and survive closing another descriptor for the file. A forked process's
 // copy of the descriptor would keep the lock held, so the owner unlocks explicitly.
@@ -46,8 +39,6 @@ Result<void> SyncNamesIn(const std::string& directory);
 // The locked range lies far beyond the end of the file, because some network file systems reject
 // writes to it through other descriptors. It still conflicts with releases that lock the whole
 // file.
-
-namespace {
 
 using SharedDescriptor = std::shared_ptr<const Descriptor>;
 
@@ -102,59 +93,7 @@ class PosixFileLock final : public FileLock {
   const ForkSafe<SharedDescriptor> file_;
 };
 
-}  // namespace
-
-Result<std::unique_ptr<FileLock>> LockFile(const std::string& path) {
-  FIRN_TRY_ASSIGN(Descriptor file, OpenDescriptor("lock", path, O_RDWR | O_CREAT));
-  struct flock request = LockRangeBeyondEof(F_WRLCK);
-  if (RetryOnEintr([&] { return ::fcntl(file.get(), F_OFD_SETLK, &request); }) != 0) {
-    if (errno == EAGAIN || errno == EACCES) {
-      return Error{ErrorCode::kBusy, "lock " + path + ": held by another handle or process"};
-    }
-    return SystemError("lock", path, errno);
-  }
-  auto shared = std::make_shared<const Descriptor>(std::move(file));
-  locked_files.Get().Add(ParentOf(path), shared);
-  return std::unique_ptr<FileLock>(std::make_unique<PosixFileLock>(std::move(shared)));
-}
-
-// Probes for a read lock, which needs no write permission. Returns false if the file is unreadable
-// or the file system does not support locks.
-Result<bool> IsFileLocked(const std::string& path) {
-  Result<Descriptor> file = OpenDescriptor("open", path, O_RDONLY);
-  if (!file) {
-    return file.error().code == ErrorCode::kNoSpace ? Result<bool>(std::move(file).error()) : false;
-  }
-  struct flock request = LockRangeBeyondEof(F_RDLCK);
-  return ::fcntl(file->get(), F_OFD_GETLK, &request) == 0 && request.l_type != F_UNLCK;
-}
-
-Result<void> SyncNamesIn(const std::string& directory) {
-  Result<Descriptor> opened = OpenDescriptor("sync directory", directory, O_RDONLY | O_DIRECTORY);
-  if (opened) {
-    return SyncDirectory(*opened, directory);
-  }
-  const SharedDescriptor locked = locked_files.Get().Find(directory);
-  if (opened.error().code != ErrorCode::kNoSpace || locked == nullptr) {
-    return Error{ErrorCode::kIo, std::move(opened).error().context};
-  }
-  if (::syncfs(locked->get()) != 0) {
-    return SyncError("sync directory", directory, errno);
-  }
-  return {};
-}
-
-}  // namespace firn::posix
-
-namespace firn {
-
 // --- Files and directories.
-
-namespace {
-
-using posix::Descriptor;
-using posix::OpenDescriptor;
-using posix::SystemError;
 
 constexpr std::size_t kAppendBufferBytes = 64 << 10;
 constexpr std::uint64_t kWriteBackBytes = 1 << 20;
@@ -228,13 +167,13 @@ class PosixAppendableFile final : public AppendableFile {
 
   Result<void> Sync() override {
     FIRN_TRY(WriteBuffer());
-    return Keep(posix::SyncData(descriptor_.get(), path_));
+    return RecordFailure(SyncData(descriptor_.get(), path_));
   }
 
   Result<void> Close() override {
     FIRN_TRY(WriteBuffer());
     if (descriptor_.Close() != 0 && errno != EINTR) {
-      return Keep(SystemError("close", path_, errno));
+      return RecordFailure(SystemError("close", path_, errno));
     }
     return {};
   }
@@ -252,8 +191,8 @@ class PosixAppendableFile final : public AppendableFile {
     if (failure_) {
       return *failure_;
     }
-    FIRN_TRY(Keep(descriptor_.Reopen(path_)));
-    FIRN_TRY(Keep(posix::WriteAt(descriptor_.get(), path_, size_, bytes)));
+    FIRN_TRY(RecordFailure(descriptor_.Reopen(path_)));
+    FIRN_TRY(RecordFailure(WriteAt(descriptor_.get(), path_, size_, bytes)));
     size_ += bytes.size();
     if (size_ - write_back_from_ >= kWriteBackBytes) {
       ::sync_file_range(descriptor_.get(), static_cast<off_t>(write_back_from_),
@@ -263,7 +202,7 @@ class PosixAppendableFile final : public AppendableFile {
     return {};
   }
 
-  Result<void> Keep(Result<void> result) {
+  Result<void> RecordFailure(Result<void> result) {
     if (!result && !failure_) {
       failure_ = result.error();
     }
@@ -285,11 +224,11 @@ class PosixSlottedFile final : public SlottedFile {
 
   Result<void> Write(std::uint64_t offset, std::string_view bytes) override {
     FIRN_TRY(descriptor_.Reopen(path_));
-    return posix::WriteAt(descriptor_.get(), path_, offset, bytes);
+    return WriteAt(descriptor_.get(), path_, offset, bytes);
   }
   Result<void> Sync() override {
     FIRN_TRY(descriptor_.Reopen(path_));
-    return posix::SyncData(descriptor_.get(), path_);
+    return SyncData(descriptor_.get(), path_);
   }
   void ReleaseDescriptor() override { descriptor_.Release(); }
 
@@ -301,30 +240,28 @@ class PosixSlottedFile final : public SlottedFile {
 class PosixFiles final : public FileSystem {
  public:
   Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
-    return posix::OpenReadableFile(path);
+    return OpenReadableFile(path);
   }
 
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
     FIRN_TRY_ASSIGN(Descriptor descriptor,
                     OpenDescriptor("create", path, O_WRONLY | O_CREAT | O_EXCL));
-    return std::unique_ptr<AppendableFile>(
-        std::make_unique<PosixAppendableFile>(path, std::move(descriptor)));
+    return {std::make_unique<PosixAppendableFile>(path, std::move(descriptor))};
   }
 
   Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override {
     FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("open", path, O_WRONLY | O_CREAT));
-    return std::unique_ptr<SlottedFile>(
-        std::make_unique<PosixSlottedFile>(path, std::move(descriptor)));
+    return {std::make_unique<PosixSlottedFile>(path, std::move(descriptor))};
   }
 
   Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
-                                             WalAppend way) override {
-    return posix::CreateLogFile(path, capacity, way);
+                                             WalAppend mode) override {
+    return CreateLogFile(path, capacity, mode);
   }
 
   Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,
-                                              std::uint64_t capacity, WalAppend way) override {
-    return posix::RecycleLogFile(from, path, capacity, way);
+                                              std::uint64_t capacity, WalAppend mode) override {
+    return RecycleLogFile(from, path, capacity, mode);
   }
 
   Result<void> Delete(const std::string& path) override {
@@ -340,7 +277,7 @@ class PosixFiles final : public FileSystem {
   Result<void> CreateDirectory(const std::string& path) override {
     constexpr mode_t kMode = 0755;
     FIRN_TRY(Check(::mkdir(path.c_str(), kMode), "create directory", path));
-    Result<void> synced = posix::SyncDirectoryAt(posix::ParentOf(path));
+    Result<void> synced = SyncDirectoryAt(ParentOf(path));
     if (!synced) {
       ::rmdir(path.c_str());  // Otherwise a retry would find that it already exists.
     }
@@ -351,28 +288,61 @@ class PosixFiles final : public FileSystem {
     return Check(::rmdir(path.c_str()), "delete directory", path);
   }
 
-  Result<void> SyncDirectory(const std::string& path) override { return posix::SyncNamesIn(path); }
-
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    return posix::LockFile(path);
+    FIRN_TRY_ASSIGN(Descriptor file, OpenDescriptor("lock", path, O_RDWR | O_CREAT));
+    struct flock request = LockRangeBeyondEof(F_WRLCK);
+    if (RetryOnEintr([&] { return ::fcntl(file.get(), F_OFD_SETLK, &request); }) != 0) {
+      if (errno == EAGAIN || errno == EACCES) {
+        return Error{ErrorCode::kBusy, "lock " + path + ": held by another handle or process"};
+      }
+      return SystemError("lock", path, errno);
+    }
+    auto shared = std::make_shared<const Descriptor>(std::move(file));
+    locked_files.Get().Add(ParentOf(path), shared);
+    return {std::make_unique<PosixFileLock>(std::move(shared))};
   }
-  Result<bool> IsLocked(const std::string& path) override { return posix::IsFileLocked(path); }
+
+  // Probes for a read lock, which needs no write permission. Returns false if the file is
+  // unreadable or the file system does not support locks.
+  Result<bool> IsLocked(const std::string& path) override {
+    Result<Descriptor> file = OpenDescriptor("open", path, O_RDONLY);
+    if (!file) {
+      return file.error().code == ErrorCode::kNoSpace ? Result<bool>(std::move(file).error())
+                                                      : false;
+    }
+    struct flock request = LockRangeBeyondEof(F_RDLCK);
+    return ::fcntl(file->get(), F_OFD_GETLK, &request) == 0 && request.l_type != F_UNLCK;
+  }
+
+  // A failed sync is final, so if the process is out of descriptors, this syncs the whole file
+  // system through the descriptor of a lock in the directory.
+  Result<void> SyncDirectory(const std::string& directory) override {
+    Result<Descriptor> opened = OpenDescriptor("sync directory", directory, O_RDONLY | O_DIRECTORY);
+    if (opened) {
+      return posix::SyncDirectory(*opened, directory);
+    }
+    const SharedDescriptor locked = locked_files.Get().Find(directory);
+    if (opened.error().code != ErrorCode::kNoSpace || locked == nullptr) {
+      return Error{ErrorCode::kIo, std::move(opened).error().context};
+    }
+    if (::syncfs(locked->get()) != 0) {
+      return SyncError("sync directory", directory, errno);
+    }
+    return {};
+  }
 
   std::string CanonicalPath(const std::string& directory) override {
-    return posix::CanonicalPathOf(directory);
+    return CanonicalPathOf(directory);
   }
 
   Result<std::uint64_t> FreeBytes(const std::string& path) override {
     struct statvfs status;
-    FIRN_TRY(Check(Repeat([&] { return ::statvfs(path.c_str(), &status); }), "statvfs", path));
+    FIRN_TRY(
+        Check(RetryOnEintr([&] { return ::statvfs(path.c_str(), &status); }), "statvfs", path));
     return std::uint64_t{status.f_bavail} * status.f_frsize;
   }
 
  private:
-  template <typename Call>
-  static int Repeat(Call call) {
-    return posix::RetryOnEintr(call);
-  }
   static Result<void> Check(int result, std::string_view operation, const std::string& path) {
     if (result != 0) {
       return SystemError(operation, path, errno);
@@ -384,7 +354,7 @@ class PosixFiles final : public FileSystem {
 Result<std::vector<std::string>> PosixFiles::List(const std::string& directory) {
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("list", directory, O_RDONLY | O_DIRECTORY));
   const auto close = [](DIR* stream) {
-    posix::CloseInTable(::dirfd(stream), [stream] { return ::closedir(stream); });
+    CloseInTable(::dirfd(stream), [stream] { return ::closedir(stream); });
   };
   const std::unique_ptr<DIR, decltype(close)> stream(::fdopendir(descriptor.get()), close);
   if (stream == nullptr) {
@@ -408,10 +378,13 @@ Result<std::vector<std::string>> PosixFiles::List(const std::string& directory) 
 }
 
 }  // namespace
+}  // namespace firn::posix
+
+namespace firn {
 
 std::shared_ptr<FileSystem> PosixFileSystem() {
   struct Shared {
-    std::shared_ptr<FileSystem> files = std::make_shared<PosixFiles>();
+    std::shared_ptr<FileSystem> files = std::make_shared<posix::PosixFiles>();
   };
   static constinit OncePerProcess<Shared> shared;
   return shared.Get().files;

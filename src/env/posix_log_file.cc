@@ -54,17 +54,17 @@ constexpr std::uint64_t kZerosBytes = 2 << 20;
 // The same, for a writer that reaches unprepared space.
 constexpr std::uint64_t kPieceBytes = 64 << 10;
 // How far ahead of the writer to prepare: twice the distance between Prepare calls.
-constexpr std::uint64_t kReadyBytes = 2 * LogFile::kPartBytes;
+constexpr std::uint64_t kPrepareAheadBytes = 2 * LogFile::kPartBytes;
 // Preparation pauses for this many bytes after a sync.
-constexpr std::uint64_t kUnreadyBytes = 2 * LogFile::kPartBytes;
+constexpr std::uint64_t kPauseBytes = 2 * LogFile::kPartBytes;
 // Maximum number of times per file that filled pages are unmapped. Each time stalls all threads for
 // 0.1 ms.
 constexpr std::uint64_t kUnmappings = 16;
 // Size range of records that use pwrite. The maximum also bounds their buffer.
-constexpr std::size_t kWrittenBytesMin = 2 << 10;
-constexpr std::size_t kWrittenBytesMax = 1 << 20;
+constexpr std::size_t kPwriteBytesMin = 2 << 10;
+constexpr std::size_t kPwriteBytesMax = 1 << 20;
 // Records that use pwrite after a sync: enough to cover the gap between frequent syncs.
-constexpr int kWrittenRecords = 32;
+constexpr int kPwritesAfterSync = 32;
 
 Result<void> WriteZeros(int descriptor, const std::string& path, std::uint64_t begin,
                         std::uint64_t end) {
@@ -77,9 +77,9 @@ Result<void> WriteZeros(int descriptor, const std::string& path, std::uint64_t b
   return {};
 }
 
-class WrittenLogFile final : public LogFile {
+class PwriteLogFile final : public LogFile {
  public:
-  WrittenLogFile(std::string path, Descriptor descriptor, std::uint64_t capacity)
+  PwriteLogFile(std::string path, Descriptor descriptor, std::uint64_t capacity)
       : path_(std::move(path)), descriptor_(std::move(descriptor)), capacity_(capacity) {}
 
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
@@ -113,7 +113,7 @@ class MappedLogFile final : public LogFile {
  public:
   // Takes ownership of `memory`, a mapping of the whole file.
   MappedLogFile(std::string path, Descriptor descriptor, std::uint64_t capacity, char* memory)
-      : by_calls_(std::move(path), std::move(descriptor), capacity), memory_(memory) {}
+      : pwrite_file_(std::move(path), std::move(descriptor), capacity), memory_(memory) {}
   ~MappedLogFile() override { ::munmap(memory_, capacity()); }
   MappedLogFile(const MappedLogFile&) = delete;
   MappedLogFile& operator=(const MappedLogFile&) = delete;
@@ -121,41 +121,41 @@ class MappedLogFile final : public LogFile {
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
     if (was_synced_.load(std::memory_order_relaxed)) {
       was_synced_.store(false, std::memory_order_relaxed);
-      records_to_write_ = kWrittenRecords;
-      unready_until_.store(offset + kUnreadyBytes, std::memory_order_relaxed);
-      DropReady(offset);
+      pwrites_left_ = kPwritesAfterSync;
+      paused_until_.store(offset + kPauseBytes, std::memory_order_relaxed);
+      DropPrepared(offset);
     }
-    is_written_ = may_have_hole_ || (length <= kWrittenBytesMax &&
-                                     (length >= kWrittenBytesMin || records_to_write_ > 0));
-    if (offset + length > taken_) [[unlikely]] {
-      Take(offset, offset + length);
+    uses_pwrite_ = may_have_hole_ ||
+                   (length <= kPwriteBytesMax && (length >= kPwriteBytesMin || pwrites_left_ > 0));
+    if (offset + length > claimed_) [[unlikely]] {
+      Claim(offset, offset + length);
     }
-    if (is_written_) {
-      records_to_write_ = std::max(records_to_write_ - 1, 0);
-      return by_calls_.Lend(offset, length);
+    if (uses_pwrite_) {
+      pwrites_left_ = std::max(pwrites_left_ - 1, 0);
+      return pwrite_file_.Lend(offset, length);
     }
     return std::span(memory_ + offset, length);
   }
 
   Result<void> Commit(std::uint64_t offset, std::size_t length) override {
-    if (is_written_) {
-      return by_calls_.Commit(offset, length);
+    if (uses_pwrite_) {
+      return pwrite_file_.Commit(offset, length);
     }
-    if (length > kWrittenBytesMax) [[unlikely]] {
+    if (length > kPwriteBytesMax) [[unlikely]] {
       Unmap(offset, offset + length);
     }
     return {};
   }
   Result<void> Sync() override {
-    FIRN_TRY(by_calls_.Sync());
+    FIRN_TRY(pwrite_file_.Sync());
     was_synced_.store(true, std::memory_order_relaxed);
     return {};
   }
-  std::uint64_t capacity() const override { return by_calls_.capacity(); }
+  std::uint64_t capacity() const override { return pwrite_file_.capacity(); }
 
   void Prepare(std::uint64_t offset) override FIRN_EXCLUDES(mutex_) {
-    const std::uint64_t end = std::min(offset + kReadyBytes, capacity());
-    while (ShouldPrepare(offset) && ReadyMore(end)) {
+    const std::uint64_t end = std::min(offset + kPrepareAheadBytes, capacity());
+    while (ShouldPrepare(offset) && PrepareMore(end)) {
     }
   }
 
@@ -163,55 +163,55 @@ class MappedLogFile final : public LogFile {
   static constexpr std::uint64_t kNowhere = std::numeric_limits<std::uint64_t>::max();
 
   // Claims all prepared space for the writer, and at least [begin, end).
-  void Take(std::uint64_t begin, std::uint64_t end) FIRN_EXCLUDES(mutex_) {
+  void Claim(std::uint64_t begin, std::uint64_t end) FIRN_EXCLUDES(mutex_) {
     FIRN_CHECK(end <= capacity(), begin, end);
     // At the start of the file, it is not yet known whether the workload syncs.
-    const bool wants_ready = !is_written_ && begin >= kPieceBytes && ShouldPrepare(begin);
+    const bool wants_ready = !uses_pwrite_ && begin >= kPieceBytes && ShouldPrepare(begin);
     std::uint64_t zeros = begin;
     std::uint64_t zeros_end = begin;
     {
       MutexLock lock(mutex_);
-      while (readying_ < end) {
-        readied_.Wait(mutex_);
+      while (zeroing_ < end) {
+        zeroed_.Wait(mutex_);
       }
       zeros = std::max(begin, ready_);
       if (zeros < end && wants_ready) {
         zeros_end = std::min((zeros / kPieceBytes + 1) * kPieceBytes, capacity());
       }
       ready_ = std::max({ready_, end, zeros_end});
-      is_stored_ = !is_written_;
-      taken_ = ready_;
+      uses_mapping_ = !uses_pwrite_;
+      claimed_ = ready_;
     }
     WriteZeros(zeros, zeros_end);  // On failure, stores just fault page by page.
-    UnmapLeft(begin);
+    UnmapFilled(begin);
   }
 
   // Called after a sync. The writer's position and the prepared space are in huge pages, which
   // every sync would write whole. Zeroing the range again drops its pages and splits the remaining
   // one. If that is unsupported, syncs just write more. If it fails, as on a full XFS disk, it may
   // leave a hole, where a store raises SIGBUS but pwrite reports ENOSPC.
-  void DropReady(std::uint64_t offset) FIRN_EXCLUDES(mutex_) {
+  void DropPrepared(std::uint64_t offset) FIRN_EXCLUDES(mutex_) {
     const std::uint64_t begin = SystemPageUp(offset);
     std::uint64_t end = 0;
     {
       MutexLock lock(mutex_);
-      while (readying_ != kNowhere) {
-        readied_.Wait(mutex_);
+      while (zeroing_ != kNowhere) {
+        zeroed_.Wait(mutex_);
       }
       end = std::exchange(ready_, std::min(ready_, begin));
-      taken_ = std::min(taken_, ready_);
+      claimed_ = std::min(claimed_, ready_);
     }
     if (begin < end && !ZeroAgain(begin, end)) {
       may_have_hole_ = true;
       MutexLock lock(mutex_);
-      is_stored_ = false;
+      uses_mapping_ = false;
     }
   }
 
   // Returns false if the range may no longer be allocated.
   bool ZeroAgain(std::uint64_t begin, std::uint64_t end) {
     return RetryOnEintr([&] {
-             return ::fallocate(by_calls_.descriptor(), FALLOC_FL_ZERO_RANGE,
+             return ::fallocate(pwrite_file_.descriptor(), FALLOC_FL_ZERO_RANGE,
                                 static_cast<off_t>(begin), static_cast<off_t>(end - begin));
            }) == 0 ||
            errno == EOPNOTSUPP || errno == ENOSYS;
@@ -219,27 +219,27 @@ class MappedLogFile final : public LogFile {
 
   bool ShouldPrepare(std::uint64_t offset) const {
     return !was_synced_.load(std::memory_order_relaxed) &&
-           offset >= unready_until_.load(std::memory_order_relaxed);
+           offset >= paused_until_.load(std::memory_order_relaxed);
   }
 
   // Prepares up to the next huge page boundary. Returns false if `end` is already reached or no
   // more can be prepared.
-  bool ReadyMore(std::uint64_t end) FIRN_EXCLUDES(mutex_) {
+  bool PrepareMore(std::uint64_t end) FIRN_EXCLUDES(mutex_) {
     std::uint64_t begin = 0;
     {
       MutexLock lock(mutex_);
-      if (!is_stored_ || ready_ >= end) {
+      if (!uses_mapping_ || ready_ >= end) {
         return false;
       }
-      readying_ = begin = ready_;
+      zeroing_ = begin = ready_;
     }
     const std::uint64_t zeros_end = std::min((begin / kZerosBytes + 1) * kZerosBytes, capacity());
     const bool has_room = WriteZeros(begin, zeros_end);
     {
       MutexLock lock(mutex_);
       ready_ = has_room ? zeros_end : begin;
-      readying_ = kNowhere;
-      readied_.NotifyAll();
+      zeroing_ = kNowhere;
+      zeroed_.NotifyAll();
     }
     for (std::uint64_t at = begin; has_room && at < zeros_end; at = SystemPageUp(at + 1)) {
       Touch(memory_ + at);
@@ -266,7 +266,7 @@ class MappedLogFile final : public LogFile {
 
   // Unmaps filled pages to limit resident memory. The writer does this because Prepare may lag. It
   // unmaps only whole huge pages, since a partial unmap would also drop the part still in use.
-  void UnmapLeft(std::uint64_t offset) {
+  void UnmapFilled(std::uint64_t offset) {
     const std::uint64_t left = offset / kZerosBytes * kZerosBytes;
     if (left >= unmapped_ + std::max(kZerosBytes, capacity() / kUnmappings)) {
       ::madvise(memory_ + unmapped_, left - unmapped_, MADV_DONTNEED);
@@ -275,27 +275,28 @@ class MappedLogFile final : public LogFile {
   }
 
   bool WriteZeros(std::uint64_t begin, std::uint64_t end) {
-    return posix::WriteZeros(by_calls_.descriptor(), by_calls_.path(), begin, end).has_value();
+    return posix::WriteZeros(pwrite_file_.descriptor(), pwrite_file_.path(), begin, end)
+        .has_value();
   }
 
-  WrittenLogFile by_calls_;
+  PwriteLogFile pwrite_file_;
   char* const memory_;
 
   // Accessed only by the writer.
-  bool is_written_ = false;     // The last lent buffer goes through pwrite.
+  bool uses_pwrite_ = false;    // The last lent buffer goes through pwrite.
   bool may_have_hole_ = false;  // If set, all records use pwrite.
-  int records_to_write_ = 0;    // Remaining records that use pwrite even if small.
-  std::uint64_t taken_ = 0;     // The writer owns everything below this offset.
+  int pwrites_left_ = 0;        // Remaining records that use pwrite even if small.
+  std::uint64_t claimed_ = 0;   // The writer owns everything below this offset.
   std::uint64_t unmapped_ = 0;
 
   std::atomic<bool> was_synced_{false};  // Since the last Lend.
-  std::atomic<std::uint64_t> unready_until_{0};
+  std::atomic<std::uint64_t> paused_until_{0};
 
   Mutex mutex_;
-  ConditionVariable readied_;
-  std::uint64_t ready_ FIRN_GUARDED_BY(mutex_) = 0;            // End of prepared or claimed space.
-  std::uint64_t readying_ FIRN_GUARDED_BY(mutex_) = kNowhere;  // Where zeros are being written.
-  bool is_stored_ FIRN_GUARDED_BY(mutex_) = true;              // The last Take used the mapping.
+  ConditionVariable zeroed_;
+  std::uint64_t ready_ FIRN_GUARDED_BY(mutex_) = 0;           // End of prepared or claimed space.
+  std::uint64_t zeroing_ FIRN_GUARDED_BY(mutex_) = kNowhere;  // Where zeros are being written.
+  bool uses_mapping_ FIRN_GUARDED_BY(mutex_) = true;          // The last Claim used the mapping.
 };
 
 // Maps the whole file. Returns nullptr on failure, such as an address space limit.
@@ -346,16 +347,16 @@ struct Allocated {
   bool by_fallocate;
 };
 
-std::unique_ptr<LogFile> Wrap(Allocated file, WalAppend way) {
-  if (way == WalAppend::kMapped || (way == WalAppend::kAuto && file.by_fallocate &&
-                                    GuaranteesAllocation(file.descriptor.get()))) {
+std::unique_ptr<LogFile> Wrap(Allocated file, WalAppend mode) {
+  if (mode == WalAppend::kMapped || (mode == WalAppend::kAuto && file.by_fallocate &&
+                                     GuaranteesAllocation(file.descriptor.get()))) {
     if (char* const memory = Map(file.descriptor.get(), file.capacity); memory != nullptr) {
       return std::make_unique<MappedLogFile>(std::move(file.path), std::move(file.descriptor),
                                              file.capacity, memory);
     }
   }
-  return std::make_unique<WrittenLogFile>(std::move(file.path), std::move(file.descriptor),
-                                          file.capacity);
+  return std::make_unique<PwriteLogFile>(std::move(file.path), std::move(file.descriptor),
+                                         file.capacity);
 }
 
 Result<bool> Fill(int descriptor, const std::string& path, std::uint64_t capacity) {
@@ -399,29 +400,29 @@ Result<void> RenameToNew(const std::string& from, const std::string& to) {
 }  // namespace
 
 Result<std::unique_ptr<LogFile>> CreateLogFile(const std::string& path, std::uint64_t capacity,
-                                               WalAppend way) {
+                                               WalAppend mode) {
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("create", path, O_RDWR | O_CREAT | O_EXCL));
   auto filled = Fill(descriptor.get(), path, capacity);
   if (!filled) {
     ::unlink(path.c_str());
     return std::move(filled).error();
   }
-  return Wrap({path, std::move(descriptor), capacity, *filled}, way);
+  return Wrap({path, std::move(descriptor), capacity, *filled}, mode);
 }
 
 // Syncs the zeros before renaming, so that a crash never leaves old records under the new name.
 Result<std::unique_ptr<LogFile>> RecycleLogFile(const std::string& from, const std::string& path,
-                                                std::uint64_t capacity, WalAppend way) {
+                                                std::uint64_t capacity, WalAppend mode) {
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenDescriptor("recycle", from, O_RDWR));
   FIRN_TRY_ASSIGN(const bool zeroed, ZeroInPlace(descriptor.get(), from, capacity));
   if (!zeroed) {
     if (::unlink(from.c_str()) != 0) {
       return SystemError("delete", from, errno);
     }
-    return CreateLogFile(path, capacity, way);
+    return CreateLogFile(path, capacity, mode);
   }
   FIRN_TRY(RenameToNew(from, path));
-  return Wrap({path, std::move(descriptor), capacity, true}, way);
+  return Wrap({path, std::move(descriptor), capacity, true}, mode);
 }
 
 }  // namespace firn::posix

@@ -13,8 +13,8 @@
 namespace firn::posix {
 
 Result<std::unique_ptr<LogFile>> CreateLogFile(const std::string& path, std::uint64_t capacity,
-                                               WalAppend way);
+                                               WalAppend mode);
 Result<std::unique_ptr<LogFile>> RecycleLogFile(const std::string& from, const std::string& path,
-                                                std::uint64_t capacity, WalAppend way);
+                                                std::uint64_t capacity, WalAppend mode);
 
 }  // namespace firn::posix

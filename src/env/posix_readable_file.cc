@@ -78,7 +78,7 @@ class PosixReadableFile final : public ReadableFile {
   bool is_open() const { return (readers_.load(std::memory_order_relaxed) & kNotOpen) == 0; }
   std::uint64_t last_used() const { return last_used_.load(std::memory_order_relaxed); }
   // Evicts the descriptor unless a read is in flight. Calls must be serialized.
-  Descriptor GiveUp();
+  Descriptor Evict();
 
  private:
   static constexpr std::uint32_t kNotOpen = std::uint32_t{1} << 31;
@@ -100,11 +100,11 @@ class PosixReadableFile final : public ReadableFile {
     last_used_.store(files_opened.load(std::memory_order_relaxed), std::memory_order_relaxed);
     while ((readers_.fetch_add(1, std::memory_order_acquire) & kNotOpen) != 0) [[unlikely]] {
       readers_.fetch_sub(1, std::memory_order_relaxed);
-      FIRN_TRY(OpenAgain());
+      FIRN_TRY(Reopen());
     }
     return {};
   }
-  Result<void> OpenAgain() const;
+  Result<void> Reopen() const;
 
   const std::string path_;
   mutable std::atomic<std::uint32_t> readers_{0};
@@ -126,7 +126,7 @@ class Registry {
 
   // Closes up to `count` idle files, least recently used first.
   bool CloseIdle(std::size_t count) {
-    std::vector<Descriptor> given_up;  // Closed after the mutex is released.
+    std::vector<Descriptor> evicted;  // Closed after the mutex is released.
     {
       MutexLock lock(mutex_);
       std::vector<std::pair<std::uint64_t, PosixReadableFile*>> by_age;
@@ -140,15 +140,15 @@ class Registry {
       std::partial_sort(by_age.begin(), by_age.begin() + static_cast<std::ptrdiff_t>(oldest),
                         by_age.end());
       for (const auto& [age, file] : by_age) {
-        if (Descriptor descriptor = file->GiveUp(); descriptor.valid()) {
-          given_up.push_back(std::move(descriptor));
+        if (Descriptor descriptor = file->Evict(); descriptor.valid()) {
+          evicted.push_back(std::move(descriptor));
         }
-        if (given_up.size() == count) {
+        if (evicted.size() == count) {
           break;
         }
       }
     }
-    return !given_up.empty();
+    return !evicted.empty();
   }
 
  private:
@@ -157,24 +157,23 @@ class Registry {
 };
 
 // Files may outlive the end of main.
-constinit OncePerProcess<Registry> the_registry;
-Registry& TheRegistry() { return the_registry.Get(); }
+constinit OncePerProcess<Registry> registry;
 
-bool CloseIdle(std::size_t count) { return TheRegistry().CloseIdle(count); }
+bool CloseIdle(std::size_t count) { return registry.Get().CloseIdle(count); }
 
 PosixReadableFile::PosixReadableFile(std::string path, Descriptor descriptor)
     : path_(std::move(path)),
       descriptor_(descriptor.Release()),
       last_used_(files_opened.fetch_add(1, std::memory_order_relaxed)) {
-  TheRegistry().Add(this);
+  registry.Get().Add(this);
 }
 
 PosixReadableFile::~PosixReadableFile() {
-  TheRegistry().Remove(this);
-  GiveUp();
+  registry.Get().Remove(this);
+  Evict();
 }
 
-Descriptor PosixReadableFile::GiveUp() {
+Descriptor PosixReadableFile::Evict() {
   if (readers_.load(std::memory_order_acquire) != 0) {
     return {};
   }
@@ -187,7 +186,7 @@ Descriptor PosixReadableFile::GiveUp() {
   return Descriptor(number);
 }
 
-Result<void> PosixReadableFile::OpenAgain() const {
+Result<void> PosixReadableFile::Reopen() const {
   MutexLock lock(open_mutex_);
   if ((readers_.load(std::memory_order_acquire) & kNotOpen) == 0) {
     return {};
@@ -248,9 +247,9 @@ void PosixReadableFile::WillRead(std::uint64_t offset, std::uint64_t length) con
 Result<std::unique_ptr<ReadableFile>> OpenReadableFile(const std::string& path) {
   FIRN_TRY_ASSIGN(Descriptor descriptor, OpenForReading(path));
   std::error_code ignored;  // A relative path that cannot be resolved stays as it is.
-  std::filesystem::path whole = std::filesystem::absolute(path, ignored);
-  return std::unique_ptr<ReadableFile>(
-      std::make_unique<PosixReadableFile>(ignored ? path : whole.string(), std::move(descriptor)));
+  std::filesystem::path absolute = std::filesystem::absolute(path, ignored);
+  return std::unique_ptr<ReadableFile>(std::make_unique<PosixReadableFile>(
+      ignored ? path : absolute.string(), std::move(descriptor)));
 }
 
 bool CloseIdleReadableFiles() { return CloseIdle(kCloseAtOnce); }

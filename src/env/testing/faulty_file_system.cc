@@ -16,440 +16,323 @@ std::string_view Name(OperationKind kind) {
   return kNames[static_cast<std::size_t>(kind)];
 }
 
-// Injected faults and counters. Hard links share one quota charge, which is released when the last
-// link is deleted.
-class FaultyFileSystem::Plan {
- public:
-  explicit Plan(std::shared_ptr<FileSystem> base)
-      : memory_(std::dynamic_pointer_cast<MemoryFileSystem>(std::move(base))) {}
-
-  // The result of Judge. `error` is set if an injected fault fires.
-  struct Verdict {
-    std::optional<Error> error;
-    bool half_done = false;
-  };
-
-  Verdict Judge(OperationKind kind, const std::string& path) {
-    std::function<void(const Operation&)> hook;
-    {
-      MutexLock lock(mutex_);
-      hook = hook_;
+// The faults, limits and counters that a file system shares with its open files.
+struct FaultInjector {
+  // Runs the hook, counts the operation and fails if a fault fires. If that fault is a torn write,
+  // calls `write_half` first.
+  Result<void> Before(OperationKind kind, const std::string& path,
+                      const std::function<Result<void>()>& write_half = nullptr) {
+    if (const auto observe = CopyHook()) {
+      observe({kind, path});
     }
-    if (hook) {
-      hook({kind, path});
-    }
-    std::optional<Fault> hit;
-    {
-      MutexLock lock(mutex_);
-      ++counts_[static_cast<std::size_t>(kind)];
-      hit = Hit(kind, path);
-      faults_hit_ += hit ? 1 : 0;
-    }
-    if (!hit) {
+    const std::optional<Fault> fault = Match(kind, path);
+    if (!fault) {
       return {};
     }
-    if (hit->drops_unsynced && memory_ != nullptr) {
-      memory_->DropUnsynced(path);
+    if (fault->drops_unsynced && memory != nullptr) {
+      memory->DropUnsynced(path);
     }
-    return {.error = Error{hit->code, std::string(Name(kind)) + " " + path + ": planted fault"},
-            .half_done = hit->half_done};
+    if (fault->half_done && write_half) {
+      FIRN_TRY(write_half());
+    }
+    return Error{fault->code, std::string(Name(kind)) + " " + path + ": planted fault"};
   }
 
-  Result<void> Before(OperationKind kind, const std::string& path) {
-    if (Verdict verdict = Judge(kind, path); verdict.error) {
-      return *std::move(verdict.error);
+  std::function<void(const Operation&)> CopyHook() {
+    MutexLock lock(mutex);
+    return hook;
+  }
+
+  std::optional<Fault> Match(OperationKind kind, const std::string& path) {
+    MutexLock lock(mutex);
+    ++counts[static_cast<std::size_t>(kind)];
+    std::optional<Fault> hit;
+    for (auto& [fault, matches] : faults) {
+      if (fault.kind == kind && path.find(fault.name_part, path.rfind('/') + 1) != path.npos) {
+        ++matches;
+        if (matches == fault.nth || (fault.for_ever && matches > fault.nth)) {
+          hit = fault;
+        }
+      }
     }
-    return {};
+    faults_hit += hit ? 1 : 0;
+    return hit;
   }
 
   Result<void> Charge(const std::string& path, std::uint64_t bytes) {
-    MutexLock lock(mutex_);
-    if (quota_ && used_ + bytes > *quota_) {
-      ++faults_hit_;
+    MutexLock lock(mutex);
+    if (quota && used + bytes > *quota) {
+      ++faults_hit;
       return Error{ErrorCode::kNoSpace,
-                   "write " + path + ": quota of " + std::to_string(*quota_) + " bytes is used up"};
+                   "write " + path + ": quota of " + std::to_string(*quota) + " bytes exceeded"};
     }
-    std::shared_ptr<std::uint64_t>& charge = charges_[path];
+    std::shared_ptr<std::uint64_t>& charge = charges[path];
     if (charge == nullptr) {
       charge = std::make_shared<std::uint64_t>(0);
     }
     *charge += bytes;
-    used_ += bytes;
+    used += bytes;
     return {};
   }
 
-  void Discharge(const std::string& path) {
-    MutexLock lock(mutex_);
-    const auto found = charges_.find(path);
-    if (found == charges_.end()) {
+  void Refund(const std::string& path) {
+    MutexLock lock(mutex);
+    const auto found = charges.find(path);
+    if (found == charges.end()) {
       return;
     }
     if (found->second.use_count() == 1) {
-      used_ -= *found->second;
+      used -= *found->second;
     }
-    charges_.erase(found);
+    charges.erase(found);
   }
 
-  void ShareCharge(const std::string& from, const std::string& to) {
-    MutexLock lock(mutex_);
-    if (const auto found = charges_.find(from); found != charges_.end()) {
-      charges_[to] = found->second;
-    }
-  }
-
-  bool TakeOpenPlace() {
-    MutexLock lock(mutex_);
-    if (open_limit_ && open_files_ >= *open_limit_) {
-      ++faults_hit_;
-      return false;
-    }
-    ++open_files_;
-    return true;
-  }
-  void GiveBackOpenPlace() {
-    MutexLock lock(mutex_);
-    --open_files_;
-  }
-
-  void Add(Fault fault) {
-    MutexLock lock(mutex_);
-    planted_.push_back({std::move(fault), 0});
-  }
-  void Clear() {
-    MutexLock lock(mutex_);
-    planted_.clear();
-  }
-  void SetQuota(std::optional<std::uint64_t> bytes) {
-    MutexLock lock(mutex_);
-    quota_ = bytes;
-  }
-  void SetOpenLimit(std::optional<std::size_t> files) {
-    MutexLock lock(mutex_);
-    open_limit_ = files;
-  }
-  void SetHook(std::function<void(const Operation&)> hook) {
-    MutexLock lock(mutex_);
-    hook_ = std::move(hook);
-  }
-  std::uint64_t Count(OperationKind kind) const {
-    MutexLock lock(mutex_);
-    return counts_[static_cast<std::size_t>(kind)];
-  }
-  std::uint64_t faults_hit() const {
-    MutexLock lock(mutex_);
-    return faults_hit_;
-  }
-  std::uint64_t open_files() const {
-    MutexLock lock(mutex_);
-    return open_files_;
-  }
-  std::optional<std::uint64_t> QuotaLeft() const {
-    MutexLock lock(mutex_);
-    if (!quota_) {
-      return std::nullopt;
-    }
-    return *quota_ - std::min(used_, *quota_);
-  }
-
- private:
-  struct Planted {
-    Fault fault;
-    std::uint64_t seen = 0;
-  };
-
-  std::optional<Fault> Hit(OperationKind kind, const std::string& path) FIRN_REQUIRES(mutex_) {
-    const std::string_view name = std::string_view(path).substr(path.find_last_of('/') + 1);
-    std::optional<Fault> hit;
-    for (Planted& planted : planted_) {
-      const Fault& fault = planted.fault;
-      if (fault.kind != kind || name.find(fault.name_part) == std::string_view::npos) {
-        continue;
-      }
-      ++planted.seen;
-      if (planted.seen == fault.nth || (fault.for_ever && planted.seen > fault.nth)) {
-        hit = fault;
-      }
-    }
-    return hit;
-  }
-
-  const std::shared_ptr<MemoryFileSystem> memory_;
-  mutable Mutex mutex_;
-  std::function<void(const Operation&)> hook_ FIRN_GUARDED_BY(mutex_);
-  std::vector<Planted> planted_ FIRN_GUARDED_BY(mutex_);
-  std::array<std::uint64_t, kOperationKinds> counts_ FIRN_GUARDED_BY(mutex_){};
-  std::uint64_t faults_hit_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::optional<std::uint64_t> quota_ FIRN_GUARDED_BY(mutex_);
-  std::uint64_t used_ FIRN_GUARDED_BY(mutex_) = 0;
-  std::map<std::string, std::shared_ptr<std::uint64_t>> charges_ FIRN_GUARDED_BY(mutex_);
-  std::optional<std::size_t> open_limit_ FIRN_GUARDED_BY(mutex_);
-  std::size_t open_files_ FIRN_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<MemoryFileSystem> memory;  // The base, if it is one.
+  Mutex mutex;
+  std::function<void(const Operation&)> hook FIRN_GUARDED_BY(mutex);
+  std::vector<std::pair<Fault, std::uint64_t>> faults FIRN_GUARDED_BY(mutex);  // With match counts.
+  std::array<std::uint64_t, kOperationKinds> counts FIRN_GUARDED_BY(mutex){};
+  std::uint64_t faults_hit FIRN_GUARDED_BY(mutex) = 0;
+  std::optional<std::uint64_t> quota FIRN_GUARDED_BY(mutex);
+  std::uint64_t used FIRN_GUARDED_BY(mutex) = 0;
+  // Hard links share one charge, which is released when the last link is deleted.
+  std::map<std::string, std::shared_ptr<std::uint64_t>> charges FIRN_GUARDED_BY(mutex);
+  std::optional<std::size_t> open_limit FIRN_GUARDED_BY(mutex);
+  std::size_t open_files FIRN_GUARDED_BY(mutex) = 0;
 };
 
-// Counts one file against the open limit until destroyed.
-class FaultyFileSystem::OpenMark {
- public:
-  explicit OpenMark(std::shared_ptr<Plan> plan) : plan_(std::move(plan)) {}
-  OpenMark(OpenMark&&) = default;
-  ~OpenMark() {
-    if (plan_ != nullptr) {
-      plan_->GiveBackOpenPlace();
-    }
-  }
-  Plan* operator->() const { return plan_.get(); }
+namespace {
 
- private:
-  std::shared_ptr<Plan> plan_;
+// Wraps an open file, which counts against the open limit until destroyed.
+template <typename File>
+struct Faulty : File {
+  ~Faulty() override {
+    MutexLock lock(injector->mutex);
+    --injector->open_files;
+  }
+
+  std::shared_ptr<FaultInjector> injector;
+  std::string path;
+  std::unique_ptr<File> base;
 };
 
-class FaultyFileSystem::Readable final : public ReadableFile {
- public:
-  Readable(OpenMark plan, std::string path, std::unique_ptr<ReadableFile> base)
-      : plan_(std::move(plan)), path_(std::move(path)), base_(std::move(base)) {}
+// Reports the operation and checks the open limit, then wraps the file that `open` returns.
+template <typename Wrapper, typename Open>
+auto OpenWrapped(const std::shared_ptr<FaultInjector>& injector, OperationKind kind,
+                 const std::string& path, Open open) -> decltype(open()) {
+  FIRN_TRY(injector->Before(kind, path));
+  {
+    MutexLock lock(injector->mutex);
+    if (injector->open_limit && injector->open_files >= *injector->open_limit) {
+      ++injector->faults_hit;
+      return Error{ErrorCode::kNoSpace,
+                   std::string(Name(kind)) + " " + path + ": too many open files"};
+    }
+    ++injector->open_files;
+  }
+  auto file = std::make_unique<Wrapper>();
+  file->injector = injector;
+  file->path = path;
+  FIRN_TRY_ASSIGN(file->base, open());
+  return {std::move(file)};
+}
 
+struct FaultyReadable final : Faulty<ReadableFile> {
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
-    FIRN_TRY(plan_->Before(OperationKind::kRead, path_));
-    return base_->Read(offset, out);
+    FIRN_TRY(injector->Before(OperationKind::kRead, path));
+    return base->Read(offset, out);
   }
   Result<std::uint64_t> Size() const override {
-    FIRN_TRY(plan_->Before(OperationKind::kRead, path_));
-    return base_->Size();
+    FIRN_TRY(injector->Before(OperationKind::kRead, path));
+    return base->Size();
   }
   Result<std::uint64_t> NextData(std::uint64_t offset) const override {
-    FIRN_TRY(plan_->Before(OperationKind::kRead, path_));
-    return base_->NextData(offset);
+    FIRN_TRY(injector->Before(OperationKind::kRead, path));
+    return base->NextData(offset);
   }
-
- private:
-  const OpenMark plan_;
-  const std::string path_;
-  const std::unique_ptr<ReadableFile> base_;
 };
 
-class FaultyFileSystem::Appendable final : public AppendableFile {
- public:
-  Appendable(OpenMark plan, std::string path, std::unique_ptr<AppendableFile> base)
-      : plan_(std::move(plan)), path_(std::move(path)), base_(std::move(base)) {}
-
+struct FaultyAppendable final : Faulty<AppendableFile> {
   Result<void> Append(std::string_view bytes) override {
-    FIRN_TRY(Settled());
-    if (Plan::Verdict verdict = plan_->Judge(OperationKind::kWrite, path_); verdict.error) {
-      if (verdict.half_done) {
-        FIRN_TRY(base_->Append(bytes.substr(0, bytes.size() / 2)));
-        FIRN_TRY(base_->Close());  // Flush the partial write to the file.
-      }
-      return Keep(*std::move(verdict.error));
-    }
-    FIRN_TRY(Keep(plan_->Charge(path_, bytes.size())));
-    return base_->Append(bytes);
+    FIRN_TRY(status);
+    FIRN_TRY(status = injector->Before(OperationKind::kWrite, path, [&]() -> Result<void> {
+      const Result<void> appended = base->Append(bytes.substr(0, bytes.size() / 2));
+      return appended ? base->Close() : appended;  // Closing flushes the partial write.
+    }));
+    status = injector->Charge(path, bytes.size());
+    return status ? base->Append(bytes) : status;
   }
   Result<void> Sync() override {
-    FIRN_TRY(Settled());
-    FIRN_TRY(Keep(plan_->Before(OperationKind::kSync, path_)));
-    return base_->Sync();
+    status = status ? injector->Before(OperationKind::kSync, path) : status;
+    return status ? base->Sync() : status;
   }
   Result<void> Close() override {
-    FIRN_TRY(Settled());
-    FIRN_TRY(Keep(plan_->Before(OperationKind::kClose, path_)));
-    return base_->Close();
+    status = status ? injector->Before(OperationKind::kClose, path) : status;
+    return status ? base->Close() : status;
   }
 
- private:
-  Result<void> Settled() const { return failure_ ? Result<void>(*failure_) : Result<void>(); }
-  Result<void> Keep(Result<void> result) {
-    if (!result) {
-      failure_ = result.error();
-    }
-    return result;
-  }
-
-  const OpenMark plan_;
-  const std::string path_;
-  const std::unique_ptr<AppendableFile> base_;
-  std::optional<Error> failure_;
+  Result<void> status;  // The first injected error is sticky.
 };
 
-class FaultyFileSystem::Slotted final : public SlottedFile {
- public:
-  Slotted(OpenMark plan, std::string path, std::unique_ptr<SlottedFile> base)
-      : plan_(std::move(plan)), path_(std::move(path)), base_(std::move(base)) {}
-
+struct FaultySlotted final : Faulty<SlottedFile> {
   Result<void> Write(std::uint64_t offset, std::string_view bytes) override {
-    if (Plan::Verdict verdict = plan_->Judge(OperationKind::kWrite, path_); verdict.error) {
-      if (verdict.half_done) {
-        FIRN_TRY(base_->Write(offset, bytes.substr(0, bytes.size() / 2)));
-      }
-      return *std::move(verdict.error);
-    }
-    return base_->Write(offset, bytes);
+    const auto write_half = [&] { return base->Write(offset, bytes.substr(0, bytes.size() / 2)); };
+    FIRN_TRY(injector->Before(OperationKind::kWrite, path, write_half));
+    return base->Write(offset, bytes);
   }
   Result<void> Sync() override {
-    FIRN_TRY(plan_->Before(OperationKind::kSync, path_));
-    return base_->Sync();
+    FIRN_TRY(injector->Before(OperationKind::kSync, path));
+    return base->Sync();
   }
-
- private:
-  const OpenMark plan_;
-  const std::string path_;
-  const std::unique_ptr<SlottedFile> base_;
 };
 
-class FaultyFileSystem::Log final : public LogFile {
- public:
-  Log(OpenMark plan, std::string path, std::unique_ptr<LogFile> base)
-      : plan_(std::move(plan)), path_(std::move(path)), base_(std::move(base)) {}
-
+struct FaultyLog final : Faulty<LogFile> {
   Result<std::span<char>> Lend(std::uint64_t offset, std::size_t length) override {
-    FIRN_TRY(plan_->Before(OperationKind::kLend, path_));
-    return base_->Lend(offset, length);
+    FIRN_TRY(injector->Before(OperationKind::kLend, path));
+    return base->Lend(offset, length);
   }
   Result<void> Commit(std::uint64_t offset, std::size_t length) override {
-    FIRN_TRY(plan_->Before(OperationKind::kCommit, path_));
-    return base_->Commit(offset, length);
+    FIRN_TRY(injector->Before(OperationKind::kCommit, path));
+    return base->Commit(offset, length);
   }
   Result<void> Sync() override {
-    FIRN_TRY(plan_->Before(OperationKind::kSync, path_));
-    return base_->Sync();
+    FIRN_TRY(injector->Before(OperationKind::kSync, path));
+    return base->Sync();
   }
-  std::uint64_t capacity() const override { return base_->capacity(); }
-  void Prepare(std::uint64_t offset) override { base_->Prepare(offset); }
-
- private:
-  const OpenMark plan_;
-  const std::string path_;
-  const std::unique_ptr<LogFile> base_;
+  std::uint64_t capacity() const override { return base->capacity(); }
+  void Prepare(std::uint64_t offset) override { base->Prepare(offset); }
 };
 
-class FaultyFileSystem::HeldLock final : public FileLock {
- public:
-  HeldLock(OpenMark plan, std::unique_ptr<FileLock> base)
-      : plan_(std::move(plan)), base_(std::move(base)) {}
-
- private:
-  const OpenMark plan_;
-  const std::unique_ptr<FileLock> base_;
-};
+}  // namespace
 
 FaultyFileSystem::FaultyFileSystem(std::shared_ptr<FileSystem> base)
-    : base_(std::move(base)), plan_(std::make_shared<Plan>(base_)) {}
+    : base_(std::move(base)), injector_(std::make_shared<FaultInjector>()) {
+  injector_->memory = std::dynamic_pointer_cast<MemoryFileSystem>(base_);
+}
 
-FaultyFileSystem::~FaultyFileSystem() = default;
-
-void FaultyFileSystem::Plant(Fault fault) { plan_->Add(std::move(fault)); }
-void FaultyFileSystem::ClearFaults() { plan_->Clear(); }
-void FaultyFileSystem::SetQuota(std::optional<std::uint64_t> bytes) { plan_->SetQuota(bytes); }
+void FaultyFileSystem::Plant(Fault fault) {
+  MutexLock lock(injector_->mutex);
+  injector_->faults.emplace_back(std::move(fault), 0);
+}
+void FaultyFileSystem::ClearFaults() {
+  MutexLock lock(injector_->mutex);
+  injector_->faults.clear();
+}
+void FaultyFileSystem::SetQuota(std::optional<std::uint64_t> bytes) {
+  MutexLock lock(injector_->mutex);
+  injector_->quota = bytes;
+}
 void FaultyFileSystem::SetOpenLimit(std::optional<std::size_t> files) {
-  plan_->SetOpenLimit(files);
+  MutexLock lock(injector_->mutex);
+  injector_->open_limit = files;
 }
 void FaultyFileSystem::SetHook(std::function<void(const Operation&)> hook) {
-  plan_->SetHook(std::move(hook));
+  MutexLock lock(injector_->mutex);
+  injector_->hook = std::move(hook);
 }
-std::uint64_t FaultyFileSystem::Count(OperationKind kind) const { return plan_->Count(kind); }
-std::uint64_t FaultyFileSystem::faults_hit() const { return plan_->faults_hit(); }
-std::uint64_t FaultyFileSystem::open_files() const { return plan_->open_files(); }
-
-Result<FaultyFileSystem::OpenMark> FaultyFileSystem::Open(OperationKind kind,
-                                                          const std::string& path) {
-  FIRN_TRY(plan_->Before(kind, path));
-  if (!plan_->TakeOpenPlace()) {
-    return Error{ErrorCode::kNoSpace,
-                 std::string(Name(kind)) + " " + path + ": too many open files"};
-  }
-  return OpenMark(plan_);
+std::uint64_t FaultyFileSystem::Count(OperationKind kind) const {
+  MutexLock lock(injector_->mutex);
+  return injector_->counts[static_cast<std::size_t>(kind)];
+}
+std::uint64_t FaultyFileSystem::faults_hit() const {
+  MutexLock lock(injector_->mutex);
+  return injector_->faults_hit;
+}
+std::uint64_t FaultyFileSystem::open_files() const {
+  MutexLock lock(injector_->mutex);
+  return injector_->open_files;
 }
 
 Result<std::unique_ptr<ReadableFile>> FaultyFileSystem::OpenReadable(const std::string& path) {
-  FIRN_TRY_ASSIGN(OpenMark mark, Open(OperationKind::kOpen, path));
-  FIRN_TRY_ASSIGN(auto file, base_->OpenReadable(path));
-  return std::unique_ptr<ReadableFile>(
-      std::make_unique<Readable>(std::move(mark), path, std::move(file)));
+  return OpenWrapped<FaultyReadable>(injector_, OperationKind::kOpen, path,
+                                     [&] { return base_->OpenReadable(path); });
 }
 
 Result<std::unique_ptr<AppendableFile>> FaultyFileSystem::CreateAppendable(
     const std::string& path) {
-  FIRN_TRY_ASSIGN(OpenMark mark, Open(OperationKind::kCreate, path));
-  FIRN_TRY_ASSIGN(auto file, base_->CreateAppendable(path));
-  return std::unique_ptr<AppendableFile>(
-      std::make_unique<Appendable>(std::move(mark), path, std::move(file)));
+  return OpenWrapped<FaultyAppendable>(injector_, OperationKind::kCreate, path,
+                                       [&] { return base_->CreateAppendable(path); });
 }
 
 Result<std::unique_ptr<SlottedFile>> FaultyFileSystem::OpenSlotted(const std::string& path) {
-  FIRN_TRY_ASSIGN(OpenMark mark, Open(OperationKind::kOpen, path));
-  FIRN_TRY_ASSIGN(auto file, base_->OpenSlotted(path));
-  return std::unique_ptr<SlottedFile>(
-      std::make_unique<Slotted>(std::move(mark), path, std::move(file)));
+  return OpenWrapped<FaultySlotted>(injector_, OperationKind::kOpen, path,
+                                    [&] { return base_->OpenSlotted(path); });
+}
+
+Result<std::unique_ptr<FileLock>> FaultyFileSystem::Lock(const std::string& path) {
+  return OpenWrapped<Faulty<FileLock>>(injector_, OperationKind::kLock, path,
+                                       [&] { return base_->Lock(path); });
 }
 
 Result<std::unique_ptr<LogFile>> FaultyFileSystem::CreateLog(const std::string& path,
                                                              std::uint64_t capacity,
-                                                             WalAppend way) {
-  FIRN_TRY_ASSIGN(OpenMark mark, Open(OperationKind::kAllocate, path));
-  FIRN_TRY(plan_->Charge(path, capacity));
-  auto file = base_->CreateLog(path, capacity, way);
-  if (!file) {
-    plan_->Discharge(path);
-    return std::move(file).error();
-  }
-  return std::unique_ptr<LogFile>(std::make_unique<Log>(std::move(mark), path, *std::move(file)));
+                                                             WalAppend mode) {
+  const auto create = [&]() -> Result<std::unique_ptr<LogFile>> {
+    FIRN_TRY(injector_->Charge(path, capacity));
+    auto file = base_->CreateLog(path, capacity, mode);
+    if (!file) {
+      injector_->Refund(path);
+    }
+    return file;
+  };
+  return OpenWrapped<FaultyLog>(injector_, OperationKind::kAllocate, path, create);
 }
 
 Result<std::unique_ptr<LogFile>> FaultyFileSystem::RecycleLog(const std::string& from,
                                                               const std::string& path,
                                                               std::uint64_t capacity,
-                                                              WalAppend way) {
-  FIRN_TRY(plan_->Before(OperationKind::kRename, path));
-  FIRN_TRY_ASSIGN(OpenMark mark, Open(OperationKind::kAllocate, path));
-  plan_->Discharge(from);
-  if (auto charged = plan_->Charge(path, capacity); !charged) {
-    return std::move(charged).error();
-  }
-  FIRN_TRY_ASSIGN(auto file, base_->RecycleLog(from, path, capacity, way));
-  return std::unique_ptr<LogFile>(std::make_unique<Log>(std::move(mark), path, std::move(file)));
+                                                              WalAppend mode) {
+  FIRN_TRY(injector_->Before(OperationKind::kRename, path));
+  const auto recycle = [&]() -> Result<std::unique_ptr<LogFile>> {
+    injector_->Refund(from);
+    FIRN_TRY(injector_->Charge(path, capacity));
+    return base_->RecycleLog(from, path, capacity, mode);
+  };
+  return OpenWrapped<FaultyLog>(injector_, OperationKind::kAllocate, path, recycle);
 }
 
 Result<void> FaultyFileSystem::Delete(const std::string& path) {
-  FIRN_TRY(plan_->Before(OperationKind::kDelete, path));
+  FIRN_TRY(injector_->Before(OperationKind::kDelete, path));
   FIRN_TRY(base_->Delete(path));
-  plan_->Discharge(path);
+  injector_->Refund(path);
   return {};
 }
 
 Result<void> FaultyFileSystem::Link(const std::string& from, const std::string& to) {
-  FIRN_TRY(plan_->Before(OperationKind::kLink, to));
+  FIRN_TRY(injector_->Before(OperationKind::kLink, to));
   FIRN_TRY(base_->Link(from, to));
-  plan_->ShareCharge(from, to);
+  MutexLock lock(injector_->mutex);
+  if (const auto found = injector_->charges.find(from); found != injector_->charges.end()) {
+    injector_->charges[to] = found->second;
+  }
   return {};
 }
 
 Result<std::vector<std::string>> FaultyFileSystem::List(const std::string& directory) {
-  FIRN_TRY(plan_->Before(OperationKind::kList, directory));
+  FIRN_TRY(injector_->Before(OperationKind::kList, directory));
   return base_->List(directory);
 }
 
 Result<void> FaultyFileSystem::CreateDirectory(const std::string& path) {
-  FIRN_TRY(plan_->Before(OperationKind::kCreate, path));
+  FIRN_TRY(injector_->Before(OperationKind::kCreate, path));
   return base_->CreateDirectory(path);
 }
 
 Result<void> FaultyFileSystem::DeleteDirectory(const std::string& path) {
-  FIRN_TRY(plan_->Before(OperationKind::kDelete, path));
+  FIRN_TRY(injector_->Before(OperationKind::kDelete, path));
   return base_->DeleteDirectory(path);
 }
 
 Result<void> FaultyFileSystem::SyncDirectory(const std::string& path) {
-  FIRN_TRY(plan_->Before(OperationKind::kSyncDirectory, path));
+  FIRN_TRY(injector_->Before(OperationKind::kSyncDirectory, path));
   return base_->SyncDirectory(path);
-}
-
-Result<std::unique_ptr<FileLock>> FaultyFileSystem::Lock(const std::string& path) {
-  FIRN_TRY_ASSIGN(OpenMark mark, Open(OperationKind::kLock, path));
-  FIRN_TRY_ASSIGN(auto held, base_->Lock(path));
-  return std::unique_ptr<FileLock>(std::make_unique<HeldLock>(std::move(mark), std::move(held)));
 }
 
 Result<std::uint64_t> FaultyFileSystem::FreeBytes(const std::string& path) {
   FIRN_TRY_ASSIGN(const std::uint64_t bytes, base_->FreeBytes(path));
-  return std::min(bytes, plan_->QuotaLeft().value_or(bytes));
+  MutexLock lock(injector_->mutex);
+  const std::optional<std::uint64_t> quota = injector_->quota;
+  return quota ? std::min(bytes, *quota - std::min(injector_->used, *quota)) : bytes;
 }
 
 }  // namespace firn

@@ -61,10 +61,11 @@ struct Fault {
   bool drops_unsynced = false;
 };
 
+struct FaultInjector;
+
 class FaultyFileSystem final : public FileSystem {
  public:
   explicit FaultyFileSystem(std::shared_ptr<FileSystem> base);
-  ~FaultyFileSystem() override;
 
   void Plant(Fault fault);
   void ClearFaults();
@@ -83,9 +84,9 @@ class FaultyFileSystem final : public FileSystem {
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override;
   Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override;
   Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
-                                             WalAppend way) override;
+                                             WalAppend mode) override;
   Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,
-                                              std::uint64_t capacity, WalAppend way) override;
+                                              std::uint64_t capacity, WalAppend mode) override;
   Result<void> Delete(const std::string& path) override;
   Result<void> Link(const std::string& from, const std::string& to) override;
   Result<std::vector<std::string>> List(const std::string& directory) override;
@@ -100,19 +101,9 @@ class FaultyFileSystem final : public FileSystem {
   Result<std::uint64_t> FreeBytes(const std::string& path) override;
 
  private:
-  class Plan;
-  class OpenMark;
-  class Readable;
-  class Appendable;
-  class Slotted;
-  class Log;
-  class HeldLock;
-
-  // Reports the operation, then counts it against the open limit.
-  Result<OpenMark> Open(OperationKind kind, const std::string& path);
-
   const std::shared_ptr<FileSystem> base_;
-  const std::shared_ptr<Plan> plan_;  // Shared with the handles, which may outlive this.
+  const std::shared_ptr<FaultInjector>
+      injector_;  // Shared with the handles, which may outlive this.
 };
 
 }  // namespace firn
