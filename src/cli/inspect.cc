@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `firn inspect` dumps a WAL segment, table or manifest. `firn verify` checks a whole database.
+#include <cinttypes>
 #include <cstdio>
 
 #include "base/check.h"
@@ -22,17 +23,12 @@ namespace firn::cli {
 
 namespace {
 
-using Sighting = wal::SegmentReader::Sighting;
-
 void PrintHeader(const wal::SegmentHeader& header) {
-  std::printf("segment %llu of %llu bytes, from position %llu\n",
-              static_cast<unsigned long long>(header.number.value),
-              static_cast<unsigned long long>(header.capacity),
-              static_cast<unsigned long long>(header.predecessor.position));
+  std::printf("segment %" PRIu64 " of %" PRIu64 " bytes, from position %" PRIu64 "\n",
+              header.number.value, header.capacity, header.predecessor.position);
   if (header.predecessor.segment.value != 0) {
-    std::printf("follows segment %llu, which ended at %llu\n",
-                static_cast<unsigned long long>(header.predecessor.segment.value),
-                static_cast<unsigned long long>(header.predecessor.offset));
+    std::printf("follows segment %" PRIu64 ", which ended at %" PRIu64 "\n",
+                header.predecessor.segment.value, header.predecessor.offset);
   }
 }
 
@@ -62,74 +58,34 @@ std::string DescribeBatch(std::string_view payload) {
   return sound ? text : text + " then " + sound.error().Describe();
 }
 
-class SegmentPrinter {
- public:
-  explicit SegmentPrinter(wal::SegmentReader& reader) : reader_(reader) {}
+void PrintRecord(std::uint64_t offset, const wal::RecordHeader& header, const std::string& note) {
+  std::printf("@%-10" PRIu64 " %-6s sequence %" PRIu64 ", %u bytes%s\n", offset,
+              std::string(wal::Name(header.kind)).c_str(), header.first.value, header.length,
+              note.c_str());
+}
 
-  // Returns false if the record chain breaks before the end of the written data.
-  Result<bool> Run() {
-    FIRN_TRY_ASSIGN(const std::string_view bytes, reader_.View(0, wal::kSegmentHeaderBytes));
-    FIRN_TRY_ASSIGN(const wal::SegmentHeader header, wal::DecodeSegmentHeader(bytes));
-    PrintHeader(header);
-    running_crc_ = header.crc;
-    FIRN_TRY(PrintChain());
-    FIRN_TRY(PrintBehind());
-    std::printf("%llu records up to %llu\n", static_cast<unsigned long long>(records_),
-                static_cast<unsigned long long>(end_));
-    return written_end_ <= end_;
-  }
-
- private:
-  // Prints consecutive records while the running checksum matches.
-  Result<void> PrintChain() {
-    for (;;) {
-      const wal::RecordPlace place{.segment = reader_.number(), .offset = end_};
-      FIRN_TRY_ASSIGN(const std::string_view head, reader_.View(end_, wal::kRecordHeaderBytes));
-      if (head.size() < wal::kRecordHeaderBytes || !wal::IsRecordHeader(head.data(), place)) {
-        return {};
-      }
-      const wal::RecordHeader header = wal::LoadRecordHeader(head.data());
-      FIRN_TRY_ASSIGN(const std::string_view record,
-                      reader_.View(end_, wal::kRecordHeaderBytes + header.length));
-      if (record.size() < wal::kRecordHeaderBytes + header.length) {
-        return {};
-      }
-      const std::string_view payload = record.substr(wal::kRecordHeaderBytes);
-      running_crc_ = Crc32c(payload, wal::RunningCrcOfFields(record.data(), running_crc_));
-      if (running_crc_ != header.running_crc) {
-        return {};
-      }
-      Print({.offset = end_, .header = header},
-            header.kind == wal::RecordKind::kBatch ? DescribeBatch(payload) : "");
-      ++records_;
-      end_ += wal::RecordBytes(header.length);
+// Returns false if the record chain breaks before the end of the written data.
+Result<bool> PrintRecords(wal::SegmentReader& reader) {
+  std::uint64_t end = wal::kFirstRecord;
+  std::uint64_t count = 0;
+  for (std::uint32_t running_crc = reader.header().crc;; ++count) {
+    FIRN_TRY_ASSIGN(const auto record, reader.ReadRecord(end, running_crc));
+    if (!record.header_ok || !record.content_ok) {
+      break;
     }
+    const bool is_batch = record.header.kind == wal::RecordKind::kBatch;
+    PrintRecord(end, record.header, is_batch ? DescribeBatch(record.payload) : "");
+    end += wal::RecordBytes(record.header.length);
+    running_crc = record.header.running_crc;
   }
-
-  Result<void> PrintBehind() {
-    FIRN_TRY_ASSIGN(
-        written_end_,
-        reader_.Find({.from = end_, .to = reader_.size(), .visit = [](const Sighting& sighting) {
-                        Print(sighting, " behind the break");
-                        return false;
-                      }}));
-    return {};
-  }
-
-  static void Print(const Sighting& sighting, const std::string& what) {
-    std::printf("@%-10llu %-6s sequence %llu, %u bytes%s\n",
-                static_cast<unsigned long long>(sighting.offset),
-                std::string(wal::Name(sighting.header.kind)).c_str(),
-                static_cast<unsigned long long>(sighting.header.first.value),
-                sighting.header.length, what.c_str());
-  }
-
-  wal::SegmentReader& reader_;
-  std::uint64_t end_ = wal::kFirstRecord;
-  std::uint64_t written_end_ = 0;
-  std::uint64_t records_ = 0;
-  std::uint32_t running_crc_ = 0;
-};
+  const auto print = [](std::uint64_t offset, const wal::RecordHeader& header) {
+    PrintRecord(offset, header, " after the break");
+    return false;
+  };
+  FIRN_TRY_ASSIGN(const std::uint64_t written, reader.FindHeaders(end, reader.size(), print));
+  std::printf("%" PRIu64 " records up to %" PRIu64 "\n", count, end);
+  return written <= end;
+}
 
 Result<void> Inspect(const std::string& path) {
   const FilePath split = SplitPath(path);
@@ -138,9 +94,13 @@ Result<void> Inspect(const std::string& path) {
     return Error{ErrorCode::kInvalidArgument,
                  path + ": not a log segment's name, such as 000001.wal"};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<wal::SegmentReader> reader,
+  FIRN_TRY_ASSIGN(wal::SegmentReader reader,
                   wal::SegmentReader::Open(*PosixFileSystem(), split.directory, *number));
-  FIRN_TRY_ASSIGN(const bool unbroken, SegmentPrinter(*reader).Run());
+  if (!reader.has_header() && !reader.is_misnamed()) {
+    return Error{ErrorCode::kCorruption, path + ": " + reader.header_error()};
+  }
+  PrintHeader(reader.header());
+  FIRN_TRY_ASSIGN(const bool unbroken, PrintRecords(reader));
   if (!unbroken) {
     return Error{ErrorCode::kCorruption,
                  path + ": the chain breaks before the end, torn or being written"};
@@ -165,9 +125,9 @@ int InspectTable(const std::string& path) {
   }
   const TableProperties& about = (*table)->properties();
   auto number = [](const char* name, std::uint64_t value) {
-    std::printf("%-18s %llu\n", name, static_cast<unsigned long long>(value));
+    std::printf("%-18s %" PRIu64 "\n", name, value);
   };
-  std::printf("%-18s %016llx\n", "table id", static_cast<unsigned long long>((*table)->id()));
+  std::printf("%-18s %016" PRIx64 "\n", "table id", (*table)->id());
   number("file bytes", about.file_bytes);
   number("entries", about.entry_count);
   number("tombstones", about.tombstone_count);
@@ -183,8 +143,7 @@ int InspectTable(const std::string& path) {
   if (!verified) {
     return Fail("inspect table", verified.error());
   }
-  std::printf("%-18s %llu bytes of blocks, all sound\n", "verified",
-              static_cast<unsigned long long>(*verified));
+  std::printf("%-18s %" PRIu64 " bytes of blocks, all sound\n", "verified", *verified);
   return kOk;
 }
 
@@ -193,7 +152,7 @@ int InspectTable(const std::string& path) {
 namespace {
 
 void PrintNumber(const char* name, std::uint64_t value) {
-  std::printf("  %s %llu\n", name, static_cast<unsigned long long>(value));
+  std::printf("  %s %" PRIu64 "\n", name, value);
 }
 
 void PrintEdit(std::size_t number, const VersionEdit& edit) {
@@ -202,16 +161,13 @@ void PrintEdit(std::size_t number, const VersionEdit& edit) {
     std::printf("  - L%d %s\n", removed.level, Describe(removed.table).c_str());
   }
   for (const VersionEdit::Added& added : edit.added) {
-    std::printf("  + L%d %s %llu entries %llu bytes [%s .. %s]\n", added.level,
-                Describe(added.table.name).c_str(),
-                static_cast<unsigned long long>(added.table.properties.entry_count),
-                static_cast<unsigned long long>(added.table.bytes()),
-                Printable(added.table.smallest_key()).c_str(),
+    std::printf("  + L%d %s %" PRIu64 " entries %" PRIu64 " bytes [%s .. %s]\n", added.level,
+                Describe(added.table.name).c_str(), added.table.properties.entry_count,
+                added.table.bytes(), Printable(added.table.smallest_key()).c_str(),
                 Printable(added.table.largest_key()).c_str());
   }
   edit.range_tombstones.ForEach([](const RangeTombstone& range) {
-    std::printf("  deleted up to write %llu: [%s .. %s)\n",
-                static_cast<unsigned long long>(range.sequence.value),
+    std::printf("  deleted up to write %" PRIu64 ": [%s .. %s)\n", range.sequence.value,
                 Printable(range.lower).c_str(),
                 range.upper ? Printable(*range.upper).c_str() : "the end");
   });
@@ -251,8 +207,7 @@ int InspectManifest(const std::string& path) {
   for (std::size_t i = 0; i < content->edits.size(); ++i) {
     PrintEdit(i + 1, content->edits[i]);
   }
-  std::printf("%zu edits in %llu bytes\n", content->edits.size(),
-              static_cast<unsigned long long>(content->valid_bytes));
+  std::printf("%zu edits in %" PRIu64 " bytes\n", content->edits.size(), content->valid_bytes);
   if (content->valid_bytes < bytes->size()) {
     return Fail("inspect manifest",
                 {ErrorCode::kCorruption, path + " @" + std::to_string(content->valid_bytes) +
@@ -282,8 +237,8 @@ int Verify(const std::string& directory) {
   for (const LevelInfo& level : database->Levels()) {
     tables += level.tables.size();
   }
-  std::printf("%s: sound, %llu tables, %llu bytes of blocks read\n", directory.c_str(),
-              static_cast<unsigned long long>(tables), static_cast<unsigned long long>(*verified));
+  std::printf("%s: sound, %" PRIu64 " tables, %" PRIu64 " bytes of blocks read\n",
+              directory.c_str(), tables, *verified);
   return kOk;
 }
 

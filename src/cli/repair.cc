@@ -5,6 +5,7 @@
 
 #include <unistd.h>
 
+#include <cinttypes>
 #include <cstdio>
 #include <filesystem>
 
@@ -72,18 +73,16 @@ int Report(const std::string& to, const RepairReport& report) {
     std::printf("lost: %s\n", loss.c_str());
   }
   if (report.losses_not_listed > 0) {
-    std::printf("lost: and in %llu more places\n",
-                static_cast<unsigned long long>(report.losses_not_listed));
+    std::printf("lost: and in %" PRIu64 " more places\n", report.losses_not_listed);
   }
-  std::printf("%s: %llu entries in %llu tables, ", to.c_str(),
-              static_cast<unsigned long long>(report.entries),
-              static_cast<unsigned long long>(report.tables));
+  std::printf("%s: %" PRIu64 " entries in %" PRIu64 " tables, ", to.c_str(), report.entries,
+              report.tables);
   if (report.is_whole()) {
     std::puts("nothing is lost");
     return kOk;
   }
   if (report.entries_lost > 0) {
-    std::printf("about %llu are lost\n", static_cast<unsigned long long>(report.entries_lost));
+    std::printf("about %" PRIu64 " are lost\n", report.entries_lost);
   } else {
     std::puts("some are lost");
   }

@@ -9,8 +9,6 @@
 // running checksum is broken, because its own checksum is bound to the segment and offset. Nothing
 // past an accepted end is ever replayed.
 #include <algorithm>
-#include <limits>
-#include <map>
 
 #include "base/check.h"
 #include "wal/log.h"
@@ -20,8 +18,6 @@ namespace firn {
 namespace wal {
 namespace {
 
-constexpr std::uint64_t kEverything = std::numeric_limits<std::uint64_t>::max();
-
 // Where and why reading stopped. `position` counts bytes since the start of the log.
 struct Damage {
   WalNumber segment;
@@ -30,46 +26,23 @@ struct Damage {
   std::string reason;
 };
 
-std::string Hex(std::uint32_t value) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (int shift = 28; shift >= 0; shift -= 4) {
-    text += kDigits[(value >> shift) & 0xF];
-  }
-  return text;
-}
-
-std::string At(WalNumber segment, std::uint64_t offset) {
-  return "log " + WalFileName(segment) + " @" + std::to_string(offset);
-}
-
 class LogReplay {
  public:
   using Apply = std::function<Result<void>(const LogRecord&)>;
 
-  LogReplay(FileSystem& files, const std::string& directory, LogContent content, const Apply& apply)
-      : files_(files), directory_(directory), content_(content), apply_(apply) {}
+  LogReplay(LogContent content, const Apply& apply) : content_(content), apply_(apply) {}
 
-  Result<ReplayReport> Run(ReplayRange range);
+  Result<ReplayReport> Run(FileSystem& files, const std::string& directory, ReplayRange range);
 
  private:
-  struct Segment {
-    std::unique_ptr<SegmentReader> reader;
-    std::optional<SegmentHeader> header;  // Unset if corrupt or never written.
-    std::string reason;                   // Why `header` is unset.
-  };
-  using Segments = std::map<WalNumber, Segment>;
-
-  Result<std::vector<WalNumber>> ListSegments() const;
-  Result<void> OpenSegments(WalNumber min_live);
-  // Builds the chain and drops the segments that can safely be discarded.
-  Result<void> LinkChain(WalNumber min_live);
-  Result<bool> ExtendChain(WalNumber min_live);
-  Result<void> ReadSegment(const Segment& segment, const Segment* next);
-  // Reads the record at `end_`. Returns true if it was accepted.
-  Result<bool> ReadRecord(const Segment& segment, std::uint64_t limit);
-  Result<void> Accept(const Segment& segment, const RecordHeader& header, std::string_view payload);
-  Result<void> CheckLength(const Segment& segment) const;
+  Result<bool> LinkChain(WalNumber min_live);
+  // `next` is the following segment's header, if any. Returns false if the log ends here.
+  Result<bool> ReadSegment(SegmentReader& segment, const SegmentHeader* next);
+  // Applies the record at `end_` and advances past it.
+  Result<void> Accept(const SegmentReader::Record& record);
+  // Decides whether the invalid record at `end_` is a torn tail or corruption.
+  Result<void> Reject(const SegmentReader& segment, const SegmentReader::Record& record,
+                      std::uint64_t limit);
   void NoteSynced(std::uint64_t position, std::uint64_t unsynced) {
     report_.synced_position =
         std::max(report_.synced_position, position - std::min(unsynced, position));
@@ -79,81 +52,30 @@ class LogReplay {
   // the dropped bytes. Searches the damaged segment from `search_from`, then the rest of the chain.
   // CheckSegmentsAfterChain covers segments newer than the chain.
   Result<void> RuleOutLoss(const Damage& damage, std::uint64_t search_from);
-  Result<void> RuleOutLossIn(const Segment& segment, const Damage& damage, std::uint64_t from);
+  Result<void> RuleOutLossIn(SegmentReader& segment, const Damage& damage, std::uint64_t from);
   Result<void> CheckSegmentsAfterChain();
   static Error Lost(const Damage& damage, const std::string& witness);
 
-  FileSystem& files_;
-  const std::string& directory_;
   const LogContent content_;
   const Apply& apply_;
-  Segments segments_;
+  SegmentReaders segments_;
   std::vector<WalNumber> chain_;  // Ascending.
-  std::optional<Damage> damage_;  // Set when ReadRecord rejects a record.
-  std::uint64_t search_from_ = 0;
-  bool proved_synced_ = false;  // A record shows that the current segment was synced.
   LogEnd end_;
   ReplayReport report_;
 };
 
-Result<std::vector<WalNumber>> LogReplay::ListSegments() const {
-  FIRN_TRY_ASSIGN(const auto names, files_.List(directory_));
-  std::vector<WalNumber> segments;
-  for (const std::string& name : names) {
-    if (const auto number = ParseWalFileName(name)) {
-      segments.push_back(*number);
-    }
-  }
-  return segments;
-}
-
-// Requires report_.segments to list all segment files.
-Result<void> LogReplay::OpenSegments(WalNumber min_live) {
-  std::sort(report_.segments.begin(), report_.segments.end());
-  for (const WalNumber number : report_.segments) {
-    report_.largest_segment = std::max(report_.largest_segment, number);
-    if (number < min_live) {
-      continue;
-    }
-    Segment& segment = segments_[number];
-    FIRN_TRY_ASSIGN(segment.reader, SegmentReader::Open(files_, directory_, number));
-    FIRN_TRY_ASSIGN(const auto bytes, segment.reader->View(0, kSegmentHeaderBytes));
-    auto header = DecodeSegmentHeader(bytes);
-    if (header && header->number == number) {
-      report_.durable_manifest = std::max(report_.durable_manifest, header->durable_manifest);
-      segment.header = *std::move(header);
-    } else if (header) {  // No crash causes this: a new segment has a fresh name or is zeroed.
-      return Error{ErrorCode::kCorruption, At(number, 0) + ": header is of segment " +
-                                               std::to_string(header->number.value)};
-    } else if (header.error().code == ErrorCode::kUnsupported) {
-      return Error{ErrorCode::kUnsupported, At(number, 0) + ": " + header.error().context};
-    } else {
-      segment.reason = header.error().context;
-    }
-  }
-  return {};
-}
-
-Result<void> LogReplay::LinkChain(WalNumber min_live) {
-  bool linked = false;
-  while (!linked) {
-    FIRN_TRY_ASSIGN(linked, ExtendChain(min_live));
-  }
-  return {};
-}
-
 // Walks back from the newest intact header. If a predecessor is missing or has no header, and
 // nothing marks it as synced, drops it and all later segments and returns false to restart.
-Result<bool> LogReplay::ExtendChain(WalNumber min_live) {
+Result<bool> LogReplay::LinkChain(WalNumber min_live) {
   chain_.clear();
   const auto newest = std::find_if(segments_.rbegin(), segments_.rend(),
-                                   [](const auto& entry) { return entry.second.header; });
+                                   [](const auto& entry) { return entry.second.has_header(); });
   if (newest == segments_.rend()) {
     return true;
   }
   chain_.push_back(newest->first);
   while (true) {
-    const SegmentHeader& header = *segments_[chain_.front()].header;
+    const SegmentHeader& header = segments_.at(chain_.front()).header();
     const LogEnd& predecessor = header.predecessor;
     if (predecessor.segment < min_live || predecessor.segment.value == 0) {
       return true;
@@ -163,12 +85,12 @@ Result<bool> LogReplay::ExtendChain(WalNumber min_live) {
                                                At(predecessor.segment, predecessor.offset)};
     }
     const auto found = segments_.find(predecessor.segment);
-    if (found == segments_.end() || !found->second.header) {
+    if (found == segments_.end() || !found->second.has_header()) {
       const Damage damage = {
           .segment = predecessor.segment,
           .offset = 0,
           .position = predecessor.position - predecessor.offset,
-          .reason = found == segments_.end() ? "segment is missing" : found->second.reason};
+          .reason = found == segments_.end() ? "segment is missing" : found->second.header_error()};
       FIRN_TRY(RuleOutLoss(damage, kFirstRecord));
       segments_.erase(segments_.lower_bound(predecessor.segment), segments_.end());
       return false;
@@ -190,8 +112,8 @@ Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_f
     if (number <= damage.segment) {
       continue;
     }
-    const Segment& segment = segments_[number];
-    const SegmentHeader& header = *segment.header;
+    SegmentReader& segment = segments_.at(number);
+    const SegmentHeader& header = segment.header();
     if (header.predecessor.position - std::min(header.unsynced, header.predecessor.position) >
         damage.position) {
       return Lost(damage, At(number, 0));
@@ -204,23 +126,21 @@ Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_f
 // A record proves that the log was synced up to `unsynced` bytes before it. The segment's start
 // comes from its header, or else from `damage`. The damage may simply be the end of the log, so a
 // claim that covers only earlier bytes proves nothing.
-Result<void> LogReplay::RuleOutLossIn(const Segment& segment, const Damage& damage,
+Result<void> LogReplay::RuleOutLossIn(SegmentReader& segment, const Damage& damage,
                                       std::uint64_t from) {
-  const WalNumber number = segment.reader->number();
-  const std::uint64_t start =
-      segment.header ? segment.header->predecessor.position : damage.position - damage.offset;
+  const WalNumber number = segment.number();
+  const std::uint64_t start = segment.has_header() ? segment.header().predecessor.position
+                                                   : damage.position - damage.offset;
   std::optional<std::uint64_t> witness;
-  FIRN_TRY_ASSIGN(
-      const std::uint64_t last,
-      segment.reader->Find({.from = from, .to = kEverything, .visit = [&](const auto& sighting) {
-                              const std::uint64_t position = start + sighting.offset;
-                              const std::uint64_t unsynced = sighting.header.unsynced;
-                              if (unsynced != kUnsyncedUnknown && unsynced <= position &&
-                                  position - unsynced > damage.position) {
-                                witness = sighting.offset;
-                              }
-                              return witness.has_value();
-                            }}));
+  const auto find_witness = [&](std::uint64_t offset, const RecordHeader& header) {
+    if (header.unsynced != kUnsyncedUnknown && header.unsynced <= start + offset &&
+        start + offset - header.unsynced > damage.position) {
+      witness = offset;
+    }
+    return witness.has_value();
+  };
+  FIRN_TRY_ASSIGN(const std::uint64_t last,
+                  segment.FindHeaders(from, segment.size(), find_witness));
   if (witness) {
     return Lost(damage, At(number, *witness));
   }
@@ -235,130 +155,123 @@ Result<void> LogReplay::RuleOutLossIn(const Segment& segment, const Damage& dama
 Result<void> LogReplay::CheckSegmentsAfterChain() {
   const auto behind = chain_.empty() ? segments_.begin() : segments_.upper_bound(chain_.back());
   for (auto entry = behind; entry != segments_.end(); ++entry) {
-    FIRN_TRY(RuleOutLossIn(
-        entry->second,
-        {.segment = entry->first, .offset = 0, .position = 0, .reason = entry->second.reason},
-        kFirstRecord));
+    FIRN_TRY(RuleOutLossIn(entry->second,
+                           {.segment = entry->first,
+                            .offset = 0,
+                            .position = 0,
+                            .reason = entry->second.header_error()},
+                           kFirstRecord));
   }
   return {};
 }
 
-Result<void> LogReplay::Accept(const Segment& segment, const RecordHeader& header,
-                               std::string_view payload) {
-  proved_synced_ = proved_synced_ || header.unsynced < end_.offset;
+Result<void> LogReplay::Accept(const SegmentReader::Record& record) {
+  const RecordHeader& header = record.header;
   if (header.unsynced != kUnsyncedUnknown) {
     NoteSynced(end_.position, header.unsynced);
   }
-  if (header.kind == RecordKind::kMarker) {
-    return {};
-  }
   if (header.kind == static_cast<RecordKind>(content_)) {
     ++report_.records;
-    return apply_({.place = {end_.segment, end_.offset, end_.running_crc},
-                   .first = header.first,
-                   .payload = payload});
+    FIRN_TRY(apply_({.place = {end_.segment, end_.offset, end_.running_crc},
+                     .first = header.first,
+                     .payload = record.payload}));
+  } else if (header.kind != RecordKind::kMarker) {
+    return UnexpectedKind({end_.segment, end_.offset}, header.kind);
   }
-  const bool is_known = header.kind == RecordKind::kBatch || header.kind == RecordKind::kRaftEntry;
-  return Error{ErrorCode::kUnsupported,
-               At(segment.reader->number(), end_.offset) + ": record kind " +
-                   std::to_string(static_cast<unsigned>(header.kind)) + " (" +
-                   std::string(Name(header.kind)) + ") " +
-                   (is_known ? "belongs in another log" : "needs a newer version")};
-}
-
-Result<bool> LogReplay::ReadRecord(const Segment& segment, std::uint64_t limit) {
-  SegmentReader& reader = *segment.reader;
-  const auto refuse = [&](std::string reason, std::uint64_t search_from) {
-    damage_ = Damage{reader.number(), end_.offset, end_.position, std::move(reason)};
-    search_from_ = search_from;
-    return false;
-  };
-  FIRN_TRY_ASSIGN(const std::string_view bytes, reader.View(end_.offset, kRecordHeaderBytes));
-  if (bytes.size() < kRecordHeaderBytes) {
-    return refuse("file ends", reader.size());
-  }
-  if (!IsRecordHeader(bytes.data(), {reader.number(), end_.offset})) {
-    return refuse("record header checksum does not match", end_.offset);
-  }
-  const RecordHeader header = LoadRecordHeader(bytes.data());
-  const std::uint32_t fields_crc = RunningCrcOfFields(bytes.data(), end_.running_crc);
-  const std::uint64_t record_bytes = RecordBytes(header.length);
-  if (header.length > kPayloadBytesMax || end_.offset + record_bytes > limit) {
-    return refuse("record of " + std::to_string(header.length) + " bytes does not fit",
-                  end_.offset + kRecordHeaderBytes);
-  }
-  FIRN_TRY_ASSIGN(const std::string_view payload,
-                  reader.View(end_.offset + kRecordHeaderBytes, header.length));
-  const std::uint32_t running_crc = Crc32c(payload, fields_crc);
-  if (running_crc != header.running_crc) {
-    return refuse("record checksum " + Hex(running_crc) + " want " + Hex(header.running_crc),
-                  end_.offset + record_bytes);
-  }
-  FIRN_TRY(Accept(segment, header, payload));
-  end_.offset += record_bytes;
-  end_.position += record_bytes;
-  end_.running_crc = running_crc;
-  return true;
-}
-
-// Once synced, a segment always keeps its full length.
-Result<void> LogReplay::CheckLength(const Segment& segment) const {
-  const SegmentReader& reader = *segment.reader;
-  if (proved_synced_ && reader.size() < segment.header->capacity) {
-    return Error{ErrorCode::kCorruption, At(reader.number(), reader.size()) +
-                                             ": file ends, but had been synced with " +
-                                             std::to_string(segment.header->capacity) + " bytes"};
-  }
+  end_.offset += RecordBytes(header.length);
+  end_.position += RecordBytes(header.length);
+  end_.running_crc = header.running_crc;
   return {};
 }
 
-Result<void> LogReplay::ReadSegment(const Segment& segment, const Segment* next) {
-  const SegmentHeader& header = *segment.header;
+Result<void> LogReplay::Reject(const SegmentReader& segment, const SegmentReader::Record& record,
+                               std::uint64_t limit) {
+  const auto reject = [this](std::string reason, std::uint64_t search_from) {
+    return RuleOutLoss({end_.segment, end_.offset, end_.position, std::move(reason)}, search_from);
+  };
+  if (end_.offset + kRecordHeaderBytes > segment.size()) {
+    return reject("file ends", segment.size());
+  }
+  if (!record.header_ok) {
+    return reject("record header checksum does not match", end_.offset);
+  }
+  const std::uint64_t length = record.header.length;
+  if (length > kPayloadBytesMax || end_.offset + RecordBytes(length) > limit) {
+    return reject("record of " + std::to_string(length) + " bytes does not fit",
+                  end_.offset + kRecordHeaderBytes);
+  }
+  return reject("record checksum does not match", end_.offset + RecordBytes(length));
+}
+
+Result<bool> LogReplay::ReadSegment(SegmentReader& segment, const SegmentHeader* next) {
+  const SegmentHeader& header = segment.header();
   end_ = {.segment = header.number,
           .offset = kFirstRecord,
           .position = header.predecessor.position + kFirstRecord,
           .running_crc = header.crc};
-  proved_synced_ = false;
   NoteSynced(header.predecessor.position, header.unsynced);
-  const std::uint64_t size = segment.reader->size();
-  const std::uint64_t limit = next != nullptr ? next->header->predecessor.offset : size;
-  bool accepted = true;
-  while (accepted &&
-         (next != nullptr ? end_.offset < limit : end_.offset + kRecordHeaderBytes <= size)) {
-    FIRN_TRY_ASSIGN(accepted, ReadRecord(segment, next != nullptr ? limit : size));
+  const std::uint64_t limit = next != nullptr ? next->predecessor.offset : segment.size();
+  bool was_synced = false;
+  std::optional<SegmentReader::Record> invalid;
+  while (next != nullptr ? end_.offset < limit : end_.offset + kRecordHeaderBytes <= limit) {
+    FIRN_TRY_ASSIGN(const auto record, segment.ReadRecord(end_.offset, end_.running_crc));
+    if (!record.header_ok || !record.content_ok ||
+        end_.offset + RecordBytes(record.header.length) > limit) {
+      invalid = record;
+      break;
+    }
+    was_synced = was_synced || record.header.unsynced < end_.offset;
+    FIRN_TRY(Accept(record));
   }
-  FIRN_TRY(CheckLength(segment));
-  if (!accepted) {
-    return RuleOutLoss(*damage_, search_from_);
+  // Once synced, a segment always keeps its full length.
+  if (was_synced && segment.size() < header.capacity) {
+    return Error{ErrorCode::kCorruption, At(header.number, segment.size()) +
+                                             ": file ends, but had been synced with " +
+                                             std::to_string(header.capacity) + " bytes"};
   }
-  if (next != nullptr && end_ != next->header->predecessor) {
-    return Error{ErrorCode::kCorruption, At(next->header->number, 0) + ": predecessor ends at " +
+  if (invalid) {
+    FIRN_TRY(Reject(segment, *invalid, limit));
+  } else if (next != nullptr && end_ != next->predecessor) {
+    return Error{ErrorCode::kCorruption, At(next->number, 0) + ": predecessor ends at " +
                                              At(header.number, end_.offset) + " with checksum " +
-                                             Hex(end_.running_crc) + ", not at " +
+                                             std::to_string(end_.running_crc) + ", not at " +
                                              std::to_string(limit) + " with " +
-                                             Hex(next->header->predecessor.running_crc)};
+                                             std::to_string(next->predecessor.running_crc)};
   }
-  return {};
+  segment.DropWindow();
+  return !invalid;
 }
 
-Result<ReplayReport> LogReplay::Run(ReplayRange range) {
+Result<ReplayReport> LogReplay::Run(FileSystem& files, const std::string& directory,
+                                    ReplayRange range) {
   const WalNumber min_live = range.min_live;
   if (range.segments) {
     report_.segments = *std::move(range.segments);
   } else {
-    FIRN_TRY_ASSIGN(report_.segments, ListSegments());
+    FIRN_TRY_ASSIGN(report_.segments, ListSegments(files, directory));
   }
+  std::ranges::sort(report_.segments);
   // A live segment that never reached the disk must not be followed by one with a lower number.
   report_.largest_segment.value = min_live.value - std::min<std::uint64_t>(min_live.value, 1);
-  FIRN_TRY(OpenSegments(min_live));
-  FIRN_TRY(LinkChain(min_live));
-  if (!chain_.empty()) {  // Everything before the chain has been released.
-    NoteSynced(segments_[chain_.front()].header->predecessor.position, 0);
+  FIRN_TRY_ASSIGN(segments_, OpenSegments(files, directory, report_.segments, min_live));
+  for (const auto& [number, segment] : segments_) {
+    if (segment.is_misnamed()) {  // No crash causes this: a new segment is fresh or zeroed.
+      return Error{ErrorCode::kCorruption, At(number, 0) + ": " + segment.header_error()};
+    }
+    report_.largest_segment = number;
+    report_.durable_manifest =
+        std::max(report_.durable_manifest, segment.header().durable_manifest);
   }
-  for (std::size_t i = 0; i < chain_.size() && !damage_; ++i) {
-    const Segment* next = i + 1 < chain_.size() ? &segments_[chain_[i + 1]] : nullptr;
-    FIRN_TRY(ReadSegment(segments_[chain_[i]], next));
-    segments_[chain_[i]].reader->DropWindow();
+  for (bool linked = false; !linked;) {
+    FIRN_TRY_ASSIGN(linked, LinkChain(min_live));
+  }
+  if (!chain_.empty()) {  // Everything before the chain has been released.
+    NoteSynced(segments_.at(chain_.front()).header().predecessor.position, 0);
+  }
+  bool intact = true;
+  for (std::size_t i = 0; i < chain_.size() && intact; ++i) {
+    const auto* next = i + 1 < chain_.size() ? &segments_.at(chain_[i + 1]).header() : nullptr;
+    FIRN_TRY_ASSIGN(intact, ReadSegment(segments_.at(chain_[i]), next));
   }
   FIRN_TRY(CheckSegmentsAfterChain());
   report_.end = end_;
@@ -370,9 +283,10 @@ Result<ReplayReport> LogReplay::Run(ReplayRange range) {
 
 Result<ReplayReport> ReplayLog(FileSystem& files, const std::string& directory, ReplayRange range,
                                const std::function<Result<void>(const LogRecord&)>& apply) {
-  return wal::LogReplay(files, directory, range.content, apply).Run(std::move(range));
+  return wal::LogReplay(range.content, apply).Run(files, directory, std::move(range));
 }
 
+// Reads exactly one record. A SegmentReader would also read the header and a whole window.
 Result<std::string> ReadLogRecord(FileSystem& files, const std::string& directory,
                                   const LogPlace& place) {
   using wal::kRecordHeaderBytes;

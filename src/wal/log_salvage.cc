@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <limits>
 #include <map>
-#include <memory>
 #include <utility>
 
 #include "base/check.h"
@@ -17,378 +16,233 @@ namespace {
 
 constexpr std::uint64_t kNoEnd = std::numeric_limits<std::uint64_t>::max();
 
-class LogSalvage {
- public:
-  LogSalvage(FileSystem& files, const std::string& directory, const LogSalvageRange& range,
-             const LogReceiver& receiver)
-      : files_(files), directory_(directory), range_(range), receiver_(receiver) {
-    if (range.in_tables) {
-      next_sequence_ = range.in_tables->value + 1;
-    }
-  }
-
-  Result<SalvagedLog> Run();
-
- private:
-  struct Segment {
-    std::unique_ptr<SegmentReader> reader;  // Null when the file is missing.
-    std::optional<SegmentHeader> header;    // Unset if corrupt.
-    std::string reason;                     // Why `header` is unset.
-    WalNumber holds;                        // The number in the header, if the file is misnamed.
-    std::uint32_t first_crc = 0;            // Running checksum seed, unless that is corrupt.
-    std::uint64_t first_sequence = kNoEnd;  // From the first batch with an intact header.
-    bool holds_records = false;
-    std::optional<std::uint64_t> end;  // End offset from the next segment's header, if known.
-  };
-  struct OpenGap {
-    LogGap gap;
-    bool is_proved = false;  // If false, it may be a torn tail from a power loss.
-  };
-
-  Result<void> OpenSegments();
-  Result<void> LookInto(Segment& segment);
-  // Lists the segments to read, newest first.
-  Result<void> Link();
-  std::optional<WalNumber> NewestUsedSegment();
-  std::optional<WalNumber> LastBefore(WalNumber number) const;
-
-  // Reports a gap for each misnamed file whose segment is missing under its real name.
-  void NoteMisnamed();
-
-  Result<void> ReadSegment(WalNumber number, std::uint64_t sequence_end);
-  // Advances past the record or garbage at offset_. Returns false if nothing follows.
-  Result<bool> Step(SegmentReader& reader, std::uint64_t limit);
-  Result<bool> StepOverDamagedHeader(SegmentReader& reader, const char* fields,
-                                     std::uint64_t limit);
-  // Passes an unverified payload to `behind_gap`.
-  Result<void> EmitUnverifiedPayload(SegmentReader& reader, std::uint64_t length);
-  // Returns whether the record's checksum continues running_crc_.
-  Result<bool> IsWhole(SegmentReader& reader, const char* fields);
-  Result<void> Accept(SegmentReader& reader, const RecordHeader& header);
-  Result<void> AcceptBatch(RecordPlace place, const RecordHeader& header, std::string_view payload);
-  void BreakOff(RecordPlace place, std::string reason);
-  // An intact header is trusted even if its payload is corrupt. It may prove that the start of the
-  // open gap had been synced.
-  void NoteClaim(WalNumber segment, const RecordHeader& header);
-
-  FileSystem& files_;
-  const std::string& directory_;
-  const LogSalvageRange& range_;
-  const LogReceiver& receiver_;
-  std::map<WalNumber, Segment> segments_;
-  std::vector<WalNumber> counted_;  // Newest first.
-
-  // Read state.
-  std::uint64_t offset_ = 0;
-  std::uint32_t running_crc_ = 0;
-  bool file_was_synced_ = false;         // According to a record in this segment.
-  bool end_is_known_ = false;            // The next header gives this segment's end.
-  std::uint64_t sequence_end_ = kNoEnd;  // Sequences from here on were reused.
-  std::optional<std::uint64_t> next_sequence_;
-  std::optional<OpenGap> gap_;
-  SalvagedLog log_;
+// A segment to read.
+struct ChainLink {
+  WalNumber number;
+  SegmentReader* reader = nullptr;     // Null if the file has neither a header nor records.
+  std::string error;                   // Why `reader` is null.
+  std::optional<std::uint64_t> end;    // From the next segment's header, if that is intact.
+  std::uint64_t reused_from = kNoEnd;  // Later segments reuse the sequences from here on.
 };
 
-Result<void> LogSalvage::OpenSegments() {
-  FIRN_TRY_ASSIGN(const auto names, files_.List(directory_));
-  for (const std::string& name : names) {
-    const auto number = ParseWalFileName(name);
-    if (!number || *number < range_.min_live) {
-      continue;
+// Maps each segment to the first batch sequence with an intact header, or to kNoEnd. Omits segments
+// with neither a header nor records: those are normally unused spares.
+Result<std::map<WalNumber, std::uint64_t>> FirstSequences(SegmentReaders& segments) {
+  std::map<WalNumber, std::uint64_t> sequences;
+  for (auto& entry : segments) {
+    if (entry.second.has_header()) {
+      sequences[entry.first] = kNoEnd;
     }
-    Segment& segment = segments_[*number];
-    FIRN_TRY_ASSIGN(segment.reader, SegmentReader::Open(files_, directory_, *number));
-    FIRN_TRY(LookInto(segment));
+    const auto find_batch = [&](std::uint64_t, const RecordHeader& header) {
+      sequences[entry.first] = header.kind == RecordKind::kBatch ? header.first.value : kNoEnd;
+      return header.kind == RecordKind::kBatch;
+    };
+    FIRN_TRY(entry.second.FindHeaders(kFirstRecord, kNoEnd, find_batch));
   }
-  return {};
+  return sequences;
 }
 
-Result<void> LogSalvage::LookInto(Segment& segment) {
-  constexpr std::size_t kHeaderCrcOffset = 12;
-  const WalNumber number = segment.reader->number();
-  FIRN_TRY_ASSIGN(const std::string_view bytes, segment.reader->View(0, kSegmentHeaderBytes));
-  auto header = DecodeSegmentHeader(bytes);
-  if (!header && header.error().code == ErrorCode::kUnsupported) {
-    return Error{ErrorCode::kUnsupported,
-                 "log " + WalFileName(number) + ": " + header.error().context};
-  }
-  if (header && header->number == number) {
-    log_.durable_manifest = std::max(log_.durable_manifest, header->durable_manifest);
-    segment.first_crc = header->crc;
-    segment.header = *std::move(header);
-  } else if (header) {
-    segment.reason = "header is of segment " + std::to_string(header->number.value);
-    segment.holds = header->number;
-  } else {
-    segment.reason = header.error().context;
-    segment.first_crc = bytes.size() < kSegmentHeaderBytes
-                            ? 0
-                            : LoadLittle<std::uint32_t>(bytes.data() + kHeaderCrcOffset);
-  }
-  const auto look = [&segment](const SegmentReader::Sighting& sighting) {
-    segment.holds_records = true;
-    if (sighting.header.kind == RecordKind::kBatch) {
-      segment.first_sequence = sighting.header.first.value;
-    }
-    return sighting.header.kind == RecordKind::kBatch;
+// Lists the segments to read, oldest first. Follows the predecessors back from the newest segment.
+// Where a header is lost, continues with the next older segment in use.
+Result<std::vector<ChainLink>> LinkDamagedChain(SegmentReaders& segments, WalNumber min_live) {
+  FIRN_TRY_ASSIGN(const auto used, FirstSequences(segments));
+  const auto used_before = [&used](WalNumber number) {
+    const auto after = used.lower_bound(number);
+    return after == used.begin() ? WalNumber{} : std::prev(after)->first;
   };
-  FIRN_TRY(segment.reader->Find({.from = kFirstRecord, .to = kNoEnd, .visit = look}));
-  return {};
-}
-
-// Skips segments with neither a header nor records: those are unused spares.
-std::optional<WalNumber> LogSalvage::LastBefore(WalNumber number) const {
-  for (auto entry = segments_.lower_bound(number); entry != segments_.begin();) {
-    --entry;
-    if (entry->second.header || entry->second.holds_records) {
-      return entry->first;
-    }
-  }
-  return std::nullopt;
-}
-
-std::optional<WalNumber> LogSalvage::NewestUsedSegment() {
-  return LastBefore({std::numeric_limits<std::uint64_t>::max()});
-}
-
-Result<void> LogSalvage::Link() {
-  std::optional<WalNumber> next = NewestUsedSegment();
-  while (next) {
-    const WalNumber number = *next;
-    counted_.push_back(number);
-    const std::optional<SegmentHeader>& header = segments_[number].header;
-    if (!header) {
-      next = LastBefore(number);
-      continue;
-    }
-    const LogEnd& predecessor = header->predecessor;
-    if (predecessor.segment < range_.min_live || predecessor.segment.value == 0 ||
-        predecessor.segment >= number) {
-      break;
-    }
-    Segment& before = segments_[predecessor.segment];
-    before.end = predecessor.offset;
-    if (before.reader == nullptr) {
-      before.reason = "segment is missing";
-      counted_.push_back(predecessor.segment);
-      next = LastBefore(predecessor.segment);
+  std::vector<ChainLink> chain;
+  std::optional<std::uint64_t> end;
+  std::uint64_t reused_from = kNoEnd;
+  for (WalNumber number = used_before({kNoEnd}); number.value != 0 && number >= min_live;) {
+    ChainLink& link = chain.emplace_back();
+    link.number = number;
+    link.reused_from = end ? kNoEnd : reused_from;
+    link.end = std::exchange(end, std::nullopt);
+    const auto file = segments.find(number);
+    if (used.contains(number)) {
+      link.reader = &file->second;
+      reused_from = std::min(reused_from, used.at(number));
     } else {
-      next = predecessor.segment;
+      link.error = file == segments.end() ? "segment is missing" : file->second.header_error();
+    }
+    if (link.reader != nullptr && link.reader->has_header()) {
+      const LogEnd& predecessor = link.reader->header().predecessor;
+      number = predecessor.segment < number ? predecessor.segment : WalNumber{};
+      end = predecessor.offset;
+    } else {
+      number = used_before(number);
     }
   }
-  return {};
+  std::ranges::reverse(chain);
+  return chain;
 }
 
-void LogSalvage::BreakOff(RecordPlace place, std::string reason) {
-  if (!gap_) {
-    gap_ = OpenGap{.gap = {.segment = place.segment,
-                           .offset = place.offset,
-                           .reason = std::move(reason),
-                           .writes = std::nullopt}};
-  }
-}
-
-void LogSalvage::NoteClaim(WalNumber segment, const RecordHeader& header) {
-  file_was_synced_ = file_was_synced_ || header.unsynced < offset_;
-  if (gap_) {
-    const std::uint64_t synced = offset_ - std::min<std::uint64_t>(offset_, header.unsynced);
-    gap_->is_proved = gap_->is_proved || gap_->gap.segment != segment || synced > gap_->gap.offset;
-  }
-}
-
-Result<bool> LogSalvage::IsWhole(SegmentReader& reader, const char* fields) {
-  const RecordHeader header = LoadRecordHeader(fields);
-  FIRN_TRY_ASSIGN(const std::string_view payload,
-                  reader.View(offset_ + kRecordHeaderBytes, header.length));
-  return payload.size() == header.length &&
-         Crc32c(payload, RunningCrcOfFields(fields, running_crc_)) == header.running_crc;
-}
-
-Result<void> LogSalvage::EmitUnverifiedPayload(SegmentReader& reader, std::uint64_t length) {
-  if (receiver_.behind_gap) {
-    FIRN_TRY_ASSIGN(const std::string_view payload,
-                    reader.View(offset_ + kRecordHeaderBytes, length));
-    receiver_.behind_gap(payload);
-  }
-  return {};
-}
-
-Result<void> LogSalvage::AcceptBatch(RecordPlace place, const RecordHeader& header,
-                                     std::string_view payload) {
-  std::uint64_t writes = 0;
-  FIRN_TRY(VisitOperations(payload, [&writes](const BatchOperation&) -> Result<void> {
-    ++writes;
-    return {};
-  }));
-  const std::uint64_t first = header.first.value;
-  const std::uint64_t missing = first - std::min(first, next_sequence_.value_or(first));
-  const bool lacks_some = missing > 0 || (gap_ && !next_sequence_);
-  if (lacks_some) {
-    BreakOff(place, "writes before this are missing");
-    gap_->gap.writes = missing > 0 ? std::optional(missing) : std::nullopt;
-    log_.gaps.push_back(std::move(gap_->gap));
-  }
-  gap_.reset();
-  next_sequence_ = std::max(next_sequence_.value_or(0), first + writes);
-  if (receiver_.behind_gap && !log_.gaps.empty()) {
-    receiver_.behind_gap(payload);
-    return {};
-  }
-  return receiver_.apply({.place = {}, .first = header.first, .payload = payload});
-}
-
-Result<void> LogSalvage::Accept(SegmentReader& reader, const RecordHeader& header) {
-  const std::uint64_t offset = offset_;
-  offset_ += RecordBytes(header.length);
-  running_crc_ = header.running_crc;
-  if (header.kind == RecordKind::kMarker) {
-    return {};
-  }
-  if (header.kind != RecordKind::kBatch) {
-    return Error{ErrorCode::kUnsupported, "log " + WalFileName(reader.number()) + " @" +
-                                              std::to_string(offset) + ": record kind " +
-                                              std::string(Name(header.kind)) +
-                                              " belongs in another log, or needs a newer version"};
-  }
-  if (header.first.value >= sequence_end_) {
-    offset_ = kNoEnd;  // An earlier recovery dropped the segment's tail from here.
-    return {};
-  }
-  FIRN_TRY_ASSIGN(const std::string_view payload,
-                  reader.View(offset + kRecordHeaderBytes, header.length));
-  return AcceptBatch({reader.number(), offset}, header, payload);
-}
-
-// If only the header checksum is corrupt, the running checksum still verifies the record. Otherwise
-// the record is lost, and we try its stored running checksum on the next one.
-Result<bool> LogSalvage::StepOverDamagedHeader(SegmentReader& reader, const char* fields,
-                                               std::uint64_t limit) {
-  const RecordHeader header = LoadRecordHeader(fields);
-  const bool may_be_whole = fields[kRecordHeaderBytes - 1] != 0 &&
-                            header.length <= kPayloadBytesMax &&
-                            offset_ + RecordBytes(header.length) <= limit;
-  if (may_be_whole) {
-    FIRN_TRY_ASSIGN(const bool whole, IsWhole(reader, fields));
-    if (whole) {
-      FIRN_TRY(Accept(reader, header));
-      return true;
+class LogSalvage {
+ public:
+  LogSalvage(std::optional<SequenceNumber> in_tables, const LogReceiver& receiver)
+      : receiver_(receiver) {
+    if (in_tables) {
+      next_sequence_ = in_tables->value + 1;
     }
   }
-  std::optional<std::uint64_t> next;
-  FIRN_TRY(reader.Find({.from = offset_ + kRecordAlignment,
-                        .to = limit,
-                        .visit = [&next](const SegmentReader::Sighting& sighting) {
-                          next = sighting.offset;
-                          return true;
-                        }}));
-  if (next || end_is_known_) {
-    BreakOff({reader.number(), offset_}, "record header checksum does not match");
-    const std::uint64_t end = std::max(offset_ + kRecordHeaderBytes, next.value_or(limit));
-    FIRN_TRY(EmitUnverifiedPayload(
-        reader, std::min<std::uint64_t>(header.length, end - offset_ - kRecordHeaderBytes)));
-  }
-  offset_ = next.value_or(limit);
-  running_crc_ = header.running_crc;
-  return next.has_value();
-}
 
-Result<bool> LogSalvage::Step(SegmentReader& reader, std::uint64_t limit) {
-  FIRN_TRY_ASSIGN(const std::string_view bytes, reader.View(offset_, kRecordHeaderBytes));
-  if (bytes.size() < kRecordHeaderBytes) {
-    return false;
+  Result<SalvagedLog> Run(SegmentReaders& segments, WalNumber min_live) {
+    FIRN_TRY_ASSIGN(const std::vector<ChainLink> chain, LinkDamagedChain(segments, min_live));
+    for (const ChainLink& link : chain) {
+      FIRN_TRY(ReadSegment(link));
+    }
+    if (gap_ && gap_is_certain_) {
+      log_.gaps.push_back(*std::move(gap_));
+    }
+    const bool found_gaps = !log_.gaps.empty();
+    for (const auto& [number, segment] : segments) {
+      const SegmentHeader& header = segment.header();
+      if (segment.has_header()) {
+        log_.durable_manifest = std::max(log_.durable_manifest, header.durable_manifest);
+      }
+      // A misnamed file is a loss if its segment is missing under its real name.
+      const auto real = segments.find(header.number);
+      if (!found_gaps && segment.is_misnamed() && header.number >= min_live &&
+          (real == segments.end() || !real->second.has_header())) {
+        log_.gaps.push_back({number, 0, segment.header_error(), std::nullopt});
+      }
+    }
+    log_.last_sequence = {next_sequence_.value_or(1) - 1};
+    return std::move(log_);
   }
-  char fields[kRecordHeaderBytes];  // The next View call invalidates `bytes`.
-  bytes.copy(fields, sizeof fields);
-  if (!IsRecordHeader(fields, {reader.number(), offset_})) {
-    return StepOverDamagedHeader(reader, fields, limit);
-  }
-  const RecordHeader header = LoadRecordHeader(fields);
-  NoteClaim(reader.number(), header);
-  FIRN_TRY_ASSIGN(const bool whole, IsWhole(reader, fields));
-  if (whole) {
-    FIRN_TRY(Accept(reader, header));
-    return true;
-  }
-  if (header.kind != RecordKind::kMarker) {
-    BreakOff({reader.number(), offset_}, "record checksum does not match");
-    FIRN_TRY(EmitUnverifiedPayload(reader, header.length));
-  }
-  offset_ += RecordBytes(header.length);
-  running_crc_ = header.running_crc;
-  return true;
-}
 
-Result<void> LogSalvage::ReadSegment(WalNumber number, std::uint64_t sequence_end) {
-  const Segment& segment = segments_[number];
-  if (segment.reader == nullptr || (!segment.holds_records && !segment.header)) {
-    BreakOff({number, 0}, segment.reason);
-    gap_->is_proved = true;
+ private:
+  Result<void> ReadSegment(const ChainLink& link) {
+    if (link.reader == nullptr) {
+      OpenGap({link.number, 0}, link.error);
+      gap_is_certain_ = true;
+      return {};
+    }
+    SegmentReader& reader = *link.reader;
+    const std::uint64_t size = reader.size();
+    const std::uint64_t limit = std::min(link.end.value_or(size), size);
+    std::uint32_t running_crc = reader.header().crc;
+    bool was_synced = false;
+    for (std::uint64_t at = kFirstRecord; at < limit && at + kRecordHeaderBytes <= size;) {
+      FIRN_TRY_ASSIGN(const SegmentReader::Record record, reader.ReadRecord(at, running_crc));
+      const RecordHeader& header = record.header;
+      // An intact header is trusted even if its payload is corrupt. It may prove that the start of
+      // the open gap had been synced.
+      if (record.header_ok) {
+        was_synced |= header.unsynced < at;
+        gap_is_certain_ |=
+            gap_ && (gap_->segment != link.number || at > gap_->offset + header.unsynced);
+      }
+      // If only the header checksum is corrupt, the running checksum still verifies the record.
+      // Otherwise the record is lost, and we try its stored running checksum on the next one.
+      const bool verified =
+          record.content_ok && (record.header_ok || at + RecordBytes(header.length) <= limit);
+      FIRN_TRY_ASSIGN(at, verified ? Accept(link, at, record) : Skip(link, at, record, limit));
+      running_crc = header.running_crc;
+    }
+    CheckEnd(link, was_synced);
     return {};
   }
-  offset_ = kFirstRecord;
-  running_crc_ = segment.first_crc;
-  file_was_synced_ = false;
-  end_is_known_ = segment.end.has_value();
-  sequence_end_ = segment.end ? kNoEnd : sequence_end;
-  const std::uint64_t size = segment.reader->size();
-  const std::uint64_t limit = std::min(segment.end.value_or(size), size);
-  bool goes_on = true;
-  while (goes_on && offset_ < limit) {
-    FIRN_TRY_ASSIGN(goes_on, Step(*segment.reader, limit));
-  }
-  // Once synced, a file always keeps its full length.
-  if (!segment.end && segment.header && file_was_synced_ && size < segment.header->capacity) {
-    BreakOff({number, size}, "file ends, but had been synced with more bytes");
-    gap_->is_proved = true;
-  }
-  if (segment.end) {
-    if (size < *segment.end) {
-      BreakOff({number, size}, "file ends, but went on to " + std::to_string(*segment.end));
-    }
-    if (gap_) {  // More data was written after the gap.
-      gap_->is_proved = true;
-    }
-  }
-  return {};
-}
 
-void LogSalvage::NoteMisnamed() {
-  for (const auto& [number, segment] : segments_) {
-    const auto own = segments_.find(segment.holds);
-    const bool is_there = own != segments_.end() && own->second.header;
-    if (segment.holds >= range_.min_live && segment.holds.value != 0 && !is_there) {
-      log_.gaps.push_back(
-          {.segment = number, .offset = 0, .reason = segment.reason, .writes = std::nullopt});
+  // Detects truncation. Once synced, a file always keeps its full length.
+  void CheckEnd(const ChainLink& link, bool was_synced) {
+    const SegmentReader& reader = *link.reader;
+    const std::uint64_t expected =
+        link.end.value_or(was_synced && reader.has_header() ? reader.header().capacity : 0);
+    if (reader.size() < expected) {
+      OpenGap({link.number, reader.size()},
+              "file is truncated, expected at least " + std::to_string(expected) + " bytes");
+    }
+    // If the end is known, more data was written after any gap.
+    gap_is_certain_ |= link.end || reader.size() < expected;
+  }
+
+  // Delivers a verified record. Returns the offset of the next one.
+  Result<std::uint64_t> Accept(const ChainLink& link, std::uint64_t offset,
+                               const SegmentReader::Record& record) {
+    const RecordHeader& header = record.header;
+    if (header.kind == RecordKind::kBatch) {
+      if (header.first.value >= link.reused_from) {
+        return kNoEnd;  // An earlier recovery dropped the segment's tail from here.
+      }
+      FIRN_TRY(AcceptBatch({link.number, offset}, header, record.payload));
+    } else if (header.kind != RecordKind::kMarker) {
+      return UnexpectedKind({link.number, offset}, header.kind);
+    }
+    return offset + RecordBytes(header.length);
+  }
+
+  Result<void> AcceptBatch(RecordPlace place, const RecordHeader& header,
+                           std::string_view payload) {
+    std::uint64_t writes = 0;
+    FIRN_TRY(VisitOperations(payload, [&writes](const BatchOperation&) -> Result<void> {
+      ++writes;
+      return {};
+    }));
+    const std::uint64_t first = header.first.value;
+    const std::uint64_t missing = first - std::min(first, next_sequence_.value_or(first));
+    if (missing > 0 || (gap_ && !next_sequence_)) {
+      OpenGap(place, "earlier writes are missing");
+      gap_->writes = missing > 0 ? std::optional(missing) : std::nullopt;
+      log_.gaps.push_back(*std::move(gap_));
+    }
+    gap_.reset();
+    next_sequence_ = std::max(next_sequence_.value_or(0), first + writes);
+    if (receiver_.behind_gap && !log_.gaps.empty()) {
+      receiver_.behind_gap(payload);
+      return {};
+    }
+    return receiver_.apply({.place = {}, .first = header.first, .payload = payload});
+  }
+
+  // Skips a corrupt record or garbage. Returns the offset of the next record, or `limit`.
+  Result<std::uint64_t> Skip(const ChainLink& link, std::uint64_t offset,
+                             const SegmentReader::Record& record, std::uint64_t limit) {
+    std::uint64_t next = offset + RecordBytes(record.header.length);
+    bool lost_data = record.header.kind != RecordKind::kMarker;
+    if (!record.header_ok) {
+      next = limit;
+      const auto stop = [&next](std::uint64_t at, const RecordHeader&) {
+        next = at;
+        return true;
+      };
+      FIRN_TRY(link.reader->FindHeaders(offset + kRecordAlignment, limit, stop));
+      lost_data = next < limit || link.end;  // Otherwise the log simply ends here.
+    }
+    if (!lost_data) {
+      return next;
+    }
+    OpenGap({link.number, offset}, record.header_ok ? "record checksum does not match"
+                                                    : "record header checksum does not match");
+    if (receiver_.behind_gap) {
+      const std::uint64_t begin = offset + kRecordHeaderBytes;
+      const std::uint64_t end = std::clamp(next, begin, begin + record.header.length);
+      FIRN_TRY_ASSIGN(const std::string_view payload, link.reader->View(begin, end - begin));
+      receiver_.behind_gap(payload);
+    }
+    return next;
+  }
+
+  // Does nothing if a gap is already open. The next verified batch closes it.
+  void OpenGap(RecordPlace place, std::string reason) {
+    if (!gap_) {
+      gap_ = LogGap{place.segment, place.offset, std::move(reason), std::nullopt};
+      gap_is_certain_ = false;
     }
   }
-}
 
-Result<SalvagedLog> LogSalvage::Run() {
-  FIRN_TRY(OpenSegments());
-  FIRN_TRY(Link());
-  std::vector<std::uint64_t> ends(counted_.size(), kNoEnd);  // Later segments' first sequence.
-  for (std::size_t i = 1; i < counted_.size(); ++i) {
-    ends[i] = std::min(ends[i - 1], segments_[counted_[i - 1]].first_sequence);
-  }
-  for (std::size_t i = counted_.size(); i-- > 0;) {
-    FIRN_TRY(ReadSegment(counted_[i], ends[i]));
-  }
-  if (gap_ && gap_->is_proved) {
-    log_.gaps.push_back(std::move(gap_->gap));
-  }
-  if (log_.gaps.empty()) {
-    NoteMisnamed();
-  }
-  log_.last_sequence = {next_sequence_.value_or(1) - 1};
-  return std::move(log_);
-}
+  const LogReceiver& receiver_;
+  std::optional<std::uint64_t> next_sequence_;
+  std::optional<LogGap> gap_;
+  bool gap_is_certain_ = false;  // If false, gap_ may be a torn tail from a power loss.
+  SalvagedLog log_;
+};
 
 }  // namespace
 }  // namespace wal
 
 std::string Describe(const LogGap& gap) {
-  const std::string text = "log " + WalFileName(gap.segment) + " @" + std::to_string(gap.offset) +
-                           ": " + gap.reason + ": ";
+  const std::string text = wal::At(gap.segment, gap.offset) + ": " + gap.reason + ": ";
   if (!gap.writes) {
     return text + "what was written there is lost";
   }
@@ -398,7 +252,9 @@ std::string Describe(const LogGap& gap) {
 
 Result<SalvagedLog> SalvageLog(FileSystem& files, const std::string& directory,
                                const LogSalvageRange& range, const LogReceiver& receiver) {
-  return wal::LogSalvage(files, directory, range, receiver).Run();
+  FIRN_TRY_ASSIGN(const auto numbers, wal::ListSegments(files, directory));
+  FIRN_TRY_ASSIGN(auto segments, wal::OpenSegments(files, directory, numbers, range.min_live));
+  return wal::LogSalvage(range.in_tables, receiver).Run(segments, range.min_live);
 }
 
 }  // namespace firn
