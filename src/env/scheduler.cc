@@ -57,27 +57,48 @@ Result<void> StartThread(std::thread& thread, Work work) {
   const SignalsBlocked blocked;
   try {
     thread = std::thread(std::move(work));
-  } catch (const std::system_error& refused) {
-    Error error = posix::SystemError("start", "a thread", refused.code().value());
-    error.context += ": end others, or raise the limit (ulimit -u, pids.max of the control group)";
+  } catch (const std::system_error& failure) {
+    Error error = posix::SystemError("start", "a thread", failure.code().value());
+    error.context += ": stop other threads or raise the limit (ulimit -u, or cgroup pids.max)";
     return error;
   }
   return {};
 }
 
-// --- Thread scheduler.
+// --- Thread pool.
 //
-// One mutex guards the queues, timers and thread lifetimes; tasks run without it. The destructor
-// drains all tasks, including those submitted by other tasks, before it stops the threads.
+// A scheduler runs on a pool that is either its own, with one thread per lane, or shared. One mutex
+// guards the pool's queues, timers and thread lifetimes; tasks run without it.
 
 namespace {
 
 using std::chrono::nanoseconds;
 
-// Indexed by lane. The kernel truncates names to 15 bytes.
-constexpr std::array<const char*, kLaneCount> kThreadNames = {
-    "firn-flush",   "firn-compact", "firn-raft-log", "firn-replica",  "firn-transfer",
-    "firn-prepare", "firn-sync",    "firn-watch",    "firn-catch-up", "firn-log-sync"};
+// Threads that serve one queue.
+struct ThreadGroup {
+  const char* name;  // The kernel truncates it to 15 bytes.
+  std::size_t threads = 1;
+  bool low_priority = false;
+};
+
+// Indexed by lane.
+constexpr ThreadGroup kPrivateGroups[kLaneCount] = {
+    {"firn-flush"},    {"firn-compact", 1, true}, {"firn-raft-log"}, {"firn-replica"},
+    {"firn-transfer"}, {"firn-prepare"},          {"firn-sync"},     {"firn-watch"},
+    {"firn-catch-up"}, {"firn-log-sync"}};
+
+// Lanes with similar task durations share threads.
+constexpr ThreadGroup kSharedGroups[] = {
+    {"firn-flushes", 4}, {"firn-merges", 2, true}, {"firn-short", 2}};
+
+constexpr std::size_t SharedGroupOf(Lane lane) {
+  switch (lane) {
+    case Lane::kFlush: return 0;
+    case Lane::kCompaction:
+    case Lane::kTransfer: return 1;
+    default: return 2;
+  }
+}
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
 // still hold after a resume.
@@ -96,30 +117,30 @@ class BootTimeClock final : public Clock {
   }
 };
 
-class ThreadScheduler final : public Scheduler {
- public:
-  ~ThreadScheduler() override;
+// The tasks of one lane of one scheduler.
+struct Strand {
+  std::deque<std::function<void()>> tasks;
+  bool is_active = false;  // Running or queued.
+};
 
-  Result<void> Start(std::span<const Lane> lanes) override;
-  void Submit(Lane lane, std::function<void()> task) override;
-  TimerId Every(nanoseconds interval, std::function<void()> task) override;
-  void Cancel(TimerId timer) override;
-  void Wait(Mutex& mutex, ConditionVariable& condition, const std::function<bool()>& done) override
-      FIRN_REQUIRES(mutex) {
-    while (!done()) {
-      condition.Wait(mutex);
-    }
-  }
-  bool WaitFor(Mutex& mutex, ConditionVariable& condition, nanoseconds limit,
-               const std::function<bool()>& done) override FIRN_REQUIRES(mutex);
-  void Pause(nanoseconds duration) override { std::this_thread::sleep_for(duration); }
-  const Clock& clock() const override { return clock_; }
+class ThreadPool final : public SharedThreads {
+ public:
+  explicit ThreadPool(bool is_shared) : is_shared_(is_shared) {}
+  ~ThreadPool() override;
+  std::shared_ptr<Scheduler> MakeScheduler() override;
+
+  Result<void> Start(std::span<const Lane> lanes);
+  void Submit(Strand& strand, Lane lane, std::function<void()> task);
+  // Drains a scheduler's tasks, including those submitted by other tasks.
+  void Drain(std::span<const Strand> strands);
+  TimerId Every(nanoseconds interval, std::function<void()> task);
+  void Cancel(TimerId timer);
+  const Clock& clock() const { return clock_; }
 
  private:
-  struct LaneState {
-    std::deque<std::function<void()>> tasks;
-    bool running = false;
-    std::thread thread;
+  struct Queue {
+    std::deque<Strand*> ready;
+    std::size_t threads = 0;
     ConditionVariable changed;
   };
   struct Timer {
@@ -128,122 +149,138 @@ class ThreadScheduler final : public Scheduler {
     std::function<void()> task;
   };
 
-  Result<void> StartLane(Lane lane) FIRN_REQUIRES(mutex_);
-  Result<void> StartTimers() FIRN_REQUIRES(mutex_);
-  void RunLane(Lane lane) FIRN_EXCLUDES(mutex_);
+  // After a failure, the next call starts the missing threads.
+  Result<Queue*> StartLane(Lane lane) FIRN_REQUIRES(mutex_);
+  Result<void> StartTimers() FIRN_REQUIRES(mutex_) {
+    return StartThread(timer_thread_, [this] { RunTimers(); });
+  }
+  void StopTimers() FIRN_EXCLUDES(mutex_);
+  void RunTasks(const ThreadGroup& group, Queue& queue) FIRN_EXCLUDES(mutex_);
   void RunTimers() FIRN_EXCLUDES(mutex_);
-  bool LanesIdle() const FIRN_REQUIRES(mutex_);
 
+  const bool is_shared_;
   const BootTimeClock clock_{};
   Mutex mutex_;
-  bool ending_ FIRN_GUARDED_BY(mutex_) = false;
-  std::array<LaneState, kLaneCount> lanes_ FIRN_GUARDED_BY(mutex_);
-  ConditionVariable lane_idle_;
+  std::array<Queue, kLaneCount> queues_ FIRN_GUARDED_BY(mutex_);
+  ConditionVariable task_ended_;
+  bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
+  std::vector<std::thread> threads_ FIRN_GUARDED_BY(mutex_);
   std::map<TimerId, Timer> timers_ FIRN_GUARDED_BY(mutex_);
   TimerId last_timer_ FIRN_GUARDED_BY(mutex_) = 0;
   TimerId running_timer_ FIRN_GUARDED_BY(mutex_) = 0;
-  bool timers_ending_ FIRN_GUARDED_BY(mutex_) = false;
+  bool timers_stopping_ FIRN_GUARDED_BY(mutex_) = false;
   std::thread timer_thread_ FIRN_GUARDED_BY(mutex_);
   ConditionVariable timers_changed_;
 };
 
-ThreadScheduler::~ThreadScheduler() {
-  std::array<std::thread, kLaneCount> lane_threads;
+ThreadPool::~ThreadPool() {
+  StopTimers();
+  std::vector<std::thread> threads;
+  {
+    MutexLock lock(mutex_);
+    stopping_ = true;
+    for (Queue& queue : queues_) {
+      queue.changed.NotifyAll();
+    }
+    threads = std::move(threads_);
+  }
+  for (std::thread& thread : threads) {
+    thread.join();
+  }
+}
+
+void ThreadPool::StopTimers() {
   std::thread timer_thread;
   {
     MutexLock lock(mutex_);
-    timers_ending_ = true;
+    timers_stopping_ = true;
     timers_changed_.NotifyAll();
     timer_thread = std::move(timer_thread_);
   }
   if (timer_thread.joinable()) {
     timer_thread.join();
   }
-  {
-    MutexLock lock(mutex_);
-    while (!LanesIdle()) {
-      lane_idle_.Wait(mutex_);
-    }
-    ending_ = true;
-    for (std::size_t i = 0; i < lanes_.size(); ++i) {
-      lanes_[i].changed.NotifyAll();
-      lane_threads[i] = std::move(lanes_[i].thread);
-    }
-  }
-  for (std::thread& thread : lane_threads) {
-    if (thread.joinable()) {
-      thread.join();
-    }
-  }
 }
 
-bool ThreadScheduler::LanesIdle() const {
-  for (const LaneState& lane : lanes_) {
-    if (lane.running || !lane.tasks.empty()) {
-      return false;
-    }
+void ThreadPool::Drain(std::span<const Strand> strands) {
+  if (!is_shared_) {
+    StopTimers();  // They might submit more.
   }
-  return true;
-}
-
-Result<void> ThreadScheduler::Start(std::span<const Lane> lanes) {
   MutexLock lock(mutex_);
-  for (const Lane lane : lanes) {
+  while (std::ranges::any_of(strands, &Strand::is_active)) {  // A task may submit to any lane.
+    task_ended_.Wait(mutex_);
+  }
+}
+
+// A shared pool starts all of its threads, whichever lanes are requested.
+Result<void> ThreadPool::Start(std::span<const Lane> lanes) {
+  static constexpr Lane kLanePerSharedGroup[] = {Lane::kFlush, Lane::kCompaction, Lane::kSync};
+  MutexLock lock(mutex_);
+  for (const Lane lane : is_shared_ ? std::span<const Lane>(kLanePerSharedGroup) : lanes) {
     FIRN_TRY(StartLane(lane));
   }
   return StartTimers();
 }
 
-Result<void> ThreadScheduler::StartLane(Lane lane) {
-  return StartThread(lanes_[static_cast<std::size_t>(lane)].thread,
-                     [this, lane] { RunLane(lane); });
+Result<ThreadPool::Queue*> ThreadPool::StartLane(Lane lane) {
+  const std::size_t index = is_shared_ ? SharedGroupOf(lane) : static_cast<std::size_t>(lane);
+  const ThreadGroup* group = is_shared_ ? &kSharedGroups[index] : &kPrivateGroups[index];
+  Queue* queue = &queues_[index];
+  for (; queue->threads < group->threads; ++queue->threads) {
+    std::thread thread;
+    FIRN_TRY(StartThread(thread, [this, group, queue] { RunTasks(*group, *queue); }));
+    threads_.push_back(std::move(thread));
+  }
+  return queue;
 }
 
-Result<void> ThreadScheduler::StartTimers() {
-  return StartThread(timer_thread_, [this] { RunTimers(); });
-}
-
-void ThreadScheduler::Submit(Lane lane, std::function<void()> task) {
-  ConditionVariable* changed = nullptr;
+void ThreadPool::Submit(Strand& strand, Lane lane, std::function<void()> task) {
+  Queue* queue = nullptr;
   {
     MutexLock lock(mutex_);
-    LaneState& state = lanes_[static_cast<std::size_t>(lane)];
-    state.tasks.push_back(std::move(task));
-    StartLane(lane).value();
-    changed = &state.changed;
+    strand.tasks.push_back(std::move(task));
+    if (std::exchange(strand.is_active, true)) {
+      return;
+    }
+    queue = StartLane(lane).value();
+    queue->ready.push_back(&strand);
   }
-  changed->NotifyOne();  // Outside the mutex, so that the woken thread does not block on it.
+  queue->changed.NotifyOne();  // Outside the mutex, so that the woken thread does not block on it.
 }
 
-void ThreadScheduler::RunLane(Lane lane) {
-  pthread_setname_np(pthread_self(), kThreadNames[static_cast<std::size_t>(lane)]);
-  if (lane == Lane::kCompaction) {
+void ThreadPool::RunTasks(const ThreadGroup& group, Queue& queue) {
+  pthread_setname_np(pthread_self(), group.name);
+  if (group.low_priority) {
     // On Linux, priority is per thread. Failure only affects performance.
     setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
   }
   mutex_.Lock();
-  LaneState& state = lanes_[static_cast<std::size_t>(lane)];
-  while (true) {
-    while (state.tasks.empty() && !ending_) {
-      state.changed.Wait(mutex_);
+  for (;;) {
+    while (queue.ready.empty() && !stopping_) {
+      queue.changed.Wait(mutex_);
     }
-    if (state.tasks.empty()) {
+    if (queue.ready.empty()) {
       break;
     }
-    std::function<void()> task = std::move(state.tasks.front());
-    state.tasks.pop_front();
-    state.running = true;
+    Strand& strand = *queue.ready.front();
+    queue.ready.pop_front();
+    std::function<void()> task = std::move(strand.tasks.front());
+    strand.tasks.pop_front();
     mutex_.Unlock();
     task();
     task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
     mutex_.Lock();
-    state.running = false;
-    lane_idle_.NotifyAll();
+    strand.is_active = !strand.tasks.empty();
+    if (strand.is_active) {
+      queue.ready.push_back(&strand);  // Round robin.
+      queue.changed.NotifyOne();
+    }
+    task_ended_.NotifyAll();
   }
   mutex_.Unlock();
 }
 
-TimerId ThreadScheduler::Every(nanoseconds interval, std::function<void()> task) {
+TimerId ThreadPool::Every(nanoseconds interval, std::function<void()> task) {
   MutexLock lock(mutex_);
   const TimerId id = ++last_timer_;
   timers_[id] = {interval, clock_.Now() + interval, std::move(task)};
@@ -252,7 +289,7 @@ TimerId ThreadScheduler::Every(nanoseconds interval, std::function<void()> task)
   return id;
 }
 
-void ThreadScheduler::Cancel(TimerId timer) {
+void ThreadPool::Cancel(TimerId timer) {
   MutexLock lock(mutex_);
   timers_.erase(timer);
   while (running_timer_ == timer) {
@@ -260,10 +297,10 @@ void ThreadScheduler::Cancel(TimerId timer) {
   }
 }
 
-void ThreadScheduler::RunTimers() {
+void ThreadPool::RunTimers() {
   pthread_setname_np(pthread_self(), "firn-timers");
   mutex_.Lock();
-  while (!timers_ending_) {
+  while (!timers_stopping_) {
     const auto next =
         std::min_element(timers_.begin(), timers_.end(),
                          [](const auto& a, const auto& b) { return a.second.due < b.second.due; });
@@ -290,190 +327,60 @@ void ThreadScheduler::RunTimers() {
   mutex_.Unlock();
 }
 
-bool ThreadScheduler::WaitFor(Mutex& mutex, ConditionVariable& condition, nanoseconds limit,
-                              const std::function<bool()>& done) {
-  const nanoseconds deadline = clock_.Now() + limit;
-  while (!done()) {
-    const nanoseconds now = clock_.Now();
-    if (now >= deadline) {
-      return false;
-    }
-    condition.WaitFor(mutex, deadline - now);
-  }
-  return true;
-}
+// --- Thread scheduler.
 
-}  // namespace
-
-std::shared_ptr<Scheduler> MakeThreadScheduler() { return std::make_shared<ThreadScheduler>(); }
-
-// --- Shared threads.
-
-namespace {
-
-// Lanes with similar task durations share threads.
-enum class Group : std::uint8_t { kFlushes, kMerges, kShort };
-constexpr std::array kThreadsOf = {4, 2, 2};
-constexpr std::array kNamesOf = {"firn-flushes", "firn-merges", "firn-short"};
-
-constexpr Group GroupOf(Lane lane) {
-  switch (lane) {
-    case Lane::kFlush: return Group::kFlushes;
-    case Lane::kCompaction:
-    case Lane::kTransfer: return Group::kMerges;
-    default: return Group::kShort;
-  }
-}
-
-// The tasks of one lane of one scheduler.
-struct Strand {
-  std::deque<std::function<void()>> tasks;
-  bool is_taken = false;  // Running or queued.
-};
-
-class Threads final : public SharedThreads {
+class ThreadScheduler final : public Scheduler {
  public:
-  ~Threads() override;
-  std::shared_ptr<Scheduler> MakeScheduler() override;
+  explicit ThreadScheduler(std::shared_ptr<ThreadPool> pool) : pool_(std::move(pool)) {}
+  ~ThreadScheduler() override { pool_->Drain(strands_); }
 
-  Result<void> Start() FIRN_EXCLUDES(mutex_);
-  void Submit(Strand& strand, Lane lane, std::function<void()> task) FIRN_EXCLUDES(mutex_);
-  void AwaitEnd(std::array<Strand, kLaneCount>& strands) FIRN_EXCLUDES(mutex_);
-  Scheduler& timers() { return *timers_; }
-
- private:
-  struct Queue {
-    std::deque<Strand*> ready;
-    ConditionVariable changed;
-  };
-  void Run(Group group) FIRN_EXCLUDES(mutex_);
-
-  // Used only for its clock, waits and timer thread.
-  const std::shared_ptr<Scheduler> timers_ = MakeThreadScheduler();
-  Mutex mutex_;
-  std::array<Queue, kThreadsOf.size()> queues_ FIRN_GUARDED_BY(mutex_);
-  ConditionVariable task_ended_;
-  bool is_ending_ FIRN_GUARDED_BY(mutex_) = false;
-  std::vector<std::thread> threads_ FIRN_GUARDED_BY(mutex_);
-};
-
-class PooledScheduler final : public Scheduler {
- public:
-  explicit PooledScheduler(std::shared_ptr<Threads> threads) : threads_(std::move(threads)) {}
-  ~PooledScheduler() override { threads_->AwaitEnd(strands_); }
-
-  Result<void> Start(std::span<const Lane>) override {
-    FIRN_TRY(threads_->Start());
-    return threads_->timers().Start({});
-  }
+  Result<void> Start(std::span<const Lane> lanes) override { return pool_->Start(lanes); }
   void Submit(Lane lane, std::function<void()> task) override {
-    threads_->Submit(strands_[static_cast<std::size_t>(lane)], lane, std::move(task));
+    pool_->Submit(strands_[static_cast<std::size_t>(lane)], lane, std::move(task));
   }
-  TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) override {
-    return threads_->timers().Every(interval, std::move(task));
+  TimerId Every(nanoseconds interval, std::function<void()> task) override {
+    return pool_->Every(interval, std::move(task));
   }
-  void Cancel(TimerId timer) override { threads_->timers().Cancel(timer); }
+  void Cancel(TimerId timer) override { pool_->Cancel(timer); }
   void Wait(Mutex& mutex, ConditionVariable& condition, const std::function<bool()>& done) override
       FIRN_REQUIRES(mutex) {
-    threads_->timers().Wait(mutex, condition, done);
+    while (!done()) {
+      condition.Wait(mutex);
+    }
   }
-  bool WaitFor(Mutex& mutex, ConditionVariable& condition, std::chrono::nanoseconds limit,
+  bool WaitFor(Mutex& mutex, ConditionVariable& condition, nanoseconds limit,
                const std::function<bool()>& done) override FIRN_REQUIRES(mutex) {
-    return threads_->timers().WaitFor(mutex, condition, limit, done);
+    const nanoseconds deadline = clock().Now() + limit;
+    while (!done()) {
+      const nanoseconds now = clock().Now();
+      if (now >= deadline) {
+        return false;
+      }
+      condition.WaitFor(mutex, deadline - now);
+    }
+    return true;
   }
-  void Pause(std::chrono::nanoseconds duration) override { threads_->timers().Pause(duration); }
-  const Clock& clock() const override { return threads_->timers().clock(); }
+  void Pause(nanoseconds duration) override { std::this_thread::sleep_for(duration); }
+  const Clock& clock() const override { return pool_->clock(); }
 
  private:
-  const std::shared_ptr<Threads> threads_;
-  std::array<Strand, kLaneCount> strands_;  // Guarded by the mutex of `threads_`.
+  const std::shared_ptr<ThreadPool> pool_;
+  std::array<Strand, kLaneCount> strands_;  // Guarded by the pool's mutex.
 };
 
-Threads::~Threads() {
-  std::vector<std::thread> threads;
-  {
-    MutexLock lock(mutex_);
-    is_ending_ = true;
-    for (Queue& queue : queues_) {
-      queue.changed.NotifyAll();
-    }
-    threads = std::move(threads_);
-  }
-  for (std::thread& thread : threads) {
-    thread.join();
-  }
-}
-
-std::shared_ptr<Scheduler> Threads::MakeScheduler() {
-  return std::make_shared<PooledScheduler>(std::static_pointer_cast<Threads>(shared_from_this()));
-}
-
-Result<void> Threads::Start() {
-  MutexLock lock(mutex_);
-  std::size_t wanted = 0;  // After a failure, the next call starts the missing threads.
-  for (std::size_t group = 0; group < kThreadsOf.size(); ++group) {
-    wanted += static_cast<std::size_t>(kThreadsOf[group]);
-    while (threads_.size() < wanted) {
-      std::thread thread;
-      FIRN_TRY(StartThread(thread, [this, group] { Run(static_cast<Group>(group)); }));
-      threads_.push_back(std::move(thread));
-    }
-  }
-  return {};
-}
-
-void Threads::Submit(Strand& strand, Lane lane, std::function<void()> task) {
-  MutexLock lock(mutex_);
-  strand.tasks.push_back(std::move(task));
-  if (!std::exchange(strand.is_taken, true)) {
-    Queue& queue = queues_[static_cast<std::size_t>(GroupOf(lane))];
-    queue.ready.push_back(&strand);
-    queue.changed.NotifyOne();
-  }
-}
-
-void Threads::Run(Group group) {
-  pthread_setname_np(pthread_self(), kNamesOf[static_cast<std::size_t>(group)]);
-  if (group == Group::kMerges) {
-    // On Linux, priority is per thread. Failure only affects performance.
-    setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
-  }
-  mutex_.Lock();
-  Queue& queue = queues_[static_cast<std::size_t>(group)];
-  for (;;) {
-    while (queue.ready.empty() && !is_ending_) {
-      queue.changed.Wait(mutex_);
-    }
-    if (queue.ready.empty()) {
-      break;
-    }
-    Strand& strand = *queue.ready.front();
-    queue.ready.pop_front();
-    std::function<void()> task = std::move(strand.tasks.front());
-    strand.tasks.pop_front();
-    mutex_.Unlock();
-    task();
-    task = nullptr;  // Destroy its captures outside the mutex, before the lane looks idle.
-    mutex_.Lock();
-    strand.is_taken = !strand.tasks.empty();
-    if (strand.is_taken) {
-      queue.ready.push_back(&strand);  // Round robin.
-      queue.changed.NotifyOne();
-    }
-    task_ended_.NotifyAll();
-  }
-  mutex_.Unlock();
-}
-
-void Threads::AwaitEnd(std::array<Strand, kLaneCount>& strands) {
-  MutexLock lock(mutex_);
-  while (std::ranges::any_of(strands, &Strand::is_taken)) {  // A task may submit to any lane.
-    task_ended_.Wait(mutex_);
-  }
+std::shared_ptr<Scheduler> ThreadPool::MakeScheduler() {
+  return std::make_shared<ThreadScheduler>(
+      std::static_pointer_cast<ThreadPool>(shared_from_this()));
 }
 
 }  // namespace
 
-std::shared_ptr<SharedThreads> MakeSharedThreads() { return std::make_shared<Threads>(); }
+std::shared_ptr<Scheduler> MakeThreadScheduler() {
+  return std::make_shared<ThreadPool>(/*is_shared=*/false)->MakeScheduler();
+}
+
+std::shared_ptr<SharedThreads> MakeSharedThreads() {
+  return std::make_shared<ThreadPool>(/*is_shared=*/true);
+}
 
 }  // namespace firn
