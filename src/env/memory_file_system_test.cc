@@ -307,5 +307,18 @@ TEST_F(FaultyFiles, TheHookSeesEachOperationBeforeItHappens) {
   EXPECT_EQ(seen, (std::vector<std::string>{"allocate /db/1 0", "sync /db/1 1", "delete /db/1 1"}));
 }
 
+TEST(VolatileFiles, AcceptAnyDirectoryNameAndSpanChunks) {
+  const std::string content = std::string(70'000, 'a') + std::string(70'000, 'b');
+  for (const char* directory : {"", "/", ".", "name", "/no/such/parent", "trailing/"}) {
+    SCOPED_TRACE(directory);
+    VolatileFileSystem files;
+    EXPECT_EQ(files.List(directory).error().code, ErrorCode::kNotFound);
+    files.CreateDirectory(directory).value();
+    Append(files, JoinPath(directory, "t"), content, true);
+    EXPECT_EQ(files.List(directory).value(), std::vector<std::string>{"t"});
+    EXPECT_EQ(ReadWholeFile(files, JoinPath(directory, "t")).value(), content);
+  }
+}
+
 }  // namespace
 }  // namespace firn::memory_file_system_test
