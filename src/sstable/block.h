@@ -147,6 +147,13 @@ class Block {
     }
     return out + tail.size();
   }
+  // Returns the whole entry, with its key assembled in `key_buffer`.
+  Entry EntryAt(std::uint32_t i, std::string& key_buffer) const {
+    key_buffer.assign(prefix()).resize(KeyBytes(i) + kHeadBytes);
+    StoreSuffix(i, key_buffer.data() + prefix_bytes_);
+    key_buffer.resize(KeyBytes(i));
+    return {.key = key_buffer, .sequence = sequence(i), .kind = kind(i), .value = value(i)};
+  }
 
   // Prefetches the lines that a head search touches. `bytes` is the block's start and is not read.
   [[gnu::always_inline]] static void PrefetchHeads(const char* bytes) { PrefetchLines(bytes, 640); }

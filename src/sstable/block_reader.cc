@@ -130,8 +130,6 @@ Result<void> BlockWindow::Fill(const BlockReader& reader, std::uint64_t begin, s
 // between are never touched and use no physical memory.
 
 using block_format::kPaddingBytesMax;
-using table_format::BlockExtent;
-using table_format::kTrailerBytes;
 
 namespace {
 

@@ -35,16 +35,6 @@ std::string_view PieceOf(std::string_view stored, std::size_t piece) {
   return stored.substr(piece * kPieceBytes, kPieceBytes);
 }
 
-std::string KeyOf(const Block& block, std::uint32_t i) {
-  const std::string_view prefix = block.prefix();
-  const std::size_t bytes = block.KeyBytes(i);
-  std::string key(bytes + kHeadBytes, '\0');  // StoreSuffix may overrun the key.
-  prefix.copy(key.data(), prefix.size());
-  block.StoreSuffix(i, key.data() + prefix.size());
-  key.resize(bytes);
-  return key;
-}
-
 }  // namespace
 
 PartitionReference IndexPartition::Make(std::shared_ptr<const TableSource> source,
@@ -75,6 +65,7 @@ PartitionedTable::PartitionedTable(const TableSections& sections)
   }
   const Block& separators = sections.index.separators();
   BlockBuilder fences;
+  std::string key;
   for (std::uint32_t first = 0; first < separators.count();) {
     starts_.push_back({.block = first, .offset = sections.index.extent(first).offset});
     std::uint32_t last = std::min(first + kPartitionBlocks, separators.count()) - 1;
@@ -82,7 +73,10 @@ PartitionedTable::PartitionedTable(const TableSections& sections)
     while (last + 1 < separators.count() && separators.sequence(last) != SequenceNumber{}) {
       ++last;
     }
-    fences.Add({.key = KeyOf(separators, last), .sequence = {}, .kind = Kind::kPut, .value = {}});
+    fences.Add({.key = separators.EntryAt(last, key).key,
+                .sequence = {},
+                .kind = Kind::kPut,
+                .value = {}});
     first = last + 1;
   }
   partitions_ = std::vector<CacheSlot<IndexPartition>>(starts_.size());
@@ -153,7 +147,7 @@ bool PartitionedTable::ExpectsKeys() const {
   return recently_found_.load(std::memory_order_relaxed) > kFoundMax / 2;
 }
 
-void PartitionedTable::RememberOutcome(bool found) const {
+void PartitionedTable::RecordOutcome(bool found) const {
   const int before = recently_found_.load(std::memory_order_relaxed);
   const int after = std::clamp(before + (found ? 1 : -1), 0, kFoundMax);
   if (after != before) {
@@ -161,10 +155,10 @@ void PartitionedTable::RememberOutcome(bool found) const {
   }
 }
 
-Result<PartitionedTable::FilterAnswer> PartitionedTable::AskFilter(const Lookup& lookup,
-                                                                   ReadContext& scope) const {
+Result<PartitionedTable::FilterResult> PartitionedTable::ProbeFilter(const Lookup& lookup,
+                                                                     ReadContext& scope) const {
   if (filter_lines_ == 0) {
-    return FilterAnswer::kNotAsked;
+    return FilterResult::kSkipped;
   }
   const std::size_t line = BloomFilter::LineOf(lookup.hash, filter_lines_);
   const std::size_t piece = line / kLinesPerPiece;
@@ -179,14 +173,14 @@ Result<PartitionedTable::FilterAnswer> PartitionedTable::AskFilter(const Lookup&
     }
     block->MarkUsed();
   } else if (block == nullptr) {
-    return FilterAnswer::kNotAsked;
+    return FilterResult::kSkipped;
   }
   BloomLine copy;
   std::copy_n(block->room().data() + line % kLinesPerPiece * kBloomLineBytes, kBloomLineBytes,
               reinterpret_cast<char*>(copy.words.data()));
   return BloomFilter::MayContain(copy, lookup.hash, source_->description.filter_probes)
-             ? FilterAnswer::kMaybe
-             : FilterAnswer::kAbsent;
+             ? FilterResult::kMaybe
+             : FilterResult::kAbsent;
 }
 
 Result<PartitionReference> PartitionedTable::Load(std::size_t partition, bool fill_cache) const {
@@ -217,13 +211,13 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& scope,
   if (lookup.key < properties().smallest_key || lookup.key > properties().largest_key) {
     return Found{};
   }
-  FIRN_TRY_ASSIGN(const FilterAnswer answer, AskFilter(lookup, scope));
-  trace.filter_checked |= answer != FilterAnswer::kNotAsked;
-  trace.filter_excluded = answer == FilterAnswer::kAbsent;
+  FIRN_TRY_ASSIGN(const FilterResult answer, ProbeFilter(lookup, scope));
+  trace.filter_checked |= answer != FilterResult::kSkipped;
+  trace.filter_excluded = answer == FilterResult::kAbsent;
   TableCounters& counters = cache().counters();
   if (trace.filter_excluded) {
     counters.Add(TableCounter::kFilterUseful);
-    RememberOutcome(false);
+    RecordOutcome(false);
     return Found{};
   }
   const std::uint32_t number = fences_.LowerBound(lookup.key, lookup.sequence);
@@ -242,8 +236,8 @@ Result<Found> PartitionedTable::Find(const Lookup& lookup, ReadContext& scope,
     partition->MarkUsed();
   }
   Result<Found> found = partition->table().Search(lookup, std::nullopt, scope, trace);
-  RememberOutcome(found && found->has_value());
-  if (answer == FilterAnswer::kMaybe) {
+  RecordOutcome(found && found->has_value());
+  if (answer == FilterResult::kMaybe) {
     counters.Add(TableCounter::kFilterPassed);
     if (found && !found->has_value()) {
       counters.Add(TableCounter::kFilterFalsePositives);

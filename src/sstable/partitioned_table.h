@@ -129,9 +129,9 @@ class PartitionedTable {
     std::uint64_t offset;  // The block's file offset.
   };
 
-  enum class FilterAnswer : std::uint8_t { kNotAsked, kAbsent, kMaybe };
-  Result<FilterAnswer> AskFilter(const Lookup& lookup, ReadContext& scope) const;
-  void RememberOutcome(bool found) const;
+  enum class FilterResult : std::uint8_t { kSkipped, kAbsent, kMaybe };
+  Result<FilterResult> ProbeFilter(const Lookup& lookup, ReadContext& scope) const;
+  void RecordOutcome(bool found) const;
   // True if most recent lookups were hits, so reading the filter costs more than it saves.
   bool ExpectsKeys() const;
   Result<BlockReference> LoadFilterPiece(std::size_t piece, bool fill_cache) const;

@@ -139,6 +139,7 @@ Result<BlockReference> Table::PinBlock(std::uint32_t number, bool fill_cache,
 // One read of the file's tail fetches the footer and properties. A second fetches the filter and
 // index, unless the first already covered them.
 
+using table_format::Corrupt;
 using table_format::Description;
 using table_format::Extent;
 using table_format::Footer;
@@ -149,20 +150,18 @@ namespace {
 
 constexpr std::uint64_t kTailBytes = 8 << 10;
 
-Error Corrupt(std::string what) { return {ErrorCode::kCorruption, std::move(what)}; }
-
 // Buffers a suffix of the file and parses sections from it.
-class Tail {
+class TailReader {
  public:
-  Tail(std::string name, const ReadableFile& file, std::uint64_t file_bytes)
+  TailReader(std::string name, const ReadableFile& file, std::uint64_t file_bytes)
       : name_(std::move(name)), file_(file), file_bytes_(file_bytes), begin_(file_bytes) {}
 
   // Extends the buffer back to `offset`.
-  Result<void> ReachDownTo(std::uint64_t offset);
-  Result<Footer> TakeFooter();
-  Result<Description> TakeDescription(const Footer& footer);
-  Result<BloomFilter> TakeFilter(const Footer& footer, const Description& description);
-  Result<TableIndex> TakeIndex(const Footer& footer, const Description& description);
+  Result<void> ExtendTo(std::uint64_t offset);
+  Result<Footer> ReadFooter();
+  Result<Description> ReadDescription(const Footer& footer);
+  Result<BloomFilter> ReadFilter(const Footer& footer, const Description& description);
+  Result<TableIndex> ReadIndex(const Footer& footer, const Description& description);
   // Moves out the bytes from `offset` on, which must be buffered. Must be the last call.
   std::string TakeFrom(std::uint64_t offset) {
     bytes_.erase(0, static_cast<std::size_t>(offset - begin_));
@@ -183,7 +182,7 @@ class Tail {
   std::string bytes_;
 };
 
-Result<void> Tail::ReachDownTo(std::uint64_t offset) {
+Result<void> TailReader::ExtendTo(std::uint64_t offset) {
   if (offset >= begin_) {
     return {};
   }
@@ -200,7 +199,7 @@ Result<void> Tail::ReachDownTo(std::uint64_t offset) {
   return {};
 }
 
-Result<Footer> Tail::TakeFooter() {
+Result<Footer> TailReader::ReadFooter() {
   if (file_bytes_ < kFooterBytes) {
     return At(0, Corrupt("file of " + std::to_string(file_bytes_) + " bytes, a footer alone has " +
                          std::to_string(kFooterBytes)));
@@ -213,7 +212,7 @@ Result<Footer> Tail::TakeFooter() {
   return footer;
 }
 
-Result<std::string_view> Tail::Content(const Extent& extent, std::uint64_t table_id) const {
+Result<std::string_view> TailReader::Content(const Extent& extent, std::uint64_t table_id) const {
   const std::string_view stored =
       std::string_view(bytes_).substr(extent.offset - begin_, extent.stored_bytes);
   auto codec = table_format::CheckTrailer(stored, table_id, extent.offset);
@@ -227,7 +226,7 @@ Result<std::string_view> Tail::Content(const Extent& extent, std::uint64_t table
   return stored.substr(0, stored.size() - kTrailerBytes);
 }
 
-Result<Description> Tail::TakeDescription(const Footer& footer) {
+Result<Description> TailReader::ReadDescription(const Footer& footer) {
   FIRN_TRY_ASSIGN(auto content, Content(footer.properties, footer.table_id));
   auto description = table_format::ParseDescription(content);
   if (!description) {
@@ -247,7 +246,7 @@ Result<Description> Tail::TakeDescription(const Footer& footer) {
   return description;
 }
 
-Result<BloomFilter> Tail::TakeFilter(const Footer& footer, const Description& description) {
+Result<BloomFilter> TailReader::ReadFilter(const Footer& footer, const Description& description) {
   const Extent& extent = description.filter;
   FIRN_TRY_ASSIGN(auto content, Content(extent, footer.table_id));
   const unsigned probes = description.filter_probes;
@@ -263,7 +262,7 @@ Result<BloomFilter> Tail::TakeFilter(const Footer& footer, const Description& de
   return BloomFilter(std::move(lines), probes);
 }
 
-Result<TableIndex> Tail::TakeIndex(const Footer& footer, const Description& description) {
+Result<TableIndex> TailReader::ReadIndex(const Footer& footer, const Description& description) {
   const Extent& extent = description.index;
   FIRN_TRY_ASSIGN(auto content, Content(extent, footer.table_id));
   auto index = TableIndex::Parse(content, description.filter.offset);
@@ -286,16 +285,16 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
   const std::string name = path.substr(path.rfind('/') + 1);
   FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
-  Tail tail(name, *file, file_bytes);
-  FIRN_TRY(tail.ReachDownTo(file_bytes - std::min(file_bytes, kTailBytes)));
-  FIRN_TRY_ASSIGN(const Footer footer, tail.TakeFooter());
-  FIRN_TRY(tail.ReachDownTo(footer.properties.offset));
-  FIRN_TRY_ASSIGN(Description description, tail.TakeDescription(footer));
-  FIRN_TRY(tail.ReachDownTo(description.filter.offset));
+  TailReader tail(name, *file, file_bytes);
+  FIRN_TRY(tail.ExtendTo(file_bytes - std::min(file_bytes, kTailBytes)));
+  FIRN_TRY_ASSIGN(const Footer footer, tail.ReadFooter());
+  FIRN_TRY(tail.ExtendTo(footer.properties.offset));
+  FIRN_TRY_ASSIGN(Description description, tail.ReadDescription(footer));
+  FIRN_TRY(tail.ExtendTo(description.filter.offset));
   TableSections sections;
-  FIRN_TRY_ASSIGN(sections.filter, tail.TakeFilter(footer, description));
+  FIRN_TRY_ASSIGN(sections.filter, tail.ReadFilter(footer, description));
   description.properties.filter_bits = sections.filter.bits();
-  FIRN_TRY_ASSIGN(sections.index, tail.TakeIndex(footer, description));
+  FIRN_TRY_ASSIGN(sections.index, tail.ReadIndex(footer, description));
   sections.tail = tail.TakeFrom(description.filter.offset);
   sections.source = std::make_shared<const TableSource>(name, std::move(file), footer.table_id,
                                                         std::move(description), std::move(cache));
@@ -309,7 +308,7 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
 namespace {
 
 // Recomputes the table properties, and checks entry order and block flags.
-class Audit {
+class EntryChecker {
  public:
   // Returns a description of the problem, or an empty string.
   std::string_view Check(const Entry& entry, const Block& block);
@@ -322,7 +321,7 @@ class Audit {
   SequenceNumber last_sequence_;
 };
 
-std::string_view Audit::Check(const Entry& entry, const Block& block) {
+std::string_view EntryChecker::Check(const Entry& entry, const Block& block) {
   if (seen_.entry_count == 0) {
     seen_.smallest_key = entry.key;
     seen_.smallest_sequence = entry.sequence;
@@ -352,32 +351,32 @@ std::string_view Audit::Check(const Entry& entry, const Block& block) {
 }  // namespace
 
 Result<std::uint64_t> Table::Verify() const {
-  Audit audit;
+  EntryChecker checker;
   Scan scan(*this, Scan::Cached::kIgnore);
   for (; scan.valid(); scan.Next()) {
     const Entry& entry = scan.entry();
-    std::string_view wrong = audit.Check(entry, scan.block());
-    if (wrong.empty() && index_.Find(entry.key, entry.sequence) != scan.block_number()) {
-      wrong = "an entry that the index leads elsewhere for";
+    std::string_view problem = checker.Check(entry, scan.block());
+    if (problem.empty() && index_.Find(entry.key, entry.sequence) != scan.block_number()) {
+      problem = "an entry that the index leads elsewhere for";
     }
-    if (wrong.empty() && !filter_.MayContain(Hash64(entry.key))) {
-      wrong = "a key that the filter denies";
+    if (problem.empty() && !filter_.MayContain(Hash64(entry.key))) {
+      problem = "a key that the filter denies";
     }
-    if (!wrong.empty()) {
+    if (!problem.empty()) {
       return reader_.At(index_.extent(scan.block_number()).offset,
-                        {ErrorCode::kCorruption, "block with " + std::string(wrong)});
+                        {ErrorCode::kCorruption, "block with " + std::string(problem)});
     }
   }
   FIRN_TRY(scan.status());
-  audit.Finish();
+  checker.Finish();
   TableProperties expected = properties();
   expected.block_count = expected.filter_bits = expected.file_bytes = 0;
-  if (audit.seen() != expected) {
+  if (checker.seen() != expected) {
     return reader_.At(
         properties().file_bytes,
-        {ErrorCode::kCorruption, "properties of " + std::to_string(expected.entry_count) +
-                                     " entries do not match the " +
-                                     std::to_string(audit.seen().entry_count) + " that are there"});
+        {ErrorCode::kCorruption,
+         "properties of " + std::to_string(expected.entry_count) + " entries do not match the " +
+             std::to_string(checker.seen().entry_count) + " that are there"});
   }
   return scan.bytes_read();
 }

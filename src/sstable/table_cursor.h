@@ -208,10 +208,9 @@ class Table::Scan {
   // Ok at the end of the table, or the error that invalidated the scan: kCorruption, kIo.
   const Result<void>& status() const { return status_; }
 
-  // The current block, and whether the scan is at its first entry.
+  // The current block.
   const Block& block() const { return block_; }
   std::uint32_t block_number() const { return number_; }
-  bool at_block_start() const { return position_ == 0; }
   // Counts file reads only.
   std::uint64_t bytes_read() const { return bytes_read_; }
 

@@ -4,11 +4,13 @@
 // file. This includes corruption that a plain checksum would miss, such as a misplaced block.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
 #include "base/coding.h"
 #include "db/format/entry.h"
+#include "sstable/damaged_table.h"
 #include "sstable/table.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"
@@ -417,6 +419,39 @@ TEST(ForgedTable, NeverCausesAnOutOfBoundsRead) {
   }
   EXPECT_GT(opened, 1000u);
   EXPECT_GT(bytes, 0u);
+}
+
+TEST(DamagedTable, OneFlippedByteBeforeTheFooterLosesAtMostOneBlock) {
+  const Entries entries = SmallEntries();
+  MemoryFileSystem files;
+  WriteTable(files, entries, {.path = kPath, .block_bytes = 256});
+  const std::string intact = ReadFile(files, kPath);
+  const std::uint64_t data_end =
+      DamagedTable::Open(files, kPath).value()->description()->filter.offset;
+  for (std::size_t at = 0; at < intact.size() - table_format::kFooterBytes; ++at) {
+    SCOPED_TRACE(at);
+    std::string bytes = intact;
+    bytes[at] ^= 0x10;
+    files.SetContent(kPath, bytes);
+    const auto table = DamagedTable::Open(files, kPath, at % 2 * 1024).value();
+    ASSERT_TRUE(table->StartScan().has_value());
+    Entries read;
+    for (; table->valid(); table->Next().value()) {
+      const Entry& entry = table->entry();
+      read.push_back(
+          {std::string(entry.key), entry.sequence.value, entry.kind, std::string(entry.value)});
+    }
+    if (at >= data_end) {  // Includes the first block's extent, which has only one neighbour.
+      ASSERT_TRUE(table->gaps().empty());
+      ASSERT_EQ(read, entries);
+      continue;
+    }
+    ASSERT_EQ(table->gaps().size(), 1u);
+    const TableGap& gap = table->gaps().front();
+    EXPECT_TRUE(gap.offset <= at && at < gap.end && gap.end - gap.offset < 512);
+    const auto after_gap = std::ranges::mismatch(read, entries).in1;
+    EXPECT_TRUE(std::equal(after_gap, read.end(), entries.end() - (read.end() - after_gap)));
+  }
 }
 
 }  // namespace

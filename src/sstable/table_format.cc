@@ -51,13 +51,11 @@ std::uint64_t Checksum(std::string_view bytes, std::uint64_t table_id, std::uint
   return Hash64(bytes) ^ Mix64(table_id, offset);
 }
 
-Error Bad(std::string what) { return {ErrorCode::kCorruption, std::move(what)}; }
-
 // Returns the trailer's codec if its checksum equals `got`.
 Result<Codec> CodecIfChecked(std::uint64_t got, std::string_view trailer) {
   const auto want = LoadLittle<std::uint64_t>(trailer.data() + 1);
   if (got != want) {
-    return Bad("checksum " + Hex(got) + " want " + Hex(want));
+    return Corrupt("checksum " + Hex(got) + " want " + Hex(want));
   }
   return static_cast<Codec>(trailer.front());
 }
@@ -89,12 +87,12 @@ std::string FeatureName(unsigned bit) {
   return name;
 }
 
-Result<void> TakeSection(std::string_view field, Description& description) {
+Result<void> ParseSection(std::string_view field, Description& description) {
   Decoder decoder(field);
   const std::uint64_t kind = decoder.Varint();
   const Extent extent{.offset = decoder.Varint(), .stored_bytes = decoder.Varint()};
   if (!decoder.ok() || !decoder.done()) {
-    return Bad("properties with a malformed section");
+    return Corrupt("properties with a malformed section");
   }
   if (kind == static_cast<std::uint64_t>(SectionKind::kFilter)) {
     description.filter = extent;
@@ -141,7 +139,7 @@ void PutTrailer(std::string& out, Hasher64& content, Place place) {
 
 Result<Codec> CheckTrailer(std::string_view stored, std::uint64_t table_id, std::uint64_t offset) {
   if (stored.size() < kTrailerBytes) {
-    return Bad("only " + std::to_string(stored.size()) + " bytes where a trailer has 9");
+    return Corrupt("only " + std::to_string(stored.size()) + " bytes where a trailer has 9");
   }
   const std::size_t covered = stored.size() - sizeof(std::uint64_t);
   return CodecIfChecked(Checksum(stored.substr(0, covered), table_id, offset),
@@ -177,11 +175,11 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
   const auto want = decoder.Little<std::uint64_t>();
   const auto magic = decoder.Little<std::uint64_t>();
   if (!decoder.ok() || magic != kMagic) {
-    return Bad("not a table: magic " + Hex(magic) + " want " + Hex(kMagic));
+    return Corrupt("not a table: magic " + Hex(magic) + " want " + Hex(kMagic));
   }
   const std::uint64_t got = Checksum(bytes.substr(0, kFooterBytes - 16), footer.table_id, offset);
   if (got != want) {
-    return Bad("footer checksum " + Hex(got) + " want " + Hex(want));
+    return Corrupt("footer checksum " + Hex(got) + " want " + Hex(want));
   }
   if (footer.version != kVersion) {
     return Error{ErrorCode::kUnsupported, "table format version " + std::to_string(footer.version) +
@@ -193,8 +191,9 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
   }
   if (footer.properties.offset > offset ||
       footer.properties.stored_bytes != offset - footer.properties.offset) {
-    return Bad("properties @" + std::to_string(footer.properties.offset) + " of " +
-               std::to_string(footer.properties.stored_bytes) + " bytes do not end at the footer");
+    return Corrupt("properties @" + std::to_string(footer.properties.offset) + " of " +
+                   std::to_string(footer.properties.stored_bytes) +
+                   " bytes do not end at the footer");
   }
   return footer;
 }
@@ -230,20 +229,18 @@ Result<Description> ParseDescription(std::string_view bytes) {
       Decoder value(field);
       *number = value.Varint();
       if (!value.ok() || !value.done()) {
-        return Bad("properties with a malformed number, tag " + std::to_string(tag));
+        return Corrupt("properties with a malformed number, tag " + std::to_string(tag));
       }
     } else if (tag == static_cast<std::uint64_t>(Tag::kSmallestKey)) {
       description.properties.smallest_key = field;
     } else if (tag == static_cast<std::uint64_t>(Tag::kLargestKey)) {
       description.properties.largest_key = field;
     } else if (tag == static_cast<std::uint64_t>(Tag::kSection)) {
-      if (auto taken = TakeSection(field, description); !taken) {
-        return std::move(taken).error();
-      }
+      FIRN_TRY(ParseSection(field, description));
     }
   }
   if (!decoder.ok() || probes > UINT8_MAX) {
-    return Bad("malformed properties of " + std::to_string(bytes.size()) + " bytes");
+    return Corrupt("malformed properties of " + std::to_string(bytes.size()) + " bytes");
   }
   description.filter_probes = static_cast<std::uint32_t>(probes);
   return description;
@@ -270,7 +267,7 @@ struct FreeZstd {
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
 };
 
-Error Refused(std::string_view codec, std::string_view why) {
+Error DecompressionError(std::string_view codec, std::string_view why) {
   return {ErrorCode::kCorruption,
           std::string("block that ").append(codec).append(" cannot decompress: ").append(why)};
 }
@@ -320,19 +317,19 @@ Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> ra
       const int size = LZ4_decompress_safe(
           stored.data(), raw.data(), static_cast<int>(stored.size()), static_cast<int>(raw.size()));
       if (size < 0 || static_cast<std::size_t>(size) != raw.size()) {
-        return Refused("lz4", "result " + std::to_string(size) + " want " +
-                                  std::to_string(raw.size()) + " bytes");
+        return DecompressionError("lz4", "result " + std::to_string(size) + " want " +
+                                             std::to_string(raw.size()) + " bytes");
       }
       return {};
     }
     case Codec::kZstd: {
       const std::size_t size = DecompressZstd(stored, raw);
       if (ZSTD_isError(size) != 0) {
-        return Refused("zstd", ZSTD_getErrorName(size));
+        return DecompressionError("zstd", ZSTD_getErrorName(size));
       }
       if (size != raw.size()) {
-        return Refused("zstd",
-                       std::to_string(size) + " want " + std::to_string(raw.size()) + " bytes");
+        return DecompressionError(
+            "zstd", std::to_string(size) + " want " + std::to_string(raw.size()) + " bytes");
       }
       return {};
     }

@@ -13,8 +13,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "base/coding.h"
 #include "base/hash.h"
 #include "base/strong_id.h"
 #include "firn/options.h"
@@ -91,6 +93,8 @@ inline constexpr std::size_t kFooterBytes = 48;
 inline constexpr std::size_t kTrailerBytes = 9;
 inline constexpr std::size_t kIndexValueBytes = 16;
 
+inline Error Corrupt(std::string what) { return {ErrorCode::kCorruption, std::move(what)}; }
+
 // The location of a block or section.
 struct Place {
   std::uint64_t table_id;
@@ -121,6 +125,12 @@ struct BlockExtent {
   std::uint32_t stored_bytes = 0;
   std::uint32_t raw_bytes = 0;  // Decompressed.
 
+  // Decodes the kIndexValueBytes at `value`.
+  static BlockExtent Load(const char* value) {
+    return {.offset = LoadLittle<std::uint64_t>(value),
+            .stored_bytes = LoadLittle<std::uint32_t>(value + 8),
+            .raw_bytes = LoadLittle<std::uint32_t>(value + 12)};
+  }
   std::uint64_t end() const { return offset + stored_bytes; }
   bool compressed() const { return raw_bytes + kTrailerBytes != stored_bytes; }
 };

@@ -61,9 +61,7 @@ constexpr std::size_t kEndAndSizeBytes = 2 * sizeof(std::uint32_t);
 BlockExtent TableIndex::extent(std::uint32_t block) const {
   const std::string_view value = separators_.value(block);
   if (value.size() == table_format::kIndexValueBytes) {
-    return {.offset = LoadLittle<std::uint64_t>(value.data()),
-            .stored_bytes = LoadLittle<std::uint32_t>(value.data() + 8),
-            .raw_bytes = LoadLittle<std::uint32_t>(value.data() + 12)};
+    return BlockExtent::Load(value.data());
   }
   const std::uint32_t start =
       block == 0 ? 0 : LoadLittle<std::uint32_t>(separators_.value(block - 1).data());

@@ -63,19 +63,17 @@ Obstacles::Obstacles(const Version& version, int level) {
   for (int at = level == 0 ? 0 : level + 1; at <= level + 1 && at < kLevelCount; ++at) {
     for (const auto& table : version.tables(at)) {
       if (IsDamaged(*table)) {
-        damaged_.push_back(table);
-        tables_.push_back({.table = table.get(), .is_in_target = at == level + 1});
+        tables_.push_back({.table = table, .is_in_target = at == level + 1});
       }
     }
   }
 }
 
-const TableFile* Obstacles::HolderOf(const TableFile& table) const {
-  const auto found = std::ranges::find_if(tables_, [&table](const Damaged& damaged) {
+bool Obstacles::Keeps(const TableFile& table) const {
+  return std::ranges::any_of(tables_, [&table](const Damaged& damaged) {
     return Contains(*damaged.table, table) &&
            (damaged.is_in_target || IsOlder(*damaged.table, table));
   });
-  return found == tables_.end() ? nullptr : found->table;
 }
 
 std::vector<Hold> Obstacles::Holds(const KeyRange& range) const {

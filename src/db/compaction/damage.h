@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "base/strong_id.h"
@@ -45,7 +46,7 @@ class Obstacles {
 
   bool empty() const { return tables_.empty(); }
   // Whether all entries of `table` must stay in the upper level.
-  bool Keeps(const TableFile& table) const { return HolderOf(table) != nullptr; }
+  bool Keeps(const TableFile& table) const;
   // Sorted by smallest key.
   std::vector<Hold> Holds(const KeyRange& range) const;
   // Counts the older damaged tables in level 0. Only tables with the same count can be compacted
@@ -54,12 +55,9 @@ class Obstacles {
 
  private:
   struct Damaged {
-    const TableFile* table;
+    std::shared_ptr<const TableFile> table;
     bool is_in_target;
   };
-  const TableFile* HolderOf(const TableFile& table) const;
-
-  TableList damaged_;
   std::vector<Damaged> tables_;
 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Rewrites a damaged table in its level, so that compactions can proceed with the readable data.
-// Intact blocks become ordinary tables. Each stretch of unreadable blocks becomes a separate table
+// Intact blocks become ordinary tables. Each range of unreadable blocks becomes a separate table
 // with the original filter and the damaged bytes. For keys that it may hold, it still returns
 // kCorruption with the original location. Compactions skip such tables (damage.h).
 //

@@ -55,7 +55,7 @@ Result<void> CheckHeader(Decoder& in, std::string_view bytes, ManifestNumber num
 }
 
 // Returns the next frame's edit, or nullopt at the end or at an invalid frame.
-std::optional<std::string_view> TakeFrame(Decoder& in, ManifestNumber number,
+std::optional<std::string_view> ReadFrame(Decoder& in, ManifestNumber number,
                                           std::uint64_t offset) {
   const auto length = in.Little<std::uint32_t>();
   const auto checksum = in.Little<std::uint32_t>();
@@ -107,7 +107,7 @@ Result<ManifestContent> ParseManifest(std::string_view bytes, ManifestNumber num
   Decoder in(bytes);
   FIRN_TRY(CheckHeader(in, bytes, number));
   ManifestContent content{.edits = {}, .valid_bytes = kHeaderBytes};
-  while (const auto encoded_edit = TakeFrame(in, number, content.valid_bytes)) {
+  while (const auto encoded_edit = ReadFrame(in, number, content.valid_bytes)) {
     Result<VersionEdit> edit = DecodeVersionEdit(*encoded_edit);
     if (!edit) {
       return Error{edit.error().code, ManifestFileName(number) + " @" +

@@ -89,10 +89,9 @@ TableFile::~TableFile() {
   }
 }
 
-// Checksums do not detect a table stored under another table's name.
-Result<void> TableFile::CheckIdentity(std::uint64_t creation,
-                                      const TableProperties& properties) const {
-  if (creation == meta_.name.number.value && properties == meta_.properties) {
+Result<void> CheckIdentity(const TableMeta& meta, std::uint64_t creation,
+                           const TableProperties& properties) {
+  if (creation == meta.name.number.value && properties == meta.properties) {
     return {};
   }
   const auto describe = [](std::uint64_t number, const TableProperties& about) {
@@ -100,10 +99,10 @@ Result<void> TableFile::CheckIdentity(std::uint64_t creation,
            " entries of sequences " + std::to_string(about.smallest_sequence.value) + " to " +
            std::to_string(about.largest_sequence.value);
   };
-  return Error{ErrorCode::kCorruption, "table " + Describe(meta_.name) + ": the file holds " +
+  return Error{ErrorCode::kCorruption, "table " + Describe(meta.name) + ": the file holds " +
                                            describe(creation, properties) +
                                            ", the manifest means " +
-                                           describe(meta_.name.number.value, meta_.properties)};
+                                           describe(meta.name.number.value, meta.properties)};
 }
 
 Result<std::shared_ptr<const Table>> TableFile::Open() const {
@@ -114,7 +113,7 @@ Result<std::shared_ptr<const Table>> TableFile::Open() const {
     }
   }
   FIRN_TRY_ASSIGN(std::shared_ptr<const Table> table, directory_->Open(meta_.name));
-  FIRN_TRY(CheckIdentity(table->creation(), table->properties()));
+  FIRN_TRY(CheckIdentity(meta_, table->creation(), table->properties()));
   return table;
 }
 
@@ -128,9 +127,10 @@ Result<void> TableFile::OpenForReads() const {
 }
 
 Result<void> TableFile::Adopt(OpenTable table) const {
-  FIRN_TRY(table.whole != nullptr
-               ? CheckIdentity(table.whole->creation(), table.whole->properties())
-               : CheckIdentity(table.partitioned->creation(), table.partitioned->properties()));
+  FIRN_TRY(
+      table.whole != nullptr
+          ? CheckIdentity(meta_, table.whole->creation(), table.whole->properties())
+          : CheckIdentity(meta_, table.partitioned->creation(), table.partitioned->properties()));
   const std::size_t bytes = table.resident_bytes();
   {
     MutexLock lock(mutex_);

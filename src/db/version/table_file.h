@@ -73,6 +73,11 @@ class TableDirectory {
   std::vector<TableName> refused_ FIRN_GUARDED_BY(mutex_);
 };
 
+// kCorruption unless a file with these properties is the table `meta`. Checksums do not detect a
+// table stored under another table's name.
+Result<void> CheckIdentity(const TableMeta& meta, std::uint64_t creation,
+                           const TableProperties& properties);
+
 class TableFile {
  public:
   TableFile(TableMeta meta, std::shared_ptr<TableDirectory> directory)
@@ -105,8 +110,6 @@ class TableFile {
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
 
  private:
-  Result<void> CheckIdentity(std::uint64_t creation, const TableProperties& properties) const;
-
   const TableMeta meta_;
   const std::shared_ptr<TableDirectory> directory_;
   mutable std::atomic<bool> removed_{false};

@@ -13,7 +13,7 @@
 namespace firn {
 namespace {
 
-Error Broken(int level, const TableName& name, std::string_view what) {
+Error InvariantError(int level, const TableName& name, std::string_view what) {
   return {ErrorCode::kCorruption,
           "version: L" + std::to_string(level) + " " + Describe(name) + " " + std::string(what)};
 }
@@ -34,7 +34,7 @@ bool NewestFirst(const std::shared_ptr<const TableFile>& a,
 }
 
 // Removes and returns the named table, or null if it is absent.
-std::shared_ptr<const TableFile> Take(TableList& tables, const TableName& name) {
+std::shared_ptr<const TableFile> ExtractTable(TableList& tables, const TableName& name) {
   const auto found = std::ranges::find_if(
       tables, [&name](const auto& table) { return table->meta().name == name; });
   if (found == tables.end()) {
@@ -50,10 +50,10 @@ Result<void> CheckSortedLevel(int level, const TableList& tables) {
   for (const auto& table : tables) {
     const TableMeta& meta = table->meta();
     if (meta.empty()) {
-      return Broken(level, meta.name, "is empty");
+      return InvariantError(level, meta.name, "is empty");
     }
     if (previous != nullptr && previous->largest_key() >= meta.smallest_key()) {
-      return Broken(level, meta.name, "overlaps " + Describe(previous->name));
+      return InvariantError(level, meta.name, "overlaps " + Describe(previous->name));
     }
     previous = &meta;
   }
@@ -121,19 +121,19 @@ Result<std::shared_ptr<const Version>> Version::Apply(
   }
   TableList taken;  // Tables moved down keep their object, and with it their cached blocks.
   for (const VersionEdit::Removed& removed : edit.removed) {
-    auto table = Take(lists[static_cast<std::size_t>(removed.level)], removed.table);
+    auto table = ExtractTable(lists[static_cast<std::size_t>(removed.level)], removed.table);
     if (table == nullptr && removed.level == 0) {
-      table = Take(next->empty_, removed.table);
+      table = ExtractTable(next->empty_, removed.table);
     }
     if (table == nullptr) {
-      return Broken(removed.level, removed.table, "is removed but not there");
+      return InvariantError(removed.level, removed.table, "is removed but not there");
     }
     taken.push_back(std::move(table));
   }
   for (VersionEdit::Added& added : edit.added) {
     TableList& list =
         added.table.empty() ? next->empty_ : lists[static_cast<std::size_t>(added.level)];
-    auto table = Take(taken, added.table.name);
+    auto table = ExtractTable(taken, added.table.name);
     if (table == nullptr) {
       table = std::make_shared<TableFile>(std::move(added.table), directory);
     }
@@ -159,12 +159,12 @@ Result<std::shared_ptr<const Version>> Version::Apply(
     }
   }
   next->applied_ = std::move(applied);
-  next->TakeRangeTombstones(*this, edit);
+  next->InheritRangeTombstones(*this, edit);
   FIRN_TRY(next->CheckNumbers());
   return std::shared_ptr<const Version>(std::move(next));
 }
 
-void Version::TakeRangeTombstones(const Version& before, const VersionEdit& edit) {
+void Version::InheritRangeTombstones(const Version& before, const VersionEdit& edit) {
   newest_range_tombstone_ =
       std::max(before.newest_range_tombstone_, edit.range_tombstones.newest());
   RangeSet all = before.range_tombstones_;
@@ -274,7 +274,7 @@ Result<void> Version::CheckNumbers() const {
     return {};
   }
   const Place& second = *std::next(twice);
-  return Broken(second.level, second.table->name, "has a number that is in use");
+  return InvariantError(second.level, second.table->name, "has a number that is in use");
 }
 
 std::string Describe(const Version& version) {

@@ -113,7 +113,7 @@ class Version {
 
  private:
   Result<void> CheckNumbers() const;
-  void TakeRangeTombstones(const Version& before, const VersionEdit& edit);
+  void InheritRangeTombstones(const Version& before, const VersionEdit& edit);
   bool MayHideAnything(const RangeTombstone& tombstone) const;
 
   TableList level0_;

@@ -59,7 +59,7 @@ Error Malformed(std::string_view what) {
   return {ErrorCode::kCorruption, "edit: " + std::string(what)};
 }
 
-Result<int> TakeLevel(Decoder& in) {
+Result<int> DecodeLevel(Decoder& in) {
   const std::uint64_t level = in.Varint();
   if (!in.ok() || level >= kLevelCount) {
     return Malformed("level " + std::to_string(level) + " does not exist");
@@ -67,12 +67,12 @@ Result<int> TakeLevel(Decoder& in) {
   return static_cast<int>(level);
 }
 
-Result<TableName> TakeTableName(Decoder& in) {
-  FIRN_TRY_ASSIGN(const int birth_level, TakeLevel(in));
+Result<TableName> DecodeTableName(Decoder& in) {
+  FIRN_TRY_ASSIGN(const int birth_level, DecodeLevel(in));
   return TableName{.birth_level = birth_level, .number = {in.Varint()}};
 }
 
-Result<TableProperties> TakeProperties(Decoder& in) {
+Result<TableProperties> DecodeProperties(Decoder& in) {
   TableProperties table;
   for (std::uint64_t* number :
        {&table.entry_count, &table.tombstone_count, &table.key_bytes, &table.value_bytes,
@@ -92,7 +92,7 @@ Result<TableProperties> TakeProperties(Decoder& in) {
 }
 
 // Encoded as in the log (wal.md), without the kind. The keys point into the edit's bytes.
-Result<RangeTombstone> TakeRangeTombstone(Decoder& in) {
+Result<RangeTombstone> DecodeRangeTombstone(Decoder& in) {
   RangeTombstone tombstone{.lower = {}, .upper = {}, .sequence = {in.Varint()}};
   tombstone.lower = in.String();
   if (const std::uint64_t upper_bytes = in.Varint(); upper_bytes > 0) {
@@ -111,19 +111,19 @@ void PutRangeTombstone(std::string& out, const RangeTombstone& tombstone) {
   out.append(tombstone.upper.value_or(""));
 }
 
-Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombstone>& ranges) {
+Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombstone>& ranges) {
   const auto field = in.Little<std::uint8_t>();
   switch (static_cast<Field>(field)) {
     case Field::kRemoved: {
-      FIRN_TRY_ASSIGN(const int level, TakeLevel(in));
-      FIRN_TRY_ASSIGN(const TableName name, TakeTableName(in));
+      FIRN_TRY_ASSIGN(const int level, DecodeLevel(in));
+      FIRN_TRY_ASSIGN(const TableName name, DecodeTableName(in));
       edit.removed.push_back({.level = level, .table = name});
       return {};
     }
     case Field::kAdded: {
-      FIRN_TRY_ASSIGN(const int level, TakeLevel(in));
-      FIRN_TRY_ASSIGN(const TableName name, TakeTableName(in));
-      FIRN_TRY_ASSIGN(TableProperties properties, TakeProperties(in));
+      FIRN_TRY_ASSIGN(const int level, DecodeLevel(in));
+      FIRN_TRY_ASSIGN(const TableName name, DecodeTableName(in));
+      FIRN_TRY_ASSIGN(TableProperties properties, DecodeProperties(in));
       edit.added.push_back(
           {.level = level, .table = {.name = name, .properties = std::move(properties)}});
       return {};
@@ -135,7 +135,7 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
     case Field::kAppliedIndex: edit.applied_index = in.Varint(); return {};
     case Field::kReplicaState: edit.replica_state = std::string(in.String()); return {};
     case Field::kRangeTombstone: {
-      FIRN_TRY_ASSIGN(const RangeTombstone tombstone, TakeRangeTombstone(in));
+      FIRN_TRY_ASSIGN(const RangeTombstone tombstone, DecodeRangeTombstone(in));
       ranges.push_back(tombstone);
       return {};
     }
@@ -169,57 +169,34 @@ Result<void> TakeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombston
                "edit: field " + std::to_string(field) + " is unknown to this version"};
 }
 
-// The live tables after a series of edits, in insertion order.
-class LiveTables {
- public:
-  void ExpectMore(std::size_t count) {
-    if (added_.empty()) {  // The first edit usually adds almost all tables.
-      added_.reserve(count);
-      places_.reserve(count);
-    }
-  }
+constexpr int kRemovedLevel = -1;
 
-  Result<void> Remove(const VersionEdit::Removed& removed) {
-    const auto found = places_.find(removed.table.number);
-    if (found == places_.end() || added_[found->second].table.name != removed.table ||
-        added_[found->second].level != removed.level) {
+// Applies an edit to `tables`, which keeps insertion order and marks removals with kRemovedLevel.
+// `live` maps each live table to its index there.
+Result<void> ApplyTables(VersionEdit edit, std::vector<VersionEdit::Added>& tables,
+                         std::unordered_map<TableNumber, std::size_t>& live) {
+  if (tables.empty()) {  // The first edit usually adds almost all tables.
+    tables.reserve(edit.added.size());
+    live.reserve(edit.added.size());
+  }
+  for (const VersionEdit::Removed& removed : edit.removed) {
+    const auto found = live.find(removed.table.number);
+    if (found == live.end() || tables[found->second].table.name != removed.table ||
+        tables[found->second].level != removed.level) {
       return Error{ErrorCode::kCorruption, "removes " + Describe(removed.table) +
                                                ", which is not in level " +
                                                std::to_string(removed.level)};
     }
-    added_[found->second].level = kGone;
-    places_.erase(found);
-    return {};
+    tables[found->second].level = kRemovedLevel;
+    live.erase(found);
   }
-
-  Result<void> Add(VersionEdit::Added added) {
+  for (VersionEdit::Added& added : edit.added) {
     added.level = added.table.empty() ? 0 : added.level;  // Matches Version.
-    if (!places_.emplace(added.table.name.number, added_.size()).second) {
+    if (!live.emplace(added.table.name.number, tables.size()).second) {
       return Error{ErrorCode::kCorruption,
                    "adds " + Describe(added.table.name) + ", whose number is in use"};
     }
-    added_.push_back(std::move(added));
-    return {};
-  }
-
-  std::vector<VersionEdit::Added> Take() && {
-    std::erase_if(added_, [](const VersionEdit::Added& added) { return added.level == kGone; });
-    return std::move(added_);
-  }
-
- private:
-  static constexpr int kGone = -1;
-  std::vector<VersionEdit::Added> added_;
-  std::unordered_map<TableNumber, std::size_t> places_;
-};
-
-Result<void> ApplyTables(VersionEdit edit, LiveTables& tables) {
-  tables.ExpectMore(edit.added.size());
-  for (const VersionEdit::Removed& removed : edit.removed) {
-    FIRN_TRY(tables.Remove(removed));
-  }
-  for (VersionEdit::Added& added : edit.added) {
-    FIRN_TRY(tables.Add(std::move(added)));
+    tables.push_back(std::move(added));
   }
   return {};
 }
@@ -235,7 +212,7 @@ void Raise(std::optional<Number>& to, const std::optional<Number>& number) {
 
 Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
   VersionEdit sum;
-  LiveTables tables;
+  std::unordered_map<TableNumber, std::size_t> live;
   sum.readers = {kSequenceMax};
   for (std::size_t i = 0; i < edits.size(); ++i) {
     VersionEdit& edit = edits[i];
@@ -250,12 +227,12 @@ Result<VersionEdit> Combine(std::vector<VersionEdit> edits) {
     if (edit.replica_state) {
       sum.replica_state = std::move(edit.replica_state);
     }
-    if (Result<void> applied = ApplyTables(std::move(edit), tables); !applied) {
+    if (Result<void> applied = ApplyTables(std::move(edit), sum.added, live); !applied) {
       return Error{applied.error().code,
                    "edit " + std::to_string(i) + ": " + applied.error().context};
     }
   }
-  sum.added = std::move(tables).Take();
+  std::erase_if(sum.added, [](const auto& added) { return added.level == kRemovedLevel; });
   return sum;
 }
 
@@ -316,7 +293,7 @@ Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
   std::vector<RangeTombstone> ranges;
   Decoder in(bytes);
   while (!in.done()) {
-    FIRN_TRY(TakeField(in, edit, ranges));
+    FIRN_TRY(DecodeField(in, edit, ranges));
     if (!in.ok()) {
       return Malformed("ends inside a field");
     }
@@ -328,51 +305,21 @@ Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
 
 // --- Table metadata.
 
-namespace {
-
-constexpr std::string_view kSuffix = ".sst";
-constexpr std::size_t kDigitsMin = 3;
-
-// Takes a decimal number off the front of `text`.
-std::optional<std::uint64_t> TakeNumber(std::string_view& text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc()) {
-    return std::nullopt;
-  }
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return number;
-}
-
-}  // namespace
-
 std::string Describe(const TableName& name) {
+  constexpr std::size_t kDigitsMin = 3;
   std::string digits = std::to_string(name.number.value);
   digits.insert(0, digits.size() < kDigitsMin ? kDigitsMin - digits.size() : 0, '0');
-  return "L" + std::to_string(name.birth_level) + "_" + digits + std::string(kSuffix);
+  return "L" + std::to_string(name.birth_level) + "_" + digits + ".sst";
 }
 
+// Accepts only names that Describe produces, so not "L0_0001.sst".
 std::optional<TableName> ParseTableName(std::string_view file_name) {
-  std::string_view rest = file_name;
-  if (!rest.starts_with('L') || !rest.ends_with(kSuffix)) {
+  if (file_name.size() < 3 || file_name[1] < '0' || file_name[1] >= '0' + kLevelCount) {
     return std::nullopt;
   }
-  rest.remove_prefix(1);
-  rest.remove_suffix(kSuffix.size());
-  if (rest.size() < 2 || rest[0] < '0' || rest[0] >= '0' + kLevelCount || rest[1] != '_') {
-    return std::nullopt;
-  }
-  const int level = rest[0] - '0';
-  rest.remove_prefix(2);
-  const std::string_view digits = rest;
-  const auto number = TakeNumber(rest);
-  if (!number || !rest.empty()) {
-    return std::nullopt;
-  }
-  const TableName name{.birth_level = level, .number = {*number}};
-  // Reject non-canonical names such as "L0_0001.sst".
-  const bool is_padded = digits.size() > kDigitsMin && digits.front() == '0';
-  return digits.size() < kDigitsMin || is_padded ? std::nullopt : std::optional(name);
+  TableName name{.birth_level = file_name[1] - '0', .number = {}};
+  std::from_chars(file_name.data() + 3, file_name.data() + file_name.size(), name.number.value);
+  return Describe(name) == file_name ? std::optional(name) : std::nullopt;
 }
 
 void KeyRange::Extend(const TableMeta& table) {

@@ -199,16 +199,16 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
 std::vector<std::string> VersionSet::FirstEdits() {
   std::vector<std::string> edits = std::exchange(history_, {});
   if (edits.empty()) {
-    return {SnapshotOfEverything()};
+    return {EncodeSnapshot()};
   }
-  VersionEdit given_out;
-  given_out.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
-  edits.push_back(Encode(given_out));
+  VersionEdit allocated;
+  allocated.next_table = TableNumber{next_table_.load(std::memory_order_relaxed)};
+  edits.push_back(Encode(allocated));
   return edits;
 }
 
 // Encodes tables directly, to avoid copying thousands of TableMeta into an edit.
-std::string VersionSet::SnapshotOfEverything() const {
+std::string VersionSet::EncodeSnapshot() const {
   std::string snapshot;
   state_.version->ForEachTable(
       [&snapshot](int level, const TableMeta& table) { PutAddedTable(snapshot, level, table); });
@@ -227,8 +227,8 @@ std::string VersionSet::SnapshotOfEverything() const {
 
 // --- Table output.
 
-Result<void> TableOutput::Begin(int level, std::uint64_t expected_entries) {
-  name_ = {.birth_level = level, .number = setup_.versions.NewTableNumber()};
+Result<void> TableOutput::BeginNamed(const TableName& name, std::uint64_t expected_entries) {
+  name_ = name;
   FIRN_TRY_ASSIGN(writer_, TableWriter::Create({
                                .files = setup_.files,
                                .path = setup_.tables.PathOf(name_),

@@ -94,7 +94,7 @@ class VersionSet {
   Result<void> WriteSuper(const std::optional<CleanEnd>& clean_end = std::nullopt);
   // Returns the encoded initial edits of a new manifest.
   std::vector<std::string> FirstEdits();
-  std::string SnapshotOfEverything() const;
+  std::string EncodeSnapshot() const;
 
   // Constant after construction.
   const std::shared_ptr<FileSystem> files_;
@@ -154,7 +154,10 @@ class TableOutput {
 
   // Creates the file, named for `level`, and reserves memory for the expected entries. kNoSpace,
   // kIo.
-  Result<void> Begin(int level, std::uint64_t expected_entries);
+  Result<void> Begin(int level, std::uint64_t expected_entries) {
+    return BeginNamed({level, setup_.versions.NewTableNumber()}, expected_entries);
+  }
+  Result<void> BeginNamed(const TableName& name, std::uint64_t expected_entries);
   bool begun() const { return writer_ != nullptr; }
   Result<void> Add(const Entry& entry) { return writer_->Add(entry); }
   Result<void> AddLarge(const Entry& entry, std::unique_ptr<ValueSource> value) {
