@@ -87,7 +87,7 @@ Result<TwoSlotFile::Newest> TwoSlotFile::Read(FileSystem& files, const std::stri
     }
   }
   if (!newest) {
-    return Error{ErrorCode::kCorruption, path + ": neither slot has a right checksum"};
+    return Error{ErrorCode::kCorruption, path + ": checksum mismatch in both slots"};
   }
   return *std::move(newest);
 }

@@ -122,7 +122,7 @@ class ReopenableDescriptor {
     }
     FIRN_TRY_ASSIGN(Descriptor reopened, OpenDescriptor("open", path, O_WRONLY));
     if (IdentityOf(reopened) != released_) {
-      return Error{ErrorCode::kIo, path + ": was replaced while the database was open"};
+      return Error{ErrorCode::kIo, path + ": file was replaced while the database was open"};
     }
     descriptor_ = std::move(reopened);
     released_.reset();

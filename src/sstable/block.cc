@@ -61,14 +61,14 @@ bool EndsAscend(const char* ends, unsigned width, std::size_t count) {
 }
 
 Error Bad(std::string_view what) {
-  return {ErrorCode::kCorruption, std::string("block with ").append(what)};
+  return {ErrorCode::kCorruption, std::string("invalid block: ").append(what)};
 }
 
 }  // namespace
 
 Result<Block> Block::Parse(std::string_view bytes) {
   if (bytes.size() < format::kHeaderBytes || bytes.size() > UINT32_MAX) {
-    return Bad("a length of " + std::to_string(bytes.size()) + " bytes");
+    return Bad("unexpected size of " + std::to_string(bytes.size()) + " bytes");
   }
   Block block;
   if (auto wrong = block.TakeHeader(bytes); !wrong.empty()) {
@@ -110,18 +110,18 @@ std::string_view Block::TakeHeader(std::string_view bytes) {
   largest_sequence_ = LoadLittle<std::uint64_t>(data_ + format::kLargestSequenceAt);
   if (!IsWidth(head_width_, false) || head_width_ == 1 || !IsWidth(stamp_width_, false) ||
       !IsWidth(tail_end_width_, true) || !IsWidth(value_end_width_, true)) {
-    return "an unknown column width";
+    return "unknown column width";
   }
   head_shift_ = static_cast<std::uint8_t>(head_width_ == 0 ? 0 : 64 - 8 * head_width_);
   if ((tail_end_width_ != 0 && tail_stride_ != 0) ||
       (value_end_width_ != 0 && value_stride_ != 0)) {
-    return "both a stride and ends";
+    return "column has both a stride and offsets";
   }
   if ((flags_ & ~format::kKnownFlags) != 0 || byte(format::kReservedAt) != 0) {
-    return "an unknown flag";
+    return "unknown flag";
   }
   if (kind_bits_ != 0 && (kind_bits_ != format::kStampKindBits || uniform_kind_ != 0)) {
-    return "an unknown layout of kinds";
+    return "unknown kind encoding";
   }
   return {};
 }
@@ -139,7 +139,7 @@ std::string_view Block::PlaceColumns(std::size_t bytes) {
       value_ends_at + (value_end_width_ == 0 ? 0 : (n + 1) * value_end_width_);
   const std::uint64_t tails_at = prefix_at + prefix_bytes_;
   if (tails_at > bytes) {
-    return "columns beyond its end";
+    return "columns extend past the end";
   }
   if (n > bytes) {  // Entries are distinct, so each takes at least one byte.
     return "more entries than bytes";
@@ -156,18 +156,18 @@ std::string_view Block::PlaceColumns(std::size_t bytes) {
 std::string_view Block::CheckColumns(std::size_t bytes) {
   if (!EndsAscend(data_ + tail_ends_at_, tail_end_width_, count_) ||
       !EndsAscend(data_ + value_ends_at_, value_end_width_, count_)) {
-    return "ends out of order";
+    return "offsets out of order";
   }
   const std::uint64_t values_at = tails_at_ + TailEnd(count_);
   if (values_at > bytes || ValueEnd(count_) > bytes - values_at) {
-    return "values beyond its end";
+    return "values extend past the end";
   }
   values_at_ = static_cast<std::uint32_t>(values_at);
   const std::string_view padding(data_ + values_at + ValueEnd(count_),
                                  bytes - values_at - ValueEnd(count_));
   if (padding.size() > format::kPaddingBytesMax ||
       padding.find_first_not_of('\0') != std::string_view::npos) {
-    return "something behind its values";
+    return "trailing bytes after the values";
   }
   return {};
 }
@@ -180,12 +180,12 @@ std::string_view Block::CheckKeys() const {
   for (std::uint32_t i = 0; i < count_; ++i) {
     const std::size_t length = HeadLength(i);
     if (length > head_width_ || (length < head_width_ && TailEnd(i) != TailEnd(i + 1))) {
-      return "a bad length of a head";
+      return "invalid key head length";
     }
     // A short head must be zero-padded, or it would not sort like its key.
     const std::size_t unused_bits = 8 * (head_width_ - length);
     if (unused_bits != 0 && (Head(i) & (~std::uint64_t{0} >> (64 - unused_bits))) != 0) {
-      return "a head that is longer than its length";
+      return "key head is longer than its recorded length";
     }
   }
   return {};
@@ -197,13 +197,13 @@ std::string_view Block::CheckStamps() const {
   for (std::uint32_t i = 0; i < count_ && stamp_width_ != 0; ++i) {
     const std::uint64_t stamp = Stamp(i);
     if ((stamp >> kind_bits_) > kSequenceMax.value) {
-      return "a sequence out of range";
+      return "sequence out of range";
     }
     largest = std::max(largest, smallest_sequence_ + (stamp >> kind_bits_));
     kinds_known &= IsStorableKind(kind(i));
   }
   if (!kinds_known) {
-    return "a kind of entry that this version does not know";
+    return "unknown entry kind";
   }
   if (smallest_sequence_ > kSequenceMax.value || largest > kSequenceMax.value ||
       largest != largest_sequence_) {
@@ -224,7 +224,7 @@ std::string_view Block::CheckOrder() const {
       return "entries out of order";
     }
     if (order == 0 && !multi_version()) {
-      return "several versions of a key and no flag that says so";
+      return "several versions of a key without the multi-version flag";
     }
   }
   return {};

@@ -16,6 +16,7 @@ namespace firn {
 
 using block_format::kSlackBytes;
 using table_format::BlockExtent;
+using table_format::Corrupt;
 using table_format::kTrailerBytes;
 
 namespace {
@@ -34,8 +35,8 @@ Result<void> BlockReader::Read(std::uint64_t offset, std::span<char> out) const 
   counters_.Add(TableCounter::kFileBytesRead, out.size());
   FIRN_TRY_ASSIGN(const std::size_t got, file_->Read(offset, out));
   if (got != out.size()) {
-    return At(offset, {ErrorCode::kCorruption, "file ends after " + std::to_string(got) +
-                                                   " bytes want " + std::to_string(out.size())});
+    return At(offset, Corrupt("short read: got " + std::to_string(got) + " bytes, expected " +
+                              std::to_string(out.size())));
   }
   return {};
 }
@@ -46,10 +47,9 @@ Result<Codec> BlockReader::CheckBlock(const BlockExtent& extent, std::string_vie
     return At(extent.offset, codec.error());
   }
   if ((*codec != Codec::kNone) != extent.compressed()) {
-    return At(extent.offset, {ErrorCode::kCorruption,
-                              "block with codec " + std::to_string(static_cast<int>(*codec)) +
-                                  " of " + std::to_string(stored.size() - kTrailerBytes) +
-                                  " bytes want " + std::to_string(extent.raw_bytes)});
+    return At(extent.offset, Corrupt("block has codec " + std::to_string(static_cast<int>(*codec)) +
+                                     " and " + std::to_string(stored.size() - kTrailerBytes) +
+                                     " bytes, expected " + std::to_string(extent.raw_bytes)));
   }
   return codec;
 }
@@ -60,7 +60,7 @@ Result<BlockReference> BlockReader::Finish(const BlockExtent& extent,
     return At(extent.offset, parsed.error());
   }
   if (block->block().count() == 0) {
-    return At(extent.offset, {ErrorCode::kCorruption, "block without entries"});
+    return At(extent.offset, Corrupt("block is empty"));
   }
   return BlockReference(std::move(block));
 }
@@ -153,10 +153,9 @@ Result<void> CheckTrailer(const BlockReader& reader, const BlockExtent& extent, 
     return reader.At(extent.offset, codec.error());
   }
   if (*codec != Codec::kNone) {
-    return reader.At(
-        extent.offset,
-        {ErrorCode::kCorruption, "block with codec " + std::to_string(static_cast<int>(*codec)) +
-                                     " that is not compressed"});
+    return reader.At(extent.offset,
+                     Corrupt("block has codec " + std::to_string(static_cast<int>(*codec)) +
+                             ", but the index says it is uncompressed"));
   }
   return {};
 }

@@ -190,7 +190,7 @@ Result<void> TailReader::ExtendTo(std::uint64_t offset) {
   std::string bytes(missing + bytes_.size(), '\0');
   FIRN_TRY_ASSIGN(const std::size_t got, file_.Read(offset, std::span(bytes).first(missing)));
   if (got != missing) {
-    return At(offset, Corrupt("file ends after " + std::to_string(got) + " bytes want " +
+    return At(offset, Corrupt("short read: got " + std::to_string(got) + " bytes, expected " +
                               std::to_string(missing)));
   }
   bytes_.copy(bytes.data() + missing, bytes_.size());
@@ -201,8 +201,8 @@ Result<void> TailReader::ExtendTo(std::uint64_t offset) {
 
 Result<Footer> TailReader::ReadFooter() {
   if (file_bytes_ < kFooterBytes) {
-    return At(0, Corrupt("file of " + std::to_string(file_bytes_) + " bytes, a footer alone has " +
-                         std::to_string(kFooterBytes)));
+    return At(0, Corrupt("file has " + std::to_string(file_bytes_) +
+                         " bytes, too few for a footer of " + std::to_string(kFooterBytes)));
   }
   const std::uint64_t offset = file_bytes_ - kFooterBytes;
   auto footer = table_format::ParseFooter(std::string_view(bytes_).substr(offset - begin_), offset);
@@ -220,8 +220,8 @@ Result<std::string_view> TailReader::Content(const Extent& extent, std::uint64_t
     return At(extent.offset, codec.error());
   }
   if (*codec != Codec::kNone) {
-    return At(extent.offset, Corrupt("section with codec " +
-                                     std::to_string(static_cast<int>(*codec)) + " want 0"));
+    return At(extent.offset, Corrupt("section has codec " +
+                                     std::to_string(static_cast<int>(*codec)) + ", expected 0"));
   }
   return stored.substr(0, stored.size() - kTrailerBytes);
 }
@@ -240,7 +240,7 @@ Result<Description> TailReader::ReadDescription(const Footer& footer) {
       index.stored_bytes != footer.properties.offset - index.offset) {
     return At(footer.properties.offset,
               Corrupt("filter @" + std::to_string(filter.offset) + " and index @" +
-                      std::to_string(index.offset) + " do not fill the file"));
+                      std::to_string(index.offset) + " are not contiguous with the properties"));
   }
   description->properties.file_bytes = file_bytes_;
   return description;
@@ -254,7 +254,7 @@ Result<BloomFilter> TailReader::ReadFilter(const Footer& footer, const Descripti
     return BloomFilter();
   }
   if (content.size() % kBloomLineBytes != 0 || probes == 0 || probes > kBloomProbesMax) {
-    return At(extent.offset, Corrupt("filter of " + std::to_string(content.size()) +
+    return At(extent.offset, Corrupt("invalid filter: " + std::to_string(content.size()) +
                                      " bytes with " + std::to_string(probes) + " probes"));
   }
   std::vector<BloomLine> lines(content.size() / kBloomLineBytes);
@@ -272,8 +272,9 @@ Result<TableIndex> TailReader::ReadIndex(const Footer& footer, const Description
   const TableProperties& properties = description.properties;
   if (index->block_count() != properties.block_count ||
       (properties.block_count == 0) != (properties.entry_count == 0)) {
-    return At(extent.offset, Corrupt("index of " + std::to_string(index->block_count()) +
-                                     " blocks want " + std::to_string(properties.block_count)));
+    return At(extent.offset,
+              Corrupt("index has " + std::to_string(index->block_count()) + " blocks, expected " +
+                      std::to_string(properties.block_count)));
   }
   return index;
 }
@@ -331,11 +332,11 @@ std::string_view EntryChecker::Check(const Entry& entry, const Block& block) {
       return "entries out of order";
     }
     if (order == 0 && !block.multi_version()) {
-      return "several versions of a key in a block that claims one";
+      return "several versions of a key without the multi-version flag";
     }
   }
   if (entry.kind == Kind::kDelete && (!block.has_tombstone() || !entry.value.empty())) {
-    return "a tombstone that has a value or is not announced";
+    return "tombstone has a value, or the tombstone flag is not set";
   }
   ++seen_.entry_count;
   seen_.tombstone_count += entry.kind == Kind::kDelete ? 1 : 0;
@@ -357,14 +358,14 @@ Result<std::uint64_t> Table::Verify() const {
     const Entry& entry = scan.entry();
     std::string_view problem = checker.Check(entry, scan.block());
     if (problem.empty() && index_.Find(entry.key, entry.sequence) != scan.block_number()) {
-      problem = "an entry that the index leads elsewhere for";
+      problem = "the index maps an entry to another block";
     }
     if (problem.empty() && !filter_.MayContain(Hash64(entry.key))) {
-      problem = "a key that the filter denies";
+      problem = "a key is missing from the filter";
     }
     if (!problem.empty()) {
       return reader_.At(index_.extent(scan.block_number()).offset,
-                        {ErrorCode::kCorruption, "block with " + std::string(problem)});
+                        Corrupt("invalid block: " + std::string(problem)));
     }
   }
   FIRN_TRY(scan.status());
@@ -372,11 +373,10 @@ Result<std::uint64_t> Table::Verify() const {
   TableProperties expected = properties();
   expected.block_count = expected.filter_bits = expected.file_bytes = 0;
   if (checker.seen() != expected) {
-    return reader_.At(
-        properties().file_bytes,
-        {ErrorCode::kCorruption,
-         "properties of " + std::to_string(expected.entry_count) + " entries do not match the " +
-             std::to_string(checker.seen().entry_count) + " that are there"});
+    return reader_.At(properties().file_bytes,
+                      Corrupt("properties (" + std::to_string(expected.entry_count) +
+                              " entries) do not match the data (" +
+                              std::to_string(checker.seen().entry_count) + " entries)"));
   }
   return scan.bytes_read();
 }

@@ -132,8 +132,8 @@ void Table::Cursor::EnterBlockOfVersion() {
   if (position_ == block_->count()) {
     const std::uint64_t offset = table_->index_.extent(number).offset;
     Leave();
-    status_ = table_->reader_.At(
-        offset, {ErrorCode::kCorruption, "block without the key that the index promises"});
+    status_ = table_->reader_.At(offset,
+                                 {ErrorCode::kCorruption, "block does not match its index entry"});
   }
 }
 
@@ -408,7 +408,7 @@ Result<void> Table::Scan::Load(std::uint32_t number) {
     return reader.At(extent.offset, parsed.error());
   }
   if (parsed->count() == 0) {
-    return reader.At(extent.offset, {ErrorCode::kCorruption, "block without entries"});
+    return reader.At(extent.offset, {ErrorCode::kCorruption, "block is empty"});
   }
   block_ = *parsed;
   return {};

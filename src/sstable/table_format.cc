@@ -55,7 +55,7 @@ std::uint64_t Checksum(std::string_view bytes, std::uint64_t table_id, std::uint
 Result<Codec> CodecIfChecked(std::uint64_t got, std::string_view trailer) {
   const auto want = LoadLittle<std::uint64_t>(trailer.data() + 1);
   if (got != want) {
-    return Corrupt("checksum " + Hex(got) + " want " + Hex(want));
+    return Corrupt("checksum is " + Hex(got) + ", expected " + Hex(want));
   }
   return static_cast<Codec>(trailer.front());
 }
@@ -92,15 +92,15 @@ Result<void> ParseSection(std::string_view field, Description& description) {
   const std::uint64_t kind = decoder.Varint();
   const Extent extent{.offset = decoder.Varint(), .stored_bytes = decoder.Varint()};
   if (!decoder.ok() || !decoder.done()) {
-    return Corrupt("properties with a malformed section");
+    return Corrupt("malformed section handle in the properties");
   }
   if (kind == static_cast<std::uint64_t>(SectionKind::kFilter)) {
     description.filter = extent;
   } else if (kind == static_cast<std::uint64_t>(SectionKind::kIndex)) {
     description.index = extent;
   } else {
-    return Error{ErrorCode::kUnsupported,
-                 "section of kind " + std::to_string(kind) + ", this version knows 1 and 2"};
+    return Error{ErrorCode::kUnsupported, "unknown section kind " + std::to_string(kind) +
+                                              ", this version supports 1 and 2"};
   }
   return {};
 }
@@ -139,7 +139,8 @@ void PutTrailer(std::string& out, Hasher64& content, Place place) {
 
 Result<Codec> CheckTrailer(std::string_view stored, std::uint64_t table_id, std::uint64_t offset) {
   if (stored.size() < kTrailerBytes) {
-    return Corrupt("only " + std::to_string(stored.size()) + " bytes where a trailer has 9");
+    return Corrupt("only " + std::to_string(stored.size()) +
+                   " bytes, too few for a 9-byte trailer");
   }
   const std::size_t covered = stored.size() - sizeof(std::uint64_t);
   return CodecIfChecked(Checksum(stored.substr(0, covered), table_id, offset),
@@ -175,11 +176,11 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
   const auto want = decoder.Little<std::uint64_t>();
   const auto magic = decoder.Little<std::uint64_t>();
   if (!decoder.ok() || magic != kMagic) {
-    return Corrupt("not a table: magic " + Hex(magic) + " want " + Hex(kMagic));
+    return Corrupt("not a table: magic number is " + Hex(magic) + ", expected " + Hex(kMagic));
   }
   const std::uint64_t got = Checksum(bytes.substr(0, kFooterBytes - 16), footer.table_id, offset);
   if (got != want) {
-    return Corrupt("footer checksum " + Hex(got) + " want " + Hex(want));
+    return Corrupt("footer checksum is " + Hex(got) + ", expected " + Hex(want));
   }
   if (footer.version != kVersion) {
     return Error{ErrorCode::kUnsupported, "table format version " + std::to_string(footer.version) +
@@ -187,7 +188,7 @@ Result<Footer> ParseFooter(std::string_view bytes, std::uint64_t offset) {
   }
   if (const std::uint32_t unknown = footer.features & ~kMergeOperands; unknown != 0) {
     const auto bit = static_cast<unsigned>(std::countr_zero(unknown));
-    return Error{ErrorCode::kUnsupported, FeatureName(bit) + ", this version knows bit 1 alone"};
+    return Error{ErrorCode::kUnsupported, FeatureName(bit) + ", this version supports only bit 1"};
   }
   if (footer.properties.offset > offset ||
       footer.properties.stored_bytes != offset - footer.properties.offset) {
@@ -229,7 +230,7 @@ Result<Description> ParseDescription(std::string_view bytes) {
       Decoder value(field);
       *number = value.Varint();
       if (!value.ok() || !value.done()) {
-        return Corrupt("properties with a malformed number, tag " + std::to_string(tag));
+        return Corrupt("malformed number in property " + std::to_string(tag));
       }
     } else if (tag == static_cast<std::uint64_t>(Tag::kSmallestKey)) {
       description.properties.smallest_key = field;
@@ -268,8 +269,7 @@ struct FreeZstd {
 };
 
 Error DecompressionError(std::string_view codec, std::string_view why) {
-  return {ErrorCode::kCorruption,
-          std::string("block that ").append(codec).append(" cannot decompress: ").append(why)};
+  return {ErrorCode::kCorruption, std::string(codec).append(" decompression failed: ").append(why)};
 }
 
 std::size_t DecompressZstd(std::string_view stored, std::span<char> raw) {
@@ -312,12 +312,13 @@ std::size_t Compressor::Compress(std::string_view raw, std::span<char> out) {
 
 Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> raw) {
   switch (codec) {
-    case Codec::kNone: return Error{ErrorCode::kCorruption, "raw block where sizes differ"};
+    case Codec::kNone:
+      return Error{ErrorCode::kCorruption, "uncompressed block has the wrong size"};
     case Codec::kLz4: {
       const int size = LZ4_decompress_safe(
           stored.data(), raw.data(), static_cast<int>(stored.size()), static_cast<int>(raw.size()));
       if (size < 0 || static_cast<std::size_t>(size) != raw.size()) {
-        return DecompressionError("lz4", "result " + std::to_string(size) + " want " +
+        return DecompressionError("lz4", "got " + std::to_string(size) + ", expected " +
                                              std::to_string(raw.size()) + " bytes");
       }
       return {};
@@ -329,7 +330,7 @@ Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> ra
       }
       if (size != raw.size()) {
         return DecompressionError(
-            "zstd", std::to_string(size) + " want " + std::to_string(raw.size()) + " bytes");
+            "zstd", std::to_string(size) + ", expected " + std::to_string(raw.size()) + " bytes");
       }
       return {};
     }
@@ -337,9 +338,9 @@ Result<void> Decompress(Codec codec, std::string_view stored, std::span<char> ra
       return Error{ErrorCode::kCorruption,
                    Printable(stored.substr(0, stored.find('\0')), kReasonBytesMax)};
   }
-  return Error{ErrorCode::kUnsupported, "block with codec " +
+  return Error{ErrorCode::kUnsupported, "block has codec " +
                                             std::to_string(static_cast<int>(codec)) +
-                                            ", this version knows 0 to 3"};
+                                            ", this version supports 0 to 3"};
 }
 
 }  // namespace firn

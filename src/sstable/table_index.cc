@@ -10,6 +10,7 @@
 namespace firn {
 
 using table_format::BlockExtent;
+using table_format::Corrupt;
 
 Result<void> TableIndex::Hold(std::string_view bytes) {
   bytes_.reserve(bytes.size() + block_format::kSlackBytes);
@@ -28,23 +29,21 @@ Result<TableIndex> TableIndex::Parse(std::string_view bytes, std::uint64_t data_
   for (std::uint32_t i = 0; i < index.block_count(); ++i) {
     const std::size_t value_bytes = index.separators_.value(i).size();
     if (value_bytes != table_format::kIndexValueBytes) {
-      return Error{ErrorCode::kCorruption,
-                   "index with an entry of " + std::to_string(value_bytes) + " bytes want 16"};
+      return Corrupt("index entry has " + std::to_string(value_bytes) + " bytes, expected 16");
     }
     const BlockExtent extent = index.extent(i);
     if (extent.offset != expected || extent.stored_bytes <= table_format::kTrailerBytes ||
         extent.raw_bytes > block_format::kBlockBytesMax ||
         extent.raw_bytes + table_format::kTrailerBytes < extent.stored_bytes) {
-      return Error{ErrorCode::kCorruption, "index with block " + std::to_string(i) + " @" +
-                                               std::to_string(extent.offset) + " of " +
-                                               std::to_string(extent.stored_bytes) +
-                                               " bytes want @" + std::to_string(expected)};
+      return Corrupt("index lists block " + std::to_string(i) + " @" +
+                     std::to_string(extent.offset) + " of " + std::to_string(extent.stored_bytes) +
+                     " bytes, expected @" + std::to_string(expected));
     }
     expected = extent.end();
   }
   if (expected != data_end) {
-    return Error{ErrorCode::kCorruption, "index whose blocks end @" + std::to_string(expected) +
-                                             " want @" + std::to_string(data_end)};
+    return Corrupt("indexed blocks end @" + std::to_string(expected) + ", expected @" +
+                   std::to_string(data_end));
   }
   return index;
 }

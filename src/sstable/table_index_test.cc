@@ -54,7 +54,8 @@ TEST(TableIndex, RejectsNonContiguousBlocks) {
   builder.Finish(bytes);
   const auto index = TableIndex::Parse(bytes, 201);
   ASSERT_FALSE(index);
-  EXPECT_EQ(index.error().Describe(), "corruption: index with block 1 @101 of 100 bytes want @100");
+  EXPECT_EQ(index.error().Describe(),
+            "corruption: index lists block 1 @101 of 100 bytes, expected @100");
 }
 
 TEST(TableIndex, RejectsAnOversizedBlock) {

@@ -94,7 +94,7 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   header.durable_manifest.edit = decoder.Little<std::uint64_t>();
   if (features != 0) {
     return Error{ErrorCode::kUnsupported,
-                 "log feature bits " + std::to_string(features) + " are not known"};
+                 "log feature bits " + std::to_string(features) + " are not supported"};
   }
   return header;
 }
@@ -169,7 +169,7 @@ Result<SegmentReader> SegmentReader::Open(FileSystem& files, const std::string& 
   if (const Result<SegmentHeader> header = DecodeSegmentHeader(bytes)) {
     reader.header_ = *header;
     if (header->number != number) {
-      reader.header_error_ = "header is of segment " + std::to_string(header->number.value);
+      reader.header_error_ = "header belongs to segment " + std::to_string(header->number.value);
     }
   } else if (header.error().code == ErrorCode::kUnsupported) {
     return Error{ErrorCode::kUnsupported, At(number, 0) + ": " + header.error().context};

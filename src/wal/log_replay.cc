@@ -54,7 +54,6 @@ class LogReplay {
   Result<void> RuleOutLoss(const Damage& damage, std::uint64_t search_from);
   Result<void> RuleOutLossIn(SegmentReader& segment, const Damage& damage, std::uint64_t from);
   Result<void> CheckSegmentsAfterChain();
-  static Error Lost(const Damage& damage, const std::string& witness);
 
   const LogContent content_;
   const Apply& apply_;
@@ -81,7 +80,7 @@ Result<bool> LogReplay::LinkChain(WalNumber min_live) {
       return true;
     }
     if (predecessor.segment >= header.number || predecessor.position < predecessor.offset) {
-      return Error{ErrorCode::kCorruption, At(header.number, 0) + ": impossible predecessor " +
+      return Error{ErrorCode::kCorruption, At(header.number, 0) + ": invalid predecessor " +
                                                At(predecessor.segment, predecessor.offset)};
     }
     const auto found = segments_.find(predecessor.segment);
@@ -99,9 +98,9 @@ Result<bool> LogReplay::LinkChain(WalNumber min_live) {
   }
 }
 
-Error LogReplay::Lost(const Damage& damage, const std::string& witness) {
+Error SyncedDataLost(const Damage& damage, const std::string& witness) {
   return {ErrorCode::kCorruption, At(damage.segment, damage.offset) + ": " + damage.reason +
-                                      ", but it had been synced, says " + witness};
+                                      ", but it was synced according to " + witness};
 }
 
 Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_from) {
@@ -116,7 +115,7 @@ Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_f
     const SegmentHeader& header = segment.header();
     if (header.predecessor.position - std::min(header.unsynced, header.predecessor.position) >
         damage.position) {
-      return Lost(damage, At(number, 0));
+      return SyncedDataLost(damage, At(number, 0));
     }
     FIRN_TRY(RuleOutLossIn(segment, damage, kFirstRecord));
   }
@@ -142,7 +141,7 @@ Result<void> LogReplay::RuleOutLossIn(SegmentReader& segment, const Damage& dama
   FIRN_TRY_ASSIGN(const std::uint64_t last,
                   segment.FindHeaders(from, segment.size(), find_witness));
   if (witness) {
-    return Lost(damage, At(number, *witness));
+    return SyncedDataLost(damage, At(number, *witness));
   }
   const std::uint64_t counted_from =
       number == damage.segment ? std::max(damage.offset, kFirstRecord) : kFirstRecord;
@@ -190,7 +189,7 @@ Result<void> LogReplay::Reject(const SegmentReader& segment, const SegmentReader
     return RuleOutLoss({end_.segment, end_.offset, end_.position, std::move(reason)}, search_from);
   };
   if (end_.offset + kRecordHeaderBytes > segment.size()) {
-    return reject("file ends", segment.size());
+    return reject("unexpected end of file", segment.size());
   }
   if (!record.header_ok) {
     return reject("record header checksum does not match", end_.offset);
@@ -226,7 +225,7 @@ Result<bool> LogReplay::ReadSegment(SegmentReader& segment, const SegmentHeader*
   // Once synced, a segment always keeps its full length.
   if (was_synced && segment.size() < header.capacity) {
     return Error{ErrorCode::kCorruption, At(header.number, segment.size()) +
-                                             ": file ends, but had been synced with " +
+                                             ": file is truncated; it was synced at " +
                                              std::to_string(header.capacity) + " bytes"};
   }
   if (invalid) {

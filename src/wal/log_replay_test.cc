@@ -151,7 +151,7 @@ TEST_F(Damage, IsReportedIfALaterRecordMarksItSynced) {
     EXPECT_EQ(error.code, ErrorCode::kCorruption);
     EXPECT_TRUE(error.context.starts_with("log 000001.wal @" + std::to_string(offset) + ": record"))
         << error.context;
-    EXPECT_TRUE(error.context.ends_with("but it had been synced, says log 000001.wal @" +
+    EXPECT_TRUE(error.context.ends_with("but it was synced according to log 000001.wal @" +
                                         std::to_string(witness)))
         << error.context;
   }
@@ -191,7 +191,7 @@ TEST_F(Damage, AMissingSegmentIsReportedWhenItHadBeenSynced) {
   contents = ContentsOf(*files_);
   contents.erase("000002.wal");
   EXPECT_TRUE(ErrorOf(contents).starts_with(
-      "corruption: log 000002.wal @0: segment is missing, but it had been synced, says log"));
+      "corruption: log 000002.wal @0: segment is missing, but it was synced according to log"));
 }
 
 TEST_F(Damage, ASegmentWithoutAnIntactHeaderIsTheEndUnlessItHadBeenSynced) {
@@ -220,12 +220,12 @@ TEST_F(Damage, AMisnamedSegmentIsReported) {
   Contents contents = ContentsOf(*files_);
   const Contents whole = contents;
   contents["000009.wal"] = contents["000001.wal"];
-  EXPECT_EQ(ErrorOf(contents), "corruption: log 000009.wal @0: header is of segment 1");
+  EXPECT_EQ(ErrorOf(contents), "corruption: log 000009.wal @0: header belongs to segment 1");
   EXPECT_EQ(Replay(*FilesOf(contents), "/db", {10}).value().records.size(), 0u);
   contents = whole;
   ASSERT_GE(contents.size(), 2u);
   std::swap(contents.begin()->second, contents.rbegin()->second);
-  EXPECT_EQ(ErrorOf(contents), "corruption: log 000001.wal @0: header is of segment " +
+  EXPECT_EQ(ErrorOf(contents), "corruption: log 000001.wal @0: header belongs to segment " +
                                    std::to_string(contents.size()));
 }
 
@@ -255,7 +255,7 @@ TEST_F(Damage, UnknownVersionsFeaturesAndKindsAreRejectedByName) {
   EXPECT_EQ(ErrorOf(with_header(8, 2)),
             "unsupported: log 000001.wal @0: log format version 2, this program reads version 1");
   EXPECT_EQ(ErrorOf(with_header(60, 4)),
-            "unsupported: log 000001.wal @0: log feature bits 4 are not known");
+            "unsupported: log 000001.wal @0: log feature bits 4 are not supported");
 
   Contents raft = contents;
   char* record = raft["000001.wal"].data() + kFirstRecord;

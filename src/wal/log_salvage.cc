@@ -244,7 +244,7 @@ class LogSalvage {
 std::string Describe(const LogGap& gap) {
   const std::string text = wal::At(gap.segment, gap.offset) + ": " + gap.reason + ": ";
   if (!gap.writes) {
-    return text + "what was written there is lost";
+    return text + "an unknown number of writes are lost";
   }
   return text + std::to_string(*gap.writes) + (*gap.writes == 1 ? " write is" : " writes are") +
          " lost";

@@ -49,7 +49,7 @@ Result<void> CheckHeader(Decoder& in, std::string_view bytes, ManifestNumber num
   }
   if (stored_number != number.value) {
     return Error{ErrorCode::kCorruption,
-                 name + " @0: holds the manifest " + std::to_string(stored_number)};
+                 name + " @0: header belongs to manifest " + std::to_string(stored_number)};
   }
   return {};
 }
@@ -79,11 +79,9 @@ std::optional<ManifestNumber> ParseManifestName(std::string_view file_name) {
     return std::nullopt;
   }
   const std::string_view digits = file_name.substr(kNamePrefix.size());
-  std::uint64_t value = 0;
-  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  const ManifestNumber number{value};
-  const bool whole = parsed.ec == std::errc() && ManifestFileName(number) == file_name;
-  return whole ? std::optional(number) : std::nullopt;
+  ManifestNumber number;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number.value);
+  return ManifestFileName(number) == file_name ? std::optional(number) : std::nullopt;
 }
 
 std::string EncodeManifestHeader(ManifestNumber number) {
@@ -126,8 +124,9 @@ Result<ManifestContent> ReadManifest(FileSystem& files, const std::string& direc
   Result<std::string> bytes = ReadWholeFile(files, path);
   if (!bytes) {
     const bool missing = bytes.error().code == ErrorCode::kNotFound;
-    return missing ? Error{ErrorCode::kCorruption, path + ": named by SUPER but not there"}
-                   : bytes.error();
+    return missing
+               ? Error{ErrorCode::kCorruption, path + ": file is missing, but SUPER refers to it"}
+               : bytes.error();
   }
   FIRN_TRY_ASSIGN(ManifestContent content, ParseManifest(*bytes, durable.manifest));
   if (content.edits.size() < durable.edit) {

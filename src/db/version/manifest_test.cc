@@ -361,7 +361,7 @@ TEST(Super, FallsBackToTheOtherSlot) {
   bytes[(newest.generation + 1) % 2 * kSlotBytes + 20] ^= 1;
   Replace(*files, "/db/SUPER", bytes);
   EXPECT_EQ(Superblock::Read(*files, "/db").error().context,
-            "/db/SUPER: neither slot has a right checksum");
+            "/db/SUPER: checksum mismatch in both slots");
 }
 
 TEST(ManifestFormat, MatchesSpecificationExamples) {

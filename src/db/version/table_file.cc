@@ -96,12 +96,12 @@ Result<void> CheckIdentity(const TableMeta& meta, std::uint64_t creation,
   }
   const auto describe = [](std::uint64_t number, const TableProperties& about) {
     return "number " + std::to_string(number) + " with " + std::to_string(about.entry_count) +
-           " entries of sequences " + std::to_string(about.smallest_sequence.value) + " to " +
+           " entries and sequences " + std::to_string(about.smallest_sequence.value) + " to " +
            std::to_string(about.largest_sequence.value);
   };
-  return Error{ErrorCode::kCorruption, "table " + Describe(meta.name) + ": the file holds " +
+  return Error{ErrorCode::kCorruption, "table " + Describe(meta.name) + ": the file contains " +
                                            describe(creation, properties) +
-                                           ", the manifest means " +
+                                           ", the manifest expects " +
                                            describe(meta.name.number.value, meta.properties)};
 }
 

@@ -50,8 +50,8 @@ TEST_F(TableFileTest, RejectsIntactTableUnderWrongName) {
   ASSERT_FALSE(opened.has_value());
   EXPECT_EQ(
       opened.error().Describe(),
-      "corruption: table L0_002.sst: the file holds number 1 with 1 entries of sequences 1 to "
-      "1, the manifest means number 2 with 1 entries of sequences 2 to 2");
+      "corruption: table L0_002.sst: the file contains number 1 with 1 entries and sequences 1 to "
+      "1, the manifest expects number 2 with 1 entries and sequences 2 to 2");
   EXPECT_EQ(file.opened(), nullptr);
 }
 

@@ -126,7 +126,8 @@ Result<std::shared_ptr<const Version>> Version::Apply(
       table = ExtractTable(next->empty_, removed.table);
     }
     if (table == nullptr) {
-      return InvariantError(removed.level, removed.table, "is removed but not there");
+      return InvariantError(removed.level, removed.table,
+                            "cannot be removed: it is not in that level");
     }
     taken.push_back(std::move(table));
   }
@@ -274,7 +275,7 @@ Result<void> Version::CheckNumbers() const {
     return {};
   }
   const Place& second = *std::next(twice);
-  return InvariantError(second.level, second.table->name, "has a number that is in use");
+  return InvariantError(second.level, second.table->name, "has a duplicate table number");
 }
 
 std::string Describe(const Version& version) {

@@ -83,7 +83,7 @@ Result<TableProperties> DecodeProperties(Decoder& in) {
   table.smallest_key = in.String();
   table.largest_key = in.String();
   if (!in.ok()) {
-    return Malformed("table properties end early");
+    return Malformed("table properties are truncated");
   }
   if (table.largest_key < table.smallest_key) {
     return Malformed("table bounds are in the wrong order");
@@ -99,7 +99,7 @@ Result<RangeTombstone> DecodeRangeTombstone(Decoder& in) {
     tombstone.upper = in.Bytes(upper_bytes - 1);
   }
   if (!in.ok() || tombstone.IsEmpty()) {
-    return Malformed("a range tombstone without a range");
+    return Malformed("range tombstone is empty or truncated");
   }
   return tombstone;
 }
@@ -141,25 +141,25 @@ Result<void> DecodeField(Decoder& in, VersionEdit& edit, std::vector<RangeTombst
     }
     case Field::kRangeDeletesAppliedTo:
       if (edit.added.empty()) {
-        return Malformed("a table that is not there is clean");
+        return Malformed("range deletion field without a preceding table");
       }
       edit.added.back().table.range_deletes_applied_to = {in.Varint()};
       return {};
     case Field::kHalfExpiredAt:
       if (edit.added.empty()) {
-        return Malformed("a table that is not there expires");
+        return Malformed("expiry field without a preceding table");
       }
       edit.added.back().table.half_expired_at = UnixTime(in.Varint());
       return {};
     case Field::kFeatures: {
       const std::uint64_t features = in.Varint();
       if (features != table_format::kMergeOperands) {
-        return Error{ErrorCode::kUnsupported, "edit: a table with features " +
+        return Error{ErrorCode::kUnsupported, "edit: table has features " +
                                                   std::to_string(features) +
-                                                  ", this version knows bit 1 alone"};
+                                                  ", this version supports only bit 1"};
       }
       if (edit.added.empty()) {
-        return Malformed("a table that is not there has features");
+        return Malformed("features field without a preceding table");
       }
       edit.added.back().table.holds_operands = true;
       return {};
@@ -295,7 +295,7 @@ Result<VersionEdit> DecodeVersionEdit(std::string_view bytes) {
   while (!in.done()) {
     FIRN_TRY(DecodeField(in, edit, ranges));
     if (!in.ok()) {
-      return Malformed("ends inside a field");
+      return Malformed("field is truncated");
     }
   }
   const SequenceNumber everybody = kSequenceMax;

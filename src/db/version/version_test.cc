@@ -115,11 +115,11 @@ TEST(Version, RejectsInconsistentEdits) {
   EXPECT_EQ(version->Apply(Add(1, Meta(2, "d", "f")), nullptr).error().context,
             "version: L1 L1_002.sst overlaps L1_001.sst");
   EXPECT_EQ(version->Apply(Add(2, Meta(1, "x", "y")), nullptr).error().context,
-            "version: L2 L1_001.sst has a number that is in use");
+            "version: L2 L1_001.sst has a duplicate table number");
   VersionEdit removal;
   removal.removed.push_back({.level = 1, .table = {.birth_level = 1, .number = {9}}});
   EXPECT_EQ(version->Apply(removal, nullptr).error().context,
-            "version: L1 L1_009.sst is removed but not there");
+            "version: L1 L1_009.sst cannot be removed: it is not in that level");
 }
 
 // If tables overlap, a middle one may lack the common prefix of the first and last.
