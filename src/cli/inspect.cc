@@ -37,11 +37,11 @@ std::string DescribeBatch(std::string_view payload) {
   constexpr int kShown = 3;
   std::string text;
   int count = 0;
-  const Result<void> sound =
+  const Result<void> parsed =
       VisitOperations(payload, [&](const BatchOperation& operation) -> Result<void> {
         if (++count <= kShown && operation.kind == Kind::kRangeDelete) {
           text += " delete from " + Printable(operation.key, 32) +
-                  (operation.reaches_end ? " on" : " to " + Printable(operation.value, 32));
+                  (operation.reaches_end ? " to the end" : " to " + Printable(operation.value, 32));
         } else if (count <= kShown) {
           const bool has_value = operation.kind != Kind::kDelete;
           const bool is_put =
@@ -55,7 +55,7 @@ std::string DescribeBatch(std::string_view payload) {
   if (count > kShown) {
     text += " and " + std::to_string(count - kShown) + " more";
   }
-  return sound ? text : text + " then " + sound.error().Describe();
+  return parsed ? text : text + " then " + parsed.error().Describe();
 }
 
 void PrintRecord(std::uint64_t offset, const wal::RecordHeader& header, const std::string& note) {
@@ -92,7 +92,7 @@ Result<void> Inspect(const std::string& path) {
   const auto number = ParseWalFileName(split.name);
   if (!number) {
     return Error{ErrorCode::kInvalidArgument,
-                 path + ": not a log segment's name, such as 000001.wal"};
+                 path + ": expected a log segment name such as 000001.wal"};
   }
   FIRN_TRY_ASSIGN(wal::SegmentReader reader,
                   wal::SegmentReader::Open(*PosixFileSystem(), split.directory, *number));
@@ -103,7 +103,7 @@ Result<void> Inspect(const std::string& path) {
   FIRN_TRY_ASSIGN(const bool unbroken, PrintRecords(reader));
   if (!unbroken) {
     return Error{ErrorCode::kCorruption,
-                 path + ": the chain breaks before the end, torn or being written"};
+                 path + ": invalid record; the file is corrupt, torn or still being written"};
   }
   return {};
 }
@@ -123,27 +123,27 @@ int InspectTable(const std::string& path) {
   if (!table) {
     return Fail("inspect table", table.error());
   }
-  const TableProperties& about = (*table)->properties();
+  const TableProperties& properties = (*table)->properties();
   auto number = [](const char* name, std::uint64_t value) {
     std::printf("%-18s %" PRIu64 "\n", name, value);
   };
   std::printf("%-18s %016" PRIx64 "\n", "table id", (*table)->id());
-  number("file bytes", about.file_bytes);
-  number("entries", about.entry_count);
-  number("tombstones", about.tombstone_count);
-  number("key bytes", about.key_bytes);
-  number("value bytes", about.value_bytes);
-  number("blocks", about.block_count);
-  number("filter bits", about.filter_bits);
-  number("smallest sequence", about.smallest_sequence.value);
-  number("largest sequence", about.largest_sequence.value);
-  std::printf("%-18s %s\n", "smallest key", Printable(about.smallest_key).c_str());
-  std::printf("%-18s %s\n", "largest key", Printable(about.largest_key).c_str());
+  number("file bytes", properties.file_bytes);
+  number("entries", properties.entry_count);
+  number("tombstones", properties.tombstone_count);
+  number("key bytes", properties.key_bytes);
+  number("value bytes", properties.value_bytes);
+  number("blocks", properties.block_count);
+  number("filter bits", properties.filter_bits);
+  number("smallest sequence", properties.smallest_sequence.value);
+  number("largest sequence", properties.largest_sequence.value);
+  std::printf("%-18s %s\n", "smallest key", Printable(properties.smallest_key).c_str());
+  std::printf("%-18s %s\n", "largest key", Printable(properties.largest_key).c_str());
   const Result<std::uint64_t> verified = (*table)->Verify();
   if (!verified) {
     return Fail("inspect table", verified.error());
   }
-  std::printf("%-18s %" PRIu64 " bytes of blocks, all sound\n", "verified", *verified);
+  std::printf("%-18s %" PRIu64 " bytes of blocks, no errors\n", "verified", *verified);
   return kOk;
 }
 
@@ -167,7 +167,7 @@ void PrintEdit(std::size_t number, const VersionEdit& edit) {
                 Printable(added.table.largest_key()).c_str());
   }
   edit.range_tombstones.ForEach([](const RangeTombstone& range) {
-    std::printf("  deleted up to write %" PRIu64 ": [%s .. %s)\n", range.sequence.value,
+    std::printf("  range tombstone at sequence %" PRIu64 ": [%s .. %s)\n", range.sequence.value,
                 Printable(range.lower).c_str(),
                 range.upper ? Printable(*range.upper).c_str() : "the end");
   });
@@ -194,7 +194,7 @@ int InspectManifest(const std::string& path) {
   const auto number = ParseManifestName(SplitPath(path).name);
   if (!number) {
     return Fail("inspect manifest", {ErrorCode::kInvalidArgument,
-                                     path + ": not a manifest's name, such as MANIFEST-000001"});
+                                     path + ": expected a manifest name such as MANIFEST-000001"});
   }
   const Result<std::string> bytes = ReadWholeFile(*PosixFileSystem(), path);
   if (!bytes) {
@@ -211,9 +211,9 @@ int InspectManifest(const std::string& path) {
   if (content->valid_bytes < bytes->size()) {
     return Fail("inspect manifest",
                 {ErrorCode::kCorruption, path + " @" + std::to_string(content->valid_bytes) +
-                                             ": no whole edit in the last " +
+                                             ": no complete edit in the last " +
                                              std::to_string(bytes->size() - content->valid_bytes) +
-                                             " bytes, torn or being written"});
+                                             " bytes; the file is torn or still being written"});
   }
   return kOk;
 }
@@ -237,8 +237,8 @@ int Verify(const std::string& directory) {
   for (const LevelInfo& level : database->Levels()) {
     tables += level.tables.size();
   }
-  std::printf("%s: sound, %" PRIu64 " tables, %" PRIu64 " bytes of blocks read\n",
-              directory.c_str(), tables, *verified);
+  std::printf("%s: ok, %" PRIu64 " tables, %" PRIu64 " bytes of blocks read\n", directory.c_str(),
+              tables, *verified);
   return kOk;
 }
 

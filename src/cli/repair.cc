@@ -27,14 +27,13 @@ constexpr int kWithLosses = 3;
 constexpr const char* kRepairVerb = "repair";
 
 int RefuseNode(const std::string& directory) {
-  std::fprintf(
-      stderr,
-      "firn repair: %s is the data directory of a node, which gets its data from its "
-      "cluster\n"
-      "firn repair: take the node out with 'firn remove-member', delete the directory, and "
-      "start it with --join. If it was the only node, repair the database in it, "
-      "%s/store-1 or the like: that keeps the keys, for programs that embed Firn\n",
-      directory.c_str(), directory.c_str());
+  std::fprintf(stderr,
+               "firn repair: %s is the data directory of a node, which gets its data from its "
+               "cluster\n"
+               "firn repair: remove the node with 'firn remove-member', delete the directory, and "
+               "start it with --join. If it was the only node, repair the database in it, "
+               "such as %s/store-1, to recover the keys as an embedded database\n",
+               directory.c_str(), directory.c_str());
   return kFailed;
 }
 
@@ -73,7 +72,7 @@ int Report(const std::string& to, const RepairReport& report) {
     std::printf("lost: %s\n", loss.c_str());
   }
   if (report.losses_not_listed > 0) {
-    std::printf("lost: and in %" PRIu64 " more places\n", report.losses_not_listed);
+    std::printf("lost: data in %" PRIu64 " more places\n", report.losses_not_listed);
   }
   std::printf("%s: %" PRIu64 " entries in %" PRIu64 " tables, ", to.c_str(), report.entries,
               report.tables);
@@ -98,29 +97,31 @@ int Repair(const std::string& from, const std::string& to) {
   }
   if (IsWithin(ResolvePath(to), original)) {
     return Fail(kRepairVerb, {ErrorCode::kInvalidArgument,
-                              to + ": lies in " + from + ", which a repair does not touch"});
+                              to + ": is inside " + from +
+                                  ", which repair never modifies; choose another directory"});
   }
   KeepNewFilesAsPrivateAs(original.string());
   const Result<server::StopSignals> signals = server::StopSignals::Install();
   if (!signals) {
     return Fail(kRepairVerb, signals.error());
   }
-  const std::string place = ResolvePath(to).string();
+  const std::string target = ResolvePath(to).string();
   const auto owner = IntendedOwner(to, from);
   Progress progress(*signals);
   const Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),
                                                            .from = original.string(),
-                                                           .to = place,
+                                                           .to = target,
                                                            .seed = EntropySeed(),
                                                            .on_progress = std::ref(progress)});
   progress.End();
   if (report) {
     const int exit_code = Report(to, *report);
-    const Result<void> given = TransferOwnership(place, owner);
-    return given ? exit_code : Fail(kRepairVerb, given.error());
+    const Result<void> transferred = TransferOwnership(target, owner);
+    return transferred ? exit_code : Fail(kRepairVerb, transferred.error());
   }
   if (report.error().code == ErrorCode::kClosed) {
-    std::fprintf(stderr, "firn repair: interrupted; nothing is left of %s\n", to.c_str());
+    std::fprintf(stderr, "firn repair: interrupted; removed the partial output in %s\n",
+                 to.c_str());
     return kFailed;
   }
   return Fail(kRepairVerb, report.error());

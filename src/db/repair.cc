@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,19 +16,23 @@
 #include "base/text.h"
 #include "db/directory.h"
 #include "db/format/entry.h"
+#include "db/format/operand.h"
 #include "db/format/range_tombstone.h"
 #include "db/open.h"
-#include "db/repair_tables.h"
 #include "db/version/manifest.h"
 #include "db/version/version_edit.h"
+#include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "firn/result.h"
+#include "sstable/block_cache.h"
+#include "sstable/damaged_table.h"
 #include "wal/log.h"
 #include "wal/log_format.h"
 #include "wal/log_salvage.h"
 #include "wal/operations.h"
 
 namespace firn {
+namespace {
 
 // --- Finding the live tables.
 //
@@ -43,23 +48,15 @@ struct KnownTables {
   std::unordered_set<TableNumber> removed;  // Removed by a recovered edit.
 };
 
-// Fails with kUnsupported or kIo. Corruption is not an error.
-Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& directory,
-                                    const DirectoryListing& listing);
-
-namespace {
-
 // The newest edit that a segment of the log knows to be durable.
 Result<ManifestPosition> NewestInLog(FileSystem& files, const std::string& directory,
                                      const std::vector<WalNumber>& segments) {
   ManifestPosition newest;
   for (const WalNumber segment : segments) {
-    FIRN_TRY_ASSIGN(const auto file, files.OpenReadable(JoinPath(directory, WalFileName(segment))));
-    std::string bytes(wal::kSegmentHeaderBytes, '\0');
-    FIRN_TRY_ASSIGN(const std::size_t got, file->Read(0, bytes));
-    bytes.resize(got);
-    if (const auto header = wal::DecodeSegmentHeader(bytes)) {
-      newest = std::max(newest, header->durable_manifest);
+    if (const auto reader = wal::SegmentReader::Open(files, directory, segment)) {
+      newest = std::max(newest, reader->header().durable_manifest);
+    } else if (reader.error().code != ErrorCode::kUnsupported) {  // It may be obsolete.
+      return reader.error();
     }
   }
   return newest;
@@ -90,38 +87,37 @@ Result<std::optional<FoundManifest>> NewestManifest(FileSystem& files, const std
 }
 
 // Returns the numbers of all tables that the edits add, and collects the deleted ones in `removed`.
-std::unordered_set<TableNumber> Mentioned(const std::vector<VersionEdit>& edits,
-                                          std::unordered_set<TableNumber>& removed) {
-  std::unordered_set<TableNumber> mentioned;
+std::unordered_set<TableNumber> TablesEverAdded(const std::vector<VersionEdit>& edits,
+                                                std::unordered_set<TableNumber>& removed) {
+  std::unordered_set<TableNumber> ever_added;
   for (const VersionEdit& edit : edits) {
     for (const VersionEdit::Removed& gone : edit.removed) {
       removed.insert(gone.table.number);
     }
     for (const VersionEdit::Added& added : edit.added) {
       removed.erase(added.table.name.number);  // Moved.
-      mentioned.insert(added.table.name.number);
+      ever_added.insert(added.table.name.number);
     }
   }
-  return mentioned;
+  return ever_added;
 }
 
 // Whether the files match the result of the edits. Without SUPER, this is the only evidence that no
 // trailing edits are missing.
-bool Agrees(const VersionEdit& live, const std::unordered_set<TableNumber>& mentioned,
-            const std::vector<TableName>& files) {
+bool MatchesFiles(const VersionEdit& live, const std::unordered_set<TableNumber>& ever_added,
+                  const std::vector<TableName>& files) {
   std::unordered_set<TableNumber> present;
   for (const TableName& table : files) {
     present.insert(table.number);
   }
   return std::ranges::all_of(present,
-                             [&](TableNumber table) { return mentioned.contains(table); }) &&
+                             [&](TableNumber table) { return ever_added.contains(table); }) &&
          std::ranges::all_of(live.added, [&](const VersionEdit::Added& added) {
            return present.contains(added.table.name.number);
          });
 }
 
-}  // namespace
-
+// Fails with kUnsupported or kIo. Corruption is not an error.
 Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& directory,
                                     const DirectoryListing& listing) {
   KnownTables known;
@@ -152,18 +148,19 @@ Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& direct
     return known;
   }
   FIRN_TRY_ASSIGN(const ManifestPosition in_log, NewestInLog(files, directory, listing.segments));
-  const std::unordered_set<TableNumber> mentioned = Mentioned(found->edits, known.removed);
+  const std::unordered_set<TableNumber> ever_added = TablesEverAdded(found->edits, known.removed);
   Result<VersionEdit> live = Combine(std::move(found->edits));
   if (!live) {
     known.damage = ManifestFileName(found->position.manifest) + ": " + live.error().context;
     return known;
   }
   known.live = *std::move(live);
-  known.is_certain =
-      in_log <= found->position && (from_super || Agrees(known.live, mentioned, listing.tables));
+  known.is_certain = in_log <= found->position &&
+                     (from_super || MatchesFiles(known.live, ever_added, listing.tables));
   if (known.damage.empty() && !known.is_certain) {
     known.damage = ManifestFileName(found->position.manifest) + ": ends after " +
-                   std::to_string(found->position.edit) + " edits, but the log knows of more";
+                   std::to_string(found->position.edit) +
+                   " edits, but the log refers to later ones";
   }
   return known;
 }
@@ -175,20 +172,72 @@ Result<KnownTables> FindKnownTables(FileSystem& files, const std::string& direct
 
 class LogTables {
  public:
-  // Numbers from `next` on are free. Writes up to `in_tables` are in tables already.
-  LogTables(RepairOutput& output, TableNumber next, SequenceNumber in_tables)
-      : output_(output), next_(next), last_sequence_(in_tables) {}
+  // Writes up to `in_tables` are in tables already.
+  LogTables(TableOutput& output, SequenceNumber in_tables)
+      : output_(output), last_sequence_(in_tables) {}
 
-  Result<void> Add(const LogRecord& record);
-  // Returns the tables, oldest first, with disjoint sequence ranges.
-  Result<std::vector<TableMeta>> Finish();
+  Result<void> Add(const LogRecord& record) {
+    SequenceNumber next = record.first;
+    FIRN_TRY(VisitOperations(record.payload, [&](const BatchOperation& operation) -> Result<void> {
+      const SequenceNumber sequence = std::exchange(next, next.Next());
+      if (sequence <= last_sequence_) {
+        return {};
+      }
+      last_sequence_ = sequence;
+      if (operation.kind == Kind::kRangeDelete) {
+        ranges_.Add(operation.Tombstone(sequence));
+        return {};
+      }
+      writes_.push_back({.key_at = bytes_.size(),
+                         .key_bytes = static_cast<std::uint32_t>(operation.key.size()),
+                         .value_bytes = static_cast<std::uint32_t>(operation.value.size()),
+                         .sequence = sequence,
+                         .kind = operation.kind});
+      bytes_.append(operation.key).append(operation.value);
+      return {};
+    }));
+    return bytes_.size() + writes_.size() * sizeof(Write) < kLogTableBytes ? Result<void>()
+                                                                           : Flush();
+  }
 
+  Result<void> Flush() {
+    if (writes_.empty()) {
+      return {};
+    }
+    std::ranges::sort(writes_, [this](const Write& a, const Write& b) {
+      const int order = KeyOf(a).compare(KeyOf(b));
+      return order != 0 ? order < 0 : a.sequence > b.sequence;
+    });
+    FIRN_TRY(output_.Begin(0, writes_.size()));
+    std::optional<std::string_view> complete_key;  // Older versions of this key are obsolete.
+    for (const Write& write : writes_) {
+      const std::string_view key = KeyOf(write);
+      if (key == complete_key) {
+        continue;
+      }
+      if (write.kind != Kind::kMerge) {
+        complete_key = key;
+      }
+      const std::string_view value(key.data() + key.size(), write.value_bytes);
+      FIRN_TRY(output_.Add(
+          {.key = key, .sequence = write.sequence, .kind = write.kind, .value = value}));
+    }
+    FIRN_TRY_ASSIGN(tables_.emplace_back(), output_.Finish());
+    writes_.clear();
+    bytes_.clear();
+    return {};
+  }
+
+  // Oldest first, with disjoint sequence ranges.
+  const std::vector<TableMeta>& tables() const { return tables_; }
   const RangeHistory& ranges() const { return ranges_; }
 
   // Includes writes that were already in tables.
   SequenceNumber last_sequence() const { return last_sequence_; }
 
  private:
+  static constexpr std::size_t kLogTableBytes = std::size_t{32} << 20;
+
   struct Write {
     std::size_t key_at = 0;  // In bytes_; the value follows the key.
     std::uint32_t key_bytes = 0;
@@ -200,10 +249,8 @@ class LogTables {
   std::string_view KeyOf(const Write& write) const {
     return std::string_view(bytes_).substr(write.key_at, write.key_bytes);
   }
-  Result<void> WriteTable();
 
-  RepairOutput& output_;
-  TableNumber next_;
+  TableOutput& output_;
   SequenceNumber last_sequence_;
   std::string bytes_;
   std::vector<Write> writes_;
@@ -211,136 +258,195 @@ class LogTables {
   std::vector<TableMeta> tables_;
 };
 
-namespace {
+// --- Combining tables whose levels are unknown.
 
-constexpr std::size_t kLogTableBytes = std::size_t{32} << 20;
+constexpr std::uint64_t kOutputTableBytes = std::uint64_t{64} << 20;
+constexpr std::uint64_t kReadaheadBudget = std::uint64_t{32} << 20;  // Shared by all runs.
+constexpr std::uint64_t kReadaheadMin = std::uint64_t{16} << 10;
+constexpr std::uint64_t kReadaheadMax = std::uint64_t{512} << 10;
+constexpr std::uint64_t kEntriesPerProgressCall = 4096;
 
-}  // namespace
-
-Result<void> LogTables::Add(const LogRecord& record) {
-  SequenceNumber next = record.first;
-  FIRN_TRY(VisitOperations(record.payload, [&](const BatchOperation& operation) -> Result<void> {
-    const SequenceNumber sequence = std::exchange(next, next.Next());
-    if (sequence <= last_sequence_) {
-      return {};
-    }
-    last_sequence_ = sequence;
-    if (operation.kind == Kind::kRangeDelete) {
-      ranges_.Add(operation.Tombstone(sequence));
-      return {};
-    }
-    writes_.push_back({.key_at = bytes_.size(),
-                       .key_bytes = static_cast<std::uint32_t>(operation.key.size()),
-                       .value_bytes = static_cast<std::uint32_t>(operation.value.size()),
-                       .sequence = sequence,
-                       .kind = operation.kind});
-    bytes_.append(operation.key).append(operation.value);
-    return {};
-  }));
-  return bytes_.size() + writes_.size() * sizeof(Write) < kLogTableBytes ? Result<void>()
-                                                                         : WriteTable();
+Result<std::unique_ptr<DamagedTable>> ScanTable(FileSystem& files, const std::string& path,
+                                                std::uint64_t readahead_bytes) {
+  FIRN_TRY_ASSIGN(auto table, DamagedTable::Open(files, path, readahead_bytes));
+  FIRN_TRY(table->StartScan());
+  return table;
 }
 
-Result<void> LogTables::WriteTable() {
-  if (writes_.empty()) {
-    return {};
+struct RepairInput {
+  FileSystem* files = nullptr;
+  std::string path;
+  TableName name;
+  std::string smallest_key;
+  std::string largest_key;  // Upper bound, or empty if unknown.
+};
+
+// Disjoint tables in key order. They are read in turn, so that only one uses memory.
+struct InputRun {
+  std::vector<RepairInput> inputs;
+  std::size_t next = 0;
+  std::unique_ptr<DamagedTable> table;  // Scans inputs[next - 1]. Null at the end.
+};
+
+std::vector<InputRun> GroupIntoRuns(std::vector<RepairInput> inputs) {
+  std::ranges::sort(inputs, {}, &RepairInput::smallest_key);
+  std::vector<InputRun> runs;
+  for (RepairInput& input : inputs) {
+    const auto run = std::ranges::find_if(runs, [&input](const InputRun& candidate) {
+      const std::string& end = candidate.inputs.back().largest_key;
+      return !end.empty() && end < input.smallest_key;
+    });
+    (run != runs.end() ? *run : runs.emplace_back()).inputs.push_back(std::move(input));
   }
-  std::ranges::sort(writes_, [this](const Write& a, const Write& b) {
-    const int order = KeyOf(a).compare(KeyOf(b));
-    return order != 0 ? order < 0 : a.sequence > b.sequence;
-  });
-  const TableName name{.birth_level = 0, .number = std::exchange(next_, next_.Next())};
-  FIRN_TRY_ASSIGN(const auto writer, output_.BeginTable(name));
-  std::optional<std::string_view> complete_key;  // Older versions of this key are obsolete.
-  for (const Write& write : writes_) {
-    const std::string_view key = KeyOf(write);
-    if (key == complete_key) {
-      continue;
-    }
-    if (write.kind != Kind::kMerge) {
-      complete_key = key;
-    }
-    FIRN_TRY(writer->Add({.key = key,
-                          .sequence = write.sequence,
-                          .kind = write.kind,
-                          .value = std::string_view(bytes_).substr(write.key_at + write.key_bytes,
-                                                                   write.value_bytes)}));
-  }
-  FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
-  tables_.push_back({.name = name,
-                     .properties = std::move(properties),
-                     .half_expired_at = writer->half_expired_at(),
-                     .holds_operands = writer->holds_operands()});
-  writes_.clear();
-  bytes_.clear();
-  return {};
+  return runs;
 }
 
-Result<std::vector<TableMeta>> LogTables::Finish() {
-  FIRN_TRY(WriteTable());
-  return std::move(tables_);
+// Returns the oldest sequence that the entry subsumes. A value subsumes all earlier ones.
+SequenceNumber OldestSubsumed(const Entry& entry) {
+  return entry.kind == Kind::kMerge ? FirstOf(entry.value, entry.sequence) : SequenceNumber{};
+}
+
+// Heap comparator for entry order. A write may appear both as an operand and, in a later table,
+// folded with older versions. The folded entry sorts first.
+bool SortsAfter(const InputRun& a, const InputRun& b) {
+  const Entry& left = a.table->entry();
+  const Entry& right = b.table->entry();
+  const int order = left.key.compare(right.key);
+  if (order != 0) {
+    return order > 0;
+  }
+  return left.sequence != right.sequence ? left.sequence < right.sequence
+                                         : OldestSubsumed(left) > OldestSubsumed(right);
 }
 
 // --- Repair.
 
-namespace {
-
+// Nothing is read twice, but an open table requires a cache.
+constexpr std::size_t kOutputCacheBytes = std::size_t{1} << 20;
+constexpr std::string_view kRepairMarker =
+    "firn repair was interrupted while writing a database here.\n"
+    "Delete this directory, then run it again.\n";
 constexpr std::size_t kLossesListedMax = 1000;
 constexpr std::size_t kCopyBytes = std::size_t{1} << 20;
 
 // Keeps writers out of the original. A lock failure other than kBusy is taken to mean a read-only
 // medium.
-Result<std::shared_ptr<const FileLock>> LockOriginal(FileSystem& files, const std::string& from) {
+Result<std::unique_ptr<FileLock>> LockOriginal(FileSystem& files, const std::string& from) {
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(from));
   FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(files, from));
   if (has_writer) {
     return Error{ErrorCode::kBusy, from + ": held by " + DescribeHolder(&files, from)};
   }
   if (!std::ranges::binary_search(names, "LOCK")) {
-    return std::shared_ptr<const FileLock>();
+    return {nullptr};
   }
   Result<std::unique_ptr<FileLock>> lock = files.Lock(JoinPath(from, "LOCK"));
-  if (lock) {
-    return std::shared_ptr<const FileLock>(*std::move(lock));
+  if (!lock && lock.error().code != ErrorCode::kBusy) {
+    return {nullptr};
   }
-  return lock.error().code == ErrorCode::kBusy
-             ? Result<std::shared_ptr<const FileLock>>(std::move(lock).error())
-             : std::shared_ptr<const FileLock>();
+  return lock;
 }
 
-// "after "k1" and before "k7"", as far as the ends are known.
-std::string DescribeKeys(const TableGap& gap) {
-  const auto quoted = [](const std::string& key) { return "\"" + Printable(key, 64) + "\""; };
-  if (gap.after.empty() && gap.before.empty()) {
-    return "of unknown keys";
+// "L1_007.sst @0 to 8192: <reason>: <count>entries after "k1" and before "k7" are lost"
+std::string DescribeGap(const TableName& table, const TableGap& gap, const std::string& count) {
+  std::string keys = gap.after.empty() ? "" : "after \"" + Printable(gap.after) + "\"";
+  if (!gap.before.empty()) {
+    keys += (keys.empty() ? "before \"" : " and before \"") + Printable(gap.before) + "\"";
   }
-  return (gap.after.empty() ? std::string() : "after " + quoted(gap.after)) +
-         (gap.after.empty() || gap.before.empty() ? "" : " and ") +
-         (gap.before.empty() ? std::string() : "before " + quoted(gap.before));
+  return Describe(table) + " @" + std::to_string(gap.offset) + " to " + std::to_string(gap.end) +
+         ": " + gap.reason + ": " + count + "entries " +
+         (keys.empty() ? "with unknown keys" : keys) + " are lost";
 }
+
+// The directory of the new database. Until Commit, it holds a marker file and the destructor
+// deletes everything in it.
+class RepairDirectory {
+ public:
+  explicit RepairDirectory(const RepairRequest& request)
+      : files_(*request.files), path_(request.to) {}
+  ~RepairDirectory() {
+    if (!in_progress_) {
+      return;
+    }
+    for (const std::string& name : files_.List(path_).value_or(std::vector<std::string>())) {
+      if (name != kUnfinishedRepairFileName) {  // The marker goes last.
+        static_cast<void>(files_.Delete(JoinPath(path_, name)));
+      }
+    }
+    static_cast<void>(files_.Delete(marker_));
+    if (created_) {
+      static_cast<void>(files_.DeleteDirectory(path_));
+    }
+  }
+
+  // Creates the directory or uses an empty one. Otherwise fails with kAlreadyExists.
+  Result<void> Create() {
+    const Result<std::vector<std::string>> names = files_.List(path_);
+    if (!names) {
+      FIRN_TRY(names.error().code == ErrorCode::kNotFound ? files_.CreateDirectory(path_)
+                                                          : names.error());
+      created_ = true;
+    } else if (!names->empty()) {
+      return Error{ErrorCode::kAlreadyExists, path_ + ": already contains " + names->front() +
+                                                  "; choose a new or empty directory"};
+    }
+    in_progress_ = true;
+    FIRN_TRY_ASSIGN(const auto marker, files_.CreateAppendable(marker_));
+    FIRN_TRY(marker->Append(kRepairMarker));
+    FIRN_TRY(marker->Sync());
+    FIRN_TRY(marker->Close());
+    return files_.SyncDirectory(path_);
+  }
+
+  // Creates the database from the tables that `edit` adds.
+  Result<void> Commit(VersionSet& versions, const VersionEdit& edit) {
+    FIRN_TRY(files_.SyncDirectory(path_));
+    FIRN_TRY(versions.StartManifestFrom(edit));
+    in_progress_ = false;
+    static_cast<void>(files_.Delete(marker_));  // The marker is ignored once SUPER exists.
+    return files_.SyncDirectory(path_);
+  }
+
+ private:
+  FileSystem& files_;
+  const std::string path_;
+  const std::string marker_ = JoinPath(path_, kUnfinishedRepairFileName);
+  bool created_ = false;
+  bool in_progress_ = false;
+};
 
 class Repairer {
  public:
   explicit Repairer(const RepairRequest& request)
-      : request_(request), original_(std::make_shared<OriginalFiles>(request.files)) {}
+      : request_(request),
+        original_(std::make_shared<OriginalFiles>(request.files)),
+        tables_(std::make_shared<TableDirectory>(request.files, request.to,
+                                                 std::make_shared<BlockCache>(kOutputCacheBytes))),
+        versions_(VersionSet::Fresh(request.files, request.to, tables_)),
+        output_({.files = *request.files,
+                 .tables = *tables_,
+                 .versions = *versions_,
+                 .options = options_,
+                 .seed = request.seed}) {}
 
   Result<RepairReport> Run() {
     FIRN_TRY_ASSIGN(lock_, LockOriginal(*request_.files, request_.from));
     FIRN_TRY_ASSIGN(listing_, ListDirectory(*original_, request_.from));
     if (listing_.tables.empty() && listing_.segments.empty() && listing_.manifests.empty()) {
-      return Error{ErrorCode::kNotFound, request_.from + ": no database in it"};
+      return Error{ErrorCode::kNotFound, request_.from + ": no database found"};
     }
     if (listing_.has_repair_mark && !Superblock::Read(*original_, request_.from)) {
       return Error{ErrorCode::kInvalidArgument,
                    request_.from +
-                       ": what an interrupted repair left: delete it, and repair the "
+                       ": left over from an interrupted repair; delete it and repair the "
                        "original again"};
     }
     FIRN_TRY_ASSIGN(known_, FindKnownTables(*original_, request_.from, listing_));
-    FIRN_TRY(SumUp());
-    FIRN_TRY_ASSIGN(output_, RepairOutput::Create(request_.files, request_.to, request_.seed));
-    FIRN_TRY(known_.is_certain ? TakeKnownTables() : TakeAllTables());
-    FIRN_TRY(output_->Finish(edit_));
+    FIRN_TRY(MeasureInput());
+    FIRN_TRY(directory_.Create());
+    FIRN_TRY(known_.is_certain ? RecoverLiveTables() : RecoverAllTables());
+    edit_.last_sequence = last_sequence_;
+    FIRN_TRY(directory_.Commit(*versions_, edit_));
     for (const VersionEdit::Added& added : edit_.added) {
       ++report_.tables;
       report_.entries += added.table.properties.entry_count;
@@ -353,7 +459,7 @@ class Repairer {
     return JoinPath(request_.from, Describe(name));
   }
 
-  void Lose(std::string what, std::uint64_t entries = 0) {
+  void ReportLoss(std::string what, std::uint64_t entries = 0) {
     report_.entries_lost += entries;
     if (report_.losses.size() < kLossesListedMax) {
       report_.losses.push_back(std::move(what));
@@ -366,17 +472,17 @@ class Repairer {
     bytes_read_ += bytes;
     return request_.on_progress == nullptr
                ? Result<void>()
-               : request_.on_progress(std::min(bytes_read_, bytes_in_all_), bytes_in_all_);
+               : request_.on_progress(std::min(bytes_read_, total_bytes_), total_bytes_);
   }
 
   // Totals the input and checks free space up front, rather than failing hours later.
-  Result<void> SumUp() {
-    largest_number_ = known_.live.next_table.value_or(TableNumber{1});
+  Result<void> MeasureInput() {
+    versions_->NoteExisting(known_.live.next_table.value_or(TableNumber{1}));
     for (const TableName& table : listing_.tables) {
-      largest_number_ = std::max(largest_number_, table.number);
+      versions_->NoteExisting(table.number);
       FIRN_TRY_ASSIGN(const auto file, original_->OpenReadable(PathOf(table)));
       FIRN_TRY_ASSIGN(const std::uint64_t bytes, file->Size());
-      bytes_in_all_ += bytes;
+      total_bytes_ += bytes;
     }
     const std::size_t slash = request_.to.find_last_of('/');
     const std::string parent = slash == std::string::npos ? "." : request_.to.substr(0, slash + 1);
@@ -384,42 +490,43 @@ class Repairer {
     if (!free) {
       free = request_.files->FreeBytes(parent);
     }
-    if (known_.is_certain && free && *free < bytes_in_all_) {
-      return Error{ErrorCode::kNoSpace, request_.to + ": the tables take " +
-                                            std::to_string(bytes_in_all_) + " bytes, " +
-                                            std::to_string(*free) + " are free there"};
+    if (known_.is_certain && free && *free < total_bytes_) {
+      return Error{ErrorCode::kNoSpace,
+                   request_.to + ": the tables need " + std::to_string(total_bytes_) + " bytes, " +
+                       std::to_string(*free) +
+                       " are available; free some space or choose another directory"};
     }
     return {};
   }
 
   // Recovers the tables that the manifest lists.
-  Result<void> TakeKnownTables() {
+  Result<void> RecoverLiveTables() {
     if (!known_.damage.empty()) {
-      report_.notes.push_back(known_.damage + "; the manifest and the files agree all the same");
+      report_.notes.push_back(known_.damage + "; the manifest still matches the table files");
     }
     std::ranges::sort(listing_.tables);
-    edit_.last_sequence = known_.live.last_sequence.value_or(SequenceNumber{});
+    last_sequence_ = known_.live.last_sequence.value_or(SequenceNumber{});
     edit_.applied_index = known_.live.applied_index;
     edit_.replica_state = known_.live.replica_state;
     for (const VersionEdit::Added& added : known_.live.added) {
       if (!added.table.empty()) {
-        FIRN_TRY(TakeTable(added));
+        FIRN_TRY(RecoverTable(added));
       }
     }
-    FIRN_TRY_ASSIGN(std::vector<TableMeta> newest, TakeLog());
+    FIRN_TRY_ASSIGN(std::vector<TableMeta> newest, RecoverLog());
     for (TableMeta& table : newest) {
       edit_.added.push_back({.level = 0, .table = std::move(table)});
     }
     return {};
   }
 
-  Result<void> TakeTable(const VersionEdit::Added& added) {
+  Result<void> RecoverTable(const VersionEdit::Added& added) {
     if (!std::ranges::binary_search(listing_.tables, added.table.name)) {
-      LoseTable(added, "missing");
+      ReportLostTable(added, "missing");
       return {};
     }
     FIRN_TRY(CopyTable(added.table));
-    Result<void> verified = output_->Verify(added.table);
+    Result<void> verified = VerifyCopy(added.table);
     if (verified) {
       edit_.added.push_back(added);
       return {};
@@ -427,13 +534,19 @@ class Repairer {
     if (verified.error().code != ErrorCode::kCorruption) {
       return verified;
     }
-    FIRN_TRY(output_->files().Delete(output_->PathOf(added.table.name)));
-    return TakeRemains(added, verified.error().context);
+    FIRN_TRY(request_.files->Delete(tables_->PathOf(added.table.name)));
+    return RebuildTable(added, verified.error().context);
+  }
+
+  Result<void> VerifyCopy(const TableMeta& meta) const {
+    FIRN_TRY_ASSIGN(const auto table, TableFile(meta, tables_).Open());
+    FIRN_TRY(table->Verify());
+    return {};
   }
 
   Result<void> CopyTable(const TableMeta& table) {
     FIRN_TRY_ASSIGN(const auto from, original_->OpenReadable(PathOf(table.name)));
-    FIRN_TRY_ASSIGN(const auto to, output_->files().CreateAppendable(output_->PathOf(table.name)));
+    FIRN_TRY_ASSIGN(const auto to, request_.files->CreateAppendable(tables_->PathOf(table.name)));
     std::string buffer(kCopyBytes, '\0');
     std::uint64_t offset = 0;
     for (std::size_t got = buffer.size(); got == buffer.size(); offset += got) {
@@ -447,167 +560,213 @@ class Repairer {
   }
 
   // Replaces a damaged table with one built from its intact blocks.
-  Result<void> TakeRemains(const VersionEdit::Added& added, const std::string& damage) {
+  Result<void> RebuildTable(const VersionEdit::Added& added, const std::string& damage) {
     const TableMeta& meta = added.table;
-    Result<std::unique_ptr<TableRemains>> opened =
-        TableRemains::Open(*original_, PathOf(meta.name));
+    const auto opened = ScanTable(*original_, PathOf(meta.name), kReadaheadMax);
     if (!opened && opened.error().code != ErrorCode::kCorruption) {
-      return std::move(opened).error();
+      return opened.error();
     }
-    if (!opened || IsAnother(**opened, meta)) {
-      LoseTable(added, opened ? damage : opened.error().context);
+    if (!opened || IsMisnamed(**opened, meta)) {
+      ReportLostTable(added, opened ? damage : opened.error().context);
       return {};
     }
-    TableRemains& remains = **opened;
-    FIRN_TRY_ASSIGN(const auto writer, output_->BeginTable(meta.name));
-    for (; remains.valid();) {
-      const Entry& entry = remains.entry();
-      if (entry.key >= meta.smallest_key() && entry.key <= meta.largest_key()) {
-        FIRN_TRY(writer->Add(entry));
+    DamagedTable& table = **opened;
+    std::uint64_t kept = 0;
+    while (table.valid()) {
+      if (table.entry().key >= meta.smallest_key() && table.entry().key <= meta.largest_key()) {
+        if (kept++ == 0) {
+          FIRN_TRY(output_.BeginNamed(meta.name, 0));
+        }
+        FIRN_TRY(output_.Add(table.entry()));
       }
-      FIRN_TRY(remains.Next());
+      FIRN_TRY(table.Next());
     }
-    const std::uint64_t kept = writer->entry_count();
     if (kept == 0) {
-      LoseTable(added, damage);
+      ReportLostTable(added, damage);
       return {};
     }
-    FIRN_TRY_ASSIGN(TableProperties properties, writer->Finish());
-    edit_.added.push_back({.level = added.level,
-                           .table = {.name = meta.name,
-                                     .properties = std::move(properties),
-                                     .half_expired_at = writer->half_expired_at(),
-                                     .holds_operands = writer->holds_operands()}});
+    FIRN_TRY(FinishTable(added.level));
     const std::uint64_t lost =
         meta.properties.entry_count - std::min(kept, meta.properties.entry_count);
     if (lost == 0) {
-      report_.notes.push_back(damage + "; nothing of it is lost");
+      report_.notes.push_back(damage + "; no data is lost");
     }
-    LoseGaps(added, remains.gaps(), lost);
+    ReportGaps(added, table.gaps(), lost);
+    return {};
+  }
+
+  Result<void> FinishTable(int level) {
+    FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
+    edit_.added.push_back({.level = level, .table = std::move(table)});
     return {};
   }
 
   // Whether the file holds a different table than its name says.
-  static bool IsAnother(const TableRemains& remains, const TableMeta& meta) {
-    const auto& description = remains.description();
+  static bool IsMisnamed(const DamagedTable& table, const TableMeta& meta) {
+    const auto& description = table.description();
     return description && description->creation != meta.name.number.value;
   }
 
-  void LoseTable(const VersionEdit::Added& added, const std::string& why) {
+  void ReportLostTable(const VersionEdit::Added& added, const std::string& why) {
     const TableMeta& meta = added.table;
-    const TableGap all = {.reason = why,
-                          .after = std::string(meta.smallest_key()),
-                          .before = std::string(meta.largest_key())};
-    Lose(Describe(meta.name) + ": " + why + ": " + std::to_string(meta.properties.entry_count) +
-             " entries from \"" + Printable(meta.smallest_key(), 64) + "\" to \"" +
-             Printable(meta.largest_key(), 64) + "\" lost" + Consequence(added, all),
-         meta.properties.entry_count);
+    ReportLoss(Describe(meta.name) + ": " + why + ": " +
+                   std::to_string(meta.properties.entry_count) + " entries from \"" +
+                   Printable(meta.smallest_key()) + "\" to \"" + Printable(meta.largest_key()) +
+                   "\" are lost" + StaleDataWarning(added, meta.smallest_key(), meta.largest_key()),
+               meta.properties.entry_count);
   }
 
-  void LoseGaps(const VersionEdit::Added& added, const std::vector<TableGap>& gaps,
-                std::uint64_t entries) {
+  void ReportGaps(const VersionEdit::Added& added, const std::vector<TableGap>& gaps,
+                  std::uint64_t entries) {
     if (gaps.empty() && entries > 0) {
-      Lose(Describe(added.table.name) + ": " + std::to_string(entries) +
-               " entries are not in it, which is another table or an older one",
-           entries);
+      ReportLoss(Describe(added.table.name) + ": " + std::to_string(entries) +
+                     " entries are missing; the file is a different or older table",
+                 entries);
     }
     for (const TableGap& gap : gaps) {
       const std::uint64_t share = entries / gaps.size();
-      Lose(Describe(added.table.name) + " @" + std::to_string(gap.offset) + " to " +
-               std::to_string(gap.end) + ": " + gap.reason + ": about " +
-               std::to_string(std::max<std::uint64_t>(share, 1)) + " entries " + DescribeKeys(gap) +
-               " are lost" + Consequence(added, gap),
-           share);
+      const std::string count = "about " + std::to_string(std::max<std::uint64_t>(share, 1)) + " ";
+      ReportLoss(DescribeGap(added.table.name, gap, count) +
+                     StaleDataWarning(added, gap.after, gap.before),
+                 share);
     }
   }
 
-  // Warns if an older table overlaps the gap, because hidden entries may reappear.
-  std::string Consequence(const VersionEdit::Added& added, const TableGap& gap) const {
+  // Warns if an older table overlaps the lost keys, because hidden entries may reappear.
+  std::string StaleDataWarning(const VersionEdit::Added& added, std::string_view first,
+                               std::string_view last) const {
     const bool shows_older =
         std::ranges::any_of(known_.live.added, [&](const VersionEdit::Added& other) {
           const bool is_older =
               other.level > added.level || (other.level == 0 && added.level == 0 &&
                                             other.table.name.number < added.table.name.number);
           return is_older && !other.table.empty() &&
-                 (gap.before.empty() || other.table.smallest_key() <= gap.before) &&
-                 other.table.largest_key() >= gap.after;
+                 (last.empty() || other.table.smallest_key() <= last) &&
+                 other.table.largest_key() >= first;
         });
-    return shows_older ? "; keys there may have an older value, or be back after they were deleted"
+    return shows_older ? "; keys in this range may have older values, and deleted keys may reappear"
                        : "";
   }
 
   // The live set is unknown, so uses all tables and resolves conflicts by sequence.
-  Result<void> TakeAllTables() {
+  Result<void> RecoverAllTables() {
     report_.notes.push_back(
         known_.damage +
-        ": which tables count is not known, so all that are there were merged. Keys "
-        "that were deleted long ago may be back, and count in what was added to them since");
-    std::vector<MergeInput> inputs;
+        ": the set of live tables is unknown, so all table files were combined; "
+        "deleted keys may reappear, and later merge operands apply to their old values");
+    std::vector<RepairInput> inputs;
     for (const TableName& table : listing_.tables) {
       if (!known_.removed.contains(table.number)) {
-        FIRN_TRY(AddInput(*original_, PathOf(table), inputs));
+        FIRN_TRY(AddInput(*original_, PathOf(table), table, inputs));
       }
     }
     const std::size_t tables = inputs.size();
-    FIRN_TRY_ASSIGN(const std::vector<TableMeta> newest, TakeLog());
+    FIRN_TRY_ASSIGN(const std::vector<TableMeta> newest, RecoverLog());
     for (const TableMeta& table : newest) {
-      FIRN_TRY(AddInput(output_->files(), output_->PathOf(table.name), inputs));
+      FIRN_TRY(AddInput(*request_.files, tables_->PathOf(table.name), table.name, inputs));
     }
     if (tables == 0 && newest.empty()) {
-      return Error{ErrorCode::kCorruption, request_.from + ": nothing in it can be read"};
+      return Error{ErrorCode::kCorruption,
+                   request_.from + ": no readable data found; restore from a backup"};
     }
-    const MergeSetup setup{
-        .output = *output_,
-        .next = {largest_number_.value + 1 + newest.size()},
-        .level = LevelFor(bytes_in_all_),
-        .on_read = [this](const std::string& path,
-                          const TableRemains& remains) { NoteRead(path, remains); },
-        .on_progress = [this](std::uint64_t bytes) { return Progress(bytes); }};
-    FIRN_TRY_ASSIGN(std::vector<TableMeta> merged, MergeRemains(std::move(inputs), setup));
-    for (TableMeta& table : merged) {
-      edit_.last_sequence = std::max(edit_.last_sequence.value_or(SequenceNumber{}),
-                                     table.properties.largest_sequence);
-      edit_.added.push_back({.level = setup.level, .table = std::move(table)});
-    }
+    FIRN_TRY(Compact(GroupIntoRuns(std::move(inputs)), LevelFor(total_bytes_)));
     for (const TableMeta& table : newest) {
-      FIRN_TRY(output_->files().Delete(output_->PathOf(table.name)));
+      FIRN_TRY(request_.files->Delete(tables_->PathOf(table.name)));
     }
     return {};
   }
 
-  Result<void> AddInput(FileSystem& files, std::string path, std::vector<MergeInput>& inputs) {
-    const auto remains = TableRemains::Open(files, path, 1);
-    if (!remains && remains.error().code != ErrorCode::kCorruption) {
-      return remains.error();
+  Result<void> AddInput(FileSystem& files, const std::string& path, const TableName& name,
+                        std::vector<RepairInput>& inputs) {
+    const auto table = ScanTable(files, path, 0);
+    if (!table && table.error().code != ErrorCode::kCorruption) {
+      return table.error();
     }
-    if (!remains) {
-      Lose(path.substr(path.find_last_of('/') + 1) + ": " + remains.error().context +
-           ": nothing of it can be read, if it was ever finished");
-      return {};
+    if (!table) {
+      ReportLoss(Describe(name) + ": " + table.error().context +
+                 ": the table is unreadable, or was never finished");
+    } else if (!(*table)->valid()) {
+      ReportInputGaps(name, **table);
+    } else {
+      inputs.push_back({&files, path, name, std::string((*table)->entry().key), ""});
+      if (const auto& description = (*table)->description()) {
+        inputs.back().largest_key = description->properties.largest_key;
+        last_sequence_ = std::max(last_sequence_, description->properties.largest_sequence);
+      }
     }
-    if (!(*remains)->valid()) {
-      NoteRead(path, **remains);
-      return {};
-    }
-    MergeInput input{.files = &files,
-                     .path = std::move(path),
-                     .smallest_key = std::string((*remains)->entry().key),
-                     .largest_key = {}};
-    if (const auto& description = (*remains)->description()) {
-      input.largest_key = description->properties.largest_key;
-      edit_.last_sequence = std::max(edit_.last_sequence.value_or(SequenceNumber{}),
-                                     description->properties.largest_sequence);
-    }
-    inputs.push_back(std::move(input));
     return {};
   }
 
-  void NoteRead(const std::string& path, const TableRemains& remains) {
-    for (const TableGap& gap : remains.gaps()) {
-      Lose(path.substr(path.find_last_of('/') + 1) + " @" + std::to_string(gap.offset) + " to " +
-           std::to_string(gap.end) + ": " + gap.reason + ": entries " + DescribeKeys(gap) +
-           " are lost");
+  void ReportInputGaps(const TableName& name, const DamagedTable& table) {
+    for (const TableGap& gap : table.gaps()) {
+      ReportLoss(DescribeGap(name, gap, ""));
     }
+  }
+
+  // Moves to the run's first or next entry.
+  Result<void> Advance(InputRun& run, std::uint64_t readahead) {
+    if (run.table != nullptr) {
+      FIRN_TRY(run.table->Next());
+    }
+    while (run.table == nullptr ? run.next < run.inputs.size() : !run.table->valid()) {
+      if (run.table == nullptr) {
+        const RepairInput& input = run.inputs[run.next++];
+        FIRN_TRY_ASSIGN(run.table, ScanTable(*input.files, input.path, readahead));
+      } else {
+        ReportInputGaps(run.inputs[run.next - 1].name, *run.table);
+        run.table.reset();
+      }
+    }
+    return {};
+  }
+
+  // Writes one sorted level with each key's newest value and the operands above it.
+  Result<void> Compact(std::vector<InputRun> runs, int level) {
+    const std::uint64_t readahead = std::clamp(
+        kReadaheadBudget / std::max<std::uint64_t>(1, runs.size()), kReadaheadMin, kReadaheadMax);
+    for (InputRun& run : runs) {
+      FIRN_TRY(Advance(run, readahead));
+    }
+    std::erase_if(runs, [](const InputRun& run) { return run.table == nullptr; });
+    std::ranges::make_heap(runs, SortsAfter);
+    std::string key;
+    SequenceNumber subsumed_from;  // The key's entries so far subsume versions from here on.
+    std::uint64_t bytes = 0;
+    for (std::uint64_t count = 1; !runs.empty(); ++count) {
+      std::ranges::pop_heap(runs, SortsAfter);
+      const Entry& entry = runs.back().table->entry();
+      const bool is_new_key = count == 1 || entry.key != key;
+      if (is_new_key || entry.sequence < subsumed_from) {
+        key = entry.key;
+        subsumed_from = OldestSubsumed(entry);
+        FIRN_TRY(WriteEntry(entry, is_new_key, level));
+      }
+      bytes += entry.key.size() + entry.value.size();
+      FIRN_TRY(Advance(runs.back(), readahead));
+      if (runs.back().table != nullptr) {
+        std::ranges::push_heap(runs, SortsAfter);
+      } else {
+        runs.pop_back();
+      }
+      if (count % kEntriesPerProgressCall == 0) {
+        FIRN_TRY(Progress(std::exchange(bytes, 0)));
+      }
+    }
+    return output_.begun() ? FinishTable(level) : Result<void>();
+  }
+
+  Result<void> WriteEntry(const Entry& entry, bool is_new_key, int level) {
+    if (entry.kind == Kind::kDelete) {  // All data is included, so it has nothing left to hide.
+      return {};
+    }
+    if (output_.begun() && is_new_key && output_.bytes() >= kOutputTableBytes) {
+      FIRN_TRY(FinishTable(level));
+    }
+    if (!output_.begun()) {
+      FIRN_TRY(output_.Begin(level, 0));
+    }
+    last_sequence_ = std::max(last_sequence_, entry.sequence);
+    return output_.Add(entry);
   }
 
   // Returns the first level that can hold `bytes` with default options.
@@ -621,7 +780,7 @@ class Repairer {
   }
 
   // No records follow a torn tail, but they may follow corruption in the unsynced part of the log.
-  bool HasRecordsBehindTheEnd(WalNumber min_live) const {
+  bool HasRecordsAfterTail(WalNumber min_live) const {
     const Result<SalvagedLog> log =
         SalvageLog(*original_, request_.from, {.min_live = min_live, .in_tables = {}},
                    {.apply = [](const LogRecord&) { return Result<void>(); }});
@@ -630,51 +789,51 @@ class Repairer {
   }
 
   // Converts the unflushed writes in the log to tables, oldest first.
-  Result<std::vector<TableMeta>> TakeLog() {
-    const SequenceNumber in_tables = known_.is_certain ? *edit_.last_sequence : SequenceNumber{};
+  Result<std::vector<TableMeta>> RecoverLog() {
+    const SequenceNumber in_tables = known_.is_certain ? last_sequence_ : SequenceNumber{};
     // Without a manifest, assume that missing older segments were obsolete.
     WalNumber min_live = known_.live.min_wal.value_or(WalNumber{});
     if (!known_.is_certain && !listing_.segments.empty()) {
       min_live = std::max(min_live, *std::ranges::min_element(listing_.segments));
     }
-    LogTables tables(*output_, largest_number_.Next(), in_tables);
+    LogTables tables(output_, in_tables);
     const auto add = [&tables](const LogRecord& record) { return tables.Add(record); };
-    const Result<ReplayReport> whole = ReplayLog(*original_, request_.from, {.min_live = min_live},
-                                                 [](const LogRecord&) { return Result<void>(); });
+    const Result<ReplayReport> replayed =
+        ReplayLog(*original_, request_.from, {.min_live = min_live},
+                  [](const LogRecord&) { return Result<void>(); });
     std::vector<LogGap> gaps;
-    const bool is_whole = whole && !HasRecordsBehindTheEnd(min_live);
-    if (is_whole) {
+    const bool is_intact = replayed && !HasRecordsAfterTail(min_live);
+    if (is_intact) {
       FIRN_TRY(ReplayLog(*original_, request_.from, {.min_live = min_live}, add));
-    } else if (whole || whole.error().code == ErrorCode::kCorruption) {
+    } else if (replayed || replayed.error().code == ErrorCode::kCorruption) {
       const LogSalvageRange range{
           .min_live = min_live,
           .in_tables = known_.is_certain ? std::optional(in_tables) : std::nullopt};
       FIRN_TRY_ASSIGN(SalvagedLog log,
                       SalvageLog(*original_, request_.from, range, {.apply = add}));
       gaps = std::move(log.gaps);
-      if (gaps.empty() && !whole) {
-        report_.notes.push_back(whole.error().context + "; nothing of it is lost");
+      if (gaps.empty() && !replayed) {
+        report_.notes.push_back(replayed.error().context + "; no data is lost");
       }
     } else {
-      return whole.error();
+      return replayed.error();
     }
-    FIRN_TRY_ASSIGN(std::vector<TableMeta> written, tables.Finish());
-    edit_.last_sequence =
-        std::max(edit_.last_sequence.value_or(SequenceNumber{}), tables.last_sequence());
+    FIRN_TRY(tables.Flush());
+    last_sequence_ = std::max(last_sequence_, tables.last_sequence());
     edit_.readers = {kSequenceMax};
     edit_.range_tombstones = known_.live.range_tombstones;
     edit_.range_tombstones.Append(RangeSet::Of(tables.ranges().All(), edit_.readers));
-    LoseWrites(std::move(gaps));
-    return written;
+    ReportLostWrites(std::move(gaps));
+    return tables.tables();
   }
 
-  void LoseWrites(std::vector<LogGap> gaps) {
-    const std::uint64_t last = edit_.last_sequence->value;
+  void ReportLostWrites(std::vector<LogGap> gaps) {
+    const std::uint64_t last = last_sequence_.value;
     if (known_.clean_end && known_.clean_end->last_sequence.value > last) {
       if (gaps.empty() || gaps.back().writes) {
         gaps.push_back({.segment = known_.clean_end->segment,
                         .offset = 0,
-                        .reason = "missing or cut short",
+                        .reason = "missing or truncated",
                         .writes = std::nullopt});
       }
       gaps.back().writes = known_.clean_end->last_sequence.value - last;
@@ -682,20 +841,24 @@ class Repairer {
       gaps.pop_back();  // Close recorded no later write, so nothing was lost.
     }
     for (const LogGap& gap : gaps) {
-      Lose(Describe(gap) + "; of which keys is not known, and these may have an older value",
-           gap.writes.value_or(0));
+      ReportLoss(Describe(gap) + "; the affected keys are unknown and may have older values",
+                 gap.writes.value_or(0));
     }
   }
 
   const RepairRequest& request_;
   const std::shared_ptr<OriginalFiles> original_;
-  std::shared_ptr<const FileLock> lock_;
+  std::unique_ptr<FileLock> lock_;
   DirectoryListing listing_;
   KnownTables known_;
-  TableNumber largest_number_;
-  std::uint64_t bytes_in_all_ = 0;
+  SequenceNumber last_sequence_;
+  std::uint64_t total_bytes_ = 0;
   std::uint64_t bytes_read_ = 0;
-  std::unique_ptr<RepairOutput> output_;
+  const Options options_{};
+  RepairDirectory directory_{request_};  // Destroyed after the files in it are closed.
+  const std::shared_ptr<TableDirectory> tables_;
+  const std::unique_ptr<VersionSet> versions_;
+  TableOutput output_;
   VersionEdit edit_;  // Describes the new database.
   RepairReport report_;
 };

@@ -371,7 +371,7 @@ TEST(Repair, ReportsWhereOlderValuesMayReappear) {
   ASSERT_EQ(report->losses.size(), 1u);
   EXPECT_NE(report->losses.front().find(newest), std::string::npos);
   EXPECT_NE(report->losses.front().find("key150"), std::string::npos);
-  EXPECT_NE(report->losses.front().find("be back after they were deleted"), std::string::npos);
+  EXPECT_NE(report->losses.front().find("deleted keys may reappear"), std::string::npos);
   EXPECT_EQ(report->entries, 100u);
 }
 

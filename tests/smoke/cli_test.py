@@ -167,7 +167,7 @@ class Tools(unittest.TestCase):
         before = sorted(os.listdir(self.directory))
         done = run("verify", self.directory)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("sound, 1 tables", done.stdout)
+        self.assertIn("ok, 1 tables", done.stdout)
         self.assertEqual(sorted(os.listdir(self.directory)), before)
 
     def test_inspect_table_shows_its_properties(self):
@@ -247,7 +247,7 @@ class Tools(unittest.TestCase):
             assert node.finish() == 0, node.report()
         done = run("repair", used, "--to", os.path.join(used, "new"))
         self.assertEqual(done.returncode, 1)
-        self.assertIn("a repair does not touch", done.stderr)
+        self.assertIn("repair never modifies", done.stderr)
         with open(os.path.join(used, "IDENTITY"), "w", encoding="utf-8") as file:
             file.write("of a node")
         done = run("repair", used, "--to", new)
