@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstring>
-#include <deque>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -56,10 +55,6 @@ Result<void> WriteAgain(FileSystem& files, const std::string& path, std::uint64_
   return {};
 }
 
-}  // namespace
-
-namespace {
-
 // Segments below this size are created on demand.
 constexpr std::uint64_t kSmallSegmentBytes = std::uint64_t{1} << 20;
 
@@ -100,99 +95,7 @@ class PieceWriter {
 
 }  // namespace
 
-class Log::State {
- public:
-  explicit State(LogSetup setup)
-      : setup_(std::move(setup)),
-        pool_({.files = setup_.files,
-               .directory = setup_.directory,
-               .segment_bytes = setup_.segment_bytes,
-               .first_bytes = setup_.first_segment_bytes,
-               .way = setup_.way,
-               .next = setup_.first_segment,
-               .existing = setup_.earlier_segments}) {}
-
-  Result<void> Begin();
-  Result<void> Append(RecordKind kind, SequenceNumber first,
-                      std::span<const std::string_view> parts);
-  Result<void> StartSegment(std::uint64_t record_bytes);
-  Result<void> Sync() FIRN_EXCLUDES(mutex_);
-  Result<void> MarkSynced();
-  Result<void> Release(WalNumber min_live) FIRN_EXCLUDES(mutex_, preparing_);
-  void Prepare() FIRN_EXCLUDES(mutex_, preparing_);
-  void ReleaseSpareSegments() { pool_.ReleaseSpareSegments(); }
-
-  std::uint64_t end_position() const { return current_->start + offset_; }
-  std::uint64_t synced_position() const { return synced_.load(std::memory_order_acquire); }
-  WalNumber current_segment() const { return current_->number; }
-  LogPlace last_place() const { return last_place_; }
-  RecordKind content() const { return static_cast<RecordKind>(setup_.content); }
-  LogCounters counters() const {
-    return {.appended_bytes = appended_bytes_.load(std::memory_order_relaxed),
-            .syncs = syncs_.load(std::memory_order_relaxed)};
-  }
-
- private:
-  struct Segment {
-    WalNumber number;
-    std::shared_ptr<LogFile> file;
-    std::uint64_t start = 0;   // Position of its first byte.
-    bool name_synced = false;  // Accessed only by the sync leader.
-  };
-  using Segments = std::vector<std::shared_ptr<Segment>>;
-  // The data that one device sync covers.
-  struct Round {
-    std::uint64_t covers = 0;  // Position.
-    Segments segments;
-  };
-
-  Result<void> SyncEarlierSegments();
-  Result<void> WriteUnsyncedAgain();
-  Result<void> WriteHeader(const Segment& segment, const wal::SegmentHeader& header);
-  Result<void> WriteRecord(const RecordHeader& header, std::span<const std::string_view> parts);
-  Result<void> WriteLargeRecord(const RecordHeader& header,
-                                std::span<const std::string_view> parts);
-  // Makes any error except kNoSpace permanent.
-  Result<void> Keep(Result<void> result) FIRN_EXCLUDES(mutex_);
-  Result<void> Failure() const FIRN_EXCLUDES(mutex_);
-  // Waits until another thread has synced `wanted` (false) or the caller is the leader (true).
-  Result<bool> JoinSync(std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
-  Round BeginRound() FIRN_EXCLUDES(mutex_);
-  Result<void> EndRound(const Round& round, Result<void> result) FIRN_EXCLUDES(mutex_);
-  Result<void> SyncAll(const Segments& segments);
-
-  const LogSetup setup_;
-
-  // Owned by the appender.
-  std::shared_ptr<Segment> current_;
-  std::uint64_t offset_ = 0;
-  std::uint64_t progress_at_ = 0;  // A record at or past this offset triggers on_progress.
-  std::uint32_t running_crc_ = 0;
-  LogPlace last_place_;
-  std::uint64_t last_record_end_ = 0;  // Position.
-  std::uint64_t recorded_synced_ = 0;  // Largest synced position stored in a record or header.
-
-  // Read by any thread.
-  std::atomic<std::uint64_t> appended_{0};  // Position.
-  std::atomic<std::uint64_t> synced_{0};    // Position.
-  std::atomic<bool> failed_{false};
-  std::atomic<std::uint64_t> appended_bytes_{0};
-  std::atomic<std::uint64_t> syncs_{0};
-
-  wal::SegmentPool pool_;  // Internally synchronized.
-  wal::SyncGroup group_;
-
-  Mutex preparing_;  // Held by Prepare; taken before mutex_.
-  mutable Mutex mutex_;
-  ConditionVariable sync_ended_;
-  bool syncing_ FIRN_GUARDED_BY(mutex_) = false;
-  std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position that the latest round covers.
-  std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
-  // Segments that may hold unsynced bytes, ascending. The last is the current segment.
-  std::deque<std::shared_ptr<Segment>> unsynced_ FIRN_GUARDED_BY(mutex_);
-};
-
-Result<void> Log::State::Keep(Result<void> result) {
+Result<void> Log::Keep(Result<void> result) {
   if (!result && result.error().code != ErrorCode::kNoSpace) {
     MutexLock lock(mutex_);
     if (!failure_) {
@@ -203,7 +106,7 @@ Result<void> Log::State::Keep(Result<void> result) {
   return result;
 }
 
-Result<void> Log::State::Failure() const {
+Result<void> Log::Failure() const {
   if (failed_.load(std::memory_order_acquire)) [[unlikely]] {
     MutexLock lock(mutex_);
     return *failure_;
@@ -214,7 +117,7 @@ Result<void> Log::State::Failure() const {
 // After a failed sync, the kernel treats the unwritten pages as clean. It reports the error once,
 // possibly to a process that has since exited, and no later sync writes them. So we rewrite
 // everything not recorded as synced, newest segment first. After a clean shutdown that is one page.
-Result<void> Log::State::WriteUnsyncedAgain() {
+Result<void> Log::WriteUnsyncedAgain() {
   LogEnd end = setup_.predecessor;
   while (end.position > setup_.synced_position &&
          std::ranges::find(setup_.earlier_segments, end.segment) != setup_.earlier_segments.end()) {
@@ -233,7 +136,7 @@ Result<void> Log::State::WriteUnsyncedAgain() {
 
 // A killed process may have left these segments and their names only in the page cache. The first
 // new header declares them synced, so sync them before writing it.
-Result<void> Log::State::SyncEarlierSegments() {
+Result<void> Log::SyncEarlierSegments() {
   FIRN_TRY(WriteUnsyncedAgain());
   for (const WalNumber number : setup_.earlier_segments) {
     const std::string path = JoinPath(setup_.directory, WalFileName(number));
@@ -244,14 +147,16 @@ Result<void> Log::State::SyncEarlierSegments() {
                                          : setup_.files.SyncDirectory(setup_.directory);
 }
 
-Result<void> Log::State::Begin() {
-  FIRN_TRY(SyncEarlierSegments());
-  appended_ = synced_ = setup_.predecessor.position;
-  FIRN_TRY(StartSegment(0));
-  return Sync();
+Result<std::unique_ptr<Log>> Log::Create(LogSetup setup) {
+  std::unique_ptr<Log> log(new Log(std::move(setup)));
+  FIRN_TRY(log->SyncEarlierSegments());
+  log->appended_ = log->synced_ = log->setup_.predecessor.position;
+  FIRN_TRY(log->StartSegment());
+  FIRN_TRY(log->Sync());
+  return log;
 }
 
-Result<void> Log::State::WriteHeader(const Segment& segment, const wal::SegmentHeader& header) {
+Result<void> Log::WriteHeader(const Segment& segment, const wal::SegmentHeader& header) {
   const std::string bytes = wal::EncodeSegmentHeader(header);
   FIRN_TRY_ASSIGN(const auto memory, segment.file->Lend(0, bytes.size()));
   std::memcpy(memory.data(), bytes.data(), bytes.size());
@@ -260,7 +165,7 @@ Result<void> Log::State::WriteHeader(const Segment& segment, const wal::SegmentH
 
 // The log's state changes only after the new header is written, so a full disk leaves the current
 // segment usable.
-Result<void> Log::State::StartSegment(std::uint64_t record_bytes) {
+Result<WalNumber> Log::StartSegment(std::uint64_t record_bytes) {
   FIRN_TRY(Failure());
   wal::SegmentHeader header = {.predecessor = setup_.predecessor,
                                .durable_manifest = setup_.durable_manifest()};
@@ -280,7 +185,7 @@ Result<void> Log::State::StartSegment(std::uint64_t record_bytes) {
   header.unsynced = segment->start - synced;
   if (auto written = WriteHeader(*segment, header); !written) {
     pool_.GiveBack(segment->number);
-    return Keep(std::move(written));
+    return Keep(std::move(written)).error();
   }
   FIRN_TRY_ASSIGN(const auto decoded, wal::DecodeSegmentHeader(wal::EncodeSegmentHeader(header)));
   running_crc_ = decoded.crc;
@@ -296,11 +201,10 @@ Result<void> Log::State::StartSegment(std::uint64_t record_bytes) {
     unsynced_.push_back(std::move(segment));
   }
   appended_.store(end_position(), std::memory_order_release);
-  return {};
+  return current_->number;
 }
 
-Result<void> Log::State::WriteRecord(const RecordHeader& header,
-                                     std::span<const std::string_view> parts) {
+Result<void> Log::WriteRecord(const RecordHeader& header, std::span<const std::string_view> parts) {
   const std::uint64_t bytes = RecordBytes(header.length);
   if (bytes > kLentBytesMax) [[unlikely]] {
     return WriteLargeRecord(header, parts);
@@ -327,8 +231,8 @@ Result<void> Log::State::WriteRecord(const RecordHeader& header,
 }
 
 // Writes sequentially, because after a sync the file may zero the space past a piece it lends.
-Result<void> Log::State::WriteLargeRecord(const RecordHeader& header,
-                                          std::span<const std::string_view> parts) {
+Result<void> Log::WriteLargeRecord(const RecordHeader& header,
+                                   std::span<const std::string_view> parts) {
   const std::uint64_t bytes = RecordBytes(header.length);
   char fields[kRecordHeaderBytes];
   wal::StoreRecordFields(fields, header);
@@ -349,8 +253,12 @@ Result<void> Log::State::WriteLargeRecord(const RecordHeader& header,
   return {};
 }
 
-Result<void> Log::State::Append(RecordKind kind, SequenceNumber first,
-                                std::span<const std::string_view> parts) {
+Result<void> Log::Append(SequenceNumber first, std::span<const std::string_view> parts) {
+  return AppendRecord(static_cast<RecordKind>(setup_.content), first, parts);
+}
+
+Result<void> Log::AppendRecord(RecordKind kind, SequenceNumber first,
+                               std::span<const std::string_view> parts) {
   FIRN_TRY(Failure());
   std::uint64_t length = 0;
   for (const std::string_view part : parts) {
@@ -392,15 +300,15 @@ Result<void> Log::State::Append(RecordKind kind, SequenceNumber first,
   return {};
 }
 
-Result<void> Log::State::MarkSynced() {
+Result<void> Log::MarkSynced() {
   if (recorded_synced_ >= last_record_end_ ||
       synced_.load(std::memory_order_acquire) < last_record_end_) {
     return {};
   }
-  return Append(RecordKind::kMarker, {}, {});
+  return AppendRecord(RecordKind::kMarker, {}, {});
 }
 
-Result<void> Log::State::SyncAll(const Segments& segments) {
+Result<void> Log::SyncAll(const Segments& segments) {
   bool names_synced = true;
   for (const auto& segment : segments) {
     FIRN_TRY(segment->file->Sync());
@@ -417,7 +325,7 @@ Result<void> Log::State::SyncAll(const Segments& segments) {
   return {};
 }
 
-Result<void> Log::State::Sync() {
+Result<void> Log::Sync() {
   const std::uint64_t wanted = appended_.load(std::memory_order_acquire);
   FIRN_TRY_ASSIGN(const bool is_to_sync, JoinSync(wanted));
   if (!is_to_sync) {
@@ -430,7 +338,7 @@ Result<void> Log::State::Sync() {
   return result;
 }
 
-Result<void> Log::State::EndRound(const Round& round, Result<void> result) {
+Result<void> Log::EndRound(const Round& round, Result<void> result) {
   MutexLock lock(mutex_);
   syncing_ = false;
   group_.End();
@@ -447,7 +355,7 @@ Result<void> Log::State::EndRound(const Round& round, Result<void> result) {
   return {};
 }
 
-Result<bool> Log::State::JoinSync(std::uint64_t wanted) {
+Result<bool> Log::JoinSync(std::uint64_t wanted) {
   MutexLock lock(mutex_);
   if (synced_.load(std::memory_order_relaxed) < wanted) {
     group_.Join(wanted <= covering_);
@@ -465,7 +373,7 @@ Result<bool> Log::State::JoinSync(std::uint64_t wanted) {
   return true;
 }
 
-Log::State::Round Log::State::BeginRound() {
+Log::Round Log::BeginRound() {
   MutexLock lock(mutex_);
   group_.Begin();
   // Load the position first: a segment is listed before any position in it is published.
@@ -473,7 +381,7 @@ Log::State::Round Log::State::BeginRound() {
   return {covering_, Segments(unsynced_.begin(), unsynced_.end())};
 }
 
-Result<void> Log::State::Release(WalNumber min_live) {
+Result<void> Log::Release(WalNumber min_live) {
   Segments dropped;  // Their files close outside the mutex.
   {
     MutexLock lock(mutex_);
@@ -489,7 +397,7 @@ Result<void> Log::State::Release(WalNumber min_live) {
   return pool_.Release(min_live);
 }
 
-void Log::State::Prepare() {
+void Log::Prepare() {
   MutexLock preparing(preparing_);
   std::shared_ptr<Segment> current;
   {
@@ -515,35 +423,6 @@ void Log::State::Prepare() {
   }
 }
 
-Log::Log(std::unique_ptr<State> state) : state_(std::move(state)) {}
-Log::~Log() = default;
-
-Result<std::unique_ptr<Log>> Log::Create(LogSetup setup) {
-  auto state = std::make_unique<State>(std::move(setup));
-  FIRN_TRY(state->Begin());
-  return std::unique_ptr<Log>(new Log(std::move(state)));
-}
-
-Result<void> Log::Append(SequenceNumber first, std::span<const std::string_view> parts) {
-  return state_->Append(state_->content(), first, parts);
-}
-
-Result<WalNumber> Log::StartSegment() {
-  FIRN_TRY(state_->StartSegment(0));
-  return state_->current_segment();
-}
-
-Result<void> Log::Sync() { return state_->Sync(); }
-Result<void> Log::MarkSynced() { return state_->MarkSynced(); }
-Result<void> Log::Release(WalNumber min_live) { return state_->Release(min_live); }
-void Log::Prepare() { state_->Prepare(); }
-void Log::ReleaseSpareSegments() { state_->ReleaseSpareSegments(); }
-std::uint64_t Log::end_position() const { return state_->end_position(); }
-std::uint64_t Log::synced_position() const { return state_->synced_position(); }
-WalNumber Log::current_segment() const { return state_->current_segment(); }
-LogPlace Log::last_place() const { return state_->last_place(); }
-LogCounters Log::counters() const { return state_->counters(); }
-
 }  // namespace firn
 
 namespace firn::wal {
@@ -561,8 +440,8 @@ constexpr std::uint64_t kGrowth = 4;
 
 }  // namespace
 
-SegmentPool::SegmentPool(Setup setup)
-    : setup_(std::move(setup)), next_(setup_.next), existing_(setup_.existing) {
+SegmentPool::SegmentPool(const LogSetup& setup)
+    : setup_(setup), next_(setup.first_segment), existing_(setup.earlier_segments) {
   FIRN_CHECK(existing_.empty() || existing_.back() < next_, next_);
 }
 
@@ -594,7 +473,8 @@ void SegmentPool::AddExisting(WalNumber number) {
 }
 
 std::uint64_t SegmentPool::BytesOfNext() const {
-  return std::min(setup_.segment_bytes, std::max(kGrowth * bytes_taken_, setup_.first_bytes));
+  return std::min(setup_.segment_bytes,
+                  std::max(kGrowth * bytes_taken_, setup_.first_segment_bytes));
 }
 
 Result<SegmentPool::Taken> SegmentPool::Take(std::uint64_t bytes) {

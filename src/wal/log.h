@@ -8,12 +8,14 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -24,7 +26,7 @@
 
 namespace firn {
 
-// --- Log writer and replay.
+// --- Log positions and replay.
 
 // The end of the accepted log. Each segment header stores this for its predecessor.
 struct LogEnd {
@@ -86,59 +88,6 @@ struct LogCounters {
   std::uint64_t syncs = 0;           // Device syncs; one may serve many callers.
 };
 
-class Log {
- public:
-  // Rewrites the parts of earlier segments not recorded as synced and syncs them, then creates and
-  // syncs a new segment. Errors: kNoSpace, kIo.
-  static Result<std::unique_ptr<Log>> Create(LogSetup setup);
-  ~Log();
-
-  // Appends one record whose payload is the concatenation of `parts`. On return it survives a
-  // process crash. Rolls over when the segment is full; an oversized record gets a segment sized to
-  // fit. After kNoSpace nothing was appended and a retry may succeed. After kIo every later Append
-  // and Sync fails with the same error. Only one thread at a time, the appender, may call this.
-  Result<void> Append(SequenceNumber first, std::span<const std::string_view> parts);
-
-  // Rolls over to a new segment and returns its number. Threading and errors as for Append.
-  Result<WalNumber> StartSegment();
-
-  // Makes every Append that returned before this call durable, across all segments. One sync runs
-  // at a time and covers all callers that arrived before it began; later callers share the next
-  // one. kIo is permanent.
-  Result<void> Sync();
-
-  // Appends a sync marker if everything is synced and no record says so yet. This lets replay tell
-  // corruption of the last synced records from a torn tail. Call when idle and before closing, then
-  // Sync if the marker must survive power loss. Threading and errors as for Append.
-  Result<void> MarkSynced();
-
-  // Releases the segments below `min_live`: recycles one as the spare segment and deletes the rest.
-  // The manifest edit that makes them obsolete must be durable. May run on any thread, concurrently
-  // with Append. After an error, the next call retries.
-  Result<void> Release(WalNumber min_live);
-
-  // Prepares memory and the next segment ahead of Append. On failure, Append does the work itself
-  // and reports the error. Blocks. One caller at a time, concurrently with any other method.
-  void Prepare();
-
-  // For an idle log: deletes the spare segment and resets the segment size. Thread-safe.
-  void ReleaseSpareSegments();
-
-  // Bytes from the start of the log to the end of the last record. Appender only.
-  std::uint64_t end_position() const;
-  // The position up to which the log is durable. Thread-safe.
-  std::uint64_t synced_position() const;
-
-  WalNumber current_segment() const;  // Appender only.
-  LogPlace last_place() const;        // Location of the last record. Appender only.
-  LogCounters counters() const;       // Thread-safe.
-
- private:
-  class State;
-  explicit Log(std::unique_ptr<State> state);
-  std::unique_ptr<State> state_;
-};
-
 struct ReplayReport {
   LogEnd end;                         // Where the next segment continues.
   std::uint64_t synced_position = 0;  // Earlier data is recorded as synced, or was released.
@@ -175,6 +124,10 @@ std::optional<WalNumber> ParseWalFileName(std::string_view name);
 }  // namespace firn
 
 namespace firn::wal {
+
+enum class RecordKind : std::uint8_t;
+struct RecordHeader;
+struct SegmentHeader;
 
 // --- Group commit.
 //
@@ -245,22 +198,13 @@ class SyncGroup {
 
 class SegmentPool {
  public:
-  struct Setup {
-    FileSystem& files;
-    std::string directory;
-    std::uint64_t segment_bytes = 0;  // Maximum segment size.
-    std::uint64_t first_bytes = 0;    // Initial size, also used after an idle period.
-    WalAppend way = WalAppend::kAuto;
-    WalNumber next;                   // The first unused number.
-    std::vector<WalNumber> existing;  // Files from earlier runs, ascending.
-  };
   struct Taken {
     WalNumber number;
     std::shared_ptr<LogFile> file;
   };
 
-  explicit SegmentPool(Setup setup);
-  ~SegmentPool();  // Deletes the spare segment, if any.
+  explicit SegmentPool(const LogSetup& setup);  // `setup` must outlive the pool.
+  ~SegmentPool();                               // Deletes the spare segment, if any.
 
   // Returns a zeroed file with room for `bytes`, numbered above all those taken before. Its name
   // and size are not synced yet. Errors: kNoSpace, kIo.
@@ -295,7 +239,7 @@ class SegmentPool {
   void FinishSpare(WalNumber number, std::shared_ptr<LogFile> file) FIRN_EXCLUDES(mutex_);
   void AddExisting(WalNumber number) FIRN_REQUIRES(mutex_);
 
-  const Setup setup_;
+  const LogSetup& setup_;
   Mutex mutex_;
   WalNumber next_ FIRN_GUARDED_BY(mutex_);
   WalNumber last_taken_ FIRN_GUARDED_BY(mutex_);
@@ -307,3 +251,123 @@ class SegmentPool {
 };
 
 }  // namespace firn::wal
+
+namespace firn {
+
+// --- Log writer.
+
+class Log {
+ public:
+  // Rewrites the parts of earlier segments not recorded as synced and syncs them, then creates and
+  // syncs a new segment. Errors: kNoSpace, kIo.
+  static Result<std::unique_ptr<Log>> Create(LogSetup setup);
+
+  // Appends one record whose payload is the concatenation of `parts`. On return it survives a
+  // process crash. Rolls over when the segment is full; an oversized record gets a segment sized to
+  // fit. After kNoSpace nothing was appended and a retry may succeed. After kIo every later Append
+  // and Sync fails with the same error. Only one thread at a time, the appender, may call this.
+  Result<void> Append(SequenceNumber first, std::span<const std::string_view> parts);
+
+  // Rolls over to a new segment with room for `record_bytes`. Threading and errors as for Append.
+  Result<WalNumber> StartSegment(std::uint64_t record_bytes = 0);
+
+  // Makes every Append that returned before this call durable, across all segments. One sync runs
+  // at a time and covers all callers that arrived before it began; later callers share the next
+  // one. kIo is permanent.
+  Result<void> Sync() FIRN_EXCLUDES(mutex_);
+
+  // Appends a sync marker if everything is synced and no record says so yet. This lets replay tell
+  // corruption of the last synced records from a torn tail. Call when idle and before closing, then
+  // Sync if the marker must survive power loss. Threading and errors as for Append.
+  Result<void> MarkSynced();
+
+  // Releases the segments below `min_live`: recycles one as the spare segment and deletes the rest.
+  // The manifest edit that makes them obsolete must be durable. May run on any thread, concurrently
+  // with Append. After an error, the next call retries.
+  Result<void> Release(WalNumber min_live) FIRN_EXCLUDES(mutex_, preparing_);
+
+  // Prepares memory and the next segment ahead of Append. On failure, Append does the work itself
+  // and reports the error. Blocks. One caller at a time, concurrently with any other method.
+  void Prepare() FIRN_EXCLUDES(mutex_, preparing_);
+
+  // For an idle log: deletes the spare segment and resets the segment size. Thread-safe.
+  void ReleaseSpareSegments() { pool_.ReleaseSpareSegments(); }
+
+  // Bytes from the start of the log to the end of the last record. Appender only.
+  std::uint64_t end_position() const { return current_->start + offset_; }
+  // The position up to which the log is durable. Thread-safe.
+  std::uint64_t synced_position() const { return synced_.load(std::memory_order_acquire); }
+
+  WalNumber current_segment() const { return current_->number; }  // Appender only.
+  LogPlace last_place() const { return last_place_; }             // The last record. Appender only.
+  LogCounters counters() const {                                  // Thread-safe.
+    return {.appended_bytes = appended_bytes_.load(std::memory_order_relaxed),
+            .syncs = syncs_.load(std::memory_order_relaxed)};
+  }
+
+ private:
+  struct Segment {
+    WalNumber number;
+    std::shared_ptr<LogFile> file;
+    std::uint64_t start = 0;   // Position of its first byte.
+    bool name_synced = false;  // Accessed only by the sync leader.
+  };
+  using Segments = std::vector<std::shared_ptr<Segment>>;
+  // The data that one device sync covers.
+  struct Round {
+    std::uint64_t covers = 0;  // Position.
+    Segments segments;
+  };
+
+  explicit Log(LogSetup setup) : setup_(std::move(setup)), pool_(setup_) {}
+
+  Result<void> AppendRecord(wal::RecordKind kind, SequenceNumber first,
+                            std::span<const std::string_view> parts);
+  Result<void> SyncEarlierSegments();
+  Result<void> WriteUnsyncedAgain();
+  Result<void> WriteHeader(const Segment& segment, const wal::SegmentHeader& header);
+  Result<void> WriteRecord(const wal::RecordHeader& header,
+                           std::span<const std::string_view> parts);
+  Result<void> WriteLargeRecord(const wal::RecordHeader& header,
+                                std::span<const std::string_view> parts);
+  // Makes any error except kNoSpace permanent.
+  Result<void> Keep(Result<void> result) FIRN_EXCLUDES(mutex_);
+  Result<void> Failure() const FIRN_EXCLUDES(mutex_);
+  // Waits until another thread has synced `wanted` (false) or the caller is the leader (true).
+  Result<bool> JoinSync(std::uint64_t wanted) FIRN_EXCLUDES(mutex_);
+  Round BeginRound() FIRN_EXCLUDES(mutex_);
+  Result<void> EndRound(const Round& round, Result<void> result) FIRN_EXCLUDES(mutex_);
+  Result<void> SyncAll(const Segments& segments);
+
+  const LogSetup setup_;
+
+  // Owned by the appender.
+  std::shared_ptr<Segment> current_;
+  std::uint64_t offset_ = 0;
+  std::uint64_t progress_at_ = 0;  // A record at or past this offset triggers on_progress.
+  std::uint32_t running_crc_ = 0;
+  LogPlace last_place_;
+  std::uint64_t last_record_end_ = 0;  // Position.
+  std::uint64_t recorded_synced_ = 0;  // Largest synced position stored in a record or header.
+
+  // Read by any thread.
+  std::atomic<std::uint64_t> appended_{0};  // Position.
+  std::atomic<std::uint64_t> synced_{0};    // Position.
+  std::atomic<bool> failed_{false};
+  std::atomic<std::uint64_t> appended_bytes_{0};
+  std::atomic<std::uint64_t> syncs_{0};
+
+  wal::SegmentPool pool_;  // Internally synchronized.
+  wal::SyncGroup group_;
+
+  Mutex preparing_;  // Held by Prepare; taken before mutex_.
+  mutable Mutex mutex_;
+  ConditionVariable sync_ended_;
+  bool syncing_ FIRN_GUARDED_BY(mutex_) = false;
+  std::uint64_t covering_ FIRN_GUARDED_BY(mutex_) = 0;  // Position that the latest round covers.
+  std::optional<Error> failure_ FIRN_GUARDED_BY(mutex_);
+  // Segments that may hold unsynced bytes, ascending. The last is the current segment.
+  std::deque<std::shared_ptr<Segment>> unsynced_ FIRN_GUARDED_BY(mutex_);
+};
+
+}  // namespace firn
