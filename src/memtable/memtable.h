@@ -17,22 +17,17 @@
 #include "db/format/range_tombstone.h"
 #include "memtable/arena.h"
 #include "memtable/node.h"
+#include "memtable/tree.h"
 
 namespace firn {
 
 // --- Memtable.
-
-class ChunkPool;
-class MemtableTree;
-struct InsertionPoint;
-struct KeyRecord;
 
 class Memtable {
  public:
   // Takes memory from `pool`, if set, and returns it there. The filter is sized for
   // `bytes_expected`; beyond that its false positive rate rises.
   explicit Memtable(std::shared_ptr<ChunkPool> pool = nullptr, std::size_t bytes_expected = 0);
-  ~Memtable();
   Memtable(const Memtable&) = delete;
   Memtable& operator=(const Memtable&) = delete;
 
@@ -42,8 +37,8 @@ class Memtable {
   void Insert(SequenceNumber sequence, Kind kind, std::string_view key, std::string_view value);
 
   // Insert in two steps, so that prefetches can complete in between. Inserting thread only.
-  InsertionPoint Expect(std::string_view key) const;
-  void Insert(const Entry& entry, const InsertionPoint& expected);
+  InsertionPoint Expect(std::string_view key) const { return tree_.Expect(key); }
+  void Insert(const Entry& entry, const InsertionPoint& expected) { tree_.Insert(entry, expected); }
 
   // Deletes all earlier writes in a key range. One thread at a time, like Insert.
   void DeleteRange(const RangeTombstone& tombstone) { ranges_.Add(tombstone); }
@@ -53,30 +48,36 @@ class Memtable {
   // hides it and all older data. The value is valid for the memtable's lifetime.
   Found Find(const Lookup& lookup) const;
   // Visits the versions at or below the lookup's sequence, newest first. Ignores range tombstones.
-  void VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const;
+  void VisitVersions(const Lookup& lookup, const VersionVisitor& visit) const {
+    tree_.VisitVersions(lookup, visit);
+  }
   // Prefetches the filter word that Find checks first.
-  void Prefetch(const Lookup& lookup) const;
+  void Prefetch(const Lookup& lookup) const { tree_.Prefetch(lookup); }
 
   // Total allocation for records and nodes, as charged to the memory budget. Grows in steps of
   // about an eighth, at most 2 MiB, and must stay below 8 GiB.
   std::size_t memory_bytes() const;
-  std::size_t filter_bytes() const;  // Part of memory_bytes(), allocated up front.
+  std::size_t filter_bytes() const {
+    return tree_.filter_bytes();
+  }  // Part of memory_bytes(), allocated up front.
   // Returns whether memory_bytes() has reached the limit, discounting unused chunk space up to a
   // sixteenth of the limit. Inserting thread only.
   bool Fills(std::size_t limit_bytes) const;
   // Keys and values only: roughly the uncompressed size of a flush.
-  std::size_t data_bytes() const;
-  std::size_t entry_count() const;      // Counts every version.
-  std::size_t tombstone_count() const;  // Point tombstones only.
+  std::size_t data_bytes() const { return tree_.data_bytes(); }
+  std::size_t entry_count() const { return tree_.entry_count(); }          // Counts every version.
+  std::size_t tombstone_count() const { return tree_.tombstone_count(); }  // Point tombstones only.
   bool empty() const { return entry_count() == 0 && ranges_.empty(); }
   // Whether most memory goes to records that use small pages (arena.h).
   bool has_large_records() const;
 
   // Estimates the fraction of keys before `key`, from 0 to 1.
-  double ApproximateFractionBefore(std::string_view key) const;
+  double ApproximateFractionBefore(std::string_view key) const {
+    return tree_.ApproximateFractionBefore(key);
+  }
 
   // For tests: aborts if the tree violates docs/invariants.md. Must not run during inserts.
-  void CheckInvariants() const;
+  void CheckInvariants() const { tree_.CheckInvariants(); }
 
   class Cursor;
   class Scan;
@@ -85,7 +86,7 @@ class Memtable {
   Found FindUnderRanges(const Lookup& lookup) const;
 
   std::shared_ptr<ChunkPool> pool_;  // Outlives the tree.
-  std::unique_ptr<MemtableTree> tree_;
+  MemtableTree tree_;
   RangeHistory ranges_;
 };
 
@@ -161,15 +162,6 @@ class Memtable::Scan {
 // A random insert spends most of its time on a cache miss for the leaf. So the first step finds and
 // prefetches the leaf, and the second inserts after the caller has done other work. InsertionQueue
 // is for callers with many entries and no other work.
-
-// The result of Expect: where a key will be inserted. After a split, Insert searches again.
-struct InsertionPoint {
-  std::uint64_t hash = 0;    // Hash64 of the key.
-  ArenaRef leaf = kNoRef;    // Covers the key. kNoRef if unknown, as for a new largest key.
-  ArenaRef parent = kNoRef;  // The leaf's parent, if any; `child` is the leaf's slot in it.
-  unsigned child = 0;
-  std::uint64_t splits = 0;  // The tree's split count at the time.
-};
 
 // Delays each insert by a few entries to hide cache misses. Not thread-safe.
 class InsertionQueue {

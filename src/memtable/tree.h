@@ -20,7 +20,6 @@
 
 #include "db/format/entry.h"
 #include "memtable/arena.h"
-#include "memtable/memtable.h"
 #include "memtable/node.h"
 
 namespace firn {
@@ -72,6 +71,15 @@ class KeyFilter {
 };
 
 // --- Tree.
+
+// The result of Expect: where a key will be inserted. After a split, Insert searches again.
+struct InsertionPoint {
+  std::uint64_t hash = 0;    // Hash64 of the key.
+  ArenaRef leaf = kNoRef;    // Covers the key. kNoRef if unknown, as for a new largest key.
+  ArenaRef parent = kNoRef;  // The leaf's parent, if any; `child` is the leaf's slot in it.
+  unsigned child = 0;
+  std::uint64_t splits = 0;  // The tree's split count at the time.
+};
 
 class MemtableTree {
  public:
