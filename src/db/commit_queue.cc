@@ -31,10 +31,18 @@ void CommitQueue::TakeInOrder(CommitRequest* newest) {
   std::reverse(group_.begin(), group_.end());
 }
 
-void CommitQueue::MarkDone(CommitRequest& request) {
-  const std::uint32_t before =
-      request.state_.exchange(CommitRequest::kDone, std::memory_order_acq_rel);
-  if (before == CommitRequest::kAsleep) {
+CommitQueue::Group CommitQueue::AwaitTurn(CommitRequest& own) {
+  do {
+    own.rounds_ = 0;
+    if (TryLead() && TakeGroup(own)) {
+      return group_;
+    }
+  } while (!AwaitDone(own));
+  return {};
+}
+
+void CommitQueue::Wake(CommitRequest& request, CommitRequest::State state) {
+  if (request.state_.exchange(state, std::memory_order_acq_rel) == CommitRequest::kAsleep) {
     request.state_.notify_one();
   }
 }
@@ -48,11 +56,7 @@ bool CommitQueue::PassOn() {
   while (oldest->next_ != nullptr) {
     oldest = oldest->next_;
   }
-  const std::uint32_t before =
-      oldest->state_.exchange(CommitRequest::kMayLead, std::memory_order_acq_rel);
-  if (before == CommitRequest::kAsleep) {
-    oldest->state_.notify_one();
-  }
+  Wake(*oldest, CommitRequest::kMayLead);
   leading_.store(0, std::memory_order_seq_cst);
   return true;
 }

@@ -47,8 +47,8 @@ struct CommitRequest {
 
   std::optional<std::uint64_t> applied_index;
   const ReplicaWrite* replica = nullptr;
-  bool may_wait =
-      true;  // Allows stalls and throttling. If false, memtables may exceed their limit.
+  // Allows stalls and throttling. If false, memtables may exceed their limit.
+  bool may_wait = true;
   bool requires_log_sync = false;  // Invisible until the log is synced.
   bool returns_unseen = false;     // The writer defers visibility (WritePath::HoldBack).
   const std::function<Result<void>()>* exclusive = nullptr;
@@ -89,32 +89,39 @@ struct CommitRequest {
   enum State : std::uint32_t { kWaiting, kAsleep, kMayLead, kDone };
   std::atomic<std::uint32_t> state_{kWaiting};
   CommitRequest* next_ = nullptr;
+  // Used only by the request's own thread.
+  bool is_queued_ = false;
+  int rounds_ = 0;  // How often it has polled the queue as leader.
 };
 
 class CommitQueue {
  public:
-  using Group = std::vector<CommitRequest*>;
+  using Group = std::span<CommitRequest* const>;
 
-  // Returns when `own` is committed. `commit` is called with a group in order of arrival, on this
-  // thread or another writer's, never by two threads at once, and sets every result.
-  template <typename CommitGroup>
-  void Commit(CommitRequest& own, CommitGroup&& commit) {
-    if (TryLead()) {
-      group_.push_back(&own);
-      commit(group_);
-      group_.clear();
-      Lead(commit);
-      return;
+  // Join and Next return a group, in order of arrival, that the caller must commit as leader before
+  // it calls Next. An empty group means that `own` is committed, by this thread or another.
+  Group Join(CommitRequest& own) {
+    own.rounds_ = 0;
+    own.is_queued_ = !TryLead();
+    if (own.is_queued_) {
+      Push(own);
+      return AwaitTurn(own);
     }
-    Push(own);
-    for (;;) {
-      if (TryLead()) {
-        Lead(commit);
-      }
-      if (AwaitDone(own)) {
-        return;
+    group_.push_back(&own);
+    return group_;
+  }
+  Group Next(CommitRequest& own) {
+    const bool is_from_queue = own.rounds_ > 0;
+    if (is_from_queue) {
+      for (CommitRequest* request : group_) {
+        Wake(*request, CommitRequest::kDone);
       }
     }
+    group_.clear();
+    if ((!is_from_queue || StepDownAndRetry()) && TakeGroup(own)) {
+      return group_;
+    }
+    return own.is_queued_ && !AwaitDone(own) ? AwaitTurn(own) : Group();
   }
 
  private:
@@ -127,32 +134,31 @@ class CommitQueue {
     return leading_.compare_exchange_strong(free, 1, std::memory_order_seq_cst);
   }
 
-  // Drains the queue, then releases leadership. A writer pushes before it tries to lead, so one
-  // that arrives after the last check can become leader.
-  template <typename CommitGroup>
-  void Lead(CommitGroup&& commit) {
-    for (int groups = 0;; ++groups) {
-      if (groups >= kGroupsPerLeader && PassOn()) {
-        return;
+  // Releases leadership, and returns true if it took it again for waiting requests. A writer pushes
+  // before it tries to lead, so one that arrives after the check can become leader.
+  bool StepDownAndRetry() {
+    leading_.store(0, std::memory_order_seq_cst);
+    return waiting_.load(std::memory_order_seq_cst) != nullptr && TryLead();
+  }
+
+  // Moves the waiting requests to group_, or releases leadership and returns false.
+  bool TakeGroup(CommitRequest& own) {
+    do {
+      if (own.rounds_++ >= kGroupsPerLeader && PassOn()) {
+        return false;
       }
       if (CommitRequest* newest = waiting_.exchange(nullptr, std::memory_order_seq_cst)) {
         TakeInOrder(newest);
-        commit(group_);
-        for (CommitRequest* request : group_) {
-          MarkDone(*request);
-        }
-        group_.clear();
+        return true;
       }
-      leading_.store(0, std::memory_order_seq_cst);
-      if (waiting_.load(std::memory_order_seq_cst) == nullptr || !TryLead()) {
-        return;
-      }
-    }
+    } while (StepDownAndRetry());
+    return false;
   }
 
+  Group AwaitTurn(CommitRequest& own);
   void Push(CommitRequest& own);
   void TakeInOrder(CommitRequest* newest);
-  void MarkDone(CommitRequest& request);
+  static void Wake(CommitRequest& request, CommitRequest::State state);
   // Releases leadership and wakes the oldest waiter to take it. False if there is no waiter.
   bool PassOn();
   // True when `own` is done; false when its thread should try to lead.
@@ -160,7 +166,7 @@ class CommitQueue {
 
   alignas(64) std::atomic<std::uint32_t> leading_{0};
   alignas(64) std::atomic<CommitRequest*> waiting_{nullptr};
-  Group group_;  // Used only by the leader.
+  std::vector<CommitRequest*> group_;  // Used only by the leader.
 };
 
 // --- Publisher.

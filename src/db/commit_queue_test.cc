@@ -35,7 +35,9 @@ TEST(CommitQueue, CommitsEveryRequestOnceAndOneGroupAtATime) {
         CommitRequest request;
         request.key = key;
         request.applied_index = i;
-        queue.Commit(request, commit);
+        for (auto group = queue.Join(request); !group.empty(); group = queue.Next(request)) {
+          commit(group);
+        }
       }
     });
   }
@@ -48,14 +50,11 @@ TEST(CommitQueue, CommitsEveryRequestOnceAndOneGroupAtATime) {
 
 TEST(CommitQueue, ALoneWriterCommitsOnItsOwnThread) {
   CommitQueue queue;
-  std::thread::id committer;
   CommitRequest request;
-  queue.Commit(request, [&](const CommitQueue::Group& group) {
-    committer = std::this_thread::get_id();
-    EXPECT_EQ(group.size(), 1u);
-    group[0]->result = Error{ErrorCode::kClosed, "as told"};
-  });
-  EXPECT_EQ(committer, std::this_thread::get_id());
+  const CommitQueue::Group group = queue.Join(request);
+  ASSERT_EQ(group.size(), 1u);
+  group[0]->result = Error{ErrorCode::kClosed, "as told"};
+  EXPECT_TRUE(queue.Next(request).empty());
   EXPECT_EQ(request.result.error().context, "as told");
 }
 

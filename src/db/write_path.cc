@@ -72,12 +72,14 @@ Result<void> WritePath::CommitWithRoom(CommitRequest& request) {
         [[unlikely]] {
       FIRN_TRY(AwaitMemory());
     }
-    queue_.Commit(request, [this](const CommitQueue::Group& group) { CommitGroup(group); });
+    Commit(request);
   } while (request.memtable_full);
   return {};
 }
 
-void WritePath::CommitGroup(Requests requests) {
+// Returns once `own` has a result. As leader, commits the requests of other writers too.
+void WritePath::Commit(CommitRequest& own) {
+  Requests requests = queue_.Join(own);
   while (!requests.empty()) {
     CommitRequest& first = *requests.front();
     std::size_t done = 1;
@@ -95,7 +97,7 @@ void WritePath::CommitGroup(Requests requests) {
         }
       }
     }
-    requests = requests.subspan(done);
+    requests = done < requests.size() ? requests.subspan(done) : queue_.Next(own);
   }
 }
 
@@ -341,7 +343,7 @@ Result<void> WritePath::Sync() {
 Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& action) {
   CommitRequest request;
   request.exclusive = &action;
-  queue_.Commit(request, [this](const CommitQueue::Group& group) { CommitGroup(group); });
+  Commit(request);
   return std::move(request.result);
 }
 

@@ -92,6 +92,7 @@ class WritePath {
   using Requests = std::span<CommitRequest* const>;
 
   Result<void> CommitWithRoom(CommitRequest& request);
+  void Commit(CommitRequest& own);
   Result<void> AwaitMemory();
   void SlowDown(std::uint64_t bytes);
   Result<void> SyncLog();
@@ -99,7 +100,6 @@ class WritePath {
   void StopUnlessFull(const Error& error);
 
   // Commit leader only.
-  void CommitGroup(Requests requests);
   static std::size_t CountForOneRecord(Requests requests);
   Result<void> CommitRecord(Requests requests);
   Result<bool> MakeRoom(Requests requests);
