@@ -215,7 +215,11 @@ TableList AllTables(const Version& version) {
 Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
   FIRN_TRY(CheckOpen());
   // Entries applied without a write, such as membership changes, must also reach the manifest.
-  FIRN_TRY_ASSIGN(const std::uint64_t applied, write_path_.AppliedIndex());
+  std::uint64_t applied = 0;
+  FIRN_TRY(RunExclusively([&]() -> Result<void> {
+    applied = applied_.index;
+    return {};
+  }));
   if (const auto view = CurrentViewReference(); !view->active->empty() ||
                                                 !view->frozen_newest_first.empty() ||
                                                 view->version->applied().index < applied) {

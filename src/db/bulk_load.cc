@@ -38,8 +38,8 @@ std::optional<int> LevelFor(const Version& version, const KeyRange& range,
 Result<SequenceNumber> Engine::ReserveSequence() {
   SequenceNumber reserved;
   const std::function<Result<void>()> note = [&]() -> Result<void> {
-    FIRN_TRY_ASSIGN(reserved, write_path_.BeginMemtable());
-    return {};
+    reserved = {last_sequence_ + 1};
+    return active_->empty() ? Result<void>() : SwitchMemtable();
   };
   std::string nothing;
   EncodeRangeDelete(nothing, "", "");

@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
-#include "base/text.h"
 #include "db/compaction/damage.h"
 #include "db/open.h"
 #include "db/read_set.h"
@@ -16,7 +15,6 @@
 #include "firn/resources.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
-#include "wal/operations.h"
 
 namespace firn {
 
@@ -115,8 +113,6 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
                write_counters_.writes, events_),
       compactor_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
                  space_reserve_, flusher_, events_),
-      write_path_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
-                  write_counters_, flusher_),
       read_path_(setup_, tree_.view(), snapshots_, keyspaces_.exist()) {}
 
 void Engine::EngineDeleter::operator()(Engine* engine) const {
@@ -138,10 +134,9 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   return Recover(std::move(environment), canonical_path, options);
 }
 
-void Engine::Begin(Start start) {
-  log_ = std::move(start.log);
-  start.writing.log = log_.get();
-  write_path_.Begin(std::move(start.writing));
+void Engine::Begin() {
+  active_ = CurrentViewReference()->active;
+  publisher_.Publish(last_sequence_);
   is_open_.store(true, std::memory_order_relaxed);
   if (setup_.options.read_only) {
     background_error_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
@@ -204,7 +199,7 @@ void Engine::Tick() {
   flusher_.LookForSpace();
   compactor_.LookForSpace();
   compactor_.WatchSpace();
-  write_path_.PeriodicSync();
+  PeriodicSync();
   if (background_error_.no_space()) {
     flusher_.Schedule();
   }
@@ -272,7 +267,7 @@ void Engine::FlushDeletes(bool idle) {
   if (!gives_up_past && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), idle)) {
     return;
   }
-  if (const Result<void> frozen = write_path_.FlushSoon();
+  if (const Result<void> frozen = FlushSoon();
       !frozen && frozen.error().code == ErrorCode::kNoSpace) {
     compactor_.NoteNoSpaceForFlush();
   }
@@ -310,7 +305,7 @@ Result<void> Engine::Close() {
   flusher_.Stop();
   preparer_.Stop();
   memory_->Stop();
-  Result<void> closed = write_path_.Close();
+  Result<void> closed = CloseLog();
   if (!setup_.options.read_only) {
     events_.Report({.kind = Event::Kind::kClosed,
                     .text = closed ? setup_.directory : closed.error().Describe()});
@@ -340,14 +335,8 @@ Result<void> Engine::FlushBeforeClosing() {
     flusher_.AwaitRunning();
     return wal ? Result<void>() : flusher_.AwaitFewerThan(1);
   }
-  Result<void> flushed = FlushActive();
-  return wal ? Result<void>() : std::move(flushed);
-}
-
-Result<void> Engine::FlushActive() {
-  FIRN_TRY_ASSIGN(const std::uint64_t ticket, write_path_.Freeze());
-  FIRN_TRY(flusher_.Await(ticket));
-  return {};
+  const Result<FlushResult> flushed = FlushActive();
+  return wal || flushed ? Result<void>() : flushed.error();
 }
 
 bool Engine::IsOpen() const { return is_open_.load(std::memory_order_relaxed) && !is_inherited(); }
@@ -364,91 +353,6 @@ Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
     return Error{ErrorCode::kInvalidArgument, "the snapshot is of another database"};
   }
   return CheckOpen();
-}
-
-Result<void> Engine::CheckRequest(const CommitRequest& request, const WriteOptions& options) const {
-  auto invalid = [](std::string why) { return Error{ErrorCode::kInvalidArgument, std::move(why)}; };
-  if (request.key.size() > kKeyBytesMax) {
-    return invalid("key of " + std::to_string(request.key.size()) + " bytes, allowed are " +
-                   std::to_string(kKeyBytesMax));
-  }
-  if (request.value.size() > kValueBytesMax) {
-    return invalid("value of " + std::to_string(request.value.size()) + " bytes, allowed are " +
-                   std::to_string(kValueBytesMax));
-  }
-  if (request.user_bytes() > kBatchBytesMax) {
-    return invalid("write of " + std::to_string(request.user_bytes()) + " bytes, allowed are " +
-                   std::to_string(kBatchBytesMax));
-  }
-  if (options.applied_index && setup_.options.wal) {
-    return invalid("applied_index goes only with option wal off");
-  }
-  if (!setup_.options.wal && !setup_.options.in_memory && options.durability == Durability::kDisk) {
-    return invalid("durability kDisk needs option wal on");
-  }
-  return {};
-}
-
-Result<void> Engine::CheckOperations(CommitRequest& request) {
-  const Result<void> sound =
-      VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
-        request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
-        if (operation.kind == Kind::kRangeDelete) {
-          request.deletes_ranges = true;
-          if (!operation.reaches_end && operation.value < operation.key) {
-            const std::size_t prefix = IsKeyspaceKey(operation.key) ? kKeyspacePrefixBytes : 0;
-            return Error{ErrorCode::kInvalidArgument,
-                         "the range to delete ends before it begins: from \"" +
-                             Printable(operation.key.substr(prefix), 32) + "\" to \"" +
-                             Printable(operation.value.substr(prefix), 32) + "\""};
-          }
-        }
-        return {};
-      });
-  return sound ? sound : Error{ErrorCode::kInvalidArgument, sound.error().context};
-}
-
-// Flushes early if a deleted range covers a whole table. The table can be dropped once the
-// tombstone is in the manifest.
-void Engine::FreeDeletedRanges(std::string_view operations) {
-  const std::shared_ptr<const Version> version = tree_.version();
-  bool frees_table = false;
-  static_cast<void>(VisitOperations(operations, [&](const BatchOperation& operation) {
-    frees_table = frees_table || (operation.kind == Kind::kRangeDelete &&
-                                  version->HasTableWithin(operation.Tombstone(kSequenceMax)));
-    return Result<void>();
-  }));
-  if (frees_table) {
-    static_cast<void>(write_path_.FlushSoon());  // If the disk is full, a later flush does it.
-  }
-}
-
-// Stamps operands with their write time, which expiring values need.
-[[gnu::noinline]] Result<void> Engine::WriteOperands(CommitRequest& request,
-                                                     Durability durability) {
-  const std::string_view given = request.operations;
-  const std::string stamped = WithWritingTimes(given, setup_.UnixNow());
-  request.operations = stamped;
-  Result<void> written = write_path_.Write(request, durability);
-  request.operations = given;
-  return written;
-}
-
-Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) {
-  FIRN_TRY(CheckOpen());
-  FIRN_TRY(CheckRequest(request, options));
-  if (!request.operations.empty()) {
-    FIRN_TRY(CheckOperations(request));
-  }
-  FIRN_TRY(space_reserve_.Check(request, setup_.directory));
-  request.applied_index = options.applied_index;
-  const Durability durability = options.durability.value_or(setup_.live->durability);
-  FIRN_TRY(request.has_operands ? WriteOperands(request, durability)
-                                : write_path_.Write(request, durability));
-  if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
-    FreeDeletedRanges(request.operations);
-  }
-  return {};
 }
 
 Result<void> Engine::SetOptions(const ChangedOptions& changed) {
@@ -469,18 +373,6 @@ Result<void> Engine::SetOptions(const ChangedOptions& changed) {
       changed.background_bytes_per_second.value_or(setup_.live->background_bytes_per_second);
   compactor_.Schedule();
   return {};
-}
-
-Result<void> Engine::Sync() {
-  FIRN_TRY(CheckOpen());
-  if (setup_.options.wal) {
-    return write_path_.Sync();
-  }
-  if (setup_.options.in_memory) {
-    return {};
-  }
-  Result<FlushResult> flushed = Flush();
-  return flushed ? Result<void>() : Result<void>(std::move(flushed).error());
 }
 
 Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
@@ -575,8 +467,7 @@ std::unique_ptr<internal::DatabaseIterator> Engine::NewIteratorIn(std::shared_pt
 
 Result<FlushResult> Engine::Flush() {
   FIRN_TRY(CheckOpen());
-  FIRN_TRY_ASSIGN(const std::uint64_t ticket, write_path_.Freeze());
-  return flusher_.Await(ticket);
+  return FlushActive();
 }
 
 Result<CompactionResult> Engine::CompactRange(const ScanOptions& options) {
@@ -609,12 +500,6 @@ Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
 }
 
 AppliedPoint Engine::Applied() const { return CurrentViewReference()->version->applied(); }
-
-Result<void> Engine::NoteApplied(AppliedPoint applied) {
-  FIRN_TRY(CheckOpen());
-  FIRN_CHECK(!setup_.options.wal);
-  return write_path_.NoteApplied(std::move(applied));
-}
 
 // --- Statistics.
 

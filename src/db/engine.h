@@ -28,6 +28,7 @@
 
 #include "base/fork.h"
 #include "db/background_error.h"
+#include "db/commit_queue.h"
 #include "db/compactor.h"
 #include "db/engine_setup.h"
 #include "db/event_log.h"
@@ -37,10 +38,10 @@
 #include "db/read_path.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
-#include "db/write_path.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
 #include "wal/log.h"
+#include "wal/operations.h"
 
 namespace firn {
 
@@ -109,9 +110,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<SequenceNumber> ReserveSequence();
   Result<bool> InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
                              const Keyspaces::Reference& keyspace);
-  // See WritePath.
-  Result<std::uint64_t> HoldBack() { return write_path_.HoldBack(); }
-  Result<void> Show(std::uint64_t hold) { return write_path_.Show(hold); }
+  // Hides all later commits until Show, which blocks other writers. For atomic writes that are too
+  // large for one batch.
+  Result<std::uint64_t> HoldBack();
+  // Returns once all earlier commits are visible.
+  Result<void> Show(std::uint64_t hold);
   TableOutput::Setup output_setup() const { return tree_.output_setup(); }
   std::string PathOf(const TableName& table) const { return tree_.PathOf(table); }
   Result<std::shared_ptr<const Table>> OpenTable(const TableName& table) const {
@@ -148,7 +151,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // one thread.
   Result<void> NoteApplied(AppliedPoint applied);
   // Whether a non-blocking write would fit in memory.
-  bool HasRoom() const { return write_path_.HasRoom(); }
+  bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
   // Freezes memtables of this size from now on; at most a quarter of the budget.
   void SetMemtableBytes(std::size_t bytes) { memory_->SetMemtableBytes(bytes); }
 
@@ -177,11 +180,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Constructs the components without starting them.
   Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree);
   // Begin is the last step of opening. It enables writes and background work.
-  struct Start {
-    std::unique_ptr<Log> log;  // Null without a WAL.
-    WritePath::Start writing;
-  };
-  void Begin(Start start);
+  void Begin();
 
   // Runs after every change to the tree, on the same thread and before the next change.
   void AfterInstall(const TreeChange& change);
@@ -197,7 +196,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   std::size_t UnflushedBytes() const;
   Result<void> FlushBeforeClosing();
-  Result<void> FlushActive();
   // Links or copies a table under another path.
   using TableCopier = std::function<Result<void>(const std::string& from, const std::string& to)>;
   // Returns a version that holds every acknowledged write.
@@ -205,10 +203,36 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> CopyTo(const std::string& directory, const Version& version,
                       const TableCopier& copy) const;
   Result<void> CheckReadable(const Snapshot* snapshot) const;
-  Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& options) const;
-  static Result<void> CheckOperations(CommitRequest& request);
-  Result<void> WriteOperands(CommitRequest& request, Durability durability);
+
+  // The write path (write_path.cc).
+  using Requests = CommitQueue::Group;
+  void Commit(CommitRequest& own);
+  Result<void> AwaitMemory();
+  void SlowDown(std::uint64_t bytes);
+  Result<void> SyncLog();
+  Result<void> RunExclusively(const std::function<Result<void>()>& action);
+  void StopUnlessFull(const Error& error);
   void FreeDeletedRanges(std::string_view operations);
+  // Called periodically. Syncs new writes, or marks an idle log as synced.
+  void PeriodicSync();
+  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
+  // unchanged.
+  Result<void> FlushSoon();
+  // Flushes the active memtable, even if it is empty or the engine is closing.
+  Result<FlushResult> FlushActive();
+  // Syncs and marks the log, and rejects all later writes.
+  Result<void> CloseLog();
+
+  // Commit leader only.
+  Result<void> CommitRecord(Requests requests);
+  Result<bool> MakeRoom(Requests requests);
+  Result<void> AppendToLog(Requests requests);
+  void Insert(const CommitRequest& request, const InsertionPoint& expected);
+  void KeepChange(SequenceNumber first, std::string_view operations);
+  void Publish(Requests requests);
+  Result<void> SwitchMemtable();
+  bool WouldOverflow(std::size_t bytes) const;
+  bool MayFreeze() const;  // False if too many memtables await a flush.
 
   const ProcessMark mark_;
   const EngineSetup setup_;
@@ -223,8 +247,26 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::unique_ptr<Log> log_;
   Flusher flusher_;
   Compactor compactor_;
-  WritePath write_path_;
-  Keyspaces keyspaces_{*setup_.codecs, setup_.merges.get()};
+  CommitQueue queue_;
+  Publisher publisher_{snapshots_.latest_sequence()};
+
+  // Accessed only by the commit leader.
+  std::shared_ptr<Memtable> active_;
+  std::uint64_t active_ticket_ = 1;
+  std::uint64_t last_sequence_ = 0;
+  AppliedPoint applied_;
+  bool closed_ = false;
+  std::vector<std::string_view> append_parts_;
+  std::vector<char> append_heads_;
+  std::vector<InsertionPoint> insertion_points_;  // One per request in the record.
+
+  // Read by writers before they commit.
+  std::atomic<bool> active_is_full_{false};
+  std::atomic<std::uint64_t> appended_{0};  // Total records appended.
+  std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
+
+  // Starts a new cache line, because readers use what follows.
+  alignas(64) Keyspaces keyspaces_{*setup_.codecs, setup_.merges.get()};
   ReadPath read_path_;
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 
@@ -241,6 +283,20 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::chrono::nanoseconds delays_seen_at_{0};
   std::array<std::uint64_t, 3> delays_seen_{};
 };
+
+// --- Memtable insertion.
+
+struct InsertContext {
+  const Clock& clock;
+  // Where the base value of a hot counter is read from. Null during replay and in transactions.
+  const CurrentView* view = nullptr;
+};
+
+// Inserts the operation now or when the queue is drained; its bytes must stay valid until then.
+// Applies an operand immediately if the memtable has the value and it is small, so that reading a
+// counter takes one entry however often it was incremented.
+void InsertOperation(const BatchOperation& operation, SequenceNumber sequence,
+                     InsertionQueue& queue, const InsertContext& context);
 
 }  // namespace firn
 

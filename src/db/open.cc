@@ -14,7 +14,6 @@
 #include "db/change_log.h"
 #include "db/directory.h"
 #include "db/version/manifest.h"
-#include "db/write_path.h"
 #include "memtable/memtable.h"
 #include "wal/log_salvage.h"
 #include "wal/operations.h"
@@ -390,14 +389,13 @@ class Opener {
     LogSetup log = SetupOfLog();
     const std::vector<std::string> orphans = Orphans();
     const std::shared_ptr<Engine> engine = MakeEngine();
-    Engine::Start start;  // Destroyed before the engine, which the log calls into.
-    start.writing.last_sequence = last_sequence_;
-    start.writing.applied = applied;
-    start.writing.next_ticket = next_ticket_;
+    engine->last_sequence_ = last_sequence_.value;
+    engine->applied_ = applied;
+    engine->active_ticket_ = next_ticket_;
     if (setup_.options.wal && !setup_.options.read_only) {
       log.durable_manifest = [&tree = engine->tree_] { return tree.durable_position(); };
       log.on_progress = [&preparer = engine->preparer_] { preparer.Schedule(); };
-      FIRN_TRY_ASSIGN(start.log, Log::Create(std::move(log)));
+      FIRN_TRY_ASSIGN(engine->log_, Log::Create(std::move(log)));
     }
     if (!setup_.options.read_only) {
       // Only after everything above has succeeded, and before background work can change what is
@@ -410,7 +408,7 @@ class Opener {
       FIRN_TRY_ASSIGN(Retention retention, setup_.environment.retention(applied));
       engine->snapshots_.SetRetention(std::move(retention));
     }
-    engine->Begin(std::move(start));
+    engine->Begin();
     return engine;
   }
 

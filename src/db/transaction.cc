@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/write_path.h"
 #include "firn/transaction.h"
 #include "wal/operations.h"
 

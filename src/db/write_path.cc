@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/write_path.h"
-
+//
+// The write path, from request to memtable. A writer first stalls if memory is full. The commit
+// leader (commit_queue.h) then commits it in a group; see CommitRecord. A durable write syncs
+// outside the queue, so that the next group can form, and becomes visible only afterwards. Finally,
+// the writer is throttled if compaction is behind.
 #include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "db/change_log.h"
+#include "db/engine.h"
 #include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "db/keyspaces.h"
@@ -32,21 +37,99 @@ bool MeetsPrecondition(CommitRequest& request) {
   return true;
 }
 
-}  // namespace
-
-void WritePath::Begin(Start start) {
-  log_ = start.log;
-  last_sequence_ = start.last_sequence.value;
-  applied_ = std::move(start.applied);
-  active_ticket_ = start.next_ticket;
-  active_ = tree_.view().Get()->active;
-  publisher_.Publish(last_sequence_);
+// Returns how many leading requests share one log record.
+std::size_t CountForOneRecord(CommitQueue::Group requests) {
+  const bool requires_log_sync = requests.front()->requires_log_sync;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  for (const CommitRequest* request : requests) {
+    // Non-durable writes are visible immediately, durable ones only after the sync.
+    const bool has_asked = count == 0;  // The first precondition is already checked.
+    if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
+        (request->precondition != nullptr && !has_asked) ||
+        (request->requires_log_sync && !requires_log_sync) ||
+        (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
+      break;
+    }
+    bytes += request->user_bytes();
+    ++count;
+  }
+  return count;
 }
 
-Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
+Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& options,
+                          const Options& database) {
+  auto invalid = [](std::string why) { return Error{ErrorCode::kInvalidArgument, std::move(why)}; };
+  if (request.key.size() > kKeyBytesMax) {
+    return invalid("key of " + std::to_string(request.key.size()) + " bytes, allowed are " +
+                   std::to_string(kKeyBytesMax));
+  }
+  if (request.value.size() > kValueBytesMax) {
+    return invalid("value of " + std::to_string(request.value.size()) + " bytes, allowed are " +
+                   std::to_string(kValueBytesMax));
+  }
+  if (request.user_bytes() > kBatchBytesMax) {
+    return invalid("write of " + std::to_string(request.user_bytes()) + " bytes, allowed are " +
+                   std::to_string(kBatchBytesMax));
+  }
+  if (options.applied_index && database.wal) {
+    return invalid("applied_index goes only with option wal off");
+  }
+  if (!database.wal && !database.in_memory && options.durability == Durability::kDisk) {
+    return invalid("durability kDisk needs option wal on");
+  }
+  return {};
+}
+
+Result<void> CheckOperations(CommitRequest& request) {
+  const Result<void> sound =
+      VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
+        request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
+        if (operation.kind == Kind::kRangeDelete) {
+          request.deletes_ranges = true;
+          if (!operation.reaches_end && operation.value < operation.key) {
+            const std::size_t prefix = IsKeyspaceKey(operation.key) ? kKeyspacePrefixBytes : 0;
+            return Error{ErrorCode::kInvalidArgument,
+                         "the range to delete ends before it begins: from \"" +
+                             Printable(operation.key.substr(prefix), 32) + "\" to \"" +
+                             Printable(operation.value.substr(prefix), 32) + "\""};
+          }
+        }
+        return {};
+      });
+  return sound ? sound : Error{ErrorCode::kInvalidArgument, sound.error().context};
+}
+
+}  // namespace
+
+Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) {
+  FIRN_TRY(CheckOpen());
+  FIRN_TRY(CheckRequest(request, options, setup_.options));
+  const std::string_view operations = request.operations;
+  if (!operations.empty()) {
+    FIRN_TRY(CheckOperations(request));
+  }
+  FIRN_TRY(space_reserve_.Check(request, setup_.directory));
   FIRN_TRY(background_error_.CheckWritable());
-  request.requires_log_sync = durability == Durability::kDisk && log_ != nullptr;
-  FIRN_TRY(CommitWithRoom(request));
+  request.applied_index = options.applied_index;
+  request.requires_log_sync =
+      options.durability.value_or(setup_.live->durability) == Durability::kDisk && log_ != nullptr;
+  // Operands carry their write time, which expiring values need.
+  const std::string stamped =
+      request.has_operands ? WithWritingTimes(operations, setup_.UnixNow()) : std::string();
+  const std::size_t bytes = request.has_operands ? stamped.size() : request.user_bytes();
+
+  do {  // Several large writes may wait for memory that only one of them gets.
+    request.Renew();
+    if ((bytes > kRecordBytesSoft || active_is_full_.load(std::memory_order_relaxed)) &&
+        request.may_wait) [[unlikely]] {
+      FIRN_TRY(AwaitMemory());
+    }
+    request.operations = request.has_operands ? std::string_view(stamped) : operations;
+    Commit(request);
+    request.operations = operations;
+  } while (request.memtable_full);
+
   if (!request.result) [[unlikely]] {
     return request.result;
   }
@@ -58,27 +141,16 @@ Result<void> WritePath::Write(CommitRequest& request, Durability durability) {
     FIRN_TRY(publisher_.Await(request.visible_sequence));
   }
   if (controller_.under_pressure() && request.may_wait) [[unlikely]] {
-    SlowDown(request.user_bytes());
+    SlowDown(bytes);
+  }
+  if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
+    FreeDeletedRanges(operations);
   }
   return {};
 }
 
-// Loops, because several large writes may wait for memory that only one of them gets.
-Result<void> WritePath::CommitWithRoom(CommitRequest& request) {
-  const bool is_large = request.user_bytes() > kRecordBytesSoft;
-  do {
-    request.Renew();
-    if ((is_large || active_is_full_.load(std::memory_order_relaxed)) && request.may_wait)
-        [[unlikely]] {
-      FIRN_TRY(AwaitMemory());
-    }
-    Commit(request);
-  } while (request.memtable_full);
-  return {};
-}
-
 // Returns once `own` has a result. As leader, commits the requests of other writers too.
-void WritePath::Commit(CommitRequest& own) {
+void Engine::Commit(CommitRequest& own) {
   Requests requests = queue_.Join(own);
   while (!requests.empty()) {
     CommitRequest& first = *requests.front();
@@ -101,48 +173,32 @@ void WritePath::Commit(CommitRequest& own) {
   }
 }
 
-// Returns how many leading requests share one log record.
-std::size_t WritePath::CountForOneRecord(Requests requests) {
-  const bool requires_log_sync = requests.front()->requires_log_sync;
-  std::size_t count = 0;
-  std::size_t bytes = 0;
-  for (const CommitRequest* request : requests) {
-    // Non-durable writes are visible immediately, durable ones only after the sync.
-    const bool has_asked = count == 0;  // The first precondition is already checked.
-    if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
-        (request->precondition != nullptr && !has_asked) ||
-        (request->requires_log_sync && !requires_log_sync) ||
-        (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
-      break;
-    }
-    bytes += request->user_bytes();
-    ++count;
-  }
-  return count;
-}
-
 // The steps of every write. After an error none of the requests has had any effect.
-Result<void> WritePath::CommitRecord(Requests requests) {
+Result<void> Engine::CommitRecord(Requests requests) {
   FIRN_TRY_ASSIGN(const bool has_room, MakeRoom(requests));
   if (!has_room) [[unlikely]] {
     requests.front()->memtable_full = true;  // A large request is alone in its record.
     return {};
   }
-  PrefetchInsertions(requests);
+  insertion_points_.clear();
+  for (const CommitRequest* request : requests) {  // Overlaps cache misses with the log write.
+    insertion_points_.push_back(request->operations.empty() ? active_->Expect(request->key)
+                                                            : InsertionPoint{});
+  }
   FIRN_TRY(AppendToLog(requests));
   for (std::size_t i = 0; i < requests.size(); ++i) {
     Insert(*requests[i], insertion_points_[i]);
   }
   Publish(requests);
-  active_is_full_.store(memory_.IsFull(*active_), std::memory_order_relaxed);
+  active_is_full_.store(memory_->IsFull(*active_), std::memory_order_relaxed);
   return {};
 }
 
 // Switches a full memtable, or lets it exceed its limit if too many await a flush. Returns false if
 // a single large request would overshoot too far and must wait.
-Result<bool> WritePath::MakeRoom(Requests requests) {
+Result<bool> Engine::MakeRoom(Requests requests) {
   const bool would_overflow = requests.size() == 1 && WouldOverflow(requests.front()->user_bytes());
-  if (!would_overflow && !memory_.IsFull(*active_)) [[likely]] {
+  if (!would_overflow && !memory_->IsFull(*active_)) [[likely]] {
     return true;
   }
   if (!MayFreeze()) {
@@ -152,16 +208,7 @@ Result<bool> WritePath::MakeRoom(Requests requests) {
   return true;
 }
 
-// Overlaps the memtable's cache misses with the log write.
-void WritePath::PrefetchInsertions(Requests requests) {
-  insertion_points_.clear();
-  for (const CommitRequest* request : requests) {
-    insertion_points_.push_back(request->operations.empty() ? active_->Expect(request->key)
-                                                            : InsertionPoint{});
-  }
-}
-
-void WritePath::Publish(Requests requests) {
+void Engine::Publish(Requests requests) {
   if (requests.front()->requires_log_sync) {
     publisher_.PublishWhenSynced(last_sequence_, log_->end_position());
   } else if (publisher_.Publish(last_sequence_)) [[likely]] {
@@ -172,7 +219,7 @@ void WritePath::Publish(Requests requests) {
   }
 }
 
-Result<void> WritePath::AppendToLog(Requests requests) {
+Result<void> Engine::AppendToLog(Requests requests) {
   if (log_ == nullptr) {
     return {};
   }
@@ -202,7 +249,7 @@ Result<void> WritePath::AppendToLog(Requests requests) {
 }
 
 // `expected` is the insertion hint for a single operation. Batches ignore it.
-void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expected) {
+void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected) {
   if (request.applied_index) {
     applied_.index = std::max(applied_.index, *request.applied_index);
   }
@@ -212,8 +259,8 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
     last_sequence_ = request.replica->first_sequence.value - 1;
     applied_.state = request.replica->state;
   }
-  AddAlone(counters_.writes, 1);
-  AddAlone(counters_.user_bytes, request.user_bytes());
+  AddAlone(write_counters_.writes, 1);
+  AddAlone(write_counters_.user_bytes, request.user_bytes());
   const SequenceNumber first{last_sequence_ + 1};
   if (request.operations.empty()) {
     active_->Insert({.key = request.key,
@@ -243,29 +290,29 @@ void WritePath::Insert(const CommitRequest& request, const InsertionPoint& expec
   }
 }
 
-void WritePath::KeepChange(SequenceNumber first, std::string_view operations) {
+void Engine::KeepChange(SequenceNumber first, std::string_view operations) {
   InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
                setup_.options.keep_changes_for);
 }
 
 // kNoSpace leaves the log intact, and a retry may succeed.
-void WritePath::StopUnlessFull(const Error& error) {
+void Engine::StopUnlessFull(const Error& error) {
   if (error.code != ErrorCode::kNoSpace) {
     background_error_.Stop(error);
   }
 }
 
-bool WritePath::MayFreeze() const {
-  return tree_.view().Get()->frozen_newest_first.size() + 1 < memory_.MemtablesMax();
+bool Engine::MayFreeze() const {
+  return tree_.view().Get()->frozen_newest_first.size() + 1 < memory_->MemtablesMax();
 }
 
 // Whether a large write would take the memtable far beyond its limit.
-bool WritePath::WouldOverflow(std::size_t bytes) const {
+bool Engine::WouldOverflow(std::size_t bytes) const {
   return bytes > kRecordBytesSoft && !active_->empty() &&
-         active_->memory_bytes() + bytes > memory_.memtable_bytes();
+         active_->memory_bytes() + bytes > memory_->memtable_bytes();
 }
 
-Result<std::uint64_t> WritePath::SwitchMemtable() {
+Result<void> Engine::SwitchMemtable() {
   FrozenMemtable frozen{.memtable = active_,
                         .ticket = active_ticket_,
                         .next_wal = {},
@@ -279,47 +326,43 @@ Result<std::uint64_t> WritePath::SwitchMemtable() {
     }
     frozen.next_wal = *segment;
   }
-  memory_.NoteFrozen(active_);
-  active_ = memory_.NewMemtable();
+  memory_->NoteFrozen(active_);
+  active_ = memory_->NewMemtable();
   tree_.Freeze(std::move(frozen), active_);
   active_is_full_.store(false, std::memory_order_relaxed);
   flusher_.Schedule();
-  return active_ticket_++;
+  ++active_ticket_;
+  return {};
 }
 
-Result<SequenceNumber> WritePath::BeginMemtable() {
-  if (!active_->empty()) {
-    FIRN_TRY(SwitchMemtable());
-  }
-  return SequenceNumber{last_sequence_ + 1};
-}
-
-Result<void> WritePath::AwaitMemory() {
+Result<void> Engine::AwaitMemory() {
   const auto start = setup_.Now();
   if (MayFreeze()) {
     // Cheap if Engine::PrepareMemory has kept up.
-    memory_.SizeCacheAhead(*tree_.view().Get()->active);
+    memory_->SizeCacheAhead(*tree_.view().Get()->active);
     return {};  // The next commit freezes the memtable.
   }
   flusher_.Schedule();
-  Result<void> room = flusher_.AwaitFewerThan(memory_.MemtablesMax() - 1);
-  Add(counters_.delays, 1);
-  Add(counters_.delay_memtables_ns, static_cast<std::uint64_t>((setup_.Now() - start).count()));
+  Result<void> room = flusher_.AwaitFewerThan(memory_->MemtablesMax() - 1);
+  Add(write_counters_.delays, 1);
+  Add(write_counters_.delay_memtables_ns,
+      static_cast<std::uint64_t>((setup_.Now() - start).count()));
   return room;
 }
 
-void WritePath::SlowDown(std::uint64_t bytes) {
+void Engine::SlowDown(std::uint64_t bytes) {
   const auto delay = controller_.Charge(bytes, setup_.Now());
   if (!delay) {
     return;
   }
   setup_.scheduler().Pause(delay->duration);
-  Add(counters_.delays, 1);
-  Add(delay->cause == DelayCause::kLevel0 ? counters_.delay_level0_ns : counters_.delay_debt_ns,
+  Add(write_counters_.delays, 1);
+  Add(delay->cause == DelayCause::kLevel0 ? write_counters_.delay_level0_ns
+                                          : write_counters_.delay_debt_ns,
       static_cast<std::uint64_t>(delay->duration.count()));
 }
 
-Result<void> WritePath::SyncLog() {
+Result<void> Engine::SyncLog() {
   const std::uint64_t appended = appended_.load(std::memory_order_acquire);
   Result<void> synced = log_->Sync();
   if (!synced) {
@@ -335,37 +378,57 @@ Result<void> WritePath::SyncLog() {
   return {};
 }
 
-Result<void> WritePath::Sync() {
-  FIRN_TRY(background_error_.CheckWritable());
-  return log_ == nullptr ? Result<void>() : SyncLog();
+Result<void> Engine::Sync() {
+  FIRN_TRY(CheckOpen());
+  if (setup_.options.wal) {
+    FIRN_TRY(background_error_.CheckWritable());
+    return SyncLog();
+  }
+  if (!setup_.options.in_memory) {
+    FIRN_TRY(FlushActive());
+  }
+  return {};
 }
 
-Result<void> WritePath::RunExclusively(const std::function<Result<void>()>& action) {
+Result<void> Engine::RunExclusively(const std::function<Result<void>()>& action) {
   CommitRequest request;
   request.exclusive = &action;
   Commit(request);
   return std::move(request.result);
 }
 
-Result<std::uint64_t> WritePath::Freeze() {
+Result<FlushResult> Engine::FlushActive() {
   std::uint64_t ticket = 0;
   FIRN_TRY(RunExclusively([this, &ticket]() -> Result<void> {
     FIRN_TRY(background_error_.CheckWritable());
-    const std::uint64_t expected = active_ticket_;
-    flusher_.Expect(expected);
-    Result<std::uint64_t> switched = SwitchMemtable();
+    ticket = active_ticket_;
+    flusher_.Expect(ticket);
+    Result<void> switched = SwitchMemtable();
     if (!switched) {
-      flusher_.Forget(expected);
-      return std::move(switched).error();
+      flusher_.Forget(ticket);
     }
-    ticket = *switched;
-    return {};
+    return switched;
   }));
-  memory_.SizeCache();
-  return ticket;
+  memory_->SizeCache();
+  return flusher_.Await(ticket);
 }
 
-Result<void> WritePath::FlushSoon() {
+// Flushes early if a deleted range covers a whole table. The table can be dropped once the
+// tombstone is in the manifest.
+void Engine::FreeDeletedRanges(std::string_view operations) {
+  const std::shared_ptr<const Version> version = tree_.version();
+  bool frees_table = false;
+  static_cast<void>(VisitOperations(operations, [&](const BatchOperation& operation) {
+    frees_table = frees_table || (operation.kind == Kind::kRangeDelete &&
+                                  version->HasTableWithin(operation.Tombstone(kSequenceMax)));
+    return Result<void>();
+  }));
+  if (frees_table) {
+    static_cast<void>(FlushSoon());  // If the disk is full, a later flush does it.
+  }
+}
+
+Result<void> Engine::FlushSoon() {
   return RunExclusively([this]() -> Result<void> {
     FIRN_TRY(background_error_.CheckWritable());
     if (tree_.view().Get()->frozen_newest_first.empty()) {
@@ -375,7 +438,7 @@ Result<void> WritePath::FlushSoon() {
   });
 }
 
-Result<std::uint64_t> WritePath::HoldBack() {
+Result<std::uint64_t> Engine::HoldBack() {
   std::uint64_t hold = 0;
   FIRN_TRY(RunExclusively([&]() -> Result<void> {
     hold = publisher_.HoldBack();
@@ -384,7 +447,7 @@ Result<std::uint64_t> WritePath::HoldBack() {
   return hold;
 }
 
-Result<void> WritePath::Show(std::uint64_t hold) {
+Result<void> Engine::Show(std::uint64_t hold) {
   std::uint64_t last = 0;
   const Result<void> ran = RunExclusively([&]() -> Result<void> {
     last = last_sequence_;
@@ -395,23 +458,16 @@ Result<void> WritePath::Show(std::uint64_t hold) {
   return publisher_.Await(last);
 }
 
-Result<void> WritePath::NoteApplied(AppliedPoint applied) {
+Result<void> Engine::NoteApplied(AppliedPoint applied) {
+  FIRN_TRY(CheckOpen());
+  FIRN_CHECK(!setup_.options.wal);
   return RunExclusively([&]() -> Result<void> {
     applied_ = std::move(applied);
     return {};
   });
 }
 
-Result<std::uint64_t> WritePath::AppliedIndex() {
-  std::uint64_t index = 0;
-  FIRN_TRY(RunExclusively([&]() -> Result<void> {
-    index = applied_.index;
-    return {};
-  }));
-  return index;
-}
-
-void WritePath::PeriodicSync() {
+void Engine::PeriodicSync() {
   if (log_ == nullptr || background_error_.stopped()) {
     return;
   }
@@ -422,7 +478,7 @@ void WritePath::PeriodicSync() {
   }
 }
 
-Result<void> WritePath::Close() {
+Result<void> Engine::CloseLog() {
   return RunExclusively([this]() -> Result<void> {
     closed_ = true;
     if (setup_.options.read_only) {
