@@ -104,7 +104,9 @@ Result<std::vector<std::string>> Database::Keyspaces() const {
   return firn::Keyspaces::Names(handle().engine());
 }
 
-Result<void> Database::Close() { return handle().Close(); }
+Result<void> Database::Close() {
+  return handle().keyspace() == nullptr ? handle().engine().Close() : Sync();
+}
 
 Result<void> Database::Put(std::string_view key, std::string_view value,
                            const WriteOptions& options) {
@@ -185,21 +187,35 @@ Result<void> Database::Sync() { return handle().engine().Sync(); }
 
 Result<std::optional<std::string>> Database::Get(std::string_view key,
                                                  const ReadOptions& options) const {
-  return handle().WithKey(key, [&](std::string_view stored) -> Result<std::optional<std::string>> {
-    FIRN_TRY_ASSIGN(TracedRead read, handle().engine().Get(stored, options));
-    return std::move(read.value);
-  });
+  std::string buffer;
+  FIRN_TRY_ASSIGN(key, handle().StoredKey(key, buffer));
+  FIRN_TRY_ASSIGN(TracedRead read, handle().engine().Get(key, options));
+  return std::move(read.value);
 }
 
 Result<std::optional<PinnedValue>> Database::GetPinned(std::string_view key,
                                                        const ReadOptions& options) const {
-  return handle().WithKey(
-      key, [&](std::string_view stored) { return handle().engine().GetPinned(stored, options); });
+  std::string buffer;
+  FIRN_TRY_ASSIGN(key, handle().StoredKey(key, buffer));
+  return handle().engine().GetPinned(key, options);
 }
 
 Result<std::vector<std::optional<std::string>>> Database::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
-  return handle().MultiGet(keys, options);
+  FIRN_TRY(handle().CheckKeyspace());
+  if (handle().keyspace() == nullptr) {
+    if (std::ranges::any_of(keys, IsKeyspaceKey)) {
+      return internal::ReservedKey();
+    }
+    return handle().engine().MultiGet(keys, options);
+  }
+  std::vector<std::string> stored;
+  stored.reserve(keys.size());
+  for (const std::string_view key : keys) {
+    stored.push_back(handle().keyspace()->prefix + std::string(key));
+  }
+  const std::vector<std::string_view> views(stored.begin(), stored.end());
+  return handle().engine().MultiGet(views, options);
 }
 
 Transaction Database::Begin() const {
@@ -222,7 +238,8 @@ Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>&
 Snapshot Database::TakeSnapshot() const { return handle().engine().TakeSnapshot(); }
 
 Iterator Database::NewIterator(const ScanOptions& options) const {
-  return handle().NewIterator(options);
+  return Iterator(handle().engine().NewSequencedIterator(handle().Stored(options), handle().scope(),
+                                                         handle().CheckKeyspace()));
 }
 
 ScanRange Database::Scan(const ScanOptions& options) const {
@@ -399,11 +416,10 @@ Result<void> DatabaseHandle::Write(CommitRequest& request, const WriteOptions& o
     batch.Put(request.key, request.value);
     return Write(batch, options);
   }
-  return WithKey(request.key, [&](std::string_view stored) {
-    request.key = stored;
-    request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
-    return engine_->Write(request, options);
-  });
+  std::string buffer;
+  FIRN_TRY_ASSIGN(request.key, StoredKey(request.key, buffer));
+  request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
+  return engine_->Write(request, options);
 }
 
 Result<void> DatabaseHandle::Write(const WriteBatch& batch, const WriteOptions& options) const {
@@ -446,24 +462,6 @@ Result<PlacedBatch> DatabaseHandle::Place(const WriteBatch& batch,
   return PlacedBatch{.operations = std::move(placement).Take(), .keyspaces = std::move(keyspaces)};
 }
 
-Result<std::vector<std::optional<std::string>>> DatabaseHandle::MultiGet(
-    std::span<const std::string_view> keys, const ReadOptions& options) const {
-  FIRN_TRY(CheckKeyspace());
-  if (keyspace_ == nullptr) {
-    if (std::ranges::any_of(keys, IsKeyspaceKey)) {
-      return ReservedKey();
-    }
-    return engine_->MultiGet(keys, options);
-  }
-  std::vector<std::string> stored;
-  stored.reserve(keys.size());
-  for (const std::string_view key : keys) {
-    stored.push_back(keyspace_->prefix + std::string(key));
-  }
-  const std::vector<std::string_view> views(stored.begin(), stored.end());
-  return engine_->MultiGet(views, options);
-}
-
 ScanOptions DatabaseHandle::Stored(const ScanOptions& options) const {
   ScanOptions stored = options;
   if (keyspace_ == nullptr) {
@@ -476,16 +474,6 @@ ScanOptions DatabaseHandle::Stored(const ScanOptions& options) const {
   stored.lower = keyspace_->prefix + options.lower;
   stored.upper = options.upper ? keyspace_->prefix + *options.upper : keyspace_->end;
   return stored;
-}
-
-Iterator DatabaseHandle::NewIterator(const ScanOptions& options) const {
-  return Iterator(engine_->NewScopedIterator(
-      Stored(options), keyspace_ == nullptr ? ScanScope::kAllButKeyspaces : ScanScope::kOneKeyspace,
-      CheckKeyspace()));
-}
-
-Result<void> DatabaseHandle::Close() const {
-  return keyspace_ == nullptr ? engine_->Close() : engine_->Sync();
 }
 
 }  // namespace firn::internal

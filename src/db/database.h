@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/check.h"
 #include "db/engine.h"
 #include "db/keyspaces.h"
 #include "firn/database.h"
@@ -49,30 +49,21 @@ class DatabaseHandle {
   const std::shared_ptr<Engine>& engine_reference() const { return engine_; }
   const Keyspaces::Reference& keyspace() const { return keyspace_; }  // Null: the whole database.
 
-  // Calls `use` with the stored form of the key. kInvalidArgument for a reserved key.
-  template <typename Use>
-  auto WithKey(std::string_view key, Use&& use) const -> decltype(use(key)) {
+  // Returns the stored form of the key, which may point into the empty string `buffer`.
+  // kInvalidArgument for a reserved key.
+  [[gnu::always_inline]] Result<std::string_view> StoredKey(std::string_view key,
+                                                            std::string& buffer) const {
     if (keyspace_ == nullptr) [[likely]] {
-      if (IsKeyspaceKey(key)) [[unlikely]] {
-        return ReservedKey();
-      }
-      return use(key);
+      return IsKeyspaceKey(key) ? ReservedKey() : Result<std::string_view>(key);
     }
-    if (keyspace_->is_dropped.load(std::memory_order_relaxed)) {
-      return DroppedKeyspace(*keyspace_);
-    }
-    std::string stored;
-    stored.reserve(keyspace_->prefix.size() + key.size());
-    stored.append(keyspace_->prefix).append(key);
-    return use(stored);
+    FIRN_TRY(CheckKeyspace());
+    buffer.reserve(keyspace_->prefix.size() + key.size());
+    return std::string_view(buffer.append(keyspace_->prefix).append(key));
   }
 
   // Writes the single operation in request.key and request.value.
   Result<void> Write(CommitRequest& request, const WriteOptions& options) const;
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options) const;
-  Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
-                                                           const ReadOptions& options) const;
-  Iterator NewIterator(const ScanOptions& options) const;
   [[gnu::visibility("hidden")]] Result<PlacedBatch> Place(
       const WriteBatch& batch,
       std::optional<std::chrono::milliseconds> lifetime = std::nullopt) const;
@@ -81,9 +72,6 @@ class DatabaseHandle {
   }
   // Translates the bounds to stored keys.
   [[gnu::visibility("hidden")]] ScanOptions Stored(const ScanOptions& options) const;
-
-  // Closes the database. A keyspace handle only syncs.
-  Result<void> Close() const;
 
   // Fails with kNotFound if the keyspace was dropped.
   [[gnu::visibility("hidden")]] Result<void> CheckKeyspace() const;

@@ -112,8 +112,7 @@ Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::St
       flusher_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
                write_counters_.writes, events_),
       compactor_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
-                 space_reserve_, flusher_, events_),
-      read_path_(setup_, tree_.view(), snapshots_, keyspaces_.exist()) {}
+                 space_reserve_, flusher_, events_) {}
 
 void Engine::EngineDeleter::operator()(Engine* engine) const {
   if (!engine->is_inherited()) {
@@ -339,20 +338,8 @@ Result<void> Engine::FlushBeforeClosing() {
   return wal || flushed ? Result<void>() : flushed.error();
 }
 
-bool Engine::IsOpen() const { return is_open_.load(std::memory_order_relaxed) && !is_inherited(); }
-
-Result<void> Engine::CheckOpen() const {
-  if (IsOpen()) [[likely]] {
-    return {};
-  }
+Error Engine::ClosedError() const {
   return is_inherited() ? BelongsToParent() : Error{ErrorCode::kClosed, "the database is closed"};
-}
-
-Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
-  if (snapshot != nullptr && snapshot->handle().engine() != this) [[unlikely]] {
-    return Error{ErrorCode::kInvalidArgument, "the snapshot is of another database"};
-  }
-  return CheckOpen();
 }
 
 Result<void> Engine::SetOptions(const ChangedOptions& changed) {
@@ -373,40 +360,6 @@ Result<void> Engine::SetOptions(const ChangedOptions& changed) {
       changed.background_bytes_per_second.value_or(setup_.live->background_bytes_per_second);
   compactor_.Schedule();
   return {};
-}
-
-Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
-  FIRN_TRY(CheckReadable(options.snapshot));
-  return read_path_.Get(key, options);
-}
-
-Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
-                                                      const Snapshot* snapshot) const {
-  FIRN_TRY(CheckReadable(snapshot));
-  return read_path_.GetInMemory(key, snapshot);
-}
-
-Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
-                                                     const ReadOptions& options) const {
-  if (!IsOpen() || options.snapshot != nullptr) [[unlikely]] {
-    FIRN_TRY(CheckReadable(options.snapshot));
-  }
-  return read_path_.GetPinned(key, options);
-}
-
-Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
-    std::span<const std::string_view> keys, const ReadOptions& options) const {
-  FIRN_TRY(CheckReadable(options.snapshot));
-  return read_path_.MultiGet(keys, options);
-}
-
-Iterator Engine::NewIterator(const ScanOptions& options) const {
-  return Iterator(NewSequencedIterator(options));
-}
-
-std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
-    const ScanOptions& options) const {
-  return read_path_.NewIterator(options, CheckReadable(options.snapshot));
 }
 
 Snapshot Engine::TakeSnapshot() const {
@@ -440,29 +393,6 @@ Result<void> Engine::SetKeyspaceOptions(std::string_view name, const KeyspaceOpt
 Result<void> Engine::DropKeyspace(std::string_view name) {
   FIRN_TRY(CheckOpen());
   return keyspaces_.Drop(*this, name);
-}
-
-std::unique_ptr<internal::DatabaseIterator> Engine::NewScopedIterator(const ScanOptions& options,
-                                                                      ScanScope scope,
-                                                                      Result<void> usable) const {
-  return read_path_.NewIterator(
-      options, usable ? CheckReadable(options.snapshot) : std::move(usable), scope);
-}
-
-Result<std::optional<std::string>> Engine::GetIn(const std::shared_ptr<const View>& view,
-                                                 std::string_view key, const Snapshot& snapshot,
-                                                 ReadSet& reads) const {
-  FIRN_TRY(CheckReadable(&snapshot));
-  return read_path_.GetIn(*view, key, {snapshot.sequence()}, reads);
-}
-
-std::unique_ptr<internal::DatabaseIterator> Engine::NewIteratorIn(std::shared_ptr<const View> view,
-                                                                  const ScanOptions& options,
-                                                                  ScanScope scope,
-                                                                  Result<void> usable) const {
-  return read_path_.NewIteratorIn({.lock = LockReference(), .view = std::move(view)}, options,
-                                  usable ? CheckReadable(options.snapshot) : std::move(usable),
-                                  scope);
 }
 
 Result<FlushResult> Engine::Flush() {
@@ -592,10 +522,9 @@ Statistics Engine::GetStatistics() const {
   s.compaction_bytes_written = Value(merges.bytes_written);
   s.compaction_entries_dropped = Value(merges.entries_dropped);
 
-  const ReadCounters& reads = read_path_.counters();
-  s.gets = reads.Sum(ReadEvent::kGets);
-  s.gets_found = reads.Sum(ReadEvent::kGetsFound);
-  s.memtable_hits = reads.Sum(ReadEvent::kMemtableHits);
+  s.gets = read_counters_.Sum(ReadEvent::kGets);
+  s.gets_found = read_counters_.Sum(ReadEvent::kGetsFound);
+  s.memtable_hits = read_counters_.Sum(ReadEvent::kMemtableHits);
   const TableCounters& tables = memory_->cache()->counters();
   s.filter_useful = tables.Sum(TableCounter::kFilterUseful);
   s.filter_checks = s.filter_useful + tables.Sum(TableCounter::kFilterPassed);

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One open database. Engine wires these components together through their constructors:
+// One open database. Engine commits writes (write_path.cc), serves reads (read_path.cc), and owns
+// these components:
 //
-//   WritePath     commits writes to the log and the active memtable
 //   Flusher       writes frozen memtables to level 0
 //   Compactor     compacts tables into deeper levels
-//   ReadPath      serves point reads and scans
 //   Tree          holds the visible memtables and tables; flushes and compactions change it
 //   MemoryBudget  divides memory among memtables, cache and compactions
 //
@@ -33,9 +32,10 @@
 #include "db/engine_setup.h"
 #include "db/event_log.h"
 #include "db/flusher.h"
+#include "db/iterator.h"
 #include "db/keyspaces.h"
 #include "db/memory_budget.h"
-#include "db/read_path.h"
+#include "db/point_read.h"
 #include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
@@ -46,6 +46,13 @@
 namespace firn {
 
 // --- Engine.
+
+// The result of a point read, with its trace.
+struct TracedRead {
+  std::optional<std::string> value;
+  SequenceNumber sequence;  // The write that produced the value.
+  ReadTrace trace;
+};
 
 class Engine : public std::enable_shared_from_this<Engine> {
  public:
@@ -61,8 +68,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   ~Engine();
 
   Result<void> Close();
-  bool IsOpen() const;
-  Result<void> CheckOpen() const;
+  bool IsOpen() const { return is_open_.load(std::memory_order_relaxed) && !is_inherited(); }
+  Result<void> CheckOpen() const { return IsOpen() ? Result<void>() : ClosedError(); }
 
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
   Result<void> Sync();
@@ -77,10 +84,17 @@ class Engine : public std::enable_shared_from_this<Engine> {
                                                const ReadOptions& options) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options) const;
-  Iterator NewIterator(const ScanOptions& options) const;
-  // Like NewIterator, but also exposes each row's sequence.
+  // Reads in a transaction's view, at its snapshot.
+  Result<std::optional<std::string>> GetIn(const View& view, std::string_view key,
+                                           SequenceNumber as_of, ReadSet& reads) const;
+  Iterator NewIterator(const ScanOptions& options) const {
+    return Iterator(NewSequencedIterator(options));
+  }
+  // Like NewIterator, but also exposes each row's sequence. If `usable` is an error, the iterator
+  // is empty and reports it. A transaction passes its own `view`.
   std::unique_ptr<internal::DatabaseIterator> NewSequencedIterator(
-      const ScanOptions& options) const;
+      const ScanOptions& options, ScanScope scope = ScanScope::kAll, Result<void> usable = {},
+      std::shared_ptr<const View> view = nullptr) const;
   Snapshot TakeSnapshot() const;
   // Returns a historical snapshot, which is exact only for keys with history (version_filter.h).
   // Returns nullopt if the sequence is no longer retained or not yet reached.
@@ -99,10 +113,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> DropKeyspace(std::string_view name);
   // Returns an empty string for an unknown number.
   std::string KeyspaceName(std::uint32_t number) { return keyspaces_.NameOf(*this, number); }
-  // Creates an iterator for a database or keyspace handle.
-  std::unique_ptr<internal::DatabaseIterator> NewScopedIterator(const ScanOptions& options,
-                                                                ScanScope scope,
-                                                                Result<void> usable) const;
 
   // Bulk load: reserves the sequence for all entries, and ingests the tables. InstallLoaded returns
   // false if the entries must use the normal write path. It clears `tables` once the tree owns
@@ -120,16 +130,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<std::shared_ptr<const Table>> OpenTable(const TableName& table) const {
     return tree_.OpenTable(table);
   }
-
-  // Reads in a transaction's view, at its snapshot. If `usable` is an error, the iterator is empty
-  // and reports it.
-  Result<std::optional<std::string>> GetIn(const std::shared_ptr<const View>& view,
-                                           std::string_view key, const Snapshot& snapshot,
-                                           ReadSet& reads) const;
-  std::unique_ptr<internal::DatabaseIterator> NewIteratorIn(std::shared_ptr<const View> view,
-                                                            const ScanOptions& options,
-                                                            ScanScope scope,
-                                                            Result<void> usable) const;
 
   Result<FlushResult> Flush();
   Result<CompactionResult> CompactRange(const ScanOptions& range);
@@ -194,6 +194,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // zero each page and allocate it in the file, which takes as long as ten writes.
   void PrepareMemory();
 
+  [[gnu::cold]] Error ClosedError() const;
   std::size_t UnflushedBytes() const;
   Result<void> FlushBeforeClosing();
   // Links or copies a table under another path.
@@ -202,7 +203,15 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<std::shared_ptr<const Version>> FlushForCopy();
   Result<void> CopyTo(const std::string& directory, const Version& version,
                       const TableCopier& copy) const;
+
+  // The read path (read_path.cc).
   Result<void> CheckReadable(const Snapshot* snapshot) const;
+  Result<Found> Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
+                     ReadTrace& trace) const;
+  // Resolves the newest version to a value, or nullopt if it is deleted or expired.
+  Result<Found> ValueOf(const View& view, const Lookup& lookup, const Found& newest,
+                        ReadContext& scope) const;
+  void CountRead(const ReadTrace& trace, bool found) const;
 
   // The write path (write_path.cc).
   using Requests = CommitQueue::Group;
@@ -267,7 +276,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // Starts a new cache line, because readers use what follows.
   alignas(64) Keyspaces keyspaces_{*setup_.codecs, setup_.merges.get()};
-  ReadPath read_path_;
+  mutable ReadCounters read_counters_;
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 
   std::atomic<bool> is_open_{false};

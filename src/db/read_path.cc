@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/read_path.h"
-
+//
+// The read path chooses a View and a sequence, then runs a point read (point_read.h) or a scan
+// (db/iterator.h).
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 #include "base/fork.h"
+#include "db/engine.h"
 #include "db/point_read.h"
 
 namespace firn {
@@ -36,51 +38,47 @@ internal::Pin PinOf(ReadContext& scope) {
           }};
 }
 
+SequenceNumber ReadSequence(const Snapshot* snapshot, const SnapshotList& snapshots) {
+  return snapshot != nullptr ? snapshot->handle().sequence() : snapshots.latest();
+}
+
 }  // namespace
 
-// Compactions may drop versions that the latest sequence does not see (docs/invariants.md I-E2).
-// Retries if the View may already lack versions for the chosen sequence.
-ReadPath::ReadPoint ReadPath::Choose(const Snapshot* snapshot) const {
-  for (;;) {
-    const SequenceNumber sequence =
-        snapshot != nullptr ? SequenceNumber{snapshot->sequence()} : snapshots_.latest();
-    const View* view = view_.Peek();
-    if (snapshot != nullptr || sequence >= view->oldest_readable) [[likely]] {
-      return {.view = view, .sequence = sequence};
-    }
+Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
+  if (snapshot != nullptr && snapshot->handle().engine() != this) [[unlikely]] {
+    return Error{ErrorCode::kInvalidArgument, "the snapshot is of another database"};
   }
+  return CheckOpen();
 }
 
-// Takes the View first, so that the sequence is at least its oldest_readable.
-ReadPath::HeldReadPoint ReadPath::ChooseAndHold(const Snapshot* snapshot) const {
-  const SequenceNumber complete = snapshots_.latest();
-  ViewHold hold = view_.Hold();
-  const SequenceNumber sequence =
-      snapshot != nullptr ? SequenceNumber{snapshot->sequence()} : snapshots_.latest();
-  return {.hold = std::move(hold), .sequence = sequence, .complete = complete};
-}
-
-Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
-                             ReadTrace& trace) const {
+Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, ReadContext& scope,
+                           ReadTrace& trace) const {
   scope.SetFillCache(options.fill_cache);
-  const ReadPoint point = Choose(options.snapshot);
-  scope.SetOwner(point.view);
-  const Lookup lookup(key, point.sequence);
-  Result<Found> found = FindNewest(*point.view, lookup, scope, trace);
+  // Compactions may drop versions that the latest sequence does not see (docs/invariants.md I-E2).
+  // Retry if the View may already lack versions for the chosen sequence.
+  SequenceNumber sequence;
+  const View* view = nullptr;
+  do {
+    sequence = ReadSequence(options.snapshot, snapshots_);
+    view = tree_.view().Peek();
+  } while (options.snapshot == nullptr && sequence < view->oldest_readable);
+  scope.SetOwner(view);
+  const Lookup lookup(key, sequence);
+  Result<Found> found = FindNewest(*view, lookup, scope, trace);
   bool is_there = found.has_value() && found->has_value();
   if (is_there && (**found).kind != Kind::kPut) [[unlikely]] {
-    found = ValueOf(*point.view, lookup, *found, scope);
+    found = ValueOf(*view, lookup, *found, scope);
     is_there = found.has_value() && found->has_value();
   }
   if (!scope.has_given_up()) [[likely]] {
-    Count(trace, is_there);
+    CountRead(trace, is_there);
   }
   return found;
 }
 
-[[gnu::cold, gnu::noinline]] Result<Found> ReadPath::ValueOf(const View& view, const Lookup& lookup,
-                                                             const Found& newest,
-                                                             ReadContext& scope) const {
+[[gnu::cold, gnu::noinline]] Result<Found> Engine::ValueOf(const View& view, const Lookup& lookup,
+                                                           const Found& newest,
+                                                           ReadContext& scope) const {
   if (!newest || newest->kind == Kind::kPut) {
     return newest;
   }
@@ -101,17 +99,18 @@ Result<Found> ReadPath::Find(std::string_view key, const ReadOptions& options, R
   return Found{};
 }
 
-void ReadPath::Count(const ReadTrace& trace, bool found) const {
-  counters_.Add(ReadEvent::kGets);
+void Engine::CountRead(const ReadTrace& trace, bool found) const {
+  read_counters_.Add(ReadEvent::kGets);
   if (found) {
-    counters_.Add(ReadEvent::kGetsFound);
+    read_counters_.Add(ReadEvent::kGetsFound);
   }
   if (trace.source == ReadTrace::kMemtable) {
-    counters_.Add(ReadEvent::kMemtableHits);
+    read_counters_.Add(ReadEvent::kMemtableHits);
   }
 }
 
-Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& options) const {
+Result<TracedRead> Engine::Get(std::string_view key, const ReadOptions& options) const {
+  FIRN_TRY(CheckReadable(options.snapshot));
   ReadContext scope;
   TracedRead read;
   FIRN_TRY_ASSIGN(const Found found, Find(key, options, scope, read.trace));
@@ -122,8 +121,9 @@ Result<TracedRead> ReadPath::Get(std::string_view key, const ReadOptions& option
   return read;
 }
 
-Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
-                                                        const Snapshot* snapshot) const {
+Result<std::optional<TracedRead>> Engine::GetInMemory(std::string_view key,
+                                                      const Snapshot* snapshot) const {
+  FIRN_TRY(CheckReadable(snapshot));
   ReadContext scope;
   scope.StayInMemory();
   TracedRead read;
@@ -139,8 +139,11 @@ Result<std::optional<TracedRead>> ReadPath::GetInMemory(std::string_view key,
   return std::optional(std::move(read));
 }
 
-Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
-                                                       const ReadOptions& options) const {
+Result<std::optional<PinnedValue>> Engine::GetPinned(std::string_view key,
+                                                     const ReadOptions& options) const {
+  if (!IsOpen() || options.snapshot != nullptr) [[unlikely]] {
+    FIRN_TRY(CheckReadable(options.snapshot));
+  }
   ReadContext scope;
   ReadTrace trace;
   Result<Found> found = Find(key, options, scope, trace);
@@ -153,11 +156,13 @@ Result<std::optional<PinnedValue>> ReadPath::GetPinned(std::string_view key,
   return std::optional<PinnedValue>(std::in_place, (**found).value, PinOf(scope));
 }
 
-Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
+Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
     std::span<const std::string_view> keys, const ReadOptions& options) const {
+  FIRN_TRY(CheckReadable(options.snapshot));
   // One reference serves all keys, since a disk read would leave the epoch anyway.
-  const HeldReadPoint point = ChooseAndHold(options.snapshot);
-  const View& view = *point.hold.view;
+  const ViewHold hold = tree_.view().Hold();
+  const View& view = *hold.view;
+  const SequenceNumber sequence = ReadSequence(options.snapshot, snapshots_);  // After the View.
   std::vector<std::optional<std::string>> values;
   values.reserve(keys.size());
   std::vector<PointRead> reads;
@@ -166,7 +171,7 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
     reads.clear();
     const auto rest = keys.subspan(values.size());
     for (std::string_view key : rest.first(std::min(rest.size(), kReadsAtOnce))) {
-      reads.emplace_back(view, Lookup(key, point.sequence));
+      reads.emplace_back(view, Lookup(key, sequence));
     }
     for (const PointRead& read : reads) {
       read.PrefetchBlocks();
@@ -178,21 +183,16 @@ Result<std::vector<std::optional<std::string>>> ReadPath::MultiGet(
       ReadTrace trace;
       FIRN_TRY_ASSIGN(const Found newest, read.Find(scope, trace));
       FIRN_TRY_ASSIGN(const Found found, ValueOf(view, read.lookup(), newest, scope));
-      Count(trace, found.has_value());
+      CountRead(trace, found.has_value());
       values.push_back(found ? std::optional<std::string>(found->value) : std::nullopt);
     }
   }
   return values;
 }
 
-std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIterator(const ScanOptions& options,
-                                                                  Result<void> usable,
-                                                                  ScanScope scope) const {
-  return MakeIterator(ChooseAndHold(options.snapshot), options, std::move(usable), scope);
-}
-
-Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string_view key,
-                                                   SequenceNumber as_of, ReadSet& reads) const {
+Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_view key,
+                                                 SequenceNumber as_of, ReadSet& reads) const {
+  FIRN_TRY(CheckOpen());
   reads.AddKey(key);
   ReadContext scope;
   scope.SetOwner(&view);
@@ -205,7 +205,7 @@ Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string
   if (newest && newest->kind == Kind::kMerge) {
     FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, {setup_.merges, now}, scope));
   }
-  Count(trace, value.IsLive(now));
+  CountRead(trace, value.IsLive(now));
   if (!value.IsLive(now)) {
     return std::optional<std::string>();
   }
@@ -215,21 +215,21 @@ Result<std::optional<std::string>> ReadPath::GetIn(const View& view, std::string
   return std::move(value.bytes);
 }
 
-std::unique_ptr<internal::DatabaseIterator> ReadPath::NewIteratorIn(ViewHold hold,
-                                                                    const ScanOptions& options,
-                                                                    Result<void> usable,
-                                                                    ScanScope scope) const {
-  const SequenceNumber as_of{options.snapshot->sequence()};
-  return MakeIterator({.hold = std::move(hold), .sequence = as_of, .complete = as_of}, options,
-                      std::move(usable), scope);
-}
-
-std::unique_ptr<internal::DatabaseIterator> ReadPath::MakeIterator(HeldReadPoint point,
-                                                                   const ScanOptions& options,
-                                                                   Result<void> usable,
-                                                                   ScanScope scope) const {
+std::unique_ptr<internal::DatabaseIterator> Engine::NewSequencedIterator(
+    const ScanOptions& options, ScanScope scope, Result<void> usable,
+    std::shared_ptr<const View> view) const {
+  if (usable) {
+    usable = CheckReadable(options.snapshot);
+  }
+  // Take the View before the sequence, so that the sequence is at least its oldest_readable.
+  const SequenceNumber complete = snapshots_.latest();
+  ViewHold hold = tree_.view().Hold();
+  const SequenceNumber sequence = ReadSequence(options.snapshot, snapshots_);
+  if (view != nullptr) {
+    hold.view = std::move(view);
+  }
   // Checked after choosing the sequence, so a keyspace created later is invisible anyway.
-  if (scope == ScanScope::kAllButKeyspaces && !has_keyspaces_.load(std::memory_order_acquire)) {
+  if (scope == ScanScope::kAllButKeyspaces && !keyspaces_.exist().load(std::memory_order_acquire)) {
     scope = ScanScope::kAll;
   }
   Result<ScanBounds> bounds = BoundsOf(options);
@@ -238,9 +238,9 @@ std::unique_ptr<internal::DatabaseIterator> ReadPath::MakeIterator(HeldReadPoint
   }
   return std::make_unique<internal::DatabaseIterator>(
       internal::DatabaseIterator::Setup{
-          .hold = std::move(point.hold),
-          .sequence = point.sequence,
-          .complete = point.complete,
+          .hold = std::move(hold),
+          .sequence = sequence,
+          .complete = complete,
           .bounds = bounds ? *std::move(bounds) : ScanBounds{},
           .snapshot = options.snapshot != nullptr ? std::optional(*options.snapshot) : std::nullopt,
           .fill_cache = options.fill_cache,

@@ -30,17 +30,17 @@ void OpenTransaction::SetKeyspace(const DatabaseHandle& keyspace) {
 Result<std::optional<std::string>> OpenTransaction::Get(std::string_view key) {
   FIRN_TRY(failure_);
   const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
-  return handle.WithKey(key, [&](std::string_view stored) -> Result<std::optional<std::string>> {
-    return engine_->GetIn(ViewWithOwnWrites(), stored, snapshot_, *reads_);
-  });
+  std::string buffer;
+  FIRN_TRY_ASSIGN(key, handle.StoredKey(key, buffer));
+  return engine_->GetIn(*ViewWithOwnWrites(), key, {snapshot_.sequence()}, *reads_);
 }
 
 Iterator OpenTransaction::NewIterator(const ScanOptions& options) {
   const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
   ScanOptions stored = handle.Stored(options);
   stored.snapshot = &snapshot_;
-  auto iterator = engine_->NewIteratorIn(ViewWithOwnWrites(), stored, handle.scope(),
-                                         failure_ ? handle.CheckKeyspace() : failure_);
+  auto iterator = engine_->NewSequencedIterator(
+      stored, handle.scope(), failure_ ? handle.CheckKeyspace() : failure_, ViewWithOwnWrites());
   iterator->TrackReads(reads_);
   return Iterator(std::move(iterator));
 }
