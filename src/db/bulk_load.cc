@@ -77,9 +77,7 @@ Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumbe
     if (keyspace != nullptr && keyspace->is_dropped.load()) {  // Its keys would leak.
       return DroppedKeyspace(*keyspace);
     }
-    change.show_if = [&](const std::function<void()>& show) {
-      return snapshots_.PublishIfNoSnapshotSince(sequence, show);
-    };
+    change.ingested_at = sequence;
     std::vector<TableMeta> installed = std::exchange(tables, {});
     FIRN_TRY_ASSIGN(is_installed, tree_.Install(change));
     if (!is_installed) {
@@ -97,11 +95,11 @@ OpenBulkLoad::OpenBulkLoad(std::shared_ptr<Engine> engine, Keyspaces::Reference 
     : engine_(std::move(engine)),
       keyspace_(std::move(keyspace)),
       sequence_(sequence),
-      output_(engine_->output_setup()) {}
+      output_(engine_->tree().output_setup()) {}
 
 OpenBulkLoad::~OpenBulkLoad() {
   for (const TableMeta& table : tables_) {
-    static_cast<void>(engine_->files()->Delete(engine_->PathOf(table.name)));
+    static_cast<void>(engine_->files()->Delete(engine_->tree().PathOf(table.name)));
   }
 }
 
@@ -181,7 +179,7 @@ Result<void> OpenBulkLoad::WriteBatches(bool returns_unseen) {
     return {};
   };
   for (const TableMeta& table : tables_) {
-    FIRN_TRY_ASSIGN(auto opened, engine_->OpenTable(table.name));
+    FIRN_TRY_ASSIGN(auto opened, engine_->tree().OpenTable(table.name));
     Table::Scan scan(std::move(opened));
     for (scan.Seek(""); scan.valid(); scan.Next()) {
       const Entry entry = scan.entry();

@@ -135,7 +135,8 @@ bool ChangeReader::IsHidden(const BatchOperation& operation) const {
     return false;
   }
   const std::uint32_t number = NumberOf(operation.key);
-  return number == 0 ? operation.kind != Kind::kDelete : engine_->KeyspaceName(number).empty();
+  return number == 0 ? operation.kind != Kind::kDelete
+                     : engine_->keyspaces().NameOf(number).empty();
 }
 
 BatchEntry ChangeReader::EntryFor(const BatchOperation& operation) {
@@ -149,7 +150,7 @@ BatchEntry ChangeReader::EntryFor(const BatchOperation& operation) {
   if (number == 0) {  // A keyspace was dropped.
     return {.kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
   }
-  keyspace_ = engine_->KeyspaceName(number);
+  keyspace_ = engine_->keyspaces().NameOf(number);
   entry.keyspace = keyspace_;
   if (entry.upper) {
     entry.upper = NumberOf(*entry.upper) == number

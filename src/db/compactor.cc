@@ -12,6 +12,7 @@
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/salvage.h"
+#include "db/engine.h"
 #include "db/view.h"
 
 namespace firn {
@@ -110,7 +111,7 @@ std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyR
 }  // namespace
 
 void Compactor::Schedule() {
-  if (!setup_.live->auto_compaction || background_error_.stopped()) {
+  if (!setup_.live->auto_compaction || engine_.background_error_.stopped()) {
     return;
   }
   MutexLock lock(mutex_);
@@ -135,7 +136,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   }
   const std::shared_ptr<const Version> version = tree_.version();
   const bool is_deep = lane != Lane::kFlush;
-  const LiveSnapshots readers = is_deep ? snapshots_.CurrentSnapshots() : LiveSnapshots{};
+  const LiveSnapshots readers = is_deep ? engine_.snapshots_.CurrentSnapshots() : LiveSnapshots{};
   if (is_deep) {
     if (auto forgotten = PickDeleteOnlyCompaction(*version, readers.retention, busy_)) {
       return forgotten;
@@ -189,7 +190,7 @@ void Compactor::RunLane(Lane lane) {
     } else {
       StateOf(lane).backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
       if (result.error().code == ErrorCode::kIo) {
-        background_error_.Stop(result.error());
+        engine_.background_error_.Stop(result.error());
       }
     }
     PutBack(inputs);
@@ -237,7 +238,7 @@ bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
   if (damaged_.size() == before) {
     return false;
   }
-  events_.Report({.kind = Event::Kind::kDamaged, .text = "merges go around" + names});
+  engine_.events_.Report({.kind = Event::Kind::kDamaged, .text = "merges go around" + names});
   return true;
 }
 
@@ -300,7 +301,7 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
 }
 
 Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
-  FIRN_TRY(background_error_.CheckWritable());
+  FIRN_TRY(engine_.background_error_.CheckWritable());
   const auto start = setup_.Now();
   FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages       ? Salvage(plan, lane)
                                            : plan.forgets      ? Forget(plan)
@@ -310,13 +311,13 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
   Add(counters_.bytes_read, result.bytes_read);
   Add(counters_.bytes_written, result.bytes_written);
   Add(counters_.entries_dropped, result.entries_dropped);
-  events_.Report({.kind = Event::Kind::kMerged,
-                  .text = std::to_string(result.tables_merged) + " tables into " +
-                          std::to_string(result.tables_written) + ", " +
-                          InMebibytes(result.bytes_written) + " written, " +
-                          std::to_string(result.tables_moved) + " moved down unread",
-                  .bytes = result.bytes_written,
-                  .took = setup_.Now() - start});
+  engine_.events_.Report({.kind = Event::Kind::kMerged,
+                          .text = std::to_string(result.tables_merged) + " tables into " +
+                                  std::to_string(result.tables_written) + ", " +
+                                  InMebibytes(result.bytes_written) + " written, " +
+                                  std::to_string(result.tables_moved) + " moved down unread",
+                          .bytes = result.bytes_written,
+                          .took = setup_.Now() - start});
   return result;
 }
 
@@ -338,7 +339,7 @@ void Compactor::WatchSpace() {
     table_bytes += version->bytes(level);
   }
   // Enough for a log segment, a flush, and a compaction's extra outputs.
-  space_reserve_.Note(
+  engine_.space_reserve_.Note(
       *free, table_bytes,
       2 * setup_.options.memtable_bytes + kOutputsAhead * setup_.options.table_bytes);
 }
@@ -397,7 +398,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   const UnixTime now = setup_.UnixNow();
   std::vector<TableNumber> inputs = NumbersOf(plan);
   std::ranges::sort(inputs);
-  const LiveSnapshots readers = snapshots_.CurrentSnapshots();
+  const LiveSnapshots readers = engine_.snapshots_.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = tree_.output_setup();
   output.now = now;
@@ -412,8 +413,8 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
       .directory = setup_.directory,
       .version = std::move(version),
       .readers = readers,
-      .read_memory_bytes = memory_.MergeReadBytes(),
-      .filter_memory_bytes = memory_.MergeFilterBytes(),
+      .read_memory_bytes = engine_.memory_->MergeReadBytes(),
+      .filter_memory_bytes = engine_.memory_->MergeFilterBytes(),
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =
@@ -421,7 +422,9 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
            target_level = plan.target_level](std::string_view key) {
             return HasOperandAbove(*tree_.view().Get(), key, target_level, inputs);
           },
-      .filter = filter_,
+      .filter = setup_.options.callbacks.filter
+                    ? std::bind_front(&Keyspaces::Filter, &engine_.keyspaces_)
+                    : StoredFilter(),
       .pause =
           [this, lane, start, throttle = is_early ? &throttle : nullptr](std::uint64_t written) {
             HoldToRate(lane, written, start);
@@ -434,10 +437,11 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit),
                           .drops_oldest_frozen = false,
                           .oldest_readable = readers.latest()}));
-  controller_.NoteCompactionDone(lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
-                                 {.bytes_read = outcome.result.bytes_read,
-                                  .bytes_written = outcome.result.bytes_written,
-                                  .took = setup_.Now() - start - throttle.rested});
+  engine_.controller_.NoteCompactionDone(
+      lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
+      {.bytes_read = outcome.result.bytes_read,
+       .bytes_written = outcome.result.bytes_written,
+       .took = setup_.Now() - start - throttle.rested});
   return outcome.result;
 }
 
@@ -636,12 +640,13 @@ Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
     return Error{ErrorCode::kClosed, "the database was closed while it compacted"};
   }
   if (lane == Lane::kFlush) {
-    flusher_.WritePending();  // Writers wait for flushes, which would otherwise queue behind us.
+    engine_.flusher_
+        .WritePending();  // Writers wait for flushes, which would otherwise queue behind us.
   }
   if (throttle != nullptr) {
     Throttle(*throttle);
   }
-  return background_error_.CheckWritable();
+  return engine_.background_error_.CheckWritable();
 }
 
 // Runs flushes and checks for cancellation after every nap.
@@ -656,7 +661,7 @@ void Compactor::HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanose
          setup_.live->background_bytes_per_second == rate) {
     setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kNap, due));
     if (lane == Lane::kFlush) {
-      flusher_.WritePending();
+      engine_.flusher_.WritePending();
     }
   }
 }
@@ -670,7 +675,7 @@ void Compactor::Throttle(IdleThrottle& throttle) {
   }
   while (setup_.Now() - now < worked * kRestsPerStretch && !MustRunFast()) {
     setup_.scheduler().Pause(kNap);
-    flusher_.WritePending();
+    engine_.flusher_.WritePending();
   }
   throttle.works_since = setup_.Now();
   throttle.rested += throttle.works_since - now;

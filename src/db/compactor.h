@@ -17,13 +17,8 @@
 
 #include "base/mutex.h"
 #include "db/background_error.h"
-#include "db/compaction/job.h"
 #include "db/compaction/picker.h"
-#include "db/compaction/write_controller.h"
 #include "db/engine_setup.h"
-#include "db/flusher.h"
-#include "db/memory_budget.h"
-#include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
@@ -33,24 +28,10 @@ namespace firn {
 
 class Compactor {
  public:
-  Compactor(const EngineSetup& setup, const MemoryBudget& memory, Tree& tree,
-            BackgroundError& background_error, const SnapshotList& snapshots,
-            WriteController& controller, SpaceReserve& space_reserve, Flusher& flusher,
-            EventLog& events)
-      : setup_(setup),
-        memory_(memory),
-        tree_(tree),
-        background_error_(background_error),
-        snapshots_(snapshots),
-        controller_(controller),
-        space_reserve_(space_reserve),
-        flusher_(flusher),
-        events_(events) {}
+  Compactor(Engine& engine, const EngineSetup& setup, Tree& tree)
+      : engine_(engine), setup_(setup), tree_(tree) {}
 
   using Planner = std::function<Result<std::optional<CompactionPlan>>()>;
-
-  // Call before any job runs.
-  void SetFilter(StoredFilter filter) { filter_ = std::move(filter); }
 
   // Starts the background jobs that are due. Call after the tree changes.
   void Schedule();
@@ -133,16 +114,9 @@ class Compactor {
   LaneState& StateOf(Lane lane) { return lane == Lane::kFlush ? level0_ : deep_; }
   const LaneState& StateOf(Lane lane) const { return lane == Lane::kFlush ? level0_ : deep_; }
 
+  Engine& engine_;
   const EngineSetup& setup_;
-  const MemoryBudget& memory_;
   Tree& tree_;
-  BackgroundError& background_error_;
-  const SnapshotList& snapshots_;
-  WriteController& controller_;
-  SpaceReserve& space_reserve_;
-  Flusher& flusher_;
-  EventLog& events_;
-  StoredFilter filter_;  // Constant from Begin on.
   Counters counters_;
   std::atomic<bool> ends_soon_{false};
   LaneState level0_{setup_.scheduler(), Lane::kFlush, [this] { RunLane(Lane::kFlush); }};

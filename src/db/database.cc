@@ -68,7 +68,7 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
   environment.logs_events = !options.in_memory;
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   Engine::Open(std::move(environment), directory, used));
-  engine->LookForKeyspaces();
+  engine->keyspaces().LookFor();
   return Database(std::make_unique<internal::DatabaseHandle>(std::move(engine)));
 }
 
@@ -85,23 +85,23 @@ inline const internal::DatabaseHandle& Database::handle() const {
 bool Database::is_open() const { return handle_ != nullptr && handle_->engine().IsOpen(); }
 
 Result<Database> Database::Keyspace(std::string_view name) const {
-  FIRN_TRY_ASSIGN(firn::Keyspaces::Reference keyspace, handle().engine().OpenKeyspace(name));
+  FIRN_TRY_ASSIGN(firn::Keyspaces::Reference keyspace, handle().engine().keyspaces().Open(name));
   return Database(std::make_unique<internal::DatabaseHandle>(
       handle().engine_reference(), std::move(keyspace),
       internal::DatabaseHandle::OnDestruction::kLeavesOpen));
 }
 
 Result<Database> Database::Keyspace(std::string_view name, const KeyspaceOptions& options) const {
-  FIRN_TRY(handle().engine().SetKeyspaceOptions(name, options));
+  FIRN_TRY(handle().engine().keyspaces().SetOptions(name, options));
   return Keyspace(name);
 }
 
 Result<void> Database::DropKeyspace(std::string_view name) {
-  return handle().engine().DropKeyspace(name);
+  return handle().engine().keyspaces().Drop(name);
 }
 
 Result<std::vector<std::string>> Database::Keyspaces() const {
-  return firn::Keyspaces::Names(handle().engine());
+  return handle().engine().keyspaces().Names();
 }
 
 Result<void> Database::Close() {

@@ -105,14 +105,7 @@ Result<std::optional<KeyRange>> RangeOf(const ScanOptions& options) {
 }  // namespace
 
 Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree)
-    : setup_(std::move(setup)),
-      memory_(std::move(memory)),
-      tree_(setup_, std::move(tree), background_error_,
-            [this](const TreeChange& change) { AfterInstall(change); }),
-      flusher_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
-               write_counters_.writes, events_),
-      compactor_(setup_, *memory_, tree_, background_error_, snapshots_, controller_,
-                 space_reserve_, flusher_, events_) {}
+    : setup_(std::move(setup)), memory_(std::move(memory)), tree_(*this, std::move(tree)) {}
 
 void Engine::EngineDeleter::operator()(Engine* engine) const {
   if (!engine->is_inherited()) {
@@ -142,18 +135,8 @@ void Engine::Begin() {
     return;
   }
   events_.Report({.kind = Event::Kind::kOpened, .text = setup_.directory});
-  if (setup_.options.callbacks.filter) {
-    compactor_.SetFilter([this](std::string_view key, std::string_view value) {
-      return keyspaces_.Filter(*this, key, value);
-    });
-  }
   if (setup_.options.resources != nullptr) {
-    setup_.options.resources->shared().Join(
-        this, {.operations = [this] { return write_counters_.writes + GetStatistics().gets; },
-               .resize =
-                   [this](std::size_t bytes) {
-                     memory_->Resize(bytes, std::min(setup_.options.memtable_bytes, bytes / 4));
-                   }});
+    setup_.options.resources->shared().Join(this);
   }
   flusher_.Schedule();
   compactor_.Schedule();
@@ -253,7 +236,7 @@ void Engine::ReportChanges() {
 }
 
 bool Engine::IsIdle() {
-  const std::uint64_t writes = write_counters_.writes.load(std::memory_order_relaxed);
+  const std::uint64_t writes = write_count();
   if (writes != writes_seen_) {
     writes_seen_ = writes;
     last_write_seen_ = setup_.Now();
@@ -378,21 +361,6 @@ std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
 void Engine::SetRetention(Retention retention) {
   snapshots_.SetRetention(std::move(retention));
   compactor_.Schedule();  // Forgotten keys can now be dropped.
-}
-
-Result<Keyspaces::Reference> Engine::OpenKeyspace(std::string_view name) {
-  FIRN_TRY(CheckOpen());
-  return keyspaces_.Open(*this, name);
-}
-
-Result<void> Engine::SetKeyspaceOptions(std::string_view name, const KeyspaceOptions& options) {
-  FIRN_TRY(CheckOpen());
-  return keyspaces_.SetOptions(*this, name, options);
-}
-
-Result<void> Engine::DropKeyspace(std::string_view name) {
-  FIRN_TRY(CheckOpen());
-  return keyspaces_.Drop(*this, name);
 }
 
 Result<FlushResult> Engine::Flush() {

@@ -28,6 +28,7 @@
 #include "base/fork.h"
 #include "db/background_error.h"
 #include "db/commit_queue.h"
+#include "db/compaction/write_controller.h"
 #include "db/compactor.h"
 #include "db/engine_setup.h"
 #include "db/event_log.h"
@@ -106,13 +107,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // reclaimed even without further writes.
   void NoteHistoryTrimmed() { gives_up_past_.store(true); }
 
-  // See Database.
-  void LookForKeyspaces() { keyspaces_.LookFor(*this); }
-  Result<Keyspaces::Reference> OpenKeyspace(std::string_view name);
-  Result<void> SetKeyspaceOptions(std::string_view name, const KeyspaceOptions& options);
-  Result<void> DropKeyspace(std::string_view name);
-  // Returns an empty string for an unknown number.
-  std::string KeyspaceName(std::uint32_t number) { return keyspaces_.NameOf(*this, number); }
+  Keyspaces& keyspaces() { return keyspaces_; }
+  const Tree& tree() const { return tree_; }
 
   // Bulk load: reserves the sequence for all entries, and ingests the tables. InstallLoaded returns
   // false if the entries must use the normal write path. It clears `tables` once the tree owns
@@ -125,11 +121,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<std::uint64_t> HoldBack();
   // Returns once all earlier commits are visible.
   Result<void> Show(std::uint64_t hold);
-  TableOutput::Setup output_setup() const { return tree_.output_setup(); }
-  std::string PathOf(const TableName& table) const { return tree_.PathOf(table); }
-  Result<std::shared_ptr<const Table>> OpenTable(const TableName& table) const {
-    return tree_.OpenTable(table);
-  }
 
   Result<FlushResult> Flush();
   Result<CompactionResult> CompactRange(const ScanOptions& range);
@@ -162,6 +153,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::shared_ptr<const FileLock> LockReference() const { return tree_.view().Hold().lock; }
   std::chrono::milliseconds UnixNow() const { return setup_.UnixNow(); }
   const Clock& clock() const { return setup_.scheduler().clock(); }
+  std::uint64_t write_count() const {
+    return write_counters_.writes.load(std::memory_order_relaxed);
+  }
   // The latest visible sequence.
   SequenceNumber LatestSequence() const { return snapshots_.latest(); }
   // Whether background work hit a full disk and has not succeeded since.
@@ -170,12 +164,15 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> CheckWritable() const { return background_error_.CheckWritable(); }
   const Options& options() const { return setup_.options; }
   const std::shared_ptr<FileSystem>& files() const { return setup_.environment.files; }
-  const MemoryBudget& memory() const { return *memory_; }
+  MemoryBudget& memory() const { return *memory_; }
   // kCorruption when an invariant of the tree, or between it and the directory, is broken.
   Result<void> CheckInvariants() const;
 
  private:
+  friend class Compactor;
+  friend class Flusher;
   friend class Opener;
+  friend class Tree;
 
   // Constructs the components without starting them.
   Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree);
@@ -254,8 +251,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   WriteCounters write_counters_;
   EventLog events_{setup_};
   std::unique_ptr<Log> log_;
-  Flusher flusher_;
-  Compactor compactor_;
+  Flusher flusher_{*this, setup_, tree_};
+  Compactor compactor_{*this, setup_, tree_};
   CommitQueue queue_;
   Publisher publisher_{snapshots_.latest_sequence()};
 
@@ -275,7 +272,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::atomic<std::uint64_t> synced_{0};    // appended_ at the start of the last successful sync.
 
   // Starts a new cache line, because readers use what follows.
-  alignas(64) Keyspaces keyspaces_{*setup_.codecs, setup_.merges.get()};
+  alignas(64) Keyspaces keyspaces_{*this, *setup_.codecs, setup_.merges.get()};
   mutable ReadCounters read_counters_;
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 

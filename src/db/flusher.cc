@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "db/compaction/version_filter.h"
+#include "db/engine.h"
 #include "db/format/entry.h"
 #include "db/version/version_set.h"
 
@@ -34,7 +35,7 @@ void Flusher::LookForSpace() {
 }
 
 std::optional<FrozenMemtable> Flusher::Next() const {
-  if (stopped_ || background_error_.stopped() || !backoff_.IsDue(setup_.Now())) {
+  if (stopped_ || engine_.background_error_.stopped() || !backoff_.IsDue(setup_.Now())) {
     return std::nullopt;
   }
   const std::shared_ptr<const View> view = tree_.view().Get();
@@ -86,16 +87,16 @@ void Flusher::SyncAndInstall(Written written) {
     changed_.NotifyAll();
     return;
   }
-  const std::uint64_t writes_before = WritesSoFar();
+  const std::uint64_t writes_before = engine_.write_count();
   Result<FlushResult> flushed = Install(std::move(written));
   if (NoWritesSince(writes_before)) {
-    memory_.ReleaseSpareChunks();  // Piggybacks on this background work.
+    engine_.memory_->ReleaseSpareChunks();  // Piggybacks on this background work.
   }
   if (!flushed) {
     GiveUp(ticket, flushed.error());
     return;
   }
-  background_error_.NoteSpace();
+  engine_.background_error_.NoteSpace();
   if (backoff_.waiting()) {
     backoff_.NoteSuccess();
     Schedule();  // Retry failed flushes; Tick does so only while no_space() is set.
@@ -121,24 +122,23 @@ void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
 // A busy writer either writes during the sync, is throttled, or is stalled on this flush.
 bool Flusher::NoWritesSince(std::uint64_t writes) const {
   MutexLock lock(mutex_);
-  return WritesSoFar() == writes && !controller_.under_pressure() && writers_waiting_ == 0;
+  return engine_.write_count() == writes && !engine_.controller_.under_pressure() &&
+         writers_waiting_ == 0;
 }
-
-std::uint64_t Flusher::WritesSoFar() const { return writes_.load(std::memory_order_relaxed); }
 
 // A flush reads only memory, so any error is a write failure, such as a missing directory. Stop on
 // all but kNoSpace, or waiters would hang.
 void Flusher::NoteFailure(const Error& error) {
   if (error.code == ErrorCode::kNoSpace) {
-    background_error_.NoteFailure(error);
+    engine_.background_error_.NoteFailure(error);
   } else {
-    background_error_.Stop(error);
+    engine_.background_error_.Stop(error);
   }
 }
 
 Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   const auto start = setup_.Now();
-  LiveSnapshots readers = snapshots_.CurrentSnapshots();
+  LiveSnapshots readers = engine_.snapshots_.CurrentSnapshots();
   RangeSet range_tombstones =
       RangeSet::Of(frozen.memtable->ranges().All(), readers.SequencesOfRanges());
   FIRN_TRY_ASSIGN(std::vector<UnsyncedTable> tables,
@@ -176,13 +176,13 @@ Result<FlushResult> Flusher::Install(Written written) {
   Add(counters_.flushes, 1);
   Add(counters_.bytes_written, bytes);
   const auto now = setup_.Now();
-  controller_.NoteFlushed(
+  engine_.controller_.NoteFlushed(
       {.bytes_written = bytes, .took = now - std::max(written.start, last_shown_)});
   last_shown_ = now;
-  events_.Report({.kind = Event::Kind::kFlushed,
-                  .text = InMebibytes(bytes) + " to " + result.table.name,
-                  .bytes = bytes,
-                  .took = now - written.start});
+  engine_.events_.Report({.kind = Event::Kind::kFlushed,
+                          .text = InMebibytes(bytes) + " to " + result.table.name,
+                          .bytes = bytes,
+                          .took = now - written.start});
   return result;
 }
 
@@ -316,8 +316,8 @@ bool Flusher::IsExpected(std::uint64_t ticket) const {
 }
 
 Result<void> Flusher::WhyNot() const {
-  FIRN_TRY(background_error_.CheckWritable());
-  if (auto no_space = background_error_.no_space()) {
+  FIRN_TRY(engine_.background_error_.CheckWritable());
+  if (auto no_space = engine_.background_error_.no_space()) {
     return *std::move(no_space);
   }
   return {};

@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -20,10 +19,7 @@
 #include "base/mutex.h"
 #include "base/strong_id.h"
 #include "db/background_error.h"
-#include "db/compaction/write_controller.h"
 #include "db/engine_setup.h"
-#include "db/event_log.h"
-#include "db/memory_budget.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
@@ -35,18 +31,8 @@ namespace firn {
 
 class Flusher {
  public:
-  // `writes` is used to detect write activity.
-  Flusher(const EngineSetup& setup, MemoryBudget& memory, Tree& tree,
-          BackgroundError& background_error, const SnapshotList& snapshots,
-          WriteController& controller, const Counter& writes, EventLog& events)
-      : setup_(setup),
-        memory_(memory),
-        tree_(tree),
-        background_error_(background_error),
-        snapshots_(snapshots),
-        controller_(controller),
-        writes_(writes),
-        events_(events) {}
+  Flusher(Engine& engine, const EngineSetup& setup, Tree& tree)
+      : engine_(engine), setup_(setup), tree_(tree) {}
 
   // Starts a background flush unless backing off. Call after freezing a memtable, or when space may
   // be available again.
@@ -106,20 +92,14 @@ class Flusher {
   bool IsOldest(std::uint64_t ticket) const;
   void GiveUp(std::uint64_t ticket, const Error& error);
   bool NoWritesSince(std::uint64_t writes) const;
-  std::uint64_t WritesSoFar() const;
   void NoteFailure(const Error& error);
   void DropOldEmptyTables(VersionEdit& edit) const;
   bool IsExpected(std::uint64_t ticket) const;
   Result<void> WhyNot() const;
 
+  Engine& engine_;
   const EngineSetup& setup_;
-  MemoryBudget& memory_;
   Tree& tree_;
-  BackgroundError& background_error_;
-  const SnapshotList& snapshots_;
-  WriteController& controller_;
-  const Counter& writes_;
-  EventLog& events_;
   Counters counters_;
   Backoff backoff_;
   RepeatingTask task_{setup_.scheduler(), Lane::kFlush, [this] { WritePending(); }};

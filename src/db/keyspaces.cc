@@ -89,16 +89,16 @@ Error DroppedKeyspace(const internal::Keyspace& keyspace) {
   return {ErrorCode::kNotFound, "keyspace \"" + Printable(keyspace.name, 64) + "\" was dropped"};
 }
 
-void Keyspaces::LookFor(const Engine& engine) {
+void Keyspaces::LookFor() {
   ScanOptions options;
   options.prefix = kKeyspaceMark;
-  const auto rows = engine.NewSequencedIterator(options);
+  const auto rows = engine_.NewSequencedIterator(options);
   rows->SeekToFirst();
-  const bool are_coming = engine.options().keep_changes_for.count() > 0;
+  const bool are_coming = engine_.options().keep_changes_for.count() > 0;
   exist_.store(rows->valid() || !rows->status() || are_coming, std::memory_order_release);
   if (rows->valid()) {
-    for (const std::string& name : Names(engine).value_or(std::vector<std::string>())) {
-      const auto row = ReadRow(engine, name);
+    for (const std::string& name : Names().value_or(std::vector<std::string>())) {
+      const auto row = ReadRow(engine_, name);
       if (row && *row && merges_ != nullptr) {
         merges_->BindKeyspace((*row)->number, name);
       }
@@ -109,7 +109,8 @@ void Keyspaces::LookFor(const Engine& engine) {
   }
 }
 
-Result<Keyspaces::Reference> Keyspaces::Open(Engine& engine, std::string_view name) {
+Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
+  FIRN_TRY(engine_.CheckOpen());
   if (name.empty() || name.size() > kKeyBytesMax - kKeyspacePrefixBytes) {
     return Error{ErrorCode::kInvalidArgument,
                  "keyspace name of " + std::to_string(name.size()) + " bytes, allowed are 1 to " +
@@ -119,12 +120,12 @@ Result<Keyspaces::Reference> Keyspaces::Open(Engine& engine, std::string_view na
   if (const auto found = opened_.find(name); found != opened_.end()) {
     return found->second;
   }
-  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine, name));
+  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine_, name));
   if (!row) {
-    if (engine.options().read_only) {
+    if (engine_.options().read_only) {
       return NoSuchKeyspace(name);
     }
-    FIRN_TRY_ASSIGN(const std::uint32_t number, Create(engine, name));
+    FIRN_TRY_ASSIGN(const std::uint32_t number, Create(name));
     row = Row{.number = number};
   }
   if (merges_ != nullptr) {
@@ -136,8 +137,8 @@ Result<Keyspaces::Reference> Keyspaces::Open(Engine& engine, std::string_view na
   return keyspace;
 }
 
-Result<std::uint32_t> Keyspaces::Create(Engine& engine, std::string_view name) {
-  FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(engine, ""));
+Result<std::uint32_t> Keyspaces::Create(std::string_view name) {
+  FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(engine_, ""));
   const std::uint32_t number = next ? next->number : kFirstNumber;
   if (number + 1 >= kChangesNumber) {
     return Error{ErrorCode::kUnsupported, "no number is left for another keyspace"};
@@ -146,15 +147,14 @@ Result<std::uint32_t> Keyspaces::Create(Engine& engine, std::string_view name) {
   std::string operations;
   EncodePut(operations, RowKey(""), Encode(Row{.number = number + 1}));
   EncodePut(operations, RowKey(name), Encode(Row{.number = number}));
-  FIRN_TRY(WriteTo(engine, operations));
+  FIRN_TRY(WriteTo(engine_, operations));
   return number;
 }
 
-Result<void> Keyspaces::SetOptions(Engine& engine, std::string_view name,
-                                   const KeyspaceOptions& options) {
-  FIRN_TRY_ASSIGN(const Reference keyspace, Open(engine, name));
+Result<void> Keyspaces::SetOptions(std::string_view name, const KeyspaceOptions& options) {
+  FIRN_TRY_ASSIGN(const Reference keyspace, Open(name));
   MutexLock lock(mutex_);
-  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine, name));
+  FIRN_TRY_ASSIGN(std::optional<Row> row, ReadRow(engine_, name));
   if (!row) {
     return NoSuchKeyspace(name);
   }
@@ -166,7 +166,7 @@ Result<void> Keyspaces::SetOptions(Engine& engine, std::string_view name,
   if (Encode(*row) != before) {
     std::string operations;
     EncodePut(operations, RowKey(name), Encode(*row));
-    FIRN_TRY(WriteTo(engine, operations));
+    FIRN_TRY(WriteTo(engine_, operations));
   }
   keyspace->expire_after_ms = row->expire_after_ms;
   if (row->compression) {
@@ -175,9 +175,10 @@ Result<void> Keyspaces::SetOptions(Engine& engine, std::string_view name,
   return {};
 }
 
-Result<void> Keyspaces::Drop(Engine& engine, std::string_view name) {
+Result<void> Keyspaces::Drop(std::string_view name) {
+  FIRN_TRY(engine_.CheckOpen());
   MutexLock lock(mutex_);
-  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(engine, name));
+  FIRN_TRY_ASSIGN(const std::optional<Row> row, ReadRow(engine_, name));
   if (!row || name.empty()) {
     return NoSuchKeyspace(name);
   }
@@ -188,7 +189,7 @@ Result<void> Keyspaces::Drop(Engine& engine, std::string_view name) {
   std::string operations;
   EncodeDelete(operations, RowKey(name));
   EncodeRangeDelete(operations, KeyspacePrefix(row->number), KeyspacePrefix(row->number + 1));
-  if (Result<void> written = WriteTo(engine, operations); !written) {
+  if (Result<void> written = WriteTo(engine_, operations); !written) {
     if (opened != opened_.end()) {
       opened->second->is_dropped.store(false, std::memory_order_seq_cst);
     }
@@ -201,9 +202,8 @@ Result<void> Keyspaces::Drop(Engine& engine, std::string_view name) {
 }
 
 // Keys of a dropped keyspace need no filtering: its range tombstone removes them.
-FilterVerdict Keyspaces::Filter(const Engine& engine, std::string_view key,
-                                std::string_view value) {
-  const EntryFilter& filter = engine.options().callbacks.filter;
+FilterVerdict Keyspaces::Filter(std::string_view key, std::string_view value) {
+  const EntryFilter& filter = engine_.options().callbacks.filter;
   if (!IsKeyspaceKey(key)) {
     return filter("", key, value);
   }
@@ -211,16 +211,16 @@ FilterVerdict Keyspaces::Filter(const Engine& engine, std::string_view key,
   if (number == 0) {
     return {};
   }
-  const std::string name = NameOf(engine, number);
+  const std::string name = NameOf(number);
   return name.empty() ? FilterVerdict{} : filter(name, key.substr(kKeyspacePrefixBytes), value);
 }
 
-std::string Keyspaces::NameOf(const Engine& engine, std::uint32_t number) {
+std::string Keyspaces::NameOf(std::uint32_t number) {
   MutexLock lock(names_mutex_);
   auto name = names_.find(number);
   if (name == names_.end()) {
-    for (const std::string& known : Names(engine).value_or(std::vector<std::string>())) {
-      if (const auto row = ReadRow(engine, known); row && *row) {
+    for (const std::string& known : Names().value_or(std::vector<std::string>())) {
+      if (const auto row = ReadRow(engine_, known); row && *row) {
         names_[(*row)->number] = known;
       }
     }
@@ -229,10 +229,10 @@ std::string Keyspaces::NameOf(const Engine& engine, std::uint32_t number) {
   return name->second;
 }
 
-Result<std::vector<std::string>> Keyspaces::Names(const Engine& engine) {
+Result<std::vector<std::string>> Keyspaces::Names() const {
   ScanOptions options;
   options.prefix = KeyspacePrefix(0);
-  const auto rows = engine.NewSequencedIterator(options);
+  const auto rows = engine_.NewSequencedIterator(options);
   std::vector<std::string> names;
   for (rows->SeekToFirst(); rows->valid(); rows->Next()) {
     if (rows->key().size() > kKeyspacePrefixBytes) {

@@ -25,30 +25,32 @@ class Engine;
 
 class Keyspaces {
  public:
-  Keyspaces(KeyspaceCodecs& codecs, MergeRegistry* merges) : codecs_(codecs), merges_(merges) {}
+  Keyspaces(Engine& engine, KeyspaceCodecs& codecs, MergeRegistry* merges)
+      : engine_(engine), codecs_(codecs), merges_(merges) {}
 
   using Reference = std::shared_ptr<internal::Keyspace>;
 
   // Opens or creates the keyspace. Fails with kInvalidArgument for an empty name, kNotFound if it
   // is missing from a read-only database, or any read or write error.
-  Result<Reference> Open(Engine& engine, std::string_view name);
-  Result<void> SetOptions(Engine& engine, std::string_view name, const KeyspaceOptions& options);
+  Result<Reference> Open(std::string_view name);
+  Result<void> SetOptions(std::string_view name, const KeyspaceOptions& options);
   // Deletes the keyspace and its keys, or fails with kNotFound. Its handles then return kNotFound.
-  Result<void> Drop(Engine& engine, std::string_view name);
+  Result<void> Drop(std::string_view name);
   // Whether the tree may contain keyspace rows. Call LookFor once at open, before creating any
   // handle.
   const std::atomic<bool>& exist() const { return exist_; }
-  void LookFor(const Engine& engine);
+  void LookFor();
   // Returns an empty string for an unknown number.
-  std::string NameOf(const Engine& engine, std::uint32_t number);
+  std::string NameOf(std::uint32_t number);
   // Applies Callbacks::filter to a stored key.
-  FilterVerdict Filter(const Engine& engine, std::string_view key, std::string_view value);
+  FilterVerdict Filter(std::string_view key, std::string_view value);
   // Returns the names in sorted order.
-  static Result<std::vector<std::string>> Names(const Engine& engine);
+  Result<std::vector<std::string>> Names() const;
 
  private:
-  Result<std::uint32_t> Create(Engine& engine, std::string_view name) FIRN_REQUIRES(mutex_);
+  Result<std::uint32_t> Create(std::string_view name) FIRN_REQUIRES(mutex_);
 
+  Engine& engine_;
   KeyspaceCodecs& codecs_;
   MergeRegistry* const merges_;  // May be null.
   std::atomic<bool> exist_{false};

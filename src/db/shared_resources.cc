@@ -27,13 +27,13 @@ constexpr std::size_t kBudgetMin = std::size_t{64} << 10;
 
 }  // namespace
 
-void SharedResources::Join(const void* database, Member member) {
+void SharedResources::Join(Engine* database) {
   MutexLock lock(mutex_);
-  members_.emplace(database, State{.member = std::move(member)});
+  members_.emplace(database, State{});
   Divide();
 }
 
-void SharedResources::Leave(const void* database) {
+void SharedResources::Leave(Engine* database) {
   MutexLock lock(mutex_);
   if (members_.erase(database) > 0) {
     Divide();
@@ -48,7 +48,7 @@ void SharedResources::Balance(std::chrono::nanoseconds now) {
   balanced_at_ = now;
   bool has_changed = false;
   for (auto& [database, state] : members_) {
-    const std::uint64_t operations = state.member.operations();
+    const std::uint64_t operations = database->write_count() + database->GetStatistics().gets;
     const bool is_used = operations != std::exchange(state.operations, operations);
     has_changed = is_used != std::exchange(state.is_used, is_used) || has_changed;
   }
@@ -69,7 +69,7 @@ void SharedResources::Divide() {
       const std::size_t bytes = std::max(kBudgetMin, share * (state.is_used ? kUnusedShare : 1));
       if (bytes != state.budget_bytes && (bytes > state.budget_bytes) == grows) {
         state.budget_bytes = bytes;
-        state.member.resize(bytes);
+        database->memory().Resize(bytes, std::min(database->options().memtable_bytes, bytes / 4));
       }
     }
   }

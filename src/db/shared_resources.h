@@ -7,11 +7,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 
 #include "base/mutex.h"
+#include "db/engine.h"
 #include "env/scheduler.h"
 
 namespace firn::internal {
@@ -23,19 +23,14 @@ class SharedResources {
 
   std::shared_ptr<Scheduler> MakeScheduler() { return threads_->MakeScheduler(); }
 
-  struct Member {
-    std::function<std::uint64_t()> operations;  // Running total; growth means active.
-    std::function<void(std::size_t budget_bytes)> resize;
-  };
-  // Registers the member until Leave, which waits for its running callbacks.
-  void Join(const void* database, Member member) FIRN_EXCLUDES(mutex_);
-  void Leave(const void* database) FIRN_EXCLUDES(mutex_);
+  // Registers the database until Leave, which waits for running calls into it.
+  void Join(Engine* database) FIRN_EXCLUDES(mutex_);
+  void Leave(Engine* database) FIRN_EXCLUDES(mutex_);
   // Called from each database's timer. Rate-limited.
   void Balance(std::chrono::nanoseconds now) FIRN_EXCLUDES(mutex_);
 
  private:
   struct State {
-    Member member;
     std::uint64_t operations = 0;
     bool is_used = true;
     std::size_t budget_bytes = 0;
@@ -45,7 +40,7 @@ class SharedResources {
   const std::size_t budget_bytes_;
   const std::shared_ptr<SharedThreads> threads_;
   Mutex mutex_;
-  std::map<const void*, State> members_ FIRN_GUARDED_BY(mutex_);
+  std::map<Engine*, State> members_ FIRN_GUARDED_BY(mutex_);
   std::chrono::nanoseconds balanced_at_ FIRN_GUARDED_BY(mutex_){0};
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "db/engine.h"
 
 namespace firn {
 namespace {
@@ -64,14 +65,12 @@ void HandOver(OpenTables opened, const Version& version) {
 
 }  // namespace
 
-Tree::Tree(const EngineSetup& setup, Start start, BackgroundError& background_error,
-           std::function<void(const TreeChange&)> after_install)
-    : setup_(setup),
+Tree::Tree(Engine& engine, Start start)
+    : engine_(engine),
+      setup_(engine.setup_),
       tables_(std::move(start.tables)),
       versions_(std::move(start.versions)),
-      view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)),
-      background_error_(background_error),
-      after_install_(std::move(after_install)) {}
+      view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)) {}
 
 Tree::~Tree() {
   view_.reset();
@@ -103,7 +102,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
     if (logged.error().code == ErrorCode::kNoSpace) {
       DeleteOutputs(edit);
     } else {
-      background_error_.Stop(logged.error());
+      engine_.background_error_.Stop(logged.error());
     }
   }
   MutexLock lock(mutex_);
@@ -116,7 +115,7 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
   const auto show = [&] {
     view_->Change([&](View& view) {
       view.version = versions_->version();
-      if (change.show_if) {  // A bulk load fills ranges that later scans may have found empty.
+      if (change.ingested_at) {  // A bulk load fills ranges that later scans may have found empty.
         view.skip_cache = std::make_shared<TombstoneSkipCache>();
       }
       view.oldest_readable = std::max(view.oldest_readable, change.oldest_readable);
@@ -125,25 +124,24 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
       }
     });
   };
-  if (change.show_if && !change.show_if(show)) {
+  if (!change.ingested_at) {
+    show();
+  } else if (!engine_.snapshots_.PublishIfNoSnapshotSince(*change.ingested_at, show)) {
     VersionEdit reverse;
     for (const VersionEdit::Added& added : edit.added) {
       reverse.removed.push_back({.level = added.level, .table = added.table.name});
     }
     if (Result<void> logged = versions_->Log(reverse); !logged) {
-      background_error_.Stop(logged.error());  // The next change would publish the edit.
+      engine_.background_error_.Stop(logged.error());  // The next change would publish the edit.
       return std::move(logged).error();
     }
     return false;
-  }
-  if (!change.show_if) {
-    show();
   }
   MarkRemoved(before, edit);
   if (setup_.environment.after_change) {
     setup_.environment.after_change(*versions_->version(), edit);
   }
-  after_install_(change);
+  engine_.AfterInstall(change);
   return true;
 }
 

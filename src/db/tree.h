@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -28,6 +27,8 @@
 
 namespace firn {
 
+class Engine;
+
 // --- Tree.
 
 // The result of a flush or compaction.
@@ -36,10 +37,9 @@ struct TreeChange {
   // The oldest frozen memtable has been flushed.
   bool drops_oldest_frozen = false;
   // Versions that readers at or above this sequence cannot see may be missing from now on.
-  SequenceNumber oldest_readable;
-  // Called once the edit is durable. Either publishes the change by calling `show`, or returns
-  // false to roll it back. If null, the change is always published.
-  std::function<bool(const std::function<void()>& show)> show_if = nullptr;
+  SequenceNumber oldest_readable{};
+  // Set for a bulk load, which is rolled back if a snapshot at or above this sequence is open.
+  std::optional<SequenceNumber> ingested_at{};
 };
 
 class Tree {
@@ -51,10 +51,7 @@ class Tree {
     std::shared_ptr<const View> view;
     std::shared_ptr<const FileLock> lock;
   };
-  // `after_install` is called after every change that was installed, on the thread that made it and
-  // before the next.
-  Tree(const EngineSetup& setup, Start start, BackgroundError& background_error,
-       std::function<void(const TreeChange&)> after_install);
+  Tree(Engine& engine, Start start);
   // Frees retired Views.
   ~Tree();
 
@@ -66,7 +63,7 @@ class Tree {
 
   // Serialized; blocks on disk I/O. An error leaves memory unchanged. After kNoSpace the new tables
   // are deleted and a later change may succeed. Any other error makes the database read-only and
-  // keeps all files. Returns false if TreeChange::show_if declined; the caller then owns the new
+  // keeps all files. Returns false if a bulk load was rolled back; the caller then owns the new
   // tables again.
   Result<bool> Install(const TreeChange& change);
 
@@ -97,12 +94,11 @@ class Tree {
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
 
+  Engine& engine_;
   const EngineSetup& setup_;
   const std::shared_ptr<TableDirectory> tables_;
   const std::unique_ptr<VersionSet> versions_;
   std::unique_ptr<CurrentView> view_;
-  BackgroundError& background_error_;
-  const std::function<void(const TreeChange&)> after_install_;
   Backoff deletion_backoff_;
 
   Mutex mutex_;

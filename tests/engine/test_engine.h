@@ -108,7 +108,7 @@ class TestEngine {
 
   // The public API on top of this engine. Destroy the handle before closing or crashing.
   Database Handle() {
-    engine_->LookForKeyspaces();
+    engine_->keyspaces().LookFor();
     return Database(std::make_unique<internal::DatabaseHandle>(
         engine_, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
   }
