@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/bulk_load.h"
-
+//
+// Implements firn::BulkLoad. All entries share a sequence reserved at the start, so tables can be
+// written incrementally. They are ingested below newer data and above older data. The load falls
+// back to the normal write path if no such level exists, if a snapshot taken meanwhile would see
+// the entries appear, or if the change log is enabled.
 #include <algorithm>
+#include <memory>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
+#include "db/database.h"
 #include "db/format/entry.h"
 #include "db/format/expiry.h"
 #include "sstable/table_cursor.h"
@@ -88,114 +95,131 @@ Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumbe
   return is_installed;
 }
 
-namespace internal {
+class internal::OpenBulkLoad {
+ public:
+  OpenBulkLoad(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
+               SequenceNumber sequence)
+      : engine_(std::move(engine)),
+        keyspace_(std::move(keyspace)),
+        sequence_(sequence),
+        output_(engine_->tree().output_setup()) {}
 
-OpenBulkLoad::OpenBulkLoad(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace,
-                           SequenceNumber sequence)
-    : engine_(std::move(engine)),
-      keyspace_(std::move(keyspace)),
-      sequence_(sequence),
-      output_(engine_->tree().output_setup()) {}
-
-OpenBulkLoad::~OpenBulkLoad() {
-  for (const TableMeta& table : tables_) {
-    static_cast<void>(engine_->files()->Delete(engine_->tree().PathOf(table.name)));
-  }
-}
-
-Result<void> OpenBulkLoad::Put(std::string_view key, std::string_view value) {
-  std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
-  if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
-      stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
-      (keyspace_ == nullptr && IsKeyspaceKey(key))) {
-    return Error{ErrorCode::kInvalidArgument,
-                 "a bulk load takes keys in ascending order, within the limits of a put, until it "
-                 "is finished"};
-  }
-  key_ = std::move(stored);
-  if (output_.begun() && output_.bytes() >= engine_->options().table_bytes) {
-    FIRN_TRY(EndTable());
-  }
-  if (!output_.begun()) {
-    FIRN_TRY(output_.Begin(1, 0));
-  }
-  const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
-  const std::string ending =
-      after.count() > 0 ? WithExpiry(EndAfter(engine_->UnixNow(), after), value) : std::string();
-  const Entry entry{.key = key_,
-                    .sequence = sequence_,
-                    .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
-                    .value = after.count() > 0 ? ending : value};
-  return entry.value.size() < kLargeValueBytes
-             ? output_.Add(entry)
-             : output_.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
-}
-
-Result<void> OpenBulkLoad::EndTable() {
-  FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
-  tables_.push_back(std::move(table));
-  return {};
-}
-
-Result<void> OpenBulkLoad::Finish() {
-  if (std::exchange(has_ended_, true)) {
-    return Error{ErrorCode::kInvalidArgument, "the bulk load has ended: begin another"};
-  }
-  if (output_.begun()) {
-    FIRN_TRY(EndTable());
-  }
-  if (tables_.empty()) {
-    return {};
-  }
-  FIRN_TRY_ASSIGN(const bool is_installed, engine_->InstallLoaded(tables_, sequence_, keyspace_));
-  return is_installed ? Result<void>() : WriteAgain();
-}
-
-// Writes the load as one batch, or as several that become visible together.
-Result<void> OpenBulkLoad::WriteAgain() {
-  std::uint64_t bytes = 0;
-  for (const TableMeta& table : tables_) {
-    bytes += table.properties.key_bytes + table.properties.value_bytes +
-             kOperationHeadBytesMax * table.properties.entry_count;
-  }
-  if (bytes <= kBatchBytes) {
-    return WriteBatches(false);
-  }
-  FIRN_TRY_ASSIGN(const std::uint64_t hold, engine_->HoldBack());
-  const Result<void> written = WriteBatches(true);
-  const Result<void> shown = engine_->Show(hold);
-  return written ? shown : written;
-}
-
-Result<void> OpenBulkLoad::WriteBatches(bool returns_unseen) {
-  std::string operations;
-  const auto write = [&]() -> Result<void> {
-    CommitRequest request;
-    request.operations = operations;
-    request.returns_unseen = returns_unseen;
-    request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
-    FIRN_TRY(engine_->Write(request, {}));
-    operations.clear();
-    return {};
-  };
-  for (const TableMeta& table : tables_) {
-    FIRN_TRY_ASSIGN(auto opened, engine_->tree().OpenTable(table.name));
-    Table::Scan scan(std::move(opened));
-    for (scan.Seek(""); scan.valid(); scan.Next()) {
-      const Entry entry = scan.entry();
-      if (!operations.empty() &&
-          operations.size() + entry.key.size() + entry.value.size() + kOperationHeadBytesMax >
-              kBatchBytes) {
-        FIRN_TRY(write());
-      }
-      EncodePut(operations, entry.key, entry.value, entry.kind);
+  // Deletes tables that were not installed.
+  ~OpenBulkLoad() {
+    for (const TableMeta& table : tables_) {
+      static_cast<void>(engine_->files()->Delete(engine_->tree().PathOf(table.name)));
     }
-    FIRN_TRY(scan.status());
   }
-  return operations.empty() ? Result<void>() : write();
-}
 
-}  // namespace internal
+  Result<void> Put(std::string_view key, std::string_view value) {
+    std::string stored = (keyspace_ != nullptr ? keyspace_->prefix : "") + std::string(key);
+    if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
+        stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
+        (keyspace_ == nullptr && IsKeyspaceKey(key))) {
+      return Error{
+          ErrorCode::kInvalidArgument,
+          "a bulk load takes keys in ascending order, within the limits of a put, until it "
+          "is finished"};
+    }
+    key_ = std::move(stored);
+    if (output_.begun() && output_.bytes() >= engine_->options().table_bytes) {
+      FIRN_TRY(EndTable());
+    }
+    if (!output_.begun()) {
+      FIRN_TRY(output_.Begin(1, 0));
+    }
+    const UnixTime after(keyspace_ != nullptr ? keyspace_->expire_after_ms.load() : 0);
+    const std::string ending =
+        after.count() > 0 ? WithExpiry(EndAfter(engine_->UnixNow(), after), value) : std::string();
+    const Entry entry{.key = key_,
+                      .sequence = sequence_,
+                      .kind = after.count() > 0 ? Kind::kPutWithExpiry : Kind::kPut,
+                      .value = after.count() > 0 ? ending : value};
+    return entry.value.size() < kLargeValueBytes
+               ? output_.Add(entry)
+               : output_.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+  }
+
+  Result<void> Finish() {
+    if (std::exchange(has_ended_, true)) {
+      return Error{ErrorCode::kInvalidArgument, "the bulk load has ended: begin another"};
+    }
+    if (output_.begun()) {
+      FIRN_TRY(EndTable());
+    }
+    if (tables_.empty()) {
+      return {};
+    }
+    FIRN_TRY_ASSIGN(const bool is_installed, engine_->InstallLoaded(tables_, sequence_, keyspace_));
+    return is_installed ? Result<void>() : WriteAgain();
+  }
+
+ private:
+  Result<void> EndTable() {
+    FIRN_TRY_ASSIGN(TableMeta table, output_.Finish());
+    tables_.push_back(std::move(table));
+    return {};
+  }
+
+  // Writes the load as one batch, or as several that become visible together.
+  Result<void> WriteAgain() {
+    std::uint64_t bytes = 0;
+    for (const TableMeta& table : tables_) {
+      bytes += table.properties.key_bytes + table.properties.value_bytes +
+               kOperationHeadBytesMax * table.properties.entry_count;
+    }
+    if (bytes <= kBatchBytes) {
+      return WriteBatches(false);
+    }
+    FIRN_TRY_ASSIGN(const std::uint64_t hold, engine_->HoldBack());
+    const Result<void> written = WriteBatches(true);
+    const Result<void> shown = engine_->Show(hold);
+    return written ? shown : written;
+  }
+
+  Result<void> WriteBatches(bool returns_unseen) {
+    std::string operations;
+    const auto write = [&]() -> Result<void> {
+      CommitRequest request;
+      request.operations = operations;
+      request.returns_unseen = returns_unseen;
+      request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
+      FIRN_TRY(engine_->Write(request, {}));
+      operations.clear();
+      return {};
+    };
+    for (const TableMeta& table : tables_) {
+      FIRN_TRY_ASSIGN(auto opened, engine_->tree().OpenTable(table.name));
+      Table::Scan scan(std::move(opened));
+      for (scan.Seek(""); scan.valid(); scan.Next()) {
+        const Entry entry = scan.entry();
+        if (!operations.empty() &&
+            operations.size() + entry.key.size() + entry.value.size() + kOperationHeadBytesMax >
+                kBatchBytes) {
+          FIRN_TRY(write());
+        }
+        EncodePut(operations, entry.key, entry.value, entry.kind);
+      }
+      FIRN_TRY(scan.status());
+    }
+    return operations.empty() ? Result<void>() : write();
+  }
+
+  const std::shared_ptr<Engine> engine_;
+  const Keyspaces::Reference keyspace_;
+  const SequenceNumber sequence_;
+  TableOutput output_;
+  std::string key_;  // The last key added.
+  bool has_key_ = false;
+  std::vector<TableMeta> tables_;  // This object owns their files.
+  bool has_ended_ = false;
+};
+
+Result<BulkLoad> Database::BeginBulkLoad() {
+  FIRN_TRY_ASSIGN(const SequenceNumber sequence, handle().engine().ReserveSequence());
+  return BulkLoad(std::make_unique<internal::OpenBulkLoad>(handle().engine_reference(),
+                                                           handle().keyspace(), sequence));
+}
 
 BulkLoad::BulkLoad(std::unique_ptr<internal::OpenBulkLoad> implementation)
     : implementation_(std::move(implementation)) {}

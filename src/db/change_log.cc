@@ -2,9 +2,13 @@
 #include "db/change_log.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
+#include "db/database.h"
 #include "db/format/keyspace.h"
 #include "wal/operations.h"
 
@@ -90,122 +94,145 @@ SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTi
   return skipped_to;
 }
 
-namespace internal {
+// Implements firn::ChangeStream.
+class internal::ChangeReader {
+ public:
+  ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen)
+      : engine_(std::move(engine)), seen_(seen), is_ahead_(seen > engine_->LatestSequence()) {}
 
-Result<bool> ChangeReader::TakeRow() {
-  const SequenceNumber wanted = seen_.Next();
-  if (engine_->LatestSequence() < wanted) {
-    return false;
-  }
-  ScanOptions options;
-  options.prefix = KeyspacePrefix(kChangesNumber);
-  const auto rows = engine_->NewSequencedIterator(options);
-  rows->SeekForPrev(KeyOf(wanted));
-  FIRN_TRY(rows->status());
-  if (rows->valid() && rows->value().empty() && wanted <= rows->sequence()) {
-    if (FirstIn(rows->key()) < wanted) {
+  Result<std::optional<Change>> Next() {
+    if (is_ahead_) {
       return LostWrite(seen_);
     }
-    seen_ = batch_end_ = rows->sequence();
-    return true;
-  }
-  if (rows->valid()) {
-    row_ = std::make_shared<const std::string>(rows->value());
-    rest_ = *row_;
-    for (SequenceNumber next = FirstIn(rows->key()); next < wanted && !rest_.empty();
-         next = next.Next()) {
-      FIRN_TRY(DecodeOperation(rest_));
+    for (;;) {
+      FIRN_TRY_ASSIGN(const bool has_operation, SkipHiddenOperations());
+      if (has_operation) {
+        break;
+      }
+      FIRN_TRY_ASSIGN(const bool has_row, TakeRow());
+      if (!has_row) {
+        return std::optional<Change>();
+      }
     }
-    if (!rest_.empty()) {
-      batch_end_ = rows->sequence();
+    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(rest_));
+    seen_ = seen_.Next();
+    entry_row_ = row_;
+    Change change{.sequence = seen_.value, .entry = EntryFor(operation)};
+    const Result<bool> continues = SkipHiddenOperations();
+    if (!continues) {  // A retry returns this change.
+      seen_ = {change.sequence - 1};
+      rest_ = {};
+      return continues.error();
+    }
+    change.ends_batch = !*continues;
+    return std::optional(change);
+  }
+
+ private:
+  // Loads the row with the operation after `seen_`. Returns false if there is none yet.
+  Result<bool> TakeRow() {
+    const SequenceNumber wanted = seen_.Next();
+    if (engine_->LatestSequence() < wanted) {
+      return false;
+    }
+    ScanOptions options;
+    options.prefix = KeyspacePrefix(kChangesNumber);
+    const auto rows = engine_->NewSequencedIterator(options);
+    rows->SeekForPrev(KeyOf(wanted));
+    FIRN_TRY(rows->status());
+    if (rows->valid() && rows->value().empty() && wanted <= rows->sequence()) {
+      if (FirstIn(rows->key()) < wanted) {
+        return LostWrite(seen_);
+      }
+      seen_ = batch_end_ = rows->sequence();
       return true;
     }
+    if (rows->valid()) {
+      row_ = std::make_shared<const std::string>(rows->value());
+      rest_ = *row_;
+      for (SequenceNumber next = FirstIn(rows->key()); next < wanted && !rest_.empty();
+           next = next.Next()) {
+        FIRN_TRY(DecodeOperation(rest_));
+      }
+      if (!rest_.empty()) {
+        batch_end_ = rows->sequence();
+        return true;
+      }
+    }
+    return Error{ErrorCode::kNotFound, "the changes after write " + std::to_string(seen_.value) +
+                                           " are not kept: begin with all there is, and see "
+                                           "Options::keep_changes_for"};
   }
-  return Error{ErrorCode::kNotFound, "the changes after write " + std::to_string(seen_.value) +
-                                         " are not kept: begin with all there is, and see "
-                                         "Options::keep_changes_for"};
-}
 
-// Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.
-bool ChangeReader::IsHidden(const BatchOperation& operation) const {
-  if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
-    return true;
+  // Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.
+  bool IsHidden(const BatchOperation& operation) const {
+    if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
+      return true;
+    }
+    if (!IsKeyspaceKey(operation.key)) {
+      return false;
+    }
+    const std::uint32_t number = NumberOf(operation.key);
+    return number == 0 ? operation.kind != Kind::kDelete
+                       : engine_->keyspaces().NameOf(number).empty();
   }
-  if (!IsKeyspaceKey(operation.key)) {
-    return false;
-  }
-  const std::uint32_t number = NumberOf(operation.key);
-  return number == 0 ? operation.kind != Kind::kDelete
-                     : engine_->keyspaces().NameOf(number).empty();
-}
 
-BatchEntry ChangeReader::EntryFor(const BatchOperation& operation) {
-  BatchEntry entry = EntryOf(operation);
-  entry.keyspace = "";
-  if (!IsKeyspaceKey(operation.key)) {
+  BatchEntry EntryFor(const BatchOperation& operation) {
+    BatchEntry entry = EntryOf(operation);
+    entry.keyspace = "";
+    if (!IsKeyspaceKey(operation.key)) {
+      return entry;
+    }
+    entry.key.remove_prefix(kKeyspacePrefixBytes);
+    const std::uint32_t number = NumberOf(operation.key);
+    if (number == 0) {  // A keyspace was dropped.
+      return {
+          .kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
+    }
+    keyspace_ = engine_->keyspaces().NameOf(number);
+    entry.keyspace = keyspace_;
+    if (entry.upper) {
+      entry.upper = NumberOf(*entry.upper) == number
+                        ? std::optional(entry.upper->substr(kKeyspacePrefixBytes))
+                        : std::nullopt;
+    }
     return entry;
   }
-  entry.key.remove_prefix(kKeyspacePrefixBytes);
-  const std::uint32_t number = NumberOf(operation.key);
-  if (number == 0) {  // A keyspace was dropped.
-    return {.kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
-  }
-  keyspace_ = engine_->keyspaces().NameOf(number);
-  entry.keyspace = keyspace_;
-  if (entry.upper) {
-    entry.upper = NumberOf(*entry.upper) == number
-                      ? std::optional(entry.upper->substr(kKeyspacePrefixBytes))
-                      : std::nullopt;
-  }
-  return entry;
-}
 
-// Returns whether the current batch has another visible operation, which `rest_` then starts with.
-Result<bool> ChangeReader::SkipHiddenOperations() {
-  while (seen_ < batch_end_) {
-    if (rest_.empty()) {
-      FIRN_TRY(TakeRow());
+  // Returns whether the current batch has another visible operation, which `rest_` then starts
+  // with.
+  Result<bool> SkipHiddenOperations() {
+    while (seen_ < batch_end_) {
+      if (rest_.empty()) {
+        FIRN_TRY(TakeRow());
+      }
+      std::string_view after = rest_;
+      FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(after));
+      if (!IsHidden(operation)) {
+        return true;
+      }
+      rest_ = after;
+      seen_ = seen_.Next();
     }
-    std::string_view after = rest_;
-    FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(after));
-    if (!IsHidden(operation)) {
-      return true;
-    }
-    rest_ = after;
-    seen_ = seen_.Next();
+    return false;
   }
-  return false;
-}
 
-Result<std::optional<Change>> ChangeReader::Next() {
-  if (is_ahead_) {
-    return LostWrite(seen_);
-  }
-  for (;;) {
-    FIRN_TRY_ASSIGN(const bool has_operation, SkipHiddenOperations());
-    if (has_operation) {
-      break;
-    }
-    FIRN_TRY_ASSIGN(const bool has_row, TakeRow());
-    if (!has_row) {
-      return std::optional<Change>();
-    }
-  }
-  FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(rest_));
-  seen_ = seen_.Next();
-  entry_row_ = row_;
-  Change change{.sequence = seen_.value, .entry = EntryFor(operation)};
-  const Result<bool> continues = SkipHiddenOperations();
-  if (!continues) {  // A retry returns this change.
-    seen_ = {change.sequence - 1};
-    rest_ = {};
-    return continues.error();
-  }
-  change.ends_batch = !*continues;
-  return std::optional(change);
-}
+  const std::shared_ptr<Engine> engine_;
+  SequenceNumber seen_;
+  const bool is_ahead_;  // The follower saw writes that this database does not have.
+  std::shared_ptr<const std::string> row_;
+  std::string_view rest_;
+  SequenceNumber batch_end_;
+  // Backing storage for the last entry returned.
+  std::shared_ptr<const std::string> entry_row_;
+  std::string keyspace_;
+};
 
-}  // namespace internal
+Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
+  FIRN_TRY(handle().engine().CheckOpen());
+  return ChangeStream(std::make_unique<internal::ChangeReader>(handle().engine_reference(),
+                                                               SequenceNumber{sequence}));
+}
 
 ChangeStream::ChangeStream(std::unique_ptr<internal::ChangeReader> implementation)
     : implementation_(std::move(implementation)) {}

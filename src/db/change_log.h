@@ -7,16 +7,10 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
-#include <optional>
-#include <string>
 #include <string_view>
 
-#include "db/engine.h"
 #include "db/format/expiry.h"
-#include "firn/change_stream.h"
 #include "memtable/memtable.h"
-#include "wal/operations.h"
 
 namespace firn {
 
@@ -37,33 +31,4 @@ void InsertChange(Memtable& memtable, const WrittenBatch& batch, UnixTime now,
 // all sequences that those could have had (docs/invariants.md I-E22), and returns the last one.
 SequenceNumber SkipLostSequences(Memtable& memtable, SequenceNumber last, UnixTime now);
 
-namespace internal {
-
-// Implements firn::ChangeStream.
-class ChangeReader {
- public:
-  ChangeReader(std::shared_ptr<Engine> engine, SequenceNumber seen)
-      : engine_(std::move(engine)), seen_(seen), is_ahead_(seen > engine_->LatestSequence()) {}
-
-  Result<std::optional<Change>> Next();
-
- private:
-  // Loads the row with the operation after `seen_`. Returns false if there is none yet.
-  [[gnu::visibility("hidden")]] Result<bool> TakeRow();
-  [[gnu::visibility("hidden")]] Result<bool> SkipHiddenOperations();
-  [[gnu::visibility("hidden")]] bool IsHidden(const BatchOperation& operation) const;
-  [[gnu::visibility("hidden")]] BatchEntry EntryFor(const BatchOperation& operation);
-
-  const std::shared_ptr<Engine> engine_;
-  SequenceNumber seen_;
-  const bool is_ahead_;  // The follower saw writes that this database does not have.
-  std::shared_ptr<const std::string> row_;
-  std::string_view rest_;
-  SequenceNumber batch_end_;
-  // Backing storage for the last entry returned.
-  std::shared_ptr<const std::string> entry_row_;
-  std::string keyspace_;
-};
-
-}  // namespace internal
 }  // namespace firn

@@ -10,14 +10,11 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "db/bulk_load.h"
-#include "db/change_log.h"
 #include "db/engine.h"
 #include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "db/open.h"
 #include "db/shared_resources.h"
-#include "db/transaction.h"
 #include "env/posix_file_system.h"
 #include "env/volatile_file_system.h"
 #include "firn/database.h"
@@ -28,10 +25,7 @@ namespace firn {
 
 // --- Database.
 
-namespace {
-
-// Stands in for the handle of an empty Database.
-[[gnu::cold, gnu::noinline]] const internal::DatabaseHandle& ClosedHandle() {
+const internal::DatabaseHandle& internal::ClosedHandle() {
   struct Closed {
     internal::DatabaseHandle handle{MakeClosedEngine(
         {.files = std::make_shared<VolatileFileSystem>(), .scheduler = MakeThreadScheduler()})};
@@ -39,8 +33,6 @@ namespace {
   static constinit OncePerProcess<Closed> closed;
   return closed.Get().handle;
 }
-
-}  // namespace
 
 Snapshot::Snapshot(std::shared_ptr<const internal::SnapshotHandle> handle)
     : handle_(std::move(handle)) {}
@@ -77,10 +69,6 @@ Database::Database() noexcept = default;
 Database::Database(Database&&) noexcept = default;
 Database& Database::operator=(Database&&) noexcept = default;
 Database::~Database() = default;
-
-inline const internal::DatabaseHandle& Database::handle() const {
-  return handle_ != nullptr ? *handle_ : ClosedHandle();
-}
 
 bool Database::is_open() const { return handle_ != nullptr && handle_->engine().IsOpen(); }
 
@@ -163,18 +151,6 @@ Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& option
   return batch.empty() ? Result<void>() : handle().Write(batch, options);
 }
 
-Result<ChangeStream> Database::ChangesSince(std::uint64_t sequence) const {
-  FIRN_TRY(handle().engine().CheckOpen());
-  return ChangeStream(std::make_unique<internal::ChangeReader>(handle().engine_reference(),
-                                                               SequenceNumber{sequence}));
-}
-
-Result<BulkLoad> Database::BeginBulkLoad() {
-  FIRN_TRY_ASSIGN(const SequenceNumber sequence, handle().engine().ReserveSequence());
-  return BulkLoad(std::make_unique<internal::OpenBulkLoad>(handle().engine_reference(),
-                                                           handle().keyspace(), sequence));
-}
-
 Result<BackupInfo> Database::Backup(const std::string& folder) {
   return handle().engine().Backup(folder);
 }
@@ -216,11 +192,6 @@ Result<std::vector<std::optional<std::string>>> Database::MultiGet(
   }
   const std::vector<std::string_view> views(stored.begin(), stored.end());
   return handle().engine().MultiGet(views, options);
-}
-
-Transaction Database::Begin() const {
-  return Transaction(std::make_unique<internal::OpenTransaction>(handle().engine_reference(),
-                                                                 handle().keyspace()));
 }
 
 Result<void> Database::Transact(const std::function<Result<void>(Transaction&)>& body,
@@ -286,11 +257,6 @@ Statistics Database::GetStatistics() const {
 }
 
 std::uint64_t Database::AppliedIndex() const { return handle().engine().AppliedIndex(); }
-
-Transaction& Transaction::For(const Database& keyspace) {
-  implementation_->SetKeyspace(keyspace.handle());
-  return *this;
-}
 
 WriteBatch& WriteBatch::For(const Database& keyspace) {
   sections_.push_back({.begin = operations_.size(),

@@ -82,4 +82,11 @@ class DatabaseHandle {
   const OnDestruction on_destruction_;
 };
 
+// Stands in for the handle of an empty Database.
+[[gnu::cold, gnu::noinline]] const DatabaseHandle& ClosedHandle();
+
 }  // namespace firn::internal
+
+inline const firn::internal::DatabaseHandle& firn::Database::handle() const {
+  return handle_ != nullptr ? *handle_ : internal::ClosedHandle();
+}

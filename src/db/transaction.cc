@@ -1,100 +1,65 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/transaction.h"
-
+//
+// Implements firn::Transaction. Writes go to a pending batch and to a private memtable on top of
+// the View (db/view.h), so all reads and writes behave as in the database. Reads are recorded and
+// validated at commit (db/read_set.h).
+#include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
+#include "db/database.h"
 #include "firn/transaction.h"
 #include "wal/operations.h"
 
-namespace firn::internal {
-
-OpenTransaction::OpenTransaction(std::shared_ptr<Engine> engine, Keyspaces::Reference keyspace)
-    : engine_(std::move(engine)),
-      snapshot_(engine_->TakeSnapshot()),
-      keyspace_(std::move(keyspace)) {}
-
-// The View changes with other writes, but the snapshot fixes what is visible.
-std::shared_ptr<const View> OpenTransaction::ViewWithOwnWrites() {
-  std::shared_ptr<const View> view = engine_->CurrentViewReference();
-  return own_writes_ == nullptr ? view : WithOwnWrites(*view, own_writes_, last_own_);
-}
-
-void OpenTransaction::SetKeyspace(const DatabaseHandle& keyspace) {
-  if (&keyspace.engine() != engine_.get()) {
-    failure_ = failure_ ? Result<void>(OtherDatabase()) : failure_;
-  }
-  keyspace_ = keyspace.keyspace();
-}
-
-Result<std::optional<std::string>> OpenTransaction::Get(std::string_view key) {
-  FIRN_TRY(failure_);
-  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
-  std::string buffer;
-  FIRN_TRY_ASSIGN(key, handle.StoredKey(key, buffer));
-  return engine_->GetIn(*ViewWithOwnWrites(), key, {snapshot_.sequence()}, *reads_);
-}
-
-Iterator OpenTransaction::NewIterator(const ScanOptions& options) {
-  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
-  ScanOptions stored = handle.Stored(options);
-  stored.snapshot = &snapshot_;
-  auto iterator = engine_->NewSequencedIterator(
-      stored, handle.scope(), failure_ ? handle.CheckKeyspace() : failure_, ViewWithOwnWrites());
-  iterator->TrackReads(reads_);
-  return Iterator(std::move(iterator));
-}
-
-void OpenTransaction::Write(const WriteBatch& batch) {
-  const DatabaseHandle handle(engine_, keyspace_, DatabaseHandle::OnDestruction::kLeavesOpen);
-  Result<PlacedBatch> placed = handle.Place(batch);
-  if (!placed) {
-    failure_ = failure_ ? Result<void>(std::move(placed).error()) : failure_;
-    return;
-  }
-  if (own_writes_ == nullptr) {
-    own_writes_ = std::make_shared<Memtable>();
-  }
-  InsertionQueue insertions(*own_writes_);
-  const Result<void> sound =
-      VisitOperations(placed->operations, [&](const BatchOperation& operation) -> Result<void> {
-        last_own_ = last_own_.Next();
-        InsertOperation(operation, last_own_, insertions, {.clock = engine_->clock()});
-        return {};
-      });
-  insertions.Drain();
-  failure_ = failure_ ? sound : failure_;
-  operations_.append(placed->operations);
-  keyspaces_.insert(keyspaces_.end(), placed->keyspaces.begin(), placed->keyspaces.end());
-}
-
-Result<void> OpenTransaction::Commit(const WriteOptions& options) {
-  if (std::exchange(has_ended_, true)) {
-    return Error{ErrorCode::kInvalidArgument, "the transaction has ended: begin another"};
-  }
-  FIRN_TRY(failure_);
-  if (operations_.empty()) {
-    return {};  // Read-only: all reads came from one snapshot.
-  }
-  const std::function<Result<void>()> check = [this] {
-    return reads_->Validate(*engine_->CurrentViewReference(), {snapshot_.sequence()},
-                            engine_->UnixNow());
-  };
-  CommitRequest request;
-  if (options.expire_after) {
-    operations_ = WithLifetimes(operations_, engine_->UnixNow(), *options.expire_after);
-  }
-  request.operations = operations_;
-  request.keyspaces = keyspaces_;
-  request.precondition = &check;
-  return engine_->Write(request, options);
-}
-
-}  // namespace firn::internal
-
 namespace firn {
 
-// --- Public Transaction.
+class internal::OpenTransaction {
+ public:
+  explicit OpenTransaction(const DatabaseHandle& database)
+      : engine(database.engine_reference()), snapshot(engine->TakeSnapshot()) {}
+
+  // The View changes with other writes, but the snapshot fixes what is visible.
+  std::shared_ptr<const View> ViewWithOwnWrites() const {
+    std::shared_ptr<const View> view = engine->CurrentViewReference();
+    return own_writes == nullptr ? view : WithOwnWrites(*view, own_writes, last_own);
+  }
+
+  // Adds the batch's operations to the current keyspace.
+  [[gnu::visibility("hidden")]] void Write(const WriteBatch& batch) {
+    Result<PlacedBatch> placed = handle->Place(batch);
+    if (!placed) {
+      failure = failure ? Result<void>(std::move(placed).error()) : failure;
+      return;
+    }
+    if (own_writes == nullptr) {
+      own_writes = std::make_shared<Memtable>();
+    }
+    InsertionQueue insertions(*own_writes);
+    const Result<void> sound =
+        VisitOperations(placed->operations, [&](const BatchOperation& operation) -> Result<void> {
+          last_own = last_own.Next();
+          InsertOperation(operation, last_own, insertions, {.clock = engine->clock()});
+          return {};
+        });
+    insertions.Drain();
+    failure = failure ? sound : failure;
+    operations.append(placed->operations);
+    keyspaces.insert(keyspaces.end(), placed->keyspaces.begin(), placed->keyspaces.end());
+  }
+
+  const std::shared_ptr<Engine> engine;
+  const Snapshot snapshot;
+  std::optional<DatabaseHandle> handle;         // The current keyspace. Set by Begin.
+  std::string operations;                       // With stored keys.
+  std::vector<Keyspaces::Reference> keyspaces;  // The keyspaces written to.
+  std::shared_ptr<Memtable> own_writes;         // Null before the first write.
+  SequenceNumber last_own = kFirstOwnSequence;
+  const std::shared_ptr<ReadSet> reads = std::make_shared<ReadSet>();
+  Result<void> failure;  // The first error.
+  bool has_ended = false;
+};
 
 namespace {
 
@@ -113,12 +78,67 @@ Transaction::Transaction(Transaction&&) noexcept = default;
 Transaction& Transaction::operator=(Transaction&&) noexcept = default;
 Transaction::~Transaction() = default;
 
+Transaction Database::Begin() const {
+  Transaction transaction(std::make_unique<internal::OpenTransaction>(handle()));
+  transaction.For(*this);
+  return transaction;
+}
+
+// A keyspace of another database makes later calls fail.
+Transaction& Transaction::For(const Database& keyspace) {
+  internal::OpenTransaction& state = *implementation_;
+  if (&keyspace.handle().engine() != state.engine.get() && state.failure) {
+    state.failure = internal::OtherDatabase();
+  }
+  state.handle.emplace(state.engine, keyspace.handle().keyspace(),
+                       internal::DatabaseHandle::OnDestruction::kLeavesOpen);
+  return *this;
+}
+
 Result<std::optional<std::string>> Transaction::Get(std::string_view key) {
-  return implementation_->Get(key);
+  internal::OpenTransaction& state = *implementation_;
+  FIRN_TRY(state.failure);
+  std::string buffer;
+  FIRN_TRY_ASSIGN(key, state.handle->StoredKey(key, buffer));
+  return state.engine->GetIn(*state.ViewWithOwnWrites(), key, {state.snapshot.sequence()},
+                             *state.reads);
 }
+
 Iterator Transaction::NewIterator(const ScanOptions& options) {
-  return implementation_->NewIterator(options);
+  internal::OpenTransaction& state = *implementation_;
+  ScanOptions stored = state.handle->Stored(options);
+  stored.snapshot = &state.snapshot;
+  auto iterator = state.engine->NewSequencedIterator(
+      stored, state.handle->scope(), state.failure ? state.handle->CheckKeyspace() : state.failure,
+      state.ViewWithOwnWrites());
+  iterator->TrackReads(state.reads);
+  return Iterator(std::move(iterator));
 }
+
+Result<void> Transaction::Commit(const WriteOptions& options) {
+  internal::OpenTransaction& state = *implementation_;
+  if (std::exchange(state.has_ended, true)) {
+    return Error{ErrorCode::kInvalidArgument, "the transaction has ended: begin another"};
+  }
+  FIRN_TRY(state.failure);
+  if (state.operations.empty()) {
+    return {};  // Read-only: all reads came from one snapshot.
+  }
+  const std::function<Result<void>()> check = [&state] {
+    return state.reads->Validate(*state.engine->CurrentViewReference(), {state.snapshot.sequence()},
+                                 state.engine->UnixNow());
+  };
+  CommitRequest request;
+  if (options.expire_after) {
+    state.operations =
+        WithLifetimes(state.operations, state.engine->UnixNow(), *options.expire_after);
+  }
+  request.operations = state.operations;
+  request.keyspaces = state.keyspaces;
+  request.precondition = &check;
+  return state.engine->Write(request, options);
+}
+
 ScanRange Transaction::Scan(const ScanOptions& options) {
   return ScanRange(NewIterator(options), options.reverse);
 }
@@ -140,10 +160,6 @@ void Transaction::Add(std::string_view key, std::int64_t number) {
 }
 void Transaction::Append(std::string_view key, std::string_view bytes) {
   WriteOne(*implementation_, [&](WriteBatch& batch) { batch.Append(key, bytes); });
-}
-
-Result<void> Transaction::Commit(const WriteOptions& options) {
-  return implementation_->Commit(options);
 }
 
 }  // namespace firn

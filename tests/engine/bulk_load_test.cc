@@ -10,8 +10,6 @@
 #include <string>
 #include <thread>
 
-#include "db/bulk_load.h"
-#include "db/transaction.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
@@ -26,8 +24,7 @@ class FinishingLoad {
     engine_.Open(SmallOptions()).value();
     engine_.Put("k", "old").value();
     engine_.engine().Flush().value();
-    const std::shared_ptr<Engine> engine = engine_.engine().shared_from_this();
-    load_.emplace(engine, nullptr, engine->ReserveSequence().value());
+    load_ = engine_.Handle().BeginBulkLoad().value();
     load_->Put("k", "loaded").value();
   }
 
@@ -49,7 +46,7 @@ class FinishingLoad {
 
  private:
   TestEngine engine_;
-  std::optional<internal::OpenBulkLoad> load_;
+  std::optional<firn::BulkLoad> load_;
 };
 
 TEST(BulkLoad, IsAtomicForASnapshotTakenDuringFinish) {
@@ -83,18 +80,17 @@ TEST(BulkLoad, ConflictsWithATransactionThatReadTheOldValue) {
   for (int number = 1;; ++number) {
     SCOPED_TRACE(number);
     FinishingLoad load;
-    std::optional<internal::OpenTransaction> transaction;
+    const Database database = load.engine().Handle();
+    std::optional<Transaction> transaction;
     std::optional<std::string> read;
     if (!load.FinishWith(number, [&] {
-          transaction.emplace(load.engine().engine().shared_from_this(), nullptr);
+          transaction = database.Begin();
           read = transaction->Get("k").value();
         })) {
       break;
     }
     EXPECT_EQ(transaction->Get("k").value(), read);
-    WriteBatch batch;
-    batch.Put("made of it", *read);
-    transaction->Write(batch);
+    transaction->Put("made of it", *read);
     EXPECT_EQ(transaction->Commit({}).has_value(), read == "loaded");
   }
 }
