@@ -130,7 +130,7 @@ Result<void> CopyBackup(FileSystem& files, const std::string& from, const std::s
 
 Result<BackupInfo> Engine::Backup(const std::string& folder) {
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Version> version, FlushForCopy());
-  FileSystem& files = *setup_.copies();
+  FileSystem& files = *setup_.environment.copies;
   const std::string canonical_path = files.CanonicalPath(folder);
   if (Result<void> created = files.CreateDirectory(canonical_path);
       !created && !files.List(canonical_path)) {
@@ -230,14 +230,14 @@ Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
 
 Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
   FIRN_TRY(CheckOpen());
-  FileSystem& files = *setup_.copies();
+  FileSystem& files = *setup_.environment.copies;
   const std::string canonical_path = files.CanonicalPath(directory);
   if (files.List(canonical_path)) {
     return Error{ErrorCode::kAlreadyExists,
                  canonical_path + ": a checkpoint needs a new directory"};
   }
   const auto copy = [&](const std::string& from, const std::string& to) -> Result<void> {
-    if (&files == &setup_.files()) {
+    if (!setup_.options.in_memory) {
       return files.Link(from, to);
     }
     FIRN_TRY(CopyFile(setup_.files(), from, files, to));
@@ -255,7 +255,7 @@ Result<AppliedPoint> Engine::Checkpoint(const std::string& directory) {
 // Writes SUPER last, so that a partial copy is not a database.
 Result<void> Engine::CopyTo(const std::string& directory, const Version& version,
                             const TableCopier& copy) const {
-  const std::shared_ptr<FileSystem>& files = setup_.copies();
+  const std::shared_ptr<FileSystem>& files = setup_.environment.copies;
   VersionEdit edit = version.Snapshot();
   edit.last_sequence = version.newest_range_tombstone();
   if (setup_.options.keep_changes_for.count() > 0) {

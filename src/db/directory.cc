@@ -221,43 +221,11 @@ class ZeroFillingFile final : public ReadableFile {
   const std::unique_ptr<ReadableFile> file_;
 };
 
-Error Refused(const std::string& path) {
-  return {ErrorCode::kUnsupported, path + ": the original of a repair is not to be changed"};
-}
-
 }  // namespace
 
 Result<std::unique_ptr<ReadableFile>> OriginalFiles::OpenReadable(const std::string& path) {
-  FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files_->OpenReadable(path));
+  FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, base().OpenReadable(path));
   return std::unique_ptr<ReadableFile>(std::make_unique<ZeroFillingFile>(std::move(file)));
-}
-
-Result<std::unique_ptr<AppendableFile>> OriginalFiles::CreateAppendable(const std::string& path) {
-  return Refused(path);
-}
-Result<std::unique_ptr<SlottedFile>> OriginalFiles::OpenSlotted(const std::string& path) {
-  return Refused(path);
-}
-Result<std::unique_ptr<LogFile>> OriginalFiles::CreateLog(const std::string& path,
-                                                          std::uint64_t /*capacity*/,
-                                                          WalAppend /*way*/) {
-  return Refused(path);
-}
-Result<std::unique_ptr<LogFile>> OriginalFiles::RecycleLog(const std::string& from,
-                                                           const std::string& /*path*/,
-                                                           std::uint64_t /*capacity*/,
-                                                           WalAppend /*way*/) {
-  return Refused(from);
-}
-Result<void> OriginalFiles::Delete(const std::string& path) { return Refused(path); }
-Result<void> OriginalFiles::Link(const std::string& from, const std::string& /*to*/) {
-  return Refused(from);
-}
-Result<void> OriginalFiles::CreateDirectory(const std::string& path) { return Refused(path); }
-Result<void> OriginalFiles::DeleteDirectory(const std::string& path) { return Refused(path); }
-Result<void> OriginalFiles::SyncDirectory(const std::string& path) { return Refused(path); }
-Result<std::unique_ptr<FileLock>> OriginalFiles::Lock(const std::string& path) {
-  return Refused(path);
 }
 
 }  // namespace firn

@@ -61,16 +61,13 @@ Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
 // Cleans up after a failed database copy. Files that cannot be deleted will block a retry.
 void DeleteCopy(FileSystem& files, const std::string& directory);
 
-// --- Original files.
-//
-// Read-only access to a damaged database, so that repair cannot modify it. Unreadable sectors read
-// as zeros, which checksums then detect.
+// --- Read-only files.
 
-class OriginalFiles final : public FileSystem {
+// Rejects every change to the underlying file system. Subclasses decide how files are read.
+class ReadOnlyFileSystem : public FileSystem {
  public:
-  explicit OriginalFiles(std::shared_ptr<FileSystem> files) : files_(std::move(files)) {}
+  explicit ReadOnlyFileSystem(std::shared_ptr<FileSystem> files) : files_(std::move(files)) {}
 
-  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
   Result<std::vector<std::string>> List(const std::string& directory) override {
     return files_->List(directory);
   }
@@ -83,21 +80,43 @@ class OriginalFiles final : public FileSystem {
   }
 
   // All of these are kUnsupported.
-  Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override;
-  Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override;
-  Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
-                                             WalAppend way) override;
-  Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,
-                                              std::uint64_t capacity, WalAppend way) override;
-  Result<void> Delete(const std::string& path) override;
-  Result<void> Link(const std::string& from, const std::string& to) override;
-  Result<void> CreateDirectory(const std::string& path) override;
-  Result<void> DeleteDirectory(const std::string& path) override;
-  Result<void> SyncDirectory(const std::string& path) override;
-  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
+  Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
+    return Refuse(path);
+  }
+  Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override {
+    return Refuse(path);
+  }
+  Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t,
+                                             WalAppend) override {
+    return Refuse(path);
+  }
+  Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& path, const std::string&,
+                                              std::uint64_t, WalAppend) override {
+    return Refuse(path);
+  }
+  Result<void> Delete(const std::string& path) override { return Refuse(path); }
+  Result<void> Link(const std::string& path, const std::string&) override { return Refuse(path); }
+  Result<void> CreateDirectory(const std::string& path) override { return Refuse(path); }
+  Result<void> DeleteDirectory(const std::string& path) override { return Refuse(path); }
+  Result<void> SyncDirectory(const std::string& path) override { return Refuse(path); }
+  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override { return Refuse(path); }
+
+ protected:
+  FileSystem& base() const { return *files_; }
 
  private:
+  static Error Refuse(const std::string& path) {
+    return {ErrorCode::kUnsupported, path + ": cannot modify a database that is open read-only"};
+  }
+
   const std::shared_ptr<FileSystem> files_;
+};
+
+// Reads a damaged database. Unreadable sectors read as zeros, which checksums then detect.
+class OriginalFiles final : public ReadOnlyFileSystem {
+ public:
+  using ReadOnlyFileSystem::ReadOnlyFileSystem;
+  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
 };
 
 }  // namespace firn

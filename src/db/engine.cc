@@ -2,7 +2,6 @@
 #include "db/engine.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/check.h"
@@ -111,19 +110,6 @@ void Engine::EngineDeleter::operator()(Engine* engine) const {
   if (!engine->is_inherited()) {
     const std::unique_ptr<Engine> ended(engine);
   }
-}
-
-Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
-                                             const Options& options) {
-  FIRN_TRY(CheckOptions(options));
-  const std::string canonical_path = environment.files->CanonicalPath(directory);
-  // Writers depend on these lanes.
-  constexpr std::array kLanes = {Lane::kFlush, Lane::kSync, Lane::kCompaction, Lane::kPrepare};
-  FIRN_TRY(environment.scheduler->Start(kLanes));
-  if (options.read_only) {
-    return OpenReadOnly(std::move(environment), canonical_path, options);
-  }
-  return Recover(std::move(environment), canonical_path, options);
 }
 
 void Engine::Begin() {

@@ -70,9 +70,6 @@ struct EngineSetup {
       MergeRegistry::Create(options.callbacks.merge, environment.merge_operators);
 
   FileSystem& files() const { return *environment.files; }
-  const std::shared_ptr<FileSystem>& copies() const {
-    return environment.copies != nullptr ? environment.copies : environment.files;
-  }
   Scheduler& scheduler() const { return *environment.scheduler; }
   std::chrono::nanoseconds Now() const { return scheduler().clock().Now(); }
   std::chrono::milliseconds UnixNow() const { return scheduler().clock().UnixNow(); }

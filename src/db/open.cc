@@ -2,6 +2,7 @@
 #include "db/open.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -469,16 +470,15 @@ class Opener {
   std::uint64_t next_ticket_ = 1;
 };
 
-Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
-                                        const Options& options) {
-  return Opener(std::move(environment), directory, options).Run();
-}
-
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
   return Opener(std::move(environment), "", {}).MakeClosed();
 }
 
 // --- Read-only open.
+//
+// Takes no lock and writes nothing. A writer deletes and modifies files, so the open fails if one
+// is active. If a writer starts later, reads succeed only for files that still exist or are still
+// open; others fail with kBusy.
 //
 // A writer locks the directory before changing anything, and always rewrites SUPER on open. So if
 // the lock is free and SUPER is unchanged, everything read so far is consistent.
@@ -491,7 +491,7 @@ class Unchanged {
   Unchanged(std::shared_ptr<FileSystem> files, std::string directory)
       : files_(std::move(files)), directory_(std::move(directory)), super_(Super()) {}
 
-  FileSystem& files() const { return *files_; }
+  const std::shared_ptr<FileSystem>& files() const { return files_; }
 
   // Returns kBusy if it has changed or is about to.
   Result<void> Check() const {
@@ -553,11 +553,11 @@ class ExplainedFile final : public ReadableFile {
 };
 
 // The files of a database that a writer may open at any time.
-class FilesToRead final : public FileSystem {
+class FilesToRead final : public ReadOnlyFileSystem {
  public:
   // Opens the tables at once, so that they stay readable after a writer has deleted them.
   FilesToRead(std::shared_ptr<const Unchanged> state, const std::string& directory)
-      : state_(std::move(state)) {
+      : ReadOnlyFileSystem(state->files()), state_(std::move(state)) {
     constexpr std::size_t kPinnedTablesMax = 1024;
     DirectoryListing listing = ListDirectory(base(), directory).value_or(DirectoryListing{});
     listing.tables.resize(std::min(listing.tables.size(), kPinnedTablesMax));
@@ -579,64 +579,31 @@ class FilesToRead final : public FileSystem {
     }
     return std::unique_ptr<ReadableFile>(std::make_unique<ExplainedFile>(state_, *std::move(file)));
   }
-  Result<std::vector<std::string>> List(const std::string& directory) override {
-    return base().List(directory);
-  }
-  Result<bool> IsLocked(const std::string& path) override { return base().IsLocked(path); }
-  std::string CanonicalPath(const std::string& directory) override {
-    return base().CanonicalPath(directory);
-  }
-  Result<std::uint64_t> FreeBytes(const std::string& path) override {
-    return base().FreeBytes(path);
-  }
-
-  // Writes pass through, so that a checkpoint can be created elsewhere.
-  Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
-    return base().CreateAppendable(path);
-  }
-  Result<std::unique_ptr<SlottedFile>> OpenSlotted(const std::string& path) override {
-    return base().OpenSlotted(path);
-  }
-  Result<std::unique_ptr<LogFile>> CreateLog(const std::string& path, std::uint64_t capacity,
-                                             WalAppend way) override {
-    return base().CreateLog(path, capacity, way);
-  }
-  Result<std::unique_ptr<LogFile>> RecycleLog(const std::string& from, const std::string& path,
-                                              std::uint64_t capacity, WalAppend way) override {
-    return base().RecycleLog(from, path, capacity, way);
-  }
-  Result<void> Delete(const std::string& path) override { return base().Delete(path); }
-  Result<void> Link(const std::string& from, const std::string& to) override {
-    return base().Link(from, to);
-  }
-  Result<void> CreateDirectory(const std::string& path) override {
-    return base().CreateDirectory(path);
-  }
-  Result<void> DeleteDirectory(const std::string& path) override {
-    return base().DeleteDirectory(path);
-  }
-  Result<void> SyncDirectory(const std::string& path) override {
-    return base().SyncDirectory(path);
-  }
-  Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    return base().Lock(path);
-  }
 
  private:
-  FileSystem& base() const { return state_->files(); }
-
   const std::shared_ptr<const Unchanged> state_;
   std::map<std::string, std::shared_ptr<ReadableFile>> pinned_;
 };
 
 }  // namespace
 
-Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std::string& directory,
+Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std::string& directory,
                                              const Options& options) {
-  const auto state = std::make_shared<const Unchanged>(environment.files, directory);
+  FIRN_TRY(CheckOptions(options));
+  const std::string path = environment.files->CanonicalPath(directory);
+  // Writers depend on these lanes.
+  constexpr std::array kLanes = {Lane::kFlush, Lane::kSync, Lane::kCompaction, Lane::kPrepare};
+  FIRN_TRY(environment.scheduler->Start(kLanes));
+  if (environment.copies == nullptr) {
+    environment.copies = environment.files;
+  }
+  if (!options.read_only) {
+    return Opener(std::move(environment), path, options).Run();
+  }
+  const auto state = std::make_shared<const Unchanged>(environment.files, path);
   FIRN_TRY(state->Check());
-  environment.files = std::make_shared<FilesToRead>(state, directory);
-  Result<std::shared_ptr<Engine>> engine = Recover(std::move(environment), directory, options);
+  environment.files = std::make_shared<FilesToRead>(state, path);
+  Result<std::shared_ptr<Engine>> engine = Opener(std::move(environment), path, options).Run();
   FIRN_TRY(state->Check());  // Check first, because a writer may have caused any error.
   return engine;
 }

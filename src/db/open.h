@@ -23,23 +23,8 @@
 
 namespace firn {
 
-// Runs the steps above. The options must already be validated.
-Result<std::shared_ptr<Engine>> Recover(Environment environment, const std::string& directory,
-                                        const Options& options);
-
 // An engine that never starts: it has no files or threads, and fails every call with kClosed.
 std::shared_ptr<Engine> MakeClosedEngine(Environment environment);
-
-// --- Read-only open.
-//
-// Takes no lock and writes nothing. A writer deletes and modifies files, so the open fails if one
-// is active. If a writer starts later, reads succeed only for files that still exist or are still
-// open.
-
-// Engine::Open for read_only. Fails with kBusy if a writer is active or starts during the open. A
-// later read of a deleted table that was not kept open also returns kBusy.
-Result<std::shared_ptr<Engine>> OpenReadOnly(Environment environment, const std::string& directory,
-                                             const Options& options);
 
 // --- Option validation.
 
