@@ -19,11 +19,6 @@ namespace firn {
 
 // --- Finding operands above a compaction.
 
-// Whether a memtable, or a non-input table above `target_level`, may hold an operand for the key.
-// Reads no file. `inputs` must be sorted.
-bool HasOperandAbove(const View& view, std::string_view key, int target_level,
-                     const std::vector<TableNumber>& inputs);
-
 namespace {
 
 // A key with more versions than this is assumed to have an operand.
@@ -51,8 +46,8 @@ bool MayHoldOperand(const TableFile& table, const Lookup& lookup) {
          (table.opened() == nullptr || table.opened()->MayContain(lookup));
 }
 
-}  // namespace
-
+// Whether a memtable, or a non-input table above `target_level`, may hold an operand for the key.
+// Reads no file. `inputs` must be sorted.
 bool HasOperandAbove(const View& view, std::string_view key, int target_level,
                      const std::vector<TableNumber>& inputs) {
   const Lookup lookup(key, kSequenceMax);
@@ -81,8 +76,6 @@ bool HasOperandAbove(const View& view, std::string_view key, int target_level,
 }
 
 // --- Compactor.
-
-namespace {
 
 // Retry delay for a salvage that failed to read or ran out of space.
 constexpr std::chrono::minutes kTryAgainAfter{1};
@@ -116,7 +109,7 @@ void Compactor::Schedule() {
   }
   MutexLock lock(mutex_);
   for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
-    if (!stopped_ && manual_ == 0 && MayStart(lane)) {
+    if (!stopped_ && manual_ == 0 && StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane)) {
       StateOf(lane).task.Schedule();
     }
   }
@@ -172,10 +165,6 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
                                 busy_);
 }
 
-bool Compactor::MayStart(Lane lane) const {
-  return StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane);
-}
-
 // Runs one job, then schedules the next.
 void Compactor::RunLane(Lane lane) {
   if (std::optional<CompactionPlan> plan = TakePlan(lane)) {
@@ -193,7 +182,10 @@ void Compactor::RunLane(Lane lane) {
         engine_.background_error_.Stop(result.error());
       }
     }
-    PutBack(inputs);
+    MutexLock lock(mutex_);
+    for (const TableNumber number : inputs) {
+      busy_.erase(number);
+    }
   }
   DeleteInputs();
   WatchSpace();
@@ -211,13 +203,6 @@ std::optional<CompactionPlan> Compactor::TakePlan(Lane lane) {
     busy_.insert(inputs.begin(), inputs.end());
   }
   return plan;
-}
-
-void Compactor::PutBack(const std::vector<TableNumber>& inputs) {
-  MutexLock lock(mutex_);
-  for (const TableNumber number : inputs) {
-    busy_.erase(number);
-  }
 }
 
 // Records the inputs found damaged. Returns whether any of them is new.
@@ -293,8 +278,7 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
   for (const VersionEdit::Added& added : outcome.edit->added) {
     result.bytes_written += added.table.bytes();
   }
-  FIRN_TRY(tree_.Install(
-      {.edit = *std::move(outcome.edit), .drops_oldest_frozen = false, .oldest_readable = {}}));
+  FIRN_TRY(tree_.Install({.edit = *std::move(outcome.edit)}));
   MutexLock lock(mutex_);
   damaged_.erase(table.name.number);
   return result;
@@ -303,10 +287,10 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
 Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
   FIRN_TRY(engine_.background_error_.CheckWritable());
   const auto start = setup_.Now();
-  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages       ? Salvage(plan, lane)
-                                           : plan.forgets      ? Forget(plan)
-                                           : plan.trivial_move ? Move(plan)
-                                                               : Merge(std::move(plan), lane));
+  FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, lane)
+                                           : plan.forgets || plan.trivial_move
+                                               ? MoveOrDrop(plan)
+                                               : Merge(std::move(plan), lane));
   Add(counters_.compactions, 1);
   Add(counters_.bytes_read, result.bytes_read);
   Add(counters_.bytes_written, result.bytes_written);
@@ -365,27 +349,18 @@ void Compactor::NoteNoSpaceForFlush() {
   level0_.backoff.NoteFailure(setup_.Now(), setup_.FreeBytes());
 }
 
-Result<CompactionResult> Compactor::Move(const CompactionPlan& plan) {
+Result<CompactionResult> Compactor::MoveOrDrop(const CompactionPlan& plan) {
   TreeChange change;
   CompactionResult result;
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
-      change.edit.added.push_back({.level = plan.target_level, .table = table->meta()});
-      ++result.tables_moved;
-    }
-  }
-  FIRN_TRY(tree_.Install(change));
-  return result;
-}
-
-Result<CompactionResult> Compactor::Forget(const CompactionPlan& plan) {
-  TreeChange change;
-  CompactionResult result;
-  for (const CompactionInput& input : plan.inputs) {
-    for (const auto& table : input.tables) {
-      change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
-      result.entries_dropped += table->meta().properties.entry_count;
+      if (plan.forgets) {
+        result.entries_dropped += table->meta().properties.entry_count;
+      } else {
+        change.edit.added.push_back({.level = plan.target_level, .table = table->meta()});
+        ++result.tables_moved;
+      }
     }
   }
   FIRN_TRY(tree_.Install(change));
@@ -434,9 +409,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
                   readers](VersionEdit part) { return InstallPart(std::move(part), readers); }};
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   outcome.edit.readers = readers.SequencesOfRanges();
-  FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit),
-                          .drops_oldest_frozen = false,
-                          .oldest_readable = readers.latest()}));
+  FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit), .oldest_readable = readers.latest()}));
   engine_.controller_.NoteCompactionDone(
       lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
       {.bytes_read = outcome.result.bytes_read,
@@ -448,9 +421,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
 // Lets the part's inputs be deleted and its outputs be compacted further.
 Result<void> Compactor::InstallPart(VersionEdit part, const LiveSnapshots& readers) {
   part.readers = readers.SequencesOfRanges();
-  FIRN_TRY(tree_.Install({.edit = std::move(part),
-                          .drops_oldest_frozen = false,
-                          .oldest_readable = readers.latest()}));
+  FIRN_TRY(tree_.Install({.edit = std::move(part), .oldest_readable = readers.latest()}));
   DeleteInputs();
   return {};
 }

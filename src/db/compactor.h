@@ -75,7 +75,6 @@ class Compactor {
  private:
   void RunLane(Lane lane);
   std::optional<CompactionPlan> TakePlan(Lane lane);
-  void PutBack(const std::vector<TableNumber>& inputs);
   Result<CompactionResult> RunPlan(CompactionPlan plan, Lane lane);
   Result<CompactionResult> RunManualCompaction(CompactionPlan plan);
   Result<CompactionResult> RunInSteps(const KeyRange& range, int level, int target_level);
@@ -85,8 +84,7 @@ class Compactor {
   std::optional<CompactionPlan> PickDamaged(Lane lane) const FIRN_REQUIRES(mutex_);
   Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane lane);
   void DeleteInputs();
-  Result<CompactionResult> Move(const CompactionPlan& plan);
-  Result<CompactionResult> Forget(const CompactionPlan& plan);
+  Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
   Result<CompactionResult> Merge(CompactionPlan plan, Lane lane);
   Result<void> InstallPart(VersionEdit part, const LiveSnapshots& readers);
   // Paces a level-0 compaction that started before the level was full.
@@ -103,7 +101,6 @@ class Compactor {
   Result<CompactionPlan> FitToRoom(CompactionPlan plan) const;
   std::optional<CompactionPlan> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
-  bool MayStart(Lane lane) const FIRN_REQUIRES(mutex_);  // Due and not backing off.
   // State of each of the two compaction lanes.
   struct LaneState {
     LaneState(Scheduler& scheduler, Lane lane, std::function<void()> run)
@@ -112,7 +109,6 @@ class Compactor {
     Backoff backoff;     // For failed jobs.
   };
   LaneState& StateOf(Lane lane) { return lane == Lane::kFlush ? level0_ : deep_; }
-  const LaneState& StateOf(Lane lane) const { return lane == Lane::kFlush ? level0_ : deep_; }
 
   Engine& engine_;
   const EngineSetup& setup_;

@@ -19,10 +19,6 @@ namespace firn {
 
 // --- Size estimates.
 
-// Estimates the data within the bounds from their share of table blocks or memtable nodes. May read
-// the index of tables that straddle a bound.
-Result<RangeEstimate> EstimateOf(const View& view, const ScanBounds& bounds);
-
 namespace {
 
 void Add(RangeEstimate& sum, std::uint64_t bytes, std::uint64_t entries, double share) {
@@ -65,14 +61,19 @@ void AddMemtable(const Memtable& memtable, const ScanBounds& bounds, RangeEstima
 
 }  // namespace
 
-Result<RangeEstimate> EstimateOf(const View& view, const ScanBounds& bounds) {
+// Estimates the data within the bounds from their share of table blocks or memtable nodes. May read
+// the index of tables that straddle a bound.
+Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
+  FIRN_TRY(CheckOpen());
+  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
+  const std::shared_ptr<const View> view = CurrentViewReference();
   RangeEstimate sum;
-  AddMemtable(*view.active, bounds, sum);
-  for (const FrozenMemtable& frozen : view.frozen_newest_first) {
+  AddMemtable(*view->active, bounds, sum);
+  for (const FrozenMemtable& frozen : view->frozen_newest_first) {
     AddMemtable(*frozen.memtable, bounds, sum);
   }
-  for (int level = 0; level <= view.version->deepest_level(); ++level) {
-    for (const auto& table : view.version->tables(level)) {
+  for (int level = 0; level <= view->version->deepest_level(); ++level) {
+    for (const auto& table : view->version->tables(level)) {
       FIRN_TRY(AddTable(*table, bounds, sum));
     }
   }
@@ -314,7 +315,7 @@ Error Engine::ClosedError() const {
 Result<void> Engine::SetOptions(const ChangedOptions& changed) {
   FIRN_TRY(CheckOpen());
   Options options = setup_.options;
-  options.memory_budget_bytes = changed.memory_budget_bytes.value_or(memory_->budget_bytes());
+  options.memory_budget_bytes = changed.memory_budget_bytes.value_or(memory_->budget());
   options.memtable_bytes = changed.memtable_bytes.value_or(memory_->memtable_bytes());
   options.durability = changed.durability.value_or(setup_.live->durability);
   FIRN_TRY(CheckOptions(options));
@@ -332,7 +333,8 @@ Result<void> Engine::SetOptions(const ChangedOptions& changed) {
 }
 
 Snapshot Engine::TakeSnapshot() const {
-  return Snapshot(std::make_shared<internal::SnapshotHandle>(shared_from_this(), snapshots_));
+  return Snapshot(std::make_shared<internal::SnapshotHandle>(shared_from_this(), snapshots_,
+                                                             snapshots_.Take()));
 }
 
 std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
@@ -375,12 +377,6 @@ Result<CompactionResult> Engine::CompactLevel(int level) {
   return compactor_.Run([this, level]() -> Result<std::optional<CompactionPlan>> {
     return PlanLevel(*CurrentViewReference()->version, level);
   });
-}
-
-Result<RangeEstimate> Engine::Estimate(const ScanOptions& range) const {
-  FIRN_TRY(CheckOpen());
-  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(range));
-  return EstimateOf(*CurrentViewReference(), bounds);
 }
 
 AppliedPoint Engine::Applied() const { return CurrentViewReference()->version->applied(); }

@@ -149,8 +149,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Whether this process was forked from the one that opened the database.
   bool is_inherited() const { return mark_.is_inherited(); }
   std::shared_ptr<const View> CurrentViewReference() const { return tree_.view().Get(); }
-  // Handles hold this to keep the directory locked.
-  std::shared_ptr<const FileLock> LockReference() const { return tree_.view().Hold().lock; }
   std::chrono::milliseconds UnixNow() const { return setup_.UnixNow(); }
   const Clock& clock() const { return setup_.scheduler().clock(); }
   std::uint64_t write_count() const {
@@ -315,15 +313,10 @@ namespace firn::internal {
 
 class SnapshotHandle {
  public:
-  SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list)
-      : engine_(std::move(engine)),
-        lock_(engine_->LockReference()),
-        list_(list),
-        sequence_(list.Take()) {}
   // Adopts a sequence that is already registered in the list.
   SnapshotHandle(std::shared_ptr<const Engine> engine, SnapshotList& list, SequenceNumber taken)
       : engine_(std::move(engine)),
-        lock_(engine_->LockReference()),
+        lock_(engine_->tree().view().Hold().lock),
         list_(list),
         sequence_(taken) {}
   ~SnapshotHandle() { list_.Release(sequence_); }

@@ -34,7 +34,8 @@ void Flusher::LookForSpace() {
   }
 }
 
-std::optional<FrozenMemtable> Flusher::Next() const {
+std::optional<FrozenMemtable> Flusher::TakeNext() {
+  MutexLock lock(mutex_);
   if (stopped_ || engine_.background_error_.stopped() || !backoff_.IsDue(setup_.Now())) {
     return std::nullopt;
   }
@@ -43,17 +44,12 @@ std::optional<FrozenMemtable> Flusher::Next() const {
   const auto next = std::find_if(
       newest_first.rbegin(), newest_first.rend(),
       [begun = begun_ticket_](const FrozenMemtable& frozen) { return frozen.ticket > begun; });
-  return next == newest_first.rend() ? std::nullopt : std::optional(*next);
-}
-
-std::optional<FrozenMemtable> Flusher::TakeNext() {
-  MutexLock lock(mutex_);
-  std::optional<FrozenMemtable> next = Next();
-  if (next) {
-    begun_ticket_ = next->ticket;
-    ++begun_;
+  if (next == newest_first.rend()) {
+    return std::nullopt;
   }
-  return next;
+  begun_ticket_ = next->ticket;
+  ++begun_;
+  return *next;
 }
 
 void Flusher::WritePending() {
@@ -141,8 +137,48 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   LiveSnapshots readers = engine_.snapshots_.CurrentSnapshots();
   RangeSet range_tombstones =
       RangeSet::Of(frozen.memtable->ranges().All(), readers.SequencesOfRanges());
-  FIRN_TRY_ASSIGN(std::vector<UnsyncedTable> tables,
-                  WriteTables(frozen, readers, range_tombstones));
+  std::vector<UnsyncedTable> tables;
+  const std::uint64_t entries = frozen.memtable->entry_count();
+  const bool is_one_table = IsExpected(frozen.ticket);
+  FlushCut cut(entries);
+  TableOutput::Setup setup = tree_.output_setup();
+  setup.range_deletes_applied_to = readers.SeenByAll(range_tombstones.newest());
+  TableOutput output(setup);
+  FIRN_TRY(output.Begin(0, entries));
+  VersionFilter filter(readers, range_tombstones);
+  MergeHelper fold(setup_.merges.get(), setup_.UnixNow(), [&](const Entry& entry) {
+    return entry.value.size() < kLargeValueBytes
+               ? output.Add(entry)
+               : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
+  });
+  for (Memtable::Scan scan(*frozen.memtable); scan.valid(); scan.Next()) {
+    const Entry entry = scan.entry();
+    if (fold.has_pending() && entry.key != fold.key()) {
+      FIRN_TRY(fold.FinishKey(false));
+    }
+    if (cut.Before(entry.key, entry.sequence) && !is_one_table) [[unlikely]] {
+      FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
+      tables.push_back(std::move(table));
+      FIRN_TRY(output.Begin(0, entries));
+    }
+    if (!filter.Keep(entry, [](std::string_view) { return false; })) {
+      continue;
+    }
+    if (entry.value.size() >= kLargeValueBytes) {
+      FIRN_TRY(fold.WritePending());
+      // The memtable outlives the output.
+      FIRN_TRY(output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
+    } else if (entry.kind == Kind::kMerge || fold.has_pending()) {
+      FIRN_TRY(fold.AddEntry(entry, filter.stripe()));
+    } else {
+      FIRN_TRY(output.Add(entry));
+    }
+  }
+  if (fold.has_pending()) {
+    FIRN_TRY(fold.FinishKey(false));
+  }
+  FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
+  tables.push_back(std::move(table));
   frozen.memtable.reset();
   return Written{.frozen = std::move(frozen),
                  .tables = std::move(tables),
@@ -217,54 +253,6 @@ void Flusher::DropOldEmptyTables(VersionEdit& edit) const {
   for (std::size_t i = 0; i + kEmptyTablesMax <= empty.size(); ++i) {
     edit.removed.push_back({.level = 0, .table = empty[i]->meta().name, .may_be_gone = true});
   }
-}
-
-Result<std::vector<UnsyncedTable>> Flusher::WriteTables(const FrozenMemtable& frozen,
-                                                        const LiveSnapshots& readers,
-                                                        const RangeSet& range_tombstones) const {
-  std::vector<UnsyncedTable> tables;
-  const std::uint64_t entries = frozen.memtable->entry_count();
-  const bool is_one_table = IsExpected(frozen.ticket);
-  FlushCut cut(entries);
-  TableOutput::Setup setup = tree_.output_setup();
-  setup.range_deletes_applied_to = readers.SeenByAll(range_tombstones.newest());
-  TableOutput output(setup);
-  FIRN_TRY(output.Begin(0, entries));
-  VersionFilter filter(readers, range_tombstones);
-  MergeHelper fold(setup_.merges.get(), setup_.UnixNow(), [&](const Entry& entry) {
-    return entry.value.size() < kLargeValueBytes
-               ? output.Add(entry)
-               : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));
-  });
-  for (Memtable::Scan scan(*frozen.memtable); scan.valid(); scan.Next()) {
-    const Entry entry = scan.entry();
-    if (fold.has_pending() && entry.key != fold.key()) {
-      FIRN_TRY(fold.FinishKey(false));
-    }
-    if (cut.Before(entry.key, entry.sequence) && !is_one_table) [[unlikely]] {
-      FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
-      tables.push_back(std::move(table));
-      FIRN_TRY(output.Begin(0, entries));
-    }
-    if (!filter.Keep(entry, [](std::string_view) { return false; })) {
-      continue;
-    }
-    if (entry.value.size() >= kLargeValueBytes) {
-      FIRN_TRY(fold.WritePending());
-      // The memtable outlives the output.
-      FIRN_TRY(output.AddLarge(entry, std::make_unique<ViewedValue>(entry.value)));
-    } else if (entry.kind == Kind::kMerge || fold.has_pending()) {
-      FIRN_TRY(fold.AddEntry(entry, filter.stripe()));
-    } else {
-      FIRN_TRY(output.Add(entry));
-    }
-  }
-  if (fold.has_pending()) {
-    FIRN_TRY(fold.FinishKey(false));
-  }
-  FIRN_TRY_ASSIGN(UnsyncedTable table, output.Complete());
-  tables.push_back(std::move(table));
-  return tables;
 }
 
 void Flusher::Expect(std::uint64_t ticket) {

@@ -78,13 +78,9 @@ class Flusher {
   };
 
   // Returns the oldest waiting memtable, if a flush may start.
-  std::optional<FrozenMemtable> Next() const FIRN_REQUIRES(mutex_);
   std::optional<FrozenMemtable> TakeNext();
-  Result<Written> Write(FrozenMemtable frozen) const;
   // Writes one table, or a few with disjoint ranges (FlushCut).
-  Result<std::vector<UnsyncedTable>> WriteTables(const FrozenMemtable& frozen,
-                                                 const LiveSnapshots& readers,
-                                                 const RangeSet& range_tombstones) const;
+  Result<Written> Write(FrozenMemtable frozen) const;
   // The second step, on the sync lane.
   void SyncAndInstall(Written written);
   Result<FlushResult> Install(Written written);

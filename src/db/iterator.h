@@ -137,34 +137,34 @@ class DatabaseIterator {
   void TrackReads(std::shared_ptr<ReadSet> reads) { reads_ = std::move(reads); }
 
   void SeekToFirst() {
-    MoveForward([this](MergingCursor& merge) {
+    Move<true>([this](MergingCursor& merge) {
       NoteSeek("", true);
       merge.SeekToFirst();
     });
   }
   void SeekToLast() {
-    MoveBackward([this](MergingCursor& merge) {
+    Move<false>([this](MergingCursor& merge) {
       NoteSeek(std::nullopt, false);
       merge.SeekToLast();
     });
   }
   void Seek(std::string_view target) {
-    MoveForward([this, stored = Stored(target)](MergingCursor& merge) {
+    Move<true>([this, stored = Stored(target)](MergingCursor& merge) {
       NoteSeek(stored, true);
       merge.Seek(stored);
     });
   }
   void SeekForPrev(std::string_view target) {
-    MoveBackward([this, stored = Stored(target)](MergingCursor& merge) {
+    Move<false>([this, stored = Stored(target)](MergingCursor& merge) {
       NoteSeek(stored, false);
       merge.SeekForPrev(stored);
     });
   }
   void Next() {
-    MoveForward([](MergingCursor& merge) { merge.Next(); });
+    Move<true>([](MergingCursor& merge) { merge.Next(); });
   }
   void Prev() {
-    MoveBackward([](MergingCursor& merge) { merge.Prev(); });
+    Move<false>([](MergingCursor& merge) { merge.Prev(); });
   }
 
   bool valid() const { return merge_->valid() && usable_.has_value(); }
@@ -226,36 +226,22 @@ class DatabaseIterator {
     return kind != Kind::kPut && (kind == Kind::kDelete || !TakeOwnValue());
   }
 
-  template <typename Move>
-  void MoveForward(Move&& move) {
+  template <bool kForward, typename Step>
+  void Move(Step&& step) {
     if (MayMove()) {
       unsigned steps = 0;
-      for (move(*merge_); AtHidden(); Pass(true)) {
+      for (step(*merge_); AtHidden(); Pass(kForward)) {
         if (++steps == kShortWalk) {
-          PassManyTombstones(true);
+          PassManyTombstones(kForward);
           break;
         }
       }
       if (reads_ != nullptr) [[unlikely]] {
-        ExtendReadRange(true);
+        ExtendReadRange(kForward);
       }
     }
   }
-  template <typename Move>
-  void MoveBackward(Move&& move) {
-    if (MayMove()) {
-      unsigned steps = 0;
-      for (move(*merge_); AtHidden(); Pass(false)) {
-        if (++steps == kShortWalk) {
-          PassManyTombstones(false);
-          break;
-        }
-      }
-      if (reads_ != nullptr) [[unlikely]] {
-        ExtendReadRange(false);
-      }
-    }
-  }
+
   // Out-of-line members are hidden explicitly, because public headers name this class.
   [[gnu::visibility("hidden")]] void PassManyTombstones(bool forward);
   [[gnu::visibility("hidden")]] void Pass(bool forward);

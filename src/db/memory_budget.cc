@@ -76,16 +76,26 @@ std::size_t MemoryBudget::MemtablesMax() const {
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
 }
 
-void MemoryBudget::SizeCache() { SizeCacheBeside(0); }
-
-void MemoryBudget::SizeCacheAhead(const Memtable& active) {
-  SizeCacheBeside(std::min(active.memory_bytes(), MemtableMemory()));
+std::size_t MemoryBudget::FrozenBytes() {
+  MutexLock lock(mutex_);
+  std::erase_if(frozen_, [](const auto& memtable) { return memtable.expired(); });
+  std::size_t bytes = 0;
+  for (const auto& memtable : frozen_) {
+    if (const std::shared_ptr<const Memtable> held = memtable.lock()) {
+      bytes += held->memory_bytes();
+    }
+  }
+  return bytes;
 }
 
-void MemoryBudget::SizeCacheBeside(std::size_t next_memtable_bytes) {
+void MemoryBudget::SizeCacheAhead(const Memtable& active) {
+  SizeCache(std::min(active.memory_bytes(), MemtableMemory()));
+}
+
+void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
   // Count the active memtable as full, and spare chunks as part of the next one.
   const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
-  const std::size_t taken = MemtableMemory() + next + frozen_.Bytes() + SetAside(budget());
+  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + SetAside(budget());
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
 }
 

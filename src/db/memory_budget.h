@@ -23,39 +23,6 @@
 
 namespace firn {
 
-// --- Live memtables.
-//
-// Tracks frozen memtables that still use memory. A flushed memtable leaves the View, but an
-// iterator, pinned value or reader in an old epoch may keep it alive. Thread-safe; costs a few
-// dozen nanoseconds per live memtable.
-
-class LiveMemtables {
- public:
-  void Add(std::weak_ptr<const Memtable> frozen) {
-    MutexLock lock(mutex_);
-    alive_.push_back(std::move(frozen));
-  }
-
-  // Total size of the memtables not yet freed.
-  std::size_t Bytes() {
-    MutexLock lock(mutex_);
-    std::erase_if(alive_, [](const auto& memtable) { return memtable.expired(); });
-    std::size_t bytes = 0;
-    for (const auto& memtable : alive_) {
-      if (const std::shared_ptr<const Memtable> held = memtable.lock()) {
-        bytes += held->memory_bytes();
-      }
-    }
-    return bytes;
-  }
-
- private:
-  Mutex mutex_;
-  std::vector<std::weak_ptr<const Memtable>> alive_ FIRN_GUARDED_BY(mutex_);
-};
-
-// --- Memory budget.
-
 class MemoryBudget {
  public:
   // The scheduler must stay alive until Stop.
@@ -65,7 +32,7 @@ class MemoryBudget {
   static std::size_t BudgetOf(std::size_t budget_bytes, std::size_t memtable_bytes) {
     return std::max(budget_bytes, 4 * memtable_bytes);
   }
-  std::size_t budget_bytes() const { return budget(); }
+  std::size_t budget() const { return budget_.load(std::memory_order_relaxed); }
   // May evict, so do not call under an EpochGuard or as commit leader.
   void Resize(std::size_t budget_bytes, std::size_t memtable_bytes);
 
@@ -73,7 +40,10 @@ class MemoryBudget {
 
   std::shared_ptr<Memtable> NewMemtable() const;
   // The memtable is charged until its last reader releases it.
-  void NoteFrozen(const std::shared_ptr<const Memtable>& frozen) { frozen_.Add(frozen); }
+  void NoteFrozen(const std::shared_ptr<const Memtable>& frozen) {
+    MutexLock lock(mutex_);
+    frozen_.push_back(frozen);
+  }
   // The size at which the active memtable is full.
   std::size_t memtable_bytes() const { return memtable_bytes_.load(std::memory_order_relaxed); }
   // Capped at a quarter of the budget.
@@ -92,7 +62,7 @@ class MemoryBudget {
   const std::shared_ptr<BlockCache>& cache() const { return cache_; }
   // Resizes the cache to the budget that memtables leave. Call periodically and after each freeze
   // or flush. May evict, so do not call under an EpochGuard or as commit leader.
-  void SizeCache();
+  void SizeCache(std::size_t next_memtable_bytes = 0);
   // Like SizeCache, but also reserves the active memtable's current size for the next one. Call
   // from a background thread while it fills, because evicting a memtable's worth of blocks may take
   // 0.2 s. The writer calls it once more before freezing.
@@ -112,9 +82,7 @@ class MemoryBudget {
 
  private:
   std::size_t MemtableMemory() const;
-  void SizeCacheBeside(std::size_t next_memtable_bytes);
-
-  std::size_t budget() const { return budget_.load(std::memory_order_relaxed); }
+  std::size_t FrozenBytes();
 
   std::atomic<std::size_t> budget_;
   // Prefaults memory for a growing cache, which may outlive this object.
@@ -122,7 +90,9 @@ class MemoryBudget {
   const std::shared_ptr<BlockCache> cache_;
   const std::shared_ptr<ChunkPool> chunks_;
   std::atomic<std::size_t> memtable_bytes_;
-  LiveMemtables frozen_;
+  Mutex mutex_;
+  // A flushed memtable leaves the View, but an iterator, pinned value or reader may keep it alive.
+  std::vector<std::weak_ptr<const Memtable>> frozen_ FIRN_GUARDED_BY(mutex_);
 };
 
 }  // namespace firn

@@ -8,6 +8,19 @@ namespace firn {
 
 // --- Merging cursor.
 
+namespace {
+
+// Moves to the last key before `key`.
+template <typename Cursor>
+void SeekBefore(Cursor& cursor, std::string_view key) {
+  cursor.SeekForPrev(key);
+  if (cursor.valid() && key == cursor.key()) {
+    cursor.Prev();
+  }
+}
+
+}  // namespace
+
 MergingCursor::MergingCursor(const View& view, const ScanBounds& bounds,
                              const RunCursor::Setup& setup)
     : bounds_(bounds), sources_(SourcesOf(view, setup)), tree_(sources_.size(), Before{this}) {}
@@ -130,12 +143,7 @@ void MergingCursor::SeekToLast() {
     MoveAll(Direction::kBackward, [](auto& cursor) { cursor.SeekToLast(); });
     return;
   }
-  MoveAll(Direction::kBackward, [this](auto& cursor) {
-    cursor.SeekForPrev(*bounds_.upper);
-    if (cursor.valid() && cursor.key() == *bounds_.upper) {
-      cursor.Prev();
-    }
-  });
+  MoveAll(Direction::kBackward, [this](auto& cursor) { SeekBefore(cursor, *bounds_.upper); });
 }
 
 // Every source takes each step before one takes the next, so that their cache misses overlap.
@@ -244,12 +252,7 @@ void MergingCursor::TurnAround(Direction direction) {
       }
     });
   } else {
-    MoveAll(direction, [this](auto& cursor) {
-      cursor.SeekForPrev(last_key_);
-      if (cursor.valid() && cursor.key() == last_key_) {
-        cursor.Prev();
-      }
-    });
+    MoveAll(direction, [this](auto& cursor) { SeekBefore(cursor, last_key_); });
   }
 }
 
@@ -441,12 +444,7 @@ bool MergingCursor::JumpBack(std::string end, SequenceNumber hidden_up_to) {
       break;
     }
     has_moved = true;
-    MoveSource(i, [&end](auto& cursor) {
-      cursor.SeekForPrev(end);
-      if (cursor.valid() && cursor.key() == end) {
-        cursor.Prev();
-      }
-    });
+    MoveSource(i, [&end](auto& cursor) { SeekBefore(cursor, end); });
   }
   return has_moved;
 }

@@ -119,6 +119,9 @@ class Opener {
   Result<void> RecoverVersionSet() {
     is_new_ = WasNeverMade();
     FIRN_TRY(is_new_ ? CreateVersionSet() : ReadVersionSet());
+    for (ManifestNumber manifest : listing_.manifests) {
+      versions_->NoteExisting(manifest);
+    }
     versions_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
     return {};
   }
@@ -131,9 +134,6 @@ class Opener {
                     VersionSet::Recover(setup_.environment.files, setup_.directory, tables_));
     for (const TableName& table : listing_.tables) {
       versions_->NoteExisting(table.number);
-    }
-    for (ManifestNumber manifest : listing_.manifests) {
-      versions_->NoteExisting(manifest);
     }
     return {};
   }
@@ -155,9 +155,6 @@ class Opener {
       return Error{ErrorCode::kNotFound, setup_.directory + ": no database in it"};
     }
     versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
-    for (ManifestNumber manifest : listing_.manifests) {
-      versions_->NoteExisting(manifest);
-    }
     return {};
   }
 
@@ -630,27 +627,6 @@ struct Range {
   std::uint64_t max;
 };
 
-Result<void> CheckRange(const Range& range) {
-  if (range.value >= range.min && range.value <= range.max) {
-    return {};
-  }
-  return Bad(range.option, "is " + std::to_string(range.value) + ", allowed are " +
-                               std::to_string(range.min) + " to " + std::to_string(range.max));
-}
-
-Result<void> CheckCombinations(const Options& options) {
-  if (options.read_only && options.error_if_exists) {
-    return Bad("read_only", "contradicts error_if_exists");
-  }
-  if (options.create_if_missing == false && options.error_if_exists) {
-    return Bad("error_if_exists", "contradicts create_if_missing off: nothing could be opened");
-  }
-  if (!options.wal && options.durability == Durability::kDisk) {
-    return Bad("durability", "cannot be kDisk with wal off");
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<void> CheckOptions(const Options& options) {
@@ -668,9 +644,21 @@ Result<void> CheckOptions(const Options& options) {
       {"sync_interval", static_cast<std::uint64_t>(options.sync_interval.count()), 0, 3'600'000},
   };
   for (const Range& range : ranges) {
-    FIRN_TRY(CheckRange(range));
+    if (range.value < range.min || range.value > range.max) {
+      return Bad(range.option, "is " + std::to_string(range.value) + ", allowed are " +
+                                   std::to_string(range.min) + " to " + std::to_string(range.max));
+    }
   }
-  return CheckCombinations(options);
+  if (options.read_only && options.error_if_exists) {
+    return Bad("read_only", "contradicts error_if_exists");
+  }
+  if (options.create_if_missing == false && options.error_if_exists) {
+    return Bad("error_if_exists", "contradicts create_if_missing off: nothing could be opened");
+  }
+  if (!options.wal && options.durability == Durability::kDisk) {
+    return Bad("durability", "cannot be kDisk with wal off");
+  }
+  return {};
 }
 
 LevelLimits LimitsOf(const Options& options) {

@@ -41,12 +41,8 @@ Error BelongsToParent() {
 std::shared_ptr<const View> WithOwnWrites(const View& view,
                                           std::shared_ptr<const Memtable> own_writes,
                                           SequenceNumber last_own) {
-  auto seen = std::make_shared<View>();
-  seen->active = view.active;
-  seen->frozen_newest_first = view.frozen_newest_first;
-  seen->version = view.version;
-  seen->oldest_readable = view.oldest_readable;
-  seen->unrecovered_writes = view.unrecovered_writes;
+  auto seen = std::make_shared<View>(view);
+  seen->skip_cache = std::make_shared<TombstoneSkipCache>();
   seen->own_writes = std::move(own_writes);
   seen->last_own = last_own;
   return seen;
@@ -96,12 +92,7 @@ void CurrentView::Change(const std::function<void(View&)>& change) {
   std::shared_ptr<const View> old;
   {
     MutexLock lock(mutex_);
-    auto next = std::make_shared<View>();
-    next->active = owner_->active;
-    next->frozen_newest_first = owner_->frozen_newest_first;
-    next->version = owner_->version;
-    next->oldest_readable = owner_->oldest_readable;
-    next->skip_cache = owner_->skip_cache;
+    auto next = std::make_shared<View>(*owner_);
     change(*next);
     old = std::exchange(owner_, std::move(next));
     current_.store(owner_.get(), std::memory_order_release);

@@ -24,21 +24,10 @@ Error Damaged(const std::string& reason) {
 }
 
 Error UnknownKind(std::uint8_t kind) {
-  std::string_view name = "unknown";
-  switch (static_cast<Kind>(kind)) {
-    case Kind::kReservedBlobReference: name = "blob reference"; break;
-    case Kind::kPut:
-    case Kind::kDelete:
-    case Kind::kRangeDelete:
-    case Kind::kMerge:
-    case Kind::kPutWithExpiry:
-    case Kind::kMergeWithTimes: break;
-  }
-  return {ErrorCode::kUnsupported, std::string("operation: kind ")
-                                       .append(std::to_string(kind))
-                                       .append(" (")
-                                       .append(name)
-                                       .append(") needs a newer version")};
+  const bool is_blob = static_cast<Kind>(kind) == Kind::kReservedBlobReference;
+  return {ErrorCode::kUnsupported, "operation: kind " + std::to_string(kind) +
+                                       (is_blob ? " (blob reference)" : " (unknown)") +
+                                       " needs a newer version"};
 }
 
 void EncodeHead(std::string& out, Kind kind, std::string_view key) {

@@ -79,7 +79,10 @@ inline ScanOptions Range(const char* lower, std::size_t lower_size, const char* 
   return range;
 }
 
-firn_error* ErrorOf(const Error& error);
+// C error codes start at 1.
+firn_error* ErrorOf(const Error& error) {
+  return new firn_error{static_cast<int>(error.code) + 1, error.Describe()};
+}
 template <typename T>
 firn_error* ErrorOf(const Result<T>& result) {
   return result ? nullptr : ErrorOf(result.error());
@@ -99,16 +102,29 @@ inline firn_value* ValueOf(std::string bytes) { return new firn_value{std::move(
 inline WriteOptions Or(const firn_write_options* options) {
   return options == nullptr ? WriteOptions() : options->options;
 }
-firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence);
 
-// --- Errors, values and databases.
-
-// C error codes start at 1.
-firn_error* ErrorOf(const Error& error) {
-  return new firn_error{static_cast<int>(error.code) + 1, error.Describe()};
+firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
+  const std::string_view value =
+      entry.kind == BatchEntry::Kind::kDeleteRange ? entry.upper.value_or("") : entry.value;
+  const bool has_end = entry.kind != BatchEntry::Kind::kDeleteRange || entry.upper;
+  const auto expires =
+      entry.expires
+          ? std::chrono::duration_cast<std::chrono::milliseconds>(entry.expires->time_since_epoch())
+          : std::chrono::milliseconds(0);
+  return {.kind = static_cast<int>(entry.kind),
+          .key = entry.key.data(),
+          .key_size = entry.key.size(),
+          .value = has_end ? (value.data() == nullptr ? "" : value.data()) : nullptr,
+          .value_size = value.size(),
+          .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
+          .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
+          .expires = static_cast<std::uint64_t>(expires.count()),
+          .sequence = sequence};
 }
 
 }  // namespace firn::c
+
+// --- Errors, values and databases.
 
 using namespace firn;
 using namespace firn::c;
@@ -367,9 +383,6 @@ firn_error* UnknownOption(const char* name) {
 }  // namespace
 }  // namespace firn::c
 
-using namespace firn;
-using namespace firn::c;
-
 firn_options* firn_options_new(void) { return new firn_options; }
 void firn_options_free(firn_options* options) { delete options; }
 firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
@@ -454,33 +467,7 @@ firn_error* firn_set_option(firn_database* database, const char* name, uint64_t 
   return ErrorOf(database->database.SetOptions(changed));
 }
 
-namespace firn::c {
-
 // --- Batches, change streams and bulk loads.
-
-firn_entry EntryOf(const BatchEntry& entry, std::uint64_t sequence) {
-  const std::string_view value =
-      entry.kind == BatchEntry::Kind::kDeleteRange ? entry.upper.value_or("") : entry.value;
-  const bool has_end = entry.kind != BatchEntry::Kind::kDeleteRange || entry.upper;
-  const auto expires =
-      entry.expires
-          ? std::chrono::duration_cast<std::chrono::milliseconds>(entry.expires->time_since_epoch())
-          : std::chrono::milliseconds(0);
-  return {.kind = static_cast<int>(entry.kind),
-          .key = entry.key.data(),
-          .key_size = entry.key.size(),
-          .value = has_end ? (value.data() == nullptr ? "" : value.data()) : nullptr,
-          .value_size = value.size(),
-          .keyspace = entry.keyspace ? entry.keyspace->data() : nullptr,
-          .keyspace_size = entry.keyspace ? entry.keyspace->size() : 0,
-          .expires = static_cast<std::uint64_t>(expires.count()),
-          .sequence = sequence};
-}
-
-}  // namespace firn::c
-
-using namespace firn;
-using namespace firn::c;
 
 firn_batch* firn_batch_new(void) { return new firn_batch; }
 void firn_batch_free(firn_batch* batch) { delete batch; }
@@ -552,9 +539,6 @@ firn_error* firn_bulk_load_finish(firn_bulk_load* load) { return ErrorOf(load->l
 void firn_bulk_load_free(firn_bulk_load* load) { delete load; }
 
 // --- Iterators and transactions.
-
-using namespace firn;
-using namespace firn::c;
 
 firn_iterator* firn_iterator_new(const firn_database* database, const char* lower,
                                  size_t lower_size, const char* upper, size_t upper_size,

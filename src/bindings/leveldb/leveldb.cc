@@ -34,7 +34,19 @@ namespace leveldb {
 // --- Database.
 
 // Converts a Firn error to a Status, prefixing the message with `place`.
-Status StatusOf(const firn::Error& error, const std::string& place = "");
+Status StatusOf(const firn::Error& error, const std::string& place = "") {
+  const std::string text = error.Describe();
+  const Slice first = place.empty() ? Slice(text) : Slice(place);
+  const Slice second = place.empty() ? Slice() : Slice(text);
+  switch (error.code) {
+    case firn::ErrorCode::kInvalidArgument:
+    case firn::ErrorCode::kNotFound:
+    case firn::ErrorCode::kAlreadyExists: return Status::InvalidArgument(first, second);
+    case firn::ErrorCode::kCorruption: return Status::Corruption(first, second);
+    case firn::ErrorCode::kUnsupported: return Status::NotSupported(first, second);
+    default: return Status::IOError(first, second);
+  }
+}
 
 class HeldSnapshot final : public Snapshot {
  public:
@@ -44,29 +56,6 @@ class HeldSnapshot final : public Snapshot {
 
  private:
   const firn::Snapshot snapshot_;
-};
-
-class FirnDatabase final : public DB {
- public:
-  explicit FirnDatabase(firn::Database database) : database_(std::move(database)) {}
-
-  Status Put(const WriteOptions& options, const Slice& key, const Slice& value) override;
-  Status Delete(const WriteOptions& options, const Slice& key) override;
-  Status Write(const WriteOptions& options, WriteBatch* updates) override;
-  Status Get(const ReadOptions& options, const Slice& key, std::string* value) override;
-  Iterator* NewIterator(const ReadOptions& options) override;
-  const Snapshot* GetSnapshot() override;
-  void ReleaseSnapshot(const Snapshot* snapshot) override;
-  bool GetProperty(const Slice& property, std::string* value) override;
-  void GetApproximateSizes(const Range* ranges, int count, std::uint64_t* sizes) override;
-  void CompactRange(const Slice* begin, const Slice* end) override;
-
- private:
-  firn::Database database_;
-  // Owns the snapshots, so that leaked ones do not prevent reopening the database.
-  firn::Mutex snapshots_mutex_;
-  std::map<const HeldSnapshot*, std::unique_ptr<const HeldSnapshot>> snapshots_
-      FIRN_GUARDED_BY(snapshots_mutex_);
 };
 
 namespace {
@@ -137,109 +126,107 @@ std::optional<std::size_t> TablesAt(const firn::Database& database, std::string_
 
 }  // namespace
 
-Status StatusOf(const firn::Error& error, const std::string& place) {
-  const std::string text = error.Describe();
-  const Slice first = place.empty() ? Slice(text) : Slice(place);
-  const Slice second = place.empty() ? Slice() : Slice(text);
-  switch (error.code) {
-    case firn::ErrorCode::kInvalidArgument:
-    case firn::ErrorCode::kNotFound:
-    case firn::ErrorCode::kAlreadyExists: return Status::InvalidArgument(first, second);
-    case firn::ErrorCode::kCorruption: return Status::Corruption(first, second);
-    case firn::ErrorCode::kUnsupported: return Status::NotSupported(first, second);
-    default: return Status::IOError(first, second);
+class FirnDatabase final : public DB {
+ public:
+  explicit FirnDatabase(firn::Database database) : database_(std::move(database)) {}
+
+  Status Put(const WriteOptions& options, const Slice& key, const Slice& value) override {
+    return StatusFrom(database_.Put(View(key), View(value), OptionsOf(options)));
   }
-}
 
-Status FirnDatabase::Put(const WriteOptions& options, const Slice& key, const Slice& value) {
-  return StatusFrom(database_.Put(View(key), View(value), OptionsOf(options)));
-}
-
-Status FirnDatabase::Delete(const WriteOptions& options, const Slice& key) {
-  return StatusFrom(database_.Delete(View(key), OptionsOf(options)));
-}
-
-Status FirnDatabase::Write(const WriteOptions& options, WriteBatch* updates) {
-  class Copy final : public WriteBatch::Handler {
-   public:
-    void Put(const Slice& key, const Slice& value) override { batch.Put(View(key), View(value)); }
-    void Delete(const Slice& key) override { batch.Delete(View(key)); }
-    firn::WriteBatch batch;
-  };
-  Copy copy;
-  const Status read = updates->Iterate(&copy);
-  return read.ok() ? StatusFrom(database_.Write(copy.batch, OptionsOf(options))) : read;
-}
-
-Status FirnDatabase::Get(const ReadOptions& options, const Slice& key, std::string* value) {
-  firn::Result<std::optional<std::string>> found =
-      database_.Get(View(key), {.snapshot = SnapshotOf(options), .fill_cache = options.fill_cache});
-  if (!found) {
-    return StatusOf(found.error());
+  Status Delete(const WriteOptions& options, const Slice& key) override {
+    return StatusFrom(database_.Delete(View(key), OptionsOf(options)));
   }
-  if (!*found) {
-    return Status::NotFound(Slice());
+
+  Status Write(const WriteOptions& options, WriteBatch* updates) override {
+    class Copy final : public WriteBatch::Handler {
+     public:
+      void Put(const Slice& key, const Slice& value) override { batch.Put(View(key), View(value)); }
+      void Delete(const Slice& key) override { batch.Delete(View(key)); }
+      firn::WriteBatch batch;
+    };
+    Copy copy;
+    const Status read = updates->Iterate(&copy);
+    return read.ok() ? StatusFrom(database_.Write(copy.batch, OptionsOf(options))) : read;
   }
-  *value = std::move(**found);
-  return Status::OK();
-}
 
-Iterator* FirnDatabase::NewIterator(const ReadOptions& options) {
-  firn::ScanOptions scan;
-  scan.snapshot = SnapshotOf(options);
-  scan.fill_cache = options.fill_cache;
-  return std::make_unique<FirnIterator>(database_.NewIterator(scan)).release();
-}
-
-const Snapshot* FirnDatabase::GetSnapshot() {
-  auto snapshot = std::make_unique<HeldSnapshot>(database_.TakeSnapshot());
-  const firn::MutexLock lock(snapshots_mutex_);
-  return snapshots_.emplace(snapshot.get(), std::move(snapshot)).first->first;
-}
-
-void FirnDatabase::ReleaseSnapshot(const Snapshot* snapshot) {
-  const firn::MutexLock lock(snapshots_mutex_);
-  snapshots_.erase(static_cast<const HeldSnapshot*>(snapshot));
-}
-
-bool FirnDatabase::GetProperty(const Slice& property, std::string* value) {
-  constexpr std::string_view kFilesAt = "leveldb.num-files-at-level";
-  const std::string_view name = View(property);
-  value->clear();
-  if (name.starts_with(kFilesAt)) {
-    const auto count = TablesAt(database_, name.substr(kFilesAt.size()));
-    *value = count ? std::to_string(*count) : "";
-    return count.has_value();
+  Status Get(const ReadOptions& options, const Slice& key, std::string* value) override {
+    firn::Result<std::optional<std::string>> found = database_.Get(
+        View(key), {.snapshot = SnapshotOf(options), .fill_cache = options.fill_cache});
+    if (!found) {
+      return StatusOf(found.error());
+    }
+    if (!*found) {
+      return Status::NotFound(Slice());
+    }
+    *value = std::move(**found);
+    return Status::OK();
   }
-  if (name == "leveldb.stats") {
-    *value = firn::Describe(database_.GetStatistics());
-  } else if (name == "leveldb.sstables") {
-    *value = DescribeTables(database_);
-  } else if (name == "leveldb.approximate-memory-usage") {
-    const firn::Statistics statistics = database_.GetStatistics();
-    *value = std::to_string(statistics.memtable_bytes + statistics.cache_bytes);
-  } else {
-    return false;
-  }
-  return true;
-}
 
-void FirnDatabase::GetApproximateSizes(const Range* ranges, int count, std::uint64_t* sizes) {
-  for (int i = 0; i < count; ++i) {
-    const auto estimate = database_.Estimate(View(ranges[i].start), View(ranges[i].limit));
-    sizes[i] = estimate ? estimate->bytes : 0;
+  Iterator* NewIterator(const ReadOptions& options) override {
+    firn::ScanOptions scan;
+    scan.snapshot = SnapshotOf(options);
+    scan.fill_cache = options.fill_cache;
+    return std::make_unique<FirnIterator>(database_.NewIterator(scan)).release();
   }
-}
 
-// In LevelDB's API, `end` is inclusive and errors cannot be reported.
-void FirnDatabase::CompactRange(const Slice* begin, const Slice* end) {
-  const std::string lower = begin == nullptr ? "" : begin->ToString();
-  const std::optional<std::string> upper =
-      end == nullptr ? std::nullopt : std::optional(end->ToString() + '\0');
-  if (!upper || lower < *upper) {
-    static_cast<void>(database_.CompactRange(lower, upper).has_value());
+  const Snapshot* GetSnapshot() override {
+    auto snapshot = std::make_unique<HeldSnapshot>(database_.TakeSnapshot());
+    const firn::MutexLock lock(snapshots_mutex_);
+    return snapshots_.emplace(snapshot.get(), std::move(snapshot)).first->first;
   }
-}
+
+  void ReleaseSnapshot(const Snapshot* snapshot) override {
+    const firn::MutexLock lock(snapshots_mutex_);
+    snapshots_.erase(static_cast<const HeldSnapshot*>(snapshot));
+  }
+
+  bool GetProperty(const Slice& property, std::string* value) override {
+    constexpr std::string_view kFilesAt = "leveldb.num-files-at-level";
+    const std::string_view name = View(property);
+    value->clear();
+    if (name.starts_with(kFilesAt)) {
+      const auto count = TablesAt(database_, name.substr(kFilesAt.size()));
+      *value = count ? std::to_string(*count) : "";
+      return count.has_value();
+    }
+    if (name == "leveldb.stats") {
+      *value = firn::Describe(database_.GetStatistics());
+    } else if (name == "leveldb.sstables") {
+      *value = DescribeTables(database_);
+    } else if (name == "leveldb.approximate-memory-usage") {
+      const firn::Statistics statistics = database_.GetStatistics();
+      *value = std::to_string(statistics.memtable_bytes + statistics.cache_bytes);
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  void GetApproximateSizes(const Range* ranges, int count, std::uint64_t* sizes) override {
+    for (int i = 0; i < count; ++i) {
+      const auto estimate = database_.Estimate(View(ranges[i].start), View(ranges[i].limit));
+      sizes[i] = estimate ? estimate->bytes : 0;
+    }
+  }
+
+  // In LevelDB's API, `end` is inclusive and errors cannot be reported.
+  void CompactRange(const Slice* begin, const Slice* end) override {
+    const std::string lower = begin == nullptr ? "" : begin->ToString();
+    const std::optional<std::string> upper =
+        end == nullptr ? std::nullopt : std::optional(end->ToString() + '\0');
+    if (!upper || lower < *upper) {
+      static_cast<void>(database_.CompactRange(lower, upper).has_value());
+    }
+  }
+
+ private:
+  firn::Database database_;
+  // Owns the snapshots, so that leaked ones do not prevent reopening the database.
+  firn::Mutex snapshots_mutex_;
+  std::map<const HeldSnapshot*, std::unique_ptr<const HeldSnapshot>> snapshots_
+      FIRN_GUARDED_BY(snapshots_mutex_);
+};
 
 // --- Open, destroy and repair.
 //

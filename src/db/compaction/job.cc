@@ -36,11 +36,11 @@ namespace firn {
 class RunScan {
  public:
   // Reads about `read_bytes` at once.
-  RunScan(TableList tables, std::uint64_t read_bytes)
-      : tables_(std::move(tables)), read_bytes_(read_bytes) {}
+  RunScan(TableList tables, std::uint64_t read_bytes, std::size_t shared_prefix)
+      : tables_(std::move(tables)), read_bytes_(read_bytes), shared_prefix_(shared_prefix) {}
 
-  // Positions on the first entry.
-  Result<void> Start() { return OpenNext(); }
+  // Positions on the first entry of the next table. Must be called first.
+  Result<void> OpenNext();
   Result<void> Next();
   bool valid() const { return scan_ != nullptr; }
   const Entry& entry() const { return entry_; }
@@ -48,11 +48,9 @@ class RunScan {
   bool value_is_left_out() const { return scan_->value_is_left_out(); }
   std::unique_ptr<ValueSource> OpenValue() const;
   std::uint64_t head() const { return head_; }
-  void set_shared_prefix(std::size_t length) { shared_prefix_ = length; }
   std::uint64_t bytes_read() const { return bytes_read_; }
 
  private:
-  Result<void> OpenNext();
   Result<void> Load();
   Result<void> MarkDamaged(Result<void> result) const;
 
@@ -62,7 +60,7 @@ class RunScan {
   std::unique_ptr<Table::Scan> scan_;
   Entry entry_;
   std::uint64_t head_ = 0;
-  std::size_t shared_prefix_ = 0;
+  std::size_t shared_prefix_;
   std::uint64_t bytes_read_ = 0;
 };
 
@@ -134,16 +132,13 @@ std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_by
   }
   const std::uint64_t read_bytes = std::clamp<std::uint64_t>(
       memory_bytes / std::max<std::size_t>(1, runs.size()), kReadBytesMin, Table::Scan::kReadBytes);
-  std::vector<RunScan> sources;
-  sources.reserve(runs.size());
-  for (TableList& run : runs) {
-    sources.emplace_back(std::move(run), read_bytes);
-  }
   // All keys share the common prefix of the bounds.
   const KeyRange range = plan.range();
   const std::size_t shared = CommonPrefix(range.smallest, range.largest);
-  for (RunScan& source : sources) {
-    source.set_shared_prefix(shared);
+  std::vector<RunScan> sources;
+  sources.reserve(runs.size());
+  for (TableList& run : runs) {
+    sources.emplace_back(std::move(run), read_bytes, shared);
   }
   return sources;
 }
@@ -212,7 +207,7 @@ bool CompactionMerge::Before::operator()(std::size_t a, std::size_t b) const {
 
 Result<void> CompactionMerge::Start() {
   for (RunScan& source : sources_) {
-    FIRN_TRY(source.Start());
+    FIRN_TRY(source.OpenNext());
   }
   tree_.Rebuild();
   return {};

@@ -281,14 +281,6 @@ std::uint64_t CompactionPlan::input_bytes() const {
   return bytes;
 }
 
-std::size_t CompactionPlan::input_tables() const {
-  std::size_t count = 0;
-  for (const CompactionInput& input : inputs) {
-    count += input.tables.size();
-  }
-  return count;
-}
-
 KeyRange CompactionPlan::range() const {
   KeyRange range;
   for (const CompactionInput& input : inputs) {

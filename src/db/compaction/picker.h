@@ -54,7 +54,6 @@ struct CompactionPlan {
   bool meets_damage = false;
 
   std::uint64_t input_bytes() const;
-  std::size_t input_tables() const;
   KeyRange range() const;
 };
 
