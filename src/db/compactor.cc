@@ -223,7 +223,7 @@ bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
   if (damaged_.size() == before) {
     return false;
   }
-  engine_.events_.Report({.kind = Event::Kind::kDamaged, .text = "merges go around" + names});
+  engine_.ReportEvent({.kind = Event::Kind::kDamaged, .text = "merges go around" + names});
   return true;
 }
 
@@ -291,17 +291,17 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
                                            : plan.forgets || plan.trivial_move
                                                ? MoveOrDrop(plan)
                                                : Merge(std::move(plan), lane));
-  Add(counters_.compactions, 1);
-  Add(counters_.bytes_read, result.bytes_read);
-  Add(counters_.bytes_written, result.bytes_written);
-  Add(counters_.entries_dropped, result.entries_dropped);
-  engine_.events_.Report({.kind = Event::Kind::kMerged,
-                          .text = std::to_string(result.tables_merged) + " tables into " +
-                                  std::to_string(result.tables_written) + ", " +
-                                  InMebibytes(result.bytes_written) + " written, " +
-                                  std::to_string(result.tables_moved) + " moved down unread",
-                          .bytes = result.bytes_written,
-                          .took = setup_.Now() - start});
+  Add(engine_.write_counters_.compactions, 1);
+  Add(engine_.write_counters_.compaction_bytes_read, result.bytes_read);
+  Add(engine_.write_counters_.compaction_bytes_written, result.bytes_written);
+  Add(engine_.write_counters_.compaction_entries_dropped, result.entries_dropped);
+  engine_.ReportEvent({.kind = Event::Kind::kMerged,
+                       .text = std::to_string(result.tables_merged) + " tables into " +
+                               std::to_string(result.tables_written) + ", " +
+                               InMebibytes(result.bytes_written) + " written, " +
+                               std::to_string(result.tables_moved) + " moved down unread",
+                       .bytes = result.bytes_written,
+                       .took = setup_.Now() - start});
   return result;
 }
 
@@ -312,6 +312,9 @@ void Compactor::DeleteInputs() {
   tree_.DeleteRemoved();
 }
 
+// Reserves disk space for deletes, which need room for the log, a flush and a compaction before
+// they free any. On a nearly full disk, puts fail with kNoSpace while deletes continue. The reserve
+// grows with the database, so that a small one can start on a small disk.
 void Compactor::WatchSpace() {
   const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
   if (!free || !setup_.options.wal || !setup_.live->auto_compaction) {
@@ -323,9 +326,12 @@ void Compactor::WatchSpace() {
     table_bytes += version->bytes(level);
   }
   // Enough for a log segment, a flush, and a compaction's extra outputs.
-  engine_.space_reserve_.Note(
-      *free, table_bytes,
-      2 * setup_.options.memtable_bytes + kOutputsAhead * setup_.options.table_bytes);
+  const std::uint64_t reserve =
+      std::min(table_bytes / 8,
+               2 * setup_.options.memtable_bytes + kOutputsAhead * setup_.options.table_bytes);
+  engine_.free_bytes_ = *free;
+  // Hysteresis keeps each put from flipping the state.
+  engine_.is_low_on_space_ = *free < (engine_.is_low_on_space_ ? reserve + reserve / 4 : reserve);
 }
 
 void Compactor::LookForSpace() {

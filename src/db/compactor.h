@@ -63,15 +63,6 @@ class Compactor {
   // Waits for running jobs and starts no more. Call after EndSoon.
   void Stop();
 
-  // Totals for successful jobs.
-  struct Counters {
-    Counter compactions{0};
-    Counter bytes_read{0};
-    Counter bytes_written{0};
-    Counter entries_dropped{0};
-  };
-  const Counters& counters() const { return counters_; }
-
  private:
   void RunLane(Lane lane);
   std::optional<CompactionPlan> TakePlan(Lane lane);
@@ -113,7 +104,6 @@ class Compactor {
   Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
-  Counters counters_;
   std::atomic<bool> ends_soon_{false};
   LaneState level0_{setup_.scheduler(), Lane::kFlush, [this] { RunLane(Lane::kFlush); }};
   LaneState deep_{setup_.scheduler(), Lane::kCompaction, [this] { RunLane(Lane::kCompaction); }};

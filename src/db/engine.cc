@@ -121,7 +121,7 @@ void Engine::Begin() {
     background_error_.Stop({ErrorCode::kReadOnly, "the database was opened read-only"});
     return;
   }
-  events_.Report({.kind = Event::Kind::kOpened, .text = setup_.directory});
+  ReportEvent({.kind = Event::Kind::kOpened, .text = setup_.directory});
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Join(this);
   }
@@ -192,15 +192,15 @@ void Engine::Tick() {
 // Reports conditions that no single job reports.
 void Engine::ReportChanges() {
   const auto no_space = background_error_.no_space();
-  const bool lacks_space = no_space || space_reserve_.is_short();
+  const bool lacks_space = no_space || is_low_on_space_;
   if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
     const std::string why = no_space ? no_space->context : "the rest is for deletes and merges";
-    events_.Report({.kind = lacks_space ? Event::Kind::kNoSpace : Event::Kind::kSpaceAgain,
-                    .text = lacks_space ? why : "writes go on"});
+    ReportEvent({.kind = lacks_space ? Event::Kind::kNoSpace : Event::Kind::kSpaceAgain,
+                 .text = lacks_space ? why : "writes go on"});
   }
   if (background_error_.stopped() && !std::exchange(had_stopped_, true)) {
-    events_.Report({.kind = Event::Kind::kReadOnly,
-                    .text = background_error_.CheckWritable().error().context});
+    ReportEvent({.kind = Event::Kind::kReadOnly,
+                 .text = background_error_.CheckWritable().error().context});
   }
   if (setup_.Now() - delays_seen_at_ < std::chrono::seconds(1)) {
     return;
@@ -210,11 +210,11 @@ void Engine::ReportChanges() {
     const std::uint64_t now = counter.load(std::memory_order_relaxed);
     const std::chrono::nanoseconds waited(now - std::exchange(seen, now));
     if (waited >= std::chrono::milliseconds(100)) {
-      events_.Report({.kind = Event::Kind::kHeldUp,
-                      .text = "writers waited " +
-                              std::to_string(waited / std::chrono::milliseconds(1)) + " ms for " +
-                              cause,
-                      .took = waited});
+      ReportEvent({.kind = Event::Kind::kHeldUp,
+                   .text = "writers waited " +
+                           std::to_string(waited / std::chrono::milliseconds(1)) + " ms for " +
+                           cause,
+                   .took = waited});
     }
   };
   report(write_counters_.delay_memtables_ns, delays_seen_[0], "flushes");
@@ -276,8 +276,8 @@ Result<void> Engine::Close() {
   memory_->Stop();
   Result<void> closed = CloseLog();
   if (!setup_.options.read_only) {
-    events_.Report({.kind = Event::Kind::kClosed,
-                    .text = closed ? setup_.directory : closed.error().Describe()});
+    ReportEvent({.kind = Event::Kind::kClosed,
+                 .text = closed ? setup_.directory : closed.error().Describe()});
   }
   tree_.Unlock();  // Remaining handles keep the directory locked.
   return result ? std::move(closed) : std::move(result);
@@ -463,14 +463,13 @@ Statistics Engine::GetStatistics() const {
   s.delay_level0 = Duration(writes.delay_level0_ns);
   s.delay_debt = Duration(writes.delay_debt_ns);
 
-  s.flushes = Value(flusher_.counters().flushes);
-  s.flush_bytes_written = Value(flusher_.counters().bytes_written);
-  const Compactor::Counters& merges = compactor_.counters();
-  s.compactions = Value(merges.compactions);
+  s.flushes = Value(writes.flushes);
+  s.flush_bytes_written = Value(writes.flush_bytes_written);
+  s.compactions = Value(writes.compactions);
   s.compactions_pending = compactor_.pending();
-  s.compaction_bytes_read = Value(merges.bytes_read);
-  s.compaction_bytes_written = Value(merges.bytes_written);
-  s.compaction_entries_dropped = Value(merges.entries_dropped);
+  s.compaction_bytes_read = Value(writes.compaction_bytes_read);
+  s.compaction_bytes_written = Value(writes.compaction_bytes_written);
+  s.compaction_entries_dropped = Value(writes.compaction_entries_dropped);
 
   s.gets = read_counters_.Sum(ReadEvent::kGets);
   s.gets_found = read_counters_.Sum(ReadEvent::kGetsFound);

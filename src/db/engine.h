@@ -31,13 +31,11 @@
 #include "db/compaction/write_controller.h"
 #include "db/compactor.h"
 #include "db/engine_setup.h"
-#include "db/event_log.h"
 #include "db/flusher.h"
 #include "db/iterator.h"
 #include "db/keyspaces.h"
 #include "db/memory_budget.h"
-#include "db/point_read.h"
-#include "db/space_reserve.h"
+#include "db/read_path.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
@@ -182,6 +180,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void FollowReplica(const AppliedPoint& applied);
   // Runs periodically on the timer thread.
   void Tick();
+  void ReportEvent(const Event& event);  // Ignores errors writing the event log.
   void ReportChanges();
   bool IsIdle();
   void FlushDeletes(bool idle);
@@ -245,9 +244,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   mutable SnapshotList snapshots_;
   Tree tree_;
   WriteController controller_;
-  SpaceReserve space_reserve_;
+  std::atomic<bool> is_low_on_space_{false};  // See Compactor::WatchSpace.
+  std::atomic<std::uint64_t> free_bytes_{0};
   WriteCounters write_counters_;
-  EventLog events_{setup_};
+  Mutex event_log_mutex_;
   std::unique_ptr<Log> log_;
   Flusher flusher_{*this, setup_, tree_};
   Compactor compactor_{*this, setup_, tree_};
@@ -287,6 +287,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::chrono::nanoseconds delays_seen_at_{0};
   std::array<std::uint64_t, 3> delays_seen_{};
 };
+
+// "12.3 MiB"
+std::string InMebibytes(std::uint64_t bytes);
 
 // --- Memtable insertion.
 

@@ -103,6 +103,13 @@ struct WriteCounters {
   Counter delay_memtables_ns{0};
   Counter delay_level0_ns{0};
   Counter delay_debt_ns{0};
+  // Totals of successful background jobs.
+  Counter flushes{0};
+  Counter flush_bytes_written{0};
+  Counter compactions{0};
+  Counter compaction_bytes_read{0};
+  Counter compaction_bytes_written{0};
+  Counter compaction_entries_dropped{0};
 };
 
 }  // namespace firn

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "db/event_log.h"
-
+//
+// Reports events (firn/event.h) to the user's callback and to EVENTS.log.
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "db/directory.h"
+#include "db/engine.h"
 
 namespace firn {
 namespace {
@@ -33,6 +34,28 @@ std::string AsLine(const Event& event, std::chrono::milliseconds now) {
   return line + "\n";
 }
 
+// Events are rare, so the file is opened for each and an idle database holds no descriptor for it.
+Result<void> AppendLine(const EngineSetup& setup, const std::string& line) {
+  constexpr std::uint64_t kFileBytesMax = std::uint64_t{1} << 20;  // Then the file is rotated.
+  FileSystem& files = setup.files();
+  const std::string path = JoinPath(setup.directory, kEventsFileName);
+  std::uint64_t end = 0;
+  if (const auto existing = files.OpenReadable(path)) {
+    FIRN_TRY_ASSIGN(end, (*existing)->Size());
+  } else if (existing.error().code != ErrorCode::kNotFound) {
+    return existing.error();
+  }
+  if (end + line.size() > kFileBytesMax) {
+    const std::string older = JoinPath(setup.directory, kOlderEventsFileName);
+    static_cast<void>(files.Delete(older));
+    static_cast<void>(files.Link(path, older));
+    FIRN_TRY(files.Delete(path));
+    end = 0;
+  }
+  FIRN_TRY_ASSIGN(const auto file, files.OpenSlotted(path));
+  return file->Write(end, line);
+}
+
 }  // namespace
 
 std::string_view Name(Event::Kind kind) {
@@ -56,36 +79,15 @@ std::string InMebibytes(std::uint64_t bytes) {
   return text.data();
 }
 
-void EventLog::Report(const Event& event) {
+void Engine::ReportEvent(const Event& event) {
   if (setup_.options.callbacks.event) {
     setup_.options.callbacks.event(event);
   }
   if (!setup_.environment.logs_events || setup_.options.read_only) {
     return;
   }
-  MutexLock lock(mutex_);
-  static_cast<void>(Write(AsLine(event, setup_.UnixNow())));
-}
-
-// Events are rare, so the file is opened for each and an idle database holds no descriptor for it.
-Result<void> EventLog::Write(const std::string& line) {
-  FileSystem& files = setup_.files();
-  const std::string path = JoinPath(setup_.directory, kEventsFileName);
-  std::uint64_t end = 0;
-  if (const auto existing = files.OpenReadable(path)) {
-    FIRN_TRY_ASSIGN(end, (*existing)->Size());
-  } else if (existing.error().code != ErrorCode::kNotFound) {
-    return existing.error();
-  }
-  if (end + line.size() > kFileBytesMax) {
-    const std::string older = JoinPath(setup_.directory, kOlderEventsFileName);
-    static_cast<void>(files.Delete(older));
-    static_cast<void>(files.Link(path, older));
-    FIRN_TRY(files.Delete(path));
-    end = 0;
-  }
-  FIRN_TRY_ASSIGN(const auto file, files.OpenSlotted(path));
-  return file->Write(end, line);
+  MutexLock lock(event_log_mutex_);
+  static_cast<void>(AppendLine(setup_, AsLine(event, setup_.UnixNow())));
 }
 
 }  // namespace firn

@@ -209,16 +209,16 @@ Result<FlushResult> Flusher::Install(Written written) {
     change.edit.replica_state = std::move(written.frozen.applied.state);
   }
   FIRN_TRY(tree_.Install(change));
-  Add(counters_.flushes, 1);
-  Add(counters_.bytes_written, bytes);
+  Add(engine_.write_counters_.flushes, 1);
+  Add(engine_.write_counters_.flush_bytes_written, bytes);
   const auto now = setup_.Now();
   engine_.controller_.NoteFlushed(
       {.bytes_written = bytes, .took = now - std::max(written.start, last_shown_)});
   last_shown_ = now;
-  engine_.events_.Report({.kind = Event::Kind::kFlushed,
-                          .text = InMebibytes(bytes) + " to " + result.table.name,
-                          .bytes = bytes,
-                          .took = now - written.start});
+  engine_.ReportEvent({.kind = Event::Kind::kFlushed,
+                       .text = InMebibytes(bytes) + " to " + result.table.name,
+                       .bytes = bytes,
+                       .took = now - written.start});
   return result;
 }
 

@@ -60,13 +60,6 @@ class Flusher {
   // Waits for running tasks and starts no more.
   void Stop();
 
-  // Totals for successful flushes.
-  struct Counters {
-    Counter flushes{0};
-    Counter bytes_written{0};
-  };
-  const Counters& counters() const { return counters_; }
-
  private:
   // A flush that is written but not yet synced.
   struct Written {
@@ -96,7 +89,6 @@ class Flusher {
   Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
-  Counters counters_;
   Backoff backoff_;
   RepeatingTask task_{setup_.scheduler(), Lane::kFlush, [this] { WritePending(); }};
   std::chrono::nanoseconds last_shown_{0};  // Only the sync lane touches it.

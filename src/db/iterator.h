@@ -20,7 +20,7 @@
 #include "db/format/keyspace.h"
 #include "db/format/range_tombstone.h"
 #include "db/merging_cursor.h"
-#include "db/point_read.h"
+#include "db/read_path.h"
 #include "db/read_set.h"
 #include "db/view.h"
 #include "firn/database.h"

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "db/format/keyspace.h"
 #include "db/merging_cursor.h"
-#include "db/point_read.h"
+#include "db/read_path.h"
 
 namespace firn {
 

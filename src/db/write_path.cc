@@ -16,7 +16,7 @@
 #include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "db/keyspaces.h"
-#include "db/point_read.h"
+#include "db/read_path.h"
 #include "wal/operations.h"
 
 namespace firn {
@@ -55,6 +55,18 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
     ++count;
   }
   return count;
+}
+
+bool HasPuts(const CommitRequest& request) {
+  if (request.operations.empty()) {
+    return request.kind != Kind::kDelete;
+  }
+  bool puts = false;
+  static_cast<void>(VisitOperations(request.operations, [&puts](const BatchOperation& operation) {
+    puts = puts || (operation.kind != Kind::kDelete && operation.kind != Kind::kRangeDelete);
+    return Result<void>();
+  }));
+  return puts;
 }
 
 Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& options,
@@ -109,7 +121,11 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
   if (!operations.empty()) {
     FIRN_TRY(CheckOperations(request));
   }
-  FIRN_TRY(space_reserve_.Check(request, setup_.directory));
+  if (is_low_on_space_.load(std::memory_order_relaxed) && HasPuts(request)) [[unlikely]] {
+    return Error{ErrorCode::kNoSpace, setup_.directory + ": only " +
+                                          std::to_string(free_bytes_.load()) +
+                                          " bytes are free, which are left for deletes and merges"};
+  }
   FIRN_TRY(background_error_.CheckWritable());
   request.applied_index = options.applied_index;
   request.requires_log_sync =
