@@ -4,7 +4,6 @@
 // any file system. It is a complete database, and hard-links unchanged tables from the previous
 // backup.
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <optional>
 #include <string>

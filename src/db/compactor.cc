@@ -146,14 +146,15 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   if (due || !setup_.live->compact_when_idle) {
     return due;
   }
-  due = is_deep ? PickDeepDeletions(*version, busy_) : PickLevel0Deletions(*version, busy_);
+  due = is_deep ? PickDeepDeletions(*version, /*somebody_writes=*/true, busy_)
+                : PickLevel0Deletions(*version, busy_);
   if (due || !idle_) {
     return due;
   }
   if (!is_deep) {
     return PickIdleLevel0(*version, setup_.limits, busy_);
   }
-  due = PickIdleDeep(*version, busy_);
+  due = PickDeepDeletions(*version, /*somebody_writes=*/false, busy_);
   if (!due) {
     due = PickPartlyHidden(*version, readers, busy_);
   }
@@ -238,11 +239,9 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
       const auto found = damaged_.find(table->meta().name.number);
       if (found != damaged_.end() && found->second <= setup_.Now() &&
           !busy_.contains(found->first)) {
-        CompactionPlan plan;
-        plan.inputs = {{.level = level, .tables = {table}}};
-        plan.target_level = level;
-        plan.salvages = true;
-        return plan;
+        return CompactionPlan{.inputs = {{.level = level, .tables = {table}}},
+                              .target_level = level,
+                              .salvages = true};
       }
     }
   }
@@ -387,6 +386,10 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
   const bool is_early = lane == Lane::kFlush && !IsLevel0Full();
+  const auto install = [this, &readers](VersionEdit edit) {
+    edit.readers = readers.SequencesOfRanges();
+    return tree_.Install({.edit = std::move(edit), .oldest_readable = readers.latest()});
+  };
   // Do not hold the View, which would pin the current memtables for the whole compaction. Move the
   // version into the job, or it would pin the tables that parts replace.
   CompactionSetup setup{
@@ -395,7 +398,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
       .version = std::move(version),
       .readers = readers,
       .read_memory_bytes = engine_.memory_->MergeReadBytes(),
-      .filter_memory_bytes = engine_.memory_->MergeFilterBytes(),
+      .filter_memory_bytes = engine_.memory_->MergeReadBytes(),
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =
@@ -411,25 +414,19 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
             HoldToRate(lane, written, start);
             return Pause(lane, throttle);
           },
-      .install = [this,
-                  readers](VersionEdit part) { return InstallPart(std::move(part), readers); }};
+      .install = [this, &install](VersionEdit part) -> Result<void> {
+        FIRN_TRY(install(std::move(part)));
+        DeleteInputs();
+        return {};
+      }};
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
-  outcome.edit.readers = readers.SequencesOfRanges();
-  FIRN_TRY(tree_.Install({.edit = std::move(outcome.edit), .oldest_readable = readers.latest()}));
+  FIRN_TRY(install(std::move(outcome.edit)));
   engine_.controller_.NoteCompactionDone(
       lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
       {.bytes_read = outcome.result.bytes_read,
        .bytes_written = outcome.result.bytes_written,
        .took = setup_.Now() - start - throttle.rested});
   return outcome.result;
-}
-
-// Lets the part's inputs be deleted and its outputs be compacted further.
-Result<void> Compactor::InstallPart(VersionEdit part, const LiveSnapshots& readers) {
-  part.readers = readers.SequencesOfRanges();
-  FIRN_TRY(tree_.Install({.edit = std::move(part), .oldest_readable = readers.latest()}));
-  DeleteInputs();
-  return {};
 }
 
 // Returns the extra disk space needed. A compaction in parts frees target-level inputs as it goes,

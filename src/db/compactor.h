@@ -77,7 +77,6 @@ class Compactor {
   void DeleteInputs();
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
   Result<CompactionResult> Merge(CompactionPlan plan, Lane lane);
-  Result<void> InstallPart(VersionEdit part, const LiveSnapshots& readers);
   // Paces a level-0 compaction that started before the level was full.
   struct IdleThrottle {
     std::chrono::nanoseconds works_since;
@@ -94,10 +93,8 @@ class Compactor {
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
   // State of each of the two compaction lanes.
   struct LaneState {
-    LaneState(Scheduler& scheduler, Lane lane, std::function<void()> run)
-        : task(scheduler, lane, std::move(run), RepeatingTask::Again::kBehindOthers) {}
     RepeatingTask task;  // Runs one job, then requeues behind pending flushes.
-    Backoff backoff;     // For failed jobs.
+    Backoff backoff{};   // For failed jobs.
   };
   LaneState& StateOf(Lane lane) { return lane == Lane::kFlush ? level0_ : deep_; }
 
@@ -105,8 +102,10 @@ class Compactor {
   const EngineSetup& setup_;
   Tree& tree_;
   std::atomic<bool> ends_soon_{false};
-  LaneState level0_{setup_.scheduler(), Lane::kFlush, [this] { RunLane(Lane::kFlush); }};
-  LaneState deep_{setup_.scheduler(), Lane::kCompaction, [this] { RunLane(Lane::kCompaction); }};
+  LaneState level0_{{setup_.scheduler(), Lane::kFlush, [this] { RunLane(Lane::kFlush); },
+                     RepeatingTask::Again::kBehindOthers}};
+  LaneState deep_{{setup_.scheduler(), Lane::kCompaction, [this] { RunLane(Lane::kCompaction); },
+                   RepeatingTask::Again::kBehindOthers}};
   mutable Mutex mutex_;
   ConditionVariable changed_;
   BusyTables busy_ FIRN_GUARDED_BY(mutex_);

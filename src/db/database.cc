@@ -225,10 +225,7 @@ Result<CompactionResult> Database::CompactRange(const ScanOptions& range) {
 
 Result<CompactionResult> Database::CompactRange(std::string_view lower,
                                                 std::optional<std::string_view> upper) {
-  ScanOptions range;
-  range.lower = lower;
-  range.upper = upper;
-  return CompactRange(range);
+  return CompactRange({.lower = std::string(lower), .upper = std::optional<std::string>(upper)});
 }
 
 Result<CompactionResult> Database::CompactLevel(int level) {

@@ -29,27 +29,6 @@ struct Registry {
 // Databases may be closed after main has ended.
 constinit OncePerProcess<Registry> the_registry;
 
-}  // namespace
-
-std::string DescribeHolder(const FileSystem* files, const std::string& directory) {
-  Registry& registry = the_registry.Get();
-  MutexLock guard(registry.mutex);
-  const auto found = registry.locks.find({files, directory});
-  return found == registry.locks.end() || found->second.expired()
-             ? "another process"
-             : "handles of this process (the database itself, iterators, snapshots, pinned values)";
-}
-
-namespace {
-
-void NoteHeld(const FileSystem& files, const std::string& directory,
-              const std::shared_ptr<const FileLock>& lock) {
-  Registry& registry = the_registry.Get();
-  MutexLock guard(registry.mutex);
-  std::erase_if(registry.locks, [](const auto& entry) { return entry.second.expired(); });
-  registry.locks[{&files, directory}] = lock;
-}
-
 // Locks SUPER as well. LOCK looks like a leftover, and deleting or replacing it would defeat the
 // lock.
 class DirectoryLock final : public FileLock {
@@ -101,11 +80,23 @@ Result<std::shared_ptr<const FileLock>> LockForWriting(FileSystem& files,
   }
   std::shared_ptr<const FileLock> whole =
       std::make_shared<DirectoryLock>(std::move(lock), std::move(super));
-  NoteHeld(files, directory, whole);
+  Registry& registry = the_registry.Get();
+  MutexLock guard(registry.mutex);
+  std::erase_if(registry.locks, [](const auto& entry) { return entry.second.expired(); });
+  registry.locks[{&files, directory}] = whole;
   return whole;
 }
 
 }  // namespace
+
+std::string DescribeHolder(const FileSystem* files, const std::string& directory) {
+  Registry& registry = the_registry.Get();
+  MutexLock guard(registry.mutex);
+  const auto found = registry.locks.find({files, directory});
+  return found == registry.locks.end() || found->second.expired()
+             ? "another process"
+             : "handles of this process (the database itself, iterators, snapshots, pinned values)";
+}
 
 Result<bool> IsBeingWritten(FileSystem& files, const std::string& directory) {
   FIRN_TRY_ASSIGN(const bool is_locked, files.IsLocked(JoinPath(directory, kLockFileName)));

@@ -90,18 +90,6 @@ constexpr std::chrono::milliseconds kIdleAfter{250};
 // Memtable bytes that Close may leave unflushed. The next open replays them in a millisecond.
 constexpr std::size_t kLeftInLogMax = std::size_t{256} << 10;
 
-// Converts scan bounds to a key range; nullopt means all keys.
-Result<std::optional<KeyRange>> RangeOf(const ScanOptions& options) {
-  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(options));
-  if (bounds.lower.empty() && !bounds.upper) {
-    return std::optional<KeyRange>();
-  }
-  // Without an upper bound, use the largest possible key.
-  return std::optional(
-      KeyRange{.smallest = bounds.lower,
-               .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))});
-}
-
 }  // namespace
 
 Engine::Engine(EngineSetup setup, std::unique_ptr<MemoryBudget> memory, Tree::Start tree)
@@ -358,7 +346,12 @@ Result<FlushResult> Engine::Flush() {
 
 Result<CompactionResult> Engine::CompactRange(const ScanOptions& options) {
   FIRN_TRY(CheckOpen());
-  FIRN_TRY_ASSIGN(const std::optional<KeyRange> range, RangeOf(options));
+  FIRN_TRY_ASSIGN(const ScanBounds bounds, BoundsOf(options));
+  std::optional<KeyRange> range;
+  if (!bounds.lower.empty() || bounds.upper) {  // Without an upper bound, use the largest key.
+    range = KeyRange{.smallest = bounds.lower,
+                     .largest = bounds.upper.value_or(std::string(kKeyBytesMax, '\xFF'))};
+  }
   return compactor_.Run([this, &range]() -> Result<std::optional<CompactionPlan>> {
     if (!CurrentViewReference()->active->empty()) {
       FIRN_TRY(Flush());
@@ -379,17 +372,11 @@ Result<CompactionResult> Engine::CompactLevel(int level) {
   });
 }
 
-AppliedPoint Engine::Applied() const { return CurrentViewReference()->version->applied(); }
-
 // --- Statistics.
 
 namespace {
 
 std::uint64_t Value(const Counter& counter) { return counter.load(std::memory_order_relaxed); }
-
-std::chrono::nanoseconds Duration(const Counter& counter) {
-  return std::chrono::nanoseconds(static_cast<std::int64_t>(Value(counter)));
-}
 
 double Ratio(std::uint64_t part, std::uint64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
@@ -459,9 +446,9 @@ Statistics Engine::GetStatistics() const {
     s.memtable_bytes += frozen.memtable->memory_bytes();
   }
   s.write_delays = Value(writes.delays);
-  s.delay_memtables = Duration(writes.delay_memtables_ns);
-  s.delay_level0 = Duration(writes.delay_level0_ns);
-  s.delay_debt = Duration(writes.delay_debt_ns);
+  s.delay_memtables = std::chrono::nanoseconds(Value(writes.delay_memtables_ns));
+  s.delay_level0 = std::chrono::nanoseconds(Value(writes.delay_level0_ns));
+  s.delay_debt = std::chrono::nanoseconds(Value(writes.delay_debt_ns));
 
   s.flushes = Value(writes.flushes);
   s.flush_bytes_written = Value(writes.flush_bytes_written);

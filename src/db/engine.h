@@ -134,7 +134,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::vector<LevelInfo> Levels() const;
   Statistics GetStatistics() const;
   // How far the tables reflect the external log that replaces the WAL.
-  AppliedPoint Applied() const;
+  AppliedPoint Applied() const { return tree_.version()->applied(); }
   std::uint64_t AppliedIndex() const { return Applied().index; }
   // Advances the applied point for log entries that write nothing. For replicas, which write from
   // one thread.

@@ -2,7 +2,6 @@
 #include "db/keyspaces.h"
 
 #include <optional>
-#include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"

@@ -101,8 +101,6 @@ void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
 
 std::size_t MemoryBudget::MergeReadBytes() const { return budget() / kMergeShare; }
 
-std::size_t MemoryBudget::MergeFilterBytes() const { return budget() / kMergeShare; }
-
 void MemoryBudget::ReleaseSpareMemory() {
   cache_->ReleaseUnused();
   chunks_->ReleaseSpareMemory();

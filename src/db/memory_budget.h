@@ -70,10 +70,9 @@ class MemoryBudget {
 
   // Compactions.
 
-  // Readahead budget of one compaction. Two may run at once.
+  // Readahead budget of one compaction; two may run at once. Its output filter may use as much
+  // again, which is not reserved because it peaks only briefly.
   std::size_t MergeReadBytes() const;
-  // Filter budget for one compaction output. Not reserved, because it peaks only briefly.
-  std::size_t MergeFilterBytes() const;
 
   // Frees spare cache and memtable memory. Call when idle.
   void ReleaseSpareMemory();

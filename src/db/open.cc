@@ -482,20 +482,34 @@ std::shared_ptr<Engine> MakeClosedEngine(Environment environment) {
 
 namespace {
 
-// Detects changes to a database since construction. Thread-safe.
-class Unchanged {
+// The files of a database that a writer may open at any time. Thread-safe after PinTables.
+class UnlockedFiles final : public ReadOnlyFileSystem,
+                            public std::enable_shared_from_this<UnlockedFiles> {
  public:
-  Unchanged(std::shared_ptr<FileSystem> files, std::string directory)
-      : files_(std::move(files)), directory_(std::move(directory)), super_(Super()) {}
+  UnlockedFiles(std::shared_ptr<FileSystem> files, std::string directory)
+      : ReadOnlyFileSystem(std::move(files)), directory_(std::move(directory)), super_(Super()) {}
 
-  const std::shared_ptr<FileSystem>& files() const { return files_; }
+  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override;
 
-  // Returns kBusy if it has changed or is about to.
+  // Opens the tables at once, so that they stay readable after a writer has deleted them.
+  void PinTables() {
+    constexpr std::size_t kPinnedTablesMax = 1024;
+    DirectoryListing listing = ListDirectory(base(), directory_).value_or(DirectoryListing{});
+    listing.tables.resize(std::min(listing.tables.size(), kPinnedTablesMax));
+    for (const TableName& table : listing.tables) {
+      const std::string path = JoinPath(directory_, Describe(table));
+      if (auto file = base().OpenReadable(path)) {
+        pinned_.emplace(path, *std::move(file));
+      }
+    }
+  }
+
+  // Returns kBusy if the database has changed or is about to.
   Result<void> Check() const {
-    FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(*files_, directory_));
+    FIRN_TRY_ASSIGN(const bool has_writer, IsBeingWritten(base(), directory_));
     if (has_writer) {
       return Error{ErrorCode::kBusy, directory_ + ": being written by " +
-                                         DescribeHolder(files_.get(), directory_) +
+                                         DescribeHolder(&base(), directory_) +
                                          ": have it make a checkpoint and open that"};
     }
     if (Super() != super_) {
@@ -518,18 +532,18 @@ class Unchanged {
  private:
   // Returns nullopt if SUPER is unreadable.
   std::optional<std::string> Super() const {
-    Result<std::string> content = ReadWholeFile(*files_, JoinPath(directory_, kSuperFileName));
+    Result<std::string> content = ReadWholeFile(base(), JoinPath(directory_, kSuperFileName));
     return content ? std::optional(*std::move(content)) : std::nullopt;
   }
 
-  const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
   const std::optional<std::string> super_;
+  std::map<std::string, std::shared_ptr<ReadableFile>> pinned_;
 };
 
 class ExplainedFile final : public ReadableFile {
  public:
-  ExplainedFile(std::shared_ptr<const Unchanged> state, std::shared_ptr<ReadableFile> base)
+  ExplainedFile(std::shared_ptr<const UnlockedFiles> state, std::shared_ptr<ReadableFile> base)
       : state_(std::move(state)), base_(std::move(base)) {}
 
   Result<std::size_t> Read(std::uint64_t offset, std::span<char> out) const override {
@@ -545,42 +559,22 @@ class ExplainedFile final : public ReadableFile {
   }
 
  private:
-  const std::shared_ptr<const Unchanged> state_;
+  const std::shared_ptr<const UnlockedFiles> state_;
   const std::shared_ptr<ReadableFile> base_;
 };
 
-// The files of a database that a writer may open at any time.
-class FilesToRead final : public ReadOnlyFileSystem {
- public:
-  // Opens the tables at once, so that they stay readable after a writer has deleted them.
-  FilesToRead(std::shared_ptr<const Unchanged> state, const std::string& directory)
-      : ReadOnlyFileSystem(state->files()), state_(std::move(state)) {
-    constexpr std::size_t kPinnedTablesMax = 1024;
-    DirectoryListing listing = ListDirectory(base(), directory).value_or(DirectoryListing{});
-    listing.tables.resize(std::min(listing.tables.size(), kPinnedTablesMax));
-    for (const TableName& table : listing.tables) {
-      const std::string path = JoinPath(directory, Describe(table));
-      if (auto file = base().OpenReadable(path)) {
-        pinned_.emplace(path, *std::move(file));
-      }
-    }
+Result<std::unique_ptr<ReadableFile>> UnlockedFiles::OpenReadable(const std::string& path) {
+  if (const auto pinned = pinned_.find(path); pinned != pinned_.end()) {
+    return std::unique_ptr<ReadableFile>(
+        std::make_unique<ExplainedFile>(shared_from_this(), pinned->second));
   }
-
-  Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) override {
-    if (const auto pinned = pinned_.find(path); pinned != pinned_.end()) {
-      return std::unique_ptr<ReadableFile>(std::make_unique<ExplainedFile>(state_, pinned->second));
-    }
-    Result<std::unique_ptr<ReadableFile>> file = base().OpenReadable(path);
-    if (!file) {
-      return state_->Explain(std::move(file).error());
-    }
-    return std::unique_ptr<ReadableFile>(std::make_unique<ExplainedFile>(state_, *std::move(file)));
+  Result<std::unique_ptr<ReadableFile>> file = base().OpenReadable(path);
+  if (!file) {
+    return Explain(std::move(file).error());
   }
-
- private:
-  const std::shared_ptr<const Unchanged> state_;
-  std::map<std::string, std::shared_ptr<ReadableFile>> pinned_;
-};
+  return std::unique_ptr<ReadableFile>(
+      std::make_unique<ExplainedFile>(shared_from_this(), *std::move(file)));
+}
 
 }  // namespace
 
@@ -597,9 +591,10 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   if (!options.read_only) {
     return Opener(std::move(environment), path, options).Run();
   }
-  const auto state = std::make_shared<const Unchanged>(environment.files, path);
+  const auto state = std::make_shared<UnlockedFiles>(environment.files, path);
   FIRN_TRY(state->Check());
-  environment.files = std::make_shared<FilesToRead>(state, path);
+  state->PinTables();
+  environment.files = state;
   Result<std::shared_ptr<Engine>> engine = Opener(std::move(environment), path, options).Run();
   FIRN_TRY(state->Check());  // Check first, because a writer may have caused any error.
   return engine;

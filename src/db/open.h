@@ -14,7 +14,6 @@
 #pragma once
 
 #include <memory>
-#include <string>
 
 #include "db/compaction/picker.h"
 #include "db/engine.h"

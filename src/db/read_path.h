@@ -9,8 +9,6 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <string>
-#include <string_view>
 
 #include "base/read_context.h"
 #include "db/format/entry.h"

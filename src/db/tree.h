@@ -52,8 +52,7 @@ class Tree {
     std::shared_ptr<const FileLock> lock;
   };
   Tree(Engine& engine, Start start);
-  // Frees retired Views.
-  ~Tree();
+  ~Tree();  // Frees retired Views.
 
   const CurrentView& view() const { return *view_; }
   std::shared_ptr<const Version> version() const { return view_->Get()->version; }

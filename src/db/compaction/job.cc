@@ -64,31 +64,6 @@ class RunScan {
   std::uint64_t bytes_read_ = 0;
 };
 
-class CompactionMerge {
- public:
-  // The sources share about `memory_bytes` of read buffers.
-  CompactionMerge(const CompactionPlan& plan, std::size_t memory_bytes);
-
-  // Must be called first.
-  Result<void> Start();
-  bool valid() const { return !sources_.empty() && sources_[tree_.winner()].valid(); }
-  const Entry& entry() const { return sources_[tree_.winner()].entry(); }
-  // See Table::Scan.
-  bool value_is_left_out() const { return sources_[tree_.winner()].value_is_left_out(); }
-  std::unique_ptr<ValueSource> OpenValue() const { return sources_[tree_.winner()].OpenValue(); }
-  Result<void> Next();
-  std::uint64_t bytes_read() const;
-
- private:
-  struct Before {
-    const std::vector<RunScan>* sources;
-    bool operator()(std::size_t a, std::size_t b) const;
-  };
-
-  std::vector<RunScan> sources_;
-  LoserTree<Before> tree_;
-};
-
 namespace {
 
 // Smaller reads would cost more in system calls than they save.
@@ -119,6 +94,7 @@ class ValueOfTable final : public ValueSource {
   const std::unique_ptr<ValueSource> value_;
 };
 
+// The sources share about `memory_bytes` of read buffers.
 std::vector<RunScan> SourcesOf(const CompactionPlan& plan, std::size_t memory_bytes) {
   std::vector<TableList> runs;
   for (const CompactionInput& input : plan.inputs) {
@@ -189,43 +165,22 @@ std::unique_ptr<ValueSource> RunScan::OpenValue() const {
   return std::make_unique<ValueOfTable>(tables_[next_table_ - 1], scan_->OpenValue());
 }
 
-CompactionMerge::CompactionMerge(const CompactionPlan& plan, std::size_t memory_bytes)
-    : sources_(SourcesOf(plan, memory_bytes)), tree_(sources_.size(), Before{&sources_}) {}
+struct EntryOrder {
+  const std::vector<RunScan>* sources;
 
-bool CompactionMerge::Before::operator()(std::size_t a, std::size_t b) const {
-  const RunScan& left = (*sources)[a];
-  const RunScan& right = (*sources)[b];
-  if (!left.valid() || !right.valid()) {
-    return left.valid();
+  bool operator()(std::size_t a, std::size_t b) const {
+    const RunScan& left = (*sources)[a];
+    const RunScan& right = (*sources)[b];
+    if (!left.valid() || !right.valid()) {
+      return left.valid();
+    }
+    if (left.head() != right.head()) [[likely]] {
+      return left.head() < right.head();
+    }
+    const int order = left.entry().key.compare(right.entry().key);
+    return order != 0 ? order < 0 : left.entry().sequence > right.entry().sequence;
   }
-  if (left.head() != right.head()) [[likely]] {
-    return left.head() < right.head();
-  }
-  const int order = left.entry().key.compare(right.entry().key);
-  return order != 0 ? order < 0 : left.entry().sequence > right.entry().sequence;
-}
-
-Result<void> CompactionMerge::Start() {
-  for (RunScan& source : sources_) {
-    FIRN_TRY(source.OpenNext());
-  }
-  tree_.Rebuild();
-  return {};
-}
-
-Result<void> CompactionMerge::Next() {
-  FIRN_TRY(sources_[tree_.winner()].Next());
-  tree_.Replay();
-  return {};
-}
-
-std::uint64_t CompactionMerge::bytes_read() const {
-  std::uint64_t bytes = 0;
-  for (const RunScan& source : sources_) {
-    bytes += source.bytes_read();
-  }
-  return bytes;
-}
+};
 
 // --- Held outputs.
 //
@@ -508,14 +463,15 @@ std::uint64_t ExpectedEntries(const CompactionPlan& plan, const CompactionSetup&
 
 class Job {
  public:
-  // Retains neither plan nor version, so that only merge_ keeps the inputs alive.
+  // Retains neither plan nor version, so that only sources_ keeps the inputs alive.
   Job(const CompactionPlan& plan, CompactionSetup setup)
       : setup_(std::move(setup)),
         target_level_(plan.target_level),
         expected_entries_(ExpectedEntries(plan, setup_)),
         inputs_(InputsOf(plan)),
         replaced_(std::move(inputs_.replaced)),
-        merge_(plan, setup_.read_memory_bytes),
+        sources_(SourcesOf(plan, setup_.read_memory_bytes)),
+        tournament_(sources_.size(), EntryOrder{&sources_}),
         filter_(setup_.readers, setup_.version->range_tombstones()),
         seen_by_all_(setup_.readers.SeenByAll(kSequenceMax)),
         fold_(setup_.merges, setup_.now,
@@ -530,7 +486,13 @@ class Job {
   Result<CompactionOutcome> Run() {
     Result<void> merged = MergeAll();
     if (!merged) {
-      DeleteOutputs();
+      // Ignore cleanup errors. The next open removes leftover files.
+      std::vector<VersionEdit::Added> outputs = outcome_.edit.added;
+      outputs.insert(outputs.end(), held_.added().begin(), held_.added().end());
+      for (const VersionEdit::Added& added : outputs) {
+        static_cast<void>(
+            setup_.output.files.Delete(setup_.output.tables.PathOf(added.table.name)));
+      }
       return std::move(merged).error();
     }
     Replace(replaced_.all());
@@ -540,16 +502,24 @@ class Job {
     for (const auto* removed : {&inputs_.others, &inputs_.empty}) {
       outcome_.edit.removed.insert(outcome_.edit.removed.end(), removed->begin(), removed->end());
     }
-    outcome_.result.bytes_read = merge_.bytes_read();
+    for (const RunScan& source : sources_) {
+      outcome_.result.bytes_read += source.bytes_read();
+    }
     return std::move(outcome_);
   }
 
  private:
+  RunScan& current() { return sources_[tournament_.winner()]; }
+
   Result<void> MergeAll() {
-    FIRN_TRY(merge_.Start());
-    for (std::uint64_t count = 1; merge_.valid(); ++count) {
-      FIRN_TRY(Take(merge_.entry()));
-      FIRN_TRY(merge_.Next());
+    for (RunScan& source : sources_) {
+      FIRN_TRY(source.OpenNext());
+    }
+    tournament_.Rebuild();
+    for (std::uint64_t count = 1; !sources_.empty() && current().valid(); ++count) {
+      FIRN_TRY(Take(current().entry()));
+      FIRN_TRY(current().Next());
+      tournament_.Replay();
       if (count % kEntriesBetweenPauses == 0) {
         FIRN_TRY(
             setup_.pause(outcome_.result.bytes_written + (output_.begun() ? output_.bytes() : 0)));
@@ -559,7 +529,11 @@ class Job {
       FIRN_TRY(EndFold());
     }
     FIRN_TRY(FinishOutput());
-    FIRN_TRY(FinishHeld());
+    FIRN_TRY(held_.Finish());
+    for (const VersionEdit::Added& added : held_.added()) {
+      outcome_.result.bytes_written += added.table.bytes();
+      ++outcome_.result.tables_written;
+    }
     return setup_.output.files.SyncDirectory(setup_.directory);
   }
 
@@ -574,7 +548,7 @@ class Job {
     if (!held_.empty()) {
       held_.Enter(merged.key);
     }
-    bool is_left_out = merge_.value_is_left_out();
+    bool is_left_out = current().value_is_left_out();
     bool is_over = false;
     FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_over));
     is_left_out = is_left_out && !is_over;
@@ -613,7 +587,7 @@ class Job {
     std::string_view value = entry.value;
     if (is_left_out) {
       large.resize(value.size());
-      FIRN_TRY(merge_.OpenValue()->Read(large));
+      FIRN_TRY(current().OpenValue()->Read(large));
       value = large;
     }
     FilterVerdict verdict = setup_.filter(entry.key, value.substr(head));
@@ -637,9 +611,9 @@ class Job {
       return entry;
     }
     expiry_.assign(entry.value.substr(0, kExpiryBytes));
-    if (merge_.value_is_left_out()) {
+    if (current().value_is_left_out()) {
       expiry_.resize(kExpiryBytes);
-      FIRN_TRY(merge_.OpenValue()->Read(expiry_));
+      FIRN_TRY(current().OpenValue()->Read(expiry_));
     }
     if (!IsExpired(expiry_, setup_.now)) {
       return entry;
@@ -674,7 +648,7 @@ class Job {
 
   Result<void> AddTo(TableOutput& output, const Entry& entry, bool is_left_out) {
     if (is_left_out && entry.kind != Kind::kDelete) {
-      return output.AddLarge(entry, merge_.OpenValue());
+      return output.AddLarge(entry, current().OpenValue());
     }
     return entry.value.size() < kLargeValueBytes
                ? output.Add(entry)
@@ -687,15 +661,6 @@ class Job {
     const bool part_is_late = outcome_.edit.added.size() >= kOutputsBetweenParts;
     return cutter_.CutBefore(key, output_.bytes(), input_ended) || (input_ended && part_is_late) ||
            output_.filter_memory_bytes() >= setup_.filter_memory_bytes;
-  }
-
-  Result<void> FinishHeld() {
-    FIRN_TRY(held_.Finish());
-    for (const VersionEdit::Added& added : held_.added()) {
-      outcome_.result.bytes_written += added.table.bytes();
-      ++outcome_.result.tables_written;
-    }
-    return {};
   }
 
   Result<void> FinishOutput() {
@@ -731,22 +696,14 @@ class Job {
     replaced_count_ = inputs.size();
   }
 
-  // Ignores cleanup errors in favor of the original failure. The next open removes leftover files.
-  void DeleteOutputs() {
-    std::vector<VersionEdit::Added> outputs = outcome_.edit.added;
-    outputs.insert(outputs.end(), held_.added().begin(), held_.added().end());
-    for (const VersionEdit::Added& added : outputs) {
-      static_cast<void>(setup_.output.files.Delete(setup_.output.tables.PathOf(added.table.name)));
-    }
-  }
-
   CompactionSetup setup_;
   const int target_level_;
   const std::uint64_t expected_entries_;
   Inputs inputs_;
   ExtentCursor replaced_;
   std::size_t replaced_count_ = 0;
-  CompactionMerge merge_;
+  std::vector<RunScan> sources_;
+  LoserTree<EntryOrder> tournament_;
   VersionFilter filter_;
   const SequenceNumber seen_by_all_;
   MergeHelper fold_;

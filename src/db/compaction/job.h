@@ -18,7 +18,6 @@
 #include <functional>
 #include <memory>
 #include <string_view>
-#include <vector>
 
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"

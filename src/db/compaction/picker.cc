@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/text.h"
 
 namespace firn {
 
@@ -49,11 +48,8 @@ KeyRange RangeOf(const TableList& tables) {
 }
 
 bool OverlapsAny(const TableList& tables, const TableFile& candidate) {
-  const KeyRange range = [&candidate] {
-    KeyRange own;
-    own.Extend(candidate.meta());
-    return own;
-  }();
+  KeyRange range;
+  range.Extend(candidate.meta());
   return std::ranges::any_of(tables, [&](const auto& table) {
     return table.get() != &candidate && range.Overlaps(table->meta());
   });
@@ -115,6 +111,15 @@ std::optional<CompactionPlan> MergeLevel0(const Version& version) {
   TableList below = going.empty() ? TableList() : version.Overlapping(1, RangeOf(going));
   return Finish(version, {{.level = 0, .tables = level0}, {.level = 1, .tables = std::move(below)}},
                 1);
+}
+
+// Whether the plan reads or replaces a table that is busy.
+bool IsBlocked(const CompactionPlan& plan, const BusyTables& busy) {
+  return std::ranges::any_of(plan.inputs, [&busy](const CompactionInput& input) {
+    return std::ranges::any_of(input.tables, [&busy](const auto& table) {
+      return busy.contains(table->meta().name.number);
+    });
+  });
 }
 
 std::optional<CompactionPlan> UnlessBlocked(std::optional<CompactionPlan> plan,
@@ -234,26 +239,16 @@ bool DeletesMuchBelow(const Version& version, int level, const KeyRange& range,
   return below.entries <= kIdleDeepCostMax * tombstones;
 }
 
-// Picks the first table below level 0 whose tombstones alone justify a compaction.
-std::optional<CompactionPlan> PickDeleting(const Version& version, bool somebody_writes,
-                                           const BusyTables& busy) {
-  for (int level = 1; level < version.deepest_level(); ++level) {
-    std::optional<Obstacles> obstacles;  // Built lazily.
+// Picks the first table below level 0 that is not busy and satisfies `is_worth_it`.
+template <typename IsWorthIt>
+std::optional<CompactionPlan> PickRewriteOf(const Version& version, const BusyTables& busy,
+                                            IsWorthIt&& is_worth_it) {
+  for (int level = 1; level <= version.deepest_level(); ++level) {
     for (const auto& table : version.tables(level)) {
-      if (!Deletes(*table, somebody_writes) || IsDamaged(*table)) {
-        continue;  // Keeps an idle process from computing the overlap of every table.
-      }
-      if (!obstacles) {
-        obstacles.emplace(version, level);
-      }
-      if (obstacles->Keeps(*table) ||
-          (somebody_writes && !DeletesMuchBelow(version, level, RangeOf({table}),
-                                                table->meta().properties.tombstone_count))) {
-        continue;
-      }
-      CompactionPlan plan = PlanTable(version, level, table);
-      if (plan.input_bytes() <= kIdleDeepCostMax * BytesDeletedBy(plan) && !IsBlocked(plan, busy)) {
-        return plan;
+      if (!busy.contains(table->meta().name.number) && is_worth_it(*table)) {
+        if (auto plan = PickRewrite(version, level, table->meta().name.number)) {
+          return plan;
+        }
       }
     }
   }
@@ -365,12 +360,30 @@ bool IsFlushWorthwhile(const Version& version, std::uint64_t tombstones) {
   return tombstones >= kManyTombstones || all.BytesDeletedBy(tombstones) >= kIdleDeletedBytesMin;
 }
 
-std::optional<CompactionPlan> PickIdleDeep(const Version& version, const BusyTables& busy) {
-  return PickDeleting(version, /*somebody_writes=*/false, busy);
-}
-
-std::optional<CompactionPlan> PickDeepDeletions(const Version& version, const BusyTables& busy) {
-  return PickDeleting(version, /*somebody_writes=*/true, busy);
+// Picks the first table below level 0 whose tombstones alone justify a compaction.
+std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool somebody_writes,
+                                                const BusyTables& busy) {
+  for (int level = 1; level < version.deepest_level(); ++level) {
+    std::optional<Obstacles> obstacles;  // Built lazily.
+    for (const auto& table : version.tables(level)) {
+      if (!Deletes(*table, somebody_writes) || IsDamaged(*table)) {
+        continue;  // Keeps an idle process from computing the overlap of every table.
+      }
+      if (!obstacles) {
+        obstacles.emplace(version, level);
+      }
+      if (obstacles->Keeps(*table) ||
+          (somebody_writes && !DeletesMuchBelow(version, level, RangeOf({table}),
+                                                table->meta().properties.tombstone_count))) {
+        continue;
+      }
+      CompactionPlan plan = PlanTable(version, level, table);
+      if (plan.input_bytes() <= kIdleDeepCostMax * BytesDeletedBy(plan) && !IsBlocked(plan, busy)) {
+        return plan;
+      }
+    }
+  }
+  return std::nullopt;
 }
 
 std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const BusyTables& busy) {
@@ -416,26 +429,17 @@ std::optional<CompactionPlan> PickIdleVersions(const Version& version, const Ver
   if (census.bloom_bits_per_key == 0) {
     return std::nullopt;
   }
-  for (int level = 1; level <= version.deepest_level(); ++level) {
-    for (const auto& table : version.tables(level)) {
-      const TableProperties& about = table->meta().properties;
-      const std::uint64_t keys =
-          std::min(about.entry_count, about.filter_bits / census.bloom_bits_per_key);
-      const SequenceNumber oldest_reader =
-          census.retention.KeepsAnyOf(table->meta())
-              ? std::min(census.oldest_reader, census.retention.since)
-              : census.oldest_reader;
-      if (about.filter_bits == 0 || about.largest_sequence > oldest_reader ||
-          (about.entry_count - keys) * kVersionsPerHidden < about.entry_count) {
-        continue;
-      }
-      auto plan = UnlessBlocked(PickRewrite(version, level, table->meta().name.number), busy);
-      if (plan) {
-        return plan;
-      }
-    }
-  }
-  return std::nullopt;
+  return PickRewriteOf(version, busy, [&census](const TableFile& table) {
+    const TableProperties& about = table.meta().properties;
+    const std::uint64_t keys =
+        std::min(about.entry_count, about.filter_bits / census.bloom_bits_per_key);
+    const SequenceNumber oldest_reader =
+        census.retention.KeepsAnyOf(table.meta())
+            ? std::min(census.oldest_reader, census.retention.since)
+            : census.oldest_reader;
+    return about.filter_bits > 0 && about.largest_sequence <= oldest_reader &&
+           (about.entry_count - keys) * kVersionsPerHidden >= about.entry_count;
+  });
 }
 
 std::optional<CompactionPlan> PickDeep(const Version& version, const LevelLimits& limits,
@@ -560,37 +564,6 @@ std::optional<CompactionPlan> PlanRange(const Version& version,
   return plan;
 }
 
-bool IsBlocked(const CompactionPlan& plan, const BusyTables& busy) {
-  return std::ranges::any_of(plan.inputs, [&busy](const CompactionInput& input) {
-    return std::ranges::any_of(input.tables, [&busy](const auto& table) {
-      return busy.contains(table->meta().name.number);
-    });
-  });
-}
-
-std::string Describe(const CompactionPlan& plan) {
-  std::string text = plan.trivial_move ? "move " : "";
-  for (const CompactionInput& input : plan.inputs) {
-    if (&input != &plan.inputs.front()) {
-      text += " + ";
-    }
-    text += "L" + std::to_string(input.level) + ":";
-    for (const auto& table : input.tables) {
-      text += " " + std::to_string(table->meta().name.number.value);
-    }
-  }
-  text += " -> L" + std::to_string(plan.target_level);
-  for (const auto& table : plan.grandparents) {
-    text += table == plan.grandparents.front() ? ", cut at" : "";
-    text += " " + std::to_string(table->meta().name.number.value);
-  }
-  for (const Hold& hold : plan.holds) {
-    text += ", around damage in [" + Printable(hold.range.smallest) + " .. " +
-            Printable(hold.range.largest) + "]";
-  }
-  return text;
-}
-
 // --- Reclaiming obsolete data.
 
 namespace {
@@ -608,22 +581,6 @@ bool IsHidden(const TableMeta& table, const RangeSet& range_tombstones,
     }
     key = *cover.upper;
   }
-}
-
-// Picks the first table below level 0 that is not busy and satisfies `is_worth_it`.
-template <typename IsWorthIt>
-std::optional<CompactionPlan> PickRewriteOf(const Version& version, const BusyTables& busy,
-                                            IsWorthIt&& is_worth_it) {
-  for (int level = 1; level <= version.deepest_level(); ++level) {
-    for (const auto& table : version.tables(level)) {
-      if (!busy.contains(table->meta().name.number) && is_worth_it(*table)) {
-        if (auto plan = PickRewrite(version, level, table->meta().name.number)) {
-          return plan;
-        }
-      }
-    }
-  }
-  return std::nullopt;
 }
 
 // Thresholds for rewriting a table only because of range tombstones.
@@ -667,16 +624,14 @@ std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
   }
   const KeyRange range{.smallest = retention.forgotten_from, .largest = retention.forgotten_to};
   for (int level = 1; level <= version.deepest_level(); ++level) {
-    CompactionPlan plan;
-    plan.inputs = {{.level = level, .tables = {}}};
-    plan.target_level = level;
+    CompactionPlan plan{
+        .inputs = {{.level = level, .tables = {}}}, .target_level = level, .forgets = true};
     for (const auto& table : version.Overlapping(level, range)) {
       if (retention.Forgets(table->meta().smallest_key()) &&
           retention.Forgets(table->meta().largest_key())) {
         plan.inputs.front().tables.push_back(table);
       }
     }
-    plan.forgets = true;
     if (!plan.inputs.front().tables.empty() && !IsBlocked(plan, busy)) {
       return plan;
     }
@@ -691,10 +646,8 @@ std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnaps
   }
   const SequenceNumber seen_by_all = readers.SeenByAll(version.newest_range_tombstone());
   for (int level = 0; level <= version.deepest_level(); ++level) {
-    CompactionPlan plan;
-    plan.inputs = {{.level = level, .tables = {}}};
-    plan.target_level = level;
-    plan.forgets = true;
+    CompactionPlan plan{
+        .inputs = {{.level = level, .tables = {}}}, .target_level = level, .forgets = true};
     for (const auto& table : version.tables(level)) {
       if (table->meta().MayBeHiddenBy(seen_by_all) && !busy.contains(table->meta().name.number) &&
           !readers.retention.KeepsAnyOf(table->meta()) &&

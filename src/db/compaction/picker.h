@@ -8,7 +8,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <unordered_set>
 #include <vector>
 
@@ -47,9 +46,9 @@ struct CompactionPlan {
   bool salvages = false;
   // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
   bool forgets = false;
-  TableList grandparents;   // The level below the target, in key order; guides output cuts.
-  TableList empty_tables;   // Tables without entries, removed along with the inputs.
-  std::vector<Hold> holds;  // Constraints from the damaged tables that the plan skips.
+  TableList grandparents{};   // The level below the target, in key order; guides output cuts.
+  TableList empty_tables{};   // Tables without entries, removed along with the inputs.
+  std::vector<Hold> holds{};  // Constraints from the damaged tables that the plan skips.
   // The plan overlaps a damaged table, so its levels must be compacted one at a time.
   bool meets_damage = false;
 
@@ -75,18 +74,18 @@ std::optional<CompactionPlan> PickLevel0(const Version& version, const LevelLimi
                                          const BusyTables& busy);
 
 // Picks for an idle database. Level 0 is compacted early, so that reads search one sorted run
-// instead of many tables. A deeper table is compacted if it deletes much of the data below. Returns
-// nullopt if the cost outweighs the gain.
+// instead of many tables. Returns nullopt if the cost outweighs the gain.
 std::optional<CompactionPlan> PickIdleLevel0(const Version& version, const LevelLimits& limits,
                                              const BusyTables& busy);
-std::optional<CompactionPlan> PickIdleDeep(const Version& version, const BusyTables& busy);
 
 // Tombstone-triggered compactions, which also run under write load. Reads must skip tombstones, so
 // reaching the head of a queue would mean skipping everything ever dequeued. Picks a table of at
 // least half tombstones if they free an eighth of the input. In level 0, includes the older tables
 // that it overlaps.
 std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const BusyTables& busy);
-std::optional<CompactionPlan> PickDeepDeletions(const Version& version, const BusyTables& busy);
+// An idle database accepts fewer tombstones.
+std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool somebody_writes,
+                                                const BusyTables& busy);
 
 // Inputs for estimating how many versions in a table are obsolete.
 struct VersionCensus {
@@ -128,13 +127,6 @@ std::optional<CompactionPlan> PlanLevel(const Version& version, int level);
 // levels, at least level 1. Returns nullopt if there is nothing to compact.
 std::optional<CompactionPlan> PlanRange(const Version& version,
                                         const std::optional<KeyRange>& range);
-
-// Whether the plan reads or replaces a table that is busy.
-bool IsBlocked(const CompactionPlan& plan, const BusyTables& busy);
-
-// "L0: 3 4 + L1: 1 -> L1, cut at 7 8", "move L0: 5 -> L1",
-// "L0: 3 4 -> L1, around damage in [d .. f]"
-std::string Describe(const CompactionPlan& plan);
 
 // --- Reclaiming obsolete data.
 

@@ -8,11 +8,37 @@
 #include <cstdio>
 #include <sstream>
 
+#include "base/text.h"
 #include "db/compaction/write_controller.h"
 #include "golden/golden.h"
 
 namespace firn::picker_test {
 namespace {
+
+// "L0: 3 4 + L1: 1 -> L1, cut at 7 8", "move L0: 5 -> L1",
+// "L0: 3 4 -> L1, around damage in [d .. f]"
+std::string Describe(const CompactionPlan& plan) {
+  std::string text = plan.trivial_move ? "move " : "";
+  for (const CompactionInput& input : plan.inputs) {
+    if (&input != &plan.inputs.front()) {
+      text += " + ";
+    }
+    text += "L" + std::to_string(input.level) + ":";
+    for (const auto& table : input.tables) {
+      text += " " + std::to_string(table->meta().name.number.value);
+    }
+  }
+  text += " -> L" + std::to_string(plan.target_level);
+  for (const auto& table : plan.grandparents) {
+    text += table == plan.grandparents.front() ? ", cut at" : "";
+    text += " " + std::to_string(table->meta().name.number.value);
+  }
+  for (const Hold& hold : plan.holds) {
+    text += ", around damage in [" + Printable(hold.range.smallest) + " .. " +
+            Printable(hold.range.largest) + "]";
+  }
+  return text;
+}
 
 // Builds a tree from text and queries it:
 //   layout            lines "L1: 4:[a..c]=100 …" (number, bounds, bytes). "=100/20/5" means 20
@@ -74,13 +100,13 @@ class Shape {
       return PickIdleLevel0(*version_, limits_, busy);
     }
     if (command.name == "pick-idle-deep") {
-      return PickIdleDeep(*version_, busy);
+      return PickDeepDeletions(*version_, /*somebody_writes=*/false, busy);
     }
     if (command.name == "pick-level0-deletions") {
       return PickLevel0Deletions(*version_, busy);
     }
     if (command.name == "pick-deep-deletions") {
-      return PickDeepDeletions(*version_, busy);
+      return PickDeepDeletions(*version_, /*somebody_writes=*/true, busy);
     }
     if (command.name == "pick-idle-versions") {
       return PickIdleVersions(*version_,

@@ -89,16 +89,14 @@ RangeCover RangeLayer::At(std::string_view key) const {
 
 // --- Range history.
 
-std::string_view RangeHistory::Keep(std::string_view key) { return keys_.emplace_back(key); }
-
 void RangeHistory::Add(const RangeTombstone& tombstone) {
   if (tombstone.IsEmpty()) {
     return;
   }
   RangeTombstone kept = tombstone;
-  kept.lower = Keep(tombstone.lower);
+  kept.lower = keys_.emplace_back(tombstone.lower);
   if (tombstone.upper) {
-    kept.upper = Keep(*tombstone.upper);
+    kept.upper = keys_.emplace_back(*tombstone.upper);
   }
   tombstones_.push_back(kept);
   Roots roots = all_roots_.empty() ? Roots() : all_roots_.back();
@@ -166,8 +164,6 @@ RangeCover RangeHistory::At(std::string_view key, SequenceNumber as_of) const {
   return cover;
 }
 
-std::vector<RangeTombstone> RangeHistory::All() const { return tombstones_; }
-
 std::span<const RangeTombstone> RangeHistory::NewerThan(SequenceNumber sequence) const {
   return {std::ranges::upper_bound(tombstones_, sequence, {}, &RangeTombstone::sequence),
           tombstones_.end()};
@@ -185,9 +181,6 @@ bool AreSeenTogether(SequenceNumber older, SequenceNumber newer, RangeSet::LiveS
 
 // Divide and conquer, so each step is copied only a few times.
 RangeLayer MergeAll(std::span<const std::shared_ptr<const RangeLayer>> layers) {
-  if (layers.size() == 2) {
-    return RangeLayer::Merge(*layers[1], *layers[0]);
-  }
   const std::size_t half = layers.size() / 2;
   const auto merged = [](std::span<const std::shared_ptr<const RangeLayer>> part) {
     return part.size() == 1 ? part.front() : std::make_shared<const RangeLayer>(MergeAll(part));

@@ -138,7 +138,7 @@ class RangeHistory {
   RangeCover At(std::string_view key, SequenceNumber as_of) const;
 
   // Oldest first. The keys live as long as the history.
-  std::vector<RangeTombstone> All() const;
+  std::vector<RangeTombstone> All() const { return tombstones_; }
   // The tail of All(), without a copy. Valid until the next Add.
   std::span<const RangeTombstone> NewerThan(SequenceNumber sequence) const;
   std::size_t memory_bytes() const { return memory_bytes_.load(std::memory_order_relaxed); }
@@ -153,7 +153,6 @@ class RangeHistory {
   };
   using Roots = std::vector<const Node*>;  // Oldest first, each larger than the next.
 
-  std::string_view Keep(std::string_view key);
   static void Join(const Node& node, std::string_view key, SequenceNumber as_of, RangeCover& cover);
   static SequenceNumber Newest(const Node& node, std::string_view key, SequenceNumber as_of);
 
