@@ -59,8 +59,8 @@ Result<SequenceNumber> Engine::ReserveSequence() {
 
 // Flushes first, because older memtable entries would shadow the load. Returns false if a snapshot
 // taken since the load began is still open, because it would see the entries appear.
-Result<bool> Engine::InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
-                                   const Keyspaces::Reference& keyspace) {
+Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber sequence,
+                                  const Keyspaces::Reference& keyspace) {
   FIRN_TRY(CheckOpen());
   if (setup_.options.keep_changes_for.count() > 0) {
     return false;
@@ -150,7 +150,7 @@ class internal::OpenBulkLoad {
     if (tables_.empty()) {
       return {};
     }
-    FIRN_TRY_ASSIGN(const bool is_installed, engine_->InstallLoaded(tables_, sequence_, keyspace_));
+    FIRN_TRY_ASSIGN(const bool is_installed, engine_->IngestTables(tables_, sequence_, keyspace_));
     return is_installed ? Result<void>() : WriteAgain();
   }
 
@@ -173,16 +173,16 @@ class internal::OpenBulkLoad {
     }
     FIRN_TRY_ASSIGN(const std::uint64_t hold, engine_->HoldBack());
     const Result<void> written = WriteBatches(true);
-    const Result<void> shown = engine_->Show(hold);
+    const Result<void> shown = engine_->ReleaseHold(hold);
     return written ? shown : written;
   }
 
-  Result<void> WriteBatches(bool returns_unseen) {
+  Result<void> WriteBatches(bool defers_visibility) {
     std::string operations;
     const auto write = [&]() -> Result<void> {
       CommitRequest request;
       request.operations = operations;
-      request.returns_unseen = returns_unseen;
+      request.defers_visibility = defers_visibility;
       request.keyspaces = {&keyspace_, keyspace_ != nullptr ? 1u : 0u};
       FIRN_TRY(engine_->Write(request, {}));
       operations.clear();

@@ -50,7 +50,7 @@ struct CommitRequest {
   // Allows stalls and throttling. If false, memtables may exceed their limit.
   bool may_wait = true;
   bool requires_log_sync = false;  // Invisible until the log is synced.
-  bool returns_unseen = false;     // The writer defers visibility (Engine::HoldBack).
+  bool defers_visibility = false;  // The writer defers visibility (Engine::HoldBack).
   const std::function<Result<void>()>* exclusive = nullptr;
 
   bool deletes_ranges = false;
@@ -227,7 +227,7 @@ class Publisher {
     }
     NoteSynced(log_position);
   }
-  bool IsSeen(std::uint64_t sequence) const {
+  bool IsVisible(std::uint64_t sequence) const {
     return visible_.load(std::memory_order_acquire) >= sequence;
   }
 

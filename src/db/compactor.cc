@@ -78,7 +78,7 @@ bool HasOperandAbove(const View& view, std::string_view key, int target_level,
 // --- Compactor.
 
 // Retry delay for a salvage that failed to read or ran out of space.
-constexpr std::chrono::minutes kTryAgainAfter{1};
+constexpr std::chrono::minutes kSalvageRetryDelay{1};
 
 // Extra outputs that a compaction installed in parts keeps on disk at any time.
 constexpr std::uint64_t kOutputsAhead = 2;
@@ -146,7 +146,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   if (due || !setup_.live->compact_when_idle) {
     return due;
   }
-  due = is_deep ? PickDeepDeletions(*version, /*somebody_writes=*/true, busy_)
+  due = is_deep ? PickDeepDeletions(*version, /*under_write_load=*/true, busy_)
                 : PickLevel0Deletions(*version, busy_);
   if (due || !idle_) {
     return due;
@@ -154,7 +154,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   if (!is_deep) {
     return PickIdleLevel0(*version, setup_.limits, busy_);
   }
-  due = PickDeepDeletions(*version, /*somebody_writes=*/false, busy_);
+  due = PickDeepDeletions(*version, /*under_write_load=*/false, busy_);
   if (!due) {
     due = PickPartlyHidden(*version, readers, busy_);
   }
@@ -189,7 +189,7 @@ void Compactor::RunLane(Lane lane) {
     }
   }
   DeleteInputs();
-  WatchSpace();
+  UpdateSpaceReserve();
   Schedule();
 }
 
@@ -265,10 +265,10 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
   CompactionResult result;
   if (!outcome.edit) {
     const ErrorCode code = outcome.unreadable->code;
-    const bool may_pass = code == ErrorCode::kIo || code == ErrorCode::kNoSpace;
+    const bool is_transient = code == ErrorCode::kIo || code == ErrorCode::kNoSpace;
     MutexLock lock(mutex_);
     damaged_[table.name.number] =
-        may_pass ? setup_.Now() + kTryAgainAfter : std::chrono::nanoseconds::max();
+        is_transient ? setup_.Now() + kSalvageRetryDelay : std::chrono::nanoseconds::max();
     return result;
   }
   result = {.tables_merged = 1,
@@ -287,9 +287,9 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
   FIRN_TRY(engine_.background_error_.CheckWritable());
   const auto start = setup_.Now();
   FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, lane)
-                                           : plan.forgets || plan.trivial_move
+                                           : plan.delete_only || plan.trivial_move
                                                ? MoveOrDrop(plan)
-                                               : Merge(std::move(plan), lane));
+                                               : Compact(std::move(plan), lane));
   Add(engine_.write_counters_.compactions, 1);
   Add(engine_.write_counters_.compaction_bytes_read, result.bytes_read);
   Add(engine_.write_counters_.compaction_bytes_written, result.bytes_written);
@@ -314,7 +314,7 @@ void Compactor::DeleteInputs() {
 // Reserves disk space for deletes, which need room for the log, a flush and a compaction before
 // they free any. On a nearly full disk, puts fail with kNoSpace while deletes continue. The reserve
 // grows with the database, so that a small one can start on a small disk.
-void Compactor::WatchSpace() {
+void Compactor::UpdateSpaceReserve() {
   const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
   if (!free || !setup_.options.wal || !setup_.live->auto_compaction) {
     return;  // Without a WAL, writes replay an external log that has already accepted them.
@@ -333,7 +333,7 @@ void Compactor::WatchSpace() {
   engine_.is_low_on_space_ = *free < (engine_.is_low_on_space_ ? reserve + reserve / 4 : reserve);
 }
 
-void Compactor::LookForSpace() {
+void Compactor::RecheckFreeSpace() {
   for (Backoff* backoff : {&level0_.backoff, &deep_.backoff}) {
     if (backoff->waiting()) {
       backoff->NoteFree(setup_.Now(), setup_.FreeBytes());
@@ -360,7 +360,7 @@ Result<CompactionResult> Compactor::MoveOrDrop(const CompactionPlan& plan) {
   for (const CompactionInput& input : plan.inputs) {
     for (const auto& table : input.tables) {
       change.edit.removed.push_back({.level = input.level, .table = table->meta().name});
-      if (plan.forgets) {
+      if (plan.delete_only) {
         result.entries_dropped += table->meta().properties.entry_count;
       } else {
         change.edit.added.push_back({.level = plan.target_level, .table = table->meta()});
@@ -372,8 +372,8 @@ Result<CompactionResult> Compactor::MoveOrDrop(const CompactionPlan& plan) {
   return result;
 }
 
-Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
-  FIRN_TRY_ASSIGN(CompactionPlan plan, FitToRoom(std::move(planned)));
+Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
+  FIRN_TRY_ASSIGN(CompactionPlan plan, FitToFreeSpace(std::move(planned)));
   const auto start = setup_.Now();
   const UnixTime now = setup_.UnixNow();
   std::vector<TableNumber> inputs = NumbersOf(plan);
@@ -397,8 +397,8 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
       .directory = setup_.directory,
       .version = std::move(version),
       .readers = readers,
-      .read_memory_bytes = engine_.memory_->MergeReadBytes(),
-      .filter_memory_bytes = engine_.memory_->MergeReadBytes(),
+      .read_memory_bytes = engine_.memory_->CompactionBufferBytes(),
+      .filter_memory_bytes = engine_.memory_->CompactionBufferBytes(),
       .merges = setup_.merges.get(),
       .now = now,
       .has_operand_above =
@@ -411,7 +411,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
                     : StoredFilter(),
       .pause =
           [this, lane, start, throttle = is_early ? &throttle : nullptr](std::uint64_t written) {
-            HoldToRate(lane, written, start);
+            ApplyRateLimit(lane, written, start);
             return Pause(lane, throttle);
           },
       .install = [this, &install](VersionEdit part) -> Result<void> {
@@ -431,7 +431,7 @@ Result<CompactionResult> Compactor::Merge(CompactionPlan planned, Lane lane) {
 
 // Returns the extra disk space needed. A compaction in parts frees target-level inputs as it goes,
 // so it needs space only for the upper level and a few outputs.
-std::uint64_t Compactor::RoomFor(const CompactionPlan& plan) const {
+std::uint64_t Compactor::SpaceNeededFor(const CompactionPlan& plan) const {
   if (!plan.in_parts) {
     return plan.input_bytes();
   }
@@ -445,17 +445,18 @@ std::uint64_t Compactor::RoomFor(const CompactionPlan& plan) const {
 // Shrinks the plan if space is short; in level 0 the oldest tables can go first. The smallest plan
 // runs even if it might not fit, because outputs are often smaller than inputs and a failure is
 // harmless.
-Result<CompactionPlan> Compactor::FitToRoom(CompactionPlan plan) const {
+Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) const {
   FIRN_TRY_ASSIGN(const std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
   const int level = plan.inputs.front().level;
   const std::uint64_t ahead = kOutputsAhead * setup_.options.table_bytes;
-  if (free < RoomFor(plan) && level + 1 == plan.target_level) {
+  if (free < SpaceNeededFor(plan) && level + 1 == plan.target_level) {
     plan.in_parts = true;
-    if (free < RoomFor(plan) && level == 0) {
+    if (free < SpaceNeededFor(plan) && level == 0) {
       plan = OldestOf(plan, *tree_.version(), free - std::min(free, ahead));
     }
   }
-  const std::uint64_t need = plan.in_parts ? std::min(ahead, RoomFor(plan)) : RoomFor(plan);
+  const std::uint64_t need =
+      plan.in_parts ? std::min(ahead, SpaceNeededFor(plan)) : SpaceNeededFor(plan);
   if (free < need) {
     return Error{ErrorCode::kNoSpace, setup_.directory + ": a compaction needs " +
                                           std::to_string(need) + " bytes, " + std::to_string(free) +
@@ -504,7 +505,7 @@ Result<CompactionResult> Compactor::RunManualCompaction(CompactionPlan plan) {
   const KeyRange range = plan.range();
   const int level = plan.inputs.front().level;
   const int target_level = plan.target_level;
-  if (!plan.meets_damage && setup_.FreeBytes() >= RoomFor(plan)) {
+  if (!plan.meets_damage && setup_.FreeBytes() >= SpaceNeededFor(plan)) {
     const std::vector<TableNumber> inputs = NumbersOf(plan);
     Result<CompactionResult> result = RunPlan(std::move(plan), Lane::kCompaction);
     if (result || result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs)) {
@@ -601,16 +602,16 @@ void Compactor::Stop() {
 
 namespace {
 
-// An early compaction works for at least kStretch, then sleeps kRestsPerStretch times as long.
-constexpr std::chrono::milliseconds kStretch{10};
-constexpr int kRestsPerStretch = 4;
+// An early compaction works for at least kWorkSlice, then sleeps kSleepRatio times as long.
+constexpr std::chrono::milliseconds kWorkSlice{10};
+constexpr int kSleepRatio = 4;
 // Sleep granularity. Bounds the delay of flushes and cancellation.
-constexpr std::chrono::milliseconds kNap{2};
+constexpr std::chrono::milliseconds kSleepStep{2};
 
 }  // namespace
 
 Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
-  if (ends_soon_.load(std::memory_order_relaxed)) {
+  if (cancel_requested_.load(std::memory_order_relaxed)) {
     return Error{ErrorCode::kClosed, "the database was closed while it compacted"};
   }
   if (lane == Lane::kFlush) {
@@ -624,16 +625,16 @@ Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
 }
 
 // Runs flushes and checks for cancellation after every nap.
-void Compactor::HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanoseconds since) {
+void Compactor::ApplyRateLimit(Lane lane, std::uint64_t written, std::chrono::nanoseconds since) {
   const std::uint64_t rate = setup_.live->background_bytes_per_second;
   if (rate == 0) {
     return;
   }
   const auto due = std::chrono::nanoseconds(
       static_cast<std::int64_t>(1e9 * static_cast<double>(written) / static_cast<double>(rate)));
-  while (setup_.Now() - since < due && !ends_soon_.load(std::memory_order_relaxed) &&
+  while (setup_.Now() - since < due && !cancel_requested_.load(std::memory_order_relaxed) &&
          setup_.live->background_bytes_per_second == rate) {
-    setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kNap, due));
+    setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kSleepStep, due));
     if (lane == Lane::kFlush) {
       engine_.flusher_.WritePending();
     }
@@ -644,11 +645,11 @@ void Compactor::HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanose
 void Compactor::Throttle(IdleThrottle& throttle) {
   const auto now = setup_.Now();
   const auto worked = now - throttle.works_since;
-  if (worked < kStretch) {
+  if (worked < kWorkSlice) {
     return;
   }
-  while (setup_.Now() - now < worked * kRestsPerStretch && !MustRunFast()) {
-    setup_.scheduler().Pause(kNap);
+  while (setup_.Now() - now < worked * kSleepRatio && !MustRunFast()) {
+    setup_.scheduler().Pause(kSleepStep);
     engine_.flusher_.WritePending();
   }
   throttle.works_since = setup_.Now();
@@ -658,7 +659,7 @@ void Compactor::Throttle(IdleThrottle& throttle) {
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return idle_ || stopped_ || manual_ > 0 || ends_soon_.load(std::memory_order_relaxed) ||
+  return idle_ || stopped_ || manual_ > 0 || cancel_requested_.load(std::memory_order_relaxed) ||
          IsLevel0Full();
 }
 

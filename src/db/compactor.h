@@ -51,16 +51,16 @@ class Compactor {
   void NoteNoSpaceForFlush();
 
   // Checks free space, and decides whether to reserve the rest for deletes and compactions.
-  void WatchSpace();
+  void UpdateSpaceReserve();
   // Rechecks free space after a compaction ran out of it.
-  void LookForSpace();
+  void RecheckFreeSpace();
 
   // Jobs that run, wait for their lane, or are due.
   std::uint64_t pending() const;
 
   // Makes running jobs end at their next pause, so that flushes need not wait for them.
-  void EndSoon() { ends_soon_.store(true, std::memory_order_relaxed); }
-  // Waits for running jobs and starts no more. Call after EndSoon.
+  void RequestCancel() { cancel_requested_.store(true, std::memory_order_relaxed); }
+  // Waits for running jobs and starts no more. Call after RequestCancel.
   void Stop();
 
  private:
@@ -76,19 +76,19 @@ class Compactor {
   Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane lane);
   void DeleteInputs();
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
-  Result<CompactionResult> Merge(CompactionPlan plan, Lane lane);
+  Result<CompactionResult> Compact(CompactionPlan plan, Lane lane);
   // Paces a level-0 compaction that started before the level was full.
   struct IdleThrottle {
     std::chrono::nanoseconds works_since;
     std::chrono::nanoseconds rested{0};
   };
   Result<void> Pause(Lane lane, IdleThrottle* throttle);
-  void HoldToRate(Lane lane, std::uint64_t written, std::chrono::nanoseconds since);
+  void ApplyRateLimit(Lane lane, std::uint64_t written, std::chrono::nanoseconds since);
   void Throttle(IdleThrottle& throttle);
   bool MustRunFast() const;
   bool IsLevel0Full() const;
-  std::uint64_t RoomFor(const CompactionPlan& plan) const;
-  Result<CompactionPlan> FitToRoom(CompactionPlan plan) const;
+  std::uint64_t SpaceNeededFor(const CompactionPlan& plan) const;
+  Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan) const;
   std::optional<CompactionPlan> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
   // State of each of the two compaction lanes.
@@ -101,7 +101,7 @@ class Compactor {
   Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
-  std::atomic<bool> ends_soon_{false};
+  std::atomic<bool> cancel_requested_{false};
   LaneState level0_{{setup_.scheduler(), Lane::kFlush, [this] { RunLane(Lane::kFlush); },
                      RepeatingTask::Again::kBehindOthers}};
   LaneState deep_{{setup_.scheduler(), Lane::kCompaction, [this] { RunLane(Lane::kCompaction); },

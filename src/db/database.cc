@@ -60,7 +60,7 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
   environment.logs_events = !options.in_memory;
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   Engine::Open(std::move(environment), directory, used));
-  engine->keyspaces().LookFor();
+  engine->keyspaces().Load();
   return Database(std::make_unique<internal::DatabaseHandle>(std::move(engine)));
 }
 
@@ -342,7 +342,7 @@ class Placement {
     } else if (lifetime && operation.kind == Kind::kMerge) {
       // A transaction may read the operand before the engine stamps its write time.
       const std::string operand = WithLifetime(operation.value, *lifetime);
-      EncodePut(operations_, key, WithWritingTime(operand, now_), Kind::kMerge);
+      EncodePut(operations_, key, WithWriteTime(operand, now_), Kind::kMerge);
     } else {
       EncodePut(operations_, key, operation.value, operation.kind);
     }

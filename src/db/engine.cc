@@ -153,9 +153,9 @@ void Engine::Tick() {
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Balance(setup_.Now());
   }
-  flusher_.LookForSpace();
-  compactor_.LookForSpace();
-  compactor_.WatchSpace();
+  flusher_.RecheckFreeSpace();
+  compactor_.RecheckFreeSpace();
+  compactor_.UpdateSpaceReserve();
   PeriodicSync();
   if (background_error_.no_space()) {
     flusher_.Schedule();
@@ -220,8 +220,8 @@ bool Engine::IsIdle() {
 }
 
 void Engine::FlushDeletes(bool idle) {
-  const bool gives_up_past = idle && gives_up_past_.exchange(false);
-  if (!gives_up_past && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), idle)) {
+  const bool history_trimmed = idle && history_trimmed_.exchange(false);
+  if (!history_trimmed && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), idle)) {
     return;
   }
   if (const Result<void> frozen = FlushSoon();
@@ -250,7 +250,7 @@ Result<void> Engine::Close() {
   if (is_inherited() || !is_open_.exchange(false)) {
     return {};
   }
-  compactor_.EndSoon();
+  compactor_.RequestCancel();
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Leave(this);
   }

@@ -103,22 +103,22 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void SetRetention(Retention retention);
   // Reports that the replica now retains less history. Flushes its state soon, so that space is
   // reclaimed even without further writes.
-  void NoteHistoryTrimmed() { gives_up_past_.store(true); }
+  void NoteHistoryTrimmed() { history_trimmed_.store(true); }
 
   Keyspaces& keyspaces() { return keyspaces_; }
   const Tree& tree() const { return tree_; }
 
-  // Bulk load: reserves the sequence for all entries, and ingests the tables. InstallLoaded returns
+  // Bulk load: reserves the sequence for all entries, and ingests the tables. IngestTables returns
   // false if the entries must use the normal write path. It clears `tables` once the tree owns
   // their files, or may own them after an error.
   Result<SequenceNumber> ReserveSequence();
-  Result<bool> InstallLoaded(std::vector<TableMeta>& tables, SequenceNumber sequence,
-                             const Keyspaces::Reference& keyspace);
-  // Hides all later commits until Show, which blocks other writers. For atomic writes that are too
-  // large for one batch.
+  Result<bool> IngestTables(std::vector<TableMeta>& tables, SequenceNumber sequence,
+                            const Keyspaces::Reference& keyspace);
+  // Hides all later commits until ReleaseHold, which blocks other writers. For atomic writes that
+  // are too large for one batch.
   Result<std::uint64_t> HoldBack();
   // Returns once all earlier commits are visible.
-  Result<void> Show(std::uint64_t hold);
+  Result<void> ReleaseHold(std::uint64_t hold);
 
   Result<FlushResult> Flush();
   Result<CompactionResult> CompactRange(const ScanOptions& range);
@@ -211,7 +211,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   using Requests = CommitQueue::Group;
   void Commit(CommitRequest& own);
   Result<void> AwaitMemory();
-  void SlowDown(std::uint64_t bytes);
+  void ThrottleWriter(std::uint64_t bytes);
   Result<void> SyncLog();
   Result<void> RunExclusively(const std::function<Result<void>()>& action);
   void StopUnlessFull(const Error& error);
@@ -231,7 +231,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<bool> MakeRoom(Requests requests);
   Result<void> AppendToLog(Requests requests);
   void Insert(const CommitRequest& request, const InsertionPoint& expected);
-  void KeepChange(SequenceNumber first, std::string_view operations);
+  void RecordChange(SequenceNumber first, std::string_view operations);
   void Publish(Requests requests);
   Result<void> SwitchMemtable();
   bool WouldOverflow(std::size_t bytes) const;
@@ -244,7 +244,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   mutable SnapshotList snapshots_;
   Tree tree_;
   WriteController controller_;
-  std::atomic<bool> is_low_on_space_{false};  // See Compactor::WatchSpace.
+  std::atomic<bool> is_low_on_space_{false};  // See Compactor::UpdateSpaceReserve.
   std::atomic<std::uint64_t> free_bytes_{0};
   WriteCounters write_counters_;
   Mutex event_log_mutex_;
@@ -275,7 +275,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 
   std::atomic<bool> is_open_{false};
-  std::atomic<bool> gives_up_past_{false};
+  std::atomic<bool> history_trimmed_{false};
   std::optional<TimerId> timer_;
   // Timer thread only: the last write count, and the tick at which it changed.
   std::uint64_t writes_seen_ = 0;

@@ -89,7 +89,7 @@ inline void Add(Counter& counter, std::uint64_t amount) {
 }
 
 // For single-writer counters. Avoids a locked instruction.
-inline void AddAlone(Counter& counter, std::uint64_t amount) {
+inline void AddSingleWriter(Counter& counter, std::uint64_t amount) {
   counter.store(counter.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
 }
 

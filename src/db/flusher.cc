@@ -28,7 +28,7 @@ void Flusher::Schedule() {
   }
 }
 
-void Flusher::LookForSpace() {
+void Flusher::RecheckFreeSpace() {
   if (backoff_.waiting()) {
     backoff_.NoteFree(setup_.Now(), setup_.FreeBytes());
   }
@@ -213,8 +213,8 @@ Result<FlushResult> Flusher::Install(Written written) {
   Add(engine_.write_counters_.flush_bytes_written, bytes);
   const auto now = setup_.Now();
   engine_.controller_.NoteFlushed(
-      {.bytes_written = bytes, .took = now - std::max(written.start, last_shown_)});
-  last_shown_ = now;
+      {.bytes_written = bytes, .took = now - std::max(written.start, last_install_)});
+  last_install_ = now;
   engine_.ReportEvent({.kind = Event::Kind::kFlushed,
                        .text = InMebibytes(bytes) + " to " + result.table.name,
                        .bytes = bytes,
@@ -268,7 +268,7 @@ void Flusher::Forget(std::uint64_t ticket) {
 Result<FlushResult> Flusher::Await(std::uint64_t ticket) {
   MutexLock lock(mutex_);
   setup_.scheduler().Wait(mutex_, changed_, [this, ticket]() FIRN_REQUIRES(mutex_) {
-    return expected_.at(ticket).has_value() || stopped_ || !WhyNot();
+    return expected_.at(ticket).has_value() || stopped_ || !CheckCanFlush();
   });
   const auto found = expected_.find(ticket);
   std::optional<FlushResult> result = std::move(found->second);
@@ -276,7 +276,7 @@ Result<FlushResult> Flusher::Await(std::uint64_t ticket) {
   if (result) {
     return *std::move(result);
   }
-  FIRN_TRY(WhyNot());
+  FIRN_TRY(CheckCanFlush());
   return Error{ErrorCode::kClosed, "the database was closed while it flushed"};
 }
 
@@ -285,10 +285,10 @@ Result<void> Flusher::AwaitFewerThan(std::size_t count) {
   auto is_few = [this, count] { return tree_.view().Get()->frozen_newest_first.size() < count; };
   ++writers_waiting_;
   setup_.scheduler().Wait(mutex_, changed_, [this, &is_few]() FIRN_REQUIRES(mutex_) {
-    return is_few() || stopped_ || !WhyNot();
+    return is_few() || stopped_ || !CheckCanFlush();
   });
   --writers_waiting_;
-  return is_few() ? Result<void>() : WhyNot();
+  return is_few() ? Result<void>() : CheckCanFlush();
 }
 
 void Flusher::AwaitRunning() {
@@ -303,7 +303,7 @@ bool Flusher::IsExpected(std::uint64_t ticket) const {
   return expected_.contains(ticket);
 }
 
-Result<void> Flusher::WhyNot() const {
+Result<void> Flusher::CheckCanFlush() const {
   FIRN_TRY(engine_.background_error_.CheckWritable());
   if (auto no_space = engine_.background_error_.no_space()) {
     return *std::move(no_space);

@@ -55,7 +55,7 @@ class Flusher {
   void AwaitRunning();
 
   // Rechecks free space after a flush ran out of it.
-  void LookForSpace();
+  void RecheckFreeSpace();
 
   // Waits for running tasks and starts no more.
   void Stop();
@@ -84,14 +84,14 @@ class Flusher {
   void NoteFailure(const Error& error);
   void DropOldEmptyTables(VersionEdit& edit) const;
   bool IsExpected(std::uint64_t ticket) const;
-  Result<void> WhyNot() const;
+  Result<void> CheckCanFlush() const;
 
   Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
   Backoff backoff_;
   RepeatingTask task_{setup_.scheduler(), Lane::kFlush, [this] { WritePending(); }};
-  std::chrono::nanoseconds last_shown_{0};  // Only the sync lane touches it.
+  std::chrono::nanoseconds last_install_{0};  // Only the sync lane touches it.
   mutable Mutex mutex_;
   ConditionVariable changed_;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;

@@ -49,7 +49,7 @@ void DatabaseIterator::Pass(bool forward) {
 }
 
 // Resolves an expiring entry or merge operand. Returns false if there is no live value.
-bool DatabaseIterator::TakeOwnValue() {
+bool DatabaseIterator::ResolveValue() {
   const KeyState state = merge_->state();
   std::optional<UnixTime> expires;
   if (state.kind == Kind::kPutWithExpiry) {
@@ -64,7 +64,7 @@ bool DatabaseIterator::TakeOwnValue() {
     KeyState newest = state;
     newest.value = merge_->value();
     const Lookup lookup(merge_->key(), setup_->sequence);
-    Result<ChangingValue> value =
+    Result<MergeResult> value =
         MergedValue(*setup_->hold.view, {lookup, newest}, setup_->values, scope);
     if (!value) {
       usable_ = std::move(value).error();  // Ends the walk here.
@@ -103,15 +103,15 @@ bool DatabaseIterator::LeaveDeletedRange() {
 
 // Advances to the next live key or the end. Queries the skip cache at doubling intervals, and again
 // right after each hit.
-void DatabaseIterator::PassManyTombstones(bool forward) {
+void DatabaseIterator::SkipManyTombstones(bool forward) {
   TombstoneSkipCache& ranges = *setup_->hold.view->skip_cache;
   std::string from(merge_->key());
   bool is_outdated = false;
   std::uint64_t steps = 0;
   std::uint64_t interval = kShortWalk;
   std::uint64_t next_pairs = 0;
-  for (std::uint64_t next_question = 0; AtHidden();) {
-    if (steps == next_question) {
+  for (std::uint64_t next_lookup = 0; AtHidden();) {
+    if (steps == next_lookup) {
       const std::optional<EmptyRange> range = ranges.Find(merge_->key(), horizon_);
       const bool helps = range && merge_->PassEmptyRange(*range, range->HidesUpTo(horizon_));
       is_outdated = is_outdated || (helps && IsOutdated(*range));
@@ -119,11 +119,11 @@ void DatabaseIterator::PassManyTombstones(bool forward) {
         interval = kShortWalk;
         continue;
       }
-      next_question += interval;
+      next_lookup += interval;
       interval *= 2;
     }
     if (steps >= next_pairs && AtTombstone()) {
-      const std::uint64_t pairs = merge_->PassHiddenPairs(next_question - steps);
+      const std::uint64_t pairs = merge_->SkipHiddenPairs(next_lookup - steps);
       steps += pairs;
       next_pairs = pairs < kManyPairs ? steps + 2 * kManyPairs : steps;
       if (pairs > 0) {

@@ -223,7 +223,7 @@ class DatabaseIterator {
       return true;
     }
     const Kind kind = merge_->state().kind;
-    return kind != Kind::kPut && (kind == Kind::kDelete || !TakeOwnValue());
+    return kind != Kind::kPut && (kind == Kind::kDelete || !ResolveValue());
   }
 
   template <bool kForward, typename Step>
@@ -232,7 +232,7 @@ class DatabaseIterator {
       unsigned steps = 0;
       for (step(*merge_); AtHidden(); Pass(kForward)) {
         if (++steps == kShortWalk) {
-          PassManyTombstones(kForward);
+          SkipManyTombstones(kForward);
           break;
         }
       }
@@ -243,10 +243,10 @@ class DatabaseIterator {
   }
 
   // Out-of-line members are hidden explicitly, because public headers name this class.
-  [[gnu::visibility("hidden")]] void PassManyTombstones(bool forward);
+  [[gnu::visibility("hidden")]] void SkipManyTombstones(bool forward);
   [[gnu::visibility("hidden")]] void Pass(bool forward);
   [[gnu::visibility("hidden")]] bool LeaveDeletedRange();
-  [[gnu::visibility("hidden")]] bool TakeOwnValue();
+  [[gnu::visibility("hidden")]] bool ResolveValue();
   [[gnu::visibility("hidden")]] void StartReadRange(std::optional<std::string_view> target,
                                                     bool forward);
   [[gnu::visibility("hidden")]] void ExtendReadRange(bool forward);

@@ -88,13 +88,13 @@ Error DroppedKeyspace(const internal::Keyspace& keyspace) {
   return {ErrorCode::kNotFound, "keyspace \"" + Printable(keyspace.name, 64) + "\" was dropped"};
 }
 
-void Keyspaces::LookFor() {
+void Keyspaces::Load() {
   ScanOptions options;
   options.prefix = kKeyspaceMark;
   const auto rows = engine_.NewSequencedIterator(options);
   rows->SeekToFirst();
-  const bool are_coming = engine_.options().keep_changes_for.count() > 0;
-  exist_.store(rows->valid() || !rows->status() || are_coming, std::memory_order_release);
+  const bool retains_changes = engine_.options().keep_changes_for.count() > 0;
+  exist_.store(rows->valid() || !rows->status() || retains_changes, std::memory_order_release);
   if (rows->valid()) {
     for (const std::string& name : Names().value_or(std::vector<std::string>())) {
       const auto row = ReadRow(engine_, name);

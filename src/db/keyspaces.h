@@ -36,10 +36,10 @@ class Keyspaces {
   Result<void> SetOptions(std::string_view name, const KeyspaceOptions& options);
   // Deletes the keyspace and its keys, or fails with kNotFound. Its handles then return kNotFound.
   Result<void> Drop(std::string_view name);
-  // Whether the tree may contain keyspace rows. Call LookFor once at open, before creating any
+  // Whether the tree may contain keyspace rows. Call Load once at open, before creating any
   // handle.
   const std::atomic<bool>& exist() const { return exist_; }
-  void LookFor();
+  void Load();
   // Returns an empty string for an unknown number.
   std::string NameOf(std::uint32_t number);
   // Applies Callbacks::filter to a stored key.

@@ -8,8 +8,8 @@
 namespace firn {
 namespace {
 
-constexpr std::size_t kMergeShare = 32;
-constexpr std::size_t kMergesMax = 2;
+constexpr std::size_t kCompactionShare = 32;
+constexpr std::size_t kCompactionsMax = 2;
 // Fixed overhead: table write buffers, mapped parts of the log, and the heaps of half a dozen
 // threads. Budgets below 36 MiB reserve half for it, which is an underestimate.
 constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
@@ -17,8 +17,8 @@ constexpr std::size_t kFixedBytes = std::size_t{18} << 20;
 constexpr std::size_t kMemtableMemoryMin = std::size_t{16} << 10;
 
 // Memory unavailable to memtables and the cache.
-std::size_t SetAside(std::size_t budget) {
-  return std::min(kFixedBytes, budget / 2) + kMergesMax * (budget / kMergeShare);
+std::size_t ReservedBytes(std::size_t budget) {
+  return std::min(kFixedBytes, budget / 2) + kCompactionsMax * (budget / kCompactionShare);
 }
 
 // Reads need some cache to be of any use, however tight the budget.
@@ -71,7 +71,7 @@ std::size_t MemoryBudget::MemtableMemory() const {
 
 std::size_t MemoryBudget::MemtablesMax() const {
   const std::size_t share =
-      std::min(budget() / 4 * 3, budget() - SetAside(budget()) - CacheMin(budget()));
+      std::min(budget() / 4 * 3, budget() - ReservedBytes(budget()) - CacheMin(budget()));
   const std::size_t resident = std::min(cache_->resident_bytes(), share / 2);
   return std::max<std::size_t>(2, (share - resident) / MemtableMemory());
 }
@@ -95,11 +95,11 @@ void MemoryBudget::SizeCacheAhead(const Memtable& active) {
 void MemoryBudget::SizeCache(std::size_t next_memtable_bytes) {
   // Count the active memtable as full, and spare chunks as part of the next one.
   const std::size_t next = std::max(chunks_->surplus_bytes(), next_memtable_bytes);
-  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + SetAside(budget());
+  const std::size_t taken = MemtableMemory() + next + FrozenBytes() + ReservedBytes(budget());
   cache_->SetCapacity(std::max(CacheMin(budget()), budget() - std::min(budget(), taken)));
 }
 
-std::size_t MemoryBudget::MergeReadBytes() const { return budget() / kMergeShare; }
+std::size_t MemoryBudget::CompactionBufferBytes() const { return budget() / kCompactionShare; }
 
 void MemoryBudget::ReleaseSpareMemory() {
   cache_->ReleaseUnused();

@@ -72,7 +72,7 @@ class MemoryBudget {
 
   // Readahead budget of one compaction; two may run at once. Its output filter may use as much
   // again, which is not reserved because it peaks only briefly.
-  std::size_t MergeReadBytes() const;
+  std::size_t CompactionBufferBytes() const;
 
   // Frees spare cache and memtable memory. Call when idle.
   void ReleaseSpareMemory();

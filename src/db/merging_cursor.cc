@@ -116,7 +116,7 @@ void MergingCursor::MoveAll(Direction direction, Move&& move) {
     MoveSource(source, move);
   }
   FindPrefix();
-  ShowWinner();
+  LoadWinner();
 }
 
 void MergingCursor::FindPrefix() {
@@ -238,7 +238,7 @@ void MergingCursor::Advance(Move&& move) {
     }
   } while (has_equals && sources_[tree_.winner()].valid() &&
            sources_[tree_.winner()].key() == last_key_);
-  ShowWinner();
+  LoadWinner();
 }
 
 // The other sources are at or beyond the current key, so reseek all of them to its other side.
@@ -256,7 +256,7 @@ void MergingCursor::TurnAround(Direction direction) {
   }
 }
 
-void MergingCursor::ShowWinner() {
+void MergingCursor::LoadWinner() {
   run_left_ = 0;
   if (sources_.empty()) {
     return;
@@ -363,7 +363,7 @@ std::optional<std::string_view> MergingCursor::NearestBeyondPair() const {
   return nearest;
 }
 
-std::uint64_t MergingCursor::PassHiddenPairs(std::uint64_t pairs_max) {
+std::uint64_t MergingCursor::SkipHiddenPairs(std::uint64_t pairs_max) {
   if (!runner_up_is_equal_) {
     return 0;
   }
@@ -388,7 +388,7 @@ std::uint64_t MergingCursor::PassHiddenPairs(std::uint64_t pairs_max) {
   if (pairs > 0) {
     last_winner_ = nullptr;
     FindPrefix();
-    ShowWinner();
+    LoadWinner();
   }
   return pairs;
 }
@@ -401,7 +401,7 @@ bool MergingCursor::PassEmptyRange(const EmptyRange& range, SequenceNumber hidde
   if (has_moved) {
     last_winner_ = nullptr;
     FindPrefix();
-    ShowWinner();
+    LoadWinner();
   }
   return has_moved;
 }
@@ -539,19 +539,19 @@ void RunCursor::SeekToLast() {
 }
 
 void RunCursor::PrefetchIndex(std::string_view key) {
-  has_aimed_ = true;
+  is_seek_prepared_ = true;
   if (EnterTable(run_->LowerBound(key)) && EnterPartition(PartitionFor(key))) {
     cursor_->PrefetchIndex(key);
   }
 }
 
 void RunCursor::Seek(std::string_view key) {
-  if (!has_aimed_) {
+  if (!is_seek_prepared_) {
     PrefetchIndex(key);
     FindBlock(key);
     PrefetchBlock();
   }
-  has_aimed_ = false;
+  is_seek_prepared_ = false;
   if (cursor_) {
     cursor_->Seek(key);
     SkipForward();

@@ -111,7 +111,7 @@ class RunCursor {
   Setup setup_;
   std::size_t table_ = 0;      // Index of the table that cursor_ is in.
   std::size_t partition_ = 0;  // Partition index within that table.
-  bool has_aimed_ = false;
+  bool is_seek_prepared_ = false;
   PartitionReference loaded_;  // Pins the current partition of a partitioned table.
   std::optional<Table::Cursor> cursor_;
   std::optional<Error> open_error_;
@@ -202,7 +202,7 @@ class MergingCursor {
   void PrevOverTombstones();
   // Skips up to `pairs_max` consecutive pairs of a tombstone and the entry that it hides in one
   // other source. Moves only those two sources. Returns the number skipped.
-  std::uint64_t PassHiddenPairs(std::uint64_t pairs_max);
+  std::uint64_t SkipHiddenPairs(std::uint64_t pairs_max);
   // Moves all sources without entries above `hidden_up_to` past an empty range that contains the
   // current key, in the current direction. Returns whether any moved.
   bool PassEmptyRange(const EmptyRange& range, SequenceNumber hidden_up_to);
@@ -237,7 +237,7 @@ class MergingCursor {
   void FindPrefix();
   void PrefetchFor(std::string_view key);
   void PrefetchOnward();
-  void ShowWinner();
+  void LoadWinner();
   bool LoadValueOf(RunCursor& run);
   const MergeSource* RunnerUp();
   bool IsBeyondBound(std::string_view key) const;

@@ -105,7 +105,7 @@ class Opener {
 
   // A SUPER with no valid slot and no tables or logs means that creation crashed: the first slot is
   // durable before any such file is created.
-  bool WasNeverMade() {
+  bool IsUninitialized() {
     if (!listing_.has_super) {
       return true;
     }
@@ -117,7 +117,7 @@ class Opener {
   }
 
   Result<void> RecoverVersionSet() {
-    is_new_ = WasNeverMade();
+    is_new_ = IsUninitialized();
     FIRN_TRY(is_new_ ? CreateVersionSet() : ReadVersionSet());
     for (ManifestNumber manifest : listing_.manifests) {
       versions_->NoteExisting(manifest);
@@ -256,9 +256,9 @@ class Opener {
     if (!end || end->last_sequence <= last_sequence_ || unrecovered_writes_ != nullptr) {
       return {};
     }
-    const bool is_there = std::ranges::binary_search(replay_.segments, end->segment);
+    const bool exists = std::ranges::binary_search(replay_.segments, end->segment);
     Error error = {ErrorCode::kCorruption,
-                   "log " + WalFileName(end->segment) + (is_there ? ": cut short" : ": missing") +
+                   "log " + WalFileName(end->segment) + (exists ? ": cut short" : ": missing") +
                        ", but the database was closed in good order with it: its last " +
                        std::to_string(end->last_sequence.value - last_sequence_.value) +
                        " writes are lost"};

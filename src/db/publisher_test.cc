@@ -53,7 +53,7 @@ TEST(Publisher, HoldsBackUntilEachHoldIsReleased) {
   EXPECT_EQ(visible, 1u);
   publisher.Release(second, 100);
   EXPECT_EQ(visible, 1u);
-  EXPECT_FALSE(publisher.IsSeen(2));
+  EXPECT_FALSE(publisher.IsVisible(2));
   publisher.Release(first, 100);
   EXPECT_EQ(visible, 4u);
   EXPECT_TRUE(publisher.Publish(5));

@@ -71,13 +71,13 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, Rea
   scope.SetOwner(view);
   const Lookup lookup(key, sequence);
   Result<Found> found = FindNewest(*view, lookup, scope, trace);
-  bool is_there = found.has_value() && found->has_value();
-  if (is_there && (**found).kind != Kind::kPut) [[unlikely]] {
+  bool exists = found.has_value() && found->has_value();
+  if (exists && (**found).kind != Kind::kPut) [[unlikely]] {
     found = ValueOf(*view, lookup, *found, scope);
-    is_there = found.has_value() && found->has_value();
+    exists = found.has_value() && found->has_value();
   }
   if (!scope.has_given_up()) [[likely]] {
-    CountRead(trace, is_there);
+    CountRead(trace, exists);
   }
   return found;
 }
@@ -95,7 +95,7 @@ Result<Found> Engine::Find(std::string_view key, const ReadOptions& options, Rea
   }
   if (newest->kind == Kind::kMerge) {
     const ValueContext context{.merges = setup_.merges, .now = setup_.UnixNow()};
-    FIRN_TRY_ASSIGN(ChangingValue merged, MergedValue(view, {lookup, *newest}, context, scope));
+    FIRN_TRY_ASSIGN(MergeResult merged, MergedValue(view, {lookup, *newest}, context, scope));
     if (!merged.IsLive(context.now)) {
       return Found{};
     }
@@ -207,7 +207,7 @@ Result<std::optional<std::string>> Engine::GetIn(const View& view, std::string_v
   lookup.reader = as_of;
   FIRN_TRY_ASSIGN(const Found newest, FindWithOwnWrites(view, lookup, scope, trace));
   const UnixTime now = setup_.UnixNow();
-  ChangingValue value = newest ? ChangingValue::Of(newest->kind, newest->value) : ChangingValue{};
+  MergeResult value = newest ? MergeResult::Of(newest->kind, newest->value) : MergeResult{};
   if (newest && newest->kind == Kind::kMerge) {
     FIRN_TRY_ASSIGN(value, MergedValue(view, {lookup, *newest}, {setup_.merges, now}, scope));
   }
@@ -450,13 +450,13 @@ class OperandChain {
 
 }  // namespace
 
-Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
-                                  const ValueContext& context, ReadContext& scope) {
+Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
+                                const ValueContext& context, ReadContext& scope) {
   const auto& [lookup, newest] = operand;
   OperandChain chain;
   chain.AddCopy(newest);
   scope.LeaveEpoch();  // Each read below enters its own epoch.
-  ChangingValue value;
+  MergeResult value;
   for (;;) {
     chain.AddFromMemtables(view, lookup);
     ReadContext older_scope;
@@ -472,7 +472,7 @@ Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
     }
     FIRN_TRY(older);
     if (!*older || (*older)->kind != Kind::kMerge) {
-      value = *older ? ChangingValue::Of((*older)->kind, (*older)->value) : ChangingValue{};
+      value = *older ? MergeResult::Of((*older)->kind, (*older)->value) : MergeResult{};
       break;
     }
     chain.AddCopy(**older);

@@ -99,7 +99,7 @@ struct FoundOperand {
 
 // Reads down to the key's base value and applies all operands to it. The result may have expired.
 // `scope` belongs to the reader. Fails with kUnsupported if the merge operator is missing.
-Result<ChangingValue> MergedValue(const View& view, const FoundOperand& operand,
-                                  const ValueContext& context, ReadContext& scope);
+Result<MergeResult> MergedValue(const View& view, const FoundOperand& operand,
+                                const ValueContext& context, ReadContext& scope);
 
 }  // namespace firn

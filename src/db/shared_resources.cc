@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::chrono::seconds kBetweenBalances{1};
 // An active database gets this many times the memory of an idle one.
-constexpr std::size_t kUnusedShare = 16;
+constexpr std::size_t kActiveWeight = 16;
 constexpr std::size_t kBudgetMin = std::size_t{64} << 10;
 
 }  // namespace
@@ -61,12 +61,12 @@ void SharedResources::Balance(std::chrono::nanoseconds now) {
 void SharedResources::Divide() {
   std::size_t shares = 0;
   for (const auto& [database, state] : members_) {
-    shares += state.is_used ? kUnusedShare : 1;
+    shares += state.is_used ? kActiveWeight : 1;
   }
   const std::size_t share = budget_bytes_ / std::max<std::size_t>(1, shares);
   for (const bool grows : {false, true}) {
     for (auto& [database, state] : members_) {
-      const std::size_t bytes = std::max(kBudgetMin, share * (state.is_used ? kUnusedShare : 1));
+      const std::size_t bytes = std::max(kBudgetMin, share * (state.is_used ? kActiveWeight : 1));
       if (bytes != state.budget_bytes && (bytes > state.budget_bytes) == grows) {
         state.budget_bytes = bytes;
         database->memory().Resize(bytes, std::min(database->options().memtable_bytes, bytes / 4));

@@ -37,14 +37,14 @@ class internal::OpenTransaction {
       own_writes = std::make_shared<Memtable>();
     }
     InsertionQueue insertions(*own_writes);
-    const Result<void> sound =
+    const Result<void> valid =
         VisitOperations(placed->operations, [&](const BatchOperation& operation) -> Result<void> {
           last_own = last_own.Next();
           InsertOperation(operation, last_own, insertions, {.clock = engine->clock()});
           return {};
         });
     insertions.Drain();
-    failure = failure ? sound : failure;
+    failure = failure ? valid : failure;
     operations.append(placed->operations);
     keyspaces.insert(keyspaces.end(), placed->keyspaces.begin(), placed->keyspaces.end());
   }

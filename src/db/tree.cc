@@ -96,7 +96,7 @@ Result<bool> Tree::Install(const TreeChange& change) {
   Result<bool> installed = true;
   if (Result<void> logged = versions_->Log(edit); logged) {
     HandOver(std::move(opened), *versions_->version());
-    installed = Show(change, edit, *before);
+    installed = Publish(change, edit, *before);
   } else {
     installed = logged.error();
     if (logged.error().code == ErrorCode::kNoSpace) {
@@ -111,8 +111,9 @@ Result<bool> Tree::Install(const TreeChange& change) {
   return installed;
 }
 
-Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const Version& before) {
-  const auto show = [&] {
+Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
+                           const Version& before) {
+  const auto publish = [&] {
     view_->Change([&](View& view) {
       view.version = versions_->version();
       if (change.ingested_at) {  // A bulk load fills ranges that later scans may have found empty.
@@ -125,8 +126,8 @@ Result<bool> Tree::Show(const TreeChange& change, const VersionEdit& edit, const
     });
   };
   if (!change.ingested_at) {
-    show();
-  } else if (!engine_.snapshots_.PublishIfNoSnapshotSince(*change.ingested_at, show)) {
+    publish();
+  } else if (!engine_.snapshots_.PublishIfNoSnapshotSince(*change.ingested_at, publish)) {
     VersionEdit reverse;
     for (const VersionEdit::Added& added : edit.added) {
       reverse.removed.push_back({.level = added.level, .table = added.table.name});

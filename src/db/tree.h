@@ -89,7 +89,7 @@ class Tree {
 
  private:
   // Publishes a logged edit. Returns false if it was rolled back.
-  Result<bool> Show(const TreeChange& change, const VersionEdit& edit, const Version& before);
+  Result<bool> Publish(const TreeChange& change, const VersionEdit& edit, const Version& before);
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
 
@@ -140,14 +140,14 @@ class SnapshotList {
     MutexLock lock(mutex_);
     return HasSince(sequence);
   }
-  // Atomically calls `show` unless HasAnySince(sequence). Returns whether it did.
-  template <typename Show>
-  bool PublishIfNoSnapshotSince(SequenceNumber sequence, Show&& show) {
+  // Atomically calls `publish` unless HasAnySince(sequence). Returns whether it did.
+  template <typename Publish>
+  bool PublishIfNoSnapshotSince(SequenceNumber sequence, Publish&& publish) {
     MutexLock lock(mutex_);
     if (HasSince(sequence)) {
       return false;
     }
-    show();
+    publish();
     return true;
   }
 

@@ -55,7 +55,7 @@ CurrentView::CurrentView(std::shared_ptr<const View> first,
     MutexLock locked(stripe.mutex);
     stripe.hold.lock = WithOwnCount(lock);
   }
-  ShowToReaders(owner_);
+  PublishToStripes(owner_);
 }
 
 CurrentView::~CurrentView() {
@@ -73,7 +73,7 @@ ViewHold CurrentView::Hold() const {
   return stripe.hold;
 }
 
-void CurrentView::ShowToReaders(const std::shared_ptr<const View>& view) {
+void CurrentView::PublishToStripes(const std::shared_ptr<const View>& view) {
   for (Stripe& stripe : stripes_) {
     std::shared_ptr<const View> own = WithOwnCount(view);
     MutexLock lock(stripe.mutex);
@@ -96,7 +96,7 @@ void CurrentView::Change(const std::function<void(View&)>& change) {
     change(*next);
     old = std::exchange(owner_, std::move(next));
     current_.store(owner_.get(), std::memory_order_release);
-    ShowToReaders(owner_);
+    PublishToStripes(owner_);
   }
   // The last reference may free a whole memtable, so it counts as one towards the next collection.
   const std::size_t bytes = old->active->memory_bytes();

@@ -188,7 +188,7 @@ class CurrentView {
     ViewHold hold FIRN_GUARDED_BY(mutex);
   };
 
-  void ShowToReaders(const std::shared_ptr<const View>& view);
+  void PublishToStripes(const std::shared_ptr<const View>& view);
 
   const ProcessMark mark_;
   mutable std::array<Stripe, kStripes> stripes_;

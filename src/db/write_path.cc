@@ -44,9 +44,9 @@ std::size_t CountForOneRecord(CommitQueue::Group requests) {
   std::size_t bytes = 0;
   for (const CommitRequest* request : requests) {
     // Non-durable writes are visible immediately, durable ones only after the sync.
-    const bool has_asked = count == 0;  // The first precondition is already checked.
+    const bool is_first = count == 0;  // The first precondition is already checked.
     if (request->exclusive != nullptr || request->FindDropped() != nullptr ||
-        (request->precondition != nullptr && !has_asked) ||
+        (request->precondition != nullptr && !is_first) ||
         (request->requires_log_sync && !requires_log_sync) ||
         (bytes > 0 && bytes + request->user_bytes() > kRecordBytesSoft)) {
       break;
@@ -94,7 +94,7 @@ Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& opti
 }
 
 Result<void> CheckOperations(CommitRequest& request) {
-  const Result<void> sound =
+  const Result<void> valid =
       VisitOperations(request.operations, [&](const BatchOperation& operation) -> Result<void> {
         request.has_operands = request.has_operands || operation.kind == Kind::kMerge;
         if (operation.kind == Kind::kRangeDelete) {
@@ -109,7 +109,7 @@ Result<void> CheckOperations(CommitRequest& request) {
         }
         return {};
       });
-  return sound ? sound : Error{ErrorCode::kInvalidArgument, sound.error().context};
+  return valid ? valid : Error{ErrorCode::kInvalidArgument, valid.error().context};
 }
 
 }  // namespace
@@ -132,7 +132,7 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
       options.durability.value_or(setup_.live->durability) == Durability::kDisk && log_ != nullptr;
   // Operands carry their write time, which expiring values need.
   const std::string stamped =
-      request.has_operands ? WithWritingTimes(operations, setup_.UnixNow()) : std::string();
+      request.has_operands ? WithWriteTimes(operations, setup_.UnixNow()) : std::string();
   const std::size_t bytes = request.has_operands ? stamped.size() : request.user_bytes();
 
   do {  // Several large writes may wait for memory that only one of them gets.
@@ -152,12 +152,12 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
   if (request.requires_log_sync) {
     FIRN_TRY(SyncLog());
   }
-  if (request.visible_sequence > 0 && !request.returns_unseen &&
-      !publisher_.IsSeen(request.visible_sequence)) [[unlikely]] {
+  if (request.visible_sequence > 0 && !request.defers_visibility &&
+      !publisher_.IsVisible(request.visible_sequence)) [[unlikely]] {
     FIRN_TRY(publisher_.Await(request.visible_sequence));
   }
   if (controller_.under_pressure() && request.may_wait) [[unlikely]] {
-    SlowDown(bytes);
+    ThrottleWriter(bytes);
   }
   if (request.deletes_ranges && setup_.live->auto_compaction) [[unlikely]] {
     FreeDeletedRanges(operations);
@@ -275,8 +275,8 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
     last_sequence_ = request.replica->first_sequence.value - 1;
     applied_.state = request.replica->state;
   }
-  AddAlone(write_counters_.writes, 1);
-  AddAlone(write_counters_.user_bytes, request.user_bytes());
+  AddSingleWriter(write_counters_.writes, 1);
+  AddSingleWriter(write_counters_.user_bytes, request.user_bytes());
   const SequenceNumber first{last_sequence_ + 1};
   if (request.operations.empty()) {
     active_->Insert({.key = request.key,
@@ -288,7 +288,7 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
       std::string operation;
       request.kind == Kind::kDelete ? EncodeDelete(operation, request.key)
                                     : EncodePut(operation, request.key, request.value);
-      KeepChange(first, operation);
+      RecordChange(first, operation);
     }
     return;
   }
@@ -302,11 +302,11 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
   insertions.Drain();
   FIRN_CHECK(decoded.has_value());  // Validated before it was queued.
   if (setup_.options.keep_changes_for.count() > 0) [[unlikely]] {
-    KeepChange(first, request.operations);
+    RecordChange(first, request.operations);
   }
 }
 
-void Engine::KeepChange(SequenceNumber first, std::string_view operations) {
+void Engine::RecordChange(SequenceNumber first, std::string_view operations) {
   InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
                setup_.options.keep_changes_for);
 }
@@ -366,7 +366,7 @@ Result<void> Engine::AwaitMemory() {
   return room;
 }
 
-void Engine::SlowDown(std::uint64_t bytes) {
+void Engine::ThrottleWriter(std::uint64_t bytes) {
   const auto delay = controller_.Charge(bytes, setup_.Now());
   if (!delay) {
     return;
@@ -463,7 +463,7 @@ Result<std::uint64_t> Engine::HoldBack() {
   return hold;
 }
 
-Result<void> Engine::Show(std::uint64_t hold) {
+Result<void> Engine::ReleaseHold(std::uint64_t hold) {
   std::uint64_t last = 0;
   const Result<void> ran = RunExclusively([&]() -> Result<void> {
     last = last_sequence_;
@@ -518,7 +518,7 @@ Result<void> Engine::CloseLog() {
 namespace {
 
 // Larger values would be copied too often.
-constexpr std::size_t kChangedAtOnceMax = 512;
+constexpr std::size_t kEagerMergeBytesMax = 512;
 
 // An operand with more parts is not copied again for each write.
 constexpr std::size_t kPartsMax = 16;
@@ -528,7 +528,7 @@ struct Changed {
   std::string value;
 };
 
-std::optional<Changed> ApplyTo(ChangingValue value, std::string_view operand, const Clock& clock) {
+std::optional<Changed> ApplyTo(MergeResult value, std::string_view operand, const Clock& clock) {
   const UnixTime now = HasTimes(operand) ? UnixTime{0} : clock.UnixNow();
   if (!ApplyOperands(value, {&operand, 1}, {.now = now})) {
     return std::nullopt;
@@ -539,8 +539,7 @@ std::optional<Changed> ApplyTo(ChangingValue value, std::string_view operand, co
 
 // A counter whose base value is in a table gains a part with each tick of the clock. Reading the
 // base, at most once for each memtable, turns it into a plain value again.
-std::optional<ChangingValue> ReadCounter(const FoundOperand& operand,
-                                         const InsertContext& context) {
+std::optional<MergeResult> ReadCounter(const FoundOperand& operand, const InsertContext& context) {
   const std::shared_ptr<const View> view = context.view->Get();
   const SequenceNumber first = FirstOf(operand.newest.value, operand.newest.sequence);
   if (view->active->Find(operand.lookup.Before(first))) {
@@ -548,20 +547,19 @@ std::optional<ChangingValue> ReadCounter(const FoundOperand& operand,
   }
   ReadContext scope;
   scope.SetOwner(view.get());
-  Result<ChangingValue> value =
-      MergedValue(*view, operand, {.now = context.clock.UnixNow()}, scope);
+  Result<MergeResult> value = MergedValue(*view, operand, {.now = context.clock.UnixNow()}, scope);
   return value ? std::optional(*std::move(value)) : std::nullopt;
 }
 
 // Folds an Add or Append into the newest version that the memtable has of its key.
-std::optional<Changed> ChangeNewest(const Memtable& memtable, const Lookup& lookup,
-                                    std::string_view operand, const InsertContext& context) {
+std::optional<Changed> MergeIntoNewest(const Memtable& memtable, const Lookup& lookup,
+                                       std::string_view operand, const InsertContext& context) {
   const Found newest = memtable.Find(lookup);
-  if (!newest || newest->value.size() + operand.size() > kChangedAtOnceMax) {
+  if (!newest || newest->value.size() + operand.size() > kEagerMergeBytesMax) {
     return std::nullopt;
   }
   if (newest->kind != Kind::kMerge) {
-    return ApplyTo(ChangingValue::Of(newest->kind, newest->value), operand, context.clock);
+    return ApplyTo(MergeResult::Of(newest->kind, newest->value), operand, context.clock);
   }
   OperandCombiner combiner;
   combiner.AddNewer(newest->value, newest->sequence);
@@ -571,7 +569,7 @@ std::optional<Changed> ChangeNewest(const Memtable& memtable, const Lookup& look
   if (context.view == nullptr || WithoutTimes(operand).kind != OperandKind::kAdd) {
     return std::nullopt;
   }
-  std::optional<ChangingValue> counter = ReadCounter({lookup, *newest}, context);
+  std::optional<MergeResult> counter = ReadCounter({lookup, *newest}, context);
   return counter ? ApplyTo(*std::move(counter), operand, context.clock) : std::nullopt;
 }
 
@@ -589,7 +587,7 @@ void InsertOperation(const BatchOperation& operation, SequenceNumber sequence,
       WithoutTimes(operation.value).kind != OperandKind::kFunction) {
     queue.Drain();
     const Lookup lookup(operation.key, sequence);
-    if (const auto changed = ChangeNewest(memtable, lookup, operation.value, context)) {
+    if (const auto changed = MergeIntoNewest(memtable, lookup, operation.value, context)) {
       memtable.Insert(sequence, changed->kind, operation.key, changed->value);
       return;
     }

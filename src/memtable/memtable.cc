@@ -60,7 +60,7 @@ namespace {
 // Far enough to hide memory latency, near enough that the lines are still cached when needed.
 constexpr unsigned kSlotsAhead = 8;
 // Ramp up gradually: many seeks are followed by few steps or none.
-constexpr unsigned kAskedEachStep = 3;
+constexpr unsigned kPrefetchesPerStep = 3;
 constexpr std::size_t kRecordBytesAhead = 128;
 constexpr unsigned kLeavesBeforeJump = 3;
 constexpr std::size_t kValueBytesAhead = 640;
@@ -91,53 +91,53 @@ Memtable::Cursor::Cursor(const Memtable& memtable, SequenceNumber as_of)
 void Memtable::Cursor::SeekToFirst() {
   tree_->ReadFirstLeaf(leaf_);
   EnterFront();
-  ShowFromHere();
+  FindNextVisible();
 }
 
 void Memtable::Cursor::SeekToLast() {
   tree_->ReadLastLeaf(leaf_);
   EnterBack();
-  ShowBeforeHere();
+  FindPrevVisible();
 }
 
 void Memtable::Cursor::PrefetchLeaf(std::string_view key) const { tree_->PrefetchLeafOf(key); }
 
-void Memtable::Cursor::PrefetchOnward() { PrefetchForward(kAskedEachStep); }
+void Memtable::Cursor::PrefetchOnward() { PrefetchForward(kPrefetchesPerStep); }
 
 void Memtable::Cursor::FindRecord(std::string_view key) {
   slot_ = tree_->Locate(key, leaf_).index;
-  asked_ = slot_;
-  has_aimed_ = true;
+  prefetched_to_ = slot_;
+  is_seek_prepared_ = true;
   PrefetchForward(1);
 }
 
 void Memtable::Cursor::Seek(std::string_view key) {
-  if (!has_aimed_) {
+  if (!is_seek_prepared_) {
     FindRecord(key);
   }
-  has_aimed_ = false;
-  ShowFromHere();
+  is_seek_prepared_ = false;
+  FindNextVisible();
 }
 
 void Memtable::Cursor::SeekForPrev(std::string_view key) {
   const auto slot = tree_->Locate(key, leaf_);
   slot_ = slot.index + (slot.exact != nullptr ? 1 : 0);
-  asked_ = slot_;
-  ShowBeforeHere();
+  prefetched_to_ = slot_;
+  FindPrevVisible();
 }
 
 void Memtable::Cursor::Next() {
   ++slot_;
-  PrefetchForward(kAskedEachStep);
-  ShowFromHere();
+  PrefetchForward(kPrefetchesPerStep);
+  FindNextVisible();
   if (record_ != nullptr) {
     PrefetchValue(state_.value);
   }
 }
 
 void Memtable::Cursor::Prev() {
-  PrefetchBackward(kAskedEachStep);
-  ShowBeforeHere();
+  PrefetchBackward(kPrefetchesPerStep);
+  FindPrevVisible();
   if (record_ != nullptr) {
     PrefetchValue(state_.value);
   }
@@ -145,22 +145,22 @@ void Memtable::Cursor::Prev() {
 
 void Memtable::Cursor::EnterFront() {
   slot_ = 0;
-  asked_ = 0;
+  prefetched_to_ = 0;
   PrefetchForward(kSlotsAhead);
 }
 
 void Memtable::Cursor::EnterBack() {
   slot_ = leaf_.count;
-  asked_ = slot_;
+  prefetched_to_ = slot_;
   PrefetchBackward(kSlotsAhead);
 }
 
 // PrefetchForward and PrefetchBackward prefetch up to `more` additional records in their direction.
 void Memtable::Cursor::PrefetchForward(unsigned more) {
-  asked_ = std::max(asked_, slot_);
-  const unsigned end = std::min({leaf_.count, slot_ + kSlotsAhead, asked_ + more});
-  for (; asked_ < end; ++asked_) {
-    PrefetchRecord(*tree_, leaf_.keys[asked_]);
+  prefetched_to_ = std::max(prefetched_to_, slot_);
+  const unsigned end = std::min({leaf_.count, slot_ + kSlotsAhead, prefetched_to_ + more});
+  for (; prefetched_to_ < end; ++prefetched_to_) {
+    PrefetchRecord(*tree_, leaf_.keys[prefetched_to_]);
   }
   if (slot_ + kSlotsAhead == leaf_.count) {
     tree_->PrefetchLeaf(leaf_.next);
@@ -168,10 +168,10 @@ void Memtable::Cursor::PrefetchForward(unsigned more) {
 }
 
 void Memtable::Cursor::PrefetchBackward(unsigned more) {
-  asked_ = std::min(asked_, slot_);
+  prefetched_to_ = std::min(prefetched_to_, slot_);
   const unsigned begin = slot_ - std::min(slot_, kSlotsAhead);
-  for (; more > 0 && asked_ > begin; --more) {
-    PrefetchRecord(*tree_, leaf_.keys[--asked_]);
+  for (; more > 0 && prefetched_to_ > begin; --more) {
+    PrefetchRecord(*tree_, leaf_.keys[--prefetched_to_]);
   }
   if (slot_ == kSlotsAhead) {
     tree_->PrefetchLeaf(leaf_.prev);
@@ -229,8 +229,8 @@ void Memtable::Cursor::NextOverTombstones(const std::optional<std::string_view>&
     }
     slot_ = tree_->Locate(tree_->Record(end).key(), leaf_).index;
   }
-  asked_ = slot_;
-  ShowFromHere();
+  prefetched_to_ = slot_;
+  FindNextVisible();
 }
 
 void Memtable::Cursor::PrevOverTombstones(const std::optional<std::string_view>& limit) {
@@ -263,15 +263,15 @@ void Memtable::Cursor::PrevOverTombstones(const std::optional<std::string_view>&
     }
     slot_ = tree_->Locate(tree_->Record(begin).key(), leaf_).index;
   }
-  asked_ = slot_;
-  ShowBeforeHere();
+  prefetched_to_ = slot_;
+  FindPrevVisible();
 }
 
 // Moves to the first visible key at or after the slot.
-void Memtable::Cursor::ShowFromHere() {
+void Memtable::Cursor::FindNextVisible() {
   while (true) {
-    for (; slot_ < leaf_.count; ++slot_, PrefetchForward(kAskedEachStep)) {
-      if (Show()) {
+    for (; slot_ < leaf_.count; ++slot_, PrefetchForward(kPrefetchesPerStep)) {
+      if (LoadSlot()) {
         return;
       }
     }
@@ -285,14 +285,14 @@ void Memtable::Cursor::ShowFromHere() {
 }
 
 // Moves to the last visible key before the slot.
-void Memtable::Cursor::ShowBeforeHere() {
+void Memtable::Cursor::FindPrevVisible() {
   while (true) {
     while (slot_ > 0) {
       --slot_;
-      if (Show()) {
+      if (LoadSlot()) {
         return;
       }
-      PrefetchBackward(kAskedEachStep);
+      PrefetchBackward(kPrefetchesPerStep);
     }
     if (leaf_.prev == kNoRef) {
       record_ = nullptr;
@@ -304,7 +304,7 @@ void Memtable::Cursor::ShowBeforeHere() {
 }
 
 // Loads the key at the slot. Returns false if it has no visible version.
-bool Memtable::Cursor::Show() {
+bool Memtable::Cursor::LoadSlot() {
   record_ = &tree_->Record(leaf_.keys[slot_]);
   const Found found = VisibleVersion(tree_->records(), *record_, as_of_);
   if (!found) {
@@ -336,7 +336,7 @@ void PrefetchAhead(const MemtableTree& tree, const LeafView& leaf, unsigned slot
 Memtable::Scan::Scan(const Memtable& memtable) : tree_(&memtable.tree_) {
   tree_->ReadFirstLeaf(leaf_);
   PrefetchFront(*tree_, leaf_);
-  ShowKey();
+  LoadKey();
 }
 
 // Visits a key's versions from newest to oldest (stored in the key record), then the next key.
@@ -346,10 +346,10 @@ void Memtable::Scan::Next() {
     return;
   }
   ++slot_;
-  ShowKey();
+  LoadKey();
 }
 
-void Memtable::Scan::ShowKey() {
+void Memtable::Scan::LoadKey() {
   while (slot_ == leaf_.count) {
     if (leaf_.next == kNoRef) {
       record_ = nullptr;

@@ -123,16 +123,16 @@ class Memtable::Cursor {
   void EnterBack();
   void PrefetchForward(unsigned more);
   void PrefetchBackward(unsigned more);
-  void ShowFromHere();
-  void ShowBeforeHere();
-  bool Show();
+  void FindNextVisible();
+  void FindPrevVisible();
+  bool LoadSlot();
 
   const MemtableTree* tree_;
   SequenceNumber as_of_;
-  bool has_aimed_ = false;
+  bool is_seek_prepared_ = false;
   const KeyRecord* record_ = nullptr;
   unsigned slot_ = 0;
-  unsigned asked_ = 0;  // Records between slot_ and this slot are prefetched.
+  unsigned prefetched_to_ = 0;  // Records between slot_ and this slot are prefetched.
   std::string_view key_;
   KeyState state_;
   LeafView leaf_;
@@ -148,7 +148,7 @@ class Memtable::Scan {
   Entry entry() const;
 
  private:
-  void ShowKey();
+  void LoadKey();
 
   const MemtableTree* tree_;
   const KeyRecord* record_ = nullptr;

@@ -264,10 +264,10 @@ int JumpsTo(const MemtableTree& tree, std::string key, const std::string& end, b
   for (int jumps = 0;; ++jumps) {
     LeafView leaf;
     const MemtableTree::Slot slot = tree.Locate(key, leaf);
-    const bool is_there =
+    const bool exists =
         std::ranges::any_of(leaf.keys.begin(), leaf.keys.begin() + leaf.count,
                             [&](ArenaRef ref) { return tree.Record(ref).key() == end; });
-    if (is_there || (slot.index == leaf.count && leaf.next == kNoRef)) {
+    if (exists || (slot.index == leaf.count && leaf.next == kNoRef)) {
       return jumps;
     }
     const ArenaRef next = forward ? tree.EndOfTombstones(key, kSequenceMax)

@@ -95,7 +95,7 @@ class PieceWriter {
 
 }  // namespace
 
-Result<void> Log::Keep(Result<void> result) {
+Result<void> Log::LatchError(Result<void> result) {
   if (!result && result.error().code != ErrorCode::kNoSpace) {
     MutexLock lock(mutex_);
     if (!failure_) {
@@ -117,7 +117,7 @@ Result<void> Log::Failure() const {
 // After a failed sync, the kernel treats the unwritten pages as clean. It reports the error once,
 // possibly to a process that has since exited, and no later sync writes them. So we rewrite
 // everything not recorded as synced, newest segment first. After a clean shutdown that is one page.
-Result<void> Log::WriteUnsyncedAgain() {
+Result<void> Log::RewriteUnsynced() {
   LogEnd end = setup_.predecessor;
   while (end.position > setup_.synced_position &&
          std::ranges::find(setup_.earlier_segments, end.segment) != setup_.earlier_segments.end()) {
@@ -137,7 +137,7 @@ Result<void> Log::WriteUnsyncedAgain() {
 // A killed process may have left these segments and their names only in the page cache. The first
 // new header declares them synced, so sync them before writing it.
 Result<void> Log::SyncEarlierSegments() {
-  FIRN_TRY(WriteUnsyncedAgain());
+  FIRN_TRY(RewriteUnsynced());
   for (const WalNumber number : setup_.earlier_segments) {
     const std::string path = JoinPath(setup_.directory, WalFileName(number));
     FIRN_TRY_ASSIGN(const auto file, setup_.files.OpenSlotted(path));
@@ -184,8 +184,8 @@ Result<WalNumber> Log::StartSegment(std::uint64_t record_bytes) {
   header.capacity = segment->file->capacity();
   header.unsynced = segment->start - synced;
   if (auto written = WriteHeader(*segment, header); !written) {
-    pool_.GiveBack(segment->number);
-    return Keep(std::move(written)).error();
+    pool_.Discard(segment->number);
+    return LatchError(std::move(written)).error();
   }
   FIRN_TRY_ASSIGN(const auto decoded, wal::DecodeSegmentHeader(wal::EncodeSegmentHeader(header)));
   running_crc_ = decoded.crc;
@@ -280,7 +280,7 @@ Result<void> Log::AppendRecord(RecordKind kind, SequenceNumber first,
                                    std::min<std::uint64_t>(unsynced, wal::kUnsyncedUnknown))};
   const LogPlace place = {current_->number, offset_, running_crc_};
   if (auto written = WriteRecord(header, parts); !written) [[unlikely]] {
-    return Keep(std::move(written));
+    return LatchError(std::move(written));
   }
   recorded_synced_ = synced;
   const std::uint64_t end = end_position();
@@ -327,8 +327,8 @@ Result<void> Log::SyncAll(const Segments& segments) {
 
 Result<void> Log::Sync() {
   const std::uint64_t wanted = appended_.load(std::memory_order_acquire);
-  FIRN_TRY_ASSIGN(const bool is_to_sync, JoinSync(wanted));
-  if (!is_to_sync) {
+  FIRN_TRY_ASSIGN(const bool is_leader, JoinSync(wanted));
+  if (!is_leader) {
     return {};
   }
   group_.AwaitOthers([] { std::this_thread::yield(); });
@@ -507,7 +507,7 @@ Result<SegmentPool::Taken> SegmentPool::Take(std::uint64_t bytes) {
   return taken;
 }
 
-void SegmentPool::GiveBack(WalNumber number) {
+void SegmentPool::Discard(WalNumber number) {
   if (setup_.files.Delete(PathOf(number))) {
     MutexLock lock(mutex_);
     std::erase(existing_, number);

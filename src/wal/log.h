@@ -146,7 +146,7 @@ class SyncGroup {
 
   // Registers a writer. `is_covered` means that the sync in flight already covers its records.
   void Join(bool is_covered) {
-    asking_.fetch_add(1, std::memory_order_relaxed);
+    waiters_.fetch_add(1, std::memory_order_relaxed);
     covered_ += is_covered ? 1 : 0;
   }
 
@@ -168,18 +168,18 @@ class SyncGroup {
   }
 
   // Starts a sync that covers every writer that has joined.
-  void Begin() { covered_ = asking_.load(std::memory_order_relaxed); }
+  void Begin() { covered_ = waiters_.load(std::memory_order_relaxed); }
 
   void End() {
-    expected_ = asking_.fetch_sub(covered_, std::memory_order_relaxed);
+    expected_ = waiters_.fetch_sub(covered_, std::memory_order_relaxed);
     covered_ = 0;
   }
 
  private:
-  bool IsComplete() const { return asking_.load(std::memory_order_relaxed) >= expected_; }
+  bool IsComplete() const { return waiters_.load(std::memory_order_relaxed) >= expected_; }
 
-  std::atomic<int> asking_{0};  // Writers whose records are not known to be synced.
-  int covered_ = 0;             // How many of them the sync in flight covers.
+  std::atomic<int> waiters_{0};  // Writers whose records are not known to be synced.
+  int covered_ = 0;              // How many of them the sync in flight covers.
 
   // Owned by the sync leader.
   int expected_ = 0;
@@ -210,7 +210,7 @@ class SegmentPool {
   // and size are not synced yet. Errors: kNoSpace, kIo.
   Result<Taken> Take(std::uint64_t bytes) FIRN_EXCLUDES(mutex_);
   // Deletes a segment that was just taken but could not be used.
-  void GiveBack(WalNumber number) FIRN_EXCLUDES(mutex_);
+  void Discard(WalNumber number) FIRN_EXCLUDES(mutex_);
   // Creates a spare segment for Take, unless one exists or is being created. On failure, Take
   // retries and reports the error.
   void MakeReady() FIRN_EXCLUDES(mutex_);
@@ -324,14 +324,14 @@ class Log {
   Result<void> AppendRecord(wal::RecordKind kind, SequenceNumber first,
                             std::span<const std::string_view> parts);
   Result<void> SyncEarlierSegments();
-  Result<void> WriteUnsyncedAgain();
+  Result<void> RewriteUnsynced();
   Result<void> WriteHeader(const Segment& segment, const wal::SegmentHeader& header);
   Result<void> WriteRecord(const wal::RecordHeader& header,
                            std::span<const std::string_view> parts);
   Result<void> WriteLargeRecord(const wal::RecordHeader& header,
                                 std::span<const std::string_view> parts);
   // Makes any error except kNoSpace permanent.
-  Result<void> Keep(Result<void> result) FIRN_EXCLUDES(mutex_);
+  Result<void> LatchError(Result<void> result) FIRN_EXCLUDES(mutex_);
   Result<void> Failure() const FIRN_EXCLUDES(mutex_);
   // Waits until another thread has synced `wanted` (false) or the caller is the leader (true).
   Result<bool> JoinSync(std::uint64_t wanted) FIRN_EXCLUDES(mutex_);

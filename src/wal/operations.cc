@@ -78,12 +78,12 @@ void EncodePut(std::string& out, std::string_view key, std::string_view value, K
   out.append(key).append(value);
 }
 
-std::string WithWritingTimes(std::string_view operations, UnixTime now) {
+std::string WithWriteTimes(std::string_view operations, UnixTime now) {
   return WithValues(operations, [now](const BatchOperation& operation, std::string& out) {
     if (operation.kind != Kind::kMerge) {
       return false;
     }
-    EncodePut(out, operation.key, WithWritingTime(operation.value, now), Kind::kMerge);
+    EncodePut(out, operation.key, WithWriteTime(operation.value, now), Kind::kMerge);
     return true;
   });
 }
@@ -199,8 +199,8 @@ void WriteBatch::Put(std::string_view key, std::string_view value) {
 void WriteBatch::Put(std::string_view key, std::string_view value,
                      std::chrono::system_clock::time_point expires) {
   NoteKey(key);
-  const auto moment = std::chrono::duration_cast<UnixTime>(expires.time_since_epoch());
-  EncodePut(operations_, key, WithExpiry(moment, value), Kind::kPutWithExpiry);
+  const auto expiry = std::chrono::duration_cast<UnixTime>(expires.time_since_epoch());
+  EncodePut(operations_, key, WithExpiry(expiry, value), Kind::kPutWithExpiry);
 }
 
 void WriteBatch::Delete(std::string_view key) {

@@ -39,7 +39,7 @@ struct BatchOperation {
 void EncodePut(std::string& out, std::string_view key, std::string_view value,
                Kind kind = Kind::kPut);
 // Copies a valid batch, setting the write time of its merge operands to `now`.
-std::string WithWritingTimes(std::string_view operations, UnixTime now);
+std::string WithWriteTimes(std::string_view operations, UnixTime now);
 // Copies a valid batch, making its values expire `lifetime` after `now`. Overrides any expiry.
 std::string WithLifetimes(std::string_view operations, UnixTime now,
                           std::chrono::milliseconds lifetime);

@@ -239,7 +239,7 @@ TEST(ExpireAfter, IsHonouredOrRefusedByEveryWrite) {
 
 // Operands from earlier releases have no timestamp and do not combine with those that do.
 TEST(Expiry, OperandsOfEarlierVersionsAreApplied) {
-  ChangingValue value{.bytes = "5", .expires = UnixTime(60)};
+  MergeResult value{.bytes = "5", .expires = UnixTime(60)};
   const auto apply = [&value](std::string_view operand) {
     ApplyOperands(value, {&operand, 1}, {.now = UnixTime(50)}).value();
   };
@@ -252,7 +252,7 @@ TEST(Expiry, OperandsOfEarlierVersionsAreApplied) {
   OperandCombiner combiner;
   combiner.AddNewer(combined, {9});
   EXPECT_FALSE(
-      combiner.AddNewer(WithWritingTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1)), {10}));
+      combiner.AddNewer(WithWriteTime(EncodeOperand(OperandKind::kAdd, "1"), UnixTime(1)), {10}));
 }
 
 TEST(Expiry, AFewLongLivedEntriesDoNotKeepExpiredOnesOnDisk) {

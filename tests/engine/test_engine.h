@@ -108,7 +108,7 @@ class TestEngine {
 
   // The public API on top of this engine. Destroy the handle before closing or crashing.
   Database Handle() {
-    engine_->keyspaces().LookFor();
+    engine_->keyspaces().Load();
     return Database(std::make_unique<internal::DatabaseHandle>(
         engine_, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
   }

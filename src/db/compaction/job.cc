@@ -549,11 +549,11 @@ class Job {
       held_.Enter(merged.key);
     }
     bool is_left_out = current().value_is_left_out();
-    bool is_over = false;
-    FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_over));
-    is_left_out = is_left_out && !is_over;
+    bool is_expired = false;
+    FIRN_TRY_ASSIGN(Entry entry, Unexpired(merged, is_expired));
+    is_left_out = is_left_out && !is_expired;
     // Do not filter a value that pending operands are about to change.
-    if (setup_.filter && !is_over && !fold_.has_pending()) {
+    if (setup_.filter && !is_expired && !fold_.has_pending()) {
       FIRN_TRY_ASSIGN(entry, Filtered(entry, is_left_out));
     }
     const bool keep = filter_.Keep(entry, [this](std::string_view key) { return NoneBelow(key); });
@@ -606,7 +606,7 @@ class Job {
 
   // Turns an expired entry into a tombstone. If an operand written before the expiry may apply to
   // it, only the value is dropped.
-  Result<Entry> Unexpired(const Entry& entry, bool& is_over) {
+  Result<Entry> Unexpired(const Entry& entry, bool& is_expired) {
     if (entry.kind != Kind::kPutWithExpiry) [[likely]] {
       return entry;
     }
@@ -618,7 +618,7 @@ class Job {
     if (!IsExpired(expiry_, setup_.now)) {
       return entry;
     }
-    is_over = true;
+    is_expired = true;
     const bool is_changed = (has_met_operand_ && entry.key == operand_key_) ||
                             (setup_.has_operand_above && setup_.has_operand_above(entry.key));
     return Entry{.key = entry.key,

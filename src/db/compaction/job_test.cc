@@ -75,7 +75,7 @@ class JobTest : public testing::Test {
   }
 
   // Installation fails from part number `failing` on.
-  Result<void> MergeLevel0(int failing = INT_MAX) { return MergeInParts(0, failing); }
+  Result<void> PlanLevel0(int failing = INT_MAX) { return MergeInParts(0, failing); }
   Result<void> MergeInParts(int level, int failing = INT_MAX) {
     std::optional<CompactionPlan> plan = PlanLevel(*versions_->version(), level);
     plan->in_parts = true;
@@ -150,19 +150,19 @@ class JobTest : public testing::Test {
 
 TEST_F(JobTest, InstallsNoPartsWhenLevelOneIsEmpty) {
   Flush({});
-  MergeLevel0().value();
+  PlanLevel0().value();
   EXPECT_EQ(parts_, 0);
   EXPECT_GE(versions_->version()->tables(1).size(), 14u);
 }
 
 TEST_F(JobTest, ReplacesAndDeletesLevelOneIncrementally) {
   Flush({});
-  MergeLevel0().value();
+  PlanLevel0().value();
   const std::size_t before = versions_->version()->tables(1).size();
   Flush({.step = 2});
   Flush({.first = 1, .step = 4});
   files_max_ = 0;
-  MergeLevel0().value();
+  PlanLevel0().value();
   EXPECT_GE(parts_, 3);
   EXPECT_EQ(EntriesOfLevel1(), std::uint64_t{kKeys});
   // Two tables of level 0, level 1 once, and a few more.
@@ -171,20 +171,20 @@ TEST_F(JobTest, ReplacesAndDeletesLevelOneIncrementally) {
 
 TEST_F(JobTest, DeletedKeysStayHiddenBetweenParts) {
   Flush({});
-  MergeLevel0().value();
+  PlanLevel0().value();
   Flush({.first = 1000, .end = 7000, .kind = Kind::kDelete});
   Flush({.first = 2000, .end = 5000, .step = 3});
-  MergeLevel0().value();
+  PlanLevel0().value();
   EXPECT_GE(parts_, 1);
   EXPECT_EQ(EntriesOfLevel1(), 2000u + 1000u);
 }
 
 TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
   Flush({});
-  MergeLevel0().value();
+  PlanLevel0().value();
   Flush({.step = 3});
   Flush({.first = 700, .end = 6200, .step = 2, .kind = Kind::kDelete});
-  const Result<void> failed = MergeLevel0(3);
+  const Result<void> failed = PlanLevel0(3);
   ASSERT_FALSE(failed);
   EXPECT_EQ(failed.error().code, ErrorCode::kNoSpace);
   EXPECT_EQ(parts_, 3);
@@ -192,7 +192,7 @@ TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
   EXPECT_EQ(versions_->version()->level0_newest_first().size(), 2u);
 
   Flush({.first = 5, .end = 3900, .step = 7});
-  MergeLevel0().value();
+  PlanLevel0().value();
   EXPECT_TRUE(versions_->version()->level0_newest_first().empty());
   const auto live = std::ranges::count_if(newest_, [](const auto& key) { return key.second != 0; });
   EXPECT_EQ(EntriesOfLevel1(), static_cast<std::uint64_t>(live));
@@ -202,11 +202,11 @@ TEST_F(JobTest, NextCompactionFinishesPartlyInstalledOne) {
 // upper copy would skip.
 TEST_F(JobTest, NoOperandIsInTwoLevels) {
   Flush({});
-  MergeLevel0().value();
+  PlanLevel0().value();
   const auto parts_with_operand_at = [this](int key) {
     Flush({.step = 3});
     Flush({.first = key, .end = key + 1, .kind = Kind::kMerge});
-    MergeLevel0().value();
+    PlanLevel0().value();
     return parts_;
   };
   const int at_the_end = parts_with_operand_at(kKeys - 1);
@@ -217,11 +217,11 @@ TEST_F(JobTest, NoOperandIsInTwoLevels) {
 
 TEST_F(JobTest, ReplacesDeeperLevelsIncrementally) {
   Flush({});
-  MergeLevel0().value();
+  PlanLevel0().value();
   MergeInParts(1).value();
   Flush({.step = 3});
   Flush({.first = 700, .end = 6200, .step = 2, .kind = Kind::kDelete});
-  MergeLevel0().value();
+  PlanLevel0().value();
   const std::size_t before = versions_->version()->tables(2).size();
   const Result<void> failed = MergeInParts(1, 3);
   ASSERT_FALSE(failed);
@@ -229,7 +229,7 @@ TEST_F(JobTest, ReplacesDeeperLevelsIncrementally) {
   EXPECT_FALSE(versions_->version()->tables(1).empty());
 
   Flush({.first = 5, .end = 3900, .step = 7});
-  MergeLevel0().value();
+  PlanLevel0().value();
   files_max_ = 0;
   const std::size_t upper = versions_->version()->tables(1).size();
   MergeInParts(1).value();

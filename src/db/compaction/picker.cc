@@ -100,7 +100,7 @@ std::optional<CompactionPlan> MoveIsolated(const Version& version, const BusyTab
 
 // Takes all of level 0, because leaving an old table behind would put newer data below it. Adds the
 // level-1 tables that overlap the movable ones. Returns nullopt if nothing would change.
-std::optional<CompactionPlan> MergeLevel0(const Version& version) {
+std::optional<CompactionPlan> PlanLevel0(const Version& version) {
   const TableList& level0 = version.level0_newest_first();
   if (LoadOfLevel0(version).tables == 0) {
     return std::nullopt;
@@ -217,9 +217,9 @@ std::optional<CompactionPlan> PickTable(const Version& version, int level, const
 }
 
 // Whether the table has enough tombstones. The threshold is lower when idle.
-bool Deletes(const TableFile& table, bool somebody_writes) {
+bool Deletes(const TableFile& table, bool under_write_load) {
   const TableProperties& about = table.meta().properties;
-  return somebody_writes
+  return under_write_load
              ? about.tombstone_count >= kDeletionsMin &&
                    about.tombstone_count * kBusyEntriesPerTombstone >= about.entry_count
              : about.tombstone_count > 0 &&
@@ -318,7 +318,7 @@ std::optional<CompactionPlan> PickLevel0(const Version& version, const LevelLimi
   if (auto move = MoveIsolated(version, busy)) {
     return move;
   }
-  return Level0Waits(version, limits) ? std::nullopt : UnlessBlocked(MergeLevel0(version), busy);
+  return Level0Waits(version, limits) ? std::nullopt : UnlessBlocked(PlanLevel0(version), busy);
 }
 
 std::optional<CompactionPlan> PickIdleLevel0(const Version& version, const LevelLimits& limits,
@@ -330,7 +330,7 @@ std::optional<CompactionPlan> PickIdleLevel0(const Version& version, const Level
     return move;
   }
   const std::uint64_t level0 = LoadOfLevel0(version).bytes;
-  auto merge = level0 == 0 ? std::nullopt : UnlessBlocked(MergeLevel0(version), busy);
+  auto merge = level0 == 0 ? std::nullopt : UnlessBlocked(PlanLevel0(version), busy);
   if (!merge) {
     return std::nullopt;
   }
@@ -361,20 +361,20 @@ bool IsFlushWorthwhile(const Version& version, std::uint64_t tombstones) {
 }
 
 // Picks the first table below level 0 whose tombstones alone justify a compaction.
-std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool somebody_writes,
+std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool under_write_load,
                                                 const BusyTables& busy) {
   for (int level = 1; level < version.deepest_level(); ++level) {
     std::optional<Obstacles> obstacles;  // Built lazily.
     for (const auto& table : version.tables(level)) {
-      if (!Deletes(*table, somebody_writes) || IsDamaged(*table)) {
+      if (!Deletes(*table, under_write_load) || IsDamaged(*table)) {
         continue;  // Keeps an idle process from computing the overlap of every table.
       }
       if (!obstacles) {
         obstacles.emplace(version, level);
       }
       if (obstacles->Keeps(*table) ||
-          (somebody_writes && !DeletesMuchBelow(version, level, RangeOf({table}),
-                                                table->meta().properties.tombstone_count))) {
+          (under_write_load && !DeletesMuchBelow(version, level, RangeOf({table}),
+                                                 table->meta().properties.tombstone_count))) {
         continue;
       }
       CompactionPlan plan = PlanTable(version, level, table);
@@ -389,7 +389,7 @@ std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool som
 std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const BusyTables& busy) {
   const TableList& level0 = version.level0_newest_first();
   for (std::size_t i = 0; i < level0.size(); ++i) {
-    if (!Deletes(*level0[i], /*somebody_writes=*/true) || IsDamaged(*level0[i]) ||
+    if (!Deletes(*level0[i], /*under_write_load=*/true) || IsDamaged(*level0[i]) ||
         Obstacles(version, 0).Keeps(*level0[i])) {
       continue;
     }
@@ -485,7 +485,7 @@ CompactionPlan OldestOf(const CompactionPlan& plan, const Version& version,
 
 std::optional<CompactionPlan> PickStep(const Version& version, int level, const KeyRange& range) {
   if (level == 0) {
-    return MergeLevel0(version);
+    return PlanLevel0(version);
   }
   const Obstacles obstacles(version, level);
   for (const auto& table : version.Overlapping(level, range)) {
@@ -508,7 +508,7 @@ std::optional<CompactionPlan> PickRewrite(const Version& version, int level, Tab
 std::optional<CompactionPlan> PlanLevel(const Version& version, int level) {
   FIRN_CHECK(level >= 0 && level + 1 < kLevelCount, level);
   if (level == 0) {
-    return MergeLevel0(version);
+    return PlanLevel0(version);
   }
   const Obstacles obstacles(version, level);
   TableList tables = WithoutDamaged(version.tables(level));
@@ -625,7 +625,7 @@ std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
   const KeyRange range{.smallest = retention.forgotten_from, .largest = retention.forgotten_to};
   for (int level = 1; level <= version.deepest_level(); ++level) {
     CompactionPlan plan{
-        .inputs = {{.level = level, .tables = {}}}, .target_level = level, .forgets = true};
+        .inputs = {{.level = level, .tables = {}}}, .target_level = level, .delete_only = true};
     for (const auto& table : version.Overlapping(level, range)) {
       if (retention.Forgets(table->meta().smallest_key()) &&
           retention.Forgets(table->meta().largest_key())) {
@@ -647,7 +647,7 @@ std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnaps
   const SequenceNumber seen_by_all = readers.SeenByAll(version.newest_range_tombstone());
   for (int level = 0; level <= version.deepest_level(); ++level) {
     CompactionPlan plan{
-        .inputs = {{.level = level, .tables = {}}}, .target_level = level, .forgets = true};
+        .inputs = {{.level = level, .tables = {}}}, .target_level = level, .delete_only = true};
     for (const auto& table : version.tables(level)) {
       if (table->meta().MayBeHiddenBy(seen_by_all) && !busy.contains(table->meta().name.number) &&
           !readers.retention.KeepsAnyOf(table->meta()) &&

@@ -45,7 +45,7 @@ struct CompactionPlan {
   // The only input is damaged and is rewritten in its level (salvage.h).
   bool salvages = false;
   // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
-  bool forgets = false;
+  bool delete_only = false;
   TableList grandparents{};   // The level below the target, in key order; guides output cuts.
   TableList empty_tables{};   // Tables without entries, removed along with the inputs.
   std::vector<Hold> holds{};  // Constraints from the damaged tables that the plan skips.
@@ -84,7 +84,7 @@ std::optional<CompactionPlan> PickIdleLevel0(const Version& version, const Level
 // that it overlaps.
 std::optional<CompactionPlan> PickLevel0Deletions(const Version& version, const BusyTables& busy);
 // An idle database accepts fewer tombstones.
-std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool somebody_writes,
+std::optional<CompactionPlan> PickDeepDeletions(const Version& version, bool under_write_load,
                                                 const BusyTables& busy);
 
 // Inputs for estimating how many versions in a table are obsolete.

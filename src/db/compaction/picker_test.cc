@@ -100,13 +100,13 @@ class Shape {
       return PickIdleLevel0(*version_, limits_, busy);
     }
     if (command.name == "pick-idle-deep") {
-      return PickDeepDeletions(*version_, /*somebody_writes=*/false, busy);
+      return PickDeepDeletions(*version_, /*under_write_load=*/false, busy);
     }
     if (command.name == "pick-level0-deletions") {
       return PickLevel0Deletions(*version_, busy);
     }
     if (command.name == "pick-deep-deletions") {
-      return PickDeepDeletions(*version_, /*somebody_writes=*/true, busy);
+      return PickDeepDeletions(*version_, /*under_write_load=*/true, busy);
     }
     if (command.name == "pick-idle-versions") {
       return PickIdleVersions(*version_,

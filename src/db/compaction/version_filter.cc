@@ -21,7 +21,7 @@ Result<void> MergeHelper::AddEntry(const Entry& entry, std::optional<std::size_t
   }
   if (entry.kind != Kind::kMerge) {
     if (has_pending()) {
-      FIRN_TRY_ASSIGN(const bool applied, WriteApplied(ChangingValue::Of(entry.kind, entry.value)));
+      FIRN_TRY_ASSIGN(const bool applied, WriteApplied(MergeResult::Of(entry.kind, entry.value)));
       if (applied) {
         return {};
       }
@@ -59,7 +59,7 @@ MergeContext MergeHelper::Context() const {
           .now = now_};
 }
 
-Result<bool> MergeHelper::WriteApplied(ChangingValue value) {
+Result<bool> MergeHelper::WriteApplied(MergeResult value) {
   std::vector<std::string_view> operands;
   operands.reserve(pending_.size());
   for (const Operand& operand : pending_) {

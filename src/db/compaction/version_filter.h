@@ -177,7 +177,7 @@ class MergeHelper {
 
   MergeContext Context() const;
   // Returns false, and writes nothing, if the operator is missing or the result is too large.
-  Result<bool> WriteApplied(ChangingValue value);
+  Result<bool> WriteApplied(MergeResult value);
   Result<void> WriteOperand(SequenceNumber sequence, std::string_view bytes);
   void CombinePending();
 

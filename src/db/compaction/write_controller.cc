@@ -77,7 +77,8 @@ double ShareOfDebt(const Version& version, const LevelLimits& limits) {
 
 }  // namespace
 
-WritePressure PressureOf(const Version& version, const LevelLimits& limits, bool merges_run) {
+WritePressure PressureOf(const Version& version, const LevelLimits& limits,
+                         bool compactions_enabled) {
   const Level0Load load = LoadOfLevel0(version);
   const double bytes = Multiple(load.bytes, limits.MaxBytes(0));
   const double tables = Multiple(load.tables, limits.level0_tables_max);
@@ -88,7 +89,7 @@ WritePressure PressureOf(const Version& version, const LevelLimits& limits, bool
   WritePressure pressure{
       .pace = std::max(level0_pace, debt_pace),
       .pace_cause = level0_pace >= debt_pace ? DelayCause::kLevel0 : DelayCause::kDebt};
-  if (merges_run) {
+  if (compactions_enabled) {
     const double level0 = std::max(Climb(kLevel0Bytes, bytes), Climb(kLevel0Tables, tables));
     // A waiting level 0 depends on how fast level 1 drains.
     const double waiting = Level0Waits(version, limits) ? level0 : 0;

@@ -38,7 +38,8 @@ struct WritePressure {
 
 // A pure function of the tree's shape. Without background compaction no level drains, so only the
 // pace applies.
-WritePressure PressureOf(const Version& version, const LevelLimits& limits, bool merges_run);
+WritePressure PressureOf(const Version& version, const LevelLimits& limits,
+                         bool compactions_enabled);
 
 // Allowed bytes per second for a pressure above 0. At 1, this is `least_share` of the drain rate.
 double AllowedRate(double pressure, double drain_bytes_per_second, double least_share);

@@ -101,8 +101,7 @@ bool VisitParts(const Operand& operand, UnixTime now, Visit&& visit) {
 // Applies the parts of operands to one value, oldest first.
 class PartApplier {
  public:
-  PartApplier(ChangingValue& value, const MergeContext& context)
-      : value_(value), context_(context) {}
+  PartApplier(MergeResult& value, const MergeContext& context) : value_(value), context_(context) {}
 
   bool Apply(const Operand& operand, UnixTime written, std::string_view part) {
     if (value_.IsExpired(written)) {
@@ -142,7 +141,7 @@ class PartApplier {
     value_.bytes = context_.merge_operator->merge(UserKeyOf(context_.key), value_.bytes, operand);
   }
 
-  ChangingValue& value_;
+  MergeResult& value_;
   const MergeContext& context_;
   PairwiseFolder pending_;
 };
@@ -155,7 +154,7 @@ std::string EncodeOperand(OperandKind kind, std::string_view operand) {
 
 bool HasTimes(std::string_view operand) { return (FlagsOf(operand) & kHasTimes) != 0; }
 
-std::string WithWritingTime(std::string_view operand, UnixTime written) {
+std::string WithWriteTime(std::string_view operand, UnixTime written) {
   Operand parsed = Parse(operand);
   parsed.written = written;
   return Encode(parsed);
@@ -176,7 +175,7 @@ SequenceNumber FirstOf(std::string_view operand, SequenceNumber own) {
   return IsCombined(operand) ? SequenceNumber{LoadLittle<std::uint64_t>(operand.data() + 1)} : own;
 }
 
-ChangingValue ChangingValue::Of(Kind kind, std::string_view stored) {
+MergeResult MergeResult::Of(Kind kind, std::string_view stored) {
   switch (kind) {
     case Kind::kPut: return {.bytes = std::string(stored)};
     case Kind::kPutWithExpiry:
@@ -185,7 +184,7 @@ ChangingValue ChangingValue::Of(Kind kind, std::string_view stored) {
   }
 }
 
-Result<void> ApplyOperands(ChangingValue& value, std::span<const std::string_view> newest_first,
+Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view> newest_first,
                            const MergeContext& context) {
   PartApplier applier(value, context);
   for (auto bytes = newest_first.rbegin(); bytes != newest_first.rend(); ++bytes) {

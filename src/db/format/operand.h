@@ -39,7 +39,7 @@ enum class OperandKind : std::uint8_t {
 // Encodes an operand without timestamps, as in a WriteBatch.
 std::string EncodeOperand(OperandKind kind, std::string_view operand);
 // Sets the write time, and preserves any lifetime.
-std::string WithWritingTime(std::string_view operand, UnixTime written);
+std::string WithWriteTime(std::string_view operand, UnixTime written);
 // Sets the lifetime of a value that the operand creates, counted from the write time.
 std::string WithLifetime(std::string_view operand, std::chrono::milliseconds lifetime);
 bool HasTimes(std::string_view operand);
@@ -56,12 +56,12 @@ PlainOperand WithoutTimes(std::string_view operand);
 SequenceNumber FirstOf(std::string_view operand, SequenceNumber own);
 
 // A value while operands are applied to it.
-struct ChangingValue {
+struct MergeResult {
   std::optional<std::string> bytes{};  // nullopt if absent.
   std::optional<UnixTime> expires{};
 
   // `kind` must not be kMerge.
-  static ChangingValue Of(Kind kind, std::string_view stored);
+  static MergeResult Of(Kind kind, std::string_view stored);
   bool IsExpired(UnixTime now) const { return expires && *expires <= now; }
   bool IsLive(UnixTime now) const { return bytes && !IsExpired(now); }
 
@@ -78,7 +78,7 @@ struct MergeContext {
 };
 
 // Applies the operands from last to first. Fails with kUnsupported if one needs a missing operator.
-Result<void> ApplyOperands(ChangingValue& value, std::span<const std::string_view> newest_first,
+Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view> newest_first,
                            const MergeContext& context);
 
 // Folds operands with an associative operator as a balanced tree. Where the result grows with each
