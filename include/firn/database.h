@@ -173,7 +173,7 @@ class Database {
   Result<void> Write(const WriteBatch& batch, const WriteOptions& options = {});
 
   // Changes options at run time, for the whole database.
-  Result<void> SetOptions(const ChangedOptions& changed);
+  Result<void> SetOptions(const MutableOptions& changed);
 
   // Starts loading sorted keys directly into tables (firn/bulk_load.h).
   Result<BulkLoad> BeginBulkLoad();

@@ -176,7 +176,10 @@ struct Options {
 
   // How long to retain changes for ChangesSince (firn/change_stream.h); 0 disables retention.
   // Retained changes take as much additional space as the writes themselves.
+  // Designated initializers use the field; other code can use change_retention().
   std::chrono::seconds keep_changes_for{0};
+  std::chrono::seconds& change_retention() { return keep_changes_for; }
+  std::chrono::seconds change_retention() const { return keep_changes_for; }
 
   // Memory and threads shared with other databases (firn/resources.h). If null, nothing is shared.
   std::shared_ptr<Resources> resources{};
@@ -204,6 +207,8 @@ struct ChangedOptions {
   std::optional<bool> compact_when_idle{};
   std::optional<std::uint64_t> background_bytes_per_second{};
 };
+// The preferred name. The struct keeps its own, which is part of exported symbols.
+using MutableOptions = ChangedOptions;
 
 struct WriteOptions {
   // Overrides Options::durability for this write.

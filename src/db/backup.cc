@@ -257,8 +257,8 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
   const std::shared_ptr<FileSystem>& files = setup_.environment.copies;
   VersionEdit edit = version.Snapshot();
   edit.last_sequence = version.newest_range_tombstone();
-  if (setup_.options.keep_changes_for.count() > 0) {
-    edit.change_retention = setup_.options.keep_changes_for;
+  if (setup_.options.change_retention().count() > 0) {
+    edit.change_retention = setup_.options.change_retention();
   }
   for (const auto& table : AllTables(version)) {
     FIRN_TRY(CheckOpen());  // Close aborts the copy.

@@ -62,7 +62,7 @@ Result<SequenceNumber> Engine::ReserveSequence() {
 Result<bool> Engine::IngestTables(std::vector<TableMeta>& tables, SequenceNumber sequence,
                                   const Keyspaces::Reference& keyspace) {
   FIRN_TRY(CheckOpen());
-  if (setup_.options.keep_changes_for.count() > 0) {
+  if (setup_.options.change_retention().count() > 0) {
     return false;
   }
   KeyRange range;

@@ -155,7 +155,7 @@ Result<BackupInfo> Database::Backup(const std::string& folder) {
   return handle().engine().Backup(folder);
 }
 
-Result<void> Database::SetOptions(const ChangedOptions& changed) {
+Result<void> Database::SetOptions(const MutableOptions& changed) {
   return handle().engine().SetOptions(changed);
 }
 

@@ -300,7 +300,7 @@ Error Engine::ClosedError() const {
   return is_inherited() ? BelongsToParent() : Error{ErrorCode::kClosed, "the database is closed"};
 }
 
-Result<void> Engine::SetOptions(const ChangedOptions& changed) {
+Result<void> Engine::SetOptions(const MutableOptions& changed) {
   FIRN_TRY(CheckOpen());
   Options options = setup_.options;
   options.memory_budget_bytes = changed.memory_budget_bytes.value_or(memory_->budget());

@@ -73,7 +73,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> Write(CommitRequest& request, const WriteOptions& options);
   Result<void> Sync();
   // See Database::SetOptions.
-  Result<void> SetOptions(const ChangedOptions& changed);
+  Result<void> SetOptions(const MutableOptions& changed);
 
   Result<TracedRead> Get(std::string_view key, const ReadOptions& options) const;
   // Like Get, but returns nullopt if the read needs disk I/O.

@@ -93,7 +93,7 @@ void Keyspaces::Load() {
   options.prefix = kKeyspaceMark;
   const auto rows = engine_.NewSequencedIterator(options);
   rows->SeekToFirst();
-  const bool retains_changes = engine_.options().keep_changes_for.count() > 0;
+  const bool retains_changes = engine_.options().change_retention().count() > 0;
   exist_.store(rows->valid() || !rows->status() || retains_changes, std::memory_order_release);
   if (rows->valid()) {
     for (const std::string& name : Names().value_or(std::vector<std::string>())) {

@@ -83,13 +83,13 @@ class Opener {
 
   // Replayed changes keep their writer's retention, even if this open requests less.
   std::chrono::seconds ChangeRetention() const {
-    return std::max(setup_.options.keep_changes_for, versions_->change_retention());
+    return std::max(setup_.options.change_retention(), versions_->change_retention());
   }
 
   // Flushes the rows of the change log that the next replay could not rebuild.
   Result<void> PersistChangeLog(Engine& engine, std::chrono::seconds stored,
                                 bool has_skipped) const {
-    const std::chrono::seconds wanted = setup_.options.keep_changes_for;
+    const std::chrono::seconds wanted = setup_.options.change_retention();
     if (has_skipped || (wanted < stored && engine.UnflushedBytes() > 0)) {
       FIRN_TRY(engine.FlushActive());
     }

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <type_traits>
+
 namespace firn::options_check_test {
 namespace {
 
@@ -34,6 +36,14 @@ TEST(LimitsOf, LevelOneIsConfigurable) {
   options.level1_bytes_max = 7 * kMebi;
   EXPECT_EQ(LimitsOf(options).MaxBytes(1), 7 * kMebi);
   EXPECT_EQ(LimitsOf(options).MaxBytes(2), 70 * kMebi);
+}
+
+TEST(OptionNames, OldAndNewAreInterchangeable) {
+  static_assert(std::is_same_v<MutableOptions, ChangedOptions>);
+  Options options{.keep_changes_for = std::chrono::hours(1)};
+  EXPECT_EQ(options.change_retention(), std::chrono::hours(1));
+  options.change_retention() = std::chrono::hours(2);
+  EXPECT_EQ(options.keep_changes_for, std::chrono::hours(2));
 }
 
 }  // namespace

@@ -284,7 +284,7 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
                      .kind = request.kind,
                      .value = request.value},
                     expected);
-    if (setup_.options.keep_changes_for.count() > 0) [[unlikely]] {
+    if (setup_.options.change_retention().count() > 0) [[unlikely]] {
       std::string operation;
       request.kind == Kind::kDelete ? EncodeDelete(operation, request.key)
                                     : EncodePut(operation, request.key, request.value);
@@ -301,14 +301,14 @@ void Engine::Insert(const CommitRequest& request, const InsertionPoint& expected
       });
   insertions.Drain();
   FIRN_CHECK(decoded.has_value());  // Validated before it was queued.
-  if (setup_.options.keep_changes_for.count() > 0) [[unlikely]] {
+  if (setup_.options.change_retention().count() > 0) [[unlikely]] {
     RecordChange(first, request.operations);
   }
 }
 
 void Engine::RecordChange(SequenceNumber first, std::string_view operations) {
   InsertChange(*active_, {first, {last_sequence_}, operations}, setup_.UnixNow(),
-               setup_.options.keep_changes_for);
+               setup_.options.change_retention());
 }
 
 // kNoSpace leaves the log intact, and a retry may succeed.

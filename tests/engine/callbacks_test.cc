@@ -126,7 +126,7 @@ TEST(Events, ReportAFullDiskAndRecovery) {
   EXPECT_NE(std::ranges::find(kinds, Event::Kind::kSpaceAgain), kinds.end());
 }
 
-TEST(ChangedOptions, TakeEffectWhileTheDatabaseIsOpen) {
+TEST(MutableOptions, TakeEffectWhileTheDatabaseIsOpen) {
   TestEngine engine;
   engine.Open(SmallOptions()).value();
   engine.engine()

@@ -58,7 +58,7 @@ class Comparison {
     options_.auto_compaction = !random_.OneIn(3);
     options_.table_bytes = 4 << 10;
     options_.memtable_bytes = random_.OneIn(2) ? 16 << 10 : 128 << 10;
-    options_.keep_changes_for = std::chrono::seconds(random_.OneIn(4) ? 1 : 0);
+    options_.change_retention() = std::chrono::seconds(random_.OneIn(4) ? 1 : 0);
     Open();
   }
 

@@ -370,6 +370,7 @@ const std::map<std::string_view, SetOption>& KnownOptions() {
       {"auto_compaction", To(&Options::auto_compaction)},
       {"compact_when_idle", To(&Options::compact_when_idle)},
       {"background_bytes_per_second", To(&Options::background_bytes_per_second)},
+      {"change_retention", ToTime(&Options::keep_changes_for)},
       {"keep_changes_for", ToTime(&Options::keep_changes_for)},
   };
   return *known;
@@ -448,7 +449,7 @@ firn_error* firn_write_options_set(firn_write_options* options, const char* name
 
 firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value) {
   const std::string_view option = name;
-  ChangedOptions changed;
+  MutableOptions changed;
   if (option == "memory_budget_bytes") {
     changed.memory_budget_bytes = value;
   } else if (option == "memtable_bytes") {

@@ -226,7 +226,8 @@ int main(int argc, char** argv) {
   firn_resources* resources = firn_resources_new(64 << 20);
   firn_options* options = firn_options_new();
   OK(firn_options_set(options, "memtable_bytes", 1 << 20));
-  OK(firn_options_set(options, "keep_changes_for", 3600 * 1000));
+  OK(firn_options_set(options, "keep_changes_for", 0));
+  OK(firn_options_set(options, "change_retention", 3600 * 1000));
   FAILS(firn_options_set(options, "no_such_option", 1), FIRN_INVALID_ARGUMENT);
   firn_options_set_merge(options, Longer, NULL);
   firn_options_set_merge_operator(options, "unmerged", NULL, NULL, 0);
