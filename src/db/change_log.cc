@@ -165,7 +165,7 @@ class internal::ChangeReader {
   }
 
   // Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.
-  bool IsHidden(const BatchOperation& operation) const {
+  Result<bool> IsHidden(const BatchOperation& operation) const {
     if (operation.kind == Kind::kRangeDelete && operation.Tombstone({}).IsEmpty()) {
       return true;
     }
@@ -173,8 +173,11 @@ class internal::ChangeReader {
       return false;
     }
     const std::uint32_t number = NumberOf(operation.key);
-    return number == 0 ? operation.kind != Kind::kDelete
-                       : engine_->keyspaces().NameOf(number).empty();
+    if (number == 0) {
+      return operation.kind != Kind::kDelete;
+    }
+    FIRN_TRY_ASSIGN(const std::string name, engine_->keyspaces().NameOf(number));
+    return name.empty();
   }
 
   BatchEntry EntryFor(const BatchOperation& operation) {
@@ -189,7 +192,7 @@ class internal::ChangeReader {
       return {
           .kind = BatchEntry::Kind::kDeleteRange, .key = "", .value = "", .keyspace = entry.key};
     }
-    keyspace_ = engine_->keyspaces().NameOf(number);
+    keyspace_ = engine_->keyspaces().NameOf(number).value();  // Cached by IsHidden.
     entry.keyspace = keyspace_;
     if (entry.upper) {
       entry.upper = NumberOf(*entry.upper) == number
@@ -208,7 +211,8 @@ class internal::ChangeReader {
       }
       std::string_view after = rest_;
       FIRN_TRY_ASSIGN(const BatchOperation operation, DecodeOperation(after));
-      if (!IsHidden(operation)) {
+      FIRN_TRY_ASSIGN(const bool is_hidden, IsHidden(operation));
+      if (!is_hidden) {
         return true;
       }
       rest_ = after;

@@ -210,22 +210,27 @@ FilterVerdict Keyspaces::Filter(std::string_view key, std::string_view value) {
   if (number == 0) {
     return {};
   }
-  const std::string name = NameOf(number);
+  const std::string name = NameOf(number).value_or("");  // After an error, keep the entry.
   return name.empty() ? FilterVerdict{} : filter(name, key.substr(kKeyspacePrefixBytes), value);
 }
 
-std::string Keyspaces::NameOf(std::uint32_t number) {
+Result<std::string> Keyspaces::NameOf(std::uint32_t number) {
   MutexLock lock(names_mutex_);
-  auto name = names_.find(number);
-  if (name == names_.end()) {
-    for (const std::string& known : Names().value_or(std::vector<std::string>())) {
-      if (const auto row = ReadRow(engine_, known); row && *row) {
-        names_[(*row)->number] = known;
+  if (!names_.contains(number)) {
+    FIRN_TRY_ASSIGN(const std::vector<std::string> names, Names());
+    std::optional<Error> error;
+    for (const std::string& name : names) {
+      if (const auto row = ReadRow(engine_, name); !row) {
+        error = row.error();
+      } else if (*row) {
+        names_[(*row)->number] = name;
       }
     }
-    name = names_.try_emplace(number).first;
+    if (error && !names_.contains(number)) {
+      return *error;
+    }
   }
-  return name->second;
+  return names_[number];
 }
 
 Result<std::vector<std::string>> Keyspaces::Names() const {

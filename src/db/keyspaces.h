@@ -40,8 +40,8 @@ class Keyspaces {
   // handle.
   const std::atomic<bool>& exist() const { return exist_; }
   void Load();
-  // Returns an empty string for an unknown number.
-  std::string NameOf(std::uint32_t number);
+  // Returns an empty string for an unknown number. Read errors are not cached.
+  Result<std::string> NameOf(std::uint32_t number);
   // Applies Callbacks::filter to a stored key.
   FilterVerdict Filter(std::string_view key, std::string_view value);
   // Returns the names in sorted order.

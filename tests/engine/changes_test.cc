@@ -174,5 +174,27 @@ TEST(Changes, EndABatchWhoseLastOperationsAreHidden) {
   EXPECT_EQ(Follow(database, seen), "/a=1;gone/=;");
 }
 
+TEST(Changes, AreNotSkippedWhenKeyspaceNameIsUnreadable) {
+  TestEngine engine;
+  engine.Open(RetainingChanges()).value();
+  Database database = engine.Handle();
+  Database users = database.Keyspace("users").value();
+  std::uint64_t seen = database.TakeSnapshot().sequence();
+  WriteBatch batch;
+  batch.Put("a", "1");
+  batch.Put("b", "2");
+  batch.For(users).Put("c", "3");
+  database.Write(batch).value();
+  ChangeStream changes = database.ChangesSince(seen).value();
+  EXPECT_EQ(changes.Next().value()->entry.key, "a");  // The stream now holds the whole batch.
+
+  database.Flush().value();
+  engine.files().Plant({.kind = OperationKind::kRead, .name_part = ".sst", .for_ever = true});
+  ASSERT_FALSE(changes.Next().has_value());
+  engine.files().ClearFaults();
+  EXPECT_EQ(changes.Next().value()->entry.key, "b");
+  EXPECT_EQ(Follow(database, seen), "/a=1,/b=2,users/c=3;");
+}
+
 }  // namespace
 }  // namespace firn::changes_test
