@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Implements the C API (firn/c.h) on top of the C++ API.
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -323,63 +323,55 @@ MergeFunction MergeFunctionOf(firn_merge_function function, void* context) {
       };
 }
 
-using SetOption = std::function<void(firn_options&, std::uint64_t)>;
-
+// Converts an option value. Returns false, and changes nothing, if the field cannot hold it.
 template <typename T>
-SetOption To(T Options::* member) {
-  return [member](firn_options& options, std::uint64_t value) {
-    options.options.*member = static_cast<T>(value);
-  };
+bool Assign(T& field, std::uint64_t value) {
+  if constexpr (std::is_class_v<T>) {  // A duration. Rounds up, because 0 disables a feature.
+    if (!std::in_range<std::int64_t>(value)) {
+      return false;
+    }
+    field = std::chrono::ceil<T>(std::chrono::milliseconds(value));
+  } else {
+    constexpr std::uint64_t kLastEnumerator = std::is_same_v<T, Durability> ? 1 : 2;
+    if ((std::is_enum_v<T> && value > kLastEnumerator) ||
+        (std::is_same_v<T, unsigned> && !std::in_range<unsigned>(value))) {
+      return false;
+    }
+    field = static_cast<T>(value);
+  }
+  return true;
 }
-template <typename Duration>
-SetOption ToTime(Duration Options::* member) {
-  return [member](firn_options& options, std::uint64_t value) {
-    options.options.*member =
-        std::chrono::duration_cast<Duration>(std::chrono::milliseconds(value));
-  };
-}
-
-const std::map<std::string_view, SetOption>& KnownOptions() {
-  static const auto* const known = new std::map<std::string_view, SetOption>{
-      {"create_if_missing", To(&Options::create_if_missing)},
-      {"error_if_exists", To(&Options::error_if_exists)},
-      {"in_memory", To(&Options::in_memory)},
-      {"read_only", To(&Options::read_only)},
-      {"memory_budget_bytes", To(&Options::memory_budget_bytes)},
-      {"memtable_bytes", To(&Options::memtable_bytes)},
-      {"durability", To(&Options::durability)},
-      {"sync_interval", ToTime(&Options::sync_interval)},
-      {"wal", To(&Options::wal)},
-      {"wal_append", To(&Options::wal_append)},
-      {"compression",
-       [](firn_options& options, std::uint64_t value) {
-         options.options.compression = static_cast<Compression>(value);
-         options.keyspace.compression = static_cast<Compression>(value);
-       }},
-      {"expire_after",
-       [](firn_options& options, std::uint64_t value) {
-         options.keyspace.expire_after = std::chrono::milliseconds(value);
-       }},
-      {"block_bytes", To(&Options::block_bytes)},
-      {"bloom_bits_per_key", To(&Options::bloom_bits_per_key)},
-      {"table_bytes", To(&Options::table_bytes)},
-      {"level0_tables_max", To(&Options::level0_tables_max)},
-      {"level0_bytes_max", To(&Options::level0_bytes_max)},
-      {"level1_bytes_max", To(&Options::level1_bytes_max)},
-      {"level_ratio", To(&Options::level_ratio)},
-      {"auto_compaction", To(&Options::auto_compaction)},
-      {"compact_when_idle", To(&Options::compact_when_idle)},
-      {"background_bytes_per_second", To(&Options::background_bytes_per_second)},
-      {"change_retention", ToTime(&Options::keep_changes_for)},
-      {"keep_changes_for", ToTime(&Options::keep_changes_for)},
-  };
-  return *known;
+template <typename T>
+bool Assign(std::optional<T>& field, std::uint64_t value) {
+  T converted{};
+  const bool fits = Assign(converted, value);
+  field = fits ? converted : field;
+  return fits;
 }
 
-firn_error* UnknownOption(const char* name) {
-  return ErrorOf(Error{ErrorCode::kInvalidArgument,
-                       std::string("this version knows no option \"") + name + "\""});
-}
+// Assigns the value to the field that matches the name.
+class OptionSetter {
+ public:
+  OptionSetter(const char* name, std::uint64_t value) : name_(name), value_(value) {}
+
+  template <typename T>
+  OptionSetter& Field(std::string_view name, T& field) {
+    if (name == name_) {
+      problem_ = Assign(field, value_) ? "" : "is out of range: " + std::to_string(value_);
+    }
+    return *this;
+  }
+  firn_error* Finish() const {
+    return problem_.empty()
+               ? nullptr
+               : ErrorOf({ErrorCode::kInvalidArgument, "option \"" + name_ + "\" " + problem_});
+  }
+
+ private:
+  const std::string name_;
+  const std::uint64_t value_;
+  std::string problem_ = "is unknown";
+};
 
 }  // namespace
 }  // namespace firn::c
@@ -387,12 +379,33 @@ firn_error* UnknownOption(const char* name) {
 firn_options* firn_options_new(void) { return new firn_options; }
 void firn_options_free(firn_options* options) { delete options; }
 firn_error* firn_options_set(firn_options* options, const char* name, uint64_t value) {
-  const auto found = KnownOptions().find(name);
-  if (found == KnownOptions().end()) {
-    return UnknownOption(name);
-  }
-  found->second(*options, value);
-  return nullptr;
+  return OptionSetter(name, value)
+      .Field("create_if_missing", options->options.create_if_missing)
+      .Field("error_if_exists", options->options.error_if_exists)
+      .Field("in_memory", options->options.in_memory)
+      .Field("read_only", options->options.read_only)
+      .Field("memory_budget_bytes", options->options.memory_budget_bytes)
+      .Field("memtable_bytes", options->options.memtable_bytes)
+      .Field("durability", options->options.durability)
+      .Field("sync_interval", options->options.sync_interval)
+      .Field("wal", options->options.wal)
+      .Field("wal_append", options->options.wal_append)
+      .Field("compression", options->options.compression)
+      .Field("block_bytes", options->options.block_bytes)
+      .Field("bloom_bits_per_key", options->options.bloom_bits_per_key)
+      .Field("table_bytes", options->options.table_bytes)
+      .Field("level0_tables_max", options->options.level0_tables_max)
+      .Field("level0_bytes_max", options->options.level0_bytes_max)
+      .Field("level1_bytes_max", options->options.level1_bytes_max)
+      .Field("level_ratio", options->options.level_ratio)
+      .Field("auto_compaction", options->options.auto_compaction)
+      .Field("compact_when_idle", options->options.compact_when_idle)
+      .Field("background_bytes_per_second", options->options.background_bytes_per_second)
+      .Field("change_retention", options->options.change_retention())
+      .Field("keep_changes_for", options->options.keep_changes_for)
+      .Field("compression", options->keyspace.compression)
+      .Field("expire_after", options->keyspace.expire_after)
+      .Finish();
 }
 
 firn_resources* firn_resources_new(size_t memory_budget_bytes) {
@@ -414,6 +427,10 @@ void firn_options_set_merge_operator(firn_options* options, const char* keyspace
 }
 
 void firn_options_set_filter(firn_options* options, firn_filter_function function, void* context) {
+  if (function == nullptr) {
+    options->options.callbacks.filter = nullptr;
+    return;
+  }
   options->options.callbacks.filter = [=](std::string_view keyspace, std::string_view key,
                                           std::string_view value) {
     char* result = nullptr;
@@ -426,6 +443,10 @@ void firn_options_set_filter(firn_options* options, firn_filter_function functio
 }
 
 void firn_options_set_event(firn_options* options, firn_event_function function, void* context) {
+  if (function == nullptr) {
+    options->options.callbacks.event = nullptr;
+    return;
+  }
   options->options.callbacks.event = [=](const Event& event) {
     function(context, std::string(Name(event.kind)).c_str(), event.text.c_str());
   };
@@ -434,38 +455,25 @@ void firn_options_set_event(firn_options* options, firn_event_function function,
 firn_write_options* firn_write_options_new(void) { return new firn_write_options; }
 void firn_write_options_free(firn_write_options* options) { delete options; }
 firn_error* firn_write_options_set(firn_write_options* options, const char* name, uint64_t value) {
-  const std::string_view option = name;
-  if (option == "durability") {
-    options->options.durability = static_cast<Durability>(value);
-  } else if (option == "expire_after") {
-    options->options.expire_after = std::chrono::milliseconds(value);
-  } else if (option == "applied_index") {
-    options->options.applied_index = value;
-  } else {
-    return UnknownOption(name);
-  }
-  return nullptr;
+  return OptionSetter(name, value)
+      .Field("durability", options->options.durability)
+      .Field("expire_after", options->options.expire_after)
+      .Field("applied_index", options->options.applied_index)
+      .Finish();
 }
 
 firn_error* firn_set_option(firn_database* database, const char* name, uint64_t value) {
-  const std::string_view option = name;
   MutableOptions changed;
-  if (option == "memory_budget_bytes") {
-    changed.memory_budget_bytes = value;
-  } else if (option == "memtable_bytes") {
-    changed.memtable_bytes = value;
-  } else if (option == "durability") {
-    changed.durability = static_cast<Durability>(value);
-  } else if (option == "auto_compaction") {
-    changed.auto_compaction = value != 0;
-  } else if (option == "compact_when_idle") {
-    changed.compact_when_idle = value != 0;
-  } else if (option == "background_bytes_per_second") {
-    changed.background_bytes_per_second = value;
-  } else {
-    return UnknownOption(name);
-  }
-  return ErrorOf(database->database.SetOptions(changed));
+  firn_error* const error =
+      OptionSetter(name, value)
+          .Field("memory_budget_bytes", changed.memory_budget_bytes)
+          .Field("memtable_bytes", changed.memtable_bytes)
+          .Field("durability", changed.durability)
+          .Field("auto_compaction", changed.auto_compaction)
+          .Field("compact_when_idle", changed.compact_when_idle)
+          .Field("background_bytes_per_second", changed.background_bytes_per_second)
+          .Finish();
+  return error != nullptr ? error : ErrorOf(database->database.SetOptions(changed));
 }
 
 // --- Batches, change streams and bulk loads.
@@ -483,6 +491,8 @@ void firn_batch_put(firn_batch* batch, const char* key, size_t key_size, const c
 }
 void firn_batch_put_until(firn_batch* batch, const char* key, size_t key_size, const char* value,
                           size_t value_size, uint64_t expires) {
+  constexpr uint64_t kLatest = INT64_MAX / 1'000'000;  // The clock counts nanoseconds.
+  expires = std::min(expires, kLatest);
   batch->batch.Put(View(key, key_size), View(value, value_size),
                    std::chrono::system_clock::time_point(std::chrono::milliseconds(expires)));
 }

@@ -219,6 +219,32 @@ static void TestChanges(firn_database* database) {
   firn_change_stream_free(changes);
 }
 
+static void TestOptionLimits(void) {
+  firn_options* options = firn_options_new();
+  FAILS(firn_options_set(options, "level_ratio", (1ULL << 32) + 10), FIRN_INVALID_ARGUMENT);
+  FAILS(firn_options_set(options, "durability", 256), FIRN_INVALID_ARGUMENT);
+  FAILS(firn_options_set(options, "compression", 3), FIRN_INVALID_ARGUMENT);
+  FAILS(firn_options_set(options, "expire_after", UINT64_MAX), FIRN_INVALID_ARGUMENT);
+  firn_write_options* write = firn_write_options_new();
+  FAILS(firn_write_options_set(write, "durability", 2), FIRN_INVALID_ARGUMENT);
+  firn_write_options_free(write);
+
+  OK(firn_options_set(options, "in_memory", 1));
+  firn_options_set_filter(options, NULL, NULL);
+  firn_options_set_event(options, NULL, NULL);
+  firn_database* database = NULL;
+  OK(firn_open("/limits", options, &database));
+  FAILS(firn_set_option(database, "durability", 256), FIRN_INVALID_ARGUMENT);
+  firn_batch* batch = firn_batch_new();
+  firn_batch_put_until(batch, "k", 1, "v", 1, UINT64_MAX);
+  OK(firn_write(database, batch, NULL));
+  firn_batch_free(batch);
+  OK(firn_compact_range(database, NULL, 0, NULL, 0));
+  CHECK(Holds(database, "k", "v"));
+  firn_database_free(database);
+  firn_options_free(options);
+}
+
 int main(int argc, char** argv) {
   const char* directory = argc > 1 ? argv[1] : "c_test.db";
   firn_error_free(firn_destroy(directory)); /* Clean up after an earlier run. */
@@ -267,6 +293,7 @@ int main(int argc, char** argv) {
   TestTransactions(database, users);
   TestReads(database);
   TestTree(database, directory);
+  TestOptionLimits();
   TestChanges(database);
   OK(firn_drop_keyspace(database, "users", 5));
   FAILS(firn_put(users, "k", 1, "1", 1, NULL), FIRN_NOT_FOUND);
