@@ -63,6 +63,12 @@ class NewestFirst final : public leveldb::Comparator {
   const char* const name_;
 };
 
+TEST_F(LevelDBMisuse, AcceptsANullBatch) {
+  const auto database = Open();
+  ASSERT_NE(database, nullptr);
+  EXPECT_TRUE(database->Write({}, nullptr).ok());
+}
+
 TEST_F(LevelDBMisuse, RefusesAComparatorByItsName) {
   const NewestFirst comparator("example.NewestFirst");
   options_.comparator = &comparator;

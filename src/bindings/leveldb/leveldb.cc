@@ -146,7 +146,8 @@ class FirnDatabase final : public DB {
       firn::WriteBatch batch;
     };
     Copy copy;
-    const Status read = updates->Iterate(&copy);
+    // LevelDB accepts a null batch and writes nothing.
+    const Status read = updates == nullptr ? Status::OK() : updates->Iterate(&copy);
     return read.ok() ? StatusFrom(database_.Write(copy.batch, OptionsOf(options))) : read;
   }
 
