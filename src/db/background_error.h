@@ -57,7 +57,7 @@ class BackgroundError {
       return {};
     }
     MutexLock lock(mutex_);
-    return Error{ErrorCode::kReadOnly, "writing ended with " + fatal_->Describe()};
+    return Error{ErrorCode::kReadOnly, "writes are disabled: " + fatal_->Describe()};
   }
 
   // The error, while background work is waiting for space.

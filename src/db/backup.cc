@@ -179,7 +179,7 @@ Result<void> Database::Restore(const std::string& backup, const std::string& dir
   const std::string from = files->CanonicalPath(backup);
   const std::string to = files->CanonicalPath(directory);
   if (!files->OpenReadable(JoinPath(from, kSuperFileName))) {
-    return Error{ErrorCode::kNotFound, from + ": no backup in it"};
+    return Error{ErrorCode::kNotFound, from + ": no backup found"};
   }
   FIRN_TRY(Superblock::Read(*files, from));
   if (const auto names = files->List(to); names && !names->empty()) {
@@ -289,7 +289,7 @@ Result<std::uint64_t> Engine::Verify() const {
     bytes += table_bytes;
     if (table->properties() != file->meta().properties) {
       return Error{ErrorCode::kCorruption, tree_.PathOf(file->meta().name) +
-                                               ": is not the table that the manifest describes"};
+                                               ": table properties do not match the manifest"};
     }
   }
   FIRN_TRY(CheckVersionOrder(
@@ -322,7 +322,7 @@ Result<void> Database::Destroy(const std::string& directory) {
   const std::string path = files->CanonicalPath(directory);
   FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(*files, path));
   if (!listing.has_super) {
-    return Error{ErrorCode::kNotFound, path + ": no database in it"};
+    return Error{ErrorCode::kNotFound, path + ": no database found"};
   }
   FIRN_TRY_ASSIGN(const auto lock, LockDirectory(*files, path, {.create_if_missing = false}));
   FIRN_TRY_ASSIGN(listing, ListDirectory(*files, path));  // Locking may have created LOCK.

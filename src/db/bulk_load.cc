@@ -116,10 +116,8 @@ class internal::OpenBulkLoad {
     if (has_ended_ || (std::exchange(has_key_, true) && stored <= key_) ||
         stored.size() > kKeyBytesMax || value.size() > kValueBytesMax ||
         (keyspace_ == nullptr && IsKeyspaceKey(key))) {
-      return Error{
-          ErrorCode::kInvalidArgument,
-          "a bulk load takes keys in ascending order, within the limits of a put, until it "
-          "is finished"};
+      return Error{ErrorCode::kInvalidArgument,
+                   "bulk load keys must be ascending, valid for Put, and added before Finish"};
     }
     key_ = std::move(stored);
     if (output_.begun() && output_.bytes() >= engine_->options().table_bytes) {
@@ -142,7 +140,7 @@ class internal::OpenBulkLoad {
 
   Result<void> Finish() {
     if (std::exchange(has_ended_, true)) {
-      return Error{ErrorCode::kInvalidArgument, "the bulk load has ended: begin another"};
+      return Error{ErrorCode::kInvalidArgument, "the bulk load has ended: start a new one"};
     }
     if (output_.begun()) {
       FIRN_TRY(EndTable());

@@ -159,9 +159,10 @@ class internal::ChangeReader {
         return true;
       }
     }
-    return Error{ErrorCode::kNotFound, "the changes after write " + std::to_string(seen_.value) +
-                                           " are not kept: begin with all there is, and see "
-                                           "Options::keep_changes_for"};
+    return Error{ErrorCode::kNotFound,
+                 "the changes after write " + std::to_string(seen_.value) +
+                     " are not retained: copy all keys again from a snapshot, and check "
+                     "Options::keep_changes_for"};
   }
 
   // Followers do not see empty ranges, the database's own rows, or writes to dropped keyspaces.

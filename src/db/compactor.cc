@@ -224,7 +224,8 @@ bool Compactor::NoteDamage(const std::vector<TableNumber>& inputs) {
   if (damaged_.size() == before) {
     return false;
   }
-  engine_.ReportEvent({.kind = Event::Kind::kDamaged, .text = "merges go around" + names});
+  engine_.ReportEvent(
+      {.kind = Event::Kind::kDamaged, .text = "compactions skip damaged tables:" + names});
   return true;
 }
 
@@ -298,7 +299,7 @@ Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
                        .text = std::to_string(result.tables_merged) + " tables into " +
                                std::to_string(result.tables_written) + ", " +
                                InMebibytes(result.bytes_written) + " written, " +
-                               std::to_string(result.tables_moved) + " moved down unread",
+                               std::to_string(result.tables_moved) + " trivially moved",
                        .bytes = result.bytes_written,
                        .took = setup_.Now() - start});
   return result;
@@ -612,7 +613,7 @@ constexpr std::chrono::milliseconds kSleepStep{2};
 
 Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
   if (cancel_requested_.load(std::memory_order_relaxed)) {
-    return Error{ErrorCode::kClosed, "the database was closed while it compacted"};
+    return Error{ErrorCode::kClosed, "the database was closed during a compaction"};
   }
   if (lane == Lane::kFlush) {
     engine_.flusher_

@@ -146,7 +146,7 @@ Result<void> Database::DeleteRange(std::string_view lower, std::optional<std::st
 Result<void> Database::Write(const WriteBatch& batch, const WriteOptions& options) {
   if (options.expire_after) {
     return Error{ErrorCode::kInvalidArgument,
-                 "write option expire_after is for single writes: a batch tells it of each entry"};
+                 "write option expire_after does not apply to batches: set the expiry on each put"};
   }
   return batch.empty() ? Result<void>() : handle().Write(batch, options);
 }
@@ -271,11 +271,11 @@ namespace firn::internal {
 
 Error ReservedKey() {
   return {ErrorCode::kInvalidArgument,
-          "the key begins with the eight bytes that mark the keys of keyspaces"};
+          "the key starts with the 8-byte prefix reserved for keyspaces"};
 }
 
 Error OtherDatabase() {
-  return {ErrorCode::kInvalidArgument, "the keyspace is of another database"};
+  return {ErrorCode::kInvalidArgument, "the keyspace belongs to a different database"};
 }
 
 namespace {

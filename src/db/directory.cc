@@ -56,10 +56,9 @@ Result<void> RequireDirectory(FileSystem& files, const std::string& directory,
                               const Options& options) {
   const Result<std::vector<std::string>> names = files.List(directory);
   if (names && std::ranges::find(*names, "CURRENT") != names->end()) {
-    return Error{ErrorCode::kAlreadyExists,
-                 directory +
-                     ": there is a database of LevelDB or RocksDB; 'firn import leveldb' makes one "
-                     "of Firn of the former"};
+    return Error{ErrorCode::kAlreadyExists, directory +
+                                                ": contains a LevelDB or RocksDB database; run "
+                                                "'firn import leveldb' to migrate from LevelDB"};
   }
   if (names || names.error().code != ErrorCode::kNotFound) {
     return names ? Result<void>() : names.error();

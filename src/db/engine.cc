@@ -182,9 +182,11 @@ void Engine::ReportChanges() {
   const auto no_space = background_error_.no_space();
   const bool lacks_space = no_space || is_low_on_space_;
   if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
-    const std::string why = no_space ? no_space->context : "the rest is for deletes and merges";
+    const std::string why = no_space
+                                ? no_space->context
+                                : "the remaining space is reserved for deletes and compactions";
     ReportEvent({.kind = lacks_space ? Event::Kind::kNoSpace : Event::Kind::kSpaceAgain,
-                 .text = lacks_space ? why : "writes go on"});
+                 .text = lacks_space ? why : "writes resumed"});
   }
   if (background_error_.stopped() && !std::exchange(had_stopped_, true)) {
     ReportEvent({.kind = Event::Kind::kReadOnly,
@@ -199,15 +201,15 @@ void Engine::ReportChanges() {
     const std::chrono::nanoseconds waited(now - std::exchange(seen, now));
     if (waited >= std::chrono::milliseconds(100)) {
       ReportEvent({.kind = Event::Kind::kHeldUp,
-                   .text = "writers waited " +
-                           std::to_string(waited / std::chrono::milliseconds(1)) + " ms for " +
-                           cause,
+                   .text = "writes stalled " +
+                           std::to_string(waited / std::chrono::milliseconds(1)) +
+                           " ms waiting for " + cause,
                    .took = waited});
     }
   };
   report(write_counters_.delay_memtables_ns, delays_seen_[0], "flushes");
-  report(write_counters_.delay_level0_ns, delays_seen_[1], "merges of level 0");
-  report(write_counters_.delay_debt_ns, delays_seen_[2], "merges of deeper levels");
+  report(write_counters_.delay_level0_ns, delays_seen_[1], "level 0 compactions");
+  report(write_counters_.delay_debt_ns, delays_seen_[2], "compactions of deeper levels");
 }
 
 bool Engine::IsIdle() {
@@ -363,9 +365,10 @@ Result<CompactionResult> Engine::CompactRange(const ScanOptions& options) {
 Result<CompactionResult> Engine::CompactLevel(int level) {
   FIRN_TRY(CheckOpen());
   if (level < 0 || level + 1 >= kLevelCount) {
-    return Error{ErrorCode::kInvalidArgument, "level " + std::to_string(level) +
-                                                  " cannot be compacted, 0 to " +
-                                                  std::to_string(kLevelCount - 2) + " can"};
+    return Error{ErrorCode::kInvalidArgument,
+                 "level " + std::to_string(level) +
+                     " cannot be compacted: choose a level from 0 to " +
+                     std::to_string(kLevelCount - 2)};
   }
   return compactor_.Run([this, level]() -> Result<std::optional<CompactionPlan>> {
     return PlanLevel(*CurrentViewReference()->version, level);

@@ -277,7 +277,7 @@ Result<FlushResult> Flusher::Await(std::uint64_t ticket) {
     return *std::move(result);
   }
   FIRN_TRY(CheckCanFlush());
-  return Error{ErrorCode::kClosed, "the database was closed while it flushed"};
+  return Error{ErrorCode::kClosed, "the database was closed during a flush"};
 }
 
 Result<void> Flusher::AwaitFewerThan(std::size_t count) {

@@ -47,7 +47,7 @@ Result<std::optional<Row>> ReadRow(const Engine& engine, std::string_view name) 
     return std::optional<Row>();
   }
   const Error wrong{ErrorCode::kCorruption,
-                    "keyspace \"" + Printable(name, 64) + "\": what is said of it has no sense"};
+                    "keyspace \"" + Printable(name, 64) + "\": malformed metadata"};
   Decoder in(*read.value);
   const std::uint64_t number = in.Varint();
   if (!in.ok() || number == 0 || number >= kChangesNumber) {
@@ -112,7 +112,8 @@ Result<Keyspaces::Reference> Keyspaces::Open(std::string_view name) {
   FIRN_TRY(engine_.CheckOpen());
   if (name.empty() || name.size() > kKeyBytesMax - kKeyspacePrefixBytes) {
     return Error{ErrorCode::kInvalidArgument,
-                 "keyspace name of " + std::to_string(name.size()) + " bytes, allowed are 1 to " +
+                 "keyspace name of " + std::to_string(name.size()) +
+                     " bytes: the length must be 1 to " +
                      std::to_string(kKeyBytesMax - kKeyspacePrefixBytes)};
   }
   MutexLock lock(mutex_);
@@ -140,7 +141,7 @@ Result<std::uint32_t> Keyspaces::Create(std::string_view name) {
   FIRN_TRY_ASSIGN(const std::optional<Row> next, ReadRow(engine_, ""));
   const std::uint32_t number = next ? next->number : kFirstNumber;
   if (number + 1 >= kChangesNumber) {
-    return Error{ErrorCode::kUnsupported, "no number is left for another keyspace"};
+    return Error{ErrorCode::kUnsupported, "cannot create a keyspace: all keyspace IDs are used"};
   }
   exist_.store(true, std::memory_order_release);
   std::string operations;

@@ -44,8 +44,7 @@ class Opener {
         ErrorCode::kCorruption,
         opened.error().context +
             (setup_.options.read_only ? "; " : "; open it read-only to read the rest, or ") +
-            "'firn repair " + setup_.directory +
-            " --to NEW' makes a new database of all that can be read"};
+            "run 'firn repair " + setup_.directory + " --to NEW' to salvage the readable data"};
   }
 
   std::shared_ptr<Engine> MakeClosed() {
@@ -128,7 +127,7 @@ class Opener {
 
   Result<void> ReadVersionSet() {
     if (setup_.options.error_if_exists) {
-      return Error{ErrorCode::kAlreadyExists, setup_.directory + ": there is a database"};
+      return Error{ErrorCode::kAlreadyExists, setup_.directory + ": a database already exists"};
     }
     FIRN_TRY_ASSIGN(versions_,
                     VersionSet::Recover(setup_.environment.files, setup_.directory, tables_));
@@ -142,17 +141,16 @@ class Opener {
   // data. A lone manifest is left over from a crashed attempt.
   Result<void> CreateVersionSet() {
     if (listing_.has_repair_mark) {
-      return Error{ErrorCode::kCorruption,
-                   setup_.directory +
-                       ": 'firn repair' was interrupted while it wrote here: delete "
-                       "the directory, and repair the original again"};
+      return Error{ErrorCode::kCorruption, setup_.directory +
+                                               ": 'firn repair' was interrupted: delete this "
+                                               "directory and repair the original again"};
     }
     if (!listing_.tables.empty() || !listing_.segments.empty()) {
       return Error{ErrorCode::kCorruption,
                    setup_.directory + "/SUPER: missing, but there are tables or logs"};
     }
     if (!setup_.options.create_if_missing || setup_.options.read_only) {
-      return Error{ErrorCode::kNotFound, setup_.directory + ": no database in it"};
+      return Error{ErrorCode::kNotFound, setup_.directory + ": no database found"};
     }
     versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
     return {};
@@ -199,7 +197,7 @@ class Opener {
     if (has_unflushed && !setup_.options.wal && !setup_.options.read_only) {
       return Error{ErrorCode::kInvalidArgument,
                    "option wal is off, but the log of " + setup_.directory +
-                       " holds writes that are in no table: open it with wal on and flush"};
+                       " has unflushed writes: open it with wal on and flush"};
     }
     return {};
   }
@@ -242,8 +240,9 @@ class Opener {
     const std::optional<CleanEnd>& end = versions_->clean_end();
     const bool has_all = end && end->last_sequence == last_sequence_;
     if (!log.gaps.empty() && !has_all) {
-      unrecovered_writes->error = {ErrorCode::kCorruption,
-                                   Describe(log.gaps.front()) + "; shown is the state before that"};
+      unrecovered_writes->error = {
+          ErrorCode::kCorruption,
+          Describe(log.gaps.front()) + "; reads see the state before the corruption"};
       unrecovered_writes_ = std::move(unrecovered_writes);
     }
     return {};
@@ -258,8 +257,8 @@ class Opener {
     }
     const bool exists = std::ranges::binary_search(replay_.segments, end->segment);
     Error error = {ErrorCode::kCorruption,
-                   "log " + WalFileName(end->segment) + (exists ? ": cut short" : ": missing") +
-                       ", but the database was closed in good order with it: its last " +
+                   "log " + WalFileName(end->segment) + (exists ? ": truncated" : ": missing") +
+                       " after a clean shutdown: the last " +
                        std::to_string(end->last_sequence.value - last_sequence_.value) +
                        " writes are lost"};
     if (!setup_.options.read_only) {
@@ -510,11 +509,11 @@ class UnlockedFiles final : public ReadOnlyFileSystem,
     if (has_writer) {
       return Error{ErrorCode::kBusy, directory_ + ": being written by " +
                                          DescribeHolder(&base(), directory_) +
-                                         ": have it make a checkpoint and open that"};
+                                         ": create a checkpoint there and open that instead"};
     }
     if (Super() != super_) {
       return Error{ErrorCode::kBusy,
-                   directory_ + ": was written to since it was opened read-only: open it again"};
+                   directory_ + ": modified since it was opened read-only: reopen it"};
     }
     return {};
   }
@@ -640,15 +639,15 @@ Result<void> CheckOptions(const Options& options) {
   };
   for (const Range& range : ranges) {
     if (range.value < range.min || range.value > range.max) {
-      return Bad(range.option, "is " + std::to_string(range.value) + ", allowed are " +
+      return Bad(range.option, "is " + std::to_string(range.value) + ", must be in the range " +
                                    std::to_string(range.min) + " to " + std::to_string(range.max));
     }
   }
   if (options.read_only && options.error_if_exists) {
-    return Bad("read_only", "contradicts error_if_exists");
+    return Bad("read_only", "conflicts with error_if_exists");
   }
   if (options.create_if_missing == false && options.error_if_exists) {
-    return Bad("error_if_exists", "contradicts create_if_missing off: nothing could be opened");
+    return Bad("error_if_exists", "requires create_if_missing");
   }
   if (!options.wal && options.durability == Durability::kDisk) {
     return Bad("durability", "cannot be kDisk with wal off");

@@ -52,7 +52,7 @@ SequenceNumber ReadSequence(const Snapshot* snapshot, const SnapshotList& snapsh
 
 Result<void> Engine::CheckReadable(const Snapshot* snapshot) const {
   if (snapshot != nullptr && snapshot->handle().engine() != this) [[unlikely]] {
-    return Error{ErrorCode::kInvalidArgument, "the snapshot is of another database"};
+    return Error{ErrorCode::kInvalidArgument, "the snapshot belongs to a different database"};
   }
   return CheckOpen();
 }

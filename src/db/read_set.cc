@@ -21,8 +21,7 @@ namespace {
 constexpr std::size_t kRecordedKeysMax = 64;
 
 Error Conflict() {
-  return {ErrorCode::kConflict,
-          "somebody has changed what the transaction has read: begin it again"};
+  return {ErrorCode::kConflict, "another writer changed data that the transaction read: retry it"};
 }
 
 // Looks for writes that are newer than a snapshot.
@@ -200,7 +199,8 @@ Result<ScanBounds> BoundsOf(const ScanOptions& options) {
     return ScanBounds{.lower = options.lower, .upper = options.upper};
   }
   if (!options.lower.empty() || options.upper) {
-    return Error{ErrorCode::kInvalidArgument, "scan option prefix contradicts lower and upper"};
+    return Error{ErrorCode::kInvalidArgument,
+                 "scan option prefix cannot be combined with lower or upper"};
   }
   return ScanBounds{.lower = options.prefix, .upper = EndOfPrefix(options.prefix)};
 }

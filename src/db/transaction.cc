@@ -118,7 +118,7 @@ Iterator Transaction::NewIterator(const ScanOptions& options) {
 Result<void> Transaction::Commit(const WriteOptions& options) {
   internal::OpenTransaction& state = *implementation_;
   if (std::exchange(state.has_ended, true)) {
-    return Error{ErrorCode::kInvalidArgument, "the transaction has ended: begin another"};
+    return Error{ErrorCode::kInvalidArgument, "the transaction has ended: start a new one"};
   }
   FIRN_TRY(state.failure);
   if (state.operations.empty()) {

@@ -30,8 +30,8 @@ std::shared_ptr<T> WithOwnCount(std::shared_ptr<T> object) {
 
 Error BelongsToParent() {
   return {ErrorCode::kClosed,
-          "the database belongs to the parent of this process: close it before the fork and open "
-          "it after"};
+          "the database belongs to the parent process: close it before the fork and reopen it "
+          "afterwards"};
 }
 
 [[gnu::cold, gnu::noinline]] bool UnrecoveredWrites::Has(const Lookup& lookup) const {

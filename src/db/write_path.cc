@@ -73,22 +73,22 @@ Result<void> CheckRequest(const CommitRequest& request, const WriteOptions& opti
                           const Options& database) {
   auto invalid = [](std::string why) { return Error{ErrorCode::kInvalidArgument, std::move(why)}; };
   if (request.key.size() > kKeyBytesMax) {
-    return invalid("key of " + std::to_string(request.key.size()) + " bytes, allowed are " +
+    return invalid("key of " + std::to_string(request.key.size()) + " bytes exceeds the limit of " +
                    std::to_string(kKeyBytesMax));
   }
   if (request.value.size() > kValueBytesMax) {
-    return invalid("value of " + std::to_string(request.value.size()) + " bytes, allowed are " +
-                   std::to_string(kValueBytesMax));
+    return invalid("value of " + std::to_string(request.value.size()) +
+                   " bytes exceeds the limit of " + std::to_string(kValueBytesMax));
   }
   if (request.user_bytes() > kBatchBytesMax) {
-    return invalid("write of " + std::to_string(request.user_bytes()) + " bytes, allowed are " +
-                   std::to_string(kBatchBytesMax));
+    return invalid("write of " + std::to_string(request.user_bytes()) +
+                   " bytes exceeds the limit of " + std::to_string(kBatchBytesMax));
   }
   if (options.applied_index && database.wal) {
-    return invalid("applied_index goes only with option wal off");
+    return invalid("applied_index requires option wal to be off");
   }
   if (!database.wal && !database.in_memory && options.durability == Durability::kDisk) {
-    return invalid("durability kDisk needs option wal on");
+    return invalid("durability kDisk requires option wal to be on");
   }
   return {};
 }
@@ -102,7 +102,7 @@ Result<void> CheckOperations(CommitRequest& request) {
           if (!operation.reaches_end && operation.value < operation.key) {
             const std::size_t prefix = IsKeyspaceKey(operation.key) ? kKeyspacePrefixBytes : 0;
             return Error{ErrorCode::kInvalidArgument,
-                         "the range to delete ends before it begins: from \"" +
+                         "delete range has its end before its start: from \"" +
                              Printable(operation.key.substr(prefix), 32) + "\" to \"" +
                              Printable(operation.value.substr(prefix), 32) + "\""};
           }
@@ -122,9 +122,9 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
     FIRN_TRY(CheckOperations(request));
   }
   if (is_low_on_space_.load(std::memory_order_relaxed) && HasPuts(request)) [[unlikely]] {
-    return Error{ErrorCode::kNoSpace, setup_.directory + ": only " +
-                                          std::to_string(free_bytes_.load()) +
-                                          " bytes are free, which are left for deletes and merges"};
+    return Error{ErrorCode::kNoSpace,
+                 setup_.directory + ": only " + std::to_string(free_bytes_.load()) +
+                     " bytes are free, reserved for deletes and compactions: free disk space"};
   }
   FIRN_TRY(background_error_.CheckWritable());
   request.applied_index = options.applied_index;

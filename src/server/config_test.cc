@@ -139,7 +139,7 @@ TEST_F(ConfigTest, InvalidValueReportsExpectedFormat) {
 
 TEST_F(ConfigTest, RejectsInvalidEngineOptionsEarly) {
   EXPECT_EQ(ErrorOf({.flags = {{"level0-tables", "0"}}}),
-            "level0-tables is 0, allowed are 1 to 1000");
+            "level0-tables is 0, must be in the range 1 to 1000");
   EXPECT_NE(ErrorOf({.flags = {{"memtable", "1"}}}).find("memtable is 1"), std::string::npos);
 }
 

@@ -48,7 +48,7 @@ Result<void> WriteAgain(FileSystem& files, const std::string& path, std::uint64_
     FIRN_TRY_ASSIGN(const std::size_t count, source->Read(at, piece));
     if (count < piece.size()) {
       return Error{ErrorCode::kCorruption, path + ": ends at " + std::to_string(at + count) +
-                                               ", but was longer a moment ago"};
+                                               ", truncated during recovery"};
     }
     FIRN_TRY(target->Write(at, piece));
   }

@@ -241,9 +241,8 @@ TEST_F(KeyspacesTest, EachMayHaveItsOwnCodecAndExpiry) {
 TEST_F(KeyspacesTest, ReservedPrefixIsRejectedInTheDefaultKeyspace) {
   Open();
   const std::string marked = "\xFF\xF1\x52\x4E\xA7\x3C\x9B\xE4 and more";
-  EXPECT_EQ(
-      database_->Put(marked, "1").error().Describe(),
-      "invalid argument: the key begins with the eight bytes that mark the keys of keyspaces");
+  EXPECT_EQ(database_->Put(marked, "1").error().Describe(),
+            "invalid argument: the key starts with the 8-byte prefix reserved for keyspaces");
   WriteBatch batch;
   batch.Put(marked, "1");
   EXPECT_EQ(database_->Write(batch).error().code, ErrorCode::kInvalidArgument);

@@ -175,9 +175,9 @@ TEST(Merge, ReadsFailWithoutTheMergeFunction) {
   batch.Merge("k", "operand");
   engine.Write(batch).value();
   engine.Put("z", "1").value();
-  EXPECT_EQ(engine.Get("k").error().Describe(),
-            "unsupported: key \"k\": its value needs Callbacks::merge, without which the database "
-            "was opened");
+  EXPECT_EQ(
+      engine.Get("k").error().Describe(),
+      "unsupported: key \"k\": no merge operator: reopen the database with Callbacks::merge set");
   {
     Iterator rows = engine.engine().NewIterator({});
     rows.SeekToFirst();

@@ -146,7 +146,7 @@ TEST_F(RangeDeletes, RefuseARangeThatEndsBeforeItBegins) {
   const Result<void> refused = engine_.Write(batch);
   ASSERT_FALSE(refused.has_value());
   EXPECT_EQ(refused.error().Describe(),
-            "invalid argument: the range to delete ends before it begins: from \"user:1000005\" to "
+            "invalid argument: delete range has its end before its start: from \"user:1000005\" to "
             "\"user:1000004\"");
   DeleteRange(User(5), User(5));
   DeleteRange("", "");

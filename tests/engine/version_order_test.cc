@@ -57,7 +57,7 @@ TEST(VersionOrder, VerifyReportsMisorderedVersions) {
                    ManualOptions());
   ASSERT_TRUE(wrong.has_value()) << wrong.error().Describe();
   EXPECT_EQ((*wrong)->Verify().error().Describe(),
-            "corruption: key \"k\": version 2 in L0_002.sst lies below the older version 1 in "
+            "corruption: key \"k\": version 2 in L0_002.sst is below the older version 1 in "
             "L0_001.sst");
   engine.engine().Verify().value();
 }

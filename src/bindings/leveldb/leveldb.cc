@@ -264,7 +264,7 @@ Status CheckComparator(const std::string& place, const Comparator* comparator) {
   const std::string name = comparator->Name();
   return Status::NotSupported(
       place, "Firn orders keys by their bytes, not by the comparator " + name +
-                 ": make keys whose bytes sort, as firn/tuple_key.h does. If " + name +
+                 ": encode keys to sort bytewise, as firn/tuple_key.h does. If " + name +
                  " does order all keys by their bytes, set " + kBytewiseComparators + "=" + name);
 }
 
@@ -289,7 +289,7 @@ Status CheckEnv(const std::string& place, const Env* env) {
     return Status::OK();
   }
   return Status::NotSupported(place,
-                              "Firn writes its files itself and cannot use the program's own Env "
+                              "Firn does not support a custom Env "
                               "(Options::env): open the database with Env::Default()");
 }
 
@@ -340,7 +340,7 @@ Status DB::Open(const Options& options, const std::string& name, DB** database) 
   }
   if (!IsInMemory(options.env) && HoldsLevelDB(name)) {
     return Status::InvalidArgument(
-        name, "holds a database of LevelDB: 'firn import leveldb " + name + "' makes it Firn's");
+        name, "contains a LevelDB database: run 'firn import leveldb " + name + "' to migrate it");
   }
   firn::Result<firn::Database> opened = firn::Database::Open(name, OptionsOf(options));
   if (opened) {

@@ -188,7 +188,7 @@ Result<void> CheckVersionOrder(const VersionOrderCheck& check) {
                    readers, [&key](const RunReader& each) { return each.MayLack(key); })) {
       return Error{ErrorCode::kCorruption, "key \"" + Printable(key, 64) +
                                                "\": " + Describe(deepest_sequence, deepest_table) +
-                                               " lies below the older " +
+                                               " is below the older " +
                                                Describe(entry.sequence, readers[run].table())};
     }
     if (!is_same_key || (entry.sequence != sequence && run > deepest)) {

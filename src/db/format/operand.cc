@@ -192,10 +192,9 @@ Result<void> ApplyOperands(MergeResult& value, std::span<const std::string_view>
     if (!VisitParts(operand, context.now, [&](UnixTime written, std::string_view part) {
           return applier.Apply(operand, written, part);
         })) {
-      return Error{
-          ErrorCode::kUnsupported,
-          "key \"" + Printable(UserKeyOf(context.key), 64) +
-              "\": its value needs Callbacks::merge, without which the database was opened"};
+      return Error{ErrorCode::kUnsupported,
+                   "key \"" + Printable(UserKeyOf(context.key), 64) +
+                       "\": no merge operator: reopen the database with Callbacks::merge set"};
     }
   }
   applier.ApplyPending();
