@@ -59,14 +59,14 @@ std::string Milliseconds(std::uint64_t microseconds) {
 }
 
 std::string TimingsText(const v1::GetStorageStatsResponse& stats) {
-  std::vector<TextRow> rows{{"HOW LONG TAKES A", "COUNT", "MEDIAN", "99 OF 100", "LATELY"}};
+  std::vector<TextRow> rows{{"LATENCY", "COUNT", "MEDIAN", "P99", "RECENT"}};
   for (const v1::Timing& timing : stats.timings()) {
     rows.push_back({timing.what(), std::to_string(timing.count()), Milliseconds(timing.median_us()),
                     Milliseconds(timing.p99_us()), Milliseconds(timing.recent_median_us())});
   }
   std::string text = rows.size() > 1 ? "\n" + TextTable(rows) : "";
   for (const std::string& cause : stats.slow_because()) {
-    text += "\nslow at present: " + cause;
+    text += "\ncurrently slow: " + cause;
   }
   return stats.slow_because().empty() ? text : text + "\n";
 }
@@ -81,14 +81,14 @@ std::string StatsText(const v1::GetStorageStatsResponse& stats) {
        "bytes on disk per byte of live data"},
       {"point reads", number(stats.point_reads()), ""},
       {"filter checks", number(stats.filter_checks()), ""},
-      {"filter rejections", number(stats.filter_rejections()), "tables that were not read"},
-      {"filter false positives", number(stats.filter_false_positives()), "tables read in vain"},
+      {"filter rejections", number(stats.filter_rejections()), "table reads avoided"},
+      {"filter false positives", number(stats.filter_false_positives()), "unnecessary table reads"},
       {"cache hits", number(stats.cache_hits()), ""},
       {"cache misses", number(stats.cache_misses()), ""},
       {"memory", Bytes(stats.memory_bytes()), "of " + Bytes(stats.memory_budget())}};
   for (const v1::Stall& stall : stats.stalls()) {
     rows.push_back({"stalls: " + stall.cause(), number(stall.count()),
-                    Milliseconds(stall.duration_us()) + " in all"});
+                    Milliseconds(stall.duration_us()) + " total"});
   }
   return TextTable(rows) + TimingsText(stats);
 }
