@@ -205,8 +205,9 @@ def test_objects_may_live_until_interpreter_shutdown(tmp_path):
 INTERRUPT = """
         import itertools, operator, pathlib
         interrupted = threading.Event()
+        is_armed = False  # On a busy machine, the first signal can arrive before the call.
         def handle(*_):
-            if not interrupted.is_set():
+            if is_armed and not interrupted.is_set():
                 interrupted.set()
                 raise KeyboardInterrupt
         def press():
@@ -223,6 +224,7 @@ def test_ctrl_c_interrupts_a_long_iterable(call, tmp_path):
         items = itertools.repeat("k1" if {call!r} == "multi_get" else ("k1", "new"), 20_000_000)
         thread.start()
         try:
+            is_armed = True
             database.{call}(items)
         except KeyboardInterrupt:
             pass
@@ -240,6 +242,7 @@ def test_ctrl_c_interrupts_blocked_io(tmp_path):
         os.mkfifo(blocked / "SUPER")
         thread.start()
         try:
+            is_armed = True
             firn.open(blocked)
             sys.exit("a pipe is no database")
         except KeyboardInterrupt:
@@ -255,6 +258,7 @@ def test_database_is_usable_after_ctrl_c(call, tmp_path):
     run(INTERRUPT + f"""
         thread.start()
         try:
+            is_armed = True
             while True:
                 {call}
         except KeyboardInterrupt:
