@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the ```sh blocks of a page in docs/ as written.
+
+    with Shell(tmp_path) as shell:
+        shell.follow("etcd/kubernetes.md", "Create certificates", "Start Firn")
+
+A block that is not meant to run names another language, such as ```text."""
+import contextlib
+import ctypes
+import os
+import pathlib
+import re
+import select
+import shlex
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+BLOCK_SECONDS_MAX = 300
+CLONE_NEWNET = 0x40000000
+HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)|^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+
+
+def sections(page: str) -> dict[str, str]:
+    """Maps each heading that has commands to those commands, in page order."""
+    found: dict[str, str] = {}
+    current = ""
+    for heading, language, commands in HEADING_OR_BLOCK.findall((DOCS / page).read_text()):
+        assert heading not in found or not heading, f"{page} repeats the heading {heading}"
+        current = heading or current
+        if language == "sh":
+            found[current] = found.get(current, "") + commands
+    assert found, f"{page} has no sh blocks"
+    return found
+
+
+@contextlib.contextmanager
+def private_network() -> Iterator[None]:
+    """Moves this thread, and all that it starts, into a namespace that has only loopback."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    with open("/proc/thread-self/ns/net", "rb") as original:
+        if libc.unshare(CLONE_NEWNET) != 0:
+            pytest.skip("needs root to create network namespaces")
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            if libc.setns(original.fileno(), CLONE_NEWNET) != 0:
+                raise OSError(ctypes.get_errno(), "cannot leave the network namespace")
+
+
+class Shell(contextlib.ExitStack):
+    """One bash session, so variables, functions and background jobs carry over between blocks.
+
+    The shell and the body of the `with` statement share a private network, where pages can use
+    default ports. All of the shell's processes end with it. `directory` is its working and home
+    directory. PATH starts with the folder of FIRN_PROGRAM, followed by `programs`."""
+
+    def __init__(self, directory: pathlib.Path, *programs: pathlib.Path) -> None:
+        super().__init__()
+        self.directory = directory
+        firn = pathlib.Path(os.environ.get("FIRN_PROGRAM", "build/dev/bin/firn")).absolute()
+        path = os.pathsep.join(map(str, [firn.parent, *programs, os.environ["PATH"]]))
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(private_network())
+            self._bash = stack.enter_context(subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", "unshare", "--pid", "--kill-child",
+                 "--mount-proc", "bash", "-Eeuo", "pipefail"],
+                cwd=directory, env={"PATH": path, "HOME": str(directory), "LANG": "C.UTF-8"},
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0))
+            stack.callback(self._bash.kill)
+            self.run("""trap 'echo "exit code $?: $BASH_COMMAND" >&2' ERR""")
+            self.push(stack.pop_all())
+
+    def run(self, commands: str) -> str:
+        """Returns the commands' output. Fails the test at the first command that fails."""
+        assert self._bash.stdin and self._bash.stdout
+        output = self.directory / ".output"
+        output.unlink(missing_ok=True)  # Earlier background jobs may still write to it.
+        line = f"eval {shlex.quote(commands)} </dev/null &>{shlex.quote(str(output))}; echo\n"
+        self._bash.stdin.write(line.encode())
+        ended = select.select([self._bash.stdout], [], [], BLOCK_SECONDS_MAX)[0]
+        if not ended or not self._bash.stdout.read(1):
+            logs = "".join(f"\n--- {log.name}\n{log.read_text(errors='replace')[-2000:]}"
+                           for log in [output, *sorted(self.directory.glob("*.log"))])
+            pytest.fail(f"commands {'failed' if ended else 'timed out'}:\n{commands}{logs}", False)
+        return output.read_text(errors="replace")
+
+    def follow(self, page: str, *headings: str) -> str:
+        """Runs these sections of a page, or the whole page. Returns the output."""
+        commands = sections(page)
+        return "".join(self.run(commands[heading]) for heading in headings or commands)
