@@ -88,28 +88,14 @@ void StreamSocket::EndWriting() {
   ::shutdown(descriptor(), SHUT_WR);
 }
 
-// Rejects names with an embedded NUL, which could impersonate another name.
 std::string StreamSocket::CertificateName() const {
   if (!tls_ || SSL_get_verify_result(tls_.get()) != X509_V_OK) {
     return {};
   }
-  const std::unique_ptr<X509, void (*)(X509*)> certificate(SSL_get1_peer_certificate(tls_.get()),
-                                                           X509_free);
-  if (certificate == nullptr) {
-    return {};
-  }
-  X509_NAME* subject = X509_get_subject_name(certificate.get());
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  unsigned char* text = nullptr;
-  const int size = at < 0 ? -1
-                          : ASN1_STRING_to_UTF8(
-                                &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-  if (size < 0) {
-    return {};
-  }
-  std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
-  OPENSSL_free(text);
-  return name.find('\0') == std::string::npos ? name : std::string();
+  const TlsPolicy* policy = TlsPolicyOf(*SSL_get_SSL_CTX(tls_.get()));
+  const X509* certificate = SSL_get0_peer_certificate(tls_.get());
+  const bool names_users = policy == nullptr || policy->names_users;
+  return certificate != nullptr && names_users ? CommonNameOf(*certificate) : "";
 }
 
 // --- Connection table.
@@ -359,7 +345,8 @@ Result<void> CheckTlsFiles(const TlsFiles& tls) {
   if (!tls.authority.empty()) {
     FIRN_TRY(ReadPem(tls.authority));
   }
-  return {};
+  const TlsContext trial(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  return ApplyTlsPolicy(*trial, tls.policy);
 }
 
 Result<std::unique_ptr<ServerTls>> ServerTls::Load(Setup setup) {
@@ -404,6 +391,7 @@ Result<TlsContext> ServerTls::MakeContext() const {
   const TlsFiles& files = setup_.files;
   TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  FIRN_TRY(ApplyTlsPolicy(*context, files.policy));
   // Disables session resumption, so that every connection's certificate is verified.
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);

@@ -9,6 +9,7 @@
 #include <openssl/bn.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
@@ -494,3 +495,153 @@ Result<void> WritePem(const std::string& stem, const PemPair& pair) {
 }
 
 }  // namespace firn
+
+namespace firn::server {
+
+// --- TLS configuration.
+
+namespace {
+
+using Crl = std::unique_ptr<X509_CRL, FreeWith<X509_CRL_free>>;
+
+// Reads any number of PEM lists, or one in DER. Returns none if any part of the file is unusable.
+std::vector<Crl> ReadCrls(const std::string& path) {
+  std::vector<Crl> lists;
+  if (const Bio file{BIO_new_file(path.c_str(), "rb")}) {
+    while (X509_CRL* list = PEM_read_bio_X509_CRL(file.get(), nullptr, nullptr, nullptr)) {
+      lists.emplace_back(list);
+    }
+    if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+      lists.clear();
+    }
+    if (lists.empty() && BIO_reset(file.get()) == 0) {
+      lists.emplace_back(d2i_X509_CRL_bio(file.get(), nullptr));
+      std::erase(lists, nullptr);
+    }
+  }
+  ERR_clear_error();
+  return lists;
+}
+
+// The operator's file is trusted, so its signature and expiry are not checked.
+int CheckRevocation(const X509_STORE_CTX& store, const std::string& path) {
+  const std::vector<Crl> lists = ReadCrls(path);
+  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(&store);
+  for (const Crl& list : lists) {
+    for (int i = 0; i < sk_X509_num(chain); ++i) {
+      if (X509_CRL_get0_by_cert(list.get(), nullptr, sk_X509_value(chain, i)) == 1) {
+        return X509_V_ERR_CERT_REVOKED;
+      }
+    }
+  }
+  return lists.empty() ? X509_V_ERR_UNABLE_TO_GET_CRL : X509_V_OK;
+}
+
+bool IsAllowed(const X509& certificate, const TlsPolicy& policy) {
+  const auto has_host = [&](const std::string& host) { return NamesHost(certificate, host + ":"); };
+  return (policy.allowed_names.empty() ||
+          std::ranges::count(ListItems(policy.allowed_names), CommonNameOf(certificate)) > 0) &&
+         (policy.allowed_hosts.empty() ||
+          std::ranges::any_of(ListItems(policy.allowed_hosts), has_host));
+}
+
+int VerifyWithPolicy(X509_STORE_CTX* store, void* argument) {
+  const auto& policy = *static_cast<const TlsPolicy*>(argument);
+  if (!policy.trusts_any_issuer && X509_verify_cert(store) != 1) {
+    return 0;
+  }
+  int verdict = policy.crl.empty() ? X509_V_OK : CheckRevocation(*store, policy.crl);
+  if (!IsAllowed(*X509_STORE_CTX_get0_cert(store), policy)) {
+    verdict = X509_V_ERR_CERT_REJECTED;
+  }
+  X509_STORE_CTX_set_error(store, verdict);
+  return verdict == X509_V_OK ? 1 : 0;
+}
+
+// The slot in which a context owns its policy.
+int PolicySlot() {
+  constexpr auto kFree = [](void*, void* policy, CRYPTO_EX_DATA*, int, long, void*) {
+    const std::unique_ptr<TlsPolicy> owned(static_cast<TlsPolicy*>(policy));
+  };
+  static const int slot = SSL_CTX_get_ex_new_index(0, nullptr, nullptr, nullptr, kFree);
+  return slot;
+}
+
+// Returns the TLS 1.2 suites among `names`, in OpenSSL's syntax.
+Result<std::string> CipherListOf(const std::string& names) {
+  std::string list;
+  for (std::string name : ListItems(names)) {
+    name += name.ends_with("_POLY1305") ? "_SHA256" : "";  // Go's older spelling.
+    const std::string known = OPENSSL_cipher_name(name.c_str());
+    // Go still knows RC4 and 3DES, which OpenSSL is usually built without.
+    const bool is_obsolete = name.ends_with("_RC4_128_SHA") || name.ends_with("_3DES_EDE_CBC_SHA");
+    if (known == "(NONE)" && !is_obsolete) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "unknown cipher suite " + name +
+                       ": use IANA names, as `openssl ciphers -stdname` lists them"};
+    }
+    list += is_obsolete || known.starts_with("TLS_") ? "" : known + ":";
+  }
+  return list;
+}
+
+}  // namespace
+
+Result<void> ApplyTlsPolicy(ssl_ctx_st& context, const TlsPolicy& policy) {
+  FIRN_TRY_ASSIGN(const std::string ciphers, CipherListOf(policy.ciphers));
+  if (!ciphers.empty() && SSL_CTX_set_cipher_list(&context, ciphers.c_str()) != 1) {
+    return OpenSslFailed("select the cipher suites");
+  }
+  if (policy.version_min == TlsVersion::k13 || ciphers.empty() != policy.ciphers.empty()) {
+    if (policy.version_max == TlsVersion::k12) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "tls-max-version is TLS1.2, but the minimum version or the ciphers need TLS1.3"};
+    }
+    SSL_CTX_set_min_proto_version(&context, TLS1_3_VERSION);
+  } else if (policy.version_max == TlsVersion::k12) {
+    SSL_CTX_set_max_proto_version(&context, TLS1_2_VERSION);
+  }
+  if (!policy.crl.empty() && ReadCrls(policy.crl).empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 policy.crl + " is not a readable certificate revocation list in PEM or DER"};
+  }
+  auto copy = std::make_unique<TlsPolicy>(policy);
+  if (SSL_CTX_set_ex_data(&context, PolicySlot(), copy.get()) != 1) {
+    return OpenSslFailed("store the TLS policy");
+  }
+  SSL_CTX_set_cert_verify_callback(&context, VerifyWithPolicy, copy.release());
+  return {};
+}
+
+const TlsPolicy* TlsPolicyOf(const ssl_ctx_st& context) {
+  return static_cast<const TlsPolicy*>(SSL_CTX_get_ex_data(&context, PolicySlot()));
+}
+
+std::string CommonNameOf(const x509_st& certificate) {
+  X509_NAME* subject = X509_get_subject_name(&certificate);
+  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  unsigned char* text = nullptr;
+  const int size = at < 0 ? -1
+                          : ASN1_STRING_to_UTF8(
+                                &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  if (size < 0) {
+    return {};
+  }
+  std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
+  OPENSSL_free(text);
+  return name.find('\0') == std::string::npos ? name : std::string();
+}
+
+std::vector<std::string> ListItems(std::string_view list, char separator) {
+  std::vector<std::string> items;
+  while (!list.empty()) {
+    const std::string_view item = list.substr(0, list.find(separator));
+    list.remove_prefix(std::min(list.size(), item.size() + 1));
+    if (const std::size_t first = item.find_first_not_of(" \t\n"); first != item.npos) {
+      items.emplace_back(item.substr(first, item.find_last_not_of(" \t\n") + 1 - first));
+    }
+  }
+  return items;
+}
+
+}  // namespace firn::server

@@ -16,7 +16,8 @@
 #include "firn/result.h"
 #include "raft/types.h"
 
-struct x509_st;  // OpenSSL's X509.
+struct ssl_ctx_st;  // OpenSSL's SSL_CTX.
+struct x509_st;     // OpenSSL's X509.
 
 namespace firn {
 
@@ -102,11 +103,38 @@ enum class ClientCertificates : std::uint8_t {
   kRequired,
 };
 
+enum class TlsVersion : std::uint8_t { k12, k13 };
+
+// Restricts connections beyond what the CA does. Lists are comma-separated; empty allows all.
+struct TlsPolicy {
+  TlsVersion version_min = TlsVersion::k12;
+  TlsVersion version_max = TlsVersion::k13;
+  std::string ciphers{};        // IANA names. They apply to TLS 1.2 only.
+  std::string crl{};            // Path to a revocation list in PEM or DER, read at every handshake.
+  std::string allowed_names{};  // Common names.
+  std::string allowed_hosts{};  // Subject alternative names.
+  bool names_users = true;      // Whether a client's common name authenticates it as that user.
+  bool trusts_any_issuer = false;  // Encrypts without authenticating the remote side.
+};
+
+// Copies the policy into the context, whose minimum version it never lowers. Fails for an unknown
+// cipher suite, an empty version range or an unreadable revocation list.
+Result<void> ApplyTlsPolicy(ssl_ctx_st& context, const TlsPolicy& policy);
+// Null unless a policy was applied.
+const TlsPolicy* TlsPolicyOf(const ssl_ctx_st& context);
+
+// Empty if there is none, or if it has an embedded NUL, which could impersonate another name.
+std::string CommonNameOf(const x509_st& certificate);
+
+// Splits a list, trims its items and drops the empty ones.
+std::vector<std::string> ListItems(std::string_view list, char separator = ',');
+
 // Paths to PEM files.
 struct TlsFiles {
   std::string certificate{};  // Empty: no TLS.
   std::string key{};
   std::string authority{};  // The CA that verifies the remote side.
+  TlsPolicy policy{};
 
   bool is_on() const { return !certificate.empty(); }
 };
