@@ -40,17 +40,24 @@ bool IsShortage(int error) {
 
 // Skips addresses that this machine lacks, such as ::1 with IPv6 disabled, as long as one binds.
 // Fails if the port is in use on any address.
-Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& address) {
-  std::unique_ptr<ClientListener> listener(new ClientListener);
+Result<std::uint16_t> ClientListener::BindOne(const std::string& address,
+                                              AllowedProtocols protocols) {
   FIRN_TRY_ASSIGN(std::vector<SocketAddress> resolved, Resolve(address));
   std::uint16_t port = 0;
   for (SocketAddress& at : resolved) {
     if (port != 0) {  // Reuse the first socket's port.
       at.SetPort(port);
     }
+    const auto same = static_cast<std::size_t>(std::ranges::find(bound_, at) - bound_.begin());
+    if (same < bound_.size() && protocols_[same].grpc == protocols.grpc) {  // Listed twice.
+      protocols_[same].tls |= protocols.tls;
+      protocols_[same].plaintext |= protocols.plaintext;
+      port = PortOf(sockets_[same]);
+      continue;
+    }
     Result<posix::Descriptor> bound = BindTo(at, address);
     const bool is_absent = !bound && bound.error().code == ErrorCode::kNotFound;
-    const bool has_other = !listener->sockets_.empty() || &at != &resolved.back();
+    const bool has_other = port != 0 || &at != &resolved.back();
     if (is_absent && has_other) {
       continue;
     }
@@ -60,13 +67,40 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
     }
     port = PortOf(socket);
     at.SetPort(port);
-    listener->sockets_.push_back(std::move(socket));
-    listener->bound_.push_back(at);
+    sockets_.push_back(std::move(socket));
+    bound_.push_back(at);
+    protocols_.push_back(protocols);
   }
-  listener->address_ = WithPort(address, port);
+  return port;
+}
+
+Result<void> ClientListener::BindList(const std::string& addresses, AllowedProtocols protocols) {
+  std::uint16_t first_port = 0;
+  for (const std::string& entry : ListItems(addresses)) {
+    const std::string address =
+        StripHttpScheme(entry.ends_with(":0") ? WithPort(entry, first_port) : entry);
+    protocols.plaintext = entry.starts_with("http://");
+    protocols.tls = !protocols.plaintext;
+    FIRN_TRY_ASSIGN(const std::uint16_t port, BindOne(address, protocols));
+    first_port = first_port == 0 ? port : first_port;
+    if (address_.empty()) {
+      address_ = WithPort(address, port);
+    }
+  }
+  return {};
+}
+
+Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& addresses,
+                                                             const std::string& http_addresses) {
+  std::unique_ptr<ClientListener> listener(new ClientListener);
+  FIRN_TRY(listener->BindList(addresses, {.http = http_addresses.empty()}));
+  if (listener->sockets_.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "listen on " + addresses + ": expected host:port"};
+  }
+  FIRN_TRY(listener->BindList(http_addresses, {.grpc = false}));
   std::array<int, 2> pipe{};
   if (::pipe2(pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
-    return posix::SystemError("create a pipe for", address, errno);
+    return posix::SystemError("create a pipe for", addresses, errno);
   }
   listener->wake_read_ = posix::Descriptor(pipe[0]);
   listener->wake_write_ = posix::Descriptor(pipe[1]);
@@ -133,7 +167,7 @@ bool ClientListener::AcceptAll(std::size_t socket) {
     posix::Descriptor connection(
         ::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (connection.valid()) {
-      Take(std::move(connection));
+      Take(std::move(connection), protocols_[socket]);
       continue;
     }
     if (errno == EAGAIN || errno == EWOULDBLOCK) {
@@ -160,9 +194,10 @@ bool ClientListener::ListenAgain(std::size_t socket) {
   return true;
 }
 
-void ClientListener::Take(posix::Descriptor connection) {
+void ClientListener::Take(posix::Descriptor connection, AllowedProtocols protocols) {
   const int descriptor = connection.get();
   auto socket = std::make_shared<AcceptedSocket>(std::move(connection));
+  socket->protocols() = protocols;
   if (!connections_->Admit(*socket)) {
     return Refuse(descriptor);
   }
@@ -201,6 +236,7 @@ bool ClientListener::RefuseWithReserve(int listener) {
 namespace {
 
 constexpr std::string_view kHttp2Begin = "PRI";
+constexpr char kTlsHandshakeRecord = 0x16;
 // Peek limit. A longer ClientHello is assumed to be gRPC.
 constexpr std::size_t kPeekBytesMax = std::size_t{16} << 10;
 
@@ -271,18 +307,23 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
 
   int descriptor() const override { return socket_ ? socket_->descriptor() : -1; }
   void OnReady(std::uint32_t) override {
-    if (state_->is_ending) {
+    if (state_->is_ending || is_over_) {
       return;
     }
     std::array<char, kPeekBytesMax> begin;
     const ssize_t size = posix::RetryOnEintr(
         [&] { return ::recv(descriptor(), begin.data(), begin.size(), MSG_PEEK); });
     const Setup& setup = state_->setup;
+    AllowedProtocols& allowed = socket_->protocols();
+    if (size > 0 && allowed.tls && begin[0] == kTlsHandshakeRecord) {
+      allowed.plaintext = false;
+    }
+    const bool has_tls = setup.has_tls && !allowed.plaintext;
     const std::optional<ClientProtocol> protocol =
         size <= 0 ? std::nullopt
-                  : ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, setup.has_tls);
+                  : ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
     is_over_ = protocol || size == 0 || (size < 0 && errno != EAGAIN);
-    if (protocol) {
+    if (protocol && (protocol == ClientProtocol::kGrpc ? allowed.grpc : allowed.http)) {
       setup.loop.StopWatching(*this);
       (protocol == ClientProtocol::kGrpc ? setup.take_grpc : setup.take_http)(std::move(socket_));
     }

@@ -36,12 +36,17 @@ class ClientListener {
 
   // Listens on every address that "host:port" resolves to; port 0 picks a free port. Fails like
   // Resolve and BindTo, with an error that names the address and the reason.
-  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& address);
+  //
+  // Behind a ConnectionMux, both arguments are comma-separated lists. An entry that begins with
+  // "http://" is served without TLS, and port 0 after the first entry means that entry's port. If
+  // there are `http_addresses`, they serve only HTTP/1.1 and the others only gRPC.
+  static Result<std::unique_ptr<ClientListener>> Bind(const std::string& addresses,
+                                                      const std::string& http_addresses = "");
   ~ClientListener();  // Calls Stop.
   ClientListener(const ClientListener&) = delete;
   ClientListener& operator=(const ClientListener&) = delete;
 
-  // The bound address, with the actual port.
+  // The first bound address, with the actual port.
   const std::string& address() const { return address_; }
 
   // Call once. `take` runs on the listener's thread.
@@ -55,18 +60,22 @@ class ClientListener {
  private:
   ClientListener() = default;
 
+  Result<void> BindList(const std::string& addresses, AllowedProtocols protocols);
+  // Returns the port.
+  Result<std::uint16_t> BindOne(const std::string& address, AllowedProtocols protocols);
   void Run();
   // Accepts one socket's pending connections. Returns false if the caller should back off.
   bool AcceptAll(std::size_t socket);
   bool ListenAgain(std::size_t socket);
-  void Take(posix::Descriptor connection);
+  void Take(posix::Descriptor connection, AllowedProtocols protocols);
   void Refuse(int connection);
   bool RefuseWithReserve(int listener);
 
   // Constant after Start.
   std::string address_;
   std::vector<posix::Descriptor> sockets_;
-  std::vector<SocketAddress> bound_;  // Parallel to sockets_.
+  std::vector<SocketAddress> bound_;         // Parallel to sockets_.
+  std::vector<AllowedProtocols> protocols_;  // Parallel to sockets_.
   posix::Descriptor wake_read_;
   posix::Descriptor wake_write_;
   SocketHandler take_;

@@ -35,7 +35,7 @@ int LengthOf(std::size_t size) {
 
 StreamSocket::StreamSocket(std::shared_ptr<AcceptedSocket> socket, const TlsContext& tls)
     : socket_(std::move(socket)) {
-  if (tls) {
+  if (tls && !socket_->protocols().plaintext) {
     tls_.reset(SSL_new(tls.get()));
     SSL_set_fd(tls_.get(), descriptor());
     SSL_set_accept_state(tls_.get());
@@ -247,6 +247,11 @@ std::uint16_t PortOf(const posix::Descriptor& socket) {
   return ntohs(bound.ss_family == AF_INET6
                    ? reinterpret_cast<const sockaddr_in6*>(&bound)->sin6_port
                    : reinterpret_cast<const sockaddr_in*>(&bound)->sin_port);
+}
+
+std::string StripHttpScheme(const std::string& address) {
+  const bool is_url = address.starts_with("http://") || address.starts_with("https://");
+  return address.substr(is_url ? address.find('/') + 2 : 0);
 }
 
 std::string WithPort(const std::string& address, std::uint16_t port) {

@@ -38,6 +38,14 @@ namespace firn::server {
 
 class ConnectionTable;
 
+// What a client may speak on one of a listener's addresses. A ConnectionMux enforces it.
+struct AllowedProtocols {
+  bool tls = true;         // If the server has a certificate.
+  bool plaintext = false;  // Even if the server has a certificate.
+  bool grpc = true;
+  bool http = true;
+};
+
 // A client's socket. It keeps its place in the table until it is destroyed.
 class AcceptedSocket {
  public:
@@ -49,6 +57,7 @@ class AcceptedSocket {
   int descriptor() const { return descriptor_.get(); }
   // The client's address without its port: "127.0.0.1", "::1".
   const std::string& address() const { return address_; }
+  AllowedProtocols& protocols() { return protocols_; }
   // Exempts the connection from eviction.
   void NoteRequest() { has_request_.store(true, std::memory_order_relaxed); }
 
@@ -57,6 +66,7 @@ class AcceptedSocket {
 
   const posix::Descriptor descriptor_;
   const std::string address_;
+  AllowedProtocols protocols_;
   std::atomic<bool> has_request_{false};
   std::shared_ptr<ConnectionTable> table_;
   std::chrono::nanoseconds admitted_at_{0};
@@ -191,6 +201,8 @@ Result<std::vector<SocketAddress>> Resolve(const std::string& address);
 Result<posix::Descriptor> BindTo(const SocketAddress& at, const std::string& address);
 // Returns 0 if the socket is unbound.
 std::uint16_t PortOf(const posix::Descriptor& socket);
+// Strips a leading "http://" or "https://".
+std::string StripHttpScheme(const std::string& address);
 std::string WithPort(const std::string& address, std::uint16_t port);
 
 // The remote address without its port: "127.0.0.1", "::1". Empty if the socket has none.
