@@ -5,9 +5,12 @@ FROM debian:12-slim
 COPY firn_*.deb /tmp/
 RUN apt-get update \
   && apt-get install -y --no-install-recommends ca-certificates /tmp/firn_*.deb \
+  && ln -s /usr/bin/firn /usr/local/bin/etcd \
   && rm -rf /tmp/firn_*.deb /var/lib/apt/lists/*
 
-USER firn
+# kubeadm's keys and data directory belong to root: build its image with --build-arg RUN_AS=root.
+ARG RUN_AS=firn
+USER $RUN_AS
 WORKDIR /var/lib/firn
 VOLUME /var/lib/firn
 # Clients, peers, and status pages with metrics.

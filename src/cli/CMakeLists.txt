@@ -18,15 +18,16 @@ find_path(LEVELDB_HEADERS leveldb/db.h REQUIRED)
 find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
+pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
-  cert_command.cc etcd_commands.cc import_leveldb.cc inspect.cc main.cc open_command.cc paths.cc
-  repair.cc restore.cc server_commands.cc)
+  cert_command.cc etcd_commands.cc etcd_flags.cc import_leveldb.cc inspect.cc main.cc
+  open_command.cc paths.cc repair.cc restore.cc server_commands.cc)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_cli PRIVATE
   firn_build_flags firn_client_verbs firn_server firn_etcd firn_etcd_messages firn_tls firn_node firn_db CLI11::CLI11
-  PkgConfig::editline ${LEVELDB_ARCHIVE} ${SNAPPY_LIBRARY})
+  PkgConfig::editline PkgConfig::yaml ${LEVELDB_ARCHIVE} ${SNAPPY_LIBRARY})
 if(NOT FIRN_SANITIZE)
   # RPCs allocate and free in batches that overflow glibc's thread cache, which costs a fifth of a
   # get's time. The library leaves the choice of allocator to the application.

@@ -443,13 +443,24 @@ void AddEtcdExport(const Command& parent) {
 
 void AddEtcdCommands(const Command& firn) {
   const Command parent =
-      firn.Add("etcd", "Migrate from or to etcd, or get an auth token", R"(Examples:
+      firn.Add("etcd", "Run in place of etcd, migrate data, or get an auth token", R"(Examples:
   etcdctl snapshot save etcd.db; firn etcd import etcd.db
   export FIRN_CLIENT_TOKEN=$(firn etcd token --user root:secret); firn backup monday.firn
   firn etcd export firn.db; etcdutl snapshot restore firn.db --data-dir new.etcd
 
 The node must run with --etcd-listen. Snapshots contain keys with their revisions, leases, users and
 roles. If authentication is enabled, import and export need a user with the root role.)");
+  // Only for the help: RunIfEtcdServe parses and runs this command.
+  const Command serve = parent.Add("serve", "Run a node with etcd's flags", R"(Examples:
+  firn etcd serve                             clients on localhost:2379, data in ./default.etcd
+  firn etcd serve --config-file /etc/etcd/etcd.yaml --dry-run
+  firn etcd serve --data-dir /var/lib/etcd --auto-compaction-retention 1h --firn-memory 1GiB
+
+Accepts the flags, ETCD_* variables and configuration file of etcd 3.4 to 3.7. A link named etcd
+runs this command too. Flags without a meaning in Firn are logged and ignored; unsupported ones are
+refused. Pass any setting of `firn serve` as --firn-NAME. FIRN_* variables are not read.)");
+  serve.Flag("--dry-run", "Print the resulting Firn settings and exit");
+  serve.Flag("--version", "Print the etcd version that Firn reports");
   AddEtcdImport(parent);
   AddEtcdExport(parent);
   const Command token =

@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "cli/child_process.h"
 #include "cli/client_command.h"
+#include "cli/etcd_flags.h"
 #include "cli/node/handlers.h"
 #include "cli/node/stdio_loop.h"
 #include "cli/paths.h"
@@ -138,6 +139,10 @@ void OpenMissingStreams() {
 }
 
 int Main(int argc, char** argv) {
+  std::vector<std::string> arguments(argv + 1, argv + argc);
+  if (const std::optional<int> exit_code = RunIfEtcdServe(argv[0], arguments)) {
+    return *exit_code;
+  }
   CommandLine line;
   line.app.set_version_flag("--version", "firn " FIRN_VERSION, "Print the version");
   line.app.footer(
@@ -160,7 +165,7 @@ int Main(int argc, char** argv) {
   AddBenchCommand(firn);
   firn.Add("version", "Print the version").app().callback([] { std::puts("firn " FIRN_VERSION); });
   try {
-    if (const Result<int> ran = line.Run({argv + 1, argv + argc}); !ran) {
+    if (const Result<int> ran = line.Run(arguments); !ran) {
       std::fprintf(stderr, "%s\nRun with --help for more information.\n",
                    ran.error().context.c_str());
       return kUsage;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The server commands `firn serve` and `firn config show`. Both accept the settings of
-// server/config.h as flags of the same name.
+// server/config.h as flags of the same name. `firn etcd serve` runs the same node with etcd's
+// flags.
 #include <fcntl.h>
 #include <unistd.h>
 #include <nlohmann/json.hpp>
@@ -10,6 +11,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -18,7 +20,9 @@
 #include "base/mutex.h"
 #include "cli/atomic_file.h"
 #include "cli/command_line.h"
+#include "cli/etcd_flags.h"
 #include "env/scheduler.h"
+#include "etcd/service/etcd_node.h"
 #include "rpc/support/log.h"
 #include "rpc/support/whole_file.h"
 #include "server/config.h"
@@ -48,8 +52,8 @@ void AddSettingFlags(CLI::App& app) {
   }
 }
 
-// Merges the flags that were passed, the environment and the configuration file.
-Result<server::LoadedConfig> LoadServerConfig(const Command& command) {
+// Collects the flags that were passed, the environment and the configuration file.
+server::ConfigSources SourcesOf(const Command& command) {
   server::Assignments flags;
   for (const server::Setting& setting : server::Settings()) {
     const std::string flag = "--" + std::string(setting.name);
@@ -57,9 +61,9 @@ Result<server::LoadedConfig> LoadServerConfig(const Command& command) {
       flags.emplace_back(setting.name, command.app()[flag]->as<std::string>());
     }
   }
-  return server::LoadConfig({.flags = flags,
-                             .environment = server::FirnEnvironment(),
-                             .file = command.app()["--config"]->as<std::string>()});
+  return {.flags = flags,
+          .environment = server::FirnEnvironment(),
+          .file = command.app()["--config"]->as<std::string>()};
 }
 
 int FailUsage(const std::string& what, const Error& error) {
@@ -224,8 +228,8 @@ bool HasTerminal() {
   return terminal >= 0 && ::close(terminal) == 0;
 }
 
-void Reload(server::Server& node, const Command& command) {
-  const Result<server::LoadedConfig> loaded = LoadServerConfig(command);
+void Reload(server::Server& node, const server::ConfigSources& sources) {
+  const Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   const Result<void> read = node.ReadCertificates();
   if (loaded) {
     server::SetLogLevel(loaded->config.log_level);
@@ -240,16 +244,33 @@ void Reload(server::Server& node, const Command& command) {
   }
 }
 
-// Returns when the node should stop. SIGHUP triggers a reload, unless it means that the controlling
-// terminal has hung up.
-void AwaitShutdown(server::StopSignals& signals, server::Server& node, const Command& command) {
+// Returns the signal that stops the node, or 0 if it stops by itself. SIGHUP triggers a reload,
+// unless it means that the controlling terminal has hung up.
+int AwaitShutdown(server::StopSignals& signals, server::Server& node,
+                  const server::ConfigSources& sources) {
   const bool had_terminal = HasTerminal();
-  while (signals.Await().signal == SIGHUP && (!had_terminal || HasTerminal())) {
-    Reload(node, command);
+  int signal = 0;
+  while ((signal = signals.Await().signal) == SIGHUP && (!had_terminal || HasTerminal())) {
+    Reload(node, sources);
   }
+  return signal;
 }
 
-Result<void> Serve(server::Config config, const Command& command) {
+// Tools that start etcd wait for these texts.
+void AnnounceEtcdReady() {
+  Log(LogLevel::kInfo, "published local member to cluster through raft");
+  Log(LogLevel::kInfo, "enabled capabilities for version", {{"etcd", server::kEtcdVersion}});
+  Log(LogLevel::kInfo, "ready to serve client requests");
+  Notify("READY=1");
+}
+
+// Returns like AwaitShutdown.
+Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSources& sources) {
+  server::Config config = loaded.config;
+  server::SetLogLevel(config.log_level);
+  for (const std::string& warning : loaded.warnings) {
+    Log(LogLevel::kWarning, "settings", {{"what", warning}});
+  }
   constexpr mode_t kReadable = 0644;
   const mode_t ready_file_mode = kReadable & ~KeepNewFilesPrivate();
   RestrictDataDirectory(config.data);
@@ -257,24 +278,38 @@ Result<void> Serve(server::Config config, const Command& command) {
                   server::StopSignals::Install(server::StopSignals::Hangup::kReloads));
   LimitConnections(config);
   FatalError failure;
-  FIRN_TRY_ASSIGN(
-      std::unique_ptr<server::Server> node,
-      server::Server::Start(config, {.on_failure =
-                                         [&](const Error& error) {
-                                           failure.Set(error);
-                                           signals.Raise();
-                                         },
-                                     .is_stopping = [&] { return signals.HasReason(); }}));
+  server::Server::Events events{.on_failure =
+                                    [&](const Error& error) {
+                                      failure.Set(error);
+                                      signals.Raise();
+                                    },
+                                .is_stopping = [&] { return signals.HasReason(); }};
+  if (config.acts_as_etcd) {
+    events.on_etcd_ready = AnnounceEtcdReady;
+    events.on_removed = [&] {
+      Log(LogLevel::kWarning, "the member has been permanently removed from the cluster");
+      signals.Raise();
+    };
+  }
+  auto started = server::Server::Start(config, std::move(events));
+  if (!started && config.acts_as_etcd && signals.HasReason() && !failure.Get()) {
+    return signals.Await().signal;  // Stopped while waiting for the other members.
+  }
+  FIRN_TRY_ASSIGN(std::unique_ptr<server::Server> node, std::move(started));
   FIRN_TRY(WriteReadyFile(*node, config.ready_file, ready_file_mode));
-  PrintBanner(*node, config);
+  if (!config.acts_as_etcd) {
+    PrintBanner(*node, config);
+  }
   Log(LogLevel::kInfo, "serving",
       {{"node", std::to_string(node->identity().node.value)},
        {"cluster", FormatId(node->identity().cluster)},
        {"clients", node->addresses().client},
        {"peers", node->addresses().peer},
        {"data", config.data}});
-  Notify("READY=1");
-  AwaitShutdown(signals, *node, command);
+  if (!config.acts_as_etcd) {
+    Notify("READY=1");
+  }
+  const int signal = AwaitShutdown(signals, *node, sources);
   const std::shared_ptr<Scheduler> watchdog = MakeThreadScheduler();
   if (const std::optional<Error> error = failure.Get()) {
     ForceExitAfter(watchdog, kStopGrace);
@@ -288,19 +323,15 @@ Result<void> Serve(server::Config config, const Command& command) {
   FIRN_TRY(node->Drain());
   node.reset();
   Log(LogLevel::kInfo, "stopped");
-  return {};
+  return signal;
 }
 
-int RunServe(const Command& command) {
-  Result<server::LoadedConfig> loaded = LoadServerConfig(command);
+int RunServe(const server::ConfigSources& sources) {
+  const Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   if (!loaded) {
     return FailUsage("serve", loaded.error());
   }
-  server::SetLogLevel(loaded->config.log_level);
-  for (const std::string& warning : loaded->warnings) {
-    Log(LogLevel::kWarning, "settings", {{"what", warning}});
-  }
-  const Result<void> served = Serve(loaded->config, command);
+  const Result<int> served = Serve(*loaded, sources);
   return served ? kOk : Fail("serve", served.error());
 }
 
@@ -313,8 +344,8 @@ std::string FormatSetting(const server::Setting& setting, const server::Config& 
          (setting.is_secret && !value.empty() ? "(hidden)" : value) + "\"";
 }
 
-int ShowConfig(const Command& command) {
-  const Result<server::LoadedConfig> loaded = LoadServerConfig(command);
+int ShowConfig(const server::ConfigSources& sources) {
+  const Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
   if (!loaded) {
     return FailUsage("config show", loaded.error());
   }
@@ -333,7 +364,62 @@ int ShowConfig(const Command& command) {
   return kOk;
 }
 
+// --- `firn etcd serve`.
+
+// Does not read FIRN_* variables: those of the container image would open additional ports.
+int ServeAsEtcd(const std::vector<std::string>& arguments) {
+  const auto invocation = TranslateEtcdFlags(arguments, server::FirnEnvironment("ETCD_"));
+  if (!invocation) {
+    return FailUsage("etcd serve", invocation.error());
+  }
+  if (invocation->action == EtcdInvocation::Action::kVersion) {
+    std::printf("etcd Version: %s\nFirn Version: " FIRN_VERSION "\n", server::kEtcdVersion);
+    return kOk;
+  }
+  for (const auto& [name, why] : invocation->ignored) {
+    Log(LogLevel::kWarning, "ignoring", {{"what", name}, {"why", why}});
+  }
+  const server::ConfigSources sources{.flags = invocation->settings};
+  Result<server::LoadedConfig> loaded = server::LoadConfig(sources);
+  if (!loaded) {
+    return FailUsage("etcd serve", loaded.error());
+  }
+  if (invocation->action == EtcdInvocation::Action::kDryRun) {
+    return ShowConfig(sources);
+  }
+  loaded->config.acts_as_etcd = true;
+  std::error_code reported_by_start;
+  std::filesystem::create_directories(std::filesystem::path(loaded->config.data).parent_path(),
+                                      reported_by_start);
+  const Result<int> signal = Serve(*loaded, sources);
+  if (!signal) {
+    return Fail("etcd serve", signal.error());
+  }
+  if (*signal != 0 && ::getpid() != 1) {  // After a clean shutdown, etcd dies of its signal.
+    static_cast<void>(std::signal(*signal, SIG_DFL));
+    static_cast<void>(std::raise(*signal));
+  }
+  return kOk;
+}
+
 }  // namespace
+
+std::optional<int> RunIfEtcdServe(const std::string& program, std::vector<std::string>& arguments) {
+  if (SplitPath(program).name == "etcd") {
+    arguments.insert(arguments.begin(), {"etcd", "serve"});
+  }
+  if (arguments.size() < 2 || arguments[0] != "etcd" || arguments[1] != "serve") {
+    return std::nullopt;
+  }
+  const auto is_help = [](const std::string& word) {
+    return word == "-h" || word == "-help" || word == "--help";
+  };
+  if (std::ranges::any_of(arguments, is_help)) {
+    arguments = {"etcd", "serve", "--help"};
+    return std::nullopt;
+  }
+  return ServeAsEtcd({arguments.begin() + 2, arguments.end()});
+}
 
 void AddServerCommands(const Command& firn) {
   const Command serve = firn.Add("serve", "Run a node, standalone or in a cluster", R"(Examples:
@@ -349,7 +435,7 @@ transfers leadership, finishes the requests in flight, flushes its memtables and
 
 Exit codes: 0 clean shutdown, 1 failure, 2 invalid settings.)");
   AddSettingFlags(serve.app());
-  serve.Run([serve] { return RunServe(serve); });
+  serve.Run([serve] { return RunServe(SourcesOf(serve)); });
 
   const Command config = firn.Add("config", "Inspect the server configuration");
   const Command show = config.Add("show", "Print the effective settings", R"(Examples:
@@ -358,7 +444,7 @@ Exit codes: 0 clean shutdown, 1 failure, 2 invalid settings.)");
 
 Prints each setting in configuration file syntax, with the source of its value.)");
   AddSettingFlags(show.app());
-  show.Run([show] { return ShowConfig(show); });
+  show.Run([show] { return ShowConfig(SourcesOf(show)); });
 }
 
 }  // namespace firn::cli

@@ -15,6 +15,7 @@
 #include "env/posix_file_system.h"
 #include "firn/limits.h"
 #include "replica/command.h"
+#include "rpc/socket.h"
 #include "server/settings.h"
 
 namespace firn::server {
@@ -41,6 +42,17 @@ bool IsLoopback(std::string_view address) {
          (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
 }
 
+// Returns the first address of the listener that other machines can reach without TLS, or "".
+std::string ExposedAddress(const Listener& listener) {
+  for (const std::string& address : ListItems(listener.address)) {
+    if ((!listener.has_tls || address.starts_with("http://")) &&
+        !IsLoopback(StripHttpScheme(address))) {
+      return address;
+    }
+  }
+  return "";
+}
+
 // Adds one warning per exposed port.
 Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
   constexpr std::string_view kClients =
@@ -49,17 +61,20 @@ Result<void> CheckExposure(const Config& config, std::vector<std::string>& warni
   const Listener listeners[] = {
       {"listen", config.listen, config.tls.is_on(), true, kClients},
       {"etcd-listen", config.etcd_listen, config.tls.is_on(), true, kClients},
-      {"peer-listen", config.peer_listen, config.peer_tls.is_on(), true,
+      {"etcd-http-listen", config.etcd_http_listen, config.tls.is_on(), true, kClients},
+      {"peer-listen", config.peer_listen,
+       config.peer_tls.is_on() && !config.peer_tls.policy.trusts_any_issuer, true,
        "without peer certificates: anyone can impersonate a member and read or change all data, "
        "even with auth enabled"},
       {"http-listen", config.http_listen, false, false,
        "without authentication: its pages expose metrics and the addresses of all members"}};
   for (const Listener& listener : listeners) {
-    if (listener.address.empty() || listener.has_tls || IsLoopback(listener.address)) {
+    const std::string address = ExposedAddress(listener);
+    if (address.empty()) {
       continue;
     }
-    const std::string exposed = std::string(listener.setting) + " " + listener.address +
-                                " can be reached from other machines ";
+    const std::string exposed =
+        std::string(listener.setting) + " " + address + " can be reached from other machines ";
     if (listener.requires_insecure && !config.insecure) {
       return InvalidConfig(
           exposed + "without TLS: configure certificates, or pass --insecure on a trusted network");
@@ -114,15 +129,6 @@ const Setting* Find(std::string_view name) {
 std::string_view NearestTo(std::string_view name) {
   const auto distance = [name](const Setting& known) { return EditDistance(name, known.name); };
   return std::ranges::min_element(Settings(), {}, distance)->name;
-}
-
-// Converts "FIRN_PEER_LISTEN" to "peer-listen".
-std::string SettingName(std::string_view variable) {
-  std::string name(variable.substr(kPrefix.size()));
-  for (char& c : name) {
-    c = c == '_' ? '-' : (c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
-  }
-  return name;
 }
 
 // The inverse of SettingName.
@@ -244,6 +250,41 @@ Result<void> CheckAdvertisedAddress(const std::string& prefix, const std::string
   return {};
 }
 
+Result<void> CheckEtcdAddresses(const Config& config) {
+  for (const std::string& address : ListItems(config.etcd_listen)) {
+    FIRN_TRY(CheckAdvertisedAddress("etcd-", StripHttpScheme(address), config.etcd_advertise));
+  }
+  if (config.etcd_listen.empty() && !config.etcd_http_listen.empty()) {
+    return InvalidConfig("etcd-http-listen needs etcd-listen");
+  }
+  if (!config.tls.is_on() &&
+      (config.etcd_listen + config.etcd_http_listen).find("https://") != std::string::npos) {
+    return InvalidConfig("an https address for the etcd API needs tls-certificate and tls-key");
+  }
+  return {};
+}
+
+// Rejects restrictions that would have no effect.
+Result<void> CheckTlsPolicies(const Config& config) {
+  const auto restricts = [](const TlsPolicy& policy) {
+    return !(policy.crl + policy.allowed_names + policy.allowed_hosts).empty();
+  };
+  if (restricts(config.tls.policy) && config.client_certificates == ClientCertificates::kIgnored) {
+    return InvalidConfig("tls-crl and tls-allowed-hosts need tls-client-certificates");
+  }
+  const TlsFiles& peer = config.peer_tls;
+  if (peer.is_on() && peer.authority.empty() && !peer.policy.trusts_any_issuer) {
+    return InvalidConfig("peer-tls-ca is missing: it is required to verify peer certificates");
+  }
+  if (peer.policy.trusts_any_issuer && !peer.authority.empty()) {
+    return InvalidConfig("peer-tls-unverified and peer-tls-ca exclude each other");
+  }
+  if (restricts(peer.policy) && (!peer.is_on() || peer.authority.empty())) {
+    return InvalidConfig("peer-tls-crl and peer-tls-allowed-* need peer TLS with peer-tls-ca");
+  }
+  return {};
+}
+
 Result<void> CheckLimits(const Config& config) {
   const Limits& limits = config.limits;
   const std::size_t quarter = config.engine.memory_budget_bytes / 4;
@@ -277,6 +318,10 @@ Result<void> CheckLimits(const Config& config) {
   if (limits.etcd_operations_max < 1 || limits.etcd_operations_max > kEtcdOperationsMax) {
     return InvalidConfig("etcd-operations-max must be between 1 and " +
                          std::to_string(kEtcdOperationsMax));
+  }
+  constexpr std::uint64_t kElectionTicksMin = 5;
+  if (config.election_ticks < kElectionTicksMin) {
+    return InvalidConfig("election-ticks must be at least " + std::to_string(kElectionTicksMin));
   }
   if (limits.page_bytes_max < kPageMin) {
     return InvalidConfig("page-max must be at least " + FormatBytes(kPageMin));
@@ -315,12 +360,10 @@ Result<void> CheckConfig(const Config& config) {
   }
   FIRN_TRY(CheckAdvertisedAddress("", config.listen, config.advertise));
   FIRN_TRY(CheckAdvertisedAddress("peer-", config.peer_listen, config.peer_advertise));
-  FIRN_TRY(CheckAdvertisedAddress("etcd-", config.etcd_listen, config.etcd_advertise));
+  FIRN_TRY(CheckEtcdAddresses(config));
   FIRN_TRY(CheckTls(config.tls, "tls"));
   FIRN_TRY(CheckTls(config.peer_tls, "peer-tls"));
-  if (config.peer_tls.is_on() && config.peer_tls.authority.empty()) {
-    return InvalidConfig("peer-tls-ca is missing: it is required to verify peer certificates");
-  }
+  FIRN_TRY(CheckTlsPolicies(config));
   if (config.client_certificates != ClientCertificates::kIgnored &&
       (!config.tls.is_on() || config.tls.authority.empty())) {
     return InvalidConfig(
@@ -343,12 +386,20 @@ Result<void> CheckConfig(const Config& config) {
 
 }  // namespace
 
-Assignments FirnEnvironment() {
+std::string SettingName(std::string_view variable) {
+  std::string name(variable.substr(variable.find('_') + 1));
+  for (char& c : name) {
+    c = c == '_' ? '-' : (c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c);
+  }
+  return name;
+}
+
+Assignments FirnEnvironment(std::string_view prefix) {
   Assignments found;
   for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
     const std::string_view text(*entry);
     const std::size_t equals = text.find('=');
-    if (text.starts_with(kPrefix) && equals != std::string_view::npos) {
+    if (text.starts_with(prefix) && equals != std::string_view::npos) {
       found.emplace_back(text.substr(0, equals), text.substr(equals + 1));
     }
   }

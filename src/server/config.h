@@ -36,6 +36,9 @@ struct Config {
   std::string advertise;
   std::string peer_advertise;
   std::string etcd_advertise;
+  std::string etcd_http_listen;  // If set, etcd_listen serves only gRPC.
+  bool etcd_gateway = true;
+  std::uint32_t etcd_streams_max = 0;  // Per connection; 0 means no limit.
   EtcdRetention etcd_retention;
   std::chrono::milliseconds etcd_progress{std::chrono::minutes(10)};
   // Comma-separated node addresses, which may include this node's. If empty, a new directory founds
@@ -51,6 +54,7 @@ struct Config {
   std::string server_authority;  // CA of other servers' client ports. Default: see `tls-ca`.
   std::chrono::milliseconds drain{10'000};
   std::chrono::milliseconds tick{50};
+  std::uint64_t election_ticks = 10;
   std::size_t workers = 0;  // Threads; 0 means two per CPU, at least four.
   bool reflection = true;
   std::string ready_file;
@@ -60,6 +64,8 @@ struct Config {
   std::size_t log_segment_bytes = std::size_t{16} << 20;
   std::size_t log_kept_bytes = std::size_t{64} << 20;
   Limits limits;
+  // Set by `firn etcd serve`: the process reports readiness, reloads and exits as etcd does.
+  bool acts_as_etcd = false;
 };
 
 struct Setting {
@@ -93,7 +99,9 @@ struct LoadedConfig {
 };
 Result<LoadedConfig> LoadConfig(const ConfigSources& sources);
 
-// The variables of this process that begin with FIRN_.
-Assignments FirnEnvironment();
+// The variables of this process that begin with `prefix`.
+Assignments FirnEnvironment(std::string_view prefix = "FIRN_");
+// Converts "FIRN_PEER_LISTEN" to "peer-listen", whatever the first word is.
+std::string SettingName(std::string_view variable);
 
 }  // namespace firn::server

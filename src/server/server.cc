@@ -34,6 +34,7 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kWatchInterval{50};
 constexpr milliseconds kSweepInterval{1'000};
+constexpr milliseconds kPeerCertificateInterval{10'000};
 constexpr milliseconds kStepDownTimeout{2'000};
 // A full disk intermittently has free space, until a compaction fills it again.
 constexpr std::chrono::seconds kDiskRecoveryDelay{10};
@@ -69,6 +70,26 @@ Result<Listening> ExplainBindError(const std::string& setting, Result<Listening>
                    (is_taken ? "stop the process that is using the port (see `ss -ltnp`), or "
                              : "this machine has no such address; ") +
                    "set --" + setting + " to another address"};
+}
+
+// Gives each address of the list the port of `bound` in place of 0, and `scheme` if it has none.
+std::string CompleteAddresses(const std::string& list, const std::string& bound,
+                              const std::string& scheme = "") {
+  std::string completed;
+  for (const std::string& address : ListItems(list)) {
+    completed += completed.empty() ? "" : ",";
+    completed +=
+        (StripHttpScheme(address) == address ? scheme : "") + WithFormerPort(address, bound);
+  }
+  return completed;
+}
+
+// etcd's flags do not name this port, so a restart must not fail if another socket has taken it.
+Result<std::unique_ptr<ClientListener>> BindNativePort(const Config& config,
+                                                       const std::string& former) {
+  auto listener = ClientListener::Bind(WithFormerPort(config.listen, former));
+  return listener || !config.acts_as_etcd ? std::move(listener)
+                                          : ClientListener::Bind(config.listen);
 }
 
 }  // namespace
@@ -123,14 +144,16 @@ Result<void> Server::Open() {
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
   FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
-  FIRN_TRY_ASSIGN(auto listener, ExplainBindError("listen", ClientListener::Bind(WithFormerPort(
-                                                                config_.listen, former.client))));
+  FIRN_TRY_ASSIGN(auto listener,
+                  ExplainBindError("listen", BindNativePort(config_, former.client)));
   addresses_.client = listener->address();
   std::unique_ptr<ClientListener> etcd_listener;
   if (!config_.etcd_listen.empty()) {
-    FIRN_TRY_ASSIGN(etcd_listener,
-                    ExplainBindError("etcd-listen", ClientListener::Bind(WithFormerPort(
-                                                        config_.etcd_listen, former.etcd))));
+    FIRN_TRY_ASSIGN(
+        etcd_listener,
+        ExplainBindError("etcd-listen",
+                         ClientListener::Bind(CompleteAddresses(config_.etcd_listen, former.etcd),
+                                              config_.etcd_http_listen)));
     addresses_.etcd = etcd_listener->address();
   }
   FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
@@ -206,6 +229,7 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
   replica.node = setup;
   replica.peers = transport_.get();
   replica.tick = config_.tick;
+  replica.driver.election_ticks = config_.election_ticks;
   replica.driver.log_bytes_kept = config_.log_kept_bytes;
   replica.on_failure = events_.on_failure;
   replica.driver.timings = &timings_.replica;
@@ -289,6 +313,13 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
   timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
     latency_window_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
   }));
+  if (config_.acts_as_etcd) {  // Its operators renew certificates without sending a signal.
+    timers_.push_back(scheduler_->Every(kPeerCertificateInterval, [this] {
+      if (const Result<void> read = transport_->ReadCertificates(); !read) {
+        Log(LogLevel::kWarning, "failed to reload certificates", {{"why", read.error().context}});
+      }
+    }));
+  }
   timers_.push_back(scheduler_->Every(kSweepInterval, [this] {
     pins_.Sweep();
     streams_.Sweep();
@@ -303,20 +334,23 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
     return {};
   }
   const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
-  FIRN_TRY_ASSIGN(
-      etcd_,
-      EtcdApi::Start({.node = *context_,
-                      .directory = config_.data,
-                      .scheduler = scheduler_,
-                      .listener = std::move(listener),
-                      .name = "node" + std::to_string(identity().node.value),
-                      .client_url = scheme + AdvertisedOr(config_.etcd_advertise, addresses_.etcd),
-                      .server = RpcOptionsOf(config_, clock_, budget_, {}),
-                      .seed = EntropySeed(),
-                      .retention = config_.etcd_retention,
-                      .progress_interval = config_.etcd_progress,
-                      .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
-                      .render_metrics = [this] { return RenderMetrics(Report()); }}));
+  const std::string& urls =
+      config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise;
+  FIRN_TRY_ASSIGN(etcd_,
+                  EtcdApi::Start({.node = *context_,
+                                  .directory = config_.data,
+                                  .scheduler = scheduler_,
+                                  .listener = std::move(listener),
+                                  .name = "node" + std::to_string(identity().node.value),
+                                  .client_url = CompleteAddresses(urls, addresses_.etcd, scheme),
+                                  .serves_json = config_.etcd_gateway,
+                                  .streams_max = config_.etcd_streams_max,
+                                  .server = RpcOptionsOf(config_, clock_, budget_, {}),
+                                  .seed = EntropySeed(),
+                                  .retention = config_.etcd_retention,
+                                  .progress_interval = config_.etcd_progress,
+                                  .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
+                                  .render_metrics = [this] { return RenderMetrics(Report()); }}));
   published_etcd_ = etcd_.get();
   PollStatus();
   return {};
@@ -378,6 +412,7 @@ void Server::OnRemoved() {
     etcd_->StopAccepting();
     etcd_->Shutdown(kStreamShutdownGrace);
   }
+  events_.on_removed();
 }
 
 void Server::PollStatus() {
@@ -391,6 +426,9 @@ void Server::PollStatus() {
   }
   if (EtcdApi* etcd = published_etcd_) {
     etcd->Poll(serves);
+    if (etcd->is_published() && !std::exchange(is_etcd_ready_, true)) {
+      events_.on_etcd_ready();
+    }
   }
   LogFullDisk(status.needs_space);
   status_watch_->Poll();

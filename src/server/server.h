@@ -33,6 +33,9 @@ class Server {
     std::function<void(const Error&)> on_failure;
     // Polled while the node waits to join a cluster. Returning true aborts the wait.
     std::function<bool()> is_stopping;
+    // Each is called at most once, from any thread.
+    std::function<void()> on_etcd_ready = [] {};  // The etcd API has committed its first write.
+    std::function<void()> on_removed = [] {};
   };
 
   // Returns once the node is serving. Blocks for log recovery and, when joining, until the cluster
@@ -120,8 +123,9 @@ class Server {
   std::unique_ptr<MembershipReconciler> reconciler_;
   std::vector<TimerId> timers_;
   // Used by the timer thread.
-  Mutex watch_mutex_;           // Startup calls Watch while its timer is running.
-  std::optional<bool> health_;  // Last reported value.
+  Mutex watch_mutex_;  // Startup calls Watch while its timer is running.
+  bool is_etcd_ready_ = false;
+  std::optional<bool> health_;                            // Last reported value.
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
 };
 

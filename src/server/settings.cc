@@ -10,6 +10,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "rpc/socket.h"
 #include "server/config.h"
 #include "server/founding_rules.h"
 
@@ -148,6 +149,13 @@ Result<std::string> ParseAddressList(std::string_view text) {
   return std::string(text);
 }
 
+Result<std::string> ParseEndpoints(std::string_view text) {
+  for (const std::string& address : ListItems(text)) {
+    FIRN_TRY(CheckAddress(StripHttpScheme(address)));
+  }
+  return std::string(text);
+}
+
 Result<EtcdRetention> ParseRetention(std::string_view text) {
   constexpr std::uint64_t kRevisionsMax = 1'000'000'000'000;
   EtcdRetention retention;
@@ -178,6 +186,8 @@ constexpr ValueType<std::string> kFile{"FILE", ParseText, FormatText};
 constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
 constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
 constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
+constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, FormatText};
+constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
 constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, FormatBytes};
 constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseDuration, FormatDuration};
 constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
@@ -193,6 +203,8 @@ constexpr std::pair<std::string_view, ClientCertificates> kClientCertificates[] 
     {"ignored", ClientCertificates::kIgnored},
     {"optional", ClientCertificates::kOptional},
     {"required", ClientCertificates::kRequired}};
+constexpr std::pair<std::string_view, TlsVersion> kTlsVersions[] = {{"TLS1.2", TlsVersion::k12},
+                                                                    {"TLS1.3", TlsVersion::k13}};
 constexpr std::pair<std::string_view, LogLevel> kLogLevels[] = {
     {"info", LogLevel::kInfo}, {"warning", LogLevel::kWarning}, {"error", LogLevel::kError}};
 constexpr std::pair<std::string_view, Durability> kDurabilities[] = {
@@ -243,14 +255,19 @@ std::span<const Setting> Settings() {
       Define("peer-listen", kAddress, "Address for other members", &Config::peer_listen),
       Define("http-listen", kAddress, "Address for metrics and status pages; empty disables them",
              &Config::http_listen),
-      Define("etcd-listen", kAddress, "Address for the etcd API; empty disables it",
+      Define("etcd-listen", kEndpoints,
+             "Addresses for the etcd API, without TLS if prefixed with http://; empty disables it",
              &Config::etcd_listen),
+      Define("etcd-http-listen", kEndpoints,
+             "Separate addresses for the etcd API's JSON, health checks and metrics",
+             &Config::etcd_http_listen),
+      Define("etcd-gateway", kSwitch, "Serve the etcd API as JSON too", &Config::etcd_gateway),
       Define("advertise", kAddress, "Client address to advertise; defaults to --listen",
              &Config::advertise),
       Define("peer-advertise", kAddress, "Peer address to advertise; defaults to --peer-listen",
              &Config::peer_advertise),
-      Define("etcd-advertise", kAddress, "etcd API address to advertise; defaults to --etcd-listen",
-             &Config::etcd_advertise),
+      Define("etcd-advertise", kEndpoints,
+             "etcd API addresses to advertise; defaults to --etcd-listen", &Config::etcd_advertise),
       Define("etcd-retention", kRetention,
              "etcd history to keep, in revisions (10000) or time (1h); empty disables automatic "
              "compaction",
@@ -285,6 +302,22 @@ std::span<const Setting> Settings() {
       Define("tls-client-certificates", Choice<kClientCertificates>("MODE"),
              "Client certificate policy: ignored, optional or required",
              &Config::client_certificates),
+      Define("tls-certificate-users", kSwitch,
+             "Authenticate a client as the user in its certificate's common name", &Config::tls,
+             &TlsFiles::policy, &TlsPolicy::names_users),
+      Define("tls-crl", kFile, "Revocation list for client certificates", &Config::tls,
+             &TlsFiles::policy, &TlsPolicy::crl),
+      Define("tls-allowed-hosts", kNameList,
+             "Accept only client certificates for one of these hosts", &Config::tls,
+             &TlsFiles::policy, &TlsPolicy::allowed_hosts),
+      Define("tls-min-version", Choice<kTlsVersions>("VERSION"),
+             "Minimum for clients: TLS1.2 or TLS1.3", &Config::tls, &TlsFiles::policy,
+             &TlsPolicy::version_min),
+      Define("tls-max-version", Choice<kTlsVersions>("VERSION"),
+             "Maximum for clients: TLS1.2 or TLS1.3", &Config::tls, &TlsFiles::policy,
+             &TlsPolicy::version_max),
+      Define("tls-ciphers", kNameList, "TLS 1.2 cipher suites for clients, by IANA name",
+             &Config::tls, &TlsFiles::policy, &TlsPolicy::ciphers),
       Define("tls-ca", kFile,
              "CA for verifying other nodes' client ports; defaults to the peer and client CAs",
              &Config::server_authority),
@@ -295,6 +328,17 @@ std::span<const Setting> Settings() {
              &TlsFiles::key),
       Define("peer-tls-ca", kFile, "CA for verifying peer certificates", &Config::peer_tls,
              &TlsFiles::authority),
+      Define("peer-tls-crl", kFile, "Revocation list for peer certificates", &Config::peer_tls,
+             &TlsFiles::policy, &TlsPolicy::crl),
+      Define("peer-tls-allowed-names", kNameList,
+             "Accept only peer certificates with one of these common names", &Config::peer_tls,
+             &TlsFiles::policy, &TlsPolicy::allowed_names),
+      Define("peer-tls-allowed-hosts", kNameList,
+             "Accept only peer certificates for one of these hosts", &Config::peer_tls,
+             &TlsFiles::policy, &TlsPolicy::allowed_hosts),
+      Define("peer-tls-unverified", kSwitch,
+             "Encrypt peer traffic without a CA; anyone can then act as a member",
+             &Config::peer_tls, &TlsFiles::policy, &TlsPolicy::trusts_any_issuer),
       Define("reflection", kSwitch, "Enable gRPC server reflection", &Config::reflection),
 
       Define("memory", kBytes, "Memory budget for memtables, the block cache and filters",
@@ -316,8 +360,9 @@ std::span<const Setting> Settings() {
       Define("log-kept", kBytes,
              "Raft log retained for offline members; up to four times as much for slow ones",
              &Config::log_kept_bytes),
-      Define("tick", kDuration, "Heartbeat interval; the election timeout is ten ticks",
-             &Config::tick),
+      Define("tick", kDuration, "Heartbeat interval", &Config::tick),
+      Define("election-ticks", kCount, "Election timeout, in heartbeat intervals",
+             &Config::election_ticks),
       Define("workers", kCount,
              "Threads for requests that read from disk; 0 means two per CPU, at least four",
              &Config::workers),
@@ -346,6 +391,9 @@ std::span<const Setting> Settings() {
              &Config::limits, &Limits::connections_per_client_max),
       Define("streams-max", kCount, "Maximum concurrent requests per connection", &Config::limits,
              &Limits::streams_max),
+      Define("etcd-streams-max", kCount,
+             "Maximum concurrent etcd requests per connection; 0 means no limit",
+             &Config::etcd_streams_max),
       Define("scans-max", kCount, "Maximum open scans", &Config::limits, &Limits::scans_max),
       Define("scan-idle", kDuration, "Idle timeout between the pages of a scan", &Config::limits,
              &Limits::scan_idle_max),

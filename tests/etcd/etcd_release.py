@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds the binaries and `tests/common` of an etcd release newer than Debian's from the Go module
-proxy. They are cached only in FIRN_GO_FOLDER."""
+"""Builds the binaries and test suites of the current etcd release from the Go module proxy, in
+FIRN_GO_FOLDER. FIRN_ETCD_BUILD names a finished build to use instead."""
 import os
 import pathlib
 import re
@@ -9,11 +9,13 @@ import subprocess
 
 from go_suites import GoTests
 
-VERSION = "3.6.14"  # The version that Firn reports.
+VERSION = "3.7.4"
 GO_VERSION_MIN = (1, 25)
-PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3"}
+GO_VERSION_OF_RELEASE = (1, 26)
+PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
+            "etcdutl": "go.etcd.io/etcd/etcdutl/v3"}
 TESTS = "go.etcd.io/etcd/tests/v3"
-HERE = pathlib.Path(__file__).parent
+SUITES = ("common", "e2e")
 
 
 class Unavailable(Exception):
@@ -39,17 +41,17 @@ class EtcdRelease:
     def __init__(self):
         if os.getuid() != 0:
             raise Unavailable("needs root to create network namespaces")
-        self.folder = pathlib.Path(os.environ["FIRN_GO_FOLDER"]).absolute() / f"etcd-{VERSION}"
-        self._go = find_go()
-        self._environment = {
-            **os.environ, "GOMODCACHE": str(self.folder.parent / "modules"),
-            "GOFLAGS": "-modcacherw -buildvcs=false", "GOTOOLCHAIN": "local", "GO111MODULE": "on"}
-        self.folder.mkdir(parents=True, exist_ok=True)
-        self._fetch()
-        for name, package in PACKAGES.items():
-            self._run("build", "-o", self.folder / "bin" / name, package)
-        self._run("test", "-c", "-tags", "e2e", "-o", self.folder / "common.test",
-                  f"{TESTS}/common")
+        self._go = find_go(GO_VERSION_OF_RELEASE)
+        self._environment = {**os.environ, "GOFLAGS": "-buildvcs=false", "GOTOOLCHAIN": "local",
+                             "GO111MODULE": "on"}
+        self._prebuilt = os.environ.get("FIRN_ETCD_BUILD")
+        self.folder = pathlib.Path(
+            self._prebuilt or f"{os.environ['FIRN_GO_FOLDER']}/etcd-{VERSION}").absolute()
+        if not self._prebuilt:
+            self.folder.mkdir(parents=True, exist_ok=True)
+            self._fetch()
+            for name, package in PACKAGES.items():
+                self._run("build", "-o", self.folder / "bin" / name, package)
 
     def _run(self, *words):
         return subprocess.run([self._go, *map(str, words)], cwd=self.folder, check=True,
@@ -58,10 +60,10 @@ class EtcdRelease:
     def _fetch(self):
         module = self.folder / "go.mod"
         if not module.exists():
-            module.write_text("module firn.test/suite\n\ngo {}.{}\n".format(*GO_VERSION_MIN))
+            module.write_text("module firn.test/suite\n\ngo {}.{}\n".format(*GO_VERSION_OF_RELEASE))
+        packages = [*(f"{TESTS}/{suite}" for suite in SUITES), *PACKAGES.values()]
         try:
-            self._run("get", "-t", *(f"{package}@v{VERSION}"
-                                     for package in (f"{TESTS}/common", *PACKAGES.values())))
+            self._run("get", "-t", *(f"{package}@v{VERSION}" for package in packages))
         except subprocess.CalledProcessError:
             module.unlink()
             raise Unavailable("`go get` failed: it needs Go's module proxy") from None
@@ -70,15 +72,18 @@ class EtcdRelease:
     def etcd(self):
         return self.folder / "bin/etcd"
 
-    def common_tests(self, directory, etcd):
-        """Returns `tests/common`, set up to test the binary `etcd`."""
-        programs, folder = directory / "bin", directory / "common"
+    def suite(self, name: str, directory: pathlib.Path, etcd: pathlib.Path) -> GoTests:
+        """Returns one of SUITES, set up to test the binary `etcd`."""
+        program = self.folder / f"{name}.test"
+        if not self._prebuilt:
+            self._run("test", "-c", "-tags", "e2e", "-o", program, f"{TESTS}/{name}")
+        programs, folder = directory / "bin", directory / name
         for each in (programs, folder):
             each.mkdir()
         (programs / "etcd").symlink_to(etcd)
-        (programs / "etcdctl").symlink_to(self.folder / "bin/etcdctl")
+        for tool in ("etcdctl", "etcdutl"):
+            (programs / tool).symlink_to(self.folder / "bin" / tool)
         # Certificate paths are relative to the working directory.
         sources = self._run("list", "-m", "-f", "{{.Dir}}", TESTS).strip()
         (directory / "fixtures").symlink_to(pathlib.Path(sources) / "fixtures")
-        return GoTests(self.folder / "common.test", folder,
-                       ["-bin-dir", programs, "-cert-dir", directory / "fixtures"])
+        return GoTests(program, folder, ["-bin-dir", programs, "-cert-dir", directory / "fixtures"])

@@ -1,20 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds etcd's test suites from Debian's golang-etcd-server-dev and runs them against Firn. They
-are built from a temporary copy, without the tests that access etcd's server internals."""
+"""Runs etcd's Go suites against Firn; docs/etcd/suites.md lists the variables and the exclusions.
+Debian's suites are built from a temporary copy of golang-etcd-server-dev, without the tests that
+access etcd's server internals."""
 import concurrent.futures
 import os
 import pathlib
 import re
 import shutil
 import subprocess
+import tempfile
+import time
 
-from servers import in_network_namespace
+import pytest
+
+from servers import KILL_WITH_PARENT, PROGRAM, in_network_namespace
 
 GO = pathlib.Path("/usr/bin/go")
 GO_PATH = pathlib.Path("/usr/share/gocode")
 SOURCES = GO_PATH / "src/go.etcd.io/etcd"
 HERE = pathlib.Path(__file__).parent
-TEST_SECONDS_MAX = 150
+PAGE = HERE.parents[1] / "docs/etcd/suites.md"
+TEST_SECONDS_MAX = int(os.environ.get("FIRN_SUITE_SECONDS", "120"))
 IMPORT = re.compile(r'\s*(?:(\w+) )?"([^"]+)"$')
 
 
@@ -56,37 +62,69 @@ class GoTests:
                                 capture_output=True, text=True, check=True)
         return [name for name in listed.stdout.split() if name.startswith("Test")]
 
-    def run(self, name):
-        """Returns the failure output, or None if the test passes."""
+    def run(self, name: str, excluded: list[str], log: pathlib.Path) -> str:
+        """Runs a test without its `excluded` subtests. Returns PASS, FAIL, SKIP or TIMEOUT."""
         # The server would reject other FIRN_ variables as unknown settings.
         environment = {key: value for key, value in os.environ.items()
-                       if key == "FIRN_PROGRAM" or not key.startswith("FIRN_")}
-        try:
-            ended = subprocess.run(
-                in_network_namespace(self._program, *self._arguments, "-test.v", "-test.run",
-                                     f"^{name}$"),
-                cwd=self._folder, env=environment, capture_output=True, timeout=TEST_SECONDS_MAX,
-                check=False)
-        except subprocess.TimeoutExpired:
-            return f"timed out after {TEST_SECONDS_MAX} s"
-        text = ended.stdout.decode(errors="replace")
-        if ended.returncode == 0 and "--- SKIP" not in text:
-            return None
-        return "\n".join(line for line in text.splitlines()
-                         if "_test.go" in line or "cluster.go" in line)[:2000] or text[-2000:]
+                       if key == "FIRN_PROGRAM" or not key.startswith(("FIRN_", "ETCD"))}
+        words = [self._program, *self._arguments, "-test.v", f"-test.run=^{name}$",
+                 f"-test.timeout={TEST_SECONDS_MAX}s"]
+        if subtests := [f"^{each.replace('/', '$/^')}$" for each in excluded if "/" in each]:
+            words.append(f"-test.skip={'|'.join(subtests)}")
+        # Tests write to their working directory, and find certificates relative to it.
+        with (tempfile.TemporaryDirectory(dir=self._folder.parent) as folder,
+              tempfile.TemporaryDirectory() as scratch, log.open("wb") as output):
+            shutil.copytree(self._folder, folder, symlinks=True, dirs_exist_ok=True)
+            try:
+                ended = subprocess.run(
+                    [*KILL_WITH_PARENT, *in_network_namespace(*words)], cwd=folder,
+                    env={**environment, "TMPDIR": scratch, "EXPECT_DEBUG": "1"}, stdout=output,
+                    stderr=output, timeout=2 * TEST_SECONDS_MAX, check=False)
+            except subprocess.TimeoutExpired:
+                return "TIMEOUT"
+        text = log.read_text(errors="replace")
+        if ended.returncode != 0:
+            return "TIMEOUT" if "panic: test timed out" in text else "FAIL"
+        return "PASS" if f"--- PASS: {name} " in text else "SKIP"
 
 
-def check(suite, exceptions, pattern=".", at_once=1):
-    """Runs the tests that match `pattern` and asserts that they pass. `exceptions` maps regular
-    expressions for skipped tests to the reason."""
-    names = suite.names(pattern)
-    expected = [name for name in names
-                if not any(re.fullmatch(exception, name) for exception in exceptions)]
-    with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
-        failures = [f"{name}: {failure}" for name, failure in
-                    zip(expected, pool.map(suite.run, expected)) if failure]
-    print(f"{len(expected) - len(failures)} of {len(names)} tests pass")
-    assert expected and not failures, "\n".join(failures)
+def exclusions(title: str) -> list[str]:
+    """Returns the patterns in the table under a heading of PAGE."""
+    section = PAGE.read_text().split(f"\n### {title}\n")[1].split("\n#")[0]
+    patterns = []
+    for cell, reason in re.findall(r"(?m)^\| (`.*?) \|(.*)\|$", section):
+        assert reason.strip(), f"{PAGE}: {cell} has no reason"
+        patterns += re.findall(r"`(.+?)`", cell)
+    return patterns
+
+
+def check(suite: GoTests, title: str, pattern: str = ".", at_once: int = 1) -> None:
+    """Asserts that the tests matching `pattern` pass, except those excluded under `title`."""
+    names, excluded = suite.names(pattern), exclusions(title)
+    for each in excluded:
+        assert any(re.fullmatch(each.split("/")[0], name) for name in names), (
+            f"{PAGE}: {each} matches no test")
+    names = [name for name in names if re.search(os.environ.get("FIRN_SUITE_TESTS", ""), name)]
+    if not names:
+        pytest.skip("FIRN_SUITE_TESTS matches no test of this suite")
+    logs = pathlib.Path(os.environ["FIRN_GO_FOLDER"]).absolute() / "results" / title
+    logs.mkdir(parents=True, exist_ok=True)
+    with (logs / "results.tsv").open("w", buffering=1) as results:
+        def run(name: str) -> str:
+            start = time.monotonic()
+            is_excluded = any(re.fullmatch(each, name) for each in excluded)
+            outcome = "EXCLUDED" if is_excluded else suite.run(name, excluded, logs / f"{name}.log")
+            results.write(f"{outcome}\t{time.monotonic() - start:.1f}\t{name}\n")
+            return outcome
+
+        jobs = int(os.environ.get("FIRN_SUITE_JOBS", at_once))
+        with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+            outcomes = list(pool.map(run, names))
+    print(f"{title}: {outcomes.count('PASS')} of {len(names)} tests pass, "
+          f"{outcomes.count('EXCLUDED')} are excluded")
+    failures = [f"{outcome} {logs / name}.log" for name, outcome in zip(names, outcomes)
+                if outcome not in ("PASS", "EXCLUDED")]
+    assert not failures, "\n".join(failures)
 
 
 class Suite(GoTests):
@@ -109,13 +147,13 @@ class Suite(GoTests):
 
 
 class EndToEnd(Suite):
-    """Tests that run the `etcd` and `etcdctl` binaries. firn_as_etcd.py replaces `etcd`."""
+    """Tests that run the `etcd` and `etcdctl` binaries. Firn replaces `etcd`."""
 
     def __init__(self, directory):
         super().__init__(directory)
         programs = self.directory / "bin"
         programs.mkdir()
-        (programs / "etcd").symlink_to(HERE / "firn_as_etcd.py")
+        (programs / "etcd").symlink_to(os.path.abspath(PROGRAM))
         (programs / "etcdctl").symlink_to("/usr/bin/etcdctl")
         self._arguments = ["-bin-dir", programs,
                            "-cert-dir", self.directory / "integration/fixtures"]

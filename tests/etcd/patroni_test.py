@@ -13,7 +13,6 @@ import pytest
 
 from servers import PROGRAM, in_network_namespace
 
-HERE = pathlib.Path(__file__).parent
 POSTGRES = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
 CLIENT = ("behave", "coverage", "psycopg[binary]", "psutil", "setuptools")
 SECONDS_MAX = 5400
@@ -43,12 +42,11 @@ def _suite():
         pytest.skip(installed.stderr[-500:])
     programs = home / "bin"
     programs.mkdir()
-    shutil.copy(HERE / "firn_as_etcd.py", programs / "etcd")
-    shutil.copy(PROGRAM, programs / "firn")
+    shutil.copy(PROGRAM, programs / "etcd")
     home.chmod(0o755)
     subprocess.run(["chown", "-R", "postgres", home], check=True)
     environment = {"PATH": f"{programs}:{python}/bin:{POSTGRES[-1]}:/usr/sbin:/usr/bin:/bin",
-                   "FIRN_PROGRAM": str(programs / "firn"), "DCS": "etcd3", "LANG": "C.UTF-8",
+                   "DCS": "etcd3", "LANG": "C.UTF-8",
                    "HOME": str(home)}
     yield folder, environment
     shutil.rmtree(home)

@@ -23,8 +23,10 @@ KILL_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--"]
 
 
 def in_network_namespace(*words):
-    """Wraps the command of a suite that uses fixed ports. Needs root."""
-    return ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *words]
+    """Wraps the command of a suite that uses fixed ports. Whatever it starts ends with it. Needs
+    root."""
+    return ["unshare", "--net", "--pid", "--kill-child", "--mount-proc",
+            "sh", "-c", 'ip link set lo up && "$@"; exit', "sh", *words]
 
 
 class NotReady(Exception):
@@ -81,7 +83,7 @@ class Server:
 
     def wait(self):
         """Waits for a process that is already exiting."""
-        self._process.wait(60)
+        return self._process.wait(60)
 
     def check_alive(self):
         if self._process.poll() is not None:
@@ -138,6 +140,33 @@ class Firn(Server):
         self.address = self.addresses["etcd"]
         if has_quorum and "tls-certificate" not in self._settings:  # Wire does not support TLS.
             self._await(self._answers)
+
+
+class FirnAsEtcd(Server):
+    """Firn under the name `etcd`, with etcd's flags. It listens on free ports by default."""
+
+    def __init__(self, *flags: str, waits: bool = True) -> None:
+        super().__init__()
+        (self.directory / "etcd").symlink_to(os.path.abspath(PROGRAM))
+        self._words = [self.directory / "etcd", f"--data-dir={self.directory}/lib/etcd",
+                       f"--firn-ready-file={self.directory}/ready",
+                       *(f"--{flag}-urls=http://127.0.0.1:0"
+                         for flag in ("listen-client", "listen-peer", "initial-advertise-peer")),
+                       *flags]
+        self.start(waits)
+
+    def start(self, waits: bool = True) -> None:
+        for name in ("ready", "log"):
+            (self.directory / name).unlink(missing_ok=True)
+        self._start(self._words)
+        if waits:
+            self.await_ready()
+
+    def await_ready(self) -> None:
+        ready = self.directory / "ready"
+        self._await(lambda: ready.exists() and "ready to serve client requests" in self.log())
+        self.addresses = json.loads(ready.read_text())
+        self.address = self.addresses["etcd"]
 
 
 def _free_port():

@@ -66,6 +66,7 @@ class AnImage(unittest.TestCase):
         with self.image.start() as container:
             self.wait_for_health(container)
             self.enter(container, "firn", "put", "user:1", "Alice")
+            self.assertIn("etcd Version", self.enter(container, "/usr/local/bin/etcd", "--version"))
             self.assertIn("db1:7101", self.enter(container, "firn", "members"))
             self.assertIn("firn_", self.enter(container, "bash", "-c", self.fetching("/metrics")))
             self.assertEqual(container.stop(), 0, container.log.read_text())

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import string
 
 from bare_debian import Container
 
@@ -25,7 +26,7 @@ class Image:
     def __init__(self, dockerfile, context, system):
         self.context = pathlib.Path(context)
         self.system = system
-        self.environment = {}
+        self.environment, self.build_arguments = {}, {}
         self.user, self.folder = "root", "/"
         self.volumes, self.ports = [], []
         self.entrypoint, self.command, self.health = [], [], []
@@ -49,8 +50,11 @@ class Image:
     def do_run(self, rest):
         self.system.run("/bin/sh", "-c", rest, environment=self.environment, user=self.user)
 
+    def do_arg(self, rest):
+        self.build_arguments.update([rest.split("=", 1)])
+
     def do_user(self, rest):
-        self.user = rest
+        self.user = string.Template(rest).substitute(self.build_arguments)
 
     def do_workdir(self, rest):
         assert (self.system.root / rest.lstrip("/")).is_dir(), f"{rest} would belong to root"

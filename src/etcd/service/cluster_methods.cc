@@ -10,6 +10,7 @@
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/method_table.h"
 #include "replica/etcd_rows.h"
+#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 namespace {
@@ -34,7 +35,9 @@ Result<void> List(EtcdNode& node, Members& members, NodeId except = {}) {
     if (row.value) {
       FIRN_TRY_ASSIGN(const etcd::MemberRow known, etcd::DecodeMemberRow(*row.value));
       proto.set_name(std::string(known.name));
-      proto.add_clienturls(std::string(known.client_url));
+      for (const std::string& url : ListItems(known.client_url)) {
+        proto.add_clienturls(url);
+      }
     }
   }
   return {};

@@ -86,6 +86,9 @@ Result<void> EtcdApi::Listen() {
   server.session = SessionOptionsFor(setup_.node.limits, methods_.grpc_methods());
   server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
   server.session.streams_max = kStreamsMax;
+  if (setup_.streams_max != 0) {
+    server.session.streams_max = setup_.streams_max;
+  }
   server.session.renews_connections = false;
   server.session.enforces_deadlines = false;
   server.session.overloaded = kErrTooManyRequests;
@@ -100,6 +103,9 @@ Result<void> EtcdApi::Listen() {
            .clock = setup_.node.clock,
            .handle =
                [this](HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
+                 if (!setup_.serves_json && request.path.starts_with("/v3")) {
+                   return writer->Send({404, "text/plain", "the JSON gateway is disabled\n"});
+                 }
                  gateway_.Handle(std::move(request), std::move(writer));
                },
            .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},

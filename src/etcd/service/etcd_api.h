@@ -32,8 +32,10 @@ class EtcdApi {
     std::shared_ptr<Scheduler> scheduler;
     std::unique_ptr<ClientListener> listener;  // Bound, not started.
     std::string name;                          // The node name reported to clients.
-    std::string client_url;
-    RpcServer::Options server;  // Its session options are ignored.
+    std::string client_url;                    // Comma-separated.
+    bool serves_json = true;
+    std::uint32_t streams_max = 0;  // Per connection; 0 means no limit.
+    RpcServer::Options server;      // Its session options are ignored.
     std::uint64_t seed = 0;
     EtcdRetention retention{};
     std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};   // For idle watches.
@@ -48,6 +50,8 @@ class EtcdApi {
 
   // Call periodically. `serves` is whether the node is ready for requests.
   void Poll(bool serves);
+  // Whether the cluster has committed this member's name and URLs since it started.
+  bool is_published() const { return is_published_; }
 
   // Stops accepting connections and rejects waiting clients. Shutdown ends the open streams.
   void StopAccepting();

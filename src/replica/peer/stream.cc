@@ -142,7 +142,10 @@ Result<void> ConfigureTls(asio::ssl::context& context, const TransportCore& core
   SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(native, 0);
   asio::error_code error;
-  context.load_verify_file(files.authority, error);
+  FIRN_TRY(server::ApplyTlsPolicy(*native, files.policy));
+  if (!files.policy.trusts_any_issuer) {
+    context.load_verify_file(files.authority, error);
+  }
   FIRN_TRY(CheckFile(error, "peer CA", files.authority));
   context.use_certificate_chain_file(files.certificate, error);
   FIRN_TRY(CheckFile(error, "peer certificate", files.certificate));

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Translates the command line, environment and configuration file of etcd 3.4 to 3.7 into Firn's
+// settings. docs/etcd/flags.md describes the result for operators.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "env/posix_descriptor.h"
+#include "firn/result.h"
+#include "server/config.h"
+
+namespace firn::cli {
+
+struct EtcdInvocation {
+  enum class Action : std::uint8_t { kServe, kDryRun, kVersion };
+  Action action = Action::kServe;
+  server::Assignments settings;
+  server::Assignments ignored;  // Flags and variables, each with the reason.
+  // In-memory files with generated certificates. The settings refer to them.
+  std::vector<posix::Descriptor> certificates;
+};
+
+// `environment` holds the ETCD_* variables. Fails for a flag that is unknown, invalid or refused,
+// and if the data directory holds etcd's own data. Writes nothing to disk.
+Result<EtcdInvocation> TranslateEtcdFlags(const std::vector<std::string>& arguments,
+                                          const server::Assignments& environment);
+
+// Runs `firn etcd serve` and returns its exit code, if the program's name or arguments ask for it.
+// CLI11 cannot parse Go's syntax, so only a request for help is rewritten and left to the caller.
+// Defined in server_commands.cc.
+std::optional<int> RunIfEtcdServe(const std::string& program, std::vector<std::string>& arguments);
+
+}  // namespace firn::cli

@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`firn etcd serve`: how etcd's flags are translated, and that the restrictions among them hold."""
+import http.client
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import ssl
+import subprocess
+
+import grpc
+import pytest
+
+from servers import PROGRAM, FirnAsEtcd, _free_port, until
+from wire import Wire
+
+Path = pathlib.Path
+REJECTED = (OSError, http.client.HTTPException)
+
+
+def dry_run(flags: str, **variables: str) -> subprocess.CompletedProcess:
+    return subprocess.run([PROGRAM, "etcd", "serve", "--dry-run", *flags.split()], text=True,
+                          env={**os.environ, **variables}, capture_output=True, check=False)
+
+
+def assert_settings(done: subprocess.CompletedProcess, expected: str) -> None:
+    assert done.returncode == 0, done.stderr
+    shown = {"=".join(pair) for pair in re.findall(r'(?m)^(\S+) = "(.*)"', done.stdout)}
+    assert not set(expected.split()) - shown
+
+
+def fetch(address: str, path: str = "/version", body: dict | None = None,
+          tls: ssl.SSLContext | None = None) -> tuple[int, str]:
+    connection = (http.client.HTTPSConnection(address, context=tls, timeout=30) if tls
+                  else http.client.HTTPConnection(address, timeout=30))
+    try:
+        connection.request(*(("GET", path) if body is None else ("POST", path, json.dumps(body))))
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    finally:
+        connection.close()
+
+
+def client(stem: Path | None = None, tls12_cipher: str = "") -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    if stem:
+        context.load_cert_chain(f"{stem}.pem", f"{stem}.key")
+    if tls12_cipher:
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.set_ciphers(tls12_cipher)
+    return context
+
+
+def assert_rejected(address: str, tls: ssl.SSLContext) -> None:
+    """The server must end the handshake with an alert, or reset the connection."""
+    with pytest.raises((ssl.SSLError, ConnectionResetError, BrokenPipeError)):
+        with tls.wrap_socket(socket.create_connection(address.rsplit(":", 1), 30),
+                             suppress_ragged_eofs=False) as connection:
+            connection.recv(1)
+
+
+def listening(server: FirnAsEtcd) -> set[str]:
+    lines = subprocess.check_output(["ss", "-Hltnp"], text=True).splitlines()
+    return {line.split()[3] for line in lines if f"pid={server.pid}," in line}
+
+
+@pytest.fixture(name="pki", scope="module")
+def _pki(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A CA with the certificates client, node-1 and node-2; the list `crl` revokes node-2."""
+    pki = tmp_path_factory.mktemp("pki")
+    subprocess.run([PROGRAM, "cert", "dev", "--directory", pki, "--nodes", "2"], check=True)
+    (pki / "index").touch()
+    (pki / "conf").write_text("[ca]\ndefault_ca=ca\ndatabase=index\ndefault_md=sha256\n")
+    for action in ("-revoke node-2.pem", "-gencrl -crldays 1 -out crl"):
+        subprocess.run(f"openssl ca -config conf -cert ca.pem -keyfile ca.key {action}".split(),
+                       cwd=pki, check=True)
+    return pki
+
+
+def tls_flags(pki: Path) -> list[str]:
+    return ["--listen-client-urls=https://127.0.0.1:0", "--listen-peer-urls=https://127.0.0.1:0",
+            "--initial-advertise-peer-urls=https://127.0.0.1:0",
+            *(f"--{side}{flag}-file={pki / file}" for side in ("", "peer-") for flag, file in
+              (("cert", "node-1.pem"), ("key", "node-1.key"), ("trusted-ca", "ca.pem")))]
+
+
+def test_flags_and_variables_become_settings() -> None:
+    done = dry_run("-name a -heartbeat-interval=250 --election-timeout 5000 --unsafe-no-fsync "
+                   "--experimental-watch-progress-notify-interval=1m0.5s --snapshot-count 5 "
+                   "--max-request-bytes 0x2000000 --firn-memory 1GiB --log-level warn --proxy off",
+                   ETCD_AUTO_COMPACTION_RETENTION="2", ETCD_MAX_TXN_OPS="", ETCD_OTHER="secret",
+                   FIRN_HTTP_LISTEN="127.0.0.1:1")
+    assert_settings(done, "name=a data=a.etcd tick=250ms election-ticks=20 durability=process "
+                    "etcd-progress=60500ms etcd-request-max=32MiB memory=1GiB log-level=warning "
+                    "etcd-retention=2h etcd-operations-max=128 http-listen= listen=127.0.0.1:0 "
+                    "initial-cluster=a=http://localhost:2380")
+    assert re.findall(r"ignoring what=(\S+)", done.stderr) == ["ETCD_OTHER", "--snapshot-count"]
+    assert "secret" not in done.stderr
+
+
+def test_a_configuration_file_replaces_the_flags(tmp_path: Path) -> None:
+    file = tmp_path / "etcd.yaml"
+    file.write_text("""
+        wal-dir:
+        auto-compaction-mode: revision
+        auto-compaction-retention: "1000"
+        watch-progress-notify-interval: 5000000000
+        listen-client-urls: https://127.0.0.1:1
+        client-transport-security:
+          {cert-file: c, key-file: k, trusted-ca-file: ca, allowed-hostname: [a, b]}""")
+    assert_settings(dry_run(f"--config-file {file} --name a"),
+                    "name=default etcd-retention=1000 etcd-progress=5s tls-allowed-hosts=a,b "
+                    "tls-client-certificates=required tls-certificate-users=false")
+    for text in ("name: [", "name: &a [*a]"):
+        file.write_text(text)
+        done = dry_run(f"--config-file {file}")
+        assert done.returncode == 2 and str(file) in done.stderr
+
+
+@pytest.mark.parametrize("flags, message", {
+    "--nmae a": "not defined: -nmae",
+    "--data-dir": "needs an argument",
+    "--name b": "ETCD_NAME conflicts",
+    "--auto-tls false": "'false' is not a valid flag",
+    "--client-cert-auth": "needs an https URL",
+    "--peer-cert-allowed-cn a": "need peer TLS",
+    "--host-whitelist a": "is not supported",
+    "--listen-client-urls unix://a:0": "Unix sockets",
+    "--heartbeat-interval 0": "positive",
+    "--auto-compaction-retention 1d": "retention in hours",
+    "--data-dir {}": "firn etcd import",
+}.items())
+def test_a_refusal_gives_its_reason(flags: str, message: str, tmp_path: Path) -> None:
+    (tmp_path / "member").mkdir()
+    done = dry_run(flags.format(tmp_path), ETCD_NAME="a")
+    assert done.returncode == 2 and message in done.stderr
+
+
+def test_the_flags_of_kubeadm_protect_every_data_port(pki: Path) -> None:
+    urls = "https://127.0.0.1:0,https://127.0.0.2:0"
+    with FirnAsEtcd(*tls_flags(pki), f"--listen-client-urls={urls}", "--name=cp1",
+                    f"--advertise-client-urls={urls}", "--initial-cluster=cp1=https://127.0.0.1:0",
+                    "--client-cert-auth=true", "--peer-client-cert-auth=true",
+                    "--listen-metrics-urls=http://127.0.0.3:0", "--snapshot-count=10000",
+                    "--feature-gates=InitialCorruptCheck=true",
+                    "--watch-progress-notify-interval=5s") as server:
+        both = [server.address, server.address.replace(".1:", ".2:")]
+        for address in both:
+            _, body = fetch(address, "/v3/cluster/member/list", {}, client(pki / "client"))
+            assert json.loads(body)["members"][0]["clientURLs"] == [f"https://{a}" for a in both]
+        ports = {port for port in listening(server) if not port.startswith("127.0.0.3:")}
+        native = server.addresses["client"]
+        assert ports == {*both, server.addresses["peer"], native}
+        for address in ports:
+            assert_rejected(address, client())
+        assert server.stop()[0] == -signal.SIGTERM
+        with socket.create_server(("127.0.0.1", int(native.removeprefix("127.0.0.1:")))):
+            server.start()
+        assert server.address == both[0]
+
+
+def test_certificates_and_ciphers_can_be_restricted(pki: Path, tmp_path: Path) -> None:
+    crl = tmp_path / "crl"
+    crl.write_bytes((pki / "crl").read_bytes())
+    with FirnAsEtcd(*tls_flags(pki), f"--client-crl-file={crl}", f"--peer-crl-file={crl}",
+                    "--client-cert-allowed-hostname=other,localhost",
+                    "--peer-cert-allowed-cn=other,firn node",
+                    "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305") as server:
+        assert fetch(server.address, tls=client(pki / "node-1", "CHACHA20"))[0] == 200
+        assert_rejected(server.address, client(pki / "node-1", "AESGCM"))
+        for port in ("etcd", "client", "peer"):
+            for stem in (None, pki / "client", pki / "node-2"):
+                assert_rejected(server.addresses[port], client(stem))
+        crl.write_text("damaged")
+        assert_rejected(server.address, client(pki / "node-1"))
+
+
+@pytest.mark.parametrize("names_users", (True, False))
+def test_only_client_cert_auth_maps_certificates_to_users(pki: Path, names_users: bool) -> None:
+    with FirnAsEtcd(*tls_flags(pki), f"--client-cert-auth={names_users}") as server:
+        def post(path: str, **body: object) -> int:
+            return fetch(server.address, f"/v3/auth/{path}", body, client(pki / "client"))[0]
+
+        assert post("role/add", name="root") == 200
+        for user in ("root", "firn client"):
+            assert post("user/add", name=user, options={"no_password": True}) == 200
+            assert post("user/grant", user=user, role="root") == 200
+        assert post("enable") == 200
+        assert (post("user/list") == 200) == names_users
+
+
+def test_each_url_serves_only_its_own_protocols() -> None:
+    with FirnAsEtcd("--auto-tls", "--tls-min-version=TLS1.3", "--enable-grpc-gateway=false",
+                    "--listen-client-http-urls=http://127.0.0.2:0,https://127.0.0.2:0") as server:
+        [pages] = [port for port in listening(server) if port.startswith("127.0.0.2:")]
+        assert fetch(pages)[0] == fetch(pages, tls=client())[0] == 200
+        assert fetch(pages, "/v3/kv/range", {"key": "aw=="})[0] == 404
+        assert_rejected(pages, client(tls12_cipher="AESGCM"))
+        with Wire(server.address) as wire:
+            wire.call("KV/Put", {"key": b"k"})
+        with Wire(pages) as wire, pytest.raises(grpc.RpcError):
+            wire.call("KV/Put", {"key": b"k"})
+        with pytest.raises(REJECTED):
+            fetch(server.address)
+
+
+def test_members_connect_with_generated_certificates_and_exit_when_removed() -> None:
+    urls = {name: f"https://127.0.0.1:{_free_port()}" for name in "ab"}
+
+    def start(name: str) -> FirnAsEtcd:
+        return FirnAsEtcd(f"--name={name}", "--peer-auto-tls", f"--listen-peer-urls={urls[name]}",
+                          f"--initial-advertise-peer-urls={urls[name]}",
+                          f"--initial-cluster=a={urls['a']},b={urls['b']}", waits=False)
+
+    with start("a") as first, start("b") as second:
+        first.await_ready()
+        second.await_ready()
+        status = json.loads(fetch(second.address, "/v3/maintenance/status", {})[1])
+        member = {"ID": status["header"]["member_id"]}
+        until(lambda: fetch(first.address, "/v3/cluster/member/remove", member)[0] == 200,
+              "the removal")
+        assert second.wait() == 0
