@@ -108,6 +108,9 @@ void Compactor::Schedule() {
     return;
   }
   MutexLock lock(mutex_);
+  if (sweep_ && !PickSweep(*tree_.version(), *sweep_, {})) {
+    sweep_.reset();
+  }
   for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
     if (!stopped_ && manual_ == 0 && StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane)) {
       StateOf(lane).task.Schedule();
@@ -121,6 +124,39 @@ void Compactor::SetIdle(bool idle) {
     idle_ = idle && setup_.live->compact_when_idle;
   }
   Schedule();
+}
+
+void Compactor::StartSweep(Retention retention) {
+  TableNumber last;
+  tree_.version()->ForEachTable(
+      [&last](int, const TableMeta& table) { last = std::max(last, table.name.number); });
+  {
+    MutexLock lock(mutex_);
+    sweep_ = Sweep{.retention = std::move(retention), .last_table = last};
+  }
+  Schedule();
+}
+
+bool Compactor::IsSweeping() const {
+  MutexLock lock(mutex_);
+  return sweep_.has_value();
+}
+
+std::optional<CompactionPlan> Compactor::PickSweepStep(const Version& version, Lane lane) const {
+  auto plan = sweep_ ? PickSweep(version, *sweep_, busy_) : std::nullopt;
+  const bool is_for_lane = plan && (plan->inputs.front().level == 0) == (lane == Lane::kFlush);
+  return is_for_lane ? std::move(plan) : std::nullopt;
+}
+
+Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
+                                   const std::function<void(const Entry&)>& visit) {
+  const CompactionPlan plan{.inputs = std::move(inputs)};
+  Result<void> scanned = VisitInputs(plan, engine_.memory_->CompactionBufferBytes(), visit,
+                                     [this] { return Pause(Lane::kFlush, nullptr); });
+  if (!scanned && scanned.error().code == ErrorCode::kCorruption) {
+    NoteDamage(NumbersOf(plan));
+  }
+  return scanned;
 }
 
 std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
@@ -142,6 +178,9 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
                      : PickLevel0(*version, setup_.limits, busy_);
   if (!due && is_deep) {
     due = PickExpired(*version, setup_.UnixNow(), busy_);
+  }
+  if (!due) {
+    due = PickSweepStep(*version, lane);
   }
   if (due || !setup_.live->compact_when_idle) {
     return due;
@@ -660,8 +699,8 @@ void Compactor::Throttle(IdleThrottle& throttle) {
 // Whether the running level-0 compaction is holding anything up, or the CPU is idle anyway.
 bool Compactor::MustRunFast() const {
   MutexLock lock(mutex_);
-  return idle_ || stopped_ || manual_ > 0 || cancel_requested_.load(std::memory_order_relaxed) ||
-         IsLevel0Full();
+  return idle_ || sweep_ || stopped_ || manual_ > 0 ||
+         cancel_requested_.load(std::memory_order_relaxed) || IsLevel0Full();
 }
 
 bool Compactor::IsLevel0Full() const { return Fullness(*tree_.version(), 0, setup_.limits) >= 1; }

@@ -44,6 +44,13 @@ class Compactor {
   // or kClosed.
   Result<CompactionResult> Run(const Planner& plan);
 
+  // Drops the history before `retention.since` in the background. No reader may need it.
+  void StartSweep(Retention retention);
+  bool IsSweeping() const;
+  // Visits the tables' entries in order, yielding to flushes. Flush lane only. Fails like Run.
+  Result<void> ScanInputs(std::vector<CompactionInput> inputs,
+                          const std::function<void(const Entry&)>& visit);
+
   // Whether to flush the active memtable so that compactions can reclaim the space that it deletes.
   // False while level-0 compactions wait for space.
   bool IsFlushOfDeletesDue(const View& view, bool idle) const;
@@ -73,6 +80,8 @@ class Compactor {
   Result<void> RewriteDamaged();
   bool NoteDamage(const std::vector<TableNumber>& inputs);
   std::optional<CompactionPlan> PickDamaged(Lane lane) const FIRN_REQUIRES(mutex_);
+  std::optional<CompactionPlan> PickSweepStep(const Version& version, Lane lane) const
+      FIRN_REQUIRES(mutex_);
   Result<CompactionResult> Salvage(const CompactionPlan& plan, Lane lane);
   void DeleteInputs();
   Result<CompactionResult> MoveOrDrop(const CompactionPlan& plan);
@@ -111,6 +120,7 @@ class Compactor {
   BusyTables busy_ FIRN_GUARDED_BY(mutex_);
   // Damaged tables awaiting salvage, with the earliest time to try.
   std::map<TableNumber, std::chrono::nanoseconds> damaged_ FIRN_GUARDED_BY(mutex_);
+  std::optional<Sweep> sweep_ FIRN_GUARDED_BY(mutex_);
   int manual_ FIRN_GUARDED_BY(mutex_) = 0;  // Manual compactions, waiting or running.
   bool manual_runs_ FIRN_GUARDED_BY(mutex_) = false;
   bool stopped_ FIRN_GUARDED_BY(mutex_) = false;

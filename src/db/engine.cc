@@ -133,6 +133,7 @@ void Engine::AfterInstall(const TreeChange& change) {
   }
   if (change.edit.replica_state && setup_.environment.retention) {
     FollowReplica({.index = *change.edit.applied_index, .state = *change.edit.replica_state});
+    reclaimer_.Schedule();
   }
   compactor_.Schedule();
 }
@@ -174,6 +175,7 @@ void Engine::Tick() {
   }
   was_idle_ = idle;
   FlushDeletes(idle);
+  reclaimer_.Schedule();
   tree_.DeleteRemoved();
 }
 
@@ -259,6 +261,7 @@ Result<void> Engine::Close() {
   if (timer_) {
     setup_.scheduler().Cancel(*timer_);
   }
+  reclaimer_.Stop();
   Result<void> result = FlushBeforeClosing();
   compactor_.Stop();
   flusher_.Stop();
@@ -339,6 +342,11 @@ std::optional<Snapshot> Engine::SnapshotAt(SequenceNumber sequence) const {
 void Engine::SetRetention(Retention retention) {
   snapshots_.SetRetention(std::move(retention));
   compactor_.Schedule();  // Forgotten keys can now be dropped.
+}
+
+void Engine::NoteHistoryTrimmed(Retention retention) {
+  history_trimmed_.store(retention.since > snapshots_.retained_since());
+  reclaimer_.NoteTrimmed(std::move(retention));
 }
 
 Result<FlushResult> Engine::Flush() {

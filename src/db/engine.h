@@ -32,6 +32,7 @@
 #include "db/compactor.h"
 #include "db/engine_setup.h"
 #include "db/flusher.h"
+#include "db/history_reclaimer.h"
 #include "db/iterator.h"
 #include "db/keyspaces.h"
 #include "db/memory_budget.h"
@@ -101,9 +102,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Call before the first write with history. Afterwards, retention follows the flushed replica
   // state (Environment::retention).
   void SetRetention(Retention retention);
-  // Reports that the replica now retains less history. Flushes its state soon, so that space is
-  // reclaimed even without further writes.
-  void NoteHistoryTrimmed() { history_trimmed_.store(true); }
+  // Reports that the replica state last written needs only this much history. The rest is reclaimed
+  // in the background, even without further writes.
+  void NoteHistoryTrimmed(Retention retention);
+  StoreSize store_size() const { return reclaimer_.size(); }
 
   Keyspaces& keyspaces() { return keyspaces_; }
   const Tree& tree() const { return tree_; }
@@ -167,6 +169,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
  private:
   friend class Compactor;
   friend class Flusher;
+  friend class HistoryReclaimer;
   friend class Opener;
   friend class Tree;
 
@@ -272,6 +275,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Starts a new cache line, because readers use what follows.
   alignas(64) Keyspaces keyspaces_{*this, *setup_.codecs, setup_.merges.get()};
   mutable ReadCounters read_counters_;
+  HistoryReclaimer reclaimer_{*this, setup_};
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 
   std::atomic<bool> is_open_{false};

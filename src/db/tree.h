@@ -170,6 +170,12 @@ class SnapshotList {
     retention_ = std::move(retention);
   }
 
+  // The start of the retained history, ignoring open snapshots.
+  SequenceNumber retained_since() const {
+    MutexLock lock(mutex_);
+    return retention_.since;
+  }
+
   // Returns the distinct sequences of open snapshots and the latest published one. Later snapshots
   // are never older than that, except within retained history.
   LiveSnapshots CurrentSnapshots() const {

@@ -55,6 +55,7 @@ struct StateMachine::Group {
   std::string operations;
   bool has_conditions = false;
   bool is_wide = false;
+  bool trims_history = false;
   std::uint64_t etcd_count_max = kGroupOperationsMax;  // What the other commands leave.
   std::optional<EtcdRows> etcd_rows;                   // Set if the group has etcd commands.
   // Only kept for a group that has conditions. Views of the entry.
@@ -87,6 +88,7 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
     machine->lessor_.Grant(etcd::LeaseOfRow(rows->name()), seconds);
   }
   FIRN_TRY(rows->status());
+  machine->engine().NoteHistoryTrimmed(RetentionOf(machine->state()));
   return machine;
 }
 
@@ -126,10 +128,18 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   FIRN_CHECK(group.is_wide || group.count < std::uint64_t{1} << kOrdinalBits, group.count);
   state_.revision_floor = group.NextRevision();
   Advance(entry, applied);
+  FIRN_TRY(Commit(group));
+  if (group.trims_history) {
+    engine_->NoteHistoryTrimmed(RetentionOf(state_));
+  }
+  return applied;
+}
+
+// Hands the group's writes and the resulting state to the engine.
+Result<void> StateMachine::Commit(const Group& group) {
   const std::string state = EncodeState();
   if (group.count == 0) {
-    FIRN_TRY(engine_->NoteApplied({.index = entry.index.value, .state = state}));
-    return applied;
+    return engine_->NoteApplied({.index = state_.index.value, .state = state});
   }
   const ReplicaWrite replica{.first_sequence = {group.first_revision}, .state = state};
   CommitRequest request;
@@ -138,10 +148,10 @@ Result<StateMachine::Applied> StateMachine::Apply(const LogEntry& entry) {
   request.replica = &replica;
   request.may_wait = false;
   WriteOptions options;
-  options.applied_index = entry.index.value;
+  options.applied_index = state_.index.value;
   FIRN_TRY(engine_->Write(request, options));
   sessions_.GroupWritten();
-  return applied;
+  return {};
 }
 
 // etcd commands carry their own auth revision.
@@ -226,9 +236,8 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   }
   if (before == etcd::StoreState{}) {
     engine_->SetRetention(RetentionOf(state_));
-  } else if (state_.etcd.compacted != before.compacted) {
-    engine_->NoteHistoryTrimmed();
   }
+  group.trims_history = group.trims_history || state_.etcd.compacted != before.compacted;
   // A follower derives the entry's index from this revision, so it must not run ahead.
   const std::uint64_t revision_max = (state_.index.Next().Next().value << kOrdinalBits) - 2;
   return Outcome{.code = Outcome::Code::kApplied,

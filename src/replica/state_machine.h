@@ -112,6 +112,7 @@ class StateMachine {
   Result<bool> Holds(const Condition& condition, const Group& group) const;
   Outcome Write(const Command& command, Group& group);
   Result<Outcome> RunEtcd(const Command& command, Group& group);
+  Result<void> Commit(const Group& group);
   void Advance(const LogEntry& entry, const Applied& applied);
   // The state to persist with the writes so far.
   std::string EncodeState() const;

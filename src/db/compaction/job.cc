@@ -727,4 +727,28 @@ Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup set
   return job.Run();
 }
 
+Result<void> VisitInputs(const CompactionPlan& plan, std::size_t read_memory_bytes,
+                         const std::function<void(const Entry&)>& visit,
+                         const std::function<Result<void>()>& pause) {
+  if (plan.inputs.empty()) {
+    return {};
+  }
+  std::vector<RunScan> sources = SourcesOf(plan, read_memory_bytes);
+  LoserTree<EntryOrder> tournament(sources.size(), EntryOrder{&sources});
+  for (RunScan& source : sources) {
+    FIRN_TRY(source.OpenNext());
+  }
+  tournament.Rebuild();
+  for (std::uint64_t count = 1; sources[tournament.winner()].valid(); ++count) {
+    RunScan& source = sources[tournament.winner()];
+    visit(source.entry());
+    FIRN_TRY(source.Next());
+    tournament.Replay();
+    if (count % kEntriesBetweenPauses == 0) {
+      FIRN_TRY(pause());
+    }
+  }
+  return {};
+}
+
 }  // namespace firn

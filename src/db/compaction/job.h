@@ -62,4 +62,10 @@ struct CompactionOutcome {
 // again. Also fails with kNoSpace or kIo.
 Result<CompactionOutcome> RunCompaction(CompactionPlan plan, CompactionSetup setup);
 
+// Reads the plan's inputs in entry order and writes nothing. Of a large value only the size is
+// valid. Memory, pauses and damage are handled as in a compaction.
+Result<void> VisitInputs(const CompactionPlan& plan, std::size_t read_memory_bytes,
+                         const std::function<void(const Entry&)>& visit,
+                         const std::function<Result<void>()>& pause);
+
 }  // namespace firn

@@ -639,6 +639,42 @@ std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
   return std::nullopt;
 }
 
+std::vector<CompactionInput> TablesWithTrimmedHistory(const Version& version,
+                                                      const Retention& retention) {
+  std::vector<CompactionInput> inputs;
+  for (int level = 0; level <= version.deepest_level(); ++level) {
+    TableList tables = WithoutDamaged(version.tables(level));
+    std::erase_if(tables, [&retention](const auto& table) {
+      return !retention.KeepsAnyOf(table->meta()) ||
+             table->meta().properties.smallest_sequence > retention.since;
+    });
+    if (!tables.empty()) {
+      inputs.push_back({.level = level, .tables = std::move(tables)});
+    }
+  }
+  return inputs;
+}
+
+std::optional<CompactionPlan> PickSweep(const Version& version, const Sweep& sweep,
+                                        const BusyTables& busy) {
+  for (const CompactionInput& input : TablesWithTrimmedHistory(version, sweep.retention)) {
+    for (const auto& table : input.tables) {
+      const TableNumber number = table->meta().name.number;
+      const bool is_between = input.level > 0 && input.level < version.deepest_level();
+      std::optional<CompactionPlan> plan;
+      if (is_between && !Obstacles(version, input.level).Keeps(*table)) {
+        plan = PlanTable(version, input.level, table);  // Even a new table hides versions below.
+      } else if (number <= sweep.last_table) {
+        plan = input.level == 0 ? PlanLevel0(version) : PickRewrite(version, input.level, number);
+      }
+      if (plan) {
+        return UnlessBlocked(std::move(plan), busy);
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
                                          const BusyTables& busy) {
   if (version.range_tombstones().empty()) {

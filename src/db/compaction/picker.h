@@ -135,6 +135,20 @@ std::optional<CompactionPlan> PickDeleteOnlyCompaction(const Version& version,
                                                        const Retention& retention,
                                                        const BusyTables& busy);
 
+// Returns the intact tables that may hold versions which `retention` no longer needs.
+std::vector<CompactionInput> TablesWithTrimmedHistory(const Version& version,
+                                                      const Retention& retention);
+
+// A series of compactions that drops all history before `retention.since`.
+struct Sweep {
+  Retention retention;
+  TableNumber last_table;  // Later tables were written without that history.
+};
+// Picks the next step: moves the tables with trimmed history down, top level first, and rewrites
+// those of the last level. Returns nullopt if the sweep is complete or the step's tables are busy.
+std::optional<CompactionPlan> PickSweep(const Version& version, const Sweep& sweep,
+                                        const BusyTables& busy);
+
 // Picks tables of one level that range tombstones hide entirely from all readers.
 std::optional<CompactionPlan> PickHidden(const Version& version, const LiveSnapshots& readers,
                                          const BusyTables& busy);
