@@ -69,6 +69,20 @@ std::unique_ptr<HistoricalReader> RowsAt(const std::shared_ptr<Engine>& engine,
   return snapshot ? std::make_unique<HistoricalReader>(engine, *std::move(snapshot)) : nullptr;
 }
 
+// --- Disk space.
+
+StoreSize StoreSizeOf(const Engine& engine) {
+  constexpr std::uint64_t kEmptyStoreBytes = 4096;  // Clients divide by the size.
+  const StoreSize size = engine.store_size();
+  return {.total = size.total + kEmptyStoreBytes, .in_use = size.in_use + kEmptyStoreBytes};
+}
+
+Result<void> Defragment(Engine& engine) {
+  FIRN_TRY(engine.Flush());  // Even an empty memtable: only a flushed state releases history.
+  FIRN_TRY(engine.CompactRange({.prefix = std::string(etcd::kRowPrefix)}));
+  return {};
+}
+
 // --- Applying an entry.
 
 namespace {

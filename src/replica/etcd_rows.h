@@ -59,6 +59,15 @@ class EtcdHistory final : public etcd::History {
   const std::shared_ptr<Engine> engine_;
 };
 
+// --- Disk space (docs/etcd/disk-space.md).
+
+// etcd's dbSize and dbSizeInUse. Reads no file.
+StoreSize StoreSizeOf(const Engine& engine);
+
+// Drops all compacted revisions that no running request reads. Blocks until done, while reads and
+// writes continue. kNoSpace, kIo, kReadOnly, kClosed.
+Result<void> Defragment(Engine& engine);
+
 // --- Applying an entry.
 //
 // The engine receives an entry's writes only at the end, so this class overlays the writes so far
