@@ -10,7 +10,8 @@ if(FIRN_TESTS)
     SOURCES adaptive_batcher_test.cc author_test.cc consistency_checker_test.cc driver_etcd_test.cc
     driver_leadership_test.cc driver_log_test.cc driver_test.cc full_disk_test.cc identity_test.cc
     membership_rules_test.cc proposals_test.cc raft_log_test.cc recovery_test.cc replica_test.cc
-    restoration_test.cc state_machine_test.cc state_snapshot_test.cc vote_file_test.cc
+    restoration_test.cc state_machine_test.cc state_snapshot_test.cc store_size_test.cc
+    vote_file_test.cc
     LINKS firn_replica
     SLOW DriverStorm.* EtcdDriverTest.DeletesALargeRange*
     CONCURRENT ProcessDurabilityTest.* ReplicaTest.*)

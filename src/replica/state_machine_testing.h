@@ -49,6 +49,8 @@ class Replayer {
 
   StateMachine& machine() { return *machine_; }
   Engine& engine() { return engine_.engine(); }
+  SteppedScheduler& scheduler() { return engine_.scheduler(); }
+  FaultyFileSystem& files() { return engine_.files(); }
 
   std::vector<Outcome> Apply(const LogEntry& entry) {
     while (!machine_->HasRoom()) {

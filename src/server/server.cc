@@ -54,6 +54,8 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.durability = config.durability;
   setup.boot_id = BootId();
   setup.log_segment_bytes = config.log_segment_bytes;
+  setup.log_cache_bytes = std::clamp<std::size_t>(config.log_kept_bytes / 4,
+                                                  setup.log_cache_bytes / 4, setup.log_cache_bytes);
   return setup;
 }
 

@@ -12,7 +12,7 @@ firn_etcd_tests(quick twin gateway guarantees)
 firn_etcd_tests(quick flags)
 firn_etcd_tests(outside release kubeadm)
 firn_etcd_tests(slow endings)
-firn_etcd_tests(extended snapshot settings)
+firn_etcd_tests(extended disk_space snapshot settings)
 firn_etcd_tests(outside suites clients kubernetes patroni)
 firn_python_test(etcd.twin.long outside PYTEST twin_test.py
   ENVIRONMENT FIRN_TWIN_SEQUENCES=20000 FIRN_TWIN_SEED=100000)

@@ -6,6 +6,7 @@ from google.protobuf import json_format
 from etcd import rpc_pb2
 
 _TYPES = {
+    "Maintenance/Defragment": "Defragment",
     "KV/Range": "Range", "KV/Put": "Put", "KV/DeleteRange": "DeleteRange", "KV/Txn": "Txn",
     "KV/Compact": "Compaction", "Lease/LeaseGrant": "LeaseGrant",
     "Lease/LeaseRevoke": "LeaseRevoke", "Lease/LeaseTimeToLive": "LeaseTimeToLive",

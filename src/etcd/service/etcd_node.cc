@@ -8,14 +8,6 @@
 
 namespace firn::server {
 
-std::int64_t StoredBytes(const Engine& engine) {
-  std::uint64_t bytes = engine.GetStatistics().memtable_bytes;
-  for (const LevelInfo& level : engine.Levels()) {
-    bytes += level.total_bytes;
-  }
-  return static_cast<std::int64_t>(bytes);
-}
-
 // --- Command submission.
 
 namespace {

@@ -34,9 +34,6 @@ namespace firn::server {
 inline constexpr const char* kEtcdVersion = "3.6.14";
 inline constexpr const char* kEtcdClusterVersion = "3.6.0";
 
-// The total size of tables and memtables.
-std::int64_t StoredBytes(const Engine& engine);
-
 // Name prefix of temporary snapshot files.
 inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
 

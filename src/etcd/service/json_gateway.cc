@@ -13,6 +13,7 @@
 
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
+#include "replica/etcd_rows.h"
 #include "rpc/wire_format.h"
 #include "server/http/http_message.h"
 
@@ -396,7 +397,7 @@ std::string JsonGateway::Metrics() const {
          gauge("etcd_server_is_leader", "Whether this node is the leader.",
                status.raft.role == RaftRole::kLeader ? 1 : 0) +
          gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes in tables and memtables.",
-               StoredBytes(*node_.server.replica.engine()));
+               static_cast<std::int64_t>(StoreSizeOf(*node_.server.replica.engine()).total));
 }
 
 }  // namespace firn::server

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd's Maintenance service, with snapshot export and import. Firn reclaims space automatically,
-// so there is nothing to defragment and no quota alarm to disarm.
+// etcd's Maintenance service, with snapshot export and import.
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -261,12 +260,12 @@ void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusR
                   etcdserverpb::StatusResponse& response) {
   node.server.workers.Post([&node, &call, &response] {
     const ReplicaStatus status = node.server.replica.Status();
-    const std::int64_t bytes = StoredBytes(*node.server.replica.engine());
+    const StoreSize size = StoreSizeOf(*node.server.replica.engine());
     node.FillHeader(*response.mutable_header());
     response.set_version(kEtcdVersion);
     response.set_storageversion(kEtcdClusterVersion);
-    response.set_dbsize(bytes);
-    response.set_dbsizeinuse(bytes);
+    response.set_dbsize(static_cast<std::int64_t>(size.total));
+    response.set_dbsizeinuse(static_cast<std::int64_t>(size.in_use));
     response.set_leader(status.raft.leader.value);
     response.set_raftindex(status.raft.hard.commit.value);
     response.set_raftterm(status.raft.hard.term.value);
@@ -297,8 +296,11 @@ void AnswerAlarm(EtcdNode& node, CallContext& call, const etcdserverpb::AlarmReq
 
 void AnswerDefragment(EtcdNode& node, CallContext& call, const etcdserverpb::DefragmentRequest&,
                       etcdserverpb::DefragmentResponse& response) {
-  node.FillHeader(*response.mutable_header());
-  call.End(RpcStatus{});
+  node.server.workers.Post([&node, &call, &response] {
+    const Result<void> done = Defragment(*node.server.replica.engine());
+    node.FillHeader(*response.mutable_header());
+    call.End(done ? RpcStatus{} : EtcdStatusOf(done.error()));
+  });
 }
 
 void AnswerHash(EtcdNode& node, CallContext& call, const etcdserverpb::HashRequest&,
