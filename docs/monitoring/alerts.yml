@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: name this file under rule_files, and scrape /metrics of every node.
+# Prometheus alerting rules. List this file under rule_files, and scrape /metrics on every node.
 groups:
   - name: firn
     rules:
@@ -7,40 +7,40 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no requests"
-          description: "GET /readyz of the node says why."
+          summary: "{{ $labels.instance }} is not ready"
+          description: "The node's /readyz endpoint reports the reason."
       - alert: FirnNodeFailed
         expr: firn_failed == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has stopped taking part"
-          description: "Its log says why; start it again when that is dealt with."
+          summary: "{{ $labels.instance }} has stopped after a fatal error"
+          description: "Check the node's log, fix the cause, and restart it."
       - alert: FirnNoLeader
         expr: sum(firn_raft_leader) < 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "no node leads: nothing can be written"
-          description: "A majority of the nodes has to run and to reach each other."
+          summary: "The cluster has no leader and cannot accept writes"
+          description: "A majority of the nodes must be running and able to reach each other."
       - alert: FirnTwoClusters
         expr: count(count by (cluster) (firn_info)) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "the nodes belong to several clusters"
-          description: "Expected only where one Prometheus watches several. Else a disk was lost: see the logs."
+          summary: "The nodes report different cluster IDs"
+          description: "Unless this Prometheus monitors several clusters, a node has lost its disk. Check the logs."
       - alert: FirnMemberLags
         expr: max(firn_raft_commit_index) - firn_raft_applied_index > 100000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is far behind"
+          summary: "{{ $labels.instance }} is lagging behind the leader"
       - alert: FirnDiskFull
         expr: firn_disk_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is full"
-          description: "The node goes on by itself when there is space again."
+          summary: "{{ $labels.instance }} is out of disk space"
+          description: "The node resumes automatically once space is freed."
       - alert: FirnSlowDisk
         expr: >
           histogram_quantile(0.5, sum by (instance, le)
@@ -48,11 +48,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} syncs slowly"
-          description: "Every second write to the log takes longer than {{ $value | humanizeDuration }}."
+          summary: "Disk syncs are slow on {{ $labels.instance }}"
+          description: "The median log write latency is {{ $value | humanizeDuration }}."
       - alert: FirnWritesHeldBack
         expr: sum by (instance) (rate(firn_engine_write_delay_seconds_total[5m])) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "flushes and merges of {{ $labels.instance }} do not keep up with its writes"
+          summary: "Writes are stalling on {{ $labels.instance }}: flushes and compactions cannot keep up"
