@@ -383,7 +383,11 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   call.session_ = this;
   call.stream_id_ = stream_id;
   call.index_ = calls_.size() - 1;
-  call.progress_at_ = busy_at_ = now();
+  call.started_at_ = call.progress_at_ = busy_at_ = now();
+  if (is_grpc && head_.factory != nullptr && head_.factory->metrics != nullptr) {
+    call.metrics_ = head_.factory->metrics;
+    call.metrics_->NoteStarted();
+  }
   nghttp2_session_set_stream_user_data(session_, stream_id, &call);
   if (!admission.ok()) {
     return call.Finish(std::move(admission));

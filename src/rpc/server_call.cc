@@ -93,6 +93,9 @@ void ServerCall::Deliver(bool is_compressed, std::string_view message) {
   }
   has_all_input_ = shape_ != Shape::kBidirectional;
   progress_at_ = session_->now();
+  if (metrics_ != nullptr) {
+    metrics_->NoteReceived(message.size());
+  }
   OnMessage(message);
   if (shape_ == Shape::kBidirectional && input_bytes_ > 0) {
     connection_->budget.Release(std::exchange(input_bytes_, 0));
@@ -166,29 +169,46 @@ void ServerCall::SendSerialized(Rope message) {
   if (compresses) [[unlikely]] {
     message = Rope(Gzip(message.ReadAll()));
   }
-  SendFramed(Rope(EncodeMessagePrefix(compresses, message.size())));
-  SendFramed(std::move(message));
+  if (metrics_ != nullptr) {
+    metrics_->NoteSent(message.size());
+  }
+  AppendOutput(Rope(EncodeMessagePrefix(compresses, message.size())));
+  AppendOutput(std::move(message));
 }
 
 void ServerCall::SendFramed(Rope framed) {
-  if (!is_open() || framed.empty()) {
+  if (metrics_ != nullptr && !framed.empty()) {
+    metrics_->NoteSent(framed.size() - kMessagePrefixBytes);
+  }
+  AppendOutput(std::move(framed));
+}
+
+void ServerCall::AppendOutput(Rope bytes) {
+  if (!is_open() || bytes.empty()) {
     return;
   }
   if (output_.empty()) {
     progress_at_ = session_->now();
   }
-  connection_->budget.Charge(framed.size());
+  connection_->budget.Charge(bytes.size());
   if (shape_ == Shape::kUnary) {
-    connection_->budget.AddBacklog(framed.size());
+    connection_->budget.AddBacklog(bytes.size());
   }
-  output_.Append(std::move(framed));
+  output_.Append(std::move(bytes));
   session_->Schedule(*this);
 }
 
 void ServerCall::Finish(RpcStatus status) {
   if (is_open()) {
+    CountEnd(status.code);
     status_ = std::move(status);
     session_->Schedule(*this);
+  }
+}
+
+void ServerCall::CountEnd(RpcCode code) {
+  if (metrics_ != nullptr) {
+    std::exchange(metrics_, nullptr)->NoteEnded(code, started_at_);
   }
 }
 
@@ -209,6 +229,7 @@ void ServerCall::ReleaseOutput(std::size_t bytes) {
 }
 
 void ServerCall::Close() {
+  CountEnd(RpcCode::kCancelled);
   session_ = nullptr;
   ReleaseOutput(std::exchange(output_, {}).size());
   OnClose();

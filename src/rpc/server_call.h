@@ -7,6 +7,7 @@
 // holds a reference until the stream closes. A handler that works asynchronously holds one too.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -19,6 +20,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
+#include "base/counters.h"
 #include "rpc/event_loop.h"
 #include "rpc/wire_format.h"
 
@@ -78,12 +81,66 @@ class ConnectionBudget {
   std::atomic<std::size_t> backlog_{0};
 };
 
+// --- Call metrics.
+//
+// Counts one method's calls, messages and bytes. Thread-safe and lock-free.
+
+class CallMetrics {
+ public:
+  static constexpr std::uint8_t kCodeCount = 17;
+  // The lower values count ended calls by RpcCode.
+  enum class Counter : std::uint8_t {
+    kStarted = kCodeCount,
+    kReceived,
+    kReceivedBytes,
+    kSent,
+    kSentBytes,
+    kCount
+  };
+
+  explicit CallMetrics(const Clock& clock) : clock_(clock) {}
+
+  void NoteStarted() { counters_.Add(Counter::kStarted); }
+  void NoteReceived(std::size_t bytes) {
+    counters_.Add(Counter::kReceived);
+    counters_.Add(Counter::kReceivedBytes, bytes);
+  }
+  void NoteSent(std::size_t bytes) {
+    counters_.Add(Counter::kSent);
+    counters_.Add(Counter::kSentBytes, bytes);
+  }
+  void NoteEnded(RpcCode code, std::chrono::nanoseconds started_at) {
+    const bool is_known = static_cast<std::uint8_t>(code) < kCodeCount;
+    counters_.Add(static_cast<Counter>(is_known ? code : RpcCode::kUnknown));
+    latency_.Add(
+        static_cast<std::uint64_t>((clock_.Now() - started_at) / std::chrono::microseconds(1)));
+  }
+
+  std::uint64_t Sum(Counter counter) const { return counters_.Sum(counter); }
+  std::uint64_t EndedWith(RpcCode code) const { return Sum(static_cast<Counter>(code)); }
+  Histogram::Values latency() const { return latency_.Get(); }
+
+ private:
+  // Prometheus' default buckets, in microseconds.
+  static constexpr std::array<std::uint64_t, 11> kBuckets = {
+      5'000,   10'000,    25'000,    50'000,    100'000,   250'000,
+      500'000, 1'000'000, 2'500'000, 5'000'000, 10'000'000};
+
+  StripedCounters<Counter> counters_;
+  const Clock& clock_;
+  Histogram latency_{kBuckets};
+};
+
 // --- Server call.
 
 class Http2Session;
 class ServerCall;
 
-using CallFactory = std::function<std::shared_ptr<ServerCall>()>;
+struct CallFactory : std::function<std::shared_ptr<ServerCall>()> {
+  using function::function;
+  // Optional. Also counts the calls that the session rejects. Must outlive the server.
+  CallMetrics* metrics = nullptr;
+};
 // Keyed by "/package.Service/Method". The empty path handles unlisted methods.
 using MethodMap = std::map<std::string, CallFactory, std::less<>>;
 
@@ -154,6 +211,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool ReserveInput(std::size_t bytes);
   bool WantsInput() const { return is_open() && !has_all_input_; }
   bool Compresses(std::size_t bytes) const;
+  void AppendOutput(Rope bytes);
+  void CountEnd(RpcCode code);
   void ReleaseOutput(std::size_t bytes);
   void Close();
 
@@ -165,6 +224,8 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   std::size_t state_bytes_ = 0;  // Charged to the budget, as are input_bytes_ and output_.
 
   Http2Session* session_ = nullptr;  // Null once the stream has closed.
+  CallMetrics* metrics_ = nullptr;   // Null once the call has ended.
+  std::chrono::nanoseconds started_at_{0};
   std::int32_t stream_id_ = 0;
   std::size_t index_ = 0;  // In the session's list of calls.
   std::chrono::nanoseconds deadline_ = EventLoop::kNever;
