@@ -53,6 +53,8 @@ class WatchHub {
   // Call when a full receiver has room again.
   void NoteRoom() { catch_up_.Schedule(); }
 
+  std::int64_t watcher_count() const { return watcher_count_.load(); }
+
   // Stops all deliveries and waits for those in flight.
   void Stop();
 

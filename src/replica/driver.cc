@@ -150,6 +150,7 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
         raft_->ReportSnapshot(from, report->is_in_place);
       }
       return;
+    case PeerMessageKind::kPing: return;
     case PeerMessageKind::kAudit:
       if (const Result<AuditSum> sum = DecodeAuditSum(bytes)) {
         checker_.Receive(from, *sum);
@@ -321,6 +322,9 @@ void Driver::NoteState() {
   const bool is_new_term = state.hard.term != state_.hard.term;
   const bool begins = state.role == RaftRole::kLeader && (!is_leader() || is_new_term);
   state_ = state;
+  if (config_.timings != nullptr && state.leader != NodeId{}) {
+    config_.timings->etcd.NoteLeaderIn(state.hard.term.value);
+  }
   if (lost) {
     proposals_.AbortPending();
     FinishChange(CommandStatus::kUnknown);
@@ -495,6 +499,9 @@ Result<RaftLog::Places> Driver::Write(LogIndex durable_last) const {
   auto places = log().Write(writing_->entries, std::min(writing_->hard.commit, durable_last));
   if (config_.timings != nullptr) {
     AddLatency(config_.timings->log_writes, clock_.Now() - start);
+    if (context_.node.durability == Durability::kDisk) {
+      config_.timings->etcd.NoteLogSync(clock_.Now() - start);
+    }
   }
   return places;
 }
@@ -534,20 +541,28 @@ Result<void> Driver::ApplyCommitted() {
       break;
     }
     FIRN_TRY_ASSIGN(const LogEntry entry, log().Read(applied().Next()));
+    const std::chrono::nanoseconds start = clock_.Now();
     FIRN_TRY(entry.kind == EntryKind::kData ? ApplyGroup(entry) : ApplyChange(entry));
     if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
       FinishChange(CommandStatus::kDone);
+    }
+    if (config_.timings != nullptr) {
+      config_.timings->etcd.NoteApplied(start, clock_.Now());
     }
     proposals_.NoteApplied();
     checker_.NoteApplied(machine());
     raft_->OnApplied(entry.view());
     bytes += entry.data.size();
   }
+  if (config_.timings != nullptr && applied() < raft_->AppliableIndex() && !machine().HasRoom()) {
+    config_.timings->etcd.NoteStall(clock_.Now());
+  }
   NoteState();
   return {};
 }
 
 Result<void> Driver::ApplyGroup(const LogEntry& entry) {
+  machine().set_timings(config_.timings);  // A snapshot may have replaced the machine.
   AdvanceLeaseClock();
   const etcd::StoreState before = replica_state().etcd;
   const std::uint64_t level_before = machine().cluster_level();
@@ -683,7 +698,14 @@ Result<void> Driver::SyncLogPeriodically() {
   }
   if (is_unsynced_ && !sync_.is_in_flight() && ticks_ % kSyncTicks == 0) {
     is_unsynced_ = false;
-    sync_.Start([&log = log()] { return log.Sync(); });
+    sync_.Start([&log = log(), &clock = clock_, timings = config_.timings] {
+      const std::chrono::nanoseconds start = clock.Now();
+      Result<void> result = log.Sync();
+      if (timings != nullptr) {
+        timings->etcd.NoteLogSync(clock.Now() - start);
+      }
+      return result;
+    });
   }
   return {};
 }

@@ -225,6 +225,9 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   const etcd::StoreState before = state_.etcd;
   FIRN_TRY_ASSIGN(const etcd::TxnResult result,
                   etcd::Run(request, {.rows = *group.etcd_rows, .state = state_.etcd}));
+  if (timings_ != nullptr) {
+    timings_->etcd.NoteCommand(request.command, result);
+  }
   const auto* revoke = std::get_if<etcd::Revoke>(&request.command);
   const auto* grant = std::get_if<etcd::Grant>(&request.command);
   if (grant != nullptr && result.refusal == etcd::TxnError::kNone) {

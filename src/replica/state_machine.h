@@ -26,6 +26,7 @@
 #include "replica/command.h"
 #include "replica/requests.h"
 #include "replica/session_table.h"
+#include "replica/timings.h"
 
 namespace firn {
 
@@ -92,6 +93,8 @@ class StateMachine {
   const SessionTable& sessions() const { return sessions_; }
   std::uint64_t cluster_level() const { return cluster_level_; }
   etcd::Lessor& lessor() { return lessor_; }
+  // Where to count etcd commands, or null.
+  void set_timings(ReplicaTimings* timings) { timings_ = timings; }
 
  private:
   struct Group;
@@ -120,6 +123,7 @@ class StateMachine {
   std::shared_ptr<Engine> engine_;
   SessionTable sessions_;
   etcd::Lessor lessor_;
+  ReplicaTimings* timings_ = nullptr;
   ReplicaState state_;
   std::uint64_t cluster_level_;  // Cached from its row.
 

@@ -16,6 +16,7 @@
 #include "firn/limits.h"
 #include "replica/command.h"
 #include "rpc/socket.h"
+#include "server/founding_rules.h"
 #include "server/settings.h"
 
 namespace firn::server {
@@ -53,8 +54,26 @@ std::string ExposedAddress(const Listener& listener) {
   return "";
 }
 
+Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& warnings) {
+  for (const std::string& url : SplitAddresses(config.etcd_metrics_listen)) {
+    const std::string setting = "etcd-metrics-listen " + url;
+    const bool has_tls = url.starts_with("https:");
+    if (config.etcd_listen.empty()) {
+      return InvalidConfig(setting + " requires the etcd API: set etcd-listen");
+    }
+    if (has_tls && !config.tls.is_on()) {
+      return InvalidConfig(setting + " requires TLS: set tls-certificate and tls-key, or use http");
+    }
+    if (!has_tls && !IsLoopback(url.substr(url.rfind('/') + 1))) {
+      warnings.push_back(setting + " exposes metrics to other machines without authentication");
+    }
+  }
+  return {};
+}
+
 // Adds one warning per exposed port.
 Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
+  FIRN_TRY(CheckMetricsUrls(config, warnings));
   constexpr std::string_view kClients =
       "without TLS: passwords, tokens and data are sent in plain text, and unless auth is enabled, "
       "anyone can read and write all keys";

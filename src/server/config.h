@@ -31,7 +31,8 @@ struct Config {
   std::string listen = "127.0.0.1:7101";
   std::string peer_listen = "127.0.0.1:7201";
   std::string http_listen = "127.0.0.1:7301";
-  std::string etcd_listen;  // Empty disables the etcd API.
+  std::string etcd_listen;          // Empty disables the etcd API.
+  std::string etcd_metrics_listen;  // Comma-separated URLs.
   // If empty, the listen addresses are advertised.
   std::string advertise;
   std::string peer_advertise;

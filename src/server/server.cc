@@ -119,6 +119,7 @@ Server::~Server() {
     status_watch_->End();
   }
   http_.reset();
+  metrics_ports_.reset();
   port_.reset();
   published_etcd_ = nullptr;
   etcd_.reset();
@@ -158,6 +159,10 @@ Result<void> Server::Open() {
                                               config_.etcd_http_listen)));
     addresses_.etcd = etcd_listener->address();
   }
+  FIRN_TRY_ASSIGN(
+      metrics_ports_,
+      ExplainBindError("etcd-metrics-listen",
+                       MetricsPorts::Bind(SplitAddresses(config_.etcd_metrics_listen))));
   FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
   const NodeSetup setup = NodeSetupOf(config_, scheduler_);
   {
@@ -327,6 +332,9 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
     streams_.Sweep();
     backups_.Sweep();
     access_log_.ReportOmitted();
+    if (replica_->cluster_level() >= kLevelOfPings) {
+      transport_->Ping();
+    }
   }));
   return {};
 }
@@ -353,6 +361,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
                                   .progress_interval = config_.etcd_progress,
                                   .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
                                   .render_metrics = [this] { return RenderMetrics(Report()); }}));
+  FIRN_TRY(metrics_ports_->Start(etcd_->monitor(), RpcOptionsOf(config_, clock_, budget_, {})));
   published_etcd_ = etcd_.get();
   PollStatus();
   return {};

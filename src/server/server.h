@@ -24,6 +24,7 @@ namespace firn::server {
 class ClientPort;
 class EtcdApi;
 class MembershipReconciler;
+class MetricsPorts;
 class NodePages;
 
 class Server {
@@ -119,6 +120,7 @@ class Server {
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
   std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.
+  std::unique_ptr<MetricsPorts> metrics_ports_;
   std::unique_ptr<NodePages> http_;
   std::unique_ptr<MembershipReconciler> reconciler_;
   std::vector<TimerId> timers_;

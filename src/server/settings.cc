@@ -156,6 +156,16 @@ Result<std::string> ParseEndpoints(std::string_view text) {
   return std::string(text);
 }
 
+Result<std::string> ParseMetricsUrls(std::string_view text) {
+  for (const std::string& url : SplitAddresses(std::string(text))) {
+    const std::string scheme = url.substr(0, url.rfind('/') + 1);
+    if ((scheme != "http://" && scheme != "https://") || !CheckAddress(url.substr(scheme.size()))) {
+      return InvalidInput(url, "a URL: use http://host:port or https://host:port");
+    }
+  }
+  return std::string(text);
+}
+
 Result<EtcdRetention> ParseRetention(std::string_view text) {
   constexpr std::uint64_t kRevisionsMax = 1'000'000'000'000;
   EtcdRetention retention;
@@ -188,6 +198,7 @@ constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, For
 constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
 constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, FormatText};
 constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
+constexpr ValueType<std::string> kMetricsUrls{"URL,…", ParseMetricsUrls, FormatText};
 constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, FormatBytes};
 constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseDuration, FormatDuration};
 constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
@@ -262,6 +273,9 @@ std::span<const Setting> Settings() {
              "Separate addresses for the etcd API's JSON, health checks and metrics",
              &Config::etcd_http_listen),
       Define("etcd-gateway", kSwitch, "Serve the etcd API as JSON too", &Config::etcd_gateway),
+      Define("etcd-metrics-listen", kMetricsUrls,
+             "Additional URLs that serve only etcd's metrics and health probes",
+             &Config::etcd_metrics_listen),
       Define("advertise", kAddress, "Client address to advertise; defaults to --listen",
              &Config::advertise),
       Define("peer-advertise", kAddress, "Peer address to advertise; defaults to --peer-listen",

@@ -14,6 +14,8 @@ firn_etcd_tests(outside release kubeadm)
 firn_etcd_tests(slow endings)
 firn_etcd_tests(extended disk_space snapshot settings)
 firn_etcd_tests(outside suites clients kubernetes patroni)
+firn_etcd_tests(quick monitoring)
+firn_etcd_tests(extended alerts)
 firn_python_test(etcd.twin.long outside PYTEST twin_test.py
   ENVIRONMENT FIRN_TWIN_SEQUENCES=20000 FIRN_TWIN_SEED=100000)
 firn_etcd_tests(outside kubernetes_pages kubernetes_storage)

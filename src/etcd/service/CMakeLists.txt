@@ -4,7 +4,7 @@ find_package(nlohmann_json REQUIRED)
 firn_part(etcd_api
   SOURCES auth_methods.cc auto_compaction.cc catch_up_gate.cc cluster_methods.cc etcd_api.cc
     etcd_error.cc etcd_node.cc json_gateway.cc kv_methods.cc lease_methods.cc lock_methods.cc
-    maintenance_methods.cc method_table.cc passwords.cc watch_stream.cc
+    maintenance_methods.cc method_table.cc monitoring.cc passwords.cc watch_stream.cc
   USES services http rpc etcd replica db env base
   LINKS firn_etcd_messages crypt nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)

@@ -57,6 +57,7 @@ class EtcdApi {
   void StopAccepting();
   void Shutdown(std::chrono::milliseconds drain);
   const std::string& address() const { return port_->listener().address(); }
+  EtcdMonitor& monitor() { return gateway_.monitor(); }
 
  private:
   explicit EtcdApi(Setup setup);

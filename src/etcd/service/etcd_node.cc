@@ -26,7 +26,9 @@ class Submission : public std::enable_shared_from_this<Submission> {
         runner_(runner),
         command_(std::move(command)),
         then_(std::move(then)),
-        began_(node_.clock.Now()) {}
+        began_(node_.clock.Now()) {
+    node_.timings.replica.etcd.NoteProposalStarted();
+  }
 
   void Start() {
     node_.replica.Submit(
@@ -62,6 +64,7 @@ class Submission : public std::enable_shared_from_this<Submission> {
   }
 
   void End(const CommandReply& reply) {
+    node_.timings.replica.etcd.NoteProposalEnded(reply.status == CommandStatus::kDone);
     if (reply.status != CommandStatus::kDone) {
       return then_({.status = EtcdStatusOf(reply.status)});
     }

@@ -5,6 +5,7 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <atomic>
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
@@ -30,14 +31,14 @@ int HttpStatusOf(RpcCode code) {
   switch (code) {
     case RpcCode::kOk: return 200;
     case RpcCode::kInvalidArgument:
+    case RpcCode::kFailedPrecondition:
     case RpcCode::kOutOfRange: return 400;
     case RpcCode::kUnauthenticated: return 401;
     case RpcCode::kPermissionDenied: return 403;
     case RpcCode::kNotFound: return 404;
-    case RpcCode::kCancelled: return 408;
+    case RpcCode::kCancelled: return 499;
     case RpcCode::kAlreadyExists:
     case RpcCode::kAborted: return 409;
-    case RpcCode::kFailedPrecondition: return 412;
     case RpcCode::kResourceExhausted: return 429;
     case RpcCode::kUnimplemented: return 501;
     case RpcCode::kUnavailable: return 503;
@@ -72,17 +73,19 @@ std::string Dump(const nlohmann::ordered_json& json) {
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
+// Clients of etcd 3.5 and earlier read `error`, and in a stream `grpc_code` and `http_code`.
 HttpResponse Failure(const RpcStatus& status) {
   return {.status = HttpStatusOf(status.code),
           .body = Dump(
-              {{"error", status.message}, {"message", status.message}, {"code", status.code}})};
+              {{"code", status.code}, {"message", status.message}, {"error", status.message}})};
 }
 
 // Formats an error as the last line of a stream.
 std::string StreamFailure(const RpcStatus& status) {
-  const nlohmann::ordered_json error = {{"grpc_code", status.code},
-                                        {"http_code", HttpStatusOf(status.code)},
-                                        {"message", status.message}};
+  const nlohmann::ordered_json error = {{"code", status.code},
+                                        {"message", status.message},
+                                        {"grpc_code", status.code},
+                                        {"http_code", HttpStatusOf(status.code)}};
   return Dump({{"error", error}}) + "\n";
 }
 
@@ -150,6 +153,8 @@ class JsonGateway::Call : public Interface {
   const MethodHandler& handler_;
   const HttpRequest http_;
   const std::shared_ptr<ResponseWriter> writer_;
+  CallMetrics& metrics_ = *handler_.metrics;
+  const std::chrono::nanoseconds started_at_ = gateway_.node_.server.clock.Now();
 };
 
 // One request and one response.
@@ -164,12 +169,18 @@ class JsonGateway::Unary final : public Call<CallContext>,
     }
     const std::shared_ptr<Unary> held = shared_from_this();  // It may end before this returns.
     until_end_ = held;
+    metrics_.NoteStarted();
+    metrics_.NoteReceived(message_->ByteSizeLong());
     handler_.answer(*this, *message_, *response_);
   }
 
   void Post(std::function<void()> task) override { gateway_.threads_.Post(std::move(task)); }
   void End(const RpcStatus& status) override {
     gateway_.threads_.Post([self = std::exchange(until_end_, nullptr), status] {
+      if (status.ok()) {
+        self->metrics_.NoteSent(self->response_->ByteSizeLong());
+      }
+      self->metrics_.NoteEnded(status.code, self->started_at_);
       self->writer_->Send(status.ok() ? HttpResponse{.body = ToJson(*self->response_)}
                                       : Failure(status));
     });
@@ -199,12 +210,11 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
         return writer_->Send(Failure(parsed));
       }
     }
-    if (!handler_.has_single_response) {
-      writer_->Begin({});
-    }
+    metrics_.NoteStarted();
     Listen();
     for (const std::unique_ptr<Message>& request : requests) {
       if (listener_ != nullptr) {
+        metrics_.NoteReceived(request->ByteSizeLong());
         listener_->Receive(*request);
       }
     }
@@ -264,6 +274,7 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
       if (!next.message) {
         return;
       }
+      metrics_.NoteSent(next.message->size());
       SendOne(TextOf(next.message->ReadAll()));
     }
   }
@@ -271,8 +282,9 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
   void SendOne(std::string json) {
     if (handler_.has_single_response) {
       writer_->Send({.body = std::move(json)});
-      return Leave();
+      return Leave(RpcCode::kOk);
     }
+    BeginResponse(RpcCode::kOk);
     writer_->Write("{\"result\":" + json + "}\n");
   }
 
@@ -280,13 +292,22 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
     if (handler_.has_single_response) {
       writer_->Send(Failure(status));
     } else {
+      BeginResponse(status.code);
       writer_->Write(status.ok() ? "" : StreamFailure(status));
       writer_->End();
     }
-    Leave();
+    Leave(is_cancelled_ ? RpcCode::kCancelled : status.code);
   }
 
-  void Leave() {
+  // The first message or error decides the HTTP status.
+  void BeginResponse(RpcCode code) {
+    if (!std::exchange(has_begun_, true)) {
+      writer_->Begin({.status = HttpStatusOf(code)});
+    }
+  }
+
+  void Leave(RpcCode code) {
+    metrics_.NoteEnded(code, started_at_);
     has_ended_ = true;
     if (listener_ != nullptr) {
       listener_->Leave();
@@ -303,12 +324,13 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
 
   const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
   std::shared_ptr<RequestListener> listener_;
+  bool has_begun_ = false;
   bool has_ended_ = false;
   std::atomic<bool> is_cancelled_{false};
   std::atomic<unsigned> wakes_{1};  // Pending wake-ups; 0 if no thread is running the stream.
 };
 
-// --- Routing and monitoring endpoints.
+// --- Routing.
 
 JsonGateway::~JsonGateway() {
   MutexLock lock(mutex_);
@@ -318,9 +340,8 @@ JsonGateway::~JsonGateway() {
 }
 
 void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
-  if (request.method == "GET" || request.method == "HEAD") {
-    return pages_.Post([this, path = std::move(request.path), query = std::move(request.query),
-                        writer = std::move(writer)] { writer->Send(Page(path, query)); });
+  if (!request.path.starts_with("/v3")) {
+    return monitor_.Handle(std::move(request), writer);
   }
   const MethodHandler* method = methods_.Find(request.path);
   if (method == nullptr) {
@@ -353,51 +374,6 @@ void JsonGateway::Handle(HttpRequest request, std::shared_ptr<ResponseWriter> wr
           std::make_shared<Unary>(*this, *method, std::move(request), std::move(writer))));
     }
   });
-}
-
-HttpResponse JsonGateway::Page(const std::string& path, const std::string& query) const {
-  if (path == "/version") {
-    return {.body = Dump({{"etcdserver", kEtcdVersion}, {"etcdcluster", kEtcdClusterVersion}})};
-  }
-  const bool is_serializable = ("&" + query + "&").find("&serializable=true&") != std::string::npos;
-  if (path == "/livez" || (path == "/health" && is_serializable)) {
-    return Health(Probe::kLiveness);
-  }
-  if (path == "/health" || path == "/readyz") {
-    return Health(Probe::kReadiness);
-  }
-  if (path == "/metrics") {
-    return {.type = "text/plain; version=0.0.4; charset=utf-8", .body = Metrics()};
-  }
-  return Failure({RpcCode::kNotFound, "Not Found"});
-}
-
-// Liveness ignores the quorum: restarting a healthy survivor would not bring it back.
-HttpResponse JsonGateway::Health(Probe probe) const {
-  const ReplicaStatus status = node_.server.replica.Status();
-  const std::string reason = status.failure                  ? status.failure->Describe()
-                             : probe == Probe::kLiveness     ? ""
-                             : status.raft.leader.value == 0 ? "RAFT NO LEADER"
-                             : status.is_catching_up         ? "CATCHING UP"
-                                                             : "";
-  return {.status = reason.empty() ? 200 : 503,
-          .body = Dump({{"health", reason.empty() ? "true" : "false"}, {"reason", reason}})};
-}
-
-// Firn's metrics, plus the etcd metrics that alerts commonly use.
-std::string JsonGateway::Metrics() const {
-  const ReplicaStatus status = node_.server.replica.Status();
-  const auto gauge = [](const std::string& name, const std::string& help, std::int64_t value) {
-    return "# HELP " + name + " " + help + "\n# TYPE " + name + " gauge\n" + name + " " +
-           std::to_string(value) + "\n";
-  };
-  return render_metrics_() +
-         gauge("etcd_server_has_leader", "Whether this node knows a leader.",
-               status.raft.leader.value != 0 ? 1 : 0) +
-         gauge("etcd_server_is_leader", "Whether this node is the leader.",
-               status.raft.role == RaftRole::kLeader ? 1 : 0) +
-         gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes in tables and memtables.",
-               static_cast<std::int64_t>(StoreSizeOf(*node_.server.replica.engine()).total));
 }
 
 }  // namespace firn::server

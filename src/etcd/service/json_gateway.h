@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,6 +13,7 @@
 #include "etcd/service/catch_up_gate.h"
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/method_table.h"
+#include "etcd/service/monitoring.h"
 #include "rpc/support/worker_pool.h"
 #include "server/http/http_message.h"
 
@@ -24,12 +24,16 @@ class JsonGateway {
   // The arguments must outlive the gateway, which must outlive its HTTP server.
   JsonGateway(EtcdNode& node, const MethodTable& methods, CatchUpGate& gate,
               std::function<std::string()> render_metrics)
-      : node_(node), methods_(methods), gate_(gate), render_metrics_(std::move(render_metrics)) {}
+      : node_(node),
+        methods_(methods),
+        gate_(gate),
+        monitor_(node, methods, std::move(render_metrics)) {}
   // Waits for all calls to end. Destroying the HTTP server cancels the streams.
   ~JsonGateway();
 
   // Does not block: other threads do the work.
   void Handle(HttpRequest request, std::shared_ptr<ResponseWriter> writer);
+  EtcdMonitor& monitor() { return monitor_; }
 
  private:
   template <typename Interface>
@@ -37,16 +41,10 @@ class JsonGateway {
   class Unary;
   class Stream;
 
-  HttpResponse Page(const std::string& path, const std::string& query) const;
-  enum class Probe : std::uint8_t { kLiveness, kReadiness };
-  HttpResponse Health(Probe probe) const;
-  std::string Metrics() const;
-
   EtcdNode& node_;
   const MethodTable& methods_;
   CatchUpGate& gate_;
-  const std::function<std::string()> render_metrics_;
-  WorkerPool pages_{"firn-health", 1};  // Separate, so that calls cannot starve monitoring.
+  EtcdMonitor monitor_;
   Mutex mutex_;
   ConditionVariable idle_;
   std::size_t open_calls_ FIRN_GUARDED_BY(mutex_) = 0;

@@ -34,9 +34,7 @@ void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
     node_.server.guard.Run(method, call, request,
                            [&] { unguarded.answer(call, request, response); });
   };
-  for (const char* path : paths) {
-    json_[path] = handler;
-  }
+  AddPathsAndMetrics(method, paths, std::move(handler));
 }
 
 void MethodTable::AddStream(Method method, Paths paths, StreamFactory make, MethodHandler handler) {
@@ -59,6 +57,12 @@ void MethodTable::AddStream(Method method, Paths paths, StreamFactory make, Meth
                              .handler = make(node, credentials, outbox)}));
   };
   AddMethod<DuplexCall>(grpc_, node_.server, method, handler.request, handler.listen);
+  AddPathsAndMetrics(method, paths, std::move(handler));
+}
+
+void MethodTable::AddPathsAndMetrics(Method method, Paths paths, MethodHandler handler) {
+  handler.metrics = &metrics_.try_emplace(method, node_.server.clock).first->second;
+  grpc_[PathOf(method)].metrics = handler.metrics;
   for (const char* path : paths) {
     json_[path] = handler;
   }

@@ -29,6 +29,7 @@ struct MethodHandler {
       answer{};
   MakeListener listen{};
   bool has_single_response = false;  // With `listen`: the stream has only one response.
+  CallMetrics* metrics = nullptr;    // Shared by gRPC and JSON calls.
 };
 
 class MethodTable {
@@ -37,6 +38,7 @@ class MethodTable {
   explicit MethodTable(EtcdNode& node);
 
   const MethodMap& grpc_methods() const { return grpc_; }
+  const std::map<Method, CallMetrics>& metrics() const { return metrics_; }
   // Returns null for an unknown path.
   const MethodHandler* Find(std::string_view path) const;
 
@@ -65,8 +67,10 @@ class MethodTable {
  private:
   void AddUnary(Method method, Paths paths, MethodHandler handler);
   void AddStream(Method method, Paths paths, StreamFactory make, MethodHandler handler);
+  void AddPathsAndMetrics(Method method, Paths paths, MethodHandler handler);
 
   EtcdNode& node_;
+  std::map<Method, CallMetrics> metrics_;
   std::deque<MethodHandler> unary_;
   MethodMap grpc_;
   std::map<std::string, MethodHandler, std::less<>> json_;

@@ -144,7 +144,7 @@ void IncomingConnection::Read() {
   });
 }
 
-// Event handlers never call back into the transport, so they cannot close this connection.
+// Event handlers at most queue messages, so they cannot close this connection.
 void IncomingConnection::OnRead(std::string_view bytes) {
   has_read_ = true;
   std::uint64_t messages = 0;
@@ -154,6 +154,7 @@ void IncomingConnection::OnRead(std::string_view bytes) {
   });
   core_.stats.Update([&](PeerTransportStatistics& all) {
     all.bytes_received += bytes.size();
+    all.by_peer[hello_.from].bytes_received += bytes.size();
     all.frames_received += messages;
   });
   if (fed) {
@@ -176,6 +177,7 @@ void IncomingConnection::Disconnect(LossCause cause, const std::string& text) {
   core_.stats.Update([&](PeerTransportStatistics& all) {
     ++all.Of(cause);
     --all.incoming_open;
+    all.by_peer[hello_.from].receive_failures += cause == LossCause::kNotNeeded ? 0 : 1;
   });
   core_.Log("peer " + std::to_string(hello_.from.value) + " from " + from_ +
             ": connection ended: " + text);

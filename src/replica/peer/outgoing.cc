@@ -165,6 +165,7 @@ void OutgoingConnection::OnWritten(std::size_t bytes) {
   }
   core_.stats.Update([&](PeerTransportStatistics& all) {
     all.bytes_sent += bytes;
+    all.by_peer[peer_].bytes_sent += bytes;
     all.frames_sent += messages;
   });
   if (!frames_.empty()) {
@@ -292,8 +293,10 @@ void PeerLink::OnEnded(const std::string& reason, bool is_refusal) {
   connection_ = nullptr;
   NoteEnd();
   const std::size_t dropped = core_.queues.Clear(peer_.id);
-  core_.stats.Update(
-      [&](PeerTransportStatistics& all) { all.Of(DropCause::kUnreachable) += dropped; });
+  core_.stats.Update([&](PeerTransportStatistics& all) {
+    all.Of(DropCause::kUnreachable) += dropped;
+    ++all.by_peer[peer_.id].send_failures;
+  });
   Report(reason, is_refusal);
   DialLater();
   core_.events.unreachable(peer_.id);

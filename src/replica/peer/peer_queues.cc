@@ -77,6 +77,7 @@ SendClass ClassOf(PeerMessageKind kind) {
     case PeerMessageKind::kRaft:
     case PeerMessageKind::kFetch:
     case PeerMessageKind::kInstalled:
+    case PeerMessageKind::kPing:
     case PeerMessageKind::kAudit: return SendClass::kUrgent;
     case PeerMessageKind::kForward:
     case PeerMessageKind::kForwardReply:

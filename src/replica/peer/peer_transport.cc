@@ -6,11 +6,14 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
 
+#include <algorithm>
 #include <exception>
 #include <set>
 #include <utility>
 
 #include "base/check.h"
+#include "base/clock.h"
+#include "base/coding.h"
 #include "replica/peer/incoming.h"
 #include "replica/peer/outgoing.h"
 #include "replica/peer/stream.h"
@@ -20,6 +23,14 @@
 namespace firn {
 
 namespace {
+
+// A ping is one of these bytes, then the time at which the request was sent.
+constexpr char kPingRequest = 0;
+constexpr char kPingReply = 1;
+
+std::uint64_t PingTime() {
+  return static_cast<std::uint64_t>(MonotonicClock().Now() / std::chrono::microseconds(1));
+}
 
 Result<void> Check(const PeerTransportConfig& config) {
   const auto refuse = [](const char* what) { return Error{ErrorCode::kInvalidArgument, what}; };
@@ -71,6 +82,11 @@ std::string PeerTransport::address() const { return acceptor_->address(); }
 
 void PeerTransport::Start(PeerEvents events) {
   core_->events = std::move(events);
+  core_->events.receive = [this, receive = core_->events.receive](NodeId from, PeerMessageKind kind,
+                                                                  std::string bytes) {
+    kind == PeerMessageKind::kPing ? OnPing(from, std::move(bytes))
+                                   : receive(from, kind, std::move(bytes));
+  };
   asio::post(core_->io, [this] { acceptor_->Accept(); });
   thread_ = std::make_unique<server::WorkerPool>("firn-peers", 1);
   thread_->Post([this] {
@@ -128,6 +144,37 @@ void PeerTransport::Send(NodeId to, PeerMessageKind kind, std::string_view bytes
   }
 }
 
+void PeerTransport::Ping() {
+  asio::post(core_->io, [this] {
+    std::string payload(1, kPingRequest);
+    PutLittle(payload, PingTime());
+    for (const auto& [id, member] : core_->members) {
+      // Otherwise the ping would also measure the wait for a connection.
+      if (const PeerReach reach = ReachOf(id); reach.has_incoming && !reach.address.empty()) {
+        Send(id, PeerMessageKind::kPing, payload);
+      }
+    }
+  });
+}
+
+void PeerTransport::OnPing(NodeId from, std::string payload) {
+  if (payload.size() != 1 + sizeof(std::uint64_t)) {
+    return;
+  }
+  if (std::exchange(payload.front(), kPingReply) == kPingRequest) {
+    return Send(from, PeerMessageKind::kPing, payload);
+  }
+  const std::uint64_t now = PingTime();
+  if (const auto sent = LoadLittle<std::uint64_t>(payload.data() + 1); sent <= now) {
+    core_->stats.Update([&](PeerTransportStatistics& all) {
+      Histogram::Values& times = all.by_peer[from].round_trips;
+      const auto bucket = std::ranges::lower_bound(times.bounds, now - sent);
+      ++times.counts[static_cast<std::size_t>(bucket - times.bounds.begin())];
+      times.sum += now - sent;
+    });
+  }
+}
+
 void PeerTransport::Drop(DropCause cause) {
   core_->stats.Update([&](PeerTransportStatistics& all) { ++all.Of(cause); });
 }
@@ -140,6 +187,8 @@ void PeerTransport::Flush() {
     }
     link->second->Pump();
     if (touched.has_lost) {
+      core_->stats.Update(
+          [&](PeerTransportStatistics& all) { ++all.by_peer[touched.peer].send_failures; });
       core_->events.unreachable(touched.peer);
     }
   }
@@ -212,6 +261,9 @@ void PeerTransport::ReconcileLinks() {
                     .is_member = true};
     }
   }
+  core_->stats.Update([&](PeerTransportStatistics& all) {
+    std::erase_if(all.by_peer, [&](const auto& entry) { return !wanted.contains(entry.first); });
+  });
   std::erase_if(links_, [&](const auto& entry) {
     const auto peer = wanted.find(entry.first);
     const bool is_kept = peer != wanted.end() && entry.second->Adopt(peer->second);

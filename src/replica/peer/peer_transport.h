@@ -24,6 +24,7 @@
 #include "replica/identity.h"
 #include "replica/peer/wire.h"
 #include "replica/requests.h"
+#include "replica/timings.h"
 #include "rpc/support/worker_pool.h"
 #include "rpc/tls/certificates.h"
 
@@ -55,6 +56,14 @@ enum class LossCause : std::uint8_t {
 inline constexpr std::size_t kLossCauseCount = 7;
 std::string_view Name(LossCause cause);
 
+struct PeerTraffic {
+  std::uint64_t bytes_sent = 0;
+  std::uint64_t bytes_received = 0;
+  std::uint64_t send_failures = 0;     // Failed dials, lost connections and queue overflows.
+  std::uint64_t receive_failures = 0;  // Lost connections.
+  Histogram::Values round_trips{.bounds = kRoundTripBuckets};
+};
+
 struct PeerTransportStatistics {
   // Gauges.
   std::uint64_t outgoing_open = 0;
@@ -74,6 +83,7 @@ struct PeerTransportStatistics {
   // Failed handshakes, indexed by HandshakeError minus one.
   std::array<std::uint64_t, kHandshakeErrorCount> refused_incoming{};
   std::array<std::uint64_t, kHandshakeErrorCount> refused_outgoing{};
+  std::map<NodeId, PeerTraffic> by_peer{};
 
   std::uint64_t& Of(DropCause cause) { return drops.at(static_cast<std::size_t>(cause)); }
   std::uint64_t& Of(LossCause cause) { return losses.at(static_cast<std::size_t>(cause)); }
@@ -175,6 +185,9 @@ class PeerTransport final : public PeerSender {
   // Sets a fallback address for a member. The handshake still verifies its identity.
   void Suggest(NodeId member, const std::string& address);
 
+  // Measures the round-trip time to each connected peer. Requires kLevelOfPings.
+  void Ping();
+
   PeerTransportStatistics Statistics() const;
   PeerReach ReachOf(NodeId peer) const;
 
@@ -182,6 +195,7 @@ class PeerTransport final : public PeerSender {
   explicit PeerTransport(PeerTransportConfig config);
 
   void Send(NodeId to, PeerMessageKind kind, std::string_view bytes);
+  void OnPing(NodeId from, std::string payload);
   void Drop(DropCause cause);
   void Flush();
   bool IsPeer(NodeId id, const Member& member) const;

@@ -239,7 +239,7 @@ std::optional<Refused> Check(const Answer& answer, const Hello& hello) {
 namespace {
 
 constexpr std::size_t kChecksumAt = 5;  // After the length and kind, which it covers.
-constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kAudit);
+constexpr auto kKindMax = static_cast<std::uint8_t>(PeerMessageKind::kPing);
 
 std::string Encode(std::uint8_t kind, std::string_view payload) {
   std::string frame;

@@ -115,11 +115,11 @@ constexpr std::array<std::pair<int, std::string_view>, 18> kReasons{{
     {405, "Method Not Allowed"},
     {408, "Request Timeout"},
     {409, "Conflict"},
-    {412, "Precondition Failed"},
     {413, "Content Too Large"},
     {417, "Expectation Failed"},
     {429, "Too Many Requests"},
     {431, "Request Header Fields Too Large"},
+    {499, "Client Closed Request"},
     {500, "Internal Server Error"},
     {501, "Not Implemented"},
     {503, "Service Unavailable"},
@@ -151,7 +151,8 @@ std::string HexOf(std::size_t number) {
 bool IsForMonitors(const HttpRequest& request) {
   constexpr std::array<std::string_view, 4> kPages{"/health", "/livez", "/readyz", "/metrics"};
   return (request.method == "GET" || request.method == "HEAD") &&
-         std::ranges::find(kPages, request.path) != kPages.end();
+         std::ranges::find(kPages, request.path.substr(0, request.path.find('/', 1))) !=
+             kPages.end();
 }
 
 }  // namespace

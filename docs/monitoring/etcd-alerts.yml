@@ -1,0 +1,114 @@
+# Prometheus alerting rules for Firn's etcd API, for sites that do not run etcd's mixin. Scrape each
+# cluster in its own job, with "etcd" in the job's name.
+#
+# The alert names, conditions and severities are those of the mixin by the etcd authors:
+# https://github.com/etcd-io/etcd/tree/main/contrib/mixin (Apache-2.0). Unlike the mixin's,
+# etcdMembersDown also fires for a member that Prometheus can reach but its peers cannot.
+groups:
+  - name: etcd
+    rules:
+      - alert: etcdMembersDown
+        expr: >
+          count by (job) (up{job=~".*etcd.*"} == 0)
+          or count by (job) (sum by (job, To) (rate(etcd_network_peer_sent_failures_total[2m])) > 0.01)
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "Members of {{ $labels.job }} are down or unreachable"
+      - alert: etcdInsufficientMembers
+        expr: avg by (job) (up{job=~".*etcd.*"}) <= 0.5
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has lost its quorum"
+      - alert: etcdNoLeader
+        expr: etcd_server_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader"
+      - alert: etcdHighNumberOfLeaderChanges
+        expr: increase(max by (job) (etcd_server_leader_changes_seen_total)[15m:1m]) >= 4
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} changes its leader frequently"
+      - alert: etcdHighNumberOfFailedGRPCRequests
+        expr: >
+          sum without (grpc_type, grpc_code) (rate(grpc_server_handled_total{job=~".*etcd.*", grpc_code=~
+          "Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
+          / sum without (grpc_type, grpc_code) (rate(grpc_server_handled_total[5m])) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 1% of {{ $labels.grpc_method }} calls fail on {{ $labels.instance }}"
+      - alert: etcdHighNumberOfFailedGRPCRequests
+        expr: >
+          sum without (grpc_type, grpc_code) (rate(grpc_server_handled_total{job=~".*etcd.*", grpc_code=~
+          "Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|DataLoss|DeadlineExceeded"}[5m]))
+          / sum without (grpc_type, grpc_code) (rate(grpc_server_handled_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Over 5% of {{ $labels.grpc_method }} calls fail on {{ $labels.instance }}"
+      - alert: etcdGRPCRequestsSlow
+        expr: >
+          histogram_quantile(0.99, rate(grpc_server_handling_seconds_bucket{
+          job=~".*etcd.*", grpc_type="unary", grpc_method!="Defragment"}[5m])) > 0.15
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.grpc_method }} calls are slow on {{ $labels.instance }}"
+      - alert: etcdMemberCommunicationSlow
+        expr: >
+          histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])) > 0.15
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The network between {{ $labels.instance }} and member {{ $labels.To }} is slow"
+      - alert: etcdHighNumberOfFailedProposals
+        expr: rate(etcd_server_proposals_failed_total[15m]) > 5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes through {{ $labels.instance }} fail to replicate"
+      - alert: etcdHighFsyncDurations
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log syncs are slow on {{ $labels.instance }}"
+      - alert: etcdHighFsyncDurations
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Log syncs are very slow on {{ $labels.instance }}"
+      - alert: etcdHighCommitDurations
+        expr: >
+          histogram_quantile(0.99, rate(etcd_disk_backend_commit_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes to the store are slow on {{ $labels.instance }}"
+      - alert: etcdDatabaseQuotaLowSpace
+        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.95
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has used over 95% of its quota"
+      - alert: etcdExcessiveDatabaseGrowth
+        expr: >
+          predict_linear(etcd_mvcc_db_total_size_in_bytes[4h], 14400) > etcd_server_quota_backend_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will reach its quota within four hours"
+      - alert: etcdDatabaseHighFragmentationRatio
+        expr: >
+          (etcd_mvcc_db_total_size_in_use_in_bytes > 100 * 2^20)
+          / etcd_mvcc_db_total_size_in_bytes < 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over half of the store on {{ $labels.instance }} is garbage"
