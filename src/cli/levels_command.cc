@@ -3,16 +3,16 @@
 // `firn levels` lists a node's tables, or renders a database's levels from its manifest, as text or
 // as an HTML page that animates their history. The database may be in use.
 #include <algorithm>
-#include <array>
+#include <cmath>
 #include <fstream>
 #include <map>
 #include <memory>
-#include <set>
 #include <vector>
 
 #include "base/check.h"
 #include "cli/client_command.h"
 #include "cli/output.h"
+#include "db/version/key_scale.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 
@@ -20,19 +20,52 @@ namespace firn::cli {
 
 namespace {
 
-constexpr std::size_t kCells = 48;
+// --- Level summary, for both nodes and directories.
 
-struct Drawing {
-  std::vector<VersionEdit> edits;
-  // All table boundary keys, sorted. A key's rank determines its position in the drawing.
-  std::vector<std::string> bounds;
-
-  double Position(std::string_view key) const {
-    const auto at = std::ranges::lower_bound(bounds, key);
-    return static_cast<double>(at - bounds.begin()) /
-           static_cast<double>(std::max<std::size_t>(1, bounds.size() - 1));
-  }
+struct LevelShape {
+  std::vector<KeyScale::Range> tables;
+  std::uint64_t bytes = 0;
 };
+using Shapes = std::map<int, LevelShape>;
+
+// Marks the cells that the spans cover, at least one for each.
+std::string BarOf(const std::vector<KeyScale::Span>& spans, long cells) {
+  std::string bar(static_cast<std::size_t>(cells), '.');
+  for (const KeyScale::Span& span : spans) {
+    const long begin = std::min(std::lround(span.left * static_cast<double>(cells)), cells - 1);
+    const long end = std::max(std::lround(span.right * static_cast<double>(cells)), begin + 1);
+    std::fill(bar.begin() + begin, bar.begin() + end, '#');
+  }
+  return bar;
+}
+
+std::vector<TextRow> SummaryRows(const Shapes& levels) {
+  std::vector<KeyScale::Range> tables;
+  double total_bytes = 0;
+  for (const auto& [number, level] : levels) {
+    tables.insert(tables.end(), level.tables.begin(), level.tables.end());
+    total_bytes += static_cast<double>(level.bytes);
+  }
+  const KeyScale scale(tables);
+  std::vector<TextRow> rows{{"LEVEL", "TABLES", "SIZE", "SHARE OF BYTES", "KEY COVERAGE"}};
+  for (const auto& [number, level] : levels) {
+    std::vector<KeyScale::Span> bytes;
+    if (level.bytes > 0) {
+      bytes.push_back({0, static_cast<double>(level.bytes) / total_bytes});
+    }
+    std::vector<KeyScale::Span> keys;
+    for (const KeyScale::Range& table : level.tables) {
+      if (table.entries > 0) {
+        keys.push_back(scale.SpanOf(table.first, table.last));
+      }
+    }
+    rows.push_back({std::to_string(number), std::to_string(level.tables.size()), Bytes(level.bytes),
+                    BarOf(bytes, 16), BarOf(keys, 40)});
+  }
+  return rows;
+}
+
+// --- A local database.
 
 // Retries, because a writer may replace the manifest concurrently.
 Result<ManifestContent> ReadCurrentManifest(const std::string& directory) {
@@ -51,26 +84,12 @@ Result<ManifestContent> ReadCurrentManifest(const std::string& directory) {
   }
 }
 
-Result<Drawing> LoadDrawing(const std::string& directory) {
-  if (directory.empty()) {
-    return Error{ErrorCode::kInvalidArgument, "--html requires a database directory"};
-  }
-  FIRN_TRY_ASSIGN(ManifestContent content, ReadCurrentManifest(directory));
-  std::set<std::string> bounds;
-  for (const VersionEdit& edit : content.edits) {
-    for (const VersionEdit::Added& added : edit.added) {
-      bounds.emplace(added.table.smallest_key());
-      bounds.emplace(added.table.largest_key());
-    }
-  }
-  return Drawing{std::move(content.edits), {bounds.begin(), bounds.end()}};
-}
-
+using Edits = std::vector<VersionEdit>;
 using Tables = std::map<std::pair<int, std::string>, TableMeta>;  // By level and name.
 
-Tables LiveTables(const Drawing& drawing) {
+Tables LiveTables(const Edits& edits) {
   Tables tables;
-  for (const VersionEdit& edit : drawing.edits) {
+  for (const VersionEdit& edit : edits) {
     for (const VersionEdit::Removed& removed : edit.removed) {
       tables.erase({removed.level, Describe(removed.table)});
     }
@@ -81,28 +100,35 @@ Tables LiveTables(const Drawing& drawing) {
   return tables;
 }
 
-// Marks the cells between the first and last key of a table.
-void Mark(std::array<bool, kCells>& cells, const Drawing& drawing, const TableMeta& table) {
-  const auto cell = [&](std::string_view key) {
-    return static_cast<std::size_t>(drawing.Position(key) * (kCells - 1));
-  };
-  std::fill(cells.begin() + static_cast<std::ptrdiff_t>(cell(table.smallest_key())),
-            cells.begin() + static_cast<std::ptrdiff_t>(cell(table.largest_key())) + 1, true);
+KeyScale::Range KeysOf(const TableMeta& table) {
+  return {table.smallest_key(), table.largest_key(), table.properties.entry_count};
 }
 
-std::string TextOf(const Drawing& drawing) {
-  struct Level {
-    std::size_t tables = 0;
-    std::uint64_t bytes = 0;
-    std::array<bool, kCells> cells{};
-  };
-  std::map<int, Level> levels;
-  std::vector<TextRow> rows{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "DELETES", "WRITES", "KEYS"}};
-  for (const auto& [id, table] : LiveTables(drawing)) {
-    Level& level = levels[id.first];
-    ++level.tables;
-    level.bytes += table.bytes();
-    Mark(level.cells, drawing, table);
+// All steps share the axis of the live tables, so that a table never moves sideways. Deleted tables
+// count only if no others are left.
+KeyScale ScaleOfHistory(const Edits& edits, const Tables& live) {
+  std::vector<KeyScale::Range> ranges;
+  for (const auto& [id, table] : live) {
+    ranges.push_back(KeysOf(table));
+  }
+  for (const VersionEdit& edit : edits) {
+    for (const VersionEdit::Added& added : edit.added) {
+      ranges.push_back(KeysOf(added.table));
+      if (!live.empty()) {
+        ranges.back().entries = 0;
+      }
+    }
+  }
+  return KeyScale(ranges);
+}
+
+std::string TextOf(const Tables& live) {
+  Shapes levels;
+  std::vector<TextRow> rows{
+      {"LEVEL", "TABLE", "SIZE", "ENTRIES", "TOMBSTONES", "SEQUENCES", "KEY RANGE"}};
+  for (const auto& [id, table] : live) {
+    levels[id.first].tables.push_back(KeysOf(table));
+    levels[id.first].bytes += table.bytes();
     const TableProperties& properties = table.properties;
     rows.push_back({std::to_string(id.first), id.second, Bytes(table.bytes()),
                     std::to_string(properties.entry_count),
@@ -112,22 +138,15 @@ std::string TextOf(const Drawing& drawing) {
                     Write(Notation::kEscaped, table.smallest_key()) + " to " +
                         Write(Notation::kEscaped, table.largest_key())});
   }
-  std::vector<TextRow> drawn{{"LEVEL", "TABLES", "SIZE", "KEYS, FROM THE FIRST TO THE LAST"}};
-  for (const auto& [number, level] : levels) {
-    std::string bar;
-    for (const bool is_covered : level.cells) {
-      bar += is_covered ? "#" : ".";
-    }
-    drawn.push_back(
-        {std::to_string(number), std::to_string(level.tables), Bytes(level.bytes), bar});
-  }
-  return levels.empty() ? "no tables: all that there is lies in the log\n"
-                        : TextTable(drawn) + "\n" + TextTable(rows);
+  return levels.empty() ? "no tables: any data is still in the write-ahead log\n"
+                        : TextTable(SummaryRows(levels)) + "\n" + TextTable(rows);
 }
 
-Json ToJson(const Drawing& drawing) {
+Json StepsOf(const Edits& edits) {
+  const Tables live = LiveTables(edits);
+  const KeyScale scale = ScaleOfHistory(edits, live);
   Json steps = Json::array();
-  for (const VersionEdit& edit : drawing.edits) {
+  for (const VersionEdit& edit : edits) {
     Json removed = Json::array();
     for (const VersionEdit::Removed& each : edit.removed) {
       removed.push_back(Describe(each.table));
@@ -135,6 +154,7 @@ Json ToJson(const Drawing& drawing) {
     Json added = Json::array();
     for (const auto& [level, table] : edit.added) {
       const TableProperties& properties = table.properties;
+      const KeyScale::Span span = scale.SpanOf(table.smallest_key(), table.largest_key());
       added.push_back({{"name", Describe(table.name)},
                        {"level", level},
                        {"bytes", table.bytes()},
@@ -144,8 +164,8 @@ Json ToJson(const Drawing& drawing) {
                        {"newest", properties.largest_sequence.value},
                        {"from", Write(Notation::kEscaped, table.smallest_key())},
                        {"to", Write(Notation::kEscaped, table.largest_key())},
-                       {"left", drawing.Position(table.smallest_key())},
-                       {"right", drawing.Position(table.largest_key())}});
+                       {"left", span.left},
+                       {"right", span.right}});
     }
     if (!removed.empty() || !added.empty()) {
       steps.push_back({{"removed", removed}, {"added", added}});
@@ -174,13 +194,19 @@ Result<void> WritePage(const std::string& path, const Json& steps) {
 
 Result<void> DrawLevels(const ClientContext& context, const std::string& directory,
                         const std::string& page) {
-  FIRN_TRY_ASSIGN(const Drawing drawing, LoadDrawing(directory));
-  if (!page.empty()) {
-    return WritePage(page, ToJson(drawing));
+  if (directory.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "--html requires a database directory"};
   }
-  context.Print(context.is_json ? JsonLine({{"steps", ToJson(drawing)}}) : TextOf(drawing));
+  FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
+  if (!page.empty()) {
+    return WritePage(page, StepsOf(manifest.edits));
+  }
+  context.Print(context.is_json ? JsonLine({{"steps", StepsOf(manifest.edits)}})
+                                : TextOf(LiveTables(manifest.edits)));
   return {};
 }
+
+// --- A node.
 
 Json ToJson(const ClientContext& context, const v1::Level& level) {
   Json tables = Json::array();
@@ -199,16 +225,23 @@ Json ToJson(const ClientContext& context, const v1::Level& level) {
 }
 
 std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse& response) {
-  std::vector<TextRow> levels{{"LEVEL", "TABLES", "SIZE", "LIMIT"}};
+  Shapes shapes;
+  std::map<std::string, std::string> limits{{"LEVEL", "LIMIT"}};  // By the first cell of a row.
   std::vector<TextRow> tables{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "FROM", "TO"}};
   for (const v1::Level& level : response.levels()) {
-    levels.push_back({std::to_string(level.level()), std::to_string(level.sstables_size()),
-                      Bytes(level.total_bytes()), Bytes(level.max_bytes())});
+    LevelShape& shape = shapes[static_cast<int>(level.level())];
+    shape.bytes = level.total_bytes();
+    limits[std::to_string(level.level())] = Bytes(level.max_bytes());
     for (const v1::SSTable& table : level.sstables()) {
+      shape.tables.push_back({table.min_key(), table.max_key(), table.entries()});
       tables.push_back({std::to_string(level.level()), table.name(), Bytes(table.size_bytes()),
                         std::to_string(table.entries()), context.Encode(table.min_key()),
                         context.Encode(table.max_key())});
     }
+  }
+  std::vector<TextRow> levels = SummaryRows(shapes);
+  for (TextRow& row : levels) {
+    row.insert(row.end() - 2, limits[row.front()]);  // Before the two bars.
   }
   return TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "");
 }

@@ -318,6 +318,7 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
   PollStatus();
   timers_.push_back(scheduler_->Every(kWatchInterval, [this] { PollStatus(); }));
   timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
+    activity_.Note(ActivityTotals());
     latency_window_.Note(Measure(timings_, replica_->engine()->GetStatistics()));
   }));
   if (config_.acts_as_etcd) {  // Its operators renew certificates without sending a signal.
@@ -378,6 +379,11 @@ Result<void> Server::StartPages(const std::string& listen) {
   return {};
 }
 
+ActivitySample Server::ActivityTotals() const {
+  return SampleActivity(clock_.Now() - started_, counts_.ByKind(), timings_.replica,
+                        replica_->engine()->GetStatistics());
+}
+
 NodeReport Server::Report() const {
   if (const MutexLock lock(startup_mutex_); !startup_status_.empty()) {
     return {
@@ -399,6 +405,8 @@ NodeReport Server::Report() const {
           .replica = std::move(replica),
           .engine = engine->GetStatistics(),
           .levels = engine->Levels(),
+          .disk = DiskUsageOf(config_.data),
+          .activity = activity_.Get(ActivityTotals()),
           .peers = transport_->Statistics(),
           .rpc = {.calls = counts_.All(),
                   .connections_accepted = connections.accepted,
@@ -429,6 +437,7 @@ void Server::OnRemoved() {
 void Server::PollStatus() {
   const MutexLock lock(watch_mutex_);
   const ReplicaStatus status = replica_->Status();
+  activity_.NoteMembers(status, clock_.Now(), config_.tick);
   const bool serves = !stopping_.load() && availability_.is_open() &&
                       status.raft.leader.value != 0 && !status.failure && !status.is_catching_up;
   if (health_ != serves) {

@@ -72,6 +72,7 @@ class Server {
   void SetStartupStatus(const std::string& why) FIRN_EXCLUDES(startup_mutex_);
   Result<void> StartPages(const std::string& listen);
   NodeReport Report() const;
+  ActivitySample ActivityTotals() const;
   void OnClaim(const std::string& by);
   void OnRemoved();
   void PollStatus();
@@ -102,6 +103,7 @@ class Server {
   AccessLog access_log_{clock_};
   NodeTimings timings_;
   LatencyWindow latency_window_;
+  ActivityTracker activity_;
   std::atomic<bool> stopping_{false};  // Reported by health checks.
   Availability availability_;
   std::unique_ptr<PeerTransport> transport_;

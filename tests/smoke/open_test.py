@@ -90,6 +90,12 @@ class Open(unittest.TestCase):
             os.close(screen)
             self.assertIn(b"\r\n1\r\n", shown)
 
+    def test_levels_draws_tables_by_their_share_of_entries(self):
+        lines = "".join(f"put k{i:03} v\n" for i in range(999)) + "flush\ncompact\nput z v\nflush\n"
+        self.assertEqual(run("open", self.database, "--create", input=lines).returncode, 0)
+        self.assertRegex(run("levels", self.database).stdout,
+                         r"\n +0 +1 .* #{1,3}\.+  \.{39}#\n +\d +1 .* #{13,}\.*  #{40}\n")
+
     def test_levels_renders_a_local_database(self):
         lines = "put a 1\nflush\nput </script> x\nflush\n"
         self.assertEqual(run("open", self.database, "--create", input=lines).returncode, 0)

@@ -32,13 +32,13 @@ class Server:
 
     prepare = None  # Runs in the child before exec.
 
-    def __init__(self, directory, *arguments, **environment):
+    def __init__(self, directory, *arguments, http="", tick="10ms", **environment):
         self.ready_file = pathlib.Path(directory, "ready")
         self.ready_file.unlink(missing_ok=True)
         self.reports = tempfile.TemporaryFile()
         self.process = subprocess.Popen(
             [PROGRAM, "serve", "--data", os.path.join(directory, "data"), "--listen", ANY_PORT,
-             "--peer-listen", ANY_PORT, "--http-listen", "", "--tick", "10ms",
+             "--peer-listen", ANY_PORT, "--http-listen", http, "--tick", tick,
              "--ready-file", str(self.ready_file), *arguments],
             stdin=subprocess.DEVNULL, stdout=self.reports, stderr=self.reports,
             env=clean_environment(**environment), preexec_fn=self.prepare)

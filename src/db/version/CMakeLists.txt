@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(version
-  SOURCES manifest.cc table_file.cc version.cc version_edit.cc version_set.cc
+  SOURCES key_scale.cc manifest.cc table_file.cc version.cc version_edit.cc version_set.cc
   USES format sstable wal env base)
 if(FIRN_TESTS)
   firn_test(version_test
-    SOURCES manifest_test.cc table_file_test.cc version_test.cc
+    SOURCES key_scale_test.cc manifest_test.cc table_file_test.cc version_test.cc
     LINKS firn_version)
 endif()

@@ -176,6 +176,9 @@ class JsonGateway::Unary final : public Call<CallContext>,
 
   void Post(std::function<void()> task) override { gateway_.threads_.Post(std::move(task)); }
   void End(const RpcStatus& status) override {
+    const ServiceContext& server = gateway_.node_.server;
+    server.counts.Count(handler_.method, status.code);
+    server.counts.RecordLatency(handler_.method, server.clock.Now() - begun_);
     gateway_.threads_.Post([self = std::exchange(until_end_, nullptr), status] {
       if (status.ok()) {
         self->metrics_.NoteSent(self->response_->ByteSizeLong());
@@ -189,6 +192,7 @@ class JsonGateway::Unary final : public Call<CallContext>,
  private:
   const std::unique_ptr<Message> message_{handler_.request->New()};
   const std::unique_ptr<Message> response_{handler_.response->New()};
+  const std::chrono::nanoseconds begun_ = gateway_.node_.server.clock.Now();
   std::shared_ptr<Unary> until_end_;
 };
 

@@ -27,6 +27,7 @@ class EtcdCall final : public UnaryCall {
 }  // namespace
 
 void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
+  handler.method = method;
   const MethodHandler& unguarded = unary_.emplace_back(handler);
   AddMethod<EtcdCall>(grpc_, node_.server, method, &unguarded);  // UnaryCall runs the guard.
   handler.answer = [this, method, &unguarded](CallContext& call, const Message& request,

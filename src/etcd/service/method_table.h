@@ -30,6 +30,8 @@ struct MethodHandler {
   MakeListener listen{};
   bool has_single_response = false;  // With `listen`: the stream has only one response.
   CallMetrics* metrics = nullptr;    // Shared by gRPC and JSON calls.
+  // With `answer`: the method that JSON calls are counted under.
+  Method method{};
 };
 
 class MethodTable {

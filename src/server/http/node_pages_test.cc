@@ -224,5 +224,105 @@ TEST_F(NodePagesTest, RecoversFromListenerFailure) {
   EXPECT_TRUE(Get(*pages_, "/livez").starts_with("HTTP/1.1 200"));
 }
 
+using std::chrono::seconds;
+
+nlohmann::json ChartsOf(const NodeReport& report) {
+  return nlohmann::json::parse(RenderStatus(report, true));
+}
+
+TEST(StatusPage, PositionsTablesByEntriesWithoutRevealingKeys) {
+  NodeReport report = ReportOfALeader();
+  report.levels[0].tables = {{.entries = 9'991, .min_key = "secret0", .max_key = "secret8"},
+                             {.entries = 9, .min_key = "secret9", .max_key = "secret9"}};
+  EXPECT_EQ(ChartsOf(report)["levels"][0]["spans"][0]["right"], 0.999);
+  EXPECT_EQ(RenderStatus(report, true).find("secret"), std::string::npos);
+}
+
+TEST(StatusPage, GroupsTheTablesOfALargeLevel) {
+  NodeReport report;
+  report.levels = {{.level = 1, .sorted = true}};
+  for (int i = 1000; i <= 2000; ++i) {
+    report.levels[0].tables.push_back({"", 10, 1, std::to_string(i), std::to_string(i)});
+  }
+  const nlohmann::json spans = ChartsOf(report)["levels"][0]["spans"];
+  EXPECT_EQ(spans.size(), 126U);
+  EXPECT_EQ(spans.front()["bytes"], 80);
+  EXPECT_EQ(spans.back()["right"], 1);
+}
+
+TEST(NodeHealth, ListsTheMostUrgentProblemFirst) {
+  NodeReport report = ReportOfALeader();
+  report.disk = DiskUsage{.used_bytes = 940, .free_bytes = 60};
+  report.activity.recent.requests = {{.kind = "get", .count = 1'000, .errors = 49}};
+  EXPECT_EQ(ChartsOf(report)["health"]["state"], "healthy");
+  const auto first = [&] { return DiagnoseHealth(report).at(0); };
+  report.slow_because = DiagnoseLatency({.write_stalls = seconds(9)}, seconds(30));
+  EXPECT_EQ(first().state, "degraded");
+  EXPECT_EQ(first().next_step, "reduce the write rate, or use a faster disk");
+  report.activity.recent.requests[0].errors = 50;
+  EXPECT_EQ(first().reason, "50 of the last 1000 get requests failed");
+  report.activity.members[{2}] = Replication::kLagging;
+  EXPECT_EQ(first().reason, "node 2 is lagging");
+  report.engine.damaged_tables = 1;
+  EXPECT_EQ(first().reason, "the store has damaged tables");
+  report.disk->free_bytes = 40;
+  EXPECT_EQ(first().reason, "the disk is over 95% full");
+  report.replica.raft.leader = {};
+  EXPECT_EQ(first().state, "no_quorum");
+  report.replica.failure = Error{ErrorCode::kIo, "sync failed"};
+  EXPECT_EQ(first().state, "failed");
+}
+
+TEST(ActivityTracker, SpikeLeavesTheWindowAndThenTheHistory) {
+  ActivityTracker tracker;
+  ReplicaTimings timings;
+  seconds now{0};
+  const auto advance = [&](int steps) {
+    for (int i = 0; i < steps; ++i) {
+      timings.log_writes.Add(1'500);
+      tracker.Note(SampleActivity(now += seconds(5), {}, timings, {}));
+    }
+    NodeReport report;
+    report.activity = tracker.Get(SampleActivity(now, {}, timings, {}));
+    return ChartsOf(report);
+  };
+  timings.log_writes.Add(900'000);
+  EXPECT_GT(advance(6)["recent"]["stages"]["log write"]["p99_us"], 750'000);
+  nlohmann::json later = advance(1);
+  EXPECT_EQ(later["recent"]["seconds"], 30);
+  EXPECT_EQ(later["recent"]["stages"]["log write"]["p50_us"], 1'500);
+  EXPECT_LE(later["recent"]["stages"]["log write"]["p99_us"], 2'000);
+  EXPECT_EQ(advance(53)["history"][0]["stages"]["log write"]["count"], 2);
+  EXPECT_EQ(advance(1)["history"][0]["stages"]["log write"]["count"], 1);
+}
+
+TEST(ActivityTracker, SurvivesAResetOfTheEngineCounters) {
+  EXPECT_EQ(ActivitySample{.written_bytes = 5}.Since({.written_bytes = 900}).written_bytes, 5U);
+}
+
+TEST(ActivityTracker, ReportsOnlyPersistentLagAndSilence) {
+  ActivityTracker tracker;
+  ReplicaStatus status = ReportOfALeader().replica;
+  seconds now{0};
+  // Commits 100 entries a second.
+  const auto run = [&](int duration, std::uint64_t replicated, bool is_active) {
+    for (int i = 0; i < duration; ++i) {
+      status.raft.hard.commit.value += 100;
+      status.members[1].match.value += replicated;
+      status.members[1].is_active = is_active;
+      tracker.NoteMembers(status, ++now, std::chrono::milliseconds(50));
+    }
+    return tracker.Get({}).members.at({2});
+  };
+  EXPECT_EQ(run(20, 100, true), Replication::kCurrent);
+  EXPECT_EQ(run(1, 100, false), Replication::kCurrent);
+  EXPECT_EQ(run(20, 50, true), Replication::kLagging);
+  EXPECT_EQ(run(3, 0, false), Replication::kUnreachable);
+  EXPECT_EQ(run(1, 1'408, true), Replication::kCurrent);
+  status.raft.role = RaftRole::kFollower;
+  tracker.NoteMembers(status, now, seconds(1));
+  EXPECT_TRUE(tracker.Get({}).members.empty());
+}
+
 }  // namespace
 }  // namespace firn::server::node_pages_test

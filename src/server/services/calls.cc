@@ -58,9 +58,10 @@ void UnaryCall::PostRead(WorkerPool& workers, std::function<void()> task) {
 
 void UnaryCall::End(const RpcStatus& status) {
   node_.counts.Count(method_, status.code);
+  const std::chrono::nanoseconds latency = node_.clock.Now() - *begun_;
+  node_.counts.RecordLatency(method_, latency);
   if (const CallKind kind = KindOf(method_); kind != CallKind::kOther && status.ok()) {
-    AddLatency(kind == CallKind::kRead ? node_.timings.reads : node_.timings.writes,
-               node_.clock.Now() - *begun_);
+    AddLatency(kind == CallKind::kRead ? node_.timings.reads : node_.timings.writes, latency);
   }
   std::exchange(self_, nullptr)
       ->Respond(IsAbandoned() ? RpcStatus{RpcCode::kCancelled} : status, response());

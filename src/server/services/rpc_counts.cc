@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/services/rpc_counts.h"
 
+#include "replica/timings.h"
+
 namespace firn::server {
 namespace {
 
@@ -81,6 +83,42 @@ constexpr std::array<std::string_view, 17> kStatusNames = {
     "ABORTED",   "OUT_OF_RANGE",   "UNIMPLEMENTED",     "INTERNAL",           "UNAVAILABLE",
     "DATA_LOSS", "UNAUTHENTICATED"};
 
+consteval std::size_t KindIndex(std::string_view name) {
+  std::size_t index = 0;
+  while (kRequestKinds.at(index) != name) {
+    ++index;
+  }
+  return index;
+}
+
+std::size_t KindIndexOf(Method method) {
+  switch (method) {
+    case Method::kGet: return KindIndex("get");
+    case Method::kScan:
+    case Method::kScanStream: return KindIndex("scan");
+    case Method::kPut:
+    case Method::kDelete:
+    case Method::kBatchWrite:
+    case Method::kCompareAndSet: return KindIndex("write");
+    case Method::kEtcdRange:
+    case Method::kEtcdRangeStream: return KindIndex("etcd range");
+    case Method::kEtcdPut: return KindIndex("etcd put");
+    case Method::kEtcdDeleteRange: return KindIndex("etcd delete");
+    case Method::kEtcdTxn: return KindIndex("etcd txn");
+    case Method::kEtcdLeaseGrant:
+    case Method::kEtcdLeaseRevoke:
+    case Method::kEtcdLeaseTimeToLive:
+    case Method::kEtcdLeaseLeases: return KindIndex("etcd lease");
+    default: return KindIndex("other");
+  }
+}
+
+// False for the caller's own mistakes, such as a bad argument or a missing permission.
+bool IsServerError(RpcCode code) {
+  return code == RpcCode::kDeadlineExceeded || code == RpcCode::kResourceExhausted ||
+         code == RpcCode::kInternal || code == RpcCode::kUnavailable || code == RpcCode::kDataLoss;
+}
+
 }  // namespace
 
 const char* PathOf(Method method) { return kMethodPaths[static_cast<std::size_t>(method)]; }
@@ -103,6 +141,29 @@ std::map<std::pair<std::string, std::string>, std::uint64_t> RpcCounts::All() co
     }
   }
   return all;
+}
+
+void RpcCounts::RecordLatency(Method method, std::chrono::nanoseconds latency) {
+  // Locks and manual compactions block by design, so their latency says nothing about the node.
+  if (const std::size_t kind = KindIndexOf(method); kind != KindIndex("other")) {
+    AddLatency(latencies_[kind].histogram, latency);
+  }
+}
+
+std::vector<OperationTotals> RpcCounts::ByKind() const {
+  std::vector<OperationTotals> kinds(kRequestKinds.size());
+  for (std::size_t i = 0; i < kinds.size(); ++i) {
+    kinds[i] = {.kind = kRequestKinds[i], .latency = latencies_[i].histogram.Get()};
+  }
+  for (std::size_t method = 0; method < kMethodCount; ++method) {
+    OperationTotals& kind = kinds[KindIndexOf(static_cast<Method>(method))];
+    for (std::size_t status = 0; status < kStatusCount; ++status) {
+      const std::uint64_t count = counts_[method][status].load(std::memory_order_relaxed);
+      kind.count += count;
+      kind.errors += IsServerError(static_cast<RpcCode>(status)) ? count : 0;
+    }
+  }
+  return kinds;
 }
 
 }  // namespace firn::server
