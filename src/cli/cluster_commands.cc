@@ -49,6 +49,9 @@ std::vector<NodeStatus> QueryMembers(const ClientContext& context,
                                      const v1::GetStatusResponse& first) {
   std::vector<NodeStatus> nodes;
   for (const v1::Member& member : first.members()) {
+    if (member.directory_id().empty()) {  // Announced, but not started.
+      continue;
+    }
     if (member.node_id() == first.node_id()) {
       nodes.push_back({member.node_id(), member.client_address(), first});
       continue;

@@ -71,6 +71,7 @@ inline constexpr std::uint64_t kLevelOfAuthors = 1;
 inline constexpr std::uint64_t kLevelOfWideGroups = 1;
 inline constexpr std::uint64_t kLevelOfJointChanges = 1;
 inline constexpr std::uint64_t kLevelOfPings = 1;
+inline constexpr std::uint64_t kLevelOfPeerUrls = 1;
 inline constexpr std::string_view kClusterLevelKey =
     "\xff\xff\xff\xff"
     "l";

@@ -183,6 +183,13 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
 }
 
 void Driver::Send(const RaftMessage& message) {
+  // A follower may not know yet that its leader has started, so only a leader skips a member.
+  const std::map<NodeId, Member>& members = replica_state().members;
+  if (const auto to = members.find(message.to); is_leader() &&
+                                                message.kind != RaftMessageKind::kSnapshot &&
+                                                to != members.end() && to->second.is_unstarted()) {
+    return;
+  }
   if (message.kind == RaftMessageKind::kSnapshot) {
     source_.NoteSent(message.to);
   }

@@ -2,6 +2,9 @@
 #include "replica/membership_rules.h"
 
 #include <algorithm>
+#include <charconv>
+#include <string_view>
+#include <utility>
 
 #include "replica/requests.h"
 
@@ -10,8 +13,43 @@ namespace {
 
 using CheckedChange = std::variant<MembershipChange, MembershipReply>;
 
-MembershipReply Refuse(NodeId node, std::string reason) {
-  return {.status = CommandStatus::kRefused, .node = node, .reason = std::move(reason)};
+using Refusal = MembershipReply::Refusal;
+
+constexpr std::size_t kUrlBytesMax = 1'024;  // For all URLs of a member.
+constexpr std::size_t kLearnersMax = 16;     // Stops a runaway script.
+
+MembershipReply Refuse(NodeId node, std::string reason, Refusal refusal = Refusal::kOther) {
+  return {CommandStatus::kRefused, node, std::move(reason), refusal};
+}
+
+MembershipReply NotAMember(NodeId node) {
+  return Refuse(node, NodeLabel(node) + " is not a member", Refusal::kNotFound);
+}
+
+bool IsHostAndPort(std::string_view address) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string_view::npos || colon == 0) {
+    return false;
+  }
+  const std::string_view host = address.substr(0, colon);
+  const bool is_ipv6 = host.size() > 2 && host.starts_with('[') && host.ends_with(']');
+  const char* const end = address.data() + address.size();
+  std::uint16_t port = 0;
+  const auto parsed = std::from_chars(address.data() + colon + 1, end, port);
+  return parsed.ec == std::errc() && parsed.ptr == end &&
+         host.find_first_of(is_ipv6 ? "/?#@=" : "/?#@=:[]") == std::string_view::npos &&
+         std::ranges::all_of(host, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+// A node that uses peer URLs leaves changing them to an administrator. Any other drops them when it
+// moves.
+Member WithAddresses(Member member, const Member& moved) {
+  const bool keeps_urls = !member.peer_urls.empty() && !moved.peer_urls.empty();
+  if (member.peer_address != moved.peer_address && !keeps_urls) {
+    return {moved.directory, moved.peer_address, moved.client_address};
+  }
+  member.client_address = moved.client_address;
+  return member;
 }
 
 // Adding an existing member is a no-op for Raft, and the context carries its new addresses to every
@@ -32,8 +70,9 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
         return Refuse(id, "this data directory has joined as " + NodeLabel(id) + ", not as " +
                               NodeLabel(request.node));
       }
-      if (!request.member.peer_address.empty() && request.member != member) {
-        return Readdress(id, request.member, state.membership);
+      const Member moved = WithAddresses(member, request.member);
+      if (!moved.peer_address.empty() && moved != member) {
+        return Readdress(id, moved, state.membership);
       }
       return MembershipReply{.status = CommandStatus::kDone, .node = id};
     }
@@ -102,7 +141,7 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
     return MembershipReply{.status = CommandStatus::kDone, .node = node};
   }
   if (!view.state.membership.HasMember(node)) {
-    return Refuse(node, NodeLabel(node) + " is not a member");
+    return NotAMember(node);
   }
   // Raft counts a node as active as soon as it is added.
   const auto progress = std::ranges::find(view.peers, node, &PeerProgress::id);
@@ -111,21 +150,29 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
     return MembershipReply{.status = request.replaces == NodeId{} ? CommandStatus::kRefused
                                                                   : CommandStatus::kOverloaded,
                            .node = node,
-                           .reason = NodeLabel(node) + " is not responding; start it, then retry"};
+                           .reason = NodeLabel(node) + " is not responding; start it, then retry",
+                           .refusal = Refusal::kNotCaughtUp};
   }
   if (progress->match.value + view.lag_max < view.commit.value) {
-    return Refuse(node, NodeLabel(node) + " has entries up to " +
-                            std::to_string(progress->match.value) + " of " +
-                            std::to_string(view.commit.value) +
-                            " and must catch up first; retry later");
+    return Refuse(node,
+                  NodeLabel(node) + " has entries up to " + std::to_string(progress->match.value) +
+                      " of " + std::to_string(view.commit.value) +
+                      " and must catch up first; retry later",
+                  Refusal::kNotCaughtUp);
   }
   if (request.replaces != NodeId{}) {
     return CheckReplacement(node, request.replaces, view);
   }
-  if (const NodeId silent = InactiveVoter(view); silent != NodeId{}) {
-    return Refuse(node, NodeLabel(silent) +
-                            " is not responding, and another voter would increase the quorum: " +
-                            "start it or remove it, then " + NodeLabel(node) + " can be promoted");
+  // An announced place is taken only once, so lost disks cannot pile up voters through it.
+  const auto record = view.state.members.find(node);
+  const bool was_announced =
+      record != view.state.members.end() && !record->second.peer_urls.empty();
+  if (const NodeId silent = InactiveVoter(view); silent != NodeId{} && !was_announced) {
+    return Refuse(node,
+                  NodeLabel(silent) +
+                      " is not responding, and another voter would increase the quorum: " +
+                      "start it or remove it, then " + NodeLabel(node) + " can be promoted",
+                  Refusal::kUnhealthy);
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kAddVoter, node}}};
 }
@@ -135,10 +182,11 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
   const Membership& membership = view.state.membership;
   const bool is_voter = membership.HasVoter(node);
   if (!membership.HasMember(node)) {
-    return Refuse(node, NodeLabel(node) + " is not a member");
+    return NotAMember(node);
   }
   if (is_voter && membership.voters.size() == 1) {
-    return Refuse(node, NodeLabel(node) + " is the only voter and cannot be removed");
+    return Refuse(node, NodeLabel(node) + " is the only voter and cannot be removed",
+                  Refusal::kLastVoter);
   }
   if (node == view.self) {
     return MembershipReply{.status = CommandStatus::kNotLeader, .node = node};
@@ -149,15 +197,114 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
     };
     const auto active = std::ranges::count_if(view.peers, is_left_and_active);
     if (static_cast<std::size_t>(active) < (membership.voters.size() - 1) / 2 + 1) {
-      return Refuse(node, "without " + NodeLabel(node) + " only " + std::to_string(active) +
-                              " of " + std::to_string(membership.voters.size() - 1) +
-                              " voters would be up, which is not a quorum; start the others first");
+      return Refuse(node,
+                    "without " + NodeLabel(node) + " only " + std::to_string(active) + " of " +
+                        std::to_string(membership.voters.size() - 1) +
+                        " voters would be up, which is not a quorum; start the others first",
+                    Refusal::kUnhealthy);
     }
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kRemove, node}}};
 }
 
+// Checks a change that gives `node` the record `member` at new peer URLs.
+CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
+                        const ClusterView& view) {
+  const std::vector<std::string> addresses = AddressesOfUrls(urls);
+  if (addresses.empty()) {
+    return Refuse(node, "peer URLs must be http(s)://host:port", Refusal::kBadUrls);
+  }
+  if (view.cluster_level < kLevelOfPeerUrls) {
+    return Refuse(node, "a member may not support peer URLs: start or upgrade it");
+  }
+  for (const auto& [id, other] : view.state.members) {
+    if (id != node && IsAtAnyOf(other, urls)) {
+      return Refuse(id, NodeLabel(id) + " is the member at " + urls, Refusal::kUrlsInUse);
+    }
+  }
+  member.peer_urls = urls;
+  member.peer_address = addresses.front();
+  return Readdress(node, member, view.state.membership);
+}
+
+CheckedChange CheckAnnouncement(const Member& announced, const ClusterView& view) {
+  if (const NodeId silent = InactiveVoter(view); silent != NodeId{} && announced.wants_vote) {
+    return Refuse(silent, NodeLabel(silent) + " is not responding: start it or remove it",
+                  Refusal::kUnhealthy);
+  }
+  if (view.state.membership.learners.size() >= kLearnersMax) {
+    return Refuse({}, "too many learners: promote or remove one", Refusal::kTooManyLearners);
+  }
+  Member member;
+  member.wants_vote = announced.wants_vote;
+  return CheckUrls({view.state.largest_node.value + 1}, member, announced.peer_urls, view);
+}
+
+CheckedChange CheckUpdate(const MembershipRequest& request, const ClusterView& view) {
+  const auto known = view.state.members.find(request.node);
+  if (known == view.state.members.end()) {
+    return NotAMember(request.node);
+  }
+  return CheckUrls(request.node, known->second, request.member.peer_urls, view);
+}
+
+// A second directory under the same id could vote twice in a term (I-R8).
+CheckedChange CheckStart(const MembershipRequest& request, const ClusterView& view) {
+  const NodeId node = request.node;
+  const std::string& directory = request.member.directory;
+  const auto known = view.state.members.find(node);
+  if (known == view.state.members.end() || directory.empty()) {
+    return NotAMember(node);
+  }
+  for (const auto& [id, other] : view.state.members) {
+    if (other.directory == directory) {
+      return id == node ? MembershipReply{CommandStatus::kDone, node}
+                        : Refuse(id, "this data directory has joined as " + NodeLabel(id));
+    }
+  }
+  Member member = known->second;
+  if (!member.is_unstarted()) {
+    return Refuse(node, "the member at " + member.peer_address +
+                            " has already been bootstrapped with another data directory: mount its "
+                            "disk, or if the data is lost, remove the member and add it again");
+  }
+  member.directory = directory;
+  member.client_address = request.member.client_address;
+  return Readdress(node, member, view.state.membership);
+}
+
 }  // namespace
+
+std::vector<std::string> SplitAddresses(const std::string& list) {
+  std::vector<std::string> addresses;
+  std::string address;
+  for (const char c : list + ",") {
+    if (c != ',') {
+      address += c == ' ' || c == '\t' ? "" : std::string(1, c);
+    } else if (!address.empty()) {
+      addresses.push_back(std::exchange(address, {}));
+    }
+  }
+  return addresses;
+}
+
+std::vector<std::string> AddressesOfUrls(const std::string& urls) {
+  std::vector<std::string> addresses = SplitAddresses(urls);
+  for (std::string& url : addresses) {
+    if (urls.size() > kUrlBytesMax ||
+        !(url.starts_with("http://") || url.starts_with("https://")) ||
+        !IsHostAndPort(url.erase(0, url.find('/') + 2))) {
+      return {};
+    }
+  }
+  return addresses;
+}
+
+bool IsAtAnyOf(const Member& member, const std::string& urls) {
+  std::vector<std::string> own = AddressesOfUrls(member.peer_urls);
+  own.push_back(member.peer_address);
+  return std::ranges::find_first_of(own, AddressesOfUrls(urls)) != own.end();
+}
 
 NodeId MemberAt(const std::map<NodeId, Member>& members, const Member& newcomer) {
   const auto occupant = std::ranges::find_if(members, [&](const auto& entry) {
@@ -172,6 +319,9 @@ CheckedChange CheckMembershipChange(const MembershipRequest& request, const Clus
     case MembershipRequest::Kind::kAdd: return CheckAdd(request, view);
     case MembershipRequest::Kind::kPromote: return CheckPromotion(request, view);
     case MembershipRequest::Kind::kRemove: return CheckRemoval(request, view);
+    case MembershipRequest::Kind::kAnnounce: return CheckAnnouncement(request.member, view);
+    case MembershipRequest::Kind::kStart: return CheckStart(request, view);
+    case MembershipRequest::Kind::kUpdate: return CheckUpdate(request, view);
   }
   return Refuse(request.node, "unknown membership change");
 }

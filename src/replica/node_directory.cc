@@ -249,9 +249,9 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
     // An index has too few bits for the whole clock; this part of it wraps every twelve days.
     state.index.value += kUnseenEntriesMax + now_ms % kUnseenEntriesMax;
     state.revision_floor = 0;
-    Member self = state.members[identity.node];  // Its addresses may still be valid.
-    self.directory = FormatId(identity.directory);
-    state.members = {{identity.node, std::move(self)}};
+    const Member former = state.members[identity.node];  // Its addresses may still be valid.
+    state.members = {{identity.node,
+                      {FormatId(identity.directory), former.peer_address, former.client_address}}};
     state.membership = {.voters = {identity.node}, .learners = {}};
     state.largest_node = std::max(state.largest_node, identity.node);
     state.min_log_segment = ReplicaState().min_log_segment;

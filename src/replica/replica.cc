@@ -240,7 +240,12 @@ void Replica::OnStoreChanged(const StateMachine& machine) {
     etcd_ = machine.state().etcd;
     is_auth_enabled_ = etcd_.auth_enabled;
     cluster_level_ = machine.cluster_level();
-    if (membership_ != machine.state().membership) {  // Before any read that follows the change.
+    const auto is_same = [](const MemberStatus& shown, const auto& record) {
+      return shown.member == record.second;
+    };
+    // Before any read that follows the change.
+    if (membership_ != machine.state().membership ||
+        !std::ranges::equal(status_.members, machine.state().members, is_same)) {
       membership_ = machine.state().membership;
       status_.members = DescribeMembers(
           machine.state(), driver_ ? driver_->progress() : std::vector<PeerProgress>());
@@ -322,7 +327,9 @@ void Replica::Run() {
 Result<void> Replica::RunUntilStopped() {
   const Clock& clock = setup_.node.environment.scheduler->clock();
   nanoseconds reported_until = clock.Now();  // Time reported to the driver.
-  nanoseconds tick_due = reported_until + setup_.tick;
+  // A single node elects itself at its first tick.
+  nanoseconds tick_due =
+      HasOneMember(driver_->replica_state()) ? reported_until : reported_until + setup_.tick;
   nanoseconds batch_deadline = nanoseconds::max();
   while (Await(std::min(tick_due, batch_deadline))) {
     Dispatch();

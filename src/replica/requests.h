@@ -24,6 +24,13 @@ struct Member {
   std::string directory;       // Random data directory id, so a wiped node counts as a new one.
   std::string peer_address;    // Where peers reach it, "host:port".
   std::string client_address;  // Where clients reach it.
+  // The rest is set only for members that are managed by their peer URLs (docs/etcd/members.md).
+  std::string peer_urls{};  // Comma-separated, as given. The first one holds `peer_address`.
+  std::string name{};       // From the initial cluster, until the member publishes its own.
+  bool wants_vote = false;  // Announced as a voter, so it requests its own promotion.
+
+  // Whether the member is announced, and no directory has taken its place yet.
+  bool is_unstarted() const { return directory.empty() && !peer_urls.empty(); }
 
   friend bool operator==(const Member&, const Member&) = default;
 };
@@ -70,23 +77,39 @@ using ReadCallback = std::function<void(CommandStatus)>;
 // Returns a waiter that runs the callback and then deletes itself.
 CommandWaiter& NewWaiter(CommandCallback callback);
 
+// The numeric values of Kind and Refusal are sent between nodes (docs/protocol/peer.md, "Calls").
 struct MembershipRequest {
   enum class Kind : std::uint8_t {
-    kAdd,      // Adds a learner. If the directory is already a member, returns its id.
-    kPromote,  // Makes a caught-up learner a voter.
-    kRemove,   // Never the last voter, and not the leader, which has to hand over first.
+    kAdd,       // Adds a learner. If the directory is already a member, returns its id.
+    kPromote,   // Makes a caught-up learner a voter.
+    kRemove,    // Never the last voter, and not the leader, which has to hand over first.
+    kAnnounce,  // Adds an unstarted learner at `member.peer_urls`.
+    kStart,     // Binds `member.directory` to the announced `node`, once.
+    kUpdate,    // Replaces the peer URLs of `node`.
   };
 
   Kind kind = Kind::kAdd;
   NodeId node;        // kAdd: 0 lets the leader choose.
-  Member member;      // kAdd only.
+  Member member;      // Unused by kPromote and kRemove.
   NodeId replaces{};  // kPromote: a voter that is removed in the same step. 0: none.
 };
 
 struct MembershipReply {
+  enum class Refusal : std::uint8_t {
+    kOther,
+    kNotFound,
+    kBadUrls,
+    kUrlsInUse,
+    kTooManyLearners,
+    kNotCaughtUp,
+    kLastVoter,
+    kUnhealthy,
+  };
+
   CommandStatus status = CommandStatus::kStopped;
   NodeId node{};         // kDone: the affected node.
   std::string reason{};  // kRefused: why, and what to do.
+  Refusal refusal = Refusal::kOther;
 };
 
 // --- Peer messages.

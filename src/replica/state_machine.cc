@@ -356,7 +356,8 @@ void StateMachine::Advance(const LogEntry& entry, const Applied& applied) {
 // The layout is in docs/format/replica-state.md. Adding or removing a field needs a new version.
 // Version 2 adds the etcd fields and is written only once the etcd API was used, so that earlier
 // releases can read other clusters. Version 3 is written only while there is a revision floor, and
-// version 4 only during a joint membership change.
+// version 4 only during a joint membership change. Version 5 is written while a member has peer
+// URLs.
 
 namespace {
 
@@ -364,6 +365,7 @@ constexpr std::uint8_t kStateVersion = 1;
 constexpr std::uint8_t kStateVersionWithEtcd = 2;
 constexpr std::uint8_t kStateVersionWithFloor = 3;
 constexpr std::uint8_t kStateVersionJoint = 4;
+constexpr std::uint8_t kStateVersionWithUrls = 5;
 
 void PutIds(std::string& out, const std::vector<NodeId>& ids) {
   PutVarint(out, ids.size());
@@ -388,19 +390,56 @@ Member TakeMember(Decoder& in) {
   return member;
 }
 
+void TakeUrls(Decoder& in, Member& member) {
+  member.peer_urls = in.String();
+  if (!member.peer_urls.empty()) {
+    member.name = in.String();
+    member.wants_vote = in.Little<std::uint8_t>() != 0;
+  }
+}
+
+void PutMember(std::string& out, const Member& member, bool with_urls) {
+  PutString(out, member.directory);
+  PutString(out, member.peer_address);
+  PutString(out, member.client_address);
+  if (with_urls) {
+    PutString(out, member.peer_urls);
+  }
+  if (!member.peer_urls.empty()) {
+    PutString(out, member.name);
+    out.push_back(member.wants_vote ? '\1' : '\0');
+  }
+}
+
+// The oldest version that can hold the state.
+std::uint8_t VersionOf(const ReplicaState& state) {
+  if (std::ranges::any_of(state.members,
+                          [](const auto& entry) { return !entry.second.peer_urls.empty(); })) {
+    return kStateVersionWithUrls;
+  }
+  if (state.membership.is_joint()) {
+    return kStateVersionJoint;
+  }
+  if (state.revision_floor != 0) {
+    return kStateVersionWithFloor;
+  }
+  return state.etcd != etcd::StoreState{} ? kStateVersionWithEtcd : kStateVersion;
+}
+
 }  // namespace
 
 std::string Encode(const Member& member) {
   std::string out;
-  PutString(out, member.directory);
-  PutString(out, member.peer_address);
-  PutString(out, member.client_address);
+  PutMember(out, member, !member.peer_urls.empty());
   return out;
 }
 
 Result<Member> DecodeMember(std::string_view bytes) {
   Decoder in(bytes);
   Member member = TakeMember(in);
+  if (in.ok() && !in.done()) {
+    TakeUrls(in, member);
+  }
   if (!in.ok() || !in.done()) {
     return MalformedMessage("member record", bytes);
   }
@@ -408,14 +447,8 @@ Result<Member> DecodeMember(std::string_view bytes) {
 }
 
 std::string Encode(const ReplicaState& state) {
-  const bool is_joint = state.membership.is_joint();
-  const bool has_floor = is_joint || state.revision_floor != 0;
-  const bool has_etcd = has_floor || state.etcd != etcd::StoreState{};
-  std::string out;
-  out.push_back(static_cast<char>(is_joint    ? kStateVersionJoint
-                                  : has_floor ? kStateVersionWithFloor
-                                  : has_etcd  ? kStateVersionWithEtcd
-                                              : kStateVersion));
+  const std::uint8_t version = VersionOf(state);
+  std::string out(1, static_cast<char>(version));
   PutVarint(out, state.index.value);
   PutVarint(out, state.term.value);
   PutIds(out, state.membership.voters);
@@ -423,13 +456,13 @@ std::string Encode(const ReplicaState& state) {
   PutVarint(out, state.members.size());
   for (const auto& [id, member] : state.members) {
     PutVarint(out, id.value);
-    out += Encode(member);
+    PutMember(out, member, version >= kStateVersionWithUrls);
   }
   PutVarint(out, state.largest_node.value);
   PutVarint(out, state.clock_ms);
   PutLittle(out, state.checksum);
   PutVarint(out, state.min_log_segment.value);
-  if (has_etcd) {
+  if (version >= kStateVersionWithEtcd) {
     PutVarint(out, state.etcd.revision);
     PutVarint(out, state.etcd.sequence);
     PutVarint(out, static_cast<std::uint64_t>(state.etcd.compacted + 1));
@@ -437,10 +470,10 @@ std::string Encode(const ReplicaState& state) {
     out.push_back(state.etcd.auth_enabled ? '\1' : '\0');
     PutVarint(out, state.etcd.auth_revision);
   }
-  if (has_floor) {
+  if (version >= kStateVersionWithFloor) {
     PutVarint(out, state.revision_floor);
   }
-  if (is_joint) {
+  if (version >= kStateVersionJoint) {
     PutIds(out, state.membership.outgoing_voters);
     PutIds(out, state.membership.next_learners);
     out.push_back(state.membership.leaves_automatically ? '\1' : '\0');
@@ -451,10 +484,10 @@ std::string Encode(const ReplicaState& state) {
 Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   Decoder in(bytes);
   const auto version = in.Little<std::uint8_t>();
-  if (in.ok() && (version < kStateVersion || version > kStateVersionJoint)) {
+  if (in.ok() && (version < kStateVersion || version > kStateVersionWithUrls)) {
     return Error{ErrorCode::kUnsupported, "replica state: version " + std::to_string(version) +
                                               ", this program reads version " +
-                                              std::to_string(kStateVersionJoint)};
+                                              std::to_string(kStateVersionWithUrls)};
   }
   ReplicaState state;
   state.index = {in.Varint()};
@@ -464,6 +497,9 @@ Result<ReplicaState> DecodeReplicaState(std::string_view bytes) {
   for (std::uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
     const NodeId id{in.Varint()};
     state.members[id] = TakeMember(in);
+    if (version >= kStateVersionWithUrls) {
+      TakeUrls(in, state.members[id]);
+    }
   }
   state.largest_node = {in.Varint()};
   state.clock_ms = in.Varint();

@@ -289,7 +289,7 @@ TEST(ReplicaStateFormat, RoundTripsAndRejectsMalformedInput) {
   }
   EXPECT_FALSE(DecodeReplicaState(bytes + "x"));
   std::string newer = bytes;
-  newer[0] = 5;
+  newer[0] = 6;
   EXPECT_EQ(DecodeReplicaState(newer).error().code, ErrorCode::kUnsupported);
 }
 

@@ -3,16 +3,20 @@
 
 #include <algorithm>
 #include <atomic>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "base/hash.h"
+#include "base/mutex.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"
 #include "rpc/support/log.h"
 #include "rpc/support/whole_file.h"
 #include "server/founding_rules.h"
+#include "server/peer_calls.h"
 #include "server/process.h"
 #include "server/services/client_port.h"
 #include "server/services/rpc_counts.h"
@@ -40,16 +44,22 @@ constexpr LogIndex kFirstIndex{1};
 constexpr Term kFirstTerm{1};
 // How long the first listed node waits for unreachable nodes before founding without them.
 constexpr std::chrono::milliseconds kDiscoveryTimeout{5'000};
-constexpr std::chrono::milliseconds kStopPollInterval{20};
-// Added to the maximum redial interval to allow for a dial in flight.
-constexpr std::chrono::milliseconds kDialMargin{500};
+constexpr std::chrono::milliseconds kStopPollInterval{10};
+// How long a node listens for former peers. The short time covers two connect intervals and a
+// handshake; the long one also covers older releases, which redial once a second.
+constexpr std::chrono::milliseconds kShortListen{150};
+constexpr std::chrono::milliseconds kLongListen{1'500};
+constexpr std::chrono::milliseconds kPeerProbeInterval{50};
+// These bits of an initial cluster's id come from its token. The others are random.
+constexpr std::uint64_t kTokenBits = 0xFFFF;
 constexpr std::string_view kClaimFileName = "CLAIMED";
 
 // Members redial each other constantly. Returns the first peer that dials this node as a member of
-// its cluster, or "" if none does within the maximum redial interval.
-Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig peer_config) {
+// its cluster, or "" if none does in time.
+Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig peer_config,
+                                     std::chrono::milliseconds duration) {
   const Clock& clock = node.scheduler.clock();
-  const std::chrono::nanoseconds deadline = clock.Now() + peer_config.redial_max + kDialMargin;
+  const std::chrono::nanoseconds deadline = clock.Now() + duration;
   std::atomic<bool> is_claimed = false;
   std::string caller;  // Owned by the transport's thread until Stop.
   const auto on_claim = [&](const std::string& by) {
@@ -88,6 +98,7 @@ class Bootstrapper {
 
  private:
   Result<BootstrapResult> CreateCluster(std::uint64_t directory);
+  Result<BootstrapResult> CreateUnlessClaimed(std::uint64_t directory);
   // Returns a member that dials this node's peer address. A new cluster has none.
   Result<std::string> FindFormerPeer(std::uint64_t directory);
   // Rejects requests until stopped, because another cluster considers this node a member.
@@ -98,11 +109,34 @@ class Bootstrapper {
   Result<BootstrapResult> Join(const ClusterClient& members, std::uint64_t cluster);
   Result<void> StartPreJoinService(const std::string& why);
 
+  // With --initial-cluster.
+  struct Survey {
+    std::optional<PeerReply> cluster;  // The view of a leader, or else of any member.
+    std::string address;               // Where that member is.
+    Deferrals waiting;
+    std::string problems;
+  };
+  Result<BootstrapResult> RunWithPeerUrls(const std::optional<JoinAttempt>& earlier);
+  Result<void> ReadInitialCluster();
+  Result<BootstrapResult> DiscoverPeers();
+  Result<std::unique_ptr<PeerTransport>> AnswerProbes();
+  Survey ProbePeers() const;
+  Result<void> Defer(const std::string& name);
+  // kBusy means that a later attempt may succeed.
+  Result<BootstrapResult> TakePlace(const PeerReply& seen, std::string address);
+  bool is_new() const { return config_.initial_cluster_state == ClusterState::kNew; }
+  const Member& own() const { return initial_.at(own_id_.value - 1); }
+
   const BootstrapOptions& setup_;
   const Config& config_ = setup_.local.config;
   Scheduler& scheduler_ = setup_.local.scheduler;
   JoinAttempt attempt_;
+  Mutex deferral_mutex_;  // The peer port reads attempt_.defers_to.
   std::vector<std::string> list_;
+  std::vector<Member> initial_;  // In a new cluster, their ids count from 1.
+  NodeId own_id_ = kFirstNode;
+  const std::uint64_t token_hash_ = Hash64(config_.initial_cluster_token);
+  std::uint64_t settings_hash_ = token_hash_;
   RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;  // Null unless the pre-join service is running.
 };
@@ -116,10 +150,17 @@ Result<BootstrapResult> Bootstrapper::Run() {
     return known.error();
   }
   FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(config_.data));
+  if (setup_.local.uses_peer_urls()) {
+    return RunWithPeerUrls(attempt);
+  }
   const std::uint64_t directory = attempt ? attempt->directory : NewId();
   if (config_.join.empty() && !attempt) {
-    FIRN_TRY_ASSIGN(const std::string caller, FindFormerPeer(directory));
-    return caller.empty() ? CreateCluster(directory) : RejectUntilStopped(caller);
+    return CreateUnlessClaimed(directory);
+  }
+  if (config_.join.empty() && attempt->has_peer_urls()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 config_.data + " has begun to join a cluster: restart with --initial-cluster " +
+                     attempt->join_list};
   }
   attempt_ = {.directory = directory,
               .join_list = config_.join.empty() ? attempt->join_list : config_.join,
@@ -136,28 +177,49 @@ Result<std::string> Bootstrapper::FindFormerPeer(std::uint64_t directory) {
     return std::string();
   }
   PeerTransportConfig peer_config = setup_.peer_config;
-  peer_config.identity = {.cluster = NewId(), .node = kFirstNode, .directory = directory};
-  return ListenForCallers(setup_.local, std::move(peer_config));
+  peer_config.identity = {
+      .cluster = initial_.empty() ? NewId() : 0, .node = kFirstNode, .directory = directory};
+  return ListenForCallers(setup_.local, std::move(peer_config),
+                          list_.empty() ? kShortListen : kLongListen);
+}
+
+Result<BootstrapResult> Bootstrapper::CreateUnlessClaimed(std::uint64_t directory) {
+  FIRN_TRY_ASSIGN(const std::string caller, FindFormerPeer(directory));
+  return caller.empty() ? CreateCluster(directory) : RejectUntilStopped(caller);
 }
 
 Result<BootstrapResult> Bootstrapper::CreateCluster(std::uint64_t directory) {
-  const Identity identity{.cluster = NewId(), .node = kFirstNode, .directory = directory};
+  const std::uint64_t fixed = initial_.empty() ? 0 : kTokenBits;
+  const Identity identity{.cluster = (NewId() & ~fixed) | (token_hash_ & fixed),
+                          .node = own_id_,
+                          .directory = directory};
   ReplicaState initial;
   initial.index = kFirstIndex;
   initial.term = kFirstTerm;
-  initial.membership = {.voters = {kFirstNode}, .learners = {}};
-  initial.members[kFirstNode] = {.directory = FormatId(identity.directory),
-                                 .peer_address = setup_.advertised.peer,
-                                 .client_address = setup_.advertised.client};
-  initial.largest_node = kFirstNode;
+  initial.membership = {.voters = {own_id_}, .learners = {}};
+  initial.members[own_id_].peer_address = setup_.advertised.peer;
+  for (NodeId id = kFirstNode; id.value <= initial_.size(); ++id.value) {
+    initial.members[id] = initial_[id.value - 1];
+    if (id != own_id_) {
+      initial.membership.learners.push_back(id);
+    }
+  }
+  Member& self = initial.members[own_id_];
+  self.directory = FormatId(directory);
+  self.peer_address = WithFormerPort(self.peer_address, setup_.advertised.peer);
+  self.client_address = setup_.advertised.client;
+  initial.largest_node = initial.members.rbegin()->first;
   FIRN_TRY(CreateNode(setup_.node, identity, initial));
   return BootstrapResult{.identity = identity, .arrival = Arrival::kFounded};
 }
 
 Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
-  const std::string why = caller + " considers this node a member, but " + config_.data +
-                          " is empty: mount the disk and restart, or if the data is lost, restart "
-                          "with --join and a member's client address";
+  const std::string why =
+      caller + " considers this node a member, but " + config_.data +
+      " is empty: mount the disk and restart, or if the data is lost, " +
+      (initial_.empty()
+           ? "restart with --join and a member's client address"
+           : "remove the member, add it again and restart with --initial-cluster-state existing");
   Log(LogLevel::kError, "refusing to create a new cluster", {{"why", why}});
   if (const Result<void> opened = StartPreJoinService(why); !opened) {
     return opened.error();
@@ -252,6 +314,178 @@ Result<BootstrapResult> Bootstrapper::Join(const ClusterClient& members, std::ui
   return BootstrapResult{.identity = identity, .arrival = Arrival::kJoined};
 }
 
+Result<void> Bootstrapper::ReadInitialCluster() {
+  FIRN_TRY_ASSIGN(initial_, ParseInitialCluster(config_.initial_cluster));
+  const auto self = std::ranges::find(initial_, config_.name, &Member::name);
+  if (self == initial_.end() || config_.name.empty()) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "couldn't find local name \"" + config_.name +
+                     "\" in the initial cluster configuration: set --name to one of its names"};
+  }
+  if (!is_new() && initial_.size() == 1) {
+    return Error{
+        ErrorCode::kInvalidArgument,
+        "--initial-cluster lists no other member: add the members of the existing cluster"};
+  }
+  own_id_ = {static_cast<std::uint64_t>(self - initial_.begin()) + 1};
+  for (const Member& member : initial_) {
+    std::vector<std::string> urls = SplitAddresses(member.peer_urls);
+    std::ranges::sort(urls);
+    for (const std::string& url : urls) {
+      attempt_.join_list += (attempt_.join_list.empty() ? "" : ",") + member.name + "=" + url;
+    }
+  }
+  settings_hash_ = Mix64(token_hash_, Hash64(attempt_.join_list));
+  return {};
+}
+
+Result<BootstrapResult> Bootstrapper::RunWithPeerUrls(const std::optional<JoinAttempt>& earlier) {
+  FIRN_TRY(ReadInitialCluster());
+  if (initial_.size() == 1) {
+    if (earlier) {
+      return Error{ErrorCode::kInvalidArgument,
+                   config_.data + " has begun to join " + earlier->join_list +
+                       ": restore those settings, or empty it to create a new cluster"};
+    }
+    return CreateUnlessClaimed(NewId());
+  }
+  attempt_.directory = earlier ? earlier->directory : NewId();
+  attempt_.client_address = setup_.advertised.client;
+  attempt_.peer_address = setup_.advertised.peer;
+  if (earlier && earlier->join_list == attempt_.join_list) {
+    attempt_.defers_to = earlier->defers_to;
+  }
+  FIRN_TRY(WriteJoinFile(config_.data, attempt_));
+  Log(LogLevel::kInfo, "joining a cluster", {{"through", attempt_.join_list}});
+  return DiscoverPeers();
+}
+
+Result<BootstrapResult> Bootstrapper::DiscoverPeers() {
+  // Listening also checks the certificate, before this node takes a place with it.
+  FIRN_TRY_ASSIGN(std::unique_ptr<PeerTransport> port, AnswerProbes());
+  std::chrono::nanoseconds warn_at = scheduler_.clock().Now() + kDiscoveryTimeout;
+  for (; !setup_.local.is_stopping(); scheduler_.Pause(kPeerProbeInterval)) {
+    Survey survey = ProbePeers();
+    if (survey.cluster) {
+      port.reset();
+      Result<BootstrapResult> joined = TakePlace(*survey.cluster, survey.address);
+      if (joined || joined.error().code != ErrorCode::kBusy) {
+        return joined;
+      }
+      survey.problems += "; " + joined.error().context;
+    } else if (is_new() && port != nullptr) {
+      if (MayFound(config_.name, survey.waiting, initial_.size())) {
+        port.reset();
+        return CreateUnlessClaimed(attempt_.directory);
+      }
+      FIRN_TRY(Defer(survey.waiting.begin()->first));
+    }
+    const std::string why = "waiting for the members of --initial-cluster" + survey.problems;
+    setup_.on_wait(why);
+    if (scheduler_.clock().Now() >= warn_at) {
+      warn_at += std::chrono::minutes(1);
+      Log(LogLevel::kWarning, "not in a cluster yet", {{"why", why}});
+    }
+  }
+  return Error{ErrorCode::kClosed, "stopped before joining " + attempt_.join_list};
+}
+
+Result<std::unique_ptr<PeerTransport>> Bootstrapper::AnswerProbes() {
+  PeerTransportConfig peer_config = setup_.peer_config;
+  peer_config.identity = {.cluster = 0, .node = own_id_, .directory = attempt_.directory};
+  FIRN_TRY_ASSIGN(auto port, PeerTransport::Listen(std::move(peer_config)));
+  const auto answer = [this](const PeerCall& call) {
+    MutexLock lock(deferral_mutex_);
+    call.reply(Encode(PeerReply{.node = own_id_,
+                                .settings_hash = is_new() ? settings_hash_ : 0,
+                                .defers_to = attempt_.defers_to}));
+    return true;
+  };
+  port->Start({.receive = [](NodeId, PeerMessageKind, const std::string&) {},
+               .unreachable = [](NodeId) {},
+               .call = answer});
+  return port;
+}
+
+Bootstrapper::Survey Bootstrapper::ProbePeers() const {
+  Survey survey;
+  survey.waiting[config_.name] = attempt_.defers_to;
+  for (NodeId id = kFirstNode; id.value <= initial_.size(); ++id.value) {
+    if (id == own_id_) {
+      continue;
+    }
+    const Member& other = initial_[id.value - 1];
+    const Result<PeerReply> reply = AskPeer(config_, other.peer_address);
+    if (!reply) {
+      survey.problems += "; " + reply.error().context;
+    } else if (reply->cluster != 0) {
+      if (!survey.cluster || reply->members.contains(reply->leader)) {
+        survey.cluster = *reply;
+        survey.address = other.peer_address;
+      }
+      if (reply->leader == reply->node) {
+        break;
+      }
+    } else if (reply->settings_hash == settings_hash_ && reply->node == id) {
+      survey.waiting[other.name] = reply->defers_to;
+    } else {
+      survey.problems += "; " + other.name + " has another name, initial cluster, state or token";
+    }
+  }
+  return survey;
+}
+
+Result<void> Bootstrapper::Defer(const std::string& name) {
+  if (name == config_.name || !attempt_.defers_to.empty()) {
+    return {};
+  }
+  JoinAttempt deferred = attempt_;
+  deferred.defers_to = name;
+  FIRN_TRY(WriteJoinFile(config_.data, deferred));
+  MutexLock lock(deferral_mutex_);
+  attempt_.defers_to = name;
+  return {};
+}
+
+Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::string address) {
+  if (is_new() && ((seen.cluster ^ token_hash_) & kTokenBits) != 0) {
+    return Error{ErrorCode::kInvalidArgument,
+                 "cluster ID mismatch: " + address +
+                     " belongs to a cluster with another token; check --initial-cluster-token and "
+                     "--initial-cluster-state"};
+  }
+  if (seen.leader != seen.node && seen.members.contains(seen.leader)) {
+    address = seen.members.at(seen.leader).peer_address;
+  }
+  const Result<PeerReply> view = AskPeer(config_, address);
+  if (!view || view->cluster != seen.cluster || view->leader != view->node) {
+    return Error{ErrorCode::kBusy, view ? "the cluster has no leader" : view.error().context};
+  }
+  const auto place = std::ranges::find_if(view->members, [this](const auto& entry) {
+    return IsAtAnyOf(entry.second, own().peer_urls);
+  });
+  if (place == view->members.end()) {  // Operators may start a node before they announce it.
+    return Error{ErrorCode::kBusy, "the cluster has no member at " + own().peer_urls +
+                                       ": announce it with `etcdctl member add`"};
+  }
+  const Identity identity{
+      .cluster = seen.cluster, .node = place->first, .directory = attempt_.directory};
+  const MembershipRequest start{MembershipRequest::Kind::kStart,
+                                identity.node,
+                                {FormatId(identity.directory), "", setup_.advertised.client}};
+  const Result<PeerReply> reply = AskPeer(config_, address, {identity, start});
+  if (reply && reply->change.status == CommandStatus::kRefused) {
+    return Error{ErrorCode::kInvalidArgument, reply->change.reason};
+  }
+  if (!reply || reply->change.status != CommandStatus::kDone) {
+    return Error{ErrorCode::kBusy, "the leader at " + address + " has not admitted this node yet"};
+  }
+  ReplicaState initial;  // As in Join.
+  initial.members = reply->members;
+  FIRN_TRY(CreateNode(setup_.node, identity, initial));
+  return BootstrapResult{.identity = identity, .arrival = Arrival::kJoined};
+}
+
 // Serves the client port until the node is in a cluster. GetStatus reports cluster 0, so waiting
 // nodes can discover each other. All other calls fail with advice to try another node.
 Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
@@ -321,7 +555,8 @@ Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config
   if (!ReadWholeFile(*PosixFileSystem(), path)) {
     return {};
   }
-  FIRN_TRY_ASSIGN(const std::string by, ListenForCallers(node, std::move(peer_config)));
+  FIRN_TRY_ASSIGN(const std::string by,
+                  ListenForCallers(node, std::move(peer_config), kLongListen));
   if (by.empty()) {
     return PosixFileSystem()->Delete(path);
   }

@@ -2,7 +2,7 @@
 //
 // Bootstraps a data directory: reuses its identity, founds a new cluster, or joins an existing one.
 // Afterwards IDENTITY binds the directory to one node permanently. To tell a new cluster from a
-// lost disk, it probes the --join list (founding_rules.h) and listens for former peers.
+// lost disk, it probes --join or --initial-cluster (founding_rules.h) and listens for former peers.
 #pragma once
 
 #include <functional>

@@ -23,8 +23,6 @@ namespace {
 constexpr std::chrono::milliseconds kAttemptMax{5'000};
 constexpr std::chrono::milliseconds kProbeTimeout{1'000};
 constexpr std::chrono::milliseconds kRetry{200};
-// Timeout for finding the leader and getting its reply.
-constexpr std::chrono::seconds kChangeMax{10};
 
 // Whether the code may mean a failed connection or a timeout rather than a server's reply.
 bool IsUnreachable(grpc::StatusCode code) {
@@ -240,33 +238,6 @@ Result<void> ClusterClient::RemoveMember(NodeId node) const {
   request.set_node_id(node.value);
   FIRN_TRY(Retry(false, [&] { return SendAsMember(request); }));
   return {};
-}
-
-Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member) {
-  const std::string& address = member.member.client_address;
-  FIRN_TRY_ASSIGN(const auto cluster, ClusterClient::Make(node, {address}));
-  FIRN_TRY_ASSIGN(const auto status, cluster.Probe(address));
-  if (status.cluster_id() != node.replica->identity().cluster ||
-      status.node_id() != member.id.value) {
-    return Error{ErrorCode::kNotFound, address + " now belongs to another node"};
-  }
-  return status.supported_level();
-}
-
-Result<void> ChangeAtLeader(LocalNode node, const MembershipRequest& request) {
-  const Clock& clock = node.scheduler.clock();
-  node.is_stopping = [&clock, deadline = clock.Now() + kChangeMax, is_stopping = node.is_stopping] {
-    return is_stopping() || clock.Now() >= deadline;
-  };
-  std::vector<std::string> endpoints;
-  for (const MemberStatus& other : node.replica->Status().members) {
-    endpoints.push_back(other.member.client_address);
-  }
-  FIRN_TRY_ASSIGN(const auto cluster,
-                  ClusterClient::Make(node, endpoints, ProofFor::kAdministrator));
-  return request.kind == MembershipRequest::Kind::kRemove
-             ? cluster.RemoveMember(request.node)
-             : cluster.PromoteMember(request.node, false);
 }
 
 }  // namespace firn::server

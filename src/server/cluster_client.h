@@ -16,6 +16,7 @@
 #include "firn/result.h"
 #include "firn/v1/cluster.pb.h"
 #include "raft/types.h"
+#include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "replica/requests.h"
 #include "server/config.h"
@@ -33,9 +34,13 @@ struct LocalNode {
   const Config& config;
   Scheduler& scheduler;
   std::function<bool()> is_stopping;  // Polled while waiting.
-  // Both are null until the node is a member.
-  const Replica* replica = nullptr;
+  // These are null until the node is a member.
+  Replica* replica = nullptr;
   const NodeProofs* proofs = nullptr;
+  const PeerTransport* peers = nullptr;
+
+  // Whether the node reaches the others through their peer ports alone (peer_calls.h).
+  bool uses_peer_urls() const { return !config.initial_cluster.empty() && config.join.empty(); }
 };
 
 class ClusterClient {
@@ -82,12 +87,5 @@ class ClusterClient {
   std::shared_ptr<grpc::ChannelCredentials> credentials_;  // For calls to one address.
   std::unique_ptr<client::Client> client_;                 // For calls to the leader.
 };
-
-// Returns the cluster level that the member supports, or kNotFound if another node responds.
-Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member);
-
-// Forwards an administrator's request to the leader. Blocks for a bounded time; returns kClosed if
-// no leader responds.
-Result<void> ChangeAtLeader(LocalNode node, const MembershipRequest& request);
 
 }  // namespace firn::server

@@ -26,6 +26,8 @@
 
 namespace firn::server {
 
+enum class ClusterState : std::uint8_t { kNew, kExisting };
+
 struct Config {
   std::string data = "firn-data";
   std::string listen = "127.0.0.1:7101";
@@ -48,6 +50,11 @@ struct Config {
   std::string join_token;       // A root token.
   std::string join_token_file;  // Overrides join_token if set.
   bool learner = false;
+  // etcd's way to form a cluster (docs/etcd/members.md). `join` overrides it.
+  std::string name;
+  std::string initial_cluster;
+  ClusterState initial_cluster_state = ClusterState::kNew;
+  std::string initial_cluster_token = "etcd-cluster";
   bool insecure = false;
   TlsFiles tls;
   ClientCertificates client_certificates = ClientCertificates::kIgnored;

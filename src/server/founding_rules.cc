@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "env/posix_file_system.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
@@ -49,17 +51,49 @@ BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::stri
   return all_wait || has_timed_out ? BootstrapDecision::kCreate : BootstrapDecision::kWait;
 }
 
-std::vector<std::string> SplitAddresses(const std::string& list) {
-  std::vector<std::string> addresses;
-  std::string address;
-  for (const char c : list + ",") {
-    if (c != ',') {
-      address += c == ' ' || c == '\t' ? "" : std::string(1, c);
-    } else if (!address.empty()) {
-      addresses.push_back(std::exchange(address, {}));
+// --- Founding from --initial-cluster.
+
+Result<std::vector<Member>> ParseInitialCluster(const std::string& text) {
+  std::vector<Member> members;
+  for (const std::string& entry : SplitAddresses(text)) {
+    const std::size_t equals = entry.find('=');
+    const std::string name = entry.substr(0, equals);
+    const std::string url = equals == std::string::npos ? "" : entry.substr(equals + 1);
+    const std::vector<std::string> address = AddressesOfUrls(url);
+    if (address.empty() || name.find('\n') != std::string::npos) {
+      return Error{ErrorCode::kInvalidArgument, "--initial-cluster: write '" + Printable(entry) +
+                                                    "' as name=http(s)://host:port"};
+    }
+    const auto is_taken = [&](const Member& other) {
+      return other.name != name && IsAtAnyOf(other, url);
+    };
+    if (std::ranges::any_of(members, is_taken)) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "--initial-cluster has the duplicate url " + url + ": give each member its own"};
+    }
+    const auto known = std::ranges::lower_bound(members, name, {}, &Member::name);
+    if (known != members.end() && known->name == name) {
+      known->peer_urls += "," + url;
+    } else {
+      members.insert(known, {.directory = {},
+                             .peer_address = address.front(),
+                             .client_address = {},
+                             .peer_urls = url,
+                             .name = name,
+                             .wants_vote = true});
     }
   }
-  return addresses;
+  return members;
+}
+
+bool MayFound(const std::string& name, const Deferrals& waiting, std::size_t cluster_size) {
+  std::set<std::string> supporters;
+  for (const auto& [other, defers_to] : waiting) {  // Smaller names come first.
+    if (other == name ? defers_to.empty() : supporters.contains(defers_to)) {
+      supporters.insert(other);
+    }
+  }
+  return 2 * supporters.size() > cluster_size;
 }
 
 // --- The JOIN and ADDRESSES files.
@@ -97,7 +131,8 @@ Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
   JoinAttempt attempt{.directory = 0,
                       .join_list = values["through"],
                       .client_address = values["client"],
-                      .peer_address = values["peer"]};
+                      .peer_address = values["peer"],
+                      .defers_to = values["defers-to"]};
   const std::string& id = values["directory"];
   const auto [end, error] =
       std::from_chars(id.data(), id.data() + id.size(), attempt.directory, 16);
@@ -117,6 +152,7 @@ Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& atte
   return ReplaceFile(JoinPath(directory, kJoinFileName),
                      "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.join_list +
                          "\nclient " + attempt.client_address + "\npeer " + attempt.peer_address +
+                         (attempt.defers_to.empty() ? "" : "\ndefers-to " + attempt.defers_to) +
                          "\n");
 }
 

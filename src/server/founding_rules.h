@@ -7,11 +7,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "firn/result.h"
+#include "replica/membership_rules.h"
 
 namespace firn::server {
 
@@ -42,8 +44,17 @@ enum class BootstrapDecision {
 BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::string& directory,
                          bool has_timed_out);
 
-// Splits "a:1,b:1" at commas, ignoring blanks.
-std::vector<std::string> SplitAddresses(const std::string& list);
+// --- Founding from --initial-cluster.
+//
+// A waiting node durably defers to one node with a smaller name, and then never founds. A node
+// founds once a majority defers to it, directly or through others. No two nodes can both have one.
+
+// Parses "a=URL,a=URL,b=URL" into unstarted voters, ordered by name. kInvalidArgument.
+Result<std::vector<Member>> ParseInitialCluster(const std::string& text);
+
+// Maps the names of waiting nodes to the node that each defers to, or to "".
+using Deferrals = std::map<std::string, std::string>;
+bool MayFound(const std::string& name, const Deferrals& waiting, std::size_t cluster_size);
 
 // --- The JOIN and ADDRESSES files.
 //
@@ -58,6 +69,10 @@ struct JoinAttempt {
   std::string join_list;       // The join list.
   std::string client_address;  // As advertised.
   std::string peer_address;
+  std::string defers_to{};
+
+  // Whether the list is an initial cluster instead of client addresses.
+  bool has_peer_urls() const { return join_list.find('=') != std::string::npos; }
 
   friend bool operator==(const JoinAttempt&, const JoinAttempt&) = default;
 };

@@ -2,12 +2,15 @@
 #include "server/membership_reconciler.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 
 #include "base/check.h"
+#include "replica/etcd_rows.h"
 #include "rpc/support/log.h"
 #include "server/founding_rules.h"
+#include "server/peer_calls.h"
 #include "server/services/service_context.h"
 
 namespace firn::server {
@@ -17,6 +20,28 @@ namespace {
 constexpr int kProbeRounds = 8;
 // This many rounds without a leader take longer than an election.
 constexpr int kLeaderlessRounds = 15;
+constexpr std::chrono::milliseconds kJoinPollInterval{10};
+constexpr int kPublicationPolls = 300;
+constexpr int kPollsPerRemovalCheck = 300;
+
+bool HasMajorityOfAnnouncedVoters(const ReplicaStatus& status) {
+  const auto is_pending = [](const MemberStatus& each) {
+    return each.is_learner && each.member.wants_vote;
+  };
+  return std::ranges::count(status.members, false, &MemberStatus::is_learner) >
+         std::ranges::count_if(status.members, is_pending);
+}
+
+// Repeats the request that made this node a member, which only a leader answers.
+bool WasRemovedWhileJoining(const LocalNode& node, const std::vector<Member>& initial) {
+  const Identity& self = node.replica->identity();
+  const MembershipRequest start{
+      MembershipRequest::Kind::kStart, self.node, {FormatId(self.directory), "", ""}};
+  return std::ranges::any_of(initial, [&](const Member& other) {
+    const auto reply = AskPeer(node.config, other.peer_address, {self, start});
+    return reply && reply->change.refusal == MembershipReply::Refusal::kNotFound;
+  });
+}
 
 }  // namespace
 
@@ -82,9 +107,12 @@ Result<void> MembershipReconciler::PublishAddresses() {
                           self->member.client_address == advertised_.client)) {
     return {};
   }
+  if (node_.uses_peer_urls()) {
+    return PublishOverPeerPort(*self);
+  }
   std::vector<std::string> endpoints{advertised_.client};
   for (const MemberStatus& member : status.members) {
-    if (member.id != self->id) {
+    if (member.id != self->id && !member.member.is_unstarted()) {
       endpoints.push_back(member.member.client_address);
     }
   }
@@ -96,6 +124,28 @@ Result<void> MembershipReconciler::PublishAddresses() {
                              replica_.identity().cluster));
   Log(LogLevel::kInfo, "member addresses updated",
       {{"clients", advertised_.client}, {"peers", advertised_.peer}});
+  return {};
+}
+
+// As in etcd, only an administrator changes a member's peer URLs.
+Result<void> MembershipReconciler::PublishOverPeerPort(const MemberStatus& self) {
+  const MembershipRequest request{
+      MembershipRequest::Kind::kAdd,
+      self.id,
+      {self.member.directory, advertised_.peer, advertised_.client, "http://" + advertised_.peer}};
+  if (!self.member.peer_urls.empty() && self.member.client_address == advertised_.client) {
+    return {};
+  }
+  while (!node_.is_stopping()) {
+    const MembershipReply reply = ChangeAtLeader(node_, request);
+    if (reply.status == CommandStatus::kDone ||
+        reply.refusal == MembershipReply::Refusal::kNotFound) {
+      break;
+    }
+    if (reply.status == CommandStatus::kRefused) {
+      return Error{ErrorCode::kInvalidArgument, reply.reason};
+    }
+  }
   return {};
 }
 
@@ -141,13 +191,16 @@ void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
     const ReplicaStatus status = replica_.Status();
     const MemberStatus* own = FindMember(status, self);
     const bool is_unlisted = own == nullptr && !status.members.empty();
-    const bool may_be_removed =
-        own != nullptr && !own->is_learner && status.raft.leader == NodeId{};
+    const bool may_be_removed = own != nullptr &&
+                                (!own->is_learner || !own->member.peer_urls.empty()) &&
+                                status.raft.leader == NodeId{};
     leaderless = may_be_removed ? leaderless + 1 : 0;
-    if (is_unlisted || (leaderless >= kLeaderlessRounds && PeerConfirmsRemoval(prober))) {
+    if (is_unlisted || (leaderless >= kLeaderlessRounds && PeerConfirmsRemoval())) {
       on_removed_();
       Log(LogLevel::kError, "this node was removed from its cluster",
-          {{"advice", "delete " + node_.config.data + " and restart with --join to rejoin"}});
+          {{"advice", "delete " + node_.config.data +
+                          (node_.uses_peer_urls() ? " and add the member again to rejoin"
+                                                  : " and restart with --join to rejoin")}});
       return;
     }
     leaderless %= kLeaderlessRounds;
@@ -156,18 +209,62 @@ void MembershipReconciler::AwaitRemoval(const ClusterClient& prober) {
 
 // A peer that has applied at least as much as this voter and does not list it has applied its
 // removal.
-bool MembershipReconciler::PeerConfirmsRemoval(const ClusterClient& prober) const {
+bool MembershipReconciler::PeerConfirmsRemoval() const {
   const Identity& self = replica_.identity();
   const ReplicaStatus status = replica_.Status();
   return std::ranges::any_of(status.members, [&](const MemberStatus& member) {
     if (member.id == self.node || member.member.client_address.empty()) {
       return false;
     }
-    const auto other = prober.Probe(member.member.client_address);
-    return other && other->cluster_id() == self.cluster && !other->members().empty() &&
-           other->applied_index() >= status.applied.value &&
-           std::ranges::count(other->members(), self.node.value, &v1::Member::node_id) == 0;
+    const auto other = ProbeMember(node_, member);
+    return other && !other->members.empty() && other->applied >= status.applied &&
+           !other->members.contains(self.node);
   });
+}
+
+Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping) {
+  const Config& config = node.config;
+  FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(config.data));
+  if (!attempt || !attempt->has_peer_urls()) {
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const auto initial, ParseInitialCluster(attempt->join_list));
+  Log(LogLevel::kInfo, "catching up with the other members");
+  node.is_stopping = std::move(is_stopping);
+  for (int poll = 1; !node.is_stopping(); ++poll) {
+    const ReplicaStatus status = node.replica->Status();
+    if (status.failure) {
+      return *status.failure;
+    }
+    const MemberStatus* own = FindMember(status, node.replica->identity().node);
+    if (own == nullptr || status.is_catching_up || status.raft.leader == NodeId{}) {
+      if (poll % kPollsPerRemovalCheck == 0 && WasRemovedWhileJoining(node, initial)) {
+        return Error{ErrorCode::kInvalidArgument,
+                     "this member was removed from its cluster: delete " + config.data +
+                         " and add the member again"};
+      }
+    } else if (own->is_learner && own->member.wants_vote) {
+      ChangeAtLeader(node, {MembershipRequest::Kind::kPromote, own->id, {}});
+    } else if (config.initial_cluster_state == ClusterState::kExisting ||
+               HasMajorityOfAnnouncedVoters(status)) {
+      return DeleteJoinFile(config.data);
+    }
+    node.scheduler.Pause(kJoinPollInterval);
+  }
+  return Error{ErrorCode::kClosed, "stopped before catching up with the other members"};
+}
+
+void AwaitPublication(const LocalNode& node) {
+  if (!node.uses_peer_urls() || node.config.etcd_listen.empty()) {
+    return;
+  }
+  const std::string name = etcd::MemberRowName(node.replica->identity().node.value);
+  for (int poll = 0; poll < kPublicationPolls; ++poll) {
+    if (const auto row = node.replica->engine()->Get(name, {}); !row || row->value) {
+      return;
+    }
+    node.scheduler.Pause(kJoinPollInterval);
+  }
 }
 
 }  // namespace firn::server

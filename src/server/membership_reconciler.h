@@ -28,10 +28,11 @@ class MembershipReconciler {
   Result<void> Run();
   Result<void> FindMovedMembers(const ClusterClient& prober);
   Result<void> PublishAddresses();
+  Result<void> PublishOverPeerPort(const MemberStatus& self);
   Result<void> RequestPromotion();
   void WarnAboutOtherClusters(const ClusterClient& prober);
   void AwaitRemoval(const ClusterClient& prober);
-  bool PeerConfirmsRemoval(const ClusterClient& prober) const;
+  bool PeerConfirmsRemoval() const;
 
   const LocalNode node_;
   const Replica& replica_ = *node_.replica;
@@ -41,5 +42,12 @@ class MembershipReconciler {
   const std::vector<std::string> join_list_;  // Probed for members that have moved.
   WorkerPool thread_{"firn-join", 1};
 };
+
+// Blocks until a node that has taken an announced place has caught up and has the vote it was
+// announced with, and in a new cluster until a majority has. Returns at once for any other node.
+Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping);
+
+// Waits briefly for a new member's name and client URLs to appear in etcd's member list.
+void AwaitPublication(const LocalNode& node);
 
 }  // namespace firn::server

@@ -20,6 +20,7 @@
 #include "server/cluster_client.h"
 #include "server/http/node_pages.h"
 #include "server/membership_reconciler.h"
+#include "server/peer_calls.h"
 #include "server/process.h"
 #include "server/services/access_guard.h"
 #include "server/services/client_port.h"
@@ -187,7 +188,12 @@ Result<void> Server::Open() {
     FIRN_TRY(StartReplica(setup, peer_port.address()));
   }
   FIRN_TRY(StartServices(std::move(listener)));
+  SetStartupStatus("catching up with the other members");
+  FIRN_TRY(FinishJoining(AsMember(), events_.is_stopping));
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
+  if (arrival() != Arrival::kReturned) {
+    AwaitPublication(AsMember());
+  }
   SetStartupStatus("");
   FIRN_TRY(WriteAddressesFile(config_.data, addresses_));
   if (config_.learner) {  // Without JOIN, the reconciler does not request promotion.
@@ -204,7 +210,8 @@ void Server::SetStartupStatus(const std::string& why) {
 }
 
 LocalNode Server::AsMember() const {
-  return {config_, *scheduler_, [this] { return stopping_.load(); }, replica_.get(), &*proofs_};
+  return {config_,        *scheduler_, [this] { return stopping_.load(); },
+          replica_.get(), &*proofs_,   transport_.get()};
 }
 
 // Client ports reload their certificates for each connection, so those are only checked here.
@@ -248,7 +255,8 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
       {.receive = [this](NodeId from, PeerMessageKind kind,
                          std::string bytes) { replica_->Receive(from, kind, std::move(bytes)); },
        .unreachable = [this](NodeId peer) { replica_->PeerUnreachable(peer); },
-       .claimed = [this](const std::string& by) { OnClaim(by); }});
+       .claimed = [this](const std::string& by) { OnClaim(by); },
+       .call = std::bind_front(AnswerPeerCall, std::ref(*replica_), std::cref(*transport_))});
   return {};
 }
 
@@ -347,21 +355,23 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
   const std::string& urls =
       config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise;
-  FIRN_TRY_ASSIGN(etcd_,
-                  EtcdApi::Start({.node = *context_,
-                                  .directory = config_.data,
-                                  .scheduler = scheduler_,
-                                  .listener = std::move(listener),
-                                  .name = "node" + std::to_string(identity().node.value),
-                                  .client_url = CompleteAddresses(urls, addresses_.etcd, scheme),
-                                  .serves_json = config_.etcd_gateway,
-                                  .streams_max = config_.etcd_streams_max,
-                                  .server = RpcOptionsOf(config_, clock_, budget_, {}),
-                                  .seed = EntropySeed(),
-                                  .retention = config_.etcd_retention,
-                                  .progress_interval = config_.etcd_progress,
-                                  .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
-                                  .render_metrics = [this] { return RenderMetrics(Report()); }}));
+  FIRN_TRY_ASSIGN(
+      etcd_,
+      EtcdApi::Start({.node = *context_,
+                      .directory = config_.data,
+                      .scheduler = scheduler_,
+                      .listener = std::move(listener),
+                      .name = config_.name.empty() ? "node" + std::to_string(identity().node.value)
+                                                   : config_.name,
+                      .client_url = CompleteAddresses(urls, addresses_.etcd, scheme),
+                      .serves_json = config_.etcd_gateway,
+                      .streams_max = config_.etcd_streams_max,
+                      .server = RpcOptionsOf(config_, clock_, budget_, {}),
+                      .seed = EntropySeed(),
+                      .retention = config_.etcd_retention,
+                      .progress_interval = config_.etcd_progress,
+                      .change_at_leader = std::bind_front(ChangeAtLeader, AsMember()),
+                      .render_metrics = [this] { return RenderMetrics(Report()); }}));
   FIRN_TRY(metrics_ports_->Start(etcd_->monitor(), RpcOptionsOf(config_, clock_, budget_, {})));
   published_etcd_ = etcd_.get();
   PollStatus();

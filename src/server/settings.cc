@@ -193,6 +193,8 @@ struct ValueType {
 
 constexpr ValueType<std::string> kDirectory{"DIR", ParseText, FormatText};
 constexpr ValueType<std::string> kFile{"FILE", ParseText, FormatText};
+constexpr ValueType<std::string> kMemberName{"NAME", ParseText, FormatText};
+constexpr ValueType<std::string> kMemberList{"NAME=URL,…", ParseText, FormatText};
 constexpr ValueType<std::string> kSecret{"SECRET", ParseText, FormatText, true};
 constexpr ValueType<std::string> kAddress{"HOST:PORT", ParseOptionalAddress, FormatText};
 constexpr ValueType<std::string> kAddressList{"HOST:PORT,…", ParseAddressList, FormatText};
@@ -218,6 +220,8 @@ constexpr std::pair<std::string_view, TlsVersion> kTlsVersions[] = {{"TLS1.2", T
                                                                     {"TLS1.3", TlsVersion::k13}};
 constexpr std::pair<std::string_view, LogLevel> kLogLevels[] = {
     {"info", LogLevel::kInfo}, {"warning", LogLevel::kWarning}, {"error", LogLevel::kError}};
+constexpr std::pair<std::string_view, ClusterState> kClusterStates[] = {
+    {"new", ClusterState::kNew}, {"existing", ClusterState::kExisting}};
 constexpr std::pair<std::string_view, Durability> kDurabilities[] = {
     {"disk", Durability::kDisk}, {"process", Durability::kProcess}};
 
@@ -301,6 +305,15 @@ std::span<const Setting> Settings() {
              "FIRN_JOIN_TOKEN",
              &Config::join_token_file),
       Define("learner", kSwitch, "Join as a non-voting member", &Config::learner),
+      Define("name", kMemberName, "This member's name in --initial-cluster and etcd's member list",
+             &Config::name),
+      Define("initial-cluster", kMemberList,
+             "Names and peer URLs of all members, instead of --join", &Config::initial_cluster),
+      Define("initial-cluster-state", Choice<kClusterStates>("STATE"),
+             "new to create the cluster, or existing to join it after `etcdctl member add`",
+             &Config::initial_cluster_state),
+      Define("initial-cluster-token", kMemberName,
+             "Only members with the same token form a cluster", &Config::initial_cluster_token),
       Define("ready-file", kFile, "Write the bound addresses to this JSON file once serving",
              &Config::ready_file),
       Define("log-level", Choice<kLogLevels>("LEVEL"),

@@ -143,9 +143,9 @@ class JoiningTest(unittest.TestCase):
                                           metadata=[("token", token)])
                     self.until(lambda: mock.address in [member.client_address for member in
                                                         self.members(two)], one, two)
-                    with self.assertRaises(urllib.error.HTTPError):
-                        self.post(two, "cluster/member/remove", {"ID": "3"}, token)
-                    self.assertTrue(mock.heard)
+                    # The change reaches the real leader, on its peer port.
+                    self.post(two, "cluster/member/remove", {"ID": "3"}, token)
+                    self.assertEqual(len(self.members(one)), 2)
                     self.assertFalse([each for each in mock.heard
                                       if "token" in each or "authorization" in each])
 

@@ -38,9 +38,9 @@ class EtcdApi {
     RpcServer::Options server;      // Its session options are ignored.
     std::uint64_t seed = 0;
     EtcdRetention retention{};
-    std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};   // For idle watches.
-    std::function<Result<void>(const MembershipRequest&)> change_at_leader;  // As in EtcdNode.
-    std::function<std::string()> render_metrics;                             // For Prometheus.
+    std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};      // For idle watches.
+    std::function<MembershipReply(const MembershipRequest&)> change_at_leader;  // As in EtcdNode.
+    std::function<std::string()> render_metrics;                                // For Prometheus.
   };
   // Fails like RpcServer::Start.
   static Result<std::unique_ptr<EtcdApi>> Start(Setup setup);

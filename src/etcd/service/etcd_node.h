@@ -131,7 +131,7 @@ class LeaseIds {
 struct EtcdNode {
   const ServiceContext& server;
   // Forwards a membership change to the leader. Blocks.
-  const std::function<Result<void>(const MembershipRequest&)> change_at_leader;
+  const std::function<MembershipReply(const MembershipRequest&)> change_at_leader;
   const std::string snapshot_directory;  // Where snapshots are written before they are sent.
   etcd::WatchHub hub;
   LeaseIds ids;

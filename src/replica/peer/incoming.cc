@@ -57,8 +57,40 @@ void IncomingConnection::Start() {
   });
   Secure(asio::ssl::stream_base::server, [this] {
     ReadPreamble([this](const Preamble& preamble) {
-      ReadHandshake(preamble.body_bytes, [this, preamble] { OnHello(preamble.version); });
+      ReadHandshake(preamble.body_bytes, [this, preamble] {
+        preamble.is_call ? OnCall(preamble) : OnHello(preamble.version);
+      });
     });
+  });
+}
+
+void IncomingConnection::OnCall(const Preamble& preamble) {
+  const Result<std::string_view> request = DecodeCall(preamble, input_);
+  if (!request) {
+    return Refuse(HandshakeError::kNotAPeer, request.error().context);
+  }
+  if (!core_.events.call) {
+    return Refuse(HandshakeError::kUnreachable, "this node is starting");
+  }
+  const auto is_from = [this](NodeId node, const std::string& address) {
+    return CertificateNames(node, address);
+  };
+  const auto reply = [this, &io = core_.io, weak = weak_from_this()](const std::string& bytes) {
+    asio::post(io, [this, weak, bytes] {
+      if (const auto alive = weak.lock(); alive && !is_closed_) {
+        SendReply(bytes);
+      }
+    });
+  };
+  if (!core_.events.call({*request, is_from, reply})) {
+    Refuse(HandshakeError::kNotAPeer, "malformed call");
+  }
+}
+
+void IncomingConnection::SendReply(const std::string& reply) {
+  WriteHandshake(EncodeCall(reply), [this](const asio::error_code&, std::size_t) {
+    core_.stats.Update([](PeerTransportStatistics& all) { --all.incoming_handshakes; });
+    End();
   });
 }
 

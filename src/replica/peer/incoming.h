@@ -23,7 +23,8 @@ namespace firn {
 // --- Incoming connection.
 //
 // Performs the TLS handshake, answers the dialler's hello, then reads frames. Until the hello is
-// accepted, it buffers at most 1 KiB and enforces a deadline. Runs on the transport's thread.
+// accepted, it buffers one bounded message and enforces a deadline. A call counts as a handshake
+// until it is answered. Runs on the transport's thread.
 
 class PeerAcceptor;
 
@@ -39,6 +40,8 @@ class IncomingConnection final : public PeerStream {
   const Hello& hello() const { return hello_; }  // Valid once open.
 
  private:
+  void OnCall(const Preamble& preamble);
+  void SendReply(const std::string& reply);
   void OnHello(std::uint32_t version);
   Answer AnswerTo(const Hello& hello);
   void SendAnswer(const Answer& answer);

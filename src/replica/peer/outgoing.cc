@@ -4,8 +4,6 @@
 // has stopped reading.
 #include "replica/peer/outgoing.h"
 
-#include <asio/connect.hpp>
-#include <asio/ip/address.hpp>
 #include <asio/post.hpp>
 
 #include <algorithm>
@@ -38,8 +36,7 @@ OutgoingConnection::OutgoingConnection(TransportCore& core, const PeerToDial& pe
              .to = peer.id,
              .to_directory = peer.directory,
              .to_member = peer.is_member},
-      link_(&link),
-      resolver_(core.io) {}
+      link_(&link) {}
 
 void OutgoingConnection::Dial() {
   core_.stats.Update([](PeerTransportStatistics& all) { ++all.dials; });
@@ -49,27 +46,7 @@ void OutgoingConnection::Dial() {
              "no answer in " + std::to_string(core_.config.handshake_timeout.count()) + " ms");
     }
   });
-  const Result<NetworkAddress> address = ParseNetworkAddress(address_);
-  if (!address) {
-    Refuse(HandshakeError::kUnreachable, address.error().context);
-    return;
-  }
-  asio::error_code not_numeric;
-  const auto numeric = asio::ip::make_address(address->host, not_numeric);
-  if (!not_numeric) {
-    Connect(tcp::resolver::results_type::create(tcp::endpoint(numeric, address->port),
-                                                address->host, std::to_string(address->port)));
-    return;
-  }
-  resolver_.async_resolve(address->host, std::to_string(address->port),
-                          HandshakeStep("resolve", [this](const auto& found) { Connect(found); }));
-}
-
-void OutgoingConnection::Connect(const tcp::resolver::results_type& endpoints) {
-  const auto connected = [this](const tcp::endpoint&) {
-    Secure(asio::ssl::stream_base::client, [this] { SendHello(); });
-  };
-  asio::async_connect(socket_, endpoints, HandshakeStep("connect", connected));
+  Connect(address_, [this] { SendHello(); });
 }
 
 void OutgoingConnection::SendHello() {
@@ -232,7 +209,6 @@ void OutgoingConnection::End(const std::string& reason, bool is_refusal) {
   if (std::exchange(is_open_, false)) {
     core_.stats.Update([](PeerTransportStatistics& all) { --all.outgoing_open; });
   }
-  resolver_.cancel();
   Shutdown();
   if (link_ != nullptr) {
     link_->OnEnded(reason, is_refusal);
@@ -291,6 +267,9 @@ void PeerLink::OnOpened() {
 
 void PeerLink::OnEnded(const std::string& reason, bool is_refusal) {
   connection_ = nullptr;
+  if (!is_open_) {
+    backoff_ = std::min(backoff_, core_.config.connect_interval);
+  }
   NoteEnd();
   const std::size_t dropped = core_.queues.Clear(peer_.id);
   core_.stats.Update([&](PeerTransportStatistics& all) {

@@ -45,7 +45,6 @@ class OutgoingConnection final : public PeerStream {
   void Close();
 
  private:
-  void Connect(const asio::ip::tcp::resolver::results_type& endpoints);
   void SendHello();
   void OnPreamble(const Preamble& preamble);
   void OnAnswer();
@@ -65,7 +64,6 @@ class OutgoingConnection final : public PeerStream {
   const std::string address_;
   const Hello hello_;
   PeerLink* link_;  // Null after Close.
-  asio::ip::tcp::resolver resolver_;
   bool is_open_ = false;
 
   std::deque<std::string> frames_;

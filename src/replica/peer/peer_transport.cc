@@ -45,8 +45,9 @@ Result<void> Check(const PeerTransportConfig& config) {
   }
   const std::chrono::milliseconds none{0};
   if (config.handshake_timeout <= none || config.heartbeat <= none || config.redial_min <= none ||
-      config.accept_pause <= none || config.stall_max < config.heartbeat ||
-      config.silence_max <= config.heartbeat || config.redial_max < config.redial_min) {
+      config.connect_interval <= none || config.accept_pause <= none ||
+      config.stall_max < config.heartbeat || config.silence_max <= config.heartbeat ||
+      config.redial_max < config.redial_min) {
     return refuse(
         "peer transport: timeouts must be positive, with silence_max > heartbeat, stall_max >= "
         "heartbeat and redial_max >= redial_min");
@@ -54,7 +55,63 @@ Result<void> Check(const PeerTransportConfig& config) {
   return {};
 }
 
+class OutgoingCall final : public PeerStream {
+ public:
+  OutgoingCall(TransportCore& core, std::string address)
+      : PeerStream(core, asio::ip::tcp::socket(core.io)), address_(std::move(address)) {}
+
+  Result<std::string> Run(const std::string& request, std::chrono::milliseconds timeout) {
+    SetTimer(timeout, [this] { Refuse(HandshakeError::kTimeout, "no reply in time"); });
+    Connect(address_, [this, &request] {
+      if (!CertificateNames({}, address_)) {
+        return Refuse(HandshakeError::kCertificate, "its certificate does not name that host");
+      }
+      WriteHandshake(EncodeCall(request),
+                     HandshakeStep("send request", [this](std::size_t) { ReadReply(); }));
+    });
+    core_.io.run();
+    return reply_;
+  }
+
+  void Refuse(HandshakeError, const std::string& text) override {
+    reply_ = Error{ErrorCode::kIo, address_ + ": " + text};
+    Shutdown();
+  }
+
+ private:
+  void ReadReply() {
+    ReadPreamble([this](const Preamble& preamble) {
+      ReadHandshake(preamble.body_bytes, [this, preamble] {
+        const Result<std::string_view> payload = DecodeCall(preamble, input_);
+        if (!payload) {
+          return Refuse(HandshakeError::kNotAPeer, payload.error().context);
+        }
+        reply_ = std::string(*payload);
+        Shutdown();
+      });
+    });
+  }
+
+  const std::string address_;
+  Result<std::string> reply_ = std::string();
+};
+
 }  // namespace
+
+Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
+                             const std::string& request, std::chrono::milliseconds timeout) {
+  PeerTransportConfig config;
+  config.tls = tls;
+  try {
+    TransportCore core(std::move(config));
+    if (tls.is_on()) {
+      FIRN_TRY(ConfigureTls(core.tls.emplace(asio::ssl::context::tlsv13), core));
+    }
+    return std::make_shared<OutgoingCall>(core, address)->Run(request, timeout);
+  } catch (const std::exception& error) {  // As in Listen.
+    return Error{ErrorCode::kIo, address + ": " + error.what()};
+  }
+}
 
 PeerTransport::PeerTransport(PeerTransportConfig config)
     : core_(std::make_unique<TransportCore>(std::move(config))),
@@ -79,6 +136,7 @@ Result<std::unique_ptr<PeerTransport>> PeerTransport::Listen(PeerTransportConfig
 }
 
 std::string PeerTransport::address() const { return acceptor_->address(); }
+bool PeerTransport::has_tls() const { return core_->config.tls.is_on(); }
 
 void PeerTransport::Start(PeerEvents events) {
   core_->events = std::move(events);
@@ -205,6 +263,8 @@ void PeerTransport::SetMembers(const std::map<NodeId, Member>& members) {
   if (!has_stopped_.load(std::memory_order_relaxed)) {
     asio::post(core_->io, [this, members] {
       core_->members = members;
+      // If one has started meanwhile, it is dialled back like any unknown peer.
+      std::erase_if(core_->members, [](const auto& entry) { return entry.second.is_unstarted(); });
       acceptor_->OnMembersChanged();
       ReconcileLinks();
     });
@@ -212,7 +272,8 @@ void PeerTransport::SetMembers(const std::map<NodeId, Member>& members) {
 }
 
 bool PeerTransport::IsPeer(NodeId id, const Member& member) const {
-  return id != core_->config.identity.node && !member.peer_address.empty();
+  return id != core_->config.identity.node && !member.peer_address.empty() &&
+         !member.is_unstarted();
 }
 
 Result<void> PeerTransport::ReadCertificates() {

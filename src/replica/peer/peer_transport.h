@@ -131,6 +131,9 @@ struct PeerTransportConfig {
   std::chrono::milliseconds stall_max{8'000};          // Timeout for a peer that stops reading.
   std::chrono::milliseconds redial_min{20};            // Doubles with each failure, with jitter.
   std::chrono::milliseconds redial_max{1'000};
+  // The longest pause between attempts to reach a peer that is down. A node that has lost its disk
+  // relies on it to notice its cluster (docs/decisions/0027-cluster-bootstrap.md).
+  std::chrono::milliseconds connect_interval{60};
   std::chrono::milliseconds accept_pause{100};  // After a failed accept.
 
   std::uint64_t seed = 0;  // For jitter; 0 picks a random seed.
@@ -138,6 +141,19 @@ struct PeerTransportConfig {
   // transport's thread or from Listen; must be quick.
   std::function<void(const std::string& line, bool is_refusal)> log;
 };
+
+// A request on a connection of its own. Only `reply` may be used after the handler returns.
+struct PeerCall {
+  std::string_view request;
+  // Whether the caller's certificate names that node. Always true without TLS.
+  std::function<bool(NodeId, const std::string& address)> is_from;
+  // Call at most once, from any thread, while the transport exists.
+  std::function<void(const std::string&)> reply;
+};
+
+// Sends a request to the peer port at `address` and blocks for the reply. kIo if there is none.
+Result<std::string> CallPeer(const std::string& address, const server::TlsFiles& tls,
+                             const std::string& request, std::chrono::milliseconds timeout);
 
 // Called on the transport's thread; must be quick.
 struct PeerEvents {
@@ -147,6 +163,8 @@ struct PeerEvents {
   // A member of another cluster has dialled this node as one of its own. The text identifies the
   // dialler. May be null.
   std::function<void(const std::string&)> claimed = nullptr;
+  // Returns false if the request is malformed. If null, calls are refused.
+  std::function<bool(const PeerCall&)> call = nullptr;
 };
 
 // Declared only, to keep Asio out of this header.
@@ -166,6 +184,7 @@ class PeerTransport final : public PeerSender {
 
   // The bound address, "host:port".
   std::string address() const;
+  bool has_tls() const;
 
   // Starts accepting and dialling. Call once. Messages sent earlier are queued.
   void Start(PeerEvents events);

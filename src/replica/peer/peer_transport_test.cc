@@ -249,5 +249,33 @@ TEST(PeerTransport, NeedNotBeStarted) {
   EXPECT_NE(transport->address(), "127.0.0.1:0");
 }
 
+TEST(PeerTransport, AnswersCallsAndDropsMalformedOnes) {
+  const auto transport = PeerTransport::Listen(TestNode::Config(1)).value();
+  transport->Start({.receive = nullptr, .unreachable = nullptr, .call = [](const PeerCall& call) {
+                      if (call.request != "ignore") {
+                        call.reply(std::string(call.request) + "!");
+                      }
+                      return call.request != "malformed";
+                    }});
+  const auto ask = [&](const std::string& request) {
+    return CallPeer(transport->address(), {}, request, std::chrono::minutes(1));
+  };
+  EXPECT_FALSE(ask("malformed"));
+  EXPECT_FALSE(ask(std::string(std::size_t{1} << 20, 'x')));
+  EXPECT_FALSE(CallPeer(transport->address(), {}, "ignore", std::chrono::milliseconds(1)));
+  EXPECT_EQ(ask("hello").value(), "hello!");
+}
+
+TEST(PeerTransport, AnswersALeaderThatItKnowsOnlyAsAnnounced) {
+  TestNode one(1);
+  TestNode two(2);
+  const std::string address = two.member().peer_address;
+  one.transport().SetMembers({{kTwo, {"", address, "", "http://" + address}}});
+  two.transport().SetMembers({{kOne, one.member()}});
+  one.AwaitLog("connected");
+  one.Send(kTwo, PeerMessageKind::kRaft, "reply");
+  EXPECT_EQ(two.Take().bytes, "reply");
+}
+
 }  // namespace
 }  // namespace firn::peer_transport_test

@@ -7,16 +7,27 @@
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <sys/socket.h>
+#include <asio/connect.hpp>
+#include <asio/ip/address.hpp>
 #include <asio/read.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/write.hpp>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 #include "rpc/tls/certificates.h"
 
 namespace firn {
+namespace {
+
+bool NamesPeer(const X509& certificate, NodeId node, const std::string& address) {
+  return node == NodeId{} ? IsNodeCertificate(certificate, address)
+                          : NamesNode(certificate, node, address);
+}
+
+}  // namespace
 
 PeerStream::PeerStream(TransportCore& core, asio::ip::tcp::socket socket)
     : core_(core), socket_(std::move(socket)), timer_(core.io) {
@@ -32,6 +43,55 @@ void PeerStream::SetTimer(std::chrono::milliseconds delay, std::function<void()>
       expired();
     }
   }));
+}
+
+void PeerStream::Connect(const std::string& address, std::function<void()> next) {
+  const Result<NetworkAddress> parsed = ParseNetworkAddress(address);
+  if (!parsed) {
+    return Refuse(HandshakeError::kUnreachable, parsed.error().context);
+  }
+  const auto attempt = [this, next = std::move(next)](const Endpoints& found) {
+    AttemptConnect(found, next);
+  };
+  const std::string port = std::to_string(parsed->port);
+  asio::error_code not_numeric;
+  const auto numeric = asio::ip::make_address(parsed->host, not_numeric);
+  if (not_numeric) {
+    return resolver_.async_resolve(parsed->host, port, HandshakeStep("resolve", attempt));
+  }
+  attempt(Endpoints::create(asio::ip::tcp::endpoint(numeric, parsed->port), parsed->host, port));
+}
+
+// The kernel repeats an unanswered SYN only after seconds, so fresh attempts run beside the first
+// one, which is kept for slow links.
+void PeerStream::AttemptConnect(const Endpoints& endpoints, const std::function<void()>& next) {
+  CloseAttempts(1);
+  const auto attempt = attempts_.emplace_back(std::make_shared<asio::ip::tcp::socket>(core_.io));
+  const auto done = [this, attempt, next](const asio::error_code& error, const auto&) {
+    if (std::ranges::count(attempts_, attempt) == 0) {
+      return;
+    }
+    if (error) {
+      return FailHandshake("connect", error);
+    }
+    socket_ = std::move(*attempt);
+    CloseAttempts(0);
+    Secure(asio::ssl::stream_base::client, next);
+  };
+  asio::async_connect(*attempt, endpoints, UnlessClosed(done));
+  attempt_timer_.expires_after(core_.config.connect_interval);
+  attempt_timer_.async_wait(UnlessClosed([this, endpoints, next](const asio::error_code& error) {
+    if (!error && !attempts_.empty()) {
+      AttemptConnect(endpoints, next);
+    }
+  }));
+}
+
+void PeerStream::CloseAttempts(std::size_t kept) {
+  attempt_timer_.cancel();
+  for (asio::error_code ignored; attempts_.size() > kept; attempts_.pop_back()) {
+    attempts_.back()->close(ignored);
+  }
 }
 
 void PeerStream::Secure(asio::ssl::stream_base::handshake_type side, std::function<void()> next) {
@@ -87,6 +147,8 @@ void PeerStream::WriteSome(const std::vector<asio::const_buffer>& buffers, IoHan
 void PeerStream::Shutdown() {
   is_closed_ = true;
   timer_.cancel();
+  resolver_.cancel();
+  CloseAttempts(0);
   asio::error_code ignored;
   socket_.close(ignored);
 }
@@ -96,7 +158,7 @@ bool PeerStream::CertificateNames(NodeId node, const std::string& address) {
     return true;
   }
   X509* certificate = SSL_get1_peer_certificate(tls_->native_handle());
-  const bool named = certificate != nullptr && NamesNode(*certificate, node, address);
+  const bool named = certificate != nullptr && NamesPeer(*certificate, node, address);
   X509_free(certificate);
   return named;
 }
@@ -154,7 +216,10 @@ Result<void> ConfigureTls(asio::ssl::context& context, const TransportCore& core
   context.set_verify_mode(asio::ssl::verify_peer | asio::ssl::verify_fail_if_no_peer_cert, error);
   FIRN_TRY(CheckFile(error, "peer certificate", files.certificate));
   const X509* certificate = SSL_CTX_get0_certificate(native);
-  if (certificate == nullptr || !NamesNode(*certificate, self, core.advertised)) {
+  // A caller advertises no address, and a node outside a cluster has no id yet.
+  const NodeId named = core.config.identity.cluster == 0 ? NodeId{} : self;
+  if (certificate == nullptr ||
+      (!core.advertised.empty() && !NamesPeer(*certificate, named, core.advertised))) {
     return Error{ErrorCode::kInvalidArgument, "peer certificate " + files.certificate +
                                                   " names neither the host of " + core.advertised +
                                                   " nor " + NodeUri(self) +

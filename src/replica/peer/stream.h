@@ -57,6 +57,8 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   // Replaces the pending timer, if any.
   void SetTimer(std::chrono::milliseconds delay, std::function<void()> expired);
 
+  // Resolves the address, connects and calls Secure.
+  void Connect(const std::string& address, std::function<void()> next);
   // Sets socket options and, if TLS is enabled, performs its handshake. Call once connected.
   void Secure(asio::ssl::stream_base::handshake_type side, std::function<void()> next);
   void ReadPreamble(std::function<void(const Preamble&)> next);
@@ -68,7 +70,7 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   void WriteSome(const std::vector<asio::const_buffer>& buffers, IoHandler done);
   void Shutdown();
 
-  // Always true without TLS.
+  // Always true without TLS. Node 0 stands for any node.
   bool CertificateNames(NodeId node, const std::string& address);
   // Returns the error message, including any certificate verification failure.
   std::string Describe(const asio::error_code& error);
@@ -79,6 +81,10 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
   bool is_closed_ = false;
 
  private:
+  using Endpoints = asio::ip::tcp::resolver::results_type;
+
+  void AttemptConnect(const Endpoints& endpoints, const std::function<void()>& next);
+  void CloseAttempts(std::size_t kept);
   void FailHandshake(const std::string& step, const asio::error_code& error);
   // Starts `operation` on the TLS stream, or on the socket if TLS is disabled.
   template <typename Operation>
@@ -88,6 +94,9 @@ class PeerStream : public std::enable_shared_from_this<PeerStream> {
 
   std::optional<asio::ssl::stream<asio::ip::tcp::socket&>> tls_;
   asio::steady_timer timer_;
+  asio::ip::tcp::resolver resolver_{core_.io};
+  std::vector<std::shared_ptr<asio::ip::tcp::socket>> attempts_;  // The first and the latest.
+  asio::steady_timer attempt_timer_{core_.io};
   std::string handshake_output_;
 };
 

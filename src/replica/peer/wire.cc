@@ -19,6 +19,8 @@ namespace firn {
 namespace {
 
 constexpr std::string_view kMagic = "FIRNPEER";
+constexpr std::string_view kCallMagic = "FIRNCALL";
+constexpr std::uint32_t kCallBytesMax = 128 << 10;
 constexpr std::uint32_t kBodyBytesMax = 1024;
 constexpr std::size_t kDirectoryBytesMax = 64;
 constexpr std::size_t kAddressBytesMax = 300;
@@ -26,8 +28,8 @@ constexpr std::size_t kReasonBytesMax = 400;
 constexpr std::size_t kChecksumBytes = 4;
 constexpr auto kLastOnWire = HandshakeError::kTooMany;
 
-std::string Frame(const std::string& fields) {
-  std::string out(kMagic);
+std::string Frame(const std::string& fields, std::string_view magic = kMagic) {
+  std::string out(magic);
   PutLittle(out, kPeerVersion);
   PutLittle(out, static_cast<std::uint32_t>(fields.size() + kChecksumBytes));
   out += fields;
@@ -112,19 +114,30 @@ std::string Encode(const Answer& answer) {
   return Frame(fields);
 }
 
+std::string EncodeCall(const std::string& payload) { return Frame(payload, kCallMagic); }
+
+Result<std::string_view> DecodeCall(const Preamble& preamble, std::string_view body) {
+  if (!preamble.is_call || preamble.version != kPeerVersion) {
+    return Error{ErrorCode::kUnsupported, "not a call of version " + std::to_string(kPeerVersion)};
+  }
+  return CheckedFields(body);
+}
+
 Result<Preamble> DecodePreamble(std::string_view bytes) {
   Decoder in(bytes);
   const std::string_view magic = in.Bytes(kMagic.size());
   const Preamble preamble{.version = in.Little<std::uint32_t>(),
-                          .body_bytes = in.Little<std::uint32_t>()};
-  if (!in.ok() || !in.done() || magic != kMagic) {
+                          .body_bytes = in.Little<std::uint32_t>(),
+                          .is_call = magic == kCallMagic};
+  if (!in.ok() || !in.done() || (magic != kMagic && !preamble.is_call)) {
     return Error{ErrorCode::kCorruption,
                  "not a firn peer handshake: check that the address is a peer port, and that TLS "
                  "is enabled on both sides or neither"};
   }
-  if (preamble.body_bytes > kBodyBytesMax) {
+  const std::uint32_t bytes_max = preamble.is_call ? kCallBytesMax : kBodyBytesMax;
+  if (preamble.body_bytes > bytes_max) {
     return Error{ErrorCode::kCorruption, "handshake of " + std::to_string(preamble.body_bytes) +
-                                             " bytes, at most " + std::to_string(kBodyBytesMax) +
+                                             " bytes, at most " + std::to_string(bytes_max) +
                                              " are allowed"};
   }
   return preamble;

@@ -87,11 +87,17 @@ inline constexpr std::uint32_t kPeerVersion = 1;
 
 struct Preamble {
   std::uint32_t version = 0;
-  std::uint32_t body_bytes = 0;  // Checksum included; never more than 1 KiB.
+  std::uint32_t body_bytes = 0;  // Checksum included; at most 1 KiB, or 128 KiB for a call.
+  bool is_call = false;
 };
 
 std::string Encode(const Hello& hello);
 std::string Encode(const Answer& answer);
+
+// Instead of a handshake, a connection may carry one call: a request and its reply.
+std::string EncodeCall(const std::string& payload);
+// Returns a view of the payload. kCorruption, or kUnsupported for another version.
+Result<std::string_view> DecodeCall(const Preamble& preamble, std::string_view body);
 
 // kCorruption if the bytes are not a valid preamble.
 Result<Preamble> DecodePreamble(std::string_view bytes);

@@ -127,7 +127,9 @@ std::string ClusterLevel::TryToRaise() {
 
 std::string ClusterLevel::FindBlockingMember() const {
   for (const MemberStatus& member : setup_.replica.Status().members) {
-    if (member.id == setup_.replica.identity().node) {
+    // Only a release with this level takes an announced place.
+    static_assert(kClusterLevel == kLevelOfPeerUrls);
+    if (member.id == setup_.replica.identity().node || !member.member.peer_urls.empty()) {
       continue;
     }
     const Result<std::uint64_t> supported = setup_.ask(member);

@@ -351,7 +351,8 @@ std::optional<RpcError> CheckAddition(const Member& newcomer, const NodeProof& p
   const auto known = std::ranges::find(
       members, newcomer.directory, [](const MemberStatus& each) { return each.member.directory; });
   if (known != members.end()) {
-    const bool is_unchanged = known->member == newcomer;
+    const bool is_unchanged = known->member.peer_address == newcomer.peer_address &&
+                              known->member.client_address == newcomer.client_address;
     return is_unchanged || proof.IsSignedBy(known->id, known->member.peer_address)
                ? std::nullopt
                : std::optional(Denied(proof.name() + " cannot change the addresses of " +
@@ -389,7 +390,7 @@ std::optional<RpcError> CheckAuthority(const MembershipRequest& request, const N
                  : std::optional(Denied("only " + NodeLabel(request.node) +
                                         " itself or root can request its promotion"));
     }
-    case MembershipRequest::Kind::kRemove: break;
+    default: break;
   }
   return Denied("only root can remove members");
 }

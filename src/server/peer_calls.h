@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Status probes and membership changes over the peer port (docs/protocol/peer.md, "Calls"), for
+// nodes that know each other only by their peer URLs.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "firn/result.h"
+#include "replica/peer/peer_transport.h"
+#include "replica/replica.h"
+#include "server/cluster_client.h"
+
+namespace firn::server {
+
+struct PeerRequest {
+  Identity caller{};                          // A starting node names the place that it wants.
+  std::optional<MembershipRequest> change{};  // Without one, the request is a probe.
+};
+
+struct PeerReply {
+  std::uint64_t cluster = 0;  // 0 while the node waits for its initial cluster.
+  NodeId node{};
+  std::uint64_t supported_level = kClusterLevel;
+  NodeId leader{};
+  LogIndex applied{};
+  std::map<NodeId, Member> members{};
+  MembershipReply change{};
+  // Set by a waiting node: a hash of its initial cluster and token, and see founding_rules.h.
+  std::uint64_t settings_hash = 0;
+  std::string defers_to{};
+};
+std::string Encode(const PeerReply& reply);
+
+// Tries once, and blocks for a few seconds at most.
+Result<PeerReply> AskPeer(const Config& config, const std::string& address,
+                          const PeerRequest& request = {});
+
+// A member's handler for PeerEvents::call.
+bool AnswerPeerCall(Replica& replica, const PeerTransport& peers, const PeerCall& call);
+
+// Asks another member for its view of the cluster, on the port that this node is set up to use.
+// kNotFound if another node responds.
+Result<PeerReply> ProbeMember(const LocalNode& node, const MemberStatus& member);
+// Returns the cluster level that the member supports.
+Result<std::uint64_t> ProbeLevel(const LocalNode& node, const MemberStatus& member);
+
+// Has the leader, which may be this node, make a change that the caller has authorized. Retries for
+// a few seconds. Unless the change removes this node, it is then usually visible in Status.
+MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request);
+
+}  // namespace firn::server

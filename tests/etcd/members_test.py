@@ -1,0 +1,280 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Forms and changes clusters as etcd's operators do: --initial-cluster and `etcdctl member`."""
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+import grpc
+import pytest
+
+from servers import PROGRAM, NotReady, Server, until
+from wire import message_of
+
+pytestmark = pytest.mark.skipif(not shutil.which("etcdctl"), reason="needs etcd-client")
+
+
+class Member(Server):
+    """A node that the others can reach only on its peer port."""
+
+    def __init__(self, cluster: "Cluster", name: str) -> None:
+        super().__init__()
+        self.cluster, self.name, self.url = cluster, name, cluster.new_url()
+        self.ready_file = self.directory / "ready"
+
+    def start(self, members: list["Member"], state: str = "new", **more: object) -> "Member":
+        self.ready_file.unlink(missing_ok=True)
+        settings = {"data": self.directory / "data", "ready_file": self.ready_file,
+                    "listen": "127.0.0.1:0", "advertise": self.cluster.new_url().split("//")[1],
+                    "http_listen": "", "etcd_listen": "127.0.0.1:0", "memory": "64MiB",
+                    "peer_listen": self.url.split("//")[1], "name": self.name,
+                    "initial_cluster": ",".join(f"{each.name}={each.url}" for each in members),
+                    "initial_cluster_state": state, **self.cluster.settings, **more}
+        self._start([PROGRAM, "serve", *(word for name, value in settings.items()
+                                         for word in ("--" + name.replace("_", "-"), value))])
+        return self
+
+    def ready(self) -> "Member":
+        self._await(self.ready_file.exists)
+        self.address = json.loads(self.ready_file.read_text())["etcd"]
+        return self
+
+    def logs(self, text: str) -> None:
+        self._await(lambda: text in self.log())
+
+    def lose_disk(self) -> None:
+        self.kill()
+        shutil.rmtree(self.directory / "data")
+
+    def run(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            ["etcdctl", f"--endpoints={self.cluster.scheme}://{self.address}", "-w", "json",
+             "--dial-timeout=20s", "--command-timeout=20s", *self.cluster.flags, *words],
+            env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
+
+    def ctl(self, *words: str) -> Any:
+        done = self.run(*words)
+        assert done.returncode == 0, done.stderr + self.log()
+        return json.loads(done.stdout) if done.stdout.startswith("{") else None
+
+    def add(self, other: "Member", *flags: str) -> Any:
+        return self.ctl("member", "add", other.name, "--peer-urls", other.url, *flags)["member"]
+
+    def members(self) -> dict[str, Any]:
+        return {each["peerURLs"][0]: each for each in self.ctl("member", "list")["members"]}
+
+    def id(self) -> str:
+        return f"{self.ctl('get', 'k')['header']['member_id']:x}"
+
+    def takes_writes(self) -> None:
+        until(lambda: self.run("put", "k", "v").returncode == 0, self.log())
+
+    def end(self) -> None:
+        if self._process is not None:
+            self.kill()
+            print(self.name, self.log())
+        self._parent.cleanup()
+
+
+class Cluster(contextlib.ExitStack):
+    def __init__(self) -> None:
+        super().__init__()
+        self.scheme = "http"
+        self.settings: dict[str, object] = {}
+        self.flags: list[str] = []
+
+    def new_url(self) -> str:
+        """Reserves a port without listening on it."""
+        held = self.enter_context(socket.socket())
+        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        held.bind(("127.0.0.1", 0))
+        return f"{self.scheme}://127.0.0.1:{held.getsockname()[1]}"
+
+    def nodes(self, names: str) -> list[Member]:
+        return [self.enter_context(Member(self, name)) for name in names]
+
+    def started(self, names: str) -> list[Member]:
+        nodes = self.nodes(names)
+        for node in nodes:
+            node.start(nodes)
+        return [node.ready() for node in nodes]
+
+    def use_tls(self, folder: pathlib.Path) -> None:
+        self.scheme = "https"
+        self.settings = certificate(folder, "IP:127.0.0.1")
+        self.settings |= {f"tls_{part}": self.settings[f"peer_tls_{part}"]
+                          for part in ("certificate", "key")}
+        self.flags = [f"--cacert={folder}/ca.pem"]
+
+
+def certificate(folder: pathlib.Path, host: str) -> dict[str, object]:
+    """Issues a peer certificate that names only a host, as kubeadm does."""
+    def issue(name: str, *words: str) -> None:
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", "-keyout",
+                        f"{name}.key", "-out", f"{name}.pem", *words],
+                       cwd=folder, check=True, capture_output=True)
+    if not (folder / "ca.pem").exists():
+        issue("ca")
+    issue(host, "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", f"subjectAltName={host}")
+    return {"peer_tls_certificate": folder / f"{host}.pem", "peer_tls_key": folder / f"{host}.key",
+            "peer_tls_ca": folder / "ca.pem"}
+
+
+@pytest.fixture
+def cluster() -> Iterator[Cluster]:
+    with Cluster() as made:
+        yield made
+
+
+@pytest.mark.parametrize("guards", ["none", "auth", "tls and auth"])
+def test_grows_and_shrinks_through_any_member(cluster: Cluster, tmp_path: pathlib.Path,
+                                              guards: str) -> None:
+    if "tls" in guards:
+        cluster.use_tls(tmp_path)
+    a, b, c = cluster.nodes("abc")
+    a.start([a]).ready().ctl("put", "first", "v")
+    if "auth" in guards:
+        for command in ("user add root:secret", "role add root", "user grant-role root root",
+                        "auth enable"):
+            a.ctl(*command.split())
+        assert "user name" in a.run("member", "add", "b", "--peer-urls", b.url).stderr
+        cluster.flags.append("--user=root:secret")
+    assert a.add(b, "--learner") == {"ID": 2, "peerURLs": [b.url], "isLearner": True}
+    assert "in sync with leader" in a.run("member", "promote", "2").stderr
+    assert b.start([a, b], "existing").ready().members()[b.url] == {
+        "ID": 2, "name": "b", "peerURLs": [b.url], "isLearner": True,
+        "clientURLs": [f"{cluster.scheme}://{b.address}"]}
+    a.ctl("member", "promote", "2", "-w", "simple")  # etcdctl 3.4 cannot print it as JSON.
+    assert b.add(c) == {"ID": 3, "peerURLs": [c.url]}
+    assert c.start([a, b, c], "existing").ready().id() == "3"
+    remover = a if guards == "none" else c
+    assert [each["name"] for each in remover.ctl("member", "remove", "1")["members"]] == ["b", "c"]
+    a.logs("was removed")
+    assert c.ctl("get", "first")["count"] == 1
+    b.takes_writes()
+
+
+@pytest.mark.parametrize("order", ["abc", "cba", "cab"])
+def test_any_majority_creates_the_cluster(cluster: Cluster, order: str) -> None:
+    first, second, third = nodes = cluster.nodes(order)
+    first.start(nodes).logs("joining a cluster")
+    first.kill()
+    first.start(nodes)
+    listed = second.start(nodes[::-1]).ready().members()
+    assert listed[third.url] == {"ID": "abc".index(third.name) + 1, "name": third.name,
+                                 "peerURLs": [third.url]}
+    first.ready().ctl("put", "first", "v")
+    assert third.start(nodes).ready().ctl("get", "first")["count"] == 1
+    second.kill()
+    third.takes_writes()
+
+
+def test_wiped_member_returns_only_under_a_new_id(cluster: Cluster) -> None:
+    a, b, _ = nodes = cluster.started("abc")
+    for count, state in enumerate(("new", "existing"), 1):
+        a.lose_disk()
+        with pytest.raises(NotReady):
+            a.start(nodes, state).ready()
+        assert a.log().count("has already been bootstrapped") >= count
+    assert "unhealthy cluster" in b.run("member", "remove", "3").stderr
+    assert "unhealthy cluster" in b.run("member", "add", "d", "--peer-urls",
+                                        cluster.new_url()).stderr
+    b.ctl("member", "remove", "1")
+    a.start(nodes, "existing")
+    b.add(a)
+    assert a.ready().id() == "4"
+
+
+def test_wiped_first_member_does_not_create_a_second_cluster(cluster: Cluster) -> None:
+    a, b = cluster.nodes("ab")
+    a.start([a]).ready().add(b)
+    b.start([a, b], "existing").ready()
+    a.lose_disk()
+    a.start([a]).logs("refusing to create a new cluster")
+    assert not a.ready_file.exists()
+
+
+def test_join_survives_crashes_between_its_steps(cluster: Cluster) -> None:
+    a, b = cluster.nodes("ab")
+    a.start([a]).ready().add(b)
+    a.ctl("put", "first", "v")  # The announced voter is not part of the quorum.
+    a.kill()
+    b.start([a, b], "existing").logs("joining a cluster")
+    data = b.directory / "data"
+    join = (data / "JOIN").read_bytes()
+    b.kill()
+    (data / "obstacle").touch()  # Stops it after the leader has admitted it.
+    a.start([a]).ready()
+    with pytest.raises(NotReady, match="unexpected file"):
+        b.start([a, b], "existing").ready()
+    (data / "obstacle").unlink()
+    assert (data / "JOIN").read_bytes().split()[1] == join.split()[1]
+    b.start([a, b], "existing").logs("catching up")
+    b.kill()
+    a.kill()
+    b.start([a, b], "existing")
+    a.start([a])
+    b.ready().ctl("member", "remove", "1")
+    assert b.ctl("get", "first")["count"] == 1
+
+
+def test_update_outlasts_restarts_and_moves_the_member(cluster: Cluster) -> None:
+    a, b = nodes = cluster.started("ab")
+    urls = [cluster.new_url(), cluster.new_url()]
+    b.ctl("member", "update", "2", "--peer-urls", ",".join(urls))
+    for b.url in (b.url, urls[0]):
+        a.takes_writes()
+        assert b.stop()[0] == 0
+        b.start(nodes).ready().takes_writes()
+        assert b.members()[urls[0]]["peerURLs"] == urls
+
+
+def test_reports_etcds_errors(cluster: Cluster) -> None:
+    a, b = cluster.started("ab")
+    bad = ([], [""], ["127.0.0.1:1"], ["http://127.0.0.1"], [a.url + "/path"], [a.url + "0000"],
+           [f"{a.url},{b.url}"], [a.url] * 100)
+    with grpc.insecure_channel(b.address, [("grpc.enable_http_proxy", 0)]) as channel:
+        def call(method: str, request: object, timeout: int = 30) -> None:
+            channel.unary_unary(f"/etcdserverpb.Cluster/Member{method}")(
+                message_of(f"Member{method}Request", request).SerializeToString(), timeout)
+
+        for method, request, error in (
+                *(("Add", {"peerURLs": urls}, "URLs are invalid") for urls in bad),
+                ("Add", {"peerURLs": [cluster.new_url(), a.url]}, "Peer URLs already exists"),
+                ("Update", {"ID": 2, "peerURLs": [a.url]}, "Peer URLs already exists"),
+                ("Update", {"ID": 9, "peerURLs": [a.url]}, "member not found"),
+                ("Remove", {"ID": 0}, "member not found"),
+                ("Promote", {"ID": 9}, "member not found"),
+                ("Promote", {"ID": 1}, "can only promote a learner")):
+            with pytest.raises(grpc.RpcError, match=error):
+                call(method, request)
+        a.signal(signal.SIGSTOP)
+        call("List", {})
+        with pytest.raises(grpc.RpcError):
+            call("List", {"linearizable": True}, timeout=1)
+        a.signal(signal.SIGCONT)
+    a.takes_writes()
+    a.ctl("member", "remove", "2")
+    assert "not enough started members" in a.run("member", "remove", "1").stderr
+
+
+def test_rejects_a_wrong_name_token_or_certificate(cluster: Cluster,
+                                                   tmp_path: pathlib.Path) -> None:
+    cluster.use_tls(tmp_path)
+    a, b = nodes = cluster.nodes("ab")
+    a.start([a]).ready().add(b)
+    elsewhere = {**certificate(tmp_path, "IP:127.0.0.2"), "peer_advertise": "127.0.0.2:0"}
+    for state, settings, error in (("new", {"name": "x"}, "couldn't find local name"),
+                                   ("new", {"initial_cluster_token": "x"}, "cluster ID mismatch"),
+                                   ("existing", elsewhere, "permission denied")):
+        with pytest.raises(NotReady, match=error):
+            b.start(nodes, state, **settings).ready()
+    b.lose_disk()
+    assert b.start(nodes, "existing").ready().id() == "2"
