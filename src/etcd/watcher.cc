@@ -193,9 +193,12 @@ Result<void> EventReader::QueueEvent(const Change& change, std::uint64_t revisio
     if (!is_wanted || watcher->next > revision || watcher->is_removed) {
       continue;
     }
-    SharedEvent& event = request.wants_previous ? with_previous : plain;
+    // A replay must not return a compacted value, even if the engine still has it.
+    const bool gets_previous =
+        request.wants_previous && (watcher->is_synced || std::cmp_greater(revision, compacted_));
+    SharedEvent& event = gets_previous ? with_previous : plain;
     if (event == nullptr) {
-      FIRN_TRY_ASSIGN(event, Encode(change, revision, request.wants_previous));
+      FIRN_TRY_ASSIGN(event, Encode(change, revision, gets_previous));
       bytes_ += event->size();
     }
     if (watcher->pending.empty()) {

@@ -144,7 +144,10 @@ class EventReader {
  public:
   // Reads one batch. The arguments must outlive the reader.
   EventReader(const WatchedStore& store, const EncodeEvent& encode, const WatcherIndex& watchers)
-      : history_(*store.history), encode_(encode), watchers_(watchers) {}
+      : history_(*store.history),
+        compacted_(store.state.compacted),
+        encode_(encode),
+        watchers_(watchers) {}
 
   // Appends the undelivered events of revisions [first, last], which the store must have reached,
   // to each watcher. Returns the last revision read, stopping early at a compacted revision or when
@@ -158,6 +161,7 @@ class EventReader {
   Result<SharedEvent> Encode(const Change& change, std::uint64_t revision, bool with_previous);
 
   const History& history_;
+  const std::int64_t compacted_;
   const EncodeEvent& encode_;
   const WatcherIndex& watchers_;
   std::unique_ptr<RowReader> rows_;      // Reads the current state.

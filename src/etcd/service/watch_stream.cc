@@ -187,7 +187,7 @@ void WatchStream::Create(const etcdserverpb::WatchRequest& message, std::uint64_
     return Refuse("mvcc: watcher range is empty");
   }
   if (request.start_revision() < 0) {
-    return Refuse("mvcc: required revision has been compacted");
+    return Refuse(StatusOf(etcd::TxnError::kCompacted).message);
   }
   const std::optional<std::int64_t> id = ReserveId(message, auth_revision);
   if (!id) {
