@@ -230,7 +230,9 @@ void Sort(std::vector<Candidate>& candidates, const RangeOptions& options) {
 
 Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
                                const RangeOptions& options, const KeyVisitor& visit) {
+  constexpr std::size_t kMetadataBytes = 32;  // Per key.
   RangeSummary summary;
+  std::size_t room = options.chunk_bytes == 0 ? SIZE_MAX : options.chunk_bytes;
   ValueRows values(rows, keys);
   FIRN_TRY(rows.ScanKeys(keys, [&](std::string_view name, std::string_view bytes) -> Result<bool> {
     ++summary.count;
@@ -242,12 +244,18 @@ Result<RangeSummary> ReadPlain(const RowReader& rows, const KeyInterval& keys,
       summary.count = options.count.value_or(summary.count);
       return !options.count.has_value();  // Keep counting unless the total is known.
     }
+    if (room == 0) {
+      --summary.count;
+      summary.resume_key = KeyOfRow(name);
+      return false;
+    }
     FIRN_TRY_ASSIGN(const KeyRow row, DecodeKeyRow(bytes));
-    std::string_view value = row.value;
+    std::string_view value = options.keys_only ? std::string_view() : row.value;
     if (row.has_value_row && !options.keys_only) {
       FIRN_TRY_ASSIGN(value, values.Of(KeyOfRow(name)));
     }
-    visit({KeyOfRow(name), row, options.keys_only ? std::string_view() : value});
+    visit({KeyOfRow(name), row, value});
+    room -= std::min(room, name.size() + value.size() + kMetadataBytes);
     return true;
   }));
   return summary;

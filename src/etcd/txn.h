@@ -6,6 +6,7 @@
 // determines the change; the responding node sorts, limits and formats ranges.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -106,6 +107,8 @@ struct RangeOptions {
   std::optional<std::int64_t> count{};
   Bounds created{};
   Bounds modified{};
+  // A plain read pauses after about this many bytes and sets `resume_key`. 0: never.
+  std::size_t chunk_bytes = 0;
 
   // Whether keys can be returned in scan order, unfiltered.
   bool is_plain() const {
@@ -117,6 +120,8 @@ struct RangeOptions {
 struct RangeSummary {
   std::int64_t count = 0;  // All keys in the range, returned or not.
   bool has_more = false;   // The limit truncated the result.
+  // If not empty, the read paused before this key, and `count` covers only the earlier keys.
+  std::string resume_key{};
 };
 
 // A key as of a revision. The views are valid during the call that receives it.

@@ -38,6 +38,8 @@ inline constexpr ConstStatus kErrInvalidCompare{RpcCode::kInvalidArgument,
                                                 "etcdserver: invalid comparison in txn request"};
 inline constexpr ConstStatus kErrRequestTooLarge{RpcCode::kInvalidArgument,
                                                  "etcdserver: request is too large"};
+inline constexpr ConstStatus kErrNotOneRequest{
+    RpcCode::kInvalidArgument, "etcdserver: this method takes exactly one request per call"};
 inline constexpr ConstStatus kErrLeaseTtlTooLarge{RpcCode::kOutOfRange,
                                                   "etcdserver: too large lease TTL"};
 inline constexpr ConstStatus kErrTooManyRequests{RpcCode::kResourceExhausted,

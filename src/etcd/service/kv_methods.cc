@@ -4,6 +4,7 @@
 // them. Reads wait for a read index from the leader unless they are serializable. Response data is
 // read on the call's thread if it is in memory, and on a worker otherwise.
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <iterator>
 #include <map>
@@ -284,10 +285,10 @@ bool ReturnsKeys(const TxnRequest& request) {
 //
 // Reads response data at the sequences in a command's result, or at the requested revision.
 
+enum class ReadTier : std::uint8_t { kMemory, kDisk };
+
 class ResponseBuilder {
  public:
-  enum class ReadTier : std::uint8_t { kMemory, kDisk };
-
   // With kMemory, slow reads and disk reads fail with kBusy. `counts` and `result` must outlive
   // this object. Only a range request has no result.
   ResponseBuilder(EtcdNow now, ReadTier tier, PageCounts& counts,
@@ -309,7 +310,6 @@ class ResponseBuilder {
   Result<void> BuildAt(const etcdserverpb::RangeRequest& request, std::uint64_t sequence,
                        etcdserverpb::RangeResponse& response);
   Result<std::unique_ptr<HistoricalReader>> RowsOf(std::uint64_t sequence) const;
-  Result<std::uint64_t> SequenceOfRevision(std::int64_t revision) const;
 
   const EtcdNow now_;
   const ReadTier tier_;
@@ -321,27 +321,38 @@ class ResponseBuilder {
 
 Error Compacted() { return {ErrorCode::kNotFound, "etcd row: the revision has been compacted"}; }
 
-Result<std::unique_ptr<HistoricalReader>> ResponseBuilder::RowsOf(std::uint64_t sequence) const {
-  std::unique_ptr<HistoricalReader> rows = RowsAt(now_.engine, sequence);
+RpcStatus StatusOfRead(const Error& error) {
+  return error.code == ErrorCode::kNotFound ? StatusOf(etcd::TxnError::kCompacted)
+                                            : EtcdStatusOf(error);
+}
+
+Result<std::unique_ptr<HistoricalReader>> ReaderAt(const EtcdNow& now, std::uint64_t sequence,
+                                                   ReadTier tier) {
+  std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, sequence);
   if (rows == nullptr) {
     return Compacted();
   }
-  if (tier_ == ReadTier::kMemory) {
+  if (tier == ReadTier::kMemory) {
     rows->StayInMemory();
   }
   return rows;
 }
 
+Result<std::unique_ptr<HistoricalReader>> ResponseBuilder::RowsOf(std::uint64_t sequence) const {
+  return ReaderAt(now_, sequence, tier_);
+}
+
 // Returns the sequence of the revision's last write, its history row.
-Result<std::uint64_t> ResponseBuilder::SequenceOfRevision(std::int64_t revision) const {
+Result<std::uint64_t> SequenceOfRevision(const EtcdNow& now, std::int64_t revision, ReadTier tier) {
   const auto number = static_cast<std::uint64_t>(revision);
-  if (revision <= 0 || number == now_.state.revision) {
-    return now_.state.sequence;
+  if (revision <= 0 || number == now.state.revision) {
+    return now.state.sequence;
   }
   if (number == 1) {
     return std::uint64_t{0};
   }
-  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows, RowsOf(now_.state.sequence));
+  FIRN_TRY_ASSIGN(const std::unique_ptr<HistoricalReader> rows,
+                  ReaderAt(now, now.state.sequence, tier));
   FIRN_TRY_ASSIGN(const auto row, rows->Get(etcd::HistoryRowName(number)));
   return row ? Result<std::uint64_t>(row->sequence) : Compacted();
 }
@@ -378,7 +389,8 @@ Result<void> ResponseBuilder::BuildAt(const etcdserverpb::RangeRequest& request,
 
 Result<void> ResponseBuilder::Build(const etcdserverpb::RangeRequest& request,
                                     etcdserverpb::RangeResponse& response) {
-  FIRN_TRY_ASSIGN(const std::uint64_t sequence, SequenceOfRevision(request.revision()));
+  FIRN_TRY_ASSIGN(const std::uint64_t sequence,
+                  SequenceOfRevision(now_, request.revision(), tier_));
   return BuildAt(request, sequence, response);
 }
 
@@ -490,8 +502,6 @@ class ReadOnlyRows final : public etcd::RowStore {
 
 // --- Handlers.
 
-using ReadTier = ResponseBuilder::ReadTier;
-
 enum class KvCall : std::uint8_t { kRead, kWrite };
 
 // Fills the response with `build`, trying memory first, and ends the call. A read restarts if users
@@ -507,11 +517,7 @@ void BuildAndEnd(EtcdNode& node, CallContext& call, KvCall kind, Response& respo
       response.Clear();
       return call.Post([&call] { call.Restart(); });
     }
-    if (built) {
-      return call.End(RpcStatus{});
-    }
-    call.End(built.error().code == ErrorCode::kNotFound ? StatusOf(etcd::TxnError::kCompacted)
-                                                        : EtcdStatusOf(built.error()));
+    call.End(built ? RpcStatus{} : StatusOfRead(built.error()));
   };
   const Result<void> built = build(ReadTier::kMemory);
   if (built || built.error().code != ErrorCode::kBusy) {
@@ -651,11 +657,169 @@ void AnswerCompact(EtcdNode& node, CallContext& call,
                *response.mutable_header());
 }
 
+// --- RangeStream.
+//
+// Sends a range at one revision, in chunks; the last has the header, `count` and `more`. One worker
+// task reads each chunk, and only while the outbox has room. Nothing is pinned between chunks, so a
+// slow client cannot hold back compaction.
+
+RpcStatus CheckStreamed(const etcdserverpb::RangeRequest& request) {
+  if (RpcStatus status = Check(request); !status.ok()) {
+    return status;
+  }
+  const etcd::RangeOptions options = OptionsOf(request);
+  if (!options.created.is_open() || !options.modified.is_open()) {
+    return {RpcCode::kUnimplemented, "RangeStream does not support revision filters"};
+  }
+  if (!options.is_plain() && options.order != etcd::RangeOptions::Order::kNone) {
+    return {RpcCode::kUnimplemented, "RangeStream does not support custom sort orders"};
+  }
+  return RpcStatus{};
+}
+
+class RangeSender final : public StreamHandler, public std::enable_shared_from_this<RangeSender> {
+ public:
+  RangeSender(EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
+      : server_(node.server), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {
+    node.FillHeader(header_);
+  }
+  ~RangeSender() override {
+    if (slot_) {
+      server_.streams.Remove(*slot_);
+    }
+  }
+
+  void Receive(const google::protobuf::Message& message, const Access& access) override {
+    if (std::exchange(has_request_, true)) {
+      return outbox_->End(kErrNotOneRequest);
+    }
+    request_ = static_cast<const etcdserverpb::RangeRequest&>(message);
+    permitted_at_ = access.revision();
+    if (const RpcStatus status = CheckStreamed(request_); !status.ok()) {
+      return outbox_->End(status);
+    }
+    if (request_.serializable()) {
+      return ScheduleChunk();
+    }
+    server_.replica.Read([self = shared_from_this()](CommandStatus status) {
+      status == CommandStatus::kDone ? self->ScheduleChunk()
+                                     : self->outbox_->End(EtcdStatusOf(status));
+    });
+  }
+  void ReceiveEnd() override {
+    if (!has_request_) {
+      outbox_->End(kErrNotOneRequest);
+    }
+  }
+  void HasRoomAgain() override { ScheduleChunk(); }
+  void Leave() override { has_left_ = true; }
+
+ private:
+  static constexpr std::size_t kRangeChunkBytes = std::size_t{256} << 10;
+
+  void ScheduleChunk() {
+    if (has_left_) {
+      return;
+    }
+    server_.workers.Post([self = shared_from_this()] {
+      if (const std::optional<RpcStatus> end = self->SendChunk()) {
+        self->outbox_->End(*end);
+      } else if (self->outbox_->HasRoom()) {
+        self->ScheduleChunk();
+      }
+    });
+  }
+
+  // Returns a status if the stream is over.
+  std::optional<RpcStatus> SendChunk() {
+    const EtcdNow now = server_.replica.etcd();
+    if (sent_ == 0) {
+      header_.set_revision(static_cast<std::int64_t>(now.state.revision));
+      header_.set_raft_term(now.term.value);
+    }
+    const std::int64_t revision =
+        request_.revision() > 0 ? request_.revision() : header_.revision();
+    if (RpcStatus status = CheckReadable(now, revision); !status.ok()) {
+      return status;
+    }
+    etcdserverpb::RangeStreamResponse response;
+    etcdserverpb::RangeResponse& chunk = *response.mutable_range_response();
+    const Result<etcd::RangeSummary> read = ReadChunk(now, revision, chunk);
+    if (!read) {
+      const bool raced_with_compaction =
+          read.error().code == ErrorCode::kNotFound &&
+          server_.replica.etcd().state.compacted != now.state.compacted;
+      return raced_with_compaction ? std::nullopt : std::optional(StatusOfRead(read.error()));
+    }
+    if (read->resume_key.empty()) {
+      *chunk.mutable_header() = header_;
+      chunk.set_count(sent_ + read->count);
+      chunk.set_more(read->has_more);
+      outbox_->Put(Encode(response));
+      return RpcStatus{};
+    }
+    if (!slot_) {
+      slot_ = server_.streams.Add([outbox = outbox_] { outbox->End(kErrTimeout); });
+    }
+    if (!slot_) {
+      return RpcStatus(kErrTooManyRequests);
+    }
+    server_.streams.Touch(*slot_);
+    sent_ += read->count;
+    request_.set_key(read->resume_key);
+    outbox_->Put(Encode(response));
+    return std::nullopt;
+  }
+
+  RpcStatus CheckReadable(const EtcdNow& now, std::int64_t revision) {
+    if (!server_.availability.is_open()) {
+      return kErrStopped;
+    }
+    const std::uint64_t auth_revision = server_.guard.revision();
+    if (std::exchange(permitted_at_, auth_revision) != auth_revision) {
+      RpcStatus status = server_.guard.CheckNow({Method::kEtcdRangeStream, credentials_, request_});
+      if (!status.ok()) {
+        return status;
+      }
+    }
+    return StatusOf(etcd::CheckRevision(static_cast<std::uint64_t>(revision), now.state));
+  }
+
+  Result<etcd::RangeSummary> ReadChunk(const EtcdNow& now, std::int64_t revision,
+                                       etcdserverpb::RangeResponse& chunk) const {
+    if (revision == 1) {  // The store is empty.
+      return etcd::RangeSummary{};
+    }
+    FIRN_TRY_ASSIGN(const std::uint64_t sequence,
+                    SequenceOfRevision(now, revision, ReadTier::kDisk));
+    FIRN_TRY_ASSIGN(const auto rows, ReaderAt(now, sequence, ReadTier::kDisk));
+    etcd::RangeOptions options = OptionsOf(request_);
+    options.chunk_bytes = kRangeChunkBytes;
+    options.limit -= options.limit > 0 ? sent_ : 0;
+    return etcd::ReadRange(*rows, {.key = request_.key(), .end = request_.range_end()}, options,
+                           [&chunk](const etcd::KeyValue& kv) { FillKey(kv, *chunk.add_kvs()); });
+  }
+
+  const ServiceContext& server_;
+  const Credentials credentials_;
+  const std::shared_ptr<Outbox> outbox_;
+  bool has_request_ = false;
+  std::atomic<bool> has_left_{false};
+  // Owned by the current chunk's task.
+  etcdserverpb::RangeRequest request_;  // Its key advances with each chunk.
+  etcdserverpb::ResponseHeader header_;
+  std::uint64_t permitted_at_ = 0;     // Auth revision of the last check.
+  std::int64_t sent_ = 0;              // Keys.
+  std::optional<std::uint64_t> slot_;  // A stream of several chunks counts as an open scan.
+};
+
 }  // namespace
 
 void RegisterKvService(MethodTable& table) {
   using namespace etcdserverpb;
   table.Add<RangeRequest, RangeResponse>(Method::kEtcdRange, {"/kv/range"}, AnswerRange);
+  table.AddStreams<RangeRequest, RangeStreamResponse>(Method::kEtcdRangeStream, {},
+                                                      MakeStream<RangeSender>);
   table.Add<PutRequest, PutResponse>(Method::kEtcdPut, {"/kv/put"}, AnswerWrite);
   table.Add<DeleteRangeRequest, DeleteRangeResponse>(Method::kEtcdDeleteRange, {"/kv/deleterange"},
                                                      AnswerWrite);
