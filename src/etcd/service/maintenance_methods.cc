@@ -213,7 +213,7 @@ constexpr std::chrono::seconds kTransferTimeout{5};
 // because clients treat 0 as missing.
 Result<std::uint32_t> HashAt(const EtcdNow& now, std::uint64_t revision) {
   std::uint32_t hash = Crc32c(etcd::kRowPrefix);
-  if (now.state.revision == 1) {
+  if (revision == 1) {
     return hash;
   }
   std::uint64_t sequence = now.state.sequence;
@@ -240,8 +240,8 @@ void HashAndEnd(EtcdNode& node, CallContext& call, std::int64_t revision, Respon
     const EtcdNow now = node.server.replica.etcd();
     const std::uint64_t chosen =
         revision <= 0 ? now.state.revision : static_cast<std::uint64_t>(revision);
-    if (chosen > now.state.revision) {
-      return call.End(StatusOf(etcd::TxnError::kFutureRevision));
+    if (const RpcStatus status = StatusOf(etcd::CheckRevision(chosen, now.state)); !status.ok()) {
+      return call.End(status);
     }
     const Result<std::uint32_t> hash = HashAt(now, chosen);
     if (!hash) {
@@ -266,6 +266,7 @@ void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusR
     response.set_storageversion(kEtcdClusterVersion);
     response.set_dbsize(static_cast<std::int64_t>(size.total));
     response.set_dbsizeinuse(static_cast<std::int64_t>(size.in_use));
+    response.mutable_downgradeinfo();
     response.set_leader(status.raft.leader.value);
     response.set_raftindex(status.raft.hard.commit.value);
     response.set_raftterm(status.raft.hard.term.value);
@@ -344,8 +345,25 @@ void AnswerMoveLeader(EtcdNode& node, CallContext& call,
   node.server.replica.TransferLeadership(to);
 }
 
-void AnswerDowngrade(EtcdNode&, CallContext& call, const etcdserverpb::DowngradeRequest&,
+// Whether `text` is MAJOR.MINOR or MAJOR.MINOR.PATCH.
+bool IsVersion(const std::string& text) {
+  const auto dots = std::ranges::count(text, '.');
+  return (dots == 1 || dots == 2) && text.find_first_not_of("0123456789.") == std::string::npos &&
+         ("." + text + ".").find("..") == std::string::npos;
+}
+
+void AnswerDowngrade(EtcdNode&, CallContext& call, const etcdserverpb::DowngradeRequest& request,
                      etcdserverpb::DowngradeResponse&) {
+  if (request.action() == etcdserverpb::DowngradeRequest::CANCEL) {
+    return call.End({RpcCode::kFailedPrecondition, "etcdserver: no inflight downgrade job"});
+  }
+  if (!IsVersion(request.version())) {
+    return call.End(
+        {RpcCode::kInvalidArgument, "etcdserver: wrong downgrade target version format"});
+  }
+  if (!(request.version() + ".").starts_with("3.6.")) {  // etcd goes back one minor version.
+    return call.End({RpcCode::kInvalidArgument, "etcdserver: invalid downgrade target version"});
+  }
   call.End(NotImplemented("downgrade: `firn etcd export` writes a file that etcd can restore"));
 }
 
@@ -395,6 +413,11 @@ class SnapshotSender final : public StreamHandler,
       self->SendSome();
     });
   }
+  void ReceiveEnd() override {
+    if (!has_begun_) {
+      outbox_->End(kErrNotOneRequest);
+    }
+  }
   void HasRoomAgain() override {
     node_.server.copying.Post([self = shared_from_this()] { self->SendSome(); });
   }
@@ -436,6 +459,7 @@ class SnapshotSender final : public StreamHandler,
     node_.FillHeader(*response.mutable_header(), now_.state.revision);
     response.set_remaining_bytes(remaining);
     response.set_blob(part);
+    response.set_version(kEtcdClusterVersion);
     outbox_->Put(Encode(response));
   }
 
@@ -503,8 +527,8 @@ void RegisterMaintenanceService(MethodTable& table) {
                                            AnswerStatus);
   table.Add<DefragmentRequest, DefragmentResponse>(Method::kEtcdDefragment,
                                                    {"/maintenance/defragment"}, AnswerDefragment);
-  table.Add<HashRequest, HashResponse>(Method::kEtcdHash, {}, AnswerHash);
-  table.Add<HashKVRequest, HashKVResponse>(Method::kEtcdHashKV, {"/maintenance/hash"},
+  table.Add<HashRequest, HashResponse>(Method::kEtcdHash, {"/maintenance/hash"}, AnswerHash);
+  table.Add<HashKVRequest, HashKVResponse>(Method::kEtcdHashKV, {"/maintenance/hashkv"},
                                            AnswerHashKV);
   table.Add<MoveLeaderRequest, MoveLeaderResponse>(
       Method::kEtcdMoveLeader, {"/maintenance/transfer-leadership"}, AnswerMoveLeader);
