@@ -22,6 +22,7 @@ enum class CommandTag : std::uint8_t {
   kIntroduce = 5,
   kChangeAuth = 6,
   kImport = 7,
+  kSetAlarm = 8,
 };
 
 // Value of the `has_expired` byte that means: set, and followed by `expired_at`.
@@ -53,6 +54,57 @@ std::size_t LongestPutKey(const Txn& txn) {
     }
   }
   return longest;
+}
+
+// Every copy of the store's state includes the alarms.
+constexpr std::size_t kAlarmsMax = 128;
+
+std::string AlarmRowName() { return std::string(kRowPrefix) + 'A'; }
+
+void PutAlarm(std::string& out, const Alarm& alarm) {
+  PutVarint(out, alarm.member);
+  out.push_back(static_cast<char>(alarm.type));
+}
+
+Result<Alarm> TakeAlarm(Decoder& in) {
+  const Alarm alarm{.member = in.Varint(),
+                    .type = static_cast<Alarm::Type>(in.Little<std::uint8_t>())};
+  if (!in.ok() || (alarm.type != Alarm::Type::kNoSpace && alarm.type != Alarm::Type::kCorrupt)) {
+    return Error{ErrorCode::kCorruption, "etcd alarm: truncated or of an unknown type"};
+  }
+  return alarm;
+}
+
+TxnError ApplyAlarm(const SetAlarm& change, const Place& place) {
+  std::vector<Alarm>& alarms = place.state.alarms;
+  const auto found = std::ranges::find(alarms, change.alarm);
+  if (change.is_active == (found != alarms.end())) {
+    return change.is_active ? TxnError::kNone : TxnError::kAlarmNotActive;
+  }
+  if (!change.is_active) {
+    alarms.erase(found);
+  } else if (alarms.size() < kAlarmsMax) {
+    alarms.push_back(change.alarm);
+  } else {
+    return TxnError::kTooManyAlarms;
+  }
+  std::string row;
+  for (const Alarm& alarm : alarms) {
+    PutAlarm(row, alarm);
+  }
+  place.rows.Put(AlarmRowName(), row);
+  return TxnError::kNone;
+}
+
+// CORRUPT freezes keys, leases and history. NOSPACE still allows what frees space.
+TxnError CheckAlarms(const Command& command, const StoreState& state) {
+  if (state.HasAlarm(Alarm::Type::kCorrupt) &&
+      (ConsumesSpace(command) || std::holds_alternative<Txn>(command) ||
+       std::holds_alternative<Revoke>(command) || std::holds_alternative<Compact>(command))) {
+    return TxnError::kCorrupt;
+  }
+  return state.HasAlarm(Alarm::Type::kNoSpace) && ConsumesSpace(command) ? TxnError::kNoSpace
+                                                                         : TxnError::kNone;
 }
 
 struct CommandEncoder {
@@ -91,6 +143,11 @@ struct CommandEncoder {
   void operator()(const ChangeAuth& change) const {
     Begin(CommandTag::kChangeAuth);
     Encode(out, change);
+  }
+  void operator()(const SetAlarm& change) const {
+    Begin(CommandTag::kSetAlarm);
+    PutAlarm(out, change.alarm);
+    out.push_back(change.is_active ? '\1' : '\0');
   }
   void operator()(const Import& import) const {
     Begin(CommandTag::kImport);
@@ -134,6 +191,10 @@ Result<Command> TakeCommand(Decoder& in) {
       FIRN_TRY_ASSIGN(const ChangeAuth change, DecodeChangeAuth(in));
       return Command(change);
     }
+    case CommandTag::kSetAlarm: {
+      FIRN_TRY_ASSIGN(const Alarm alarm, TakeAlarm(in));
+      return Command(SetAlarm{.alarm = alarm, .is_active = in.Little<std::uint8_t>() != 0});
+    }
     case CommandTag::kImport: {
       FIRN_TRY_ASSIGN(Import import, DecodeImport(in));
       return Command(std::move(import));
@@ -165,6 +226,9 @@ struct Runner {
   Result<TxnResult> operator()(const AskLease&) const { return End(TxnError::kNone); }
   Result<TxnResult> operator()(const ChangeAuth& change) const {
     return End(etcd::Run(change, place.rows, place.state));
+  }
+  Result<TxnResult> operator()(const SetAlarm& change) const {
+    return End(ApplyAlarm(change, place));
   }
   Result<TxnResult> operator()(const Import& import) const {
     return End(etcd::Run(import, place.rows, place.state));
@@ -230,7 +294,7 @@ Result<TxnResult> DecodeResult(std::string_view bytes) {
     operation.deleted = in.Varint();
     result.operations.push_back(operation);
   }
-  if (!in.ok() || refusal > static_cast<std::uint8_t>(TxnError::kRevisionExists)) {
+  if (!in.ok() || refusal > static_cast<std::uint8_t>(TxnError::kTooManyAlarms)) {
     return BadCommand("malformed result");
   }
   result.refusal = static_cast<TxnError>(refusal);
@@ -253,6 +317,24 @@ std::size_t LongestStoredKey(const Command& command) {
     }
   }
   return longest;
+}
+
+// An import without revisions is the revision bump of a restore, which no alarm may block.
+bool ConsumesSpace(const Command& command) {
+  const auto* txn = std::get_if<Txn>(&command);
+  const auto* import = std::get_if<Import>(&command);
+  return (txn != nullptr && LongestPutKey(*txn) > 0) ||
+         (import != nullptr && !import->revisions.empty()) ||
+         std::holds_alternative<Grant>(command);
+}
+
+Result<std::vector<Alarm>> ReadAlarms(const RowReader& rows) {
+  FIRN_TRY_ASSIGN(const std::optional<RowReader::Row> row, rows.Get(AlarmRowName()));
+  std::vector<Alarm> alarms;
+  for (Decoder in(row ? std::string_view(row->value) : std::string_view()); !in.done();) {
+    FIRN_TRY_ASSIGN(alarms.emplace_back(), TakeAlarm(in));
+  }
+  return alarms;
 }
 
 bool MayDeleteMany(std::string_view command) {
@@ -300,7 +382,8 @@ Result<TxnResult> Run(const Request& request, const Place& place) {
       request.auth_revision != place.state.auth_revision) {
     return runner.End(TxnError::kAuthChanged);
   }
-  return std::visit(runner, request.command);
+  const TxnError refusal = CheckAlarms(request.command, place.state);
+  return refusal == TxnError::kNone ? std::visit(runner, request.command) : runner.End(refusal);
 }
 
 // --- Import.

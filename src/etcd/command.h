@@ -94,7 +94,17 @@ struct Introduce {
 
   friend bool operator==(const Introduce&, const Introduce&) = default;
 };
-using Command = std::variant<Txn, Grant, Revoke, Compact, AskLease, Introduce, ChangeAuth, Import>;
+// Raises or disarms an alarm. Needs cluster level 1.
+struct SetAlarm {
+  Alarm alarm;
+  bool is_active = true;
+
+  friend bool operator==(const SetAlarm&, const SetAlarm&) = default;
+};
+Result<std::vector<Alarm>> ReadAlarms(const RowReader& rows);
+
+using Command =
+    std::variant<Txn, Grant, Revoke, Compact, AskLease, Introduce, ChangeAuth, Import, SetAlarm>;
 
 // A command and the auth revision at which it was authorized, or 0 if it was not checked.
 struct Request {
@@ -109,6 +119,8 @@ Result<Request> DecodeRequest(std::string_view bytes);
 
 // The length of the longest key, user name or role name that the command may store.
 std::size_t LongestStoredKey(const Command& command);
+// Whether the command may add keys or leases, and so is subject to the quota and to NOSPACE.
+bool ConsumesSpace(const Command& command);
 // Whether the command is a range delete, a lease revocation or an import. Cheap.
 bool MayDeleteMany(std::string_view command);
 bool IsRevoke(std::string_view command);

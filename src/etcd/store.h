@@ -48,6 +48,17 @@ class RowStore : public RowReader {
   virtual ByteBudget byte_budget() const { return {}; }
 };
 
+// An alarm of any member restricts writes on the whole cluster until it is disarmed.
+struct Alarm {
+  enum class Type : std::uint8_t { kNoSpace = 1, kCorrupt = 2 };
+
+  std::uint64_t member = 0;
+  Type type = Type::kNoSpace;
+
+  const char* name() const { return type == Type::kNoSpace ? "NOSPACE" : "CORRUPT"; }
+  friend bool operator==(const Alarm&, const Alarm&) = default;
+};
+
 struct StoreState {
   std::uint64_t revision = 1;            // An empty store is at revision 1.
   std::uint64_t sequence = 0;            // The sequence of `revision`.
@@ -55,7 +66,11 @@ struct StoreState {
   std::uint64_t compacted_sequence = 0;  // The sequence of `compacted`.
   bool auth_enabled = false;             // See auth.h.
   std::uint64_t auth_revision = 1;
+  std::vector<Alarm> alarms{};  // Caches the alarm row; see ReadAlarms.
 
+  bool HasAlarm(Alarm::Type type) const {
+    return std::ranges::find(alarms, type, &Alarm::type) != alarms.end();
+  }
   friend bool operator==(const StoreState&, const StoreState&) = default;
 };
 
@@ -80,6 +95,11 @@ enum class TxnError : std::uint8_t {
   kNoRootRole = 15,
   kInvalidAuthChange = 16,
   kRevisionExists = 17,  // Import only.
+  // Alarms.
+  kNoSpace = 18,
+  kCorrupt = 19,
+  kAlarmNotActive = 20,
+  kTooManyAlarms = 21,
 };
 
 // Returns kFutureRevision or kCompacted if `revision` cannot be read. 0 is the current revision.

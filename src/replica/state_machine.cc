@@ -77,6 +77,8 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
                        ", but the tables are at index " + std::to_string(applied.index)};
     }
   }
+  FIRN_TRY_ASSIGN(state.etcd.alarms,
+                  etcd::ReadAlarms(HistoricalReader(engine, engine->TakeSnapshot())));
   FIRN_TRY_ASSIGN(SessionTable sessions, SessionTable::Load(*engine));
   FIRN_TRY_ASSIGN(const TracedRead level, engine->Get(kClusterLevelKey, {}));
   std::unique_ptr<StateMachine> machine(
@@ -237,7 +239,7 @@ Result<Outcome> StateMachine::RunEtcd(const Command& command, Group& group) {
   } else if (revoke != nullptr && result.refusal == etcd::TxnError::kTooManyKeys) {
     lessor_.NotePartialRevoke(revoke->lease);
   }
-  if (before == etcd::StoreState{}) {
+  if (before == etcd::StoreState{.alarms = before.alarms}) {
     engine_->SetRetention(RetentionOf(state_));
   }
   group.trims_history = group.trims_history || state_.etcd.compacted != before.compacted;

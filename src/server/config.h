@@ -42,6 +42,8 @@ struct Config {
   std::string etcd_http_listen;  // If set, etcd_listen serves only gRPC.
   bool etcd_gateway = true;
   std::uint32_t etcd_streams_max = 0;  // Per connection; 0 means no limit.
+  std::string etcd_auth_token = "simple";
+  std::chrono::milliseconds etcd_token_ttl{0};
   EtcdRetention etcd_retention;
   std::chrono::milliseconds etcd_progress{std::chrono::minutes(10)};
   // Comma-separated node addresses, which may include this node's. If empty, a new directory founds

@@ -147,6 +147,7 @@ Result<void> Server::Open() {
   // Check before founding a cluster, which would persist after the mistake is corrected.
   FIRN_TRY(CheckTlsFiles(config_.tls));
   FIRN_TRY(CheckTlsFiles(config_.peer_tls));
+  FIRN_TRY_ASSIGN(jwt_, JwtCodec::FromSetting(config_.etcd_auth_token));
   FIRN_TRY_ASSIGN(const ServerAddresses former, FormerAddresses(config_.data));
   FIRN_TRY_ASSIGN(auto listener,
                   ExplainBindError("listen", BindNativePort(config_, former.client)));
@@ -270,7 +271,8 @@ void Server::StartAccessControl() {
                                      .ask = std::bind_front(ProbeLevel, AsMember()),
                                      .is_stopping = [this] { return stopping_.load(); },
                                      .serves_etcd = !config_.etcd_listen.empty()});
-  access_.emplace(*replica_, *keys_, *level_);
+  access_.emplace(*replica_, *keys_, *level_,
+                  AccessControl::TokenOptions{clock_, jwt_, config_.etcd_token_ttl});
   guard_.emplace(AccessGuard::Setup{
       .replica = *replica_,
       .control = *access_,

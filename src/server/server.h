@@ -112,6 +112,7 @@ class Server {
   std::optional<NodeKeys> keys_;
   std::optional<NodeProofs> proofs_;
   std::optional<ClusterLevel> level_;
+  std::optional<JwtCodec> jwt_;
   std::optional<AccessControl> access_;
   std::optional<AccessGuard> guard_;
   std::unique_ptr<WorkerPool> maintenance_;

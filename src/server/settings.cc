@@ -192,6 +192,7 @@ struct ValueType {
 };
 
 constexpr ValueType<std::string> kDirectory{"DIR", ParseText, FormatText};
+constexpr ValueType<std::string> kTokenType{"TYPE", ParseText, FormatText};
 constexpr ValueType<std::string> kFile{"FILE", ParseText, FormatText};
 constexpr ValueType<std::string> kMemberName{"NAME", ParseText, FormatText};
 constexpr ValueType<std::string> kMemberList{"NAME=URL,…", ParseText, FormatText};
@@ -290,6 +291,13 @@ std::span<const Setting> Settings() {
              "etcd history to keep, in revisions (10000) or time (1h); empty disables automatic "
              "compaction",
              &Config::etcd_retention),
+      Define("etcd-auth-token", kTokenType,
+             "Auth token type: simple, or jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=5m",
+             &Config::etcd_auth_token),
+      Define("etcd-token-ttl", kDuration, "Lifetime of simple auth tokens; 0s disables expiry",
+             &Config::etcd_token_ttl),
+      Define("etcd-quota", kBytes, "Store size that raises the NOSPACE alarm; 0 disables the quota",
+             &Config::limits, &Limits::etcd_quota_bytes),
       Define("etcd-progress", kDuration,
              "Interval between progress notifications on idle etcd watches",
              &Config::etcd_progress),

@@ -11,5 +11,5 @@ function(firn_access_tests label)
 endfunction()
 
 firn_access_tests(quick matrix session)
-firn_access_tests(extended member door secret manual)
+firn_access_tests(extended member door secret manual token)
 firn_access_tests(outside variant)

@@ -68,6 +68,7 @@ def test_lagging_member_enforces_the_rules_for_every_caller(start_members):
 
 
 ETCDS_WAYS = {
+    r"Auth/AuthStatus .* invalid auth token": "it verifies a token that it does not need",
     r"Election/(Proclaim|Resign) .* is refused, and changes \['leases'\]": "it makes a lease first",
     r"Election/Observe .* is not refused: (ENDED after 0 answers|200$)": "it ends without a word",
 }

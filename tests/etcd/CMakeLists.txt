@@ -8,7 +8,7 @@ function(firn_etcd_tests label)
   endforeach()
 endfunction()
 
-firn_etcd_tests(quick twin gateway guarantees)
+firn_etcd_tests(quick api twin gateway guarantees)
 firn_etcd_tests(quick flags)
 firn_etcd_tests(outside release kubeadm)
 firn_etcd_tests(slow endings)

@@ -132,7 +132,9 @@ void LogIn(EtcdNode& node, CallContext& call, const etcdserverpb::AuthenticateRe
   }
   const Result<std::string> token = node.server.access.IssueToken(**state, request.name());
   if (!token) {
-    return call.End(EtcdStatusOf(token.error()));
+    const bool is_verify_only = token.error().code == ErrorCode::kUnsupported;
+    return call.End(is_verify_only ? RpcStatus{RpcCode::kUnknown, token.error().context}
+                                   : EtcdStatusOf(token.error()));
   }
   node.server.access_log.NoteLogin(request.name(), address, true);
   node.FillHeader(*response.mutable_header());
@@ -181,7 +183,8 @@ void AnswerAuthEnable(EtcdNode& node, CallContext& call, const etcdserverpb::Aut
                       etcdserverpb::AuthEnableResponse& response) {
   node.server.workers.Post([&node, &call, &response] {
     node.server.level.Raise();  // Signs even the first tokens, if all members support it.
-    const auto nonce = std::make_shared<const std::string>(RandomBytes(kNonceBytes));
+    const auto nonce = std::make_shared<const std::string>(
+        RandomBytes(kNonceBytes) + etcd::BigEndian(node.server.replica.etcd().state.auth_revision));
     Change(node, call, {.kind = Kind::kEnable, .text = *nonce}, response, nonce);
   });
 }
@@ -193,11 +196,13 @@ void AnswerAuthDisable(EtcdNode& node, CallContext& call, const etcdserverpb::Au
 
 void AnswerAuthStatus(EtcdNode& node, CallContext& call, const etcdserverpb::AuthStatusRequest&,
                       etcdserverpb::AuthStatusResponse& response) {
-  const etcd::StoreState state = node.server.replica.etcd().state;
-  node.FillHeader(*response.mutable_header(), state.revision);
-  response.set_enabled(state.auth_enabled);
-  response.set_authrevision(state.auth_revision);
-  call.End(RpcStatus{});
+  CatchUpIfPossible(node, call, [&node, &call, &response] {
+    const etcd::StoreState state = node.server.replica.etcd().state;
+    node.FillHeader(*response.mutable_header(), state.revision);
+    response.set_enabled(state.auth_enabled);
+    response.set_authrevision(state.auth_revision);
+    call.End(RpcStatus{});
+  });
 }
 
 void AnswerAuthenticate(EtcdNode& node, CallContext& call,

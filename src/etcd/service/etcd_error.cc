@@ -34,6 +34,10 @@ RpcStatus StatusOf(etcd::TxnError refusal) {
     case kPermissionNotGranted: return failed("etcdserver: permission is not granted to the role");
     case kRevisionExists:
       return failed("the cluster already has these revisions: import into an empty one");
+    case kNoSpace: return EtcdStatusOf(CommandStatus::kFull);
+    case kCorrupt: return {RpcCode::kDataLoss, "etcdserver: corrupt cluster"};
+    case kAlarmNotActive: return RpcStatus{};  // Disarming is idempotent.
+    case kTooManyAlarms: return failed("etcdserver: too many active alarms: disarm some first");
     case kNoRootUser: return failed("etcdserver: root user does not exist");
     case kNoRootRole: return failed("etcdserver: root user does not have root role");
   }
@@ -46,6 +50,7 @@ RpcStatus StatusOf(Access::Denial denial) {
     case Access::Denial::kNobody: return kErrEmptyUser;
     case Access::Denial::kBadToken:
       return {RpcCode::kUnauthenticated, "etcdserver: invalid auth token"};
+    case Access::Denial::kOldRevision: return StatusOf(etcd::TxnError::kAuthChanged);
     case Access::Denial::kDenied: return kErrDenied;
   }
   return kErrUnhealthy;

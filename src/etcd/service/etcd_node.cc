@@ -6,6 +6,9 @@
 #include <memory>
 #include <utility>
 
+#include "replica/etcd_rows.h"
+#include "rpc/support/log.h"
+
 namespace firn::server {
 
 // --- Command submission.
@@ -82,6 +85,19 @@ class Submission : public std::enable_shared_from_this<Submission> {
   const std::chrono::nanoseconds began_;
 };
 
+// Fails a write that exceeds the quota, once its client can see the alarm.
+void RaiseNoSpace(EtcdNode& node, TaskRunner& runner, std::uint64_t auth_revision,
+                  Submission::Then then) {
+  Log(LogLevel::kWarning, "etcd quota exceeded: raising the NOSPACE alarm",
+      {{"quota", std::to_string(node.server.limits.etcd_quota_bytes)},
+       {"advice", "compact and defragment, or raise the quota, then run `etcdctl alarm disarm`"}});
+  const etcd::Alarm alarm{.member = node.server.id().value, .type = etcd::Alarm::Type::kNoSpace};
+  Submit(node, runner, etcd::SetAlarm{.alarm = alarm}, auth_revision,
+         [then = std::move(then)](const EtcdOutcome&) {
+           then({.status = StatusOf(etcd::TxnError::kNoSpace)});
+         });
+}
+
 }  // namespace
 
 void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const {
@@ -110,6 +126,14 @@ void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
                             "etcdserver: a key or name of " + std::to_string(longest) +
                                 " bytes is too long: use at most " +
                                 std::to_string(etcd::kEtcdKeyBytesMax)}});
+  }
+  if (node.server.limits.etcd_quota_bytes != 0 && etcd::ConsumesSpace(command)) {
+    const bool may_raise = node.server.level.is_raised() &&
+                           !node.server.replica.etcd().state.HasAlarm(etcd::Alarm::Type::kNoSpace);
+    if (!node.quota.Admit(node.server, bytes.size(), may_raise)) {
+      return may_raise ? RaiseNoSpace(node, runner, auth_revision, std::move(then))
+                       : then({.status = StatusOf(etcd::TxnError::kNoSpace)});
+    }
   }
   std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
 }
@@ -157,6 +181,14 @@ void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader&
   });
 }
 
+void CatchUpIfPossible(EtcdNode& node, CallContext& call, std::function<void()> then) {
+  Replica& replica = node.server.replica;
+  if (call.is_fresh() || replica.etcd().leader == NodeId{} || replica.Status().needs_space) {
+    return then();
+  }
+  replica.Read([&call, then = std::move(then)](CommandStatus) { call.Post(then); });
+}
+
 void AskLease(EtcdNode& node, const etcd::AskLease& question,
               std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) {
   const auto command = std::make_shared<const std::string>(etcd::Encode(question));
@@ -169,6 +201,33 @@ void AskLease(EtcdNode& node, const etcd::AskLease& question,
                                then(answer ? reply.status : CommandStatus::kUnknown,
                                     answer ? *answer : etcd::LeaseAnswer());
                              });
+}
+
+// --- Alarms and quota.
+
+std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server) {
+  std::vector<etcd::Alarm> alarms = server.replica.etcd().state.alarms;
+  const etcd::Alarm full_disk{.member = server.id().value, .type = etcd::Alarm::Type::kNoSpace};
+  if (server.replica.Status().needs_space && std::ranges::count(alarms, full_disk) == 0) {
+    alarms.push_back(full_disk);
+  }
+  return alarms;
+}
+
+bool Quota::Admit(const ServiceContext& server, std::uint64_t bytes, bool confirm) {
+  constexpr std::chrono::milliseconds kMeasureInterval{100};
+  const std::uint64_t limit = server.limits.etcd_quota_bytes;
+  const std::chrono::nanoseconds now = server.clock.Now();
+  MutexLock lock(mutex_);
+  if (now >= stale_at_ || (confirm && used_ + bytes > limit)) {
+    used_ = StoreSizeOf(*server.replica.engine()).total;
+    stale_at_ = now + kMeasureInterval;
+  }
+  if (used_ + bytes > limit) {
+    return false;
+  }
+  used_ += bytes;
+  return true;
 }
 
 // --- Open streams.

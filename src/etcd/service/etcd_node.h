@@ -31,8 +31,8 @@
 namespace firn::server {
 
 // The etcd version reported to clients.
-inline constexpr const char* kEtcdVersion = "3.6.14";
-inline constexpr const char* kEtcdClusterVersion = "3.6.0";
+inline constexpr const char* kEtcdVersion = "3.7.4";
+inline constexpr const char* kEtcdClusterVersion = "3.7.0";
 
 // Name prefix of temporary snapshot files.
 inline constexpr std::string_view kSnapshotPrefix = "etcd-snapshot-";
@@ -111,6 +111,24 @@ class PageCounts {
   std::deque<Counts::iterator> order_ FIRN_GUARDED_BY(mutex_);
 };
 
+// --- Alarms and quota.
+
+// The replicated alarms, plus NOSPACE for this member while its disk is full.
+std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server);
+
+// Checks writes against the quota without measuring the store for each one. Thread-safe.
+class Quota {
+ public:
+  // Returns false if `bytes` more would exceed the quota. With `confirm`, only a fresh measurement
+  // can reject the write.
+  bool Admit(const ServiceContext& server, std::uint64_t bytes, bool confirm) FIRN_EXCLUDES(mutex_);
+
+ private:
+  Mutex mutex_;
+  std::uint64_t used_ FIRN_GUARDED_BY(mutex_) = 0;  // The last measurement plus later writes.
+  std::chrono::nanoseconds stale_at_ FIRN_GUARDED_BY(mutex_){0};
+};
+
 // --- Shared state and command submission.
 
 // Generates lease IDs for clients that do not choose their own. Thread-safe.
@@ -137,6 +155,7 @@ struct EtcdNode {
   LeaseIds ids;
   OpenStreams streams;
   PageCounts counts{};
+  Quota quota{};
   LoginThrottle throttle;
   PasswordWorkers passwords;  // Destroyed first: its threads use the members above.
 
@@ -169,6 +188,10 @@ void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> 
 // As above, then runs `read` on a worker and ends the call with its status.
 void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader& header,
                 std::function<RpcStatus()> read);
+
+// Calls `then` on the call's thread after a linearizable read, or without one if there is no
+// quorum.
+void CatchUpIfPossible(EtcdNode& node, CallContext& call, std::function<void()> then);
 
 // Queries the leader about a lease. Thread-safe.
 void AskLease(EtcdNode& node, const etcd::AskLease& question,

@@ -776,8 +776,12 @@ class RangeSender final : public StreamHandler, public std::enable_shared_from_t
       return kErrStopped;
     }
     const std::uint64_t auth_revision = server_.guard.revision();
-    if (std::exchange(permitted_at_, auth_revision) != auth_revision) {
-      RpcStatus status = server_.guard.CheckNow({Method::kEtcdRangeStream, credentials_, request_});
+    if (permitted_at_ != auth_revision) {
+      RpcStatus status = server_.guard.CheckNow({.method = Method::kEtcdRangeStream,
+                                                 .credentials = credentials_,
+                                                 .request = request_,
+                                                 .is_admitted = permitted_at_ != 0});
+      permitted_at_ = auth_revision;
       if (!status.ok()) {
         return status;
       }

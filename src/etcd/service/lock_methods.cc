@@ -320,12 +320,13 @@ class LeaderObserver final : public StreamHandler,
   LeaderObserver(EtcdNode& node, Credentials credentials, std::shared_ptr<Outbox> outbox)
       : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
 
-  void Receive(const google::protobuf::Message& message, const Access&) override {
+  void Receive(const google::protobuf::Message& message, const Access& access) override {
     if (watcher_ != nullptr) {
       return outbox_->End({RpcCode::kInvalidArgument, "Observe accepts only one request per call"});
     }
     request_ = static_cast<const v3electionpb::LeaderRequest&>(message);
     prefix_ = request_.name() + "/";
+    is_admitted_ = access.revision() != 0;
     watcher_ = node_.hub.Add(shared_from_this(),
                              {.id = 0,
                               .key = prefix_,
@@ -348,7 +349,8 @@ class LeaderObserver final : public StreamHandler,
       const RpcStatus permitted =
           self->node_.server.guard.CheckNow({.method = Method::kEtcdObserve,
                                              .credentials = self->credentials_,
-                                             .request = self->request_});
+                                             .request = self->request_,
+                                             .is_admitted = self->is_admitted_});
       if (!permitted.ok()) {
         return self->outbox_->End(permitted);
       }
@@ -373,6 +375,7 @@ class LeaderObserver final : public StreamHandler,
   const Credentials credentials_;
   const std::shared_ptr<Outbox> outbox_;
   v3electionpb::LeaderRequest request_;
+  bool is_admitted_ = false;
   std::string prefix_;
   etcd::WatcherPointer watcher_;
   Mutex mutex_;

@@ -26,6 +26,7 @@
 #include "firn/result.h"
 #include "replica/etcd_rows.h"
 #include "replica/replica.h"
+#include "rpc/support/log.h"
 #include "server/services/access_guard.h"
 
 namespace firn::server {
@@ -208,6 +209,8 @@ Result<std::string> ExportSnapshot(const PinnedStore& store, etcd::BoltWriter::A
 // --- Status and administration.
 
 constexpr std::chrono::seconds kTransferTimeout{5};
+// The leader of a new cluster raises the level in the background.
+constexpr std::chrono::seconds kClusterLevelTimeout{3};
 
 // Hashes all keys at a revision, identically on every node. An empty store's hash is nonzero,
 // because clients treat 0 as missing.
@@ -266,6 +269,7 @@ void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusR
     response.set_storageversion(kEtcdClusterVersion);
     response.set_dbsize(static_cast<std::int64_t>(size.total));
     response.set_dbsizeinuse(static_cast<std::int64_t>(size.in_use));
+    response.set_dbsizequota(static_cast<std::int64_t>(node.server.limits.etcd_quota_bytes));
     response.mutable_downgradeinfo();
     response.set_leader(status.raft.leader.value);
     response.set_raftindex(status.raft.hard.commit.value);
@@ -279,20 +283,79 @@ void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusR
     if (status.needs_space) {
       response.add_errors("the disk is full");
     }
+    for (const etcd::Alarm& alarm : ActiveAlarms(node.server)) {
+      response.add_errors("memberID:" + std::to_string(alarm.member) + " alarm:" + alarm.name());
+    }
     call.End(RpcStatus{});
   });
 }
 
-// A full disk is the only alarm. It clears automatically once there is space.
-void AnswerAlarm(EtcdNode& node, CallContext& call, const etcdserverpb::AlarmRequest&,
+void AddAlarm(const etcd::Alarm& alarm, etcdserverpb::AlarmResponse& response) {
+  etcdserverpb::AlarmMember& added = *response.add_alarms();
+  added.set_memberid(alarm.member);
+  added.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
+}
+
+void ListAlarms(EtcdNode& node, CallContext& call, etcdserverpb::AlarmType type,
+                etcdserverpb::AlarmResponse& response) {
+  CatchUpIfPossible(node, call, [&node, &call, type, &response] {
+    for (const etcd::Alarm& alarm : ActiveAlarms(node.server)) {
+      if (type == etcdserverpb::NONE || alarm.type == static_cast<etcd::Alarm::Type>(type)) {
+        AddAlarm(alarm, response);
+      }
+    }
+    node.FillHeader(*response.mutable_header());
+    call.End(RpcStatus{});
+  });
+}
+
+void SubmitAlarm(EtcdNode& node, CallContext& call, const etcd::SetAlarm& change,
                  etcdserverpb::AlarmResponse& response) {
-  node.FillHeader(*response.mutable_header());
-  if (node.server.replica.Status().needs_space) {
-    etcdserverpb::AlarmMember& alarm = *response.add_alarms();
-    alarm.set_memberid(node.server.id().value);
-    alarm.set_alarm(etcdserverpb::NOSPACE);
+  if (!node.server.level.is_raised()) {
+    return call.End({RpcCode::kFailedPrecondition,
+                     "etcdserver: not capable: alarms need every member's support; upgrade all "
+                     "members, and start or remove those that are down"});
   }
-  call.End(RpcStatus{});
+  Submit(node, call, change, [&node, &call, change, &response](const EtcdOutcome& outcome) {
+    if (outcome.status.ok() && outcome.result.refusal == etcd::TxnError::kNone) {
+      AddAlarm(change.alarm, response);
+      Log(LogLevel::kWarning, change.is_active ? "alarm raised" : "alarm disarmed",
+          {{"alarm", change.alarm.name()},
+           {"member", std::to_string(change.alarm.member)},
+           {"user", call.access().user()}});
+    }
+    node.FillHeader(*response.mutable_header());
+    call.End(outcome.status);
+  });
+}
+
+void AnswerAlarm(EtcdNode& node, CallContext& call, const etcdserverpb::AlarmRequest& request,
+                 etcdserverpb::AlarmResponse& response) {
+  using etcdserverpb::AlarmRequest;
+  if (!AlarmRequest::AlarmAction_IsValid(request.action()) ||
+      !etcdserverpb::AlarmType_IsValid(request.alarm())) {
+    return call.End({RpcCode::kInvalidArgument, "etcdserver: unknown alarm type or action"});
+  }
+  if (request.action() == AlarmRequest::GET) {
+    return ListAlarms(node, call, request.alarm(), response);
+  }
+  if (request.alarm() == etcdserverpb::NONE) {
+    node.FillHeader(*response.mutable_header());
+    return call.End(RpcStatus{});
+  }
+  const etcd::SetAlarm change{.alarm = {.member = request.memberid(),
+                                        .type = static_cast<etcd::Alarm::Type>(request.alarm())},
+                              .is_active = request.action() == AlarmRequest::ACTIVATE};
+  const auto submit = [&node, &call, change, &response] {
+    SubmitAlarm(node, call, change, response);
+  };
+  if (node.server.level.is_raised()) {
+    return submit();
+  }
+  node.server.status_watch.Await(
+      {.holds = [&node](const ReplicaStatus&) { return node.server.level.is_raised(); },
+       .limit = kClusterLevelTimeout,
+       .done = [&call, submit](bool, const ReplicaStatus&) { call.Post(submit); }});
 }
 
 void AnswerDefragment(EtcdNode& node, CallContext& call, const etcdserverpb::DefragmentRequest&,
@@ -352,10 +415,14 @@ bool IsVersion(const std::string& text) {
          ("." + text + ".").find("..") == std::string::npos;
 }
 
-void AnswerDowngrade(EtcdNode&, CallContext& call, const etcdserverpb::DowngradeRequest& request,
-                     etcdserverpb::DowngradeResponse&) {
+void AnswerDowngrade(EtcdNode& node, CallContext& call,
+                     const etcdserverpb::DowngradeRequest& request,
+                     etcdserverpb::DowngradeResponse& response) {
   if (request.action() == etcdserverpb::DowngradeRequest::CANCEL) {
-    return call.End({RpcCode::kFailedPrecondition, "etcdserver: no inflight downgrade job"});
+    const std::string version = kEtcdClusterVersion;
+    node.FillHeader(*response.mutable_header());
+    response.set_version(version.substr(0, version.rfind('.')));
+    return call.End(RpcStatus{});
   }
   if (!IsVersion(request.version())) {
     return call.End(

@@ -29,8 +29,8 @@ namespace {
 // Returns the active alarms as pairs of a type, such as "NOSPACE", and a member.
 std::set<std::pair<std::string, NodeId>> NamedAlarms(const EtcdNode& node) {
   std::set<std::pair<std::string, NodeId>> alarms;
-  if (node.server.replica.Status().needs_space) {
-    alarms.emplace("NOSPACE", node.server.id());
+  for (const etcd::Alarm& alarm : ActiveAlarms(node.server)) {
+    alarms.emplace(alarm.name(), NodeId{alarm.member});
   }
   return alarms;
 }

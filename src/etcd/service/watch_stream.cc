@@ -229,8 +229,12 @@ void WatchStream::Cancel(std::int64_t id, const std::string& why) {
 bool WatchStream::IsStillPermitted(Watch& watch) const {
   const AccessGuard& guard = node_.server.guard;
   const std::uint64_t revision = guard.revision();
-  if (revision != watch.permitted_at &&
-      !guard.CheckNow({Method::kEtcdWatch, credentials_, *watch.request}).ok()) {
+  if (revision != watch.permitted_at && !guard
+                                             .CheckNow({.method = Method::kEtcdWatch,
+                                                        .credentials = credentials_,
+                                                        .request = *watch.request,
+                                                        .is_admitted = watch.permitted_at != 0})
+                                             .ok()) {
     return false;
   }
   watch.permitted_at = revision;

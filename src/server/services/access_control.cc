@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -21,8 +22,46 @@ namespace firn::server {
 namespace {
 
 constexpr std::string_view kTokenContext = "user token";
+constexpr std::size_t kTokenSignatureBytes = 64;
+constexpr std::string_view kHexDigits = "0123456789abcdef";
 
-std::optional<std::string> UserOfLegacyToken(const std::string& token,
+std::string ToHex(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes) {
+    text += kHexDigits[static_cast<unsigned char>(byte) >> 4];
+    text += kHexDigits[static_cast<unsigned char>(byte) & 15];
+  }
+  return text;
+}
+
+// Binds a JWT to the user's password and to this cluster's nonce, and reveals neither.
+std::string LoginDigest(const etcd::AuthState& state, const std::string& user) {
+  const std::string bytes = SignedBytes(state, user);
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  FIRN_CHECK(
+      EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, EVP_sha256(), nullptr) == 1);
+  return ToHex({reinterpret_cast<const char*>(digest.data()), 16});
+}
+
+std::optional<TokenClaims> VerifyJwt(const JwtCodec& jwt, const std::string& token,
+                                     const etcd::AuthState& state) {
+  std::optional<TokenClaims> claims = jwt.Verify(token);
+  if (!claims || !state.users.contains(claims->user)) {
+    return std::nullopt;
+  }
+  if (!claims->login.empty()) {  // Unrelated auth changes need not invalidate it.
+    claims->auth_revision = UINT64_MAX;
+    return claims->login == LoginDigest(state, claims->user) ? claims : std::nullopt;
+  }
+  // Enabling auth takes a revision here but not in etcd, where a token may be signed beforehand.
+  // The nonce ends with the revision before it.
+  if (state.nonce.ends_with(etcd::BigEndian(claims->auth_revision))) {
+    ++claims->auth_revision;
+  }
+  return claims;
+}
+
+std::optional<TokenClaims> VerifyLegacyToken(const std::string& token,
                                              const etcd::AuthState& state) {
   std::string user = token.substr(0, token.rfind('.'));
   if (!state.users.contains(user)) {
@@ -31,7 +70,7 @@ std::optional<std::string> UserOfLegacyToken(const std::string& token,
   const std::string expected = MakeLegacyToken(state, user);
   const bool is_valid = expected.size() == token.size() &&
                         CRYPTO_memcmp(expected.data(), token.data(), token.size()) == 0;
-  return is_valid ? std::optional(std::move(user)) : std::nullopt;
+  return is_valid ? std::optional(TokenClaims{.user = std::move(user)}) : std::nullopt;
 }
 
 }  // namespace
@@ -108,15 +147,13 @@ Result<std::shared_ptr<const etcd::AuthState>> AccessControl::State() const {
 
 std::string TokenFrom(const std::string& token, const std::string& authorization) {
   constexpr std::string_view kBearer = "bearer ";
-  if (!token.empty()) {
-    return token;
-  }
-  const bool has_scheme = authorization.size() > kBearer.size() &&
-                          EqualsIgnoringCase(authorization.substr(0, kBearer.size()), kBearer);
-  return has_scheme ? authorization.substr(kBearer.size()) : authorization;
+  const std::string& given = token.empty() ? authorization : token;
+  const bool has_scheme =
+      given.size() > kBearer.size() && EqualsIgnoringCase(given.substr(0, kBearer.size()), kBearer);
+  return has_scheme ? given.substr(kBearer.size()) : given;
 }
 
-Result<Access> AccessControl::Identify(const Credentials& caller) const {
+Result<Access> AccessControl::Identify(const Credentials& caller, bool is_admitted) const {
   if (!is_on()) {
     return Access();
   }
@@ -126,12 +163,19 @@ Result<Access> AccessControl::Identify(const Credentials& caller) const {
     return known.state->users.contains(name) ? Access(known.state, known.revision, name)
                                              : Access(Access::Denial::kNobody);
   }
-  FIRN_TRY_ASSIGN(const std::optional<std::string> user, UserOf(caller.token, known));
-  return user ? Access(known.state, known.revision, *user) : Access(Access::Denial::kBadToken);
+  FIRN_TRY_ASSIGN(const std::optional<TokenClaims> claims, ClaimsOf(caller.token, known));
+  const auto now = std::chrono::floor<std::chrono::seconds>(tokens_.clock.UnixNow());
+  if (!claims || (!is_admitted && (now < claims->not_before || now >= claims->expires))) {
+    return Access(Access::Denial::kBadToken);
+  }
+  if (!is_admitted && claims->auth_revision < known.revision) {
+    return Access(Access::Denial::kOldRevision);
+  }
+  return Access(known.state, known.revision, claims->user);
 }
 
-Result<std::optional<std::string>> AccessControl::UserOf(const std::string& token,
-                                                         const Known& known) const {
+Result<std::optional<TokenClaims>> AccessControl::ClaimsOf(const std::string& token,
+                                                           const Known& known) const {
   FIRN_TRY_ASSIGN(const std::uint64_t generation, keys_.Generation());
   const Basis basis{
       .revision = known.revision, .generation = generation, .is_raised = level_.is_raised()};
@@ -144,56 +188,72 @@ Result<std::optional<std::string>> AccessControl::UserOf(const std::string& toke
       return std::optional(found->second);
     }
   }
-  FIRN_TRY_ASSIGN(std::optional<std::string> user, Verify(token, known));
-  if (!user && !basis.is_raised) {
-    user = UserOfLegacyToken(token, *known.state);
+  FIRN_TRY_ASSIGN(std::optional<TokenClaims> claims, Verify(token, known));
+  if (!claims && !basis.is_raised && !tokens_.jwt) {
+    claims = VerifyLegacyToken(token, *known.state);
   }
   MutexLock lock(verified_mutex_);
-  if (user && verified_.basis == basis) {
+  if (claims && verified_.basis == basis) {
     if (verified_.tokens.size() >= kVerifiedMax) {
       verified_.tokens.clear();
     }
-    verified_.tokens.emplace(token, *user);
+    verified_.tokens.emplace(token, *claims);
   }
-  return user;
+  return claims;
 }
 
-Result<std::optional<std::string>> AccessControl::Verify(const std::string& token,
+Result<std::optional<TokenClaims>> AccessControl::Verify(const std::string& token,
                                                          const Known& known) const {
-  std::optional<UserToken> parts = DecodeUserToken(token);
-  if (!parts || !known.state->users.contains(parts->user)) {
-    return std::optional<std::string>();
+  if (tokens_.jwt) {
+    return VerifyJwt(*tokens_.jwt, token, *known.state);
   }
+  const std::optional<UserToken> parts = DecodeUserToken(token);
+  if (!parts || !known.state->users.contains(parts->user)) {
+    return std::optional<TokenClaims>();
+  }
+  const std::string signature = parts->signature.substr(0, kTokenSignatureBytes);
+  const std::string expiry = parts->signature.substr(signature.size());
   FIRN_TRY_ASSIGN(const bool is_signed,
-                  keys_.Verify(parts->node, kTokenContext, SignedBytes(*known.state, parts->user),
-                               parts->signature));
-  return is_signed ? std::optional(std::move(parts->user)) : std::nullopt;
+                  keys_.Verify(parts->node, kTokenContext,
+                               SignedBytes(*known.state, parts->user) + expiry, signature));
+  if (!is_signed || (expiry.empty() && tokens_.ttl.count() != 0)) {
+    return std::optional<TokenClaims>();
+  }
+  TokenClaims claims{.user = parts->user};
+  if (!expiry.empty()) {
+    claims.expires = std::chrono::seconds(static_cast<std::int64_t>(Decoder(expiry).Varint()));
+  }
+  return std::optional(std::move(claims));
 }
 
 Result<std::string> AccessControl::IssueToken(const etcd::AuthState& state,
                                               const std::string& user) const {
+  constexpr std::chrono::milliseconds kCentury = std::chrono::years(100);  // Avoids overflow.
+  const std::chrono::milliseconds ttl = tokens_.jwt ? tokens_.jwt->ttl() : tokens_.ttl;
+  const auto expires =
+      std::chrono::ceil<std::chrono::seconds>(tokens_.clock.UnixNow() + std::min(ttl, kCentury));
+  if (tokens_.jwt) {
+    return tokens_.jwt->Sign({.user = user,
+                              .expires = expires,
+                              .auth_revision = replica_.etcd().state.auth_revision,
+                              .login = LoginDigest(state, user)});
+  }
   if (!level_.is_raised() && !level_.Raise()) {
     return MakeLegacyToken(state, user);
   }
-  FIRN_TRY_ASSIGN(std::string signature, keys_.Sign(kTokenContext, SignedBytes(state, user)));
+  std::string expiry;
+  if (ttl.count() != 0) {
+    PutVarint(expiry, static_cast<std::uint64_t>(expires.count()));
+  }
+  FIRN_TRY_ASSIGN(const std::string signature,
+                  keys_.Sign(kTokenContext, SignedBytes(state, user) + expiry));
   return Encode(
-      UserToken{.user = user, .node = replica_.identity().node, .signature = std::move(signature)});
+      UserToken{.user = user, .node = replica_.identity().node, .signature = signature + expiry});
 }
 
 // --- User token.
 
 namespace {
-
-constexpr std::string_view kHexDigits = "0123456789abcdef";
-
-std::string ToHex(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) {
-    text += kHexDigits[static_cast<unsigned char>(byte) >> 4];
-    text += kHexDigits[static_cast<unsigned char>(byte) & 15];
-  }
-  return text;
-}
 
 // Returns nullopt unless given two hex digits.
 std::optional<char> ByteOf(std::string_view digits) {

@@ -4,21 +4,25 @@
 // token obtained with a password, or a certificate that names a user. The issuing node signs tokens
 // with its own key (node_key.h). Every member accepts a token until the password changes, auth is
 // re-enabled or the issuer leaves the cluster. A store, backup or export is not enough to forge
-// one. Thread-safe.
+// one. Alternatively, tokens are JWTs signed with the operator's key (jwt.h). Thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
+#include "base/clock.h"
 #include "base/mutex.h"
 #include "etcd/auth.h"
 #include "raft/types.h"
 #include "replica/replica.h"
 #include "server/services/cluster_level.h"
+#include "server/services/jwt.h"
 #include "server/services/node_key.h"
 
 namespace firn::server {
@@ -37,7 +41,7 @@ struct Credentials {
   std::string node_proof{};      // Verified by its signature (node_key.h).
 };
 
-// `authorization` may include the scheme (RFC 6750) or be a bare token, as etcd clients send it.
+// Either value may include the scheme (RFC 6750) or be a bare token, as etcd clients send it.
 std::string TokenFrom(const std::string& token, const std::string& authorization);
 
 // --- Access control.
@@ -47,8 +51,9 @@ class Access {
  public:
   enum class Denial : std::uint8_t {
     kNone,
-    kNobody,    // The caller is unauthenticated.
-    kBadToken,  // The token is invalid or predates a password change.
+    kNobody,       // The caller is unauthenticated.
+    kBadToken,     // The token is invalid, has expired or predates a password change.
+    kOldRevision,  // The token's auth revision is out of date.
     kDenied,
   };
 
@@ -81,22 +86,30 @@ class Access {
 
 class AccessControl {
  public:
-  // The arguments must outlive this object.
-  AccessControl(const Replica& replica, NodeKeys& keys, ClusterLevel& level)
-      : replica_(replica), keys_(keys), level_(level) {}
+  struct TokenOptions {
+    const Clock& clock;
+    std::optional<JwtCodec> jwt;    // If set, only JWTs are issued and accepted.
+    std::chrono::milliseconds ttl;  // For other tokens; 0 means no expiry.
+  };
+  // The referenced objects must outlive this one.
+  AccessControl(const Replica& replica, NodeKeys& keys, ClusterLevel& level, TokenOptions tokens)
+      : replica_(replica), keys_(keys), level_(level), tokens_(std::move(tokens)) {}
 
   // Cheap.
   bool is_on() const { return replica_.is_auth_enabled(); }
   // Whether Identify neither reads the store nor verifies a signature.
   bool CanIdentifyWithoutBlocking(const Credentials& caller) const
       FIRN_EXCLUDES(mutex_, verified_mutex_);
+  // A stream cannot replace its token, so once it `is_admitted`, the token's age no longer matters.
   // May fail with kCorruption or kIo.
-  Result<Access> Identify(const Credentials& caller) const FIRN_EXCLUDES(mutex_);
+  Result<Access> Identify(const Credentials& caller, bool is_admitted = false) const
+      FIRN_EXCLUDES(mutex_);
   // Returns the current users and roles.
   Result<std::shared_ptr<const etcd::AuthState>> State() const FIRN_EXCLUDES(mutex_);
 
   // `user` must exist in `state`. Blocks on the cluster for this node's first token, and while any
-  // member runs an older release: worker threads only. May fail with kBusy, kCorruption or kIo.
+  // member runs an older release: worker threads only. May fail with kBusy, kCorruption or kIo,
+  // or like JwtCodec::Sign.
   Result<std::string> IssueToken(const etcd::AuthState& state, const std::string& user) const;
 
  private:
@@ -112,22 +125,23 @@ class AccessControl {
 
     friend bool operator==(const Basis&, const Basis&) = default;
   };
-  // Caches the users of verified tokens, because verification takes ten times as long as a call.
+  // Caches the claims of verified tokens, because verification takes ten times as long as a call.
   struct Verified {
     Basis basis;
-    std::unordered_map<std::string, std::string> tokens;
+    std::unordered_map<std::string, TokenClaims> tokens;
   };
   static constexpr std::size_t kVerifiedMax = 10'000;
 
   Result<Known> Get() const FIRN_EXCLUDES(mutex_);
   // Returns nullopt if the token is invalid.
-  Result<std::optional<std::string>> UserOf(const std::string& token, const Known& known) const
+  Result<std::optional<TokenClaims>> ClaimsOf(const std::string& token, const Known& known) const
       FIRN_EXCLUDES(verified_mutex_);
-  Result<std::optional<std::string>> Verify(const std::string& token, const Known& known) const;
+  Result<std::optional<TokenClaims>> Verify(const std::string& token, const Known& known) const;
 
   const Replica& replica_;
   NodeKeys& keys_;
   ClusterLevel& level_;
+  const TokenOptions tokens_;
   mutable Mutex mutex_;
   mutable Known known_ FIRN_GUARDED_BY(mutex_);
   mutable Mutex verified_mutex_;
@@ -138,7 +152,8 @@ class AccessControl {
 //
 // A token has the form USER.NODE.SIGNATURE. The issuer signs the user name, the password hash and
 // the nonce chosen when auth was enabled, so changing any of them invalidates it. Name bytes that
-// metadata cannot carry are escaped as %XX, and the signature is hex. Pure functions.
+// metadata cannot carry are escaped as %XX, and the signature is hex. If the token expires, the
+// time follows both the signed bytes and the signature, as a varint. Pure functions.
 
 struct UserToken {
   std::string user;

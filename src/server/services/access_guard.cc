@@ -33,6 +33,7 @@ Access::Denial Check(const AccessRule& rule, const AccessQuery& query,
 std::string_view ReasonOf(Access::Denial denial) {
   switch (denial) {
     case Access::Denial::kNobody: return refusal_reason::kNoIdentity;
+    case Access::Denial::kOldRevision:
     case Access::Denial::kBadToken: return refusal_reason::kInvalidToken;
     case Access::Denial::kNone:
     case Access::Denial::kDenied: break;
@@ -53,7 +54,7 @@ RpcError DenialOf(Method method, const std::string& user, Access::Denial denial)
                 "users are enabled: get a token with `firn etcd token` and pass it as `--token` or "
                 "metadata `token`, or use a client certificate"};
   }
-  if (denial == Access::Denial::kBadToken) {
+  if (denial == Access::Denial::kBadToken || denial == Access::Denial::kOldRevision) {
     return {.code = RpcCode::kUnauthenticated,
             .text = "the token is not valid: get a new one with `firn etcd token`"};
   }
@@ -157,7 +158,7 @@ std::optional<AccessGuard::Verdict> AccessGuard::TryToDecide(const Question& que
   if (is_by_proof) {
     return DecideByProof(question);
   }
-  Result<Access> access = setup_.control.Identify(question.credentials);
+  Result<Access> access = setup_.control.Identify(question.credentials, question.is_admitted);
   if (!access) {
     return VerdictOf(server::RpcErrorOf(access.error()));
   }
@@ -324,17 +325,21 @@ void GuardedStream::Receive(const google::protobuf::Message& request) {
 
 void GuardedStream::CheckFirst() {
   const google::protobuf::Message* request = nullptr;
+  bool is_admitted = false;
   {
     MutexLock lock(mutex_);
     request = waiting_.front().get();
+    is_admitted = is_admitted_;
   }
-  setup_.guard.Admit(
-      {.method = setup_.method, .credentials = setup_.credentials, .request = *request}, *this,
-      [own = shared_from_this()](const AccessGuard::Verdict& verdict) {
-        if (own->PassFirst(verdict)) {
-          own->CheckFirst();
-        }
-      });
+  setup_.guard.Admit({.method = setup_.method,
+                      .credentials = setup_.credentials,
+                      .request = *request,
+                      .is_admitted = is_admitted},
+                     *this, [own = shared_from_this()](const AccessGuard::Verdict& verdict) {
+                       if (own->PassFirst(verdict)) {
+                         own->CheckFirst();
+                       }
+                     });
 }
 
 // Returns whether more requests are queued.
@@ -342,6 +347,7 @@ bool GuardedStream::PassFirst(const AccessGuard::Verdict& verdict) {
   MutexLock lock(mutex_);
   if (!has_left_) {
     if (verdict.status.ok()) {
+      is_admitted_ = verdict.access.revision() != 0;
       setup_.handler->Receive(*waiting_.front(), verdict.access);
     } else if (!setup_.handler->ReceiveRefused(verdict.status)) {
       setup_.outbox->End(verdict.status);

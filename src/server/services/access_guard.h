@@ -135,6 +135,8 @@ class AccessGuard {
     const google::protobuf::Message& request;  // Must live until the verdict.
     // Whether the auth state has changed since an earlier check passed.
     bool has_changed = false;
+    // Whether this stream has passed an earlier check with auth enabled.
+    bool is_admitted = false;
   };
   // Like Run, without a CallContext. Call it on the runner's thread, where `then` also runs.
   void Admit(Question question, TaskRunner& runner, Then then) const;
@@ -208,6 +210,7 @@ class GuardedStream final : public RequestListener,
   Mutex mutex_;
   // The front request is being checked.
   std::deque<std::unique_ptr<google::protobuf::Message>> waiting_ FIRN_GUARDED_BY(mutex_);
+  bool is_admitted_ FIRN_GUARDED_BY(mutex_) = false;
   bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;
   bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
 };

@@ -312,7 +312,7 @@ constexpr std::array kRules = std::to_array<AccessRule>({
     Administrator(Method::kEtcdDowngrade),
     LoggedAdministrator(Method::kEtcdAuthEnable),
     LoggedAdministrator(Method::kEtcdAuthDisable),
-    Administrator(Method::kEtcdAuthStatus),
+    Everybody(Method::kEtcdAuthStatus),  // An external token issuer needs the auth revision.
     Everybody(Method::kEtcdAuthenticate),
     LoggedAdministrator(Method::kEtcdUserAdd),
     ByRequest<CheckUserGet>(Method::kEtcdUserGet, "that user's login or the root role"),

@@ -87,7 +87,10 @@ void StreamCall::Admit(std::function<void()> then) {
   if (!node_.guard.is_on()) {
     return then();
   }
-  node_.guard.Admit({.method = method_, .credentials = CredentialsOf(*this), .request = request()},
+  node_.guard.Admit({.method = method_,
+                     .credentials = CredentialsOf(*this),
+                     .request = request(),
+                     .is_admitted = permitted_at_ != 0},
                     *this, [this, then = std::move(then)](const AccessGuard::Verdict& verdict) {
                       if (!verdict.status.ok()) {
                         return End(verdict.status);

@@ -20,6 +20,7 @@ struct Limits {
   std::size_t batch_bytes_max = std::size_t{16} << 20;
   // Limits of the etcd API, with etcd's defaults.
   std::size_t etcd_request_bytes_max = 3 * (std::size_t{512} << 10);
+  std::size_t etcd_quota_bytes = 0;                   // 0: none.
   int etcd_operations_max = 128;                      // Per transaction.
   std::size_t page_bytes_max = std::size_t{1} << 20;  // A larger entry gets its own page.
   std::size_t metadata_bytes_max = std::size_t{8} << 10;

@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: Apache-2.0
+"""JWTs, checked against PyJWT, and token expiry."""
+import pathlib
+import time
+from typing import Any
+
+import jwt
+import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
+
+from callers import Caller
+from guarded import AUTH, KV, OWN_KV, Failed, Guarded
+from servers import NotReady, until
+
+INVALID = "etcdserver: invalid auth token"
+CURVES = {"ES256": ec.SECP256R1(), "ES384": ec.SECP384R1(), "ES512": ec.SECP521R1()}
+
+
+def write_keys(folder: pathlib.Path, method: str) -> tuple[bytes, bytes]:
+    """Writes the files `private` and `public`, and returns their contents."""
+    private = public = b"a shared secret!" * 4
+    if not method.startswith("HS"):
+        key = (ec.generate_private_key(CURVES[method]) if method in CURVES
+               else ed25519.Ed25519PrivateKey.generate() if method == "EdDSA"
+               else rsa.generate_private_key(65537, 2048))
+        private = key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
+                                    serialization.NoEncryption())
+        public = key.public_key().public_bytes(serialization.Encoding.PEM,
+                                               serialization.PublicFormat.SubjectPublicKeyInfo)
+    folder.mkdir(exist_ok=True)
+    (folder / "private").write_bytes(private)
+    (folder / "public").write_bytes(public)
+    return private, public
+
+
+def read_error(guarded: Guarded, token: str, key: bytes = b"a/named") -> str:
+    return Caller(token).call(guarded.etcd, KV + "Range", {"key": key}).text
+
+
+@pytest.mark.parametrize("method", ["RS256", "PS384", "ES256", "ES512", "EdDSA", "HS512"])
+def test_tokens_interoperate(method: str, start_guarded: Any, tmp_path: pathlib.Path) -> None:
+    private, public = write_keys(tmp_path, method)
+    guarded = start_guarded(
+        etcd_auth_token=f"jwt,sign-method={method},priv-key={tmp_path}/private,ttl=1h0m0s")
+    claims = jwt.decode(guarded.token_of("reader"), public, [method], {"require": ["exp"]})
+    assert claims["username"] == "reader"
+    token = jwt.encode({"username": "reader", "revision": claims["revision"]}, private, method)
+    assert read_error(guarded, token) == read_error(guarded, "Bearer " + token) == ""
+    assert Caller(token).call(guarded.own, OWN_KV + "Get", {"key": b"a/named"}).is_ok
+    assert "permission denied" in read_error(guarded, token, b"b/named")
+    other_signature = guarded.tokens["root"].rsplit(".", 1)[1]
+    for signature in ("", "AAAA", "!", other_signature):
+        assert read_error(guarded, token.rsplit(".", 1)[0] + "." + signature) == INVALID
+    assert read_error(guarded, guarded.tokens["former"]) == INVALID  # Its password has changed.
+
+
+def test_a_public_key_only_verifies(start_guarded: Any, tmp_path: pathlib.Path) -> None:
+    private, _ = write_keys(tmp_path, "RS256")
+    guarded = start_guarded(has_users=False,
+                            etcd_auth_token=f"jwt,sign-method=RS256,pub-key={tmp_path}/public")
+    claims = {"username": "root", "revision": guarded.must(AUTH + "AuthStatus").authRevision}
+    guarded.must(AUTH + "AuthEnable")
+    with pytest.raises(Failed, match="verify-only"):
+        guarded.token_of("root")
+
+    def sign(**changes: Any) -> str:
+        return jwt.encode(claims | changes, private, "RS256")
+
+    assert read_error(guarded, sign(exp=1e300)) == ""
+    for token in (sign(exp=1), sign(exp="never"), sign(nbf=time.time() + 1e6), sign(username=7),
+                  sign(username="nobody"), sign(revision=None), "..", "root",
+                  jwt.encode(claims, None, "none"), jwt.encode(claims, private, "PS256"),
+                  jwt.encode(claims, private, "RS256", {"crit": ["x"]}),
+                  jwt.api_jws.encode(b"[", private, "RS256")):
+        assert read_error(guarded, token) == INVALID, token
+    guarded.root.token = sign()
+    guarded.must(AUTH + "RoleAdd", name="new")
+    assert read_error(guarded, sign()) == "etcdserver: revision of auth store is old"
+    revision = Caller().call(guarded.etcd, AUTH + "AuthStatus").messages[0].authRevision
+    assert read_error(guarded, sign(revision=revision)) == ""
+
+
+@pytest.mark.parametrize("kind", ["simple", "jwt,sign-method=EdDSA,priv-key={}/private,ttl=4s"])
+def test_a_watch_outlives_its_token_but_not_its_password(kind: str, start_guarded: Any,
+                                                         tmp_path: pathlib.Path) -> None:
+    write_keys(tmp_path, "EdDSA")
+    guarded = start_guarded(has_users=False, etcd_auth_token=kind.format(tmp_path),
+                            etcd_token_ttl="4s")
+    guarded.must(AUTH + "AuthEnable")
+    reader = Caller(guarded.token_of("reader"))
+    with reader.watch(guarded.etcd, key=b"a/named") as watch:
+        assert not next(watch).canceled
+        until(lambda: read_error(guarded, reader.token) == INVALID, "the token expires")
+        guarded.root.token = guarded.token_of("root")
+        guarded.must(AUTH + "RoleAdd", name="unrelated")
+        guarded.must(KV + "Put", key=b"a/named")
+        assert next(watch).events
+        guarded.must(AUTH + "UserChangePassword", name="reader", password="new")
+        guarded.must(KV + "Put", key=b"a/named")
+        assert next(watch).canceled
+
+
+@pytest.mark.parametrize("options, error", [
+    ("sign-method=none", "unknown sign-method"),
+    ("sign-method=ES256", "no key"),
+    ("sign-method=ES256,", "invalid option"),
+    ("sign-method=ES256,ttl=5", "not a positive duration"),
+    ("sign-method=ES256,priv-key={0}/missing", "cannot read a key"),
+    ("sign-method=ES384,priv-key={0}/private", "holds no unencrypted private key"),
+    ("sign-method=HS256,pub-key={0}/public", "holds no public key"),
+    ("sign-method=ES256,priv-key={0}/private,pub-key={0}/other/public", "does not match")])
+def test_a_bad_setting_stops_startup(options: str, error: str, start_node: Any,
+                                     tmp_path: pathlib.Path) -> None:
+    write_keys(tmp_path, "ES256")
+    write_keys(tmp_path / "other", "ES256")
+    with pytest.raises(NotReady, match=error):
+        start_node(etcd_auth_token="jwt," + options.format(tmp_path))
