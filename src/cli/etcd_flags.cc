@@ -597,6 +597,10 @@ class FlagTranslator {
     flags_.emplace("initial-cluster", Get("name") + "=" + Get("initial-advertise-peer-urls"));
     Set("listen", "127.0.0.1:0");
     Set("http-listen", "");
+    // etcd's stores are small, and share their machine with a control plane.
+    Set("memtable", "8MiB");
+    Set("log-kept", "16MiB");
+    Set("log-segment", "4MiB");
     Set("insecure", "true");  // An http URL is explicit enough. Exposed ports are still logged.
     const Result<std::int64_t> request = ParseGoInteger(Get("max-request-bytes"));
     if (request && std::cmp_greater(*request, server::Limits().batch_bytes_max)) {
