@@ -155,15 +155,19 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   if (!addresses.etcd.empty()) {
     std::printf("  etcd     %s%s\n", addresses.etcd.c_str(), config.tls.is_on() ? "  (TLS)" : "");
   }
+  if (!config.initial_cluster.empty()) {  // Managed with etcdctl.
+    std::fflush(stdout);
+    return;
+  }
   const std::string client = addresses.client + ClientTlsFlags(config);
   std::printf(
-      "Talk to it from another terminal:\n"
+      "Try it from another terminal:\n"
       "  firn put --endpoints %s greeting hello\n"
       "  firn get --endpoints %s greeting\n"
-      "Add a node:\n"
+      "Add nodes in pairs, because a cluster of two stops if either node fails:\n"
       "  firn serve --data firn-data-2 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 "
       "--http-listen '' --join %s%s\n"
-      "Ctrl-C stops this one.\n",
+      "Press Ctrl-C to stop this node.\n",
       client.c_str(), client.c_str(), addresses.client.c_str(), NodeTlsFlags(config).c_str());
   std::fflush(stdout);
 }
