@@ -248,9 +248,8 @@ class MappedLogFile final : public LogFile {
   }
 
   // Faults the page in for writing. Atomically replacing zero with zero is safe even if the writer
-  // is storing there. It is still formally a data race, so ThreadSanitizer is disabled; that works
-  // only with the builtin.
-  __attribute__((no_sanitize("thread"))) static void Touch(char* byte) {
+  // is storing there. It is still formally a data race: see tests/tsan_suppressions.txt.
+  static void Touch(char* byte) {
     char zero = '\0';
     __atomic_compare_exchange_n(byte, &zero, '\0', false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
   }
