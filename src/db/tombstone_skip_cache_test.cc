@@ -66,10 +66,10 @@ TEST(TombstoneSkipCache, TrimsRangesButNeverInventsThem) {
     if (*upper <= lower) {
       upper.reset();
     }
-    const std::uint64_t moment = random.OneIn(4) ? random.Below(sequence) + 1 : sequence;
-    all.push_back(Range(lower, upper, moment));
+    const std::uint64_t read_sequence = random.OneIn(4) ? random.Below(sequence) + 1 : sequence;
+    all.push_back(Range(lower, upper, read_sequence));
     ranges.Add(all.back());
-    ASSERT_TRUE(ranges.Find(lower, At(moment)));
+    ASSERT_TRUE(ranges.Find(lower, At(read_sequence)));
     for (int looks = 0; looks < 20; ++looks) {
       const std::string wanted = key();
       const ReadHorizon reader = At(random.Below(sequence) + 1);

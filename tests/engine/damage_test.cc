@@ -301,7 +301,7 @@ Damage Truncate(const Specimen& specimen, const std::string& name, std::size_t l
           }};
 }
 
-Damage Lose(const std::string& name) {
+Damage DeleteFile(const std::string& name) {
   return {.what = name + " lost", .files = {name}, .apply = [=](MemoryFileSystem& files) {
             files.Delete(Specimen::PathOf(name)).value();
           }};
@@ -437,7 +437,7 @@ void MixUp(DamageTrial& trial) {
 void LoseFiles(DamageTrial& trial) {
   for (const auto& [name, bytes] : trial.specimen().bytes()) {
     for (int i = 0; i < 8; ++i) {  // Covers read-only and writable opens, and restoring.
-      trial.Try(Lose(name));
+      trial.Try(DeleteFile(name));
       trial.Try(Replace("emptied", name, ""));
       trial.Try(Replace("doubled", name, bytes + bytes));
       trial.Try(Replace("zeroed", name, std::string(bytes.size(), '\0')));

@@ -8,14 +8,10 @@ function(firn_etcd_tests label)
   endforeach()
 endfunction()
 
-firn_etcd_tests(quick api twin gateway guarantees)
-firn_etcd_tests(quick flags)
-firn_etcd_tests(outside release kubeadm)
+firn_etcd_tests(quick api twin gateway guarantees flags monitoring)
 firn_etcd_tests(slow endings)
-firn_etcd_tests(extended members disk_space snapshot settings)
-firn_etcd_tests(outside suites clients kubernetes patroni)
-firn_etcd_tests(quick monitoring)
-firn_etcd_tests(extended alerts)
+firn_etcd_tests(extended members disk_space snapshot settings alerts)
+firn_etcd_tests(outside release kubeadm suites clients kubernetes patroni
+  kubernetes_pages kubernetes_storage)
 firn_python_test(etcd.twin.long outside PYTEST twin_test.py
   ENVIRONMENT FIRN_TWIN_SEQUENCES=20000 FIRN_TWIN_SEED=100000)
-firn_etcd_tests(outside kubernetes_pages kubernetes_storage)
