@@ -415,6 +415,7 @@ NodeReport Server::Report() const {
           .claimed_by = availability_.claimed_by(),
           .was_removed = availability_.was_removed(),
           .replica = std::move(replica),
+          .alarms = replica_->etcd().state.alarms,
           .engine = engine->GetStatistics(),
           .levels = engine->Levels(),
           .disk = DiskUsageOf(config_.data),

@@ -265,6 +265,8 @@ TEST(NodeHealth, ListsTheMostUrgentProblemFirst) {
   EXPECT_EQ(first().reason, "node 2 is lagging");
   report.engine.damaged_tables = 1;
   EXPECT_EQ(first().reason, "the store has damaged tables");
+  report.alarms = {{.member = 1, .type = etcd::Alarm::Type::kNoSpace}};
+  EXPECT_EQ(first().reason, "the NOSPACE alarm blocks etcd writes");
   report.disk->free_bytes = 40;
   EXPECT_EQ(first().reason, "the disk is over 95% full");
   report.replica.raft.leader = {};

@@ -249,6 +249,12 @@ void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& probl
     problems.push_back(
         {kDegraded, "a Raft log write is stalled", "check the disk for errors and competing I/O"});
   }
+  for (const etcd::Alarm& alarm : report.alarms) {
+    problems.push_back({kDegraded, "the " + std::string(alarm.name()) + " alarm blocks etcd writes",
+                        alarm.type == etcd::Alarm::Type::kNoSpace
+                            ? "run etcdctl compact, defrag and alarm disarm, or raise the quota"
+                            : "find out why it was raised, then run etcdctl alarm disarm"});
+  }
   if (report.engine.damaged_tables > 0) {
     problems.push_back({kDegraded, "the store has damaged tables",
                         "check the disk, then replace this member or restore a backup"});

@@ -166,6 +166,7 @@ struct NodeReport {
   std::string claimed_by{};  // The foreign member that claims this node, if any.
   bool was_removed = false;  // The node has detected its removal from the cluster.
   ReplicaStatus replica{};
+  std::vector<etcd::Alarm> alarms{};
   Statistics engine{};
   std::vector<LevelInfo> levels{};
   std::optional<DiskUsage> disk{};
