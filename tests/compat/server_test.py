@@ -98,6 +98,16 @@ class Stored(unittest.TestCase):
                 self.assertEqual(base64.b64decode(kept["value"]), b"second")
                 self.assertEqual(ask(server, "kv/put", key="AA==")["header"]["revision"], "265")
 
+    def test_peer_urls_and_alarms_are_read(self):
+        with tempfile.TemporaryDirectory() as directory:
+            unpack("server-1acd71b", directory)
+            with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+                members = ask(server, "cluster/member/list")["members"]
+                self.assertIn(["http://127.0.0.1:1"], [member["peerURLs"] for member in members])
+                alarms = ask(server, "maintenance/alarm")["alarms"]
+                self.assertEqual({alarm["alarm"] for alarm in alarms}, {"NOSPACE", "CORRUPT"})
+                self.assertEqual(ask(server, "kv/range", key="YQ==")["kvs"][0]["value"], "Yg==")
+
     def test_users_log_in_and_their_sessions_are_theirs(self):
         with tempfile.TemporaryDirectory() as directory:
             unpack("server-15c4ed8", directory)
