@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the data files of etcd's Raft (github.com/etcd-io/raft, Apache-2.0) against our core, and
-// compares everything but the lines of its logger. docs/consensus.md explains the deviations.
+// compares everything but the lines of its logger. docs/internals/consensus.md explains the
+// deviations.
 #include <gtest/gtest.h>
 
 #include <filesystem>
