@@ -83,7 +83,7 @@ def control_plane(store: list[Any], options: argparse.Namespace,
         def start(command: list[Any], flags: str) -> int:
             with open(options.folder / f"{command[0].name}.log", "w") as log:
                 process = stack.enter_context(subprocess.Popen(
-                    [*command, *flags.split()], cwd=folder, env={}, stdout=log, stderr=log))
+                    [*command, *flags.split()], cwd=folder, env=dict[str, str](), stdout=log, stderr=log))
             stack.callback(process.kill)
             return process.pid
 
