@@ -9,9 +9,10 @@ COLUMN = 30  # The column where descriptions start in --help.
 # The left column: "--level UINT:INT in [0 - 5]=0 Excludes: --all", "KEY TEXT REQUIRED".
 PARTS = re.compile(
     r"(?P<names>\S+)"
-    r"(?: (?P<value>(?!Excludes:|REQUIRED|\.\.\.)[^\s=]+?)(?::\S+ in \[(?P<range>[^]]*)\])?"
+    r"(?: (?P<value>(?!Excludes:|REQUIRED|\.\.\.)(?:\S+…|[^\s=]+?))"
+    r"(?::\S+ in \[(?P<range>[^]]*)\])?"
     r"(?:=(?P<default>\S+))?)?"
-    r"(?: \.\.\.)?(?: REQUIRED)?(?: Excludes: (?P<excludes>.*))?")
+    r"(?: \.\.\.)?(?P<required> REQUIRED)?(?: Excludes: (?P<excludes>.*))?")
 
 
 @dataclasses.dataclass
@@ -56,6 +57,8 @@ def read_entry(left, about):
         raise ValueError(f"--help has a line that is not understood: {left}")
     if parts["range"]:
         about += f", {parts['range'].replace(' - ', ' to ')}"
+    if parts["required"] and parts["names"].startswith("-"):
+        about += " (required)"
     if parts["default"]:
         about += f" [{parts['default']}]"
     return Entry(names=parts["names"].split(","), value=parts["value"] or "", about=about,

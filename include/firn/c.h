@@ -17,8 +17,8 @@
  * function, which accepts NULL. A function named after a C++ method has the same behavior and
  * thread safety.
  *
- * The ABI is stable: functions are added but never changed, so a program linked against one version
- * runs with every later one. */
+ * Functions are added but never changed or removed. Before 1.0, the SONAME includes the minor
+ * version, so a program must be relinked for each minor release. */
 #ifndef FIRN_C_H_
 #define FIRN_C_H_
 

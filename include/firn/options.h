@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // All options. Each has a unit, a working default and advice on when to change it. Database::Open
-// rejects invalid or contradictory values with an error that names the option. Except for the
-// memory budget (see memtable_bytes), no value is adjusted silently.
+// rejects invalid or contradictory values with an error that names the option. Only memory sizes
+// are adjusted silently: the budget is raised to four memtables, and with shared resources a
+// memtable shrinks to a quarter of the database's share.
 #pragma once
 
 #include <chrono>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Maps errors from the replica, state machine, engine and server to gRPC statuses, with a
-// machine-readable reason and an actionable message (listed in docs/protocol/grpc.md). Stateless
+// machine-readable reason and an actionable message (see docs/reference/errors.md). Stateless
 // and thread-safe.
 #pragma once
 
