@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the deployment pages of docs/server on the simulated machines of hosts.sh."""
+import base64
+import json
+import pathlib
+import re
+import shlex
+import shutil
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from dockerfile import instructions
+from kubernetes_pages_test import _kubernetes  # The `kubernetes` fixture.
+from pages import DOCS, Shell, sections
+
+CLUSTER, KUBERNETES = "server/cluster.md", "server/kubernetes.md"
+HOSTS = ("db1", "db2", "db3")
+PACKAGING = DOCS.parent / "packaging"
+IMAGE = dict(instructions((PACKAGING / "Dockerfile").read_text()))
+
+
+@pytest.fixture(name="shell")
+def _shell(tmp_path: pathlib.Path) -> Iterator[Shell]:
+    for tool in ("curl", "etcdctl", "jq", "openssl", "systemd-analyze"):
+        if not shutil.which(tool):
+            pytest.skip(f"{tool} is missing: apt-get install curl etcd-client jq openssl systemd")
+    with Shell(tmp_path) as shell:
+        call(shell, "source", pathlib.Path(__file__).with_name("hosts.sh"))
+        yield shell
+
+
+def call(shell: Shell, *words: object) -> str:
+    return shell.run(shlex.join(map(str, words)))
+
+
+def wait_until(shell: Shell, condition: str) -> None:
+    shell.run(f"SECONDS=0; until {condition}; do ((SECONDS < 60)); sleep 0.3; done")
+
+
+def failure(shell: Shell, command: str) -> str:
+    """Runs a command that must fail, and returns its output."""
+    return shell.run(f"if {command}; then false; fi")
+
+
+def install(shell: Shell, host: str) -> None:
+    """Adds a host that has the package's unit and settings."""
+    call(shell, "add_host", host)
+    call(shell, "on", host, "cp", PACKAGING / "firn.service", "/etc/systemd/system")
+    call(shell, "on", host, sys.executable, "-B", PACKAGING / "settings_file.py", "firn",
+         "/etc/firn/firn.toml")
+
+
+def test_cluster_enforces_permissions_fails_over_and_renews_certificates(shell: Shell) -> None:
+    for host in HOSTS:
+        install(shell, host)
+    *set_up, fail_over, renew = sections(CLUSTER).values()
+    shell.run("".join(set_up))
+    assert "permission denied" in failure(shell, "firn get --tls-cert app.pem --tls-key app.key a")
+    failure(shell, "firn get --tls-cert db1/node.pem --tls-key db1/node.key app/greeting")
+    version = "curl -fs --cacert ca.pem https://db1:2379/version"
+    failure(shell, version)
+    assert "etcdserver" in shell.run(f"{version} --cert app.pem --key app.key")
+    assert shell.run("etcdctl get app/greeting") == ""
+
+    assert "hello" in shell.run(fail_over).splitlines()
+    roles = {node["address"]: node["role"]
+             for node in json.loads(shell.run("firn status --json"))["nodes"]}
+    assert sorted(roles.values()) == ["follower", "follower", "leader"]
+    assert roles[shell.run("echo -n $leader")] == "follower"
+
+    expiring = shell.run("cat db1/node.pem")
+    shell.run(renew)
+    assert shell.run("cat db1/node.pem") != expiring
+    for host in HOSTS:
+        for port in (7101, 2379, 7201):
+            wait_until(shell, f"[[ $(openssl s_client -connect {host}:{port} -cert db1/node.pem "
+                              f'-key db1/node.key) == *"$(<{host}/node.pem)"* ]]')
+        assert shell.run(f"firn get --node {host}:7101 app/failover") == "passed\n"
+
+
+def test_service_keeps_its_data_in_a_new_directory(shell: Shell) -> None:
+    install(shell, "db1")
+    output = call(shell, "ssh", "db1", "".join(sections("server/systemd.md").values()))
+    assert re.search(r"memory\b.*1GiB.*/etc/firn/firn.toml", output)
+    assert output.endswith("hello\n")
+    assert shell.run("on db1 ls -A /var/lib/firn") == ""
+    assert shell.run("on db1 systemd-analyze verify --man=no firn.service") == ""
+
+
+def test_containers_serve_and_pass_the_health_check(shell: Shell) -> None:
+    command = json.loads(IMAGE["ENTRYPOINT"]) + json.loads(IMAGE["CMD"])
+    shell.run(f"image_environment=({IMAGE['ENV']}) image_command=({shlex.join(command)})")
+    shell.follow(CLUSTER, "Create certificates")
+    for example in sections("server/container.md").values():
+        assert shell.run(example).endswith("hello\n")
+    shell.run("export FIRN_ENDPOINTS=db1:7101 FIRN_CLIENT_TLS_CA=ca.pem")
+    shell.follow(CLUSTER, "Enable authentication")
+    health_check = json.loads(IMAGE["HEALTHCHECK"].partition("CMD")[2])
+    for host in ("firn", *HOSTS):
+        assert f"{host}:7101" in call(shell, "docker", "exec", host, *health_check)
+
+
+def get(shell: Shell, what: str) -> Any:
+    return json.loads(shell.run(f"kubectl -n db get -o json {what}"))
+
+
+class Pod:
+    """Does the kubelet's job for a pod from the API server."""
+
+    def __init__(self, shell: Shell, pod: Any) -> None:
+        self._shell, self._metadata, self._spec = shell, pod["metadata"], pod["spec"]
+        [self._container] = self._spec["containers"]
+        self.name = self._metadata["name"]
+        self.host = f"{self._spec['hostname']}.{self._spec['subdomain']}.db.svc.cluster.local"
+
+    def _command(self) -> list[str]:
+        variables: dict[str, str] = {}
+
+        def expand(text: str) -> str:
+            return re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], text)
+
+        for entry in self._container["env"]:
+            variables[entry["name"]] = expand(entry["value"]) if "value" in entry else (
+                self._metadata[entry["valueFrom"]["fieldRef"]["fieldPath"].split(".")[1]])
+        user = "--reuid {runAsUser} --regid {runAsGroup} --groups {fsGroup}"
+        return [*IMAGE["ENV"].split(), *map("=".join, variables.items()),
+                "setpriv", *user.format(**self._spec["securityContext"]).split(),
+                *map(expand, self._container["command"] + self._container["args"])]
+
+    def _prepare(self, volume: Any) -> pathlib.Path:
+        folder = self._shell.directory / self.name / volume["name"]
+        group = self._spec["securityContext"]["fsGroup"]
+        call(self._shell, "install", "-d", "-m", "2775", "-g", group, folder)
+        if secret := volume.get("secret"):
+            for name, data in get(self._shell, f"secret {secret['secretName']}")["data"].items():
+                (folder / name).write_bytes(base64.b64decode(data))
+                (folder / name).chmod(secret["defaultMode"])
+        return folder
+
+    def start(self) -> None:
+        """Starts the container at a new address, and waits for its liveness probe."""
+        call(self._shell, "add_host", self.host)
+        folders = {volume["name"]: self._prepare(volume) for volume in self._spec["volumes"]}
+        for mount in self._container["volumeMounts"]:
+            call(self._shell, "attach", self.host, folders[mount["name"]], mount["mountPath"])
+        call(self._shell, "start_daemon", self.host, *self._command())
+        wait_until(self._shell, self.probe("liveness"))
+
+    def stop(self) -> None:
+        call(self._shell, "stop_daemon", self.host, "TERM")
+
+    def probe(self, kind: str) -> str:
+        request = self._container[f"{kind}Probe"]["httpGet"]
+        ports = {port["name"]: port["containerPort"] for port in self._container["ports"]}
+        return f"curl -fsS http://{self.host}:{ports[request['port']]}{request['path']}"
+
+
+def start_pods(shell: Shell, pods: list[Pod]) -> None:
+    """Starts the last pod first. While alone, it must be live but not ready."""
+    pods[-1].start()
+    assert "503" in failure(shell, pods[-1].probe("readiness"))
+    for pod in pods[:-1]:
+        pod.start()
+    for pod in pods:
+        wait_until(shell, pod.probe("readiness"))
+
+
+def test_manifest_survives_a_lost_volume_and_a_full_restart(
+        shell: Shell, kubernetes: list[pathlib.Path]) -> None:
+    for folder in kubernetes:
+        shell.run(f"PATH+=:{shlex.quote(str(folder))}")
+    if not shell.run("command -v kube-controller-manager || true"):
+        pytest.skip("needs kube-controller-manager next to kube-apiserver")
+    shell.follow("etcd/kubernetes.md", "Create certificates", "Start Firn", "Start the API server")
+    shell.run("kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false"
+              " --controllers statefulset,serviceaccount,disruption &>controllers.log &")
+    shutil.copy(PACKAGING / "kubernetes.yaml", shell.directory)
+    certificates, apply, enable_users, connect = sections(KUBERNETES).values()
+    assert "Warning" not in shell.run(certificates + apply)
+    wait_until(shell, "kubectl -n db get pod firn-{0,1,2}")
+    service = get(shell, "service firn")["spec"]
+    assert service["clusterIP"] == "None" and service["publishNotReadyAddresses"]
+    selector = ",".join(map("=".join, service["selector"].items()))
+    pods = [Pod(shell, pod) for pod in get(shell, f"pods -l {selector}")["items"]]
+
+    start_pods(shell, pods)
+    call(shell, "ssh", pods[0].host, enable_users)  # Sees the same ports as a port forward.
+    assert shell.run(connect) == "hello\n"
+    assert "permission denied" in failure(shell, "firn get other")
+    members = "$(firn members | awk 'NR > 1 { printf $1 $2 }')"
+    wait_until(shell, f"[[ {members} == 1voter2voter3voter ]]")
+
+    ready = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+    shell.run("kubectl -n db patch pod firn-{0,1,2} --subresource status "
+              f"-p '{json.dumps(ready)}'")
+    shell.run("kubectl -n db wait pdb firn --for 'jsonpath={.status.currentHealthy}=3'")
+    assert get(shell, "pdb firn")["status"]["disruptionsAllowed"] == 1
+
+    pods[0].stop()
+    shutil.rmtree(shell.directory / pods[0].name)
+    pods[0].start()
+    wait_until(shell, f"[[ {members} == 2voter3voter4voter ]]")
+
+    for pod in pods:
+        pod.stop()
+    start_pods(shell, pods)
+    for pod in pods:
+        assert shell.run(f"firn get --node {pod.host}:7101 app/greeting") == "hello\n"
