@@ -2,6 +2,13 @@
 groups:
   - name: firn
     rules:
+      - alert: FirnNodeDown
+        expr: up{job="firn"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is not responding to scrapes"
+          description: "Start the node, or replace it."
       - alert: FirnNodeNotReady
         expr: firn_ready == 0
         for: 1m
@@ -30,7 +37,7 @@ groups:
           summary: "The nodes report different cluster IDs"
           description: "Unless this Prometheus monitors several clusters, a node has lost its disk. Check the logs."
       - alert: FirnMemberLags
-        expr: max(firn_raft_commit_index) - firn_raft_applied_index > 100000
+        expr: scalar(max(firn_raft_commit_index)) - firn_raft_applied_index > 100000
         for: 5m
         labels: {severity: warning}
         annotations:
