@@ -222,3 +222,12 @@ def test_candidate_waits_even_if_its_lease_id_is_a_prefix_of_the_leaders(firn):
         pass
     post(connect(firn), "/v3/election/resign", json.dumps({"leader": holder}))
     assert int(json.loads(waiter.getresponse().read())["leader"]["rev"]) > int(holder["rev"])
+
+
+def test_an_election_in_a_new_store_has_no_leader():
+    with Firn() as server:
+        connection = http.client.HTTPConnection(server.address, timeout=60)
+        connection.request("POST", "/v3/lease/grant", '{"TTL":300}')
+        connection.getresponse().read()
+        connection.request("POST", "/v3/election/leader", '{"name":"YQ=="}')
+        assert json.load(connection.getresponse())["message"] == "election: no leader"

@@ -94,6 +94,9 @@ Result<std::optional<mvccpb::KeyValue>> FindInQueue(const EtcdNow& now,
                                                     const etcd::KeyInterval& keys,
                                                     std::uint64_t before, bool first) {
   using Found = std::optional<mvccpb::KeyValue>;
+  if (now.state.revision == 1) {  // No key was ever written, so no sequence is retained.
+    return Found();
+  }
   const std::unique_ptr<HistoricalReader> rows = RowsAt(now.engine, now.state.sequence);
   if (rows == nullptr) {
     return Error{ErrorCode::kBusy, "the revision was compacted during the read; try again"};
