@@ -143,6 +143,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> NoteApplied(AppliedPoint applied);
   // Whether a non-blocking write would fit in memory.
   bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
+  // Counts time that a non-blocking writer has waited for HasRoom.
+  void NoteStall(std::chrono::nanoseconds waited, bool has_ended) {
+    Add(write_counters_.delays, has_ended ? 1 : 0);
+    Add(write_counters_.delay_memtables_ns, static_cast<std::uint64_t>(waited.count()));
+  }
   // Freezes memtables of this size from now on; at most a quarter of the budget.
   void SetMemtableBytes(std::size_t bytes) { memory_->SetMemtableBytes(bytes); }
 

@@ -561,11 +561,23 @@ Result<void> Driver::ApplyCommitted() {
     raft_->OnApplied(entry.view());
     bytes += entry.data.size();
   }
-  if (config_.timings != nullptr && applied() < raft_->AppliableIndex() && !machine().HasRoom()) {
-    config_.timings->etcd.NoteStall(clock_.Now());
-  }
+  CountStall();
   NoteState();
   return {};
+}
+
+// The engine cannot see this wait, because the driver never blocks in it.
+void Driver::CountStall() {
+  const bool is_stalled = applied() < raft_->AppliableIndex() && !machine().HasRoom();
+  if (!is_stalled && !stall_counted_to_) {
+    return;
+  }
+  const std::chrono::nanoseconds now = clock_.Now();
+  machine().shared_engine()->NoteStall(now - stall_counted_to_.value_or(now), !is_stalled);
+  stall_counted_to_ = is_stalled ? std::optional(now) : std::nullopt;
+  if (is_stalled && config_.timings != nullptr) {
+    config_.timings->etcd.NoteStall(now);
+  }
 }
 
 Result<void> Driver::ApplyGroup(const LogEntry& entry) {

@@ -153,6 +153,7 @@ class Driver final : private RaftHost {
   Result<void> FinishWrite(Result<RaftLog::Places> written);
 
   Result<void> ApplyCommitted();
+  void CountStall();
   Result<void> ApplyGroup(const LogEntry& entry);
   Result<void> ApplyChange(const LogEntry& entry);
 
@@ -187,7 +188,8 @@ class Driver final : private RaftHost {
   std::map<NodeId, std::uint64_t> last_heard_;  // Tick of each peer's last Raft message.
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
-  std::chrono::nanoseconds lease_clock_ = clock_.Now();  // As last read.
+  std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
+  std::chrono::nanoseconds lease_clock_ = clock_.Now();       // As last read.
   std::size_t revocations_in_flight_ = 0;
 
   LogWrite* writing_ = nullptr;    // From Raft::BeginWrite to FinishWrite.

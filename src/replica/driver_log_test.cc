@@ -117,6 +117,7 @@ TEST(DriverLog, AFollowerWithFullMemtablesAcknowledgesUpToABacklog) {
     client.Put(leader, "key", std::string(4'000, 'v'));
   } while (cluster.StepUntil(is_answered, 200));
   EXPECT_GT(bytes_while_full, kApplyBacklogBytes);
+  EXPECT_GT(slow.machine().engine().GetStatistics().delay_memtables.count(), 0);
   slow.files().ClearFaults();
   ASSERT_TRUE(cluster.StepUntil(is_answered));
   EXPECT_EQ(client.writes().back().reply->status, CommandStatus::kDone);
