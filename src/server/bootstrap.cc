@@ -86,6 +86,7 @@ std::string Describe(const std::vector<ProbeResult>& probes) {
                        : other.kind == ProbeResult::Kind::kSelf      ? " is this node"
                                                                      : " is also waiting";
     text += (text.empty() ? "" : ", ") + other.address + what;
+    text += other.error.empty() ? "" : " (" + other.error + ")";
   }
   return text;
 }
@@ -279,6 +280,7 @@ std::vector<ProbeResult> Bootstrapper::ProbeAll(const ClusterClient& others) {
     }
     const auto status = others.Probe(address);
     if (!status) {
+      probe.error = status.error().context;
       probe.kind = status.error().code == ErrorCode::kIo ? ProbeResult::Kind::kUnreachable
                                                          : ProbeResult::Kind::kMember;
     } else if (status->cluster_id() != 0) {

@@ -32,6 +32,7 @@ struct ProbeResult {
   std::uint64_t cluster = 0;  // Set if a member reports it.
   std::string directory{};    // This and the join list below are set for kWaiting.
   std::vector<std::string> awaited_addresses{};
+  std::string error{};  // Why the probe failed, if it did.
 };
 
 enum class BootstrapDecision {

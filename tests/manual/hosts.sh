@@ -29,7 +29,6 @@ set_up_network() {
   echo 127.0.0.1 localhost >/etc/hosts
   rm -f /etc/resolv.conf
   echo nameserver 127.0.0.1 >/etc/resolv.conf
-  echo hosts: files >/etc/nsswitch.conf
   ip link add lan up type bridge
   ip address add 192.0.2.1/24 dev lan
   last_address=1
