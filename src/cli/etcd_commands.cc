@@ -463,8 +463,7 @@ refused. Pass any setting of `firn serve` as --firn-NAME. FIRN_* variables are n
   serve.Flag("--version", "Print the etcd version that Firn reports");
   AddEtcdImport(parent);
   AddEtcdExport(parent);
-  const Command token =
-      parent.Add("token", "Print an auth token, valid until the password changes");
+  const Command token = parent.Add("token", "Log in and print an auth token");
   RunConnected(token, [](EtcdConnection& connection) {
     std::puts(connection.token().c_str());
     return kOk;

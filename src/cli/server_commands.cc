@@ -26,6 +26,7 @@
 #include "rpc/support/log.h"
 #include "rpc/support/whole_file.h"
 #include "server/config.h"
+#include "server/founding_rules.h"
 #include "server/process.h"
 #include "server/server.h"
 
@@ -159,7 +160,8 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
     std::fflush(stdout);
     return;
   }
-  const std::string client = addresses.client + ClientTlsFlags(config);
+  const std::string endpoint = server::AdvertisedOr(config.advertise, addresses.client);
+  const std::string client = endpoint + ClientTlsFlags(config);
   std::printf(
       "Try it from another terminal:\n"
       "  firn put --endpoints %s greeting hello\n"
@@ -168,7 +170,7 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
       "  firn serve --data firn-data-2 --listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 "
       "--http-listen '' --join %s%s\n"
       "Press Ctrl-C to stop this node.\n",
-      client.c_str(), client.c_str(), addresses.client.c_str(), NodeTlsFlags(config).c_str());
+      client.c_str(), client.c_str(), endpoint.c_str(), NodeTlsFlags(config).c_str());
   std::fflush(stdout);
 }
 
