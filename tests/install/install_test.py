@@ -74,8 +74,9 @@ class Installed(unittest.TestCase):
                 self.check(self.compile(CONSUMER / "main.cc", f"static_{compiler}", *libraries,
                                         compiler=compiler))
 
-    def test_first_readme_example_runs_verbatim(self):
-        example = re.search(r"```cpp\n(.*?)```", (SOURCE / "README.md").read_text("utf-8"), re.S)
+    def test_first_manual_example_runs_verbatim(self):
+        page = (SOURCE / "docs/library/cmake.md").read_text("utf-8")
+        example = re.search(r"```cpp\n(.*?)```", page, re.S)
         source = self.root / "example.cc"
         source.write_text(example[1], "utf-8")
         program = self.compile(source, "example", *PEDANTIC, *self.flags("--libs"))

@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the pages in docs/library.
+
+Tests named from_source follow the sections that build Firn. The others use the unsanitized build in
+FIRN_BUILD, or the Node.js package in FIRN_NODE_PACKAGE with the sanitizer runtime FIRN_PRELOAD."""
+import concurrent.futures
+import contextlib
+import http.client
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+from collections.abc import Iterator
+
+import plyvel
+import pytest
+
+from pages import DOCS, HEADING_OR_BLOCK, Shell, sections
+
+CMAKE, RECIPES, ROCKSDB, LEVELDB, PYTHON, NODEJS = (
+    f"library/{name}.md"
+    for name in ("cmake", "recipes", "from-rocksdb", "from-leveldb", "python", "nodejs"))
+FILE_NAME = re.compile(r"(?://|#) ([\w/]+\.\w+)\n")
+ALICE = "user:1 is Alice\n"
+VISITS = 60
+
+
+def blocks(page: str) -> list[str]:
+    return [code for _, _, code in HEADING_OR_BLOCK.findall((DOCS / page).read_text()) if code]
+
+
+def save_files(page: str, directory: pathlib.Path) -> None:
+    """Saves the blocks whose first line names a file."""
+    for code in blocks(page):
+        if name := FILE_NAME.match(code):
+            (directory / name[1]).parent.mkdir(exist_ok=True)
+            (directory / name[1]).write_text(code)
+
+
+@pytest.fixture(name="shell")
+def _shell(tmp_path: pathlib.Path) -> Iterator[Shell]:
+    with Shell(tmp_path, pathlib.Path("/usr/bin")) as shell:
+        yield shell
+
+
+@pytest.fixture(name="installed")
+def _installed(shell: Shell) -> Shell:
+    """A shell in which the libraries of FIRN_BUILD are installed."""
+    for component in ("library", "development", "leveldb"):
+        shell.run(f"cmake --install {shlex.quote(os.environ['FIRN_BUILD'])} --prefix ~/.local"
+                  f" --component {component}")
+    shell.follow(CMAKE, "Set the search paths")
+    return shell
+
+
+@pytest.fixture(name="web")
+def _web(shell: Shell) -> Shell:
+    """A shell with the Python package and the page's applications."""
+    save_files(PYTHON, shell.directory)
+    path = shlex.quote(os.environ["PYTHONPATH"])
+    shell.run(f"export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH={path}")
+    return shell
+
+
+def check_linking(shell: Shell) -> None:
+    assert shell.follow(CMAKE, "Build a C++ program").endswith(2 * ALICE)
+    assert shell.follow(CMAKE, "Build without CMake") == ALICE
+    assert shell.follow(CMAKE, "Use the C API") == 2 * "user:2 is Bob\n"
+    assert "libfirn" not in shell.run("readelf -d build/app hello_static")
+    soname, = re.findall(r"\[(libfirn.*)\]", shell.run("readelf -d build/app_shared"))
+    assert f"`{soname}`" in (DOCS / CMAKE).read_text()
+
+
+def test_cpp_and_c_programs_link_both_libraries(installed: Shell) -> None:
+    save_files(CMAKE, installed.directory)
+    check_linking(installed)
+    output = installed.run("sed -i 's/app CXX/hello C CXX/; s/app.cc/hello.c/' CMakeLists.txt\n"
+                           "cmake --build build; build/app; build/app_shared")
+    assert output.endswith(2 * "user:2 is Bob\n")
+
+
+def test_recipes_print_what_their_comments_say(installed: Shell) -> None:
+    program, *recipes = blocks(RECIPES)
+    body = "".join(f"{{\n{recipe}}}\n" for recipe in recipes)
+    (installed.directory / "all.cc").write_text(program.replace("// The recipe goes here.", body))
+    output = installed.run("g++ -std=c++20 -Wall -Wextra -Werror all.cc -o all"
+                           " $(pkg-config --cflags --libs firn); ./all")
+    assert output and output.splitlines() == re.findall(r"// Prints: (.*)", body)
+    assert not (installed.directory / "cache").exists()
+
+
+def test_ported_rocksdb_program_prints_the_same_on_new_and_copied_data(installed: Shell) -> None:
+    save_files(ROCKSDB, installed.directory)
+    assert installed.follow(ROCKSDB) == 2 * "post:1 published c++,storage 21\n"
+    assert installed.run("cat after.txt") == ("post:1 published c++,storage 42\n"
+                                              "post:2 published c++,storage none\n")
+
+
+def test_leveldb_program_keeps_its_data_and_rolls_back(installed: Shell) -> None:
+    save_files(LEVELDB, installed.directory)
+    assert re.findall(r"(?m)^run (\d+)$", installed.follow(LEVELDB)) == ["1", "2", "2"]
+    assert installed.run("echo 'get runs' | firn open data.firn --read-only") == "2\n"
+
+
+def get(port: int) -> str:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as server:
+        server.request("GET", "/")
+        return server.getresponse().read().decode()
+
+
+def check_concurrent_visits(port: int) -> None:
+    """Each visit after the first gets its own number."""
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        answers = set(pool.map(get, [port] * (VISITS - 1)))
+    assert answers == {f"visit {number}\n" for number in range(2, VISITS + 1)}
+
+
+def wait_for_log(shell: Shell, log: str, text: str, count: int) -> None:
+    shell.run(f"grep -m {count} '{text}' <(tail -n +1 -f {log})")
+
+
+def test_second_worker_gets_busy(web: Shell) -> None:
+    output = web.follow(PYTHON, "What fails")
+    assert re.search(r"Busy: .*naive.db", output) and "gunicorn failed" in output
+
+
+def test_preloaded_database_is_closed_in_workers(web: Shell) -> None:
+    web.run("touch naive.log; gunicorn --workers 2 --preload naive:app &>>naive.log &")
+    wait_for_log(web, "naive.log", "Booting worker", 2)
+    assert "Internal Server Error" in get(8000)
+    assert re.search(r"Closed: .*belongs to the parent", web.run("cat naive.log"))
+
+
+def test_threaded_worker_counts_every_visit_and_survives_a_reload(web: Shell) -> None:
+    assert web.follow(PYTHON, "One worker with threads") == "visit 1\n"
+    check_concurrent_visits(8000)
+    reader = "import firn; firn.open('visits.db', read_only=True)"
+    assert "Busy" in web.run(f'! python3 -c "{reader}"')
+    web.run("kill -HUP $!")
+    wait_for_log(web, "threaded.log", "Worker exiting", 1)
+    assert get(8000) == f"visit {VISITS + 1}\n"
+
+
+def test_workers_count_every_visit_through_a_server(web: Shell) -> None:
+    assert web.follow(PYTHON, "Several workers and a server") == "visit 1\n"
+    check_concurrent_visits(8001)
+    assert web.run("firn get visits") == f"{VISITS}\n"
+    log = web.run("kill $!; wait $!; cat shared.log")
+    assert log.count("Booting worker") == 4 and "Traceback" not in log
+
+
+def test_read_only_workers_switch_to_a_new_checkpoint(web: Shell) -> None:
+    assert web.follow(PYTHON, "Several read-only workers") == "price 10\n"
+    web.follow(PYTHON, "Publish new data")
+    wait_for_log(web, "readers.log", "Worker exiting", 4)
+    web.run("rm -r catalog-1")
+    assert {get(8002) for _ in range(VISITS)} == {"price 12\n"}
+
+
+def check_nodejs(shell: Shell) -> None:
+    assert shell.follow(NODEJS, "Store and read data") == "alice@example.com is Alice\n"
+    assert shell.follow(NODEJS, "Several processes") == "LEVEL_LOCKED\n"
+    old = plyvel.DB(str(shell.directory / "data"), create_if_missing=True)
+    old.put(b"!users!2", b"Bob")
+    old.close()
+    assert shell.follow(NODEJS, "Migrate from level or classic-level").endswith("\nBob\n")
+
+
+def test_nodejs_programs_store_lock_and_migrate(shell: Shell) -> None:
+    save_files(NODEJS, shell.directory)
+    (shell.directory / "node_modules").mkdir()
+    (shell.directory / "node_modules/firn-level").symlink_to(os.environ["FIRN_NODE_PACKAGE"])
+    preload = shlex.quote(os.environ.get("FIRN_PRELOAD", ""))
+    shell.run(f'node() {{ LD_PRELOAD={preload} ASAN_OPTIONS=detect_leaks=0 command node "$@"; }}')
+    check_nodejs(shell)
+
+
+def build(page: str, heading: str, directory: pathlib.Path, **environment: str) -> str:
+    """Runs a section beside a copy of the source, without a Shell's time and network limits."""
+    names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"],
+                                    cwd=DOCS.parent, text=True)
+    for name in names.splitlines():
+        if (DOCS.parent / name).is_file():
+            copy = directory / "firn-source" / name
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(DOCS.parent / name, copy)
+    save_files(page, directory)
+    done = subprocess.run(["bash", "-ec", sections(page)[heading]], cwd=directory, text=True,
+                          env={**os.environ, "PYTHONPATH": "", **environment},
+                          capture_output=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_library_installs_from_source(tmp_path: pathlib.Path) -> None:
+    build(CMAKE, "Install the library", tmp_path, HOME=str(tmp_path))
+    with Shell(tmp_path) as shell:
+        shell.follow(CMAKE, "Set the search paths")
+        check_linking(shell)
+
+
+def test_project_bundles_firn_from_source(tmp_path: pathlib.Path) -> None:
+    assert build(CMAKE, "Build Firn inside your project", tmp_path).endswith(ALICE)
+
+
+def test_python_package_installs_from_source(tmp_path: pathlib.Path) -> None:
+    build(PYTHON, "Install the package", tmp_path)
+    with Shell(tmp_path, tmp_path / "venv/bin") as shell:
+        output = shell.follow(PYTHON, "One worker with threads", "Several workers and a server")
+        assert output == 2 * "visit 1\n"
+
+
+def test_nodejs_package_installs_from_source(tmp_path: pathlib.Path) -> None:
+    build(NODEJS, "Install the package", tmp_path)
+    with Shell(tmp_path) as shell:
+        check_nodejs(shell)
