@@ -95,7 +95,7 @@ async def test_single_node_reports_a_full_disk_serves_reads_and_recovers(
     async with cluster_with(1, 1) as cluster, cluster.client() as client:
         node = cluster.nodes[0]
         filler = Filler(client)
-        with pytest.raises((firn.Unavailable, firn.UnknownOutcome), match="disk .* is full"):
+        with pytest.raises((firn.Unavailable, firn.UnknownOutcome), match="disk is full"):
             while True:
                 await filler.write(timeout=5)
         assert len(filler.values) * VALUE_BYTES > FREE_BYTES / 4
