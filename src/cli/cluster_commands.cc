@@ -49,7 +49,7 @@ std::vector<NodeStatus> QueryMembers(const ClientContext& context,
                                      const v1::GetStatusResponse& first) {
   std::vector<NodeStatus> nodes;
   for (const v1::Member& member : first.members()) {
-    if (member.directory_id().empty()) {  // Announced, but not started.
+    if (member.directory_id().empty() && member.client_address().empty()) {  // Not started yet.
       continue;
     }
     if (member.node_id() == first.node_id()) {
