@@ -109,7 +109,7 @@ def test_watch_streams_one_response_per_line(firn):
 
 def test_serves_version_health_and_metrics(firn):
     for path, expected in (("/version", {"etcdserver": "3.7.4", "etcdcluster": "3.7.0",
-                                         "storage": "3.6.0"}),
+                                         "storage": "3.7.0"}),
                            ("/health", {"health": "true", "reason": ""})):
         connection = connect(firn)
         connection.request("GET", path)
