@@ -226,18 +226,18 @@ class DatabaseIterator {
     return kind != Kind::kPut && (kind == Kind::kDelete || !ResolveValue());
   }
 
-  template <bool kForward, typename Step>
+  template <bool Forward, typename Step>
   void Move(Step&& step) {
     if (MayMove()) {
       unsigned steps = 0;
-      for (step(*merge_); AtHidden(); Pass(kForward)) {
+      for (step(*merge_); AtHidden(); Pass(Forward)) {
         if (++steps == kShortWalk) {
-          SkipManyTombstones(kForward);
+          SkipManyTombstones(Forward);
           break;
         }
       }
       if (reads_ != nullptr) [[unlikely]] {
-        ExtendReadRange(kForward);
+        ExtendReadRange(Forward);
       }
     }
   }

@@ -146,6 +146,7 @@ Result<std::unique_ptr<UnfinishedNode>> UnfinishedNode::Begin(NodeSetup setup,
   return node;
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): Remove returns its failures; a throw is fatal.
 UnfinishedNode::~UnfinishedNode() {
   if (is_claimed_ && !is_done_) {
     static_cast<void>(Remove());

@@ -186,8 +186,7 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
     const std::string name = SettingName(variable);
     if (Find(name) == nullptr && IsServiceLink(variable)) {
       if (!IsValueOfServiceLink(variable, text)) {
-        loaded.warnings.push_back(
-            variable + ("=" + text) +
+        loaded.warnings.emplace_back(variable).append("=").append(text).append(
             " is ignored: it is not a setting, and its name matches a Kubernetes service variable");
       }
       continue;

@@ -151,6 +151,7 @@ MembershipReply ChangeHere(const LocalNode& node, const MembershipRequest& reque
 MembershipReply ChangeOverClientPort(const LocalNode& node, const MembershipRequest& request,
                                      const ReplicaStatus& status) {
   std::vector<std::string> endpoints;
+  endpoints.reserve(status.members.size());
   for (const MemberStatus& other : status.members) {
     endpoints.push_back(other.member.client_address);
   }
