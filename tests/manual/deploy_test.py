@@ -13,8 +13,10 @@ from typing import Any
 import pytest
 
 from dockerfile import instructions
-from kubernetes_pages_test import _kubernetes  # The `kubernetes` fixture.
+from kubernetes_pages_test import _kubernetes
 from pages import DOCS, Shell, sections
+
+__all__ = ["_kubernetes"]  # A fixture, which pytest finds by name.
 
 CLUSTER, KUBERNETES = "server/cluster.md", "server/kubernetes.md"
 HOSTS = ("db1", "db2", "db3")
