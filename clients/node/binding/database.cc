@@ -405,9 +405,12 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
   const std::shared_ptr<WorkQueue> writes_ = std::make_shared<WorkQueue>(1);
 };
 
+// As in classic-level, destroying a missing database succeeds.
 Napi::Value Destroy(const Info& info) {
-  return std::make_shared<WorkQueue>(1)->Add(
-      info.Env(), [directory = BytesOf(info[0])] { return Database::Destroy(directory); });
+  return std::make_shared<WorkQueue>(1)->Add(info.Env(), [directory = BytesOf(info[0])] {
+    const Result<void> destroyed = Database::Destroy(directory);
+    return destroyed || destroyed.error().code == ErrorCode::kNotFound ? Result<void>() : destroyed;
+  });
 }
 
 Napi::Object Init(Napi::Env env, Napi::Object exports) {

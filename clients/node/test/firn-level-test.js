@@ -39,6 +39,12 @@ test('close waits for pending operations and persists writes', async function (t
   t.notOk(fs.existsSync(location))
 })
 
+test('destroying a missing database succeeds', async function (t) {
+  const location = path.join(folder, 'missing')
+  t.is(await FirnLevel.destroy(location), undefined)
+  t.notOk(fs.existsSync(location))
+})
+
 test('native handles throw once closed', async function (t) {
   const { Database } = require(`../prebuilds/${process.platform}-${process.arch}/firn.node`)
   const db = new Database()

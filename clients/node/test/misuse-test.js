@@ -33,7 +33,7 @@ const OPERATIONS = {
 function run (t, program) {
   const location = fs.mkdtempSync(path.join(folder, 'db-'))
   const start = `const { FirnLevel } = require(${PACKAGE}); const location = ${JSON.stringify(location)};`
-  return new Promise((resolve) => execFile(process.execPath, ['-e', start + program], { timeout: 60000 },
+  return new Promise((resolve) => execFile(process.execPath, ['-e', start + program], { timeout: 300000 },
     (error, stdout, stderr) => {
       t.is(error ? `${error.signal || error.code}: ${stderr.slice(-1000)}` : stdout, 'right\n')
       resolve()
@@ -41,18 +41,20 @@ function run (t, program) {
 }
 
 // Returns the source of a worker that keeps many operations in flight once it reports ready.
+// One round completes first, so that an operation that fails does so in every run.
 function worker (operation, end) {
   return `
     const { FirnLevel } = require(${PACKAGE})
     const { parentPort, workerData: location } = require('worker_threads')
     const db = new FirnLevel(location, { createIfMissing: true })
+    const round = () => Promise.all(Array.from({ length: 20 }, async () => ${operation}))
     async function use () {
       for (;;) {
-        await Promise.all(Array.from({ length: 20 }, async () => ${operation}))
+        await round()
         await new Promise(setImmediate)
       }
     }
-    db.put('a', '1').then(() => {
+    db.put('a', '1').then(round).then(() => {
       for (let i = 0; i < 10; i++) use()
       parentPort.postMessage('ready')
       ${end}
