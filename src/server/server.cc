@@ -263,7 +263,7 @@ Result<void> Server::StartReplica(const NodeSetup& setup, const std::string& pee
 
 void Server::StartAccessControl() {
   keys_.emplace(NodeKeys::ClusterOf(*replica_, *scheduler_), config_.data, clock_);
-  proofs_.emplace(*keys_, identity(), config_.peer_tls.authority, clock_);
+  proofs_.emplace(*keys_, identity(), config_.peer_tls, clock_);
   level_.emplace(ClusterLevel::Setup{.replica = *replica_,
                                      .scheduler = *scheduler_,
                                      .clock = clock_,

@@ -286,116 +286,6 @@ Result<PemPair> IssueClientCertificate(const PemPair& authority, const std::stri
                &signer);
 }
 
-// --- Certified signature.
-
-namespace {
-
-constexpr std::size_t kChainMax = 8;
-
-using Store = std::unique_ptr<X509_STORE, FreeWith<X509_STORE_free>>;
-using StoreContext = std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>>;
-
-struct FreeStack {
-  void operator()(STACK_OF(X509) * certificates) const { sk_X509_free(certificates); }
-};
-
-Error InvalidInput(const std::string& why) {
-  ERR_clear_error();
-  return {ErrorCode::kInvalidArgument, why};
-}
-
-std::vector<Certificate> ReadCertificates(const std::string& pem) {
-  std::vector<Certificate> found;
-  const Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
-  while (text != nullptr) {
-    Certificate next(PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr));
-    if (next == nullptr) {
-      break;
-    }
-    found.push_back(std::move(next));
-  }
-  ERR_clear_error();  // Reaching EOF always sets an error.
-  return found;
-}
-
-Result<std::string> ToDer(const X509& certificate) {
-  unsigned char* bytes = nullptr;
-  const int length = i2d_X509(&certificate, &bytes);
-  if (length <= 0) {
-    return InvalidInput("a certificate cannot be written as DER");
-  }
-  std::string der(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(length));
-  OPENSSL_free(bytes);
-  return der;
-}
-
-Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) {
-  std::vector<Certificate> certificates;
-  for (const std::string& der : chain) {
-    const unsigned char* at = openssl::Bytes(der);
-    Certificate certificate(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
-    if (certificate == nullptr) {
-      return InvalidInput("malformed certificate");
-    }
-    certificates.push_back(std::move(certificate));
-  }
-  if (certificates.empty() || certificates.size() > kChainMax) {
-    return InvalidInput("the certificate chain is empty or too long");
-  }
-  return certificates;
-}
-
-Result<void> CheckChain(const std::string& authorities, const std::vector<Certificate>& chain) {
-  const Store trusted(X509_STORE_new());
-  const StoreContext context(X509_STORE_CTX_new());
-  const std::unique_ptr<STACK_OF(X509), FreeStack> others(sk_X509_new_null());
-  if (trusted == nullptr || context == nullptr || others == nullptr) {
-    return InvalidInput("out of memory while verifying a certificate");
-  }
-  for (const Certificate& authority : ReadCertificates(authorities)) {
-    X509_STORE_add_cert(trusted.get(), authority.get());
-  }
-  for (const Certificate& each : chain) {
-    sk_X509_push(others.get(), each.get());
-  }
-  if (X509_STORE_CTX_init(context.get(), trusted.get(), chain.front().get(), others.get()) != 1 ||
-      X509_STORE_CTX_set_purpose(context.get(), X509_PURPOSE_SSL_CLIENT) != 1 ||
-      X509_verify_cert(context.get()) != 1) {
-    const int why = X509_STORE_CTX_get_error(context.get());
-    return InvalidInput(std::string("certificate verification failed: ") +
-                        X509_verify_cert_error_string(why));
-  }
-  return {};
-}
-
-}  // namespace
-
-Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message) {
-  const Result<Signer> parsed = FromPem(signer);
-  if (!parsed) {
-    return InvalidInput("the private key does not match the certificate");
-  }
-  CertifiedSignature made;
-  FIRN_TRY_ASSIGN(made.signature, openssl::Sign(*parsed->key, message));
-  for (const Certificate& each : ReadCertificates(signer.certificate)) {
-    FIRN_TRY_ASSIGN(std::string der, ToDer(*each));
-    made.chain.push_back(std::move(der));
-  }
-  return made;
-}
-
-Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
-                                                      const CertifiedSignature& signed_message,
-                                                      std::string_view message) {
-  FIRN_TRY_ASSIGN(std::vector<Certificate> chain, FromDer(signed_message.chain));
-  FIRN_TRY(CheckChain(authorities, chain));
-  EVP_PKEY* const key = X509_get0_pubkey(chain.front().get());
-  if (key == nullptr || !openssl::Verify(*key, message, signed_message.signature)) {
-    return InvalidInput("the signature does not match the certificate and request");
-  }
-  return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
-}
-
 // --- Node identity.
 
 namespace {
@@ -545,17 +435,20 @@ bool IsAllowed(const X509& certificate, const TlsPolicy& policy) {
           std::ranges::any_of(ListItems(policy.allowed_hosts), has_host));
 }
 
-int VerifyWithPolicy(X509_STORE_CTX* store, void* argument) {
-  const auto& policy = *static_cast<const TlsPolicy*>(argument);
-  if (!policy.trusts_any_issuer && X509_verify_cert(store) != 1) {
-    return 0;
-  }
-  int verdict = policy.crl.empty() ? X509_V_OK : CheckRevocation(*store, policy.crl);
-  if (!IsAllowed(*X509_STORE_CTX_get0_cert(store), policy)) {
+// Records the verdict in `store`.
+bool MeetsPolicy(X509_STORE_CTX& store, const TlsPolicy& policy) {
+  int verdict = policy.crl.empty() ? X509_V_OK : CheckRevocation(store, policy.crl);
+  if (!IsAllowed(*X509_STORE_CTX_get0_cert(&store), policy)) {
     verdict = X509_V_ERR_CERT_REJECTED;
   }
-  X509_STORE_CTX_set_error(store, verdict);
-  return verdict == X509_V_OK ? 1 : 0;
+  X509_STORE_CTX_set_error(&store, verdict);
+  return verdict == X509_V_OK;
+}
+
+int VerifyWithPolicy(X509_STORE_CTX* store, void* argument) {
+  const auto& policy = *static_cast<const TlsPolicy*>(argument);
+  const bool is_trusted = policy.trusts_any_issuer || X509_verify_cert(store) == 1;
+  return is_trusted && MeetsPolicy(*store, policy) ? 1 : 0;
 }
 
 // The slot in which a context owns its policy.
@@ -645,3 +538,119 @@ std::vector<std::string> ListItems(std::string_view list, char separator) {
 }
 
 }  // namespace firn::server
+
+namespace firn {
+
+// --- Certified signature.
+
+namespace {
+
+constexpr std::size_t kChainMax = 8;
+
+using Store = std::unique_ptr<X509_STORE, FreeWith<X509_STORE_free>>;
+using StoreContext = std::unique_ptr<X509_STORE_CTX, FreeWith<X509_STORE_CTX_free>>;
+
+struct FreeStack {
+  void operator()(STACK_OF(X509) * certificates) const { sk_X509_free(certificates); }
+};
+
+Error InvalidInput(const std::string& why) {
+  ERR_clear_error();
+  return {ErrorCode::kInvalidArgument, why};
+}
+
+std::vector<Certificate> ReadCertificates(const std::string& pem) {
+  std::vector<Certificate> found;
+  const Bio text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  while (text != nullptr) {
+    Certificate next(PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr));
+    if (next == nullptr) {
+      break;
+    }
+    found.push_back(std::move(next));
+  }
+  ERR_clear_error();  // Reaching EOF always sets an error.
+  return found;
+}
+
+Result<std::string> ToDer(const X509& certificate) {
+  unsigned char* bytes = nullptr;
+  const int length = i2d_X509(&certificate, &bytes);
+  if (length <= 0) {
+    return InvalidInput("a certificate cannot be written as DER");
+  }
+  std::string der(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(length));
+  OPENSSL_free(bytes);
+  return der;
+}
+
+Result<std::vector<Certificate>> FromDer(const std::vector<std::string>& chain) {
+  std::vector<Certificate> certificates;
+  for (const std::string& der : chain) {
+    const unsigned char* at = openssl::Bytes(der);
+    Certificate certificate(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
+    if (certificate == nullptr) {
+      return InvalidInput("malformed certificate");
+    }
+    certificates.push_back(std::move(certificate));
+  }
+  if (certificates.empty() || certificates.size() > kChainMax) {
+    return InvalidInput("the certificate chain is empty or too long");
+  }
+  return certificates;
+}
+
+Result<void> CheckChain(const std::string& authorities, const std::vector<Certificate>& chain,
+                        const server::TlsPolicy& policy) {
+  const Store trusted(X509_STORE_new());
+  const StoreContext context(X509_STORE_CTX_new());
+  const std::unique_ptr<STACK_OF(X509), FreeStack> others(sk_X509_new_null());
+  if (trusted == nullptr || context == nullptr || others == nullptr) {
+    return InvalidInput("out of memory while verifying a certificate");
+  }
+  for (const Certificate& authority : ReadCertificates(authorities)) {
+    X509_STORE_add_cert(trusted.get(), authority.get());
+  }
+  for (const Certificate& each : chain) {
+    sk_X509_push(others.get(), each.get());
+  }
+  if (X509_STORE_CTX_init(context.get(), trusted.get(), chain.front().get(), others.get()) != 1 ||
+      X509_STORE_CTX_set_purpose(context.get(), X509_PURPOSE_SSL_CLIENT) != 1 ||
+      X509_verify_cert(context.get()) != 1 || !server::MeetsPolicy(*context, policy)) {
+    const int why = X509_STORE_CTX_get_error(context.get());
+    return InvalidInput(std::string("certificate verification failed: ") +
+                        X509_verify_cert_error_string(why));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message) {
+  const Result<Signer> parsed = FromPem(signer);
+  if (!parsed) {
+    return InvalidInput("the private key does not match the certificate");
+  }
+  CertifiedSignature made;
+  FIRN_TRY_ASSIGN(made.signature, openssl::Sign(*parsed->key, message));
+  for (const Certificate& each : ReadCertificates(signer.certificate)) {
+    FIRN_TRY_ASSIGN(std::string der, ToDer(*each));
+    made.chain.push_back(std::move(der));
+  }
+  return made;
+}
+
+Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
+                                                      const CertifiedSignature& signed_message,
+                                                      std::string_view message,
+                                                      const server::TlsPolicy& policy) {
+  FIRN_TRY_ASSIGN(std::vector<Certificate> chain, FromDer(signed_message.chain));
+  FIRN_TRY(CheckChain(authorities, chain, policy));
+  EVP_PKEY* const key = X509_get0_pubkey(chain.front().get());
+  if (key == nullptr || !openssl::Verify(*key, message, signed_message.signature)) {
+    return InvalidInput("the signature does not match the certificate and request");
+  }
+  return std::shared_ptr<const x509_st>(chain.front().release(), X509_free);
+}
+
+}  // namespace firn

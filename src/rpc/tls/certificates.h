@@ -54,25 +54,6 @@ bool KeyMatchesCertificate(const PemPair& pair);
 // nothing.
 Result<void> WritePem(const std::string& stem, const PemPair& pair);
 
-// --- Certified signature.
-//
-// A signature with its certificate chain, so a verifier needs only the CA to identify the signer.
-
-struct CertifiedSignature {
-  std::vector<std::string> chain;  // DER, the signer's certificate first.
-  std::string signature;
-};
-
-// `signer.certificate` is the leaf followed by any intermediates. Fails with kInvalidArgument if
-// the key does not match.
-Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message);
-
-// Verifies against the PEM `authorities` and returns the signer's certificate. Fails with
-// kInvalidArgument for an untrusted CA, a bad signature, or an expired or non-client certificate.
-Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
-                                                      const CertifiedSignature& signed_message,
-                                                      std::string_view message);
-
 // --- Node identity.
 //
 // A certificate identifies a node by its peer host in the subject alternative names, so it can be
@@ -140,3 +121,28 @@ struct TlsFiles {
 };
 
 }  // namespace firn::server
+
+namespace firn {
+
+// --- Certified signature.
+//
+// A signature with its certificate chain, so a verifier needs only the CA to identify the signer.
+
+struct CertifiedSignature {
+  std::vector<std::string> chain;  // DER, the signer's certificate first.
+  std::string signature;
+};
+
+// `signer.certificate` is the leaf followed by any intermediates. Fails with kInvalidArgument if
+// the key does not match.
+Result<CertifiedSignature> SignWithCertificate(const PemPair& signer, std::string_view message);
+
+// Verifies against the PEM `authorities` and returns the signer's certificate. Fails with
+// kInvalidArgument for an untrusted CA, a bad signature, an expired or non-client certificate, or
+// one that `policy` rejects. The issuer is always checked.
+Result<std::shared_ptr<const x509_st>> CheckSignature(const std::string& authorities,
+                                                      const CertifiedSignature& signed_message,
+                                                      std::string_view message,
+                                                      const server::TlsPolicy& policy = {});
+
+}  // namespace firn

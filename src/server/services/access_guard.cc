@@ -224,7 +224,7 @@ std::string Truncate(const std::string& text) {
 
 AccessLog::AccessLog(const Clock& clock, Sink sink) : clock_(clock), sink_(std::move(sink)) {
   for (const std::string_view reason :
-       {refusal_reason::kNoIdentity, refusal_reason::kInvalidToken,
+       {refusal_reason::kNoIdentity, refusal_reason::kInvalidToken, refusal_reason::kInvalidProof,
         refusal_reason::kPermissionDenied, refusal_reason::kOverloaded,
         refusal_reason::kTooManyFailedLogins}) {
     counters_.refusals.emplace(reason, 0);

@@ -41,8 +41,8 @@ namespace firn::server {
 // reason, and keeps counters for the metrics page. Never logs a password, token, key or value.
 // Thread-safe.
 
-// The metrics page lists these from startup, except kInvalidProof. Callers may pass other reasons,
-// but only constants, never client input.
+// The metrics page lists these from startup. Callers may pass other reasons, but only
+// constants, never client input.
 namespace refusal_reason {
 inline constexpr std::string_view kNoIdentity = "no_identity";
 inline constexpr std::string_view kInvalidToken = "invalid_token";

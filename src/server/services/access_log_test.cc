@@ -69,6 +69,7 @@ TEST_F(AccessLogTest, CountersIncludeSuppressedLines) {
   const AccessCounters counters = log_.counters();
   EXPECT_EQ(counters.refusals,
             (std::map<std::string, std::uint64_t, std::less<>>{{"another", 1},
+                                                               {"invalid_proof", 0},
                                                                {"invalid_token", 0},
                                                                {"no_identity", 0},
                                                                {"overloaded", 0},

@@ -421,7 +421,7 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
     }
     return std::make_shared<const NodeProof>(member, statement.purpose);
   }
-  if (peer_authority_.empty() || statement.purpose != ProofFor::kItself) {
+  if (peer_tls_.authority.empty() || statement.purpose != ProofFor::kItself) {
     return InvalidInput(
         "this cluster does not accept peer certificates: join with a root token "
         "(--join-token-file)");
@@ -431,9 +431,10 @@ Result<std::shared_ptr<const NodeProof>> NodeProofs::Check(const Message& reques
     made.chain.emplace_back(in.String());
   }
   FIRN_TRY_ASSIGN(const std::string authorities,
-                  ReadWholeFile(*PosixFileSystem(), peer_authority_));
+                  ReadWholeFile(*PosixFileSystem(), peer_tls_.authority));
   FIRN_TRY_ASSIGN(std::shared_ptr<const x509_st> signer,
-                  CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes)));
+                  CheckSignature(authorities, made, WithCluster(identity_.cluster, signed_bytes),
+                                 peer_tls_.policy));
   return std::make_shared<const NodeProof>(std::move(signer));
 }
 

@@ -132,9 +132,9 @@ Result<std::string> ProveWithCertificate(const TlsFiles& peer_tls, std::uint64_t
 
 class NodeProofs {
  public:
-  // `peer_authority` is the CA file for node certificates. If it is empty, none are accepted.
-  NodeProofs(NodeKeys& keys, const Identity& self, std::string peer_authority, const Clock& clock)
-      : keys_(keys), identity_(self), peer_authority_(std::move(peer_authority)), clock_(clock) {}
+  // Accepts the node certificates that the peer port accepts, and none if `peer_tls` has no CA.
+  NodeProofs(NodeKeys& keys, const Identity& self, TlsFiles peer_tls, const Clock& clock)
+      : keys_(keys), identity_(self), peer_tls_(std::move(peer_tls)), clock_(clock) {}
 
   // Blocks and fails like NodeKeys::Sign.
   Result<std::string> Prove(const google::protobuf::Message& request, ProofFor purpose) const;
@@ -148,7 +148,7 @@ class NodeProofs {
  private:
   NodeKeys& keys_;
   const Identity identity_;
-  const std::string peer_authority_;
+  const TlsFiles peer_tls_;
   const Clock& clock_;
 };
 

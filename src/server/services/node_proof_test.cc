@@ -34,8 +34,8 @@ class NodeProofTest : public testing::Test {
             .key = Write("node.key", pair.key),
             .authority = Write("ca.pem", authority_.certificate)};
   }
-  NodeProofs Proofs(const std::string& peer_authority) {
-    return {keys_, identity_, peer_authority, clock_};
+  NodeProofs Proofs(const std::string& peer_authority, const TlsPolicy& policy = {}) {
+    return {keys_, identity_, {.authority = peer_authority, .policy = policy}, clock_};
   }
 
   const Identity identity_{.cluster = 7, .node = {1}, .directory = 0x11};
@@ -109,6 +109,17 @@ TEST_F(NodeProofTest, NewcomerProofIsBoundToOneCluster) {
   const std::string elsewhere = ProveWithCertificate(tls, 8, addition_, clock_).value();
   EXPECT_FALSE(Proofs(tls.authority).Check(addition_, elsewhere));
   EXPECT_EQ(ProveWithCertificate({}, identity_.cluster, addition_, clock_).value(), "");
+}
+
+TEST_F(NodeProofTest, NewcomerMustMeetThePolicyOfThePeerPort) {
+  const TlsFiles tls = CertificateOf({2});
+  const std::string proof = ProveWithCertificate(tls, identity_.cluster, addition_, clock_).value();
+  EXPECT_TRUE(Proofs(tls.authority, {.allowed_hosts = "localhost"}).Check(addition_, proof));
+  EXPECT_FALSE(Proofs(tls.authority, {.allowed_hosts = "db3"}).Check(addition_, proof));
+  EXPECT_FALSE(Proofs(tls.authority, {.allowed_names = "other"}).Check(addition_, proof));
+  EXPECT_FALSE(Proofs(tls.authority, {.crl = Write("crl", "damaged")}).Check(addition_, proof));
+  const std::string foreign = Write("other.pem", MakeCertificateAuthority("other")->certificate);
+  EXPECT_FALSE(Proofs(foreign, {.trusts_any_issuer = true}).Check(addition_, proof));
 }
 
 }  // namespace
