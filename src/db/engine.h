@@ -141,6 +141,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Advances the applied point for log entries that write nothing. For replicas, which write from
   // one thread.
   Result<void> NoteApplied(AppliedPoint applied);
+  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
+  // unchanged.
+  Result<void> FlushSoon();
   // Whether a non-blocking write would fit in memory.
   bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
   // Counts time that a non-blocking writer has waited for HasRoom.
@@ -226,9 +229,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void FreeDeletedRanges(std::string_view operations);
   // Called periodically. Syncs new writes, or marks an idle log as synced.
   void PeriodicSync();
-  // Freezes the active memtable unless a flush is pending. Does not wait. kNoSpace leaves the state
-  // unchanged.
-  Result<void> FlushSoon();
   // Flushes the active memtable, even if it is empty or the engine is closing.
   Result<FlushResult> FlushActive();
   // Syncs and marks the log, and rejects all later writes.

@@ -659,6 +659,11 @@ void Driver::SwitchStore() {
 Result<void> Driver::TrimLog() {
   static_cast<void>(release_.Take());
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
+  // Entries that write nothing, such as failed transactions, never fill a memtable.
+  if (log().BytesOf(flushed.index.Next(), applied().Next()) >
+      config_.log_bytes_kept + context_.node.engine.memtable_bytes) {
+    FIRN_TRY(machine().engine().FlushSoon());
+  }
   LogIndex point = std::min(log().TrimPoint(config_.log_bytes_kept), flushed.index);
   if (const std::optional<LogIndex> pinned = source_.pinned();
       pinned && !Has(PlantedDefect::kTrimmedUnderTransfer)) {

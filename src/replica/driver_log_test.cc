@@ -174,5 +174,22 @@ TEST(DriverLog, ProcessDurabilitySyncsTheLogDuringALongTransfer) {
   EXPECT_GT(syncs_during_transfer, 0);
 }
 
+TEST(DriverLog, IsTrimmedEvenIfEntriesWriteNothing) {
+  TestCluster cluster(1, 2);
+  TestReplica& node = ElectLeader(cluster);
+  std::string put;
+  EncodePut(put, "key", std::string(10'000, 'v'));
+  const Command create{.condition = {.kind = Condition::Kind::kAbsent, .key = "key"},
+                       .operations = put};
+  ASSERT_EQ(Execute(cluster, node, create).code, Outcome::Code::kApplied);
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_EQ(Execute(cluster, node, create).code, Outcome::Code::kConditionFailed);
+  }
+  EXPECT_LT(node.segment_count(), 12u) << "of about fifty that were written";
+  node.LosePower(cluster.random());
+  node.Start();
+  EXPECT_EQ(Execute(cluster, ElectLeader(cluster), create).code, Outcome::Code::kConditionFailed);
+}
+
 }  // namespace
 }  // namespace firn::driver_log_test
