@@ -40,7 +40,6 @@ struct ReplicaWrite {
 struct CommitRequest {
   // A batch, in the encoding of docs/format/wal.md; or, when empty, the operation below.
   std::string_view operations;
-  std::size_t operation_count = 1;
   Kind kind = Kind::kPut;
   std::string_view key;
   std::string_view value;

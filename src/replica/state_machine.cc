@@ -146,7 +146,6 @@ Result<void> StateMachine::Commit(const Group& group) {
   const ReplicaWrite replica{.first_sequence = {group.first_revision}, .state = state};
   CommitRequest request;
   request.operations = group.operations;
-  request.operation_count = group.count;
   request.replica = &replica;
   request.may_wait = false;
   WriteOptions options;

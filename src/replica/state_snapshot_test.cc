@@ -497,7 +497,6 @@ TEST(ConsistencyChecker, ANodeWhoseRowsHaveChangedStopsItself) {
                              .state = state};
   CommitRequest request;
   request.operations = operations;
-  request.operation_count = 1;
   request.replica = &replica;
   request.may_wait = false;
   WriteOptions options;
