@@ -146,6 +146,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   Result<void> FlushSoon();
   // Whether a non-blocking write would fit in memory.
   bool HasRoom() const { return !active_is_full_.load(std::memory_order_relaxed) || MayFreeze(); }
+  // Returns how long the caller should hold back its next write because compaction is behind.
+  std::optional<std::chrono::nanoseconds> ChargeNonBlockingWrite(std::uint64_t bytes);
   // Counts time that a non-blocking writer has waited for HasRoom.
   void NoteStall(std::chrono::nanoseconds waited, bool has_ended) {
     Add(write_counters_.delays, has_ended ? 1 : 0);
@@ -223,6 +225,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void Commit(CommitRequest& own);
   Result<void> AwaitMemory();
   void ThrottleWriter(std::uint64_t bytes);
+  void CountDelay(const WriteController::Delay& delay);
   Result<void> SyncLog();
   Result<void> RunExclusively(const std::function<Result<void>()>& action);
   void StopUnlessFull(const Error& error);

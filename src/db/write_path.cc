@@ -367,15 +367,27 @@ Result<void> Engine::AwaitMemory() {
 }
 
 void Engine::ThrottleWriter(std::uint64_t bytes) {
-  const auto delay = controller_.Charge(bytes, setup_.Now());
-  if (!delay) {
-    return;
+  if (const auto delay = controller_.Charge(bytes, setup_.Now())) {
+    setup_.scheduler().Pause(delay->duration);
+    CountDelay(*delay);
   }
-  setup_.scheduler().Pause(delay->duration);
+}
+
+std::optional<std::chrono::nanoseconds> Engine::ChargeNonBlockingWrite(std::uint64_t bytes) {
+  const auto delay =
+      controller_.under_pressure() ? controller_.ChargeInBursts(bytes, setup_.Now()) : std::nullopt;
+  if (!delay) {
+    return std::nullopt;
+  }
+  CountDelay(*delay);
+  return delay->duration;
+}
+
+void Engine::CountDelay(const WriteController::Delay& delay) {
   Add(write_counters_.delays, 1);
-  Add(delay->cause == DelayCause::kLevel0 ? write_counters_.delay_level0_ns
-                                          : write_counters_.delay_debt_ns,
-      static_cast<std::uint64_t>(delay->duration.count()));
+  Add(delay.cause == DelayCause::kLevel0 ? write_counters_.delay_level0_ns
+                                         : write_counters_.delay_debt_ns,
+      static_cast<std::uint64_t>(delay.duration.count()));
 }
 
 Result<void> Engine::SyncLog() {

@@ -458,7 +458,20 @@ void Driver::ProposeGroup() {
       (writing_ != nullptr && proposals_.waiting_bytes() < kGroupBytesEager)) {
     return;
   }
-  proposals_.OnProposed(raft_->Propose(proposals_.BuildGroup(allows_wide_groups())));
+  // Backpressure from compaction (I-C4) delays proposals. Delaying applies would block reads too.
+  if (throttled_until_ && clock_.Now() < *throttled_until_) {
+    return;
+  }
+  throttled_until_.reset();
+  std::string group = proposals_.BuildGroup(allows_wide_groups());
+  const std::size_t bytes = group.size();
+  const ProposalStatus status = raft_->Propose(std::move(group));
+  if (status == ProposalStatus::kAppended) {
+    if (const auto delay = machine().engine().ChargeNonBlockingWrite(bytes)) {
+      throttled_until_ = clock_.Now() + *delay;
+    }
+  }
+  proposals_.OnProposed(status);
 }
 
 // --- Writing.

@@ -189,6 +189,7 @@ class Driver final : private RaftHost {
   std::uint64_t ticks_ = 0;
   std::vector<PeerProgress> progress_;
   std::optional<std::chrono::nanoseconds> stall_counted_to_;  // Set while applying is stalled.
+  std::optional<std::chrono::nanoseconds> throttled_until_;   // No proposals before this time.
   std::chrono::nanoseconds lease_clock_ = clock_.Now();       // As last read.
   std::size_t revocations_in_flight_ = 0;
 

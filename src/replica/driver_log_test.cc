@@ -191,5 +191,35 @@ TEST(DriverLog, IsTrimmedEvenIfEntriesWriteNothing) {
   EXPECT_EQ(Execute(cluster, ElectLeader(cluster), create).code, Outcome::Code::kConditionFailed);
 }
 
+TEST(DriverLog, LeaderThrottlesWritesButNotReadsWhileCompactionIsBehind) {
+  TestCluster cluster(1, 2);
+  TestReplica& node = ElectLeader(cluster);
+  Engine& engine = node.machine().engine();
+  ASSERT_TRUE(engine.SetOptions({.auto_compaction = false}));
+  Client client;
+  const auto is_answered = [&] { return client.writes().back().reply.has_value(); };
+  for (int table = 0; table < 20; ++table) {
+    client.Put(node, "key", "value");
+    ASSERT_TRUE(cluster.StepUntil(is_answered));
+    ASSERT_TRUE(engine.Flush());
+  }
+  std::string batch;
+  for (int i = 0; i < 16; ++i) {
+    EncodePut(batch, "key" + std::to_string(i), std::string(1 << 20, 'v'));
+  }
+  Execute(cluster, node, {.operations = batch});
+  EXPECT_GT(engine.GetStatistics().delay_level0.count(), 0);
+
+  const LogIndex before = node.driver().raft().log().LastIndex();
+  client.Put(node, "key", "later");
+  std::optional<CommandStatus> read;
+  node.driver().Read([&](CommandStatus status) { read = status; });
+  cluster.Steps(5);
+  EXPECT_EQ(read, CommandStatus::kDone);
+  EXPECT_EQ(node.driver().raft().log().LastIndex(), before);
+  ASSERT_TRUE(cluster.StepUntil(is_answered));
+  EXPECT_EQ(ValueAt(node, "key"), "later");
+}
+
 }  // namespace
 }  // namespace firn::driver_log_test

@@ -141,6 +141,25 @@ std::optional<WriteController::Limit> WriteController::CurrentLimit() const {
   return slowest;
 }
 
+nanoseconds WriteController::Limit::CostOf(std::uint64_t bytes) const {
+  return nanoseconds(
+      static_cast<std::int64_t>(static_cast<double>(bytes) / bytes_per_second * 1e9));
+}
+
+std::optional<WriteController::Delay> WriteController::ChargeInBursts(std::uint64_t bytes,
+                                                                      nanoseconds now) {
+  constexpr nanoseconds kBurst = milliseconds(50);
+  MutexLock lock(mutex_);
+  const std::optional<Limit> limit = CurrentLimit();
+  if (!limit) {
+    return std::nullopt;
+  }
+  next_free_ =
+      std::min(std::max(next_free_, now) + limit->CostOf(bytes), now + kLongestPauseOfLargeRecords);
+  const nanoseconds wait = next_free_ - now - kBurst;
+  return wait < kBurst / 2 ? std::nullopt : std::optional(Delay{wait, limit->cause});
+}
+
 std::optional<WriteController::Delay> WriteController::Charge(std::uint64_t bytes,
                                                               nanoseconds now) {
   MutexLock lock(mutex_);
@@ -148,8 +167,7 @@ std::optional<WriteController::Delay> WriteController::Charge(std::uint64_t byte
   if (!limit) {
     return std::nullopt;
   }
-  const auto cost = nanoseconds(
-      static_cast<std::int64_t>(static_cast<double>(bytes) / limit->bytes_per_second * 1e9));
+  const nanoseconds cost = limit->CostOf(bytes);
   next_free_ = std::max(next_free_, now) + cost;
   const nanoseconds wait = next_free_ - now;
   const nanoseconds rare = std::max(kRarePauseMin, kWritesForAPause * cost);

@@ -66,11 +66,16 @@ class WriteController {
   bool under_pressure() const { return under_pressure_.load(std::memory_order_relaxed); }
   // Charges a write of `bytes` made at `now`; returns how long its writer has to pause, if at all.
   std::optional<Delay> Charge(std::uint64_t bytes, std::chrono::nanoseconds now);
+  // Like Charge, for a writer that resumes on a coarse timer. It may run ahead of the allowed rate,
+  // so that resuming up to 50 ms late costs it no throughput.
+  std::optional<Delay> ChargeInBursts(std::uint64_t bytes, std::chrono::nanoseconds now);
 
  private:
   struct Limit {
     double bytes_per_second;
     DelayCause cause;
+
+    std::chrono::nanoseconds CostOf(std::uint64_t bytes) const;
   };
   std::optional<Limit> CurrentLimit() const FIRN_REQUIRES(mutex_);
 

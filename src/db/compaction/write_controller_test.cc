@@ -141,5 +141,22 @@ TEST(WriteController, DrainRateIsShareOfCompactionReadRate) {
   EXPECT_EQ(delay->cause, DelayCause::kLevel0);
 }
 
+TEST(WriteController, WriterOnACoarseTimerGetsTheAllowedRate) {
+  using std::chrono::milliseconds;
+  WriteController controller;
+  EXPECT_FALSE(controller.ChargeInBursts(1 << 30, {}));
+  controller.SetPressure({.pace = 1});  // Three quarters of the initial 64 MB/s.
+  double written = 0;
+  std::chrono::nanoseconds resume_at{0};
+  for (milliseconds now{0}; now < milliseconds(10'000); now += milliseconds(50)) {
+    for (; now >= resume_at; written += 64'000) {
+      if (const auto delay = controller.ChargeInBursts(64'000, now)) {
+        resume_at = now + delay->duration;
+      }
+    }
+  }
+  EXPECT_NEAR(written / 10, 48e6, 1e6);
+}
+
 }  // namespace
 }  // namespace firn::write_controller_test
