@@ -11,7 +11,9 @@
 #include "base/check.h"
 #include "cli/command_line.h"
 #include "cli/paths.h"
+#include "db/directory.h"
 #include "env/posix_descriptor.h"
+#include "env/posix_file_system.h"
 #include "firn/database.h"
 
 namespace firn::cli {
@@ -20,8 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 Result<std::unique_ptr<leveldb::DB>> OpenOld(const std::string& directory) {
-  std::error_code ignored;
-  if (!fs::exists(directory + "/CURRENT", ignored)) {
+  if (!HasLevelDBFiles(*PosixFileSystem(), directory)) {
     return Error{ErrorCode::kNotFound, directory + ": not a LevelDB database"};
   }
   leveldb::Options options;
@@ -69,7 +70,8 @@ Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
   Result<std::uint64_t> copied = 0;
   {
     FIRN_TRY_ASSIGN(Database database, Database::Open(to, {.error_if_exists = true}));
-    copied = Fill(database, *old);
+    const Result<void> locked_out = LockOutLevelDB(*PosixFileSystem(), to);
+    copied = locked_out ? Fill(database, *old) : locked_out.error();
   }
   if (!copied) {
     static_cast<void>(Database::Destroy(to).has_value());

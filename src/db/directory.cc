@@ -15,6 +15,40 @@
 
 namespace firn {
 
+// --- LevelDB.
+
+namespace {
+
+constexpr std::string_view kCurrentFileName = "CURRENT";
+// LevelDB takes this for the path of its manifest, and quotes it in the error. A path below a file
+// is an I/O error; a missing file would be corruption, which some programs repair automatically.
+constexpr std::string_view kLockOut =
+    "SUPER/ this is a Firn database: start the program with LD_PRELOAD=libfirn-leveldb.so\n";
+
+}  // namespace
+
+bool HasLevelDBFiles(FileSystem& files, const std::string& directory) {
+  const Result<std::string> current = ReadWholeFile(files, JoinPath(directory, kCurrentFileName));
+  return current ? *current != kLockOut
+                 : std::ranges::count(files.List(directory).value_or(std::vector<std::string>()),
+                                      kCurrentFileName) > 0;
+}
+
+Result<void> LockOutLevelDB(FileSystem& files, const std::string& directory) {
+  const std::string path = JoinPath(directory, kCurrentFileName);
+  if (const Result<std::string> current = ReadWholeFile(files, path)) {
+    if (*current == kLockOut) {
+      return {};
+    }
+    FIRN_TRY(files.Delete(path));
+  }
+  FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(path));
+  FIRN_TRY(file->Append(kLockOut));
+  FIRN_TRY(file->Sync());
+  FIRN_TRY(file->Close());
+  return files.SyncDirectory(directory);
+}
+
 // --- Directory lock.
 
 namespace {
@@ -55,7 +89,7 @@ Result<bool> MayLockSuper(FileSystem& files, const std::string& directory, const
 Result<void> RequireDirectory(FileSystem& files, const std::string& directory,
                               const Options& options) {
   const Result<std::vector<std::string>> names = files.List(directory);
-  if (names && std::ranges::find(*names, "CURRENT") != names->end()) {
+  if (names && !names->empty() && HasLevelDBFiles(files, directory)) {
     return Error{ErrorCode::kAlreadyExists, directory +
                                                 ": contains a LevelDB or RocksDB database; run "
                                                 "'firn import leveldb' to migrate from LevelDB"};
@@ -136,7 +170,8 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
       listing.has_super = true;
     } else if (name == kUnfinishedRepairFileName) {
       listing.has_repair_mark = true;
-    } else if (name == kLockFileName || name == kEventsFileName || name == kOlderEventsFileName) {
+    } else if (name == kLockFileName || name == kCurrentFileName || name == kEventsFileName ||
+               name == kOlderEventsFileName) {
       listing.notes.push_back(name);
     }
   }

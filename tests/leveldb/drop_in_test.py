@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-pytest.importorskip("plyvel", reason="there is no plyvel: apt-get install python3-plyvel")
+plyvel = pytest.importorskip("plyvel", reason="there is no plyvel: apt-get install python3-plyvel")
 
 LIBRARY = pathlib.Path(os.environ["FIRN_LEVELDB"])
 FIRN = os.environ["FIRN_PROGRAM"]
@@ -54,6 +54,27 @@ def test_data_is_taken_along(tmp_path):
     assert is_firn(old) and (tmp_path / "database.leveldb/CURRENT").exists()
     assert run(old, LD_PRELOAD=str(LIBRARY)) == again
     assert wanted != ""
+
+
+@pytest.mark.parametrize("is_imported", [True, False])
+def test_leveldb_itself_cannot_overwrite_the_database(tmp_path, is_imported):
+    database = tmp_path / "database"
+    if is_imported:
+        run(database)
+        assert import_leveldb(database).returncode == 0
+    else:
+        run(database, LD_PRELOAD=str(LIBRARY))
+    before = {path: path.read_bytes() for path in database.iterdir()}
+    with pytest.raises(plyvel.IOError, match="LD_PRELOAD=libfirn-leveldb.so"):
+        plyvel.DB(str(database), create_if_missing=True)
+    assert {path: path.read_bytes() for path in before} == before
+    assert "not a LevelDB database" in import_leveldb(database, "--to", tmp_path / "again").stderr
+    run(database, LD_PRELOAD=str(LIBRARY))
+
+    (database / "LOG").unlink()  # From LevelDB's attempt.
+    subprocess.run(["/usr/bin/python3", "-c", f"import plyvel; plyvel.destroy_db('{database}')"],
+                   check=True, timeout=120, env={**os.environ, "LD_PRELOAD": str(LIBRARY)})
+    assert not database.exists()
 
 
 def test_what_is_no_leveldb_is_refused(tmp_path):

@@ -16,6 +16,8 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "db/directory.h"
+#include "env/posix_file_system.h"
 #include "firn/database.h"
 #include "leveldb/cache.h"
 #include "leveldb/comparator.h"
@@ -316,7 +318,8 @@ firn::Options OptionsOf(const Options& options) {
 
 bool HoldsLevelDB(const std::string& name) {
   std::error_code ignored;
-  return fs::exists(name + "/CURRENT", ignored) && !fs::exists(name + "/SUPER", ignored);
+  return firn::HasLevelDBFiles(*firn::PosixFileSystem(), name) &&
+         !fs::exists(name + "/SUPER", ignored);
 }
 
 }  // namespace
@@ -344,6 +347,9 @@ Status DB::Open(const Options& options, const std::string& name, DB** database) 
   }
   firn::Result<firn::Database> opened = firn::Database::Open(name, OptionsOf(options));
   if (opened) {
+    if (!IsInMemory(options.env)) {  // A full disk must not prevent reading; the next open retries.
+      static_cast<void>(firn::LockOutLevelDB(*firn::PosixFileSystem(), name));
+    }
     *database = std::make_unique<FirnDatabase>(*std::move(opened)).release();
     return Status::OK();
   }
