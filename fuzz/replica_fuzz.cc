@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/crc32c.h"
+#include "base/hash.h"
 #include "replica/checkpoint_source.h"
 #include "replica/command.h"
 #include "replica/consistency_checker.h"

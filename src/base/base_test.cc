@@ -17,8 +17,8 @@
 
 #include "base/child_process_testing.h"
 #include "base/coding.h"
-#include "base/crc32c.h"
 #include "base/epoch.h"
+#include "base/hash.h"
 #include "base/key_head.h"
 #include "base/random.h"
 #include "firn/result.h"

@@ -3,8 +3,6 @@
 // `firn demo` starts a loopback cluster under load, injects faults from key presses or a script,
 // then restarts all nodes and verifies every acknowledged write. It is single-threaded; load,
 // checks and status polls run on the clients' threads.
-#include "cli/demo_play.h"
-
 #include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -42,6 +40,20 @@ constexpr milliseconds kShutdownGrace{5'000};
 constexpr const char* kAnyPort = "127.0.0.1:0";
 
 volatile sig_atomic_t stop_requested = 0;
+
+// Whether SIGINT, SIGTERM or SIGHUP has arrived since the first call, which installs the handlers.
+bool StopRequested() {
+  static const bool is_installed = [] {
+    struct sigaction action{};
+    action.sa_handler = [](int) { stop_requested = 1; };
+    sigemptyset(&action.sa_mask);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
+      ::sigaction(signal, &action, nullptr);
+    }
+    return true;
+  }();
+  return is_installed && stop_requested != 0;
+}
 
 std::string Describe(const DemoLoad::Totals& totals) {
   return "acknowledged " + std::to_string(totals.acknowledged) + ", lost " +
@@ -437,19 +449,6 @@ Result<std::string> CreateDemoDirectory(std::string path) {
 }
 
 }  // namespace
-
-bool StopRequested() {
-  static const bool is_installed = [] {
-    struct sigaction action{};
-    action.sa_handler = [](int) { stop_requested = 1; };
-    sigemptyset(&action.sa_mask);
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
-      ::sigaction(signal, &action, nullptr);
-    }
-    return true;
-  }();
-  return is_installed && stop_requested != 0;
-}
 
 void AddDemoCommand(const Command& firn) {
   const Command command =

@@ -20,7 +20,7 @@
 #include "env/posix_file_system.h"
 #include "rpc/socket.h"
 #include "rpc/tls/certificates.h"
-#include "server/settings.h"
+#include "server/config.h"
 
 namespace firn::cli {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "cli/commands.h"
+#include "cli/command_line.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"

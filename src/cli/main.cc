@@ -14,7 +14,7 @@
 #include "cli/child_process.h"
 #include "cli/client_command.h"
 #include "cli/etcd_flags.h"
-#include "cli/node/handlers.h"
+#include "cli/node/node.h"
 #include "cli/node/stdio_loop.h"
 #include "cli/paths.h"
 #include "env/posix_file_system.h"

@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "cli/atomic_file.h"
-#include "cli/commands.h"
+#include "cli/command_line.h"
 #include "cli/output.h"
 #include "cli/paths.h"
 #include "env/posix_file_system.h"

@@ -21,10 +21,10 @@
 #include "cli/atomic_file.h"
 #include "cli/command_line.h"
 #include "cli/etcd_flags.h"
+#include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "etcd/service/etcd_node.h"
 #include "rpc/support/log.h"
-#include "rpc/support/whole_file.h"
 #include "server/config.h"
 #include "server/founding_rules.h"
 #include "server/process.h"
@@ -187,7 +187,7 @@ Result<void> WriteReadyFile(const server::Server& node, const std::string& path,
                                 {"peer", addresses.peer},
                                 {"http", addresses.http},
                                 {"etcd", addresses.etcd}};
-  return server::ReplaceFile(path, ready.dump() + "\n", mode);
+  return ReplaceFile(path, ready.dump() + "\n", mode);
 }
 
 // Earlier releases left the data world-readable.

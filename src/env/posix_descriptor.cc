@@ -19,7 +19,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "env/posix_readable_file.h"
+#include "env/posix_file_system.h"
 
 namespace firn::posix {
 

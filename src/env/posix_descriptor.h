@@ -3,7 +3,7 @@
 // POSIX building blocks: an RAII descriptor, I/O that retries interrupted and short transfers,
 // errors that name the operation, path and cause, and a fork-aware table of open descriptors.
 //
-// Before it reports EMFILE, OpenDescriptor closes idle readable files (posix_readable_file.h). The
+// Before it reports EMFILE, OpenDescriptor closes idle readable files (posix_readable_file.cc). The
 // functions are thread-safe; a Descriptor is not.
 #pragma once
 

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
 #include <fstream>
 #include <map>
 #include <memory>
@@ -22,8 +24,6 @@
 #include "base/mutex.h"
 #include "env/file_system.h"
 #include "env/posix_descriptor.h"
-#include "env/posix_log_file.h"
-#include "env/posix_readable_file.h"
 
 namespace firn::posix {
 namespace {
@@ -395,6 +395,24 @@ std::string BootId() {
   std::string id;
   std::getline(file, id);
   return id;
+}
+
+Result<void> ReplaceFile(const std::string& path, std::string_view content,
+                         std::optional<mode_t> mode) {
+  const std::string draft = path + ".new";
+  {
+    FIRN_TRY_ASSIGN(const posix::Descriptor file,
+                    posix::OpenDescriptor("create", draft, O_WRONLY | O_CREAT | O_TRUNC));
+    if (mode && ::fchmod(file.get(), *mode) != 0) {
+      return posix::SystemError("change the permissions of", draft, errno);
+    }
+    FIRN_TRY(posix::WriteAt(file.get(), draft, 0, content));
+    FIRN_TRY(posix::SyncData(file.get(), draft));
+  }
+  if (std::rename(draft.c_str(), path.c_str()) != 0) {
+    return posix::SystemError("rename to", path, errno);
+  }
+  return posix::SyncDirectoryAt(posix::ParentOf(path));
 }
 
 }  // namespace firn

@@ -17,7 +17,6 @@
 #include "base/check.h"
 #include "base/page.h"
 #include "env/posix_descriptor.h"
-#include "env/posix_readable_file.h"
 #include "env/testing/temporary_directory.h"
 
 namespace {

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
+// POSIX log segments. Space is preallocated with fallocate(2), so later writes need no new blocks.
+// Data reaches the page cache through either one system call per commit or a memory mapping. This
+// module decides which file systems are safe to map.
+//
 // Segments are allocated with fallocate(2), which leaves blocks unwritten until their first sync
 // and lets a mapping dirty single pages. posix_fallocate(3) may fall back to writing a byte per
 // block, and a prewritten segment is cached in large folios, so that each small sync writes 1 MiB
@@ -25,7 +29,7 @@
 // file (copy-on-write, network, FUSE), the store raises SIGBUS. So kAuto maps only where allocation
 // is guaranteed. XFS does not qualify: cp(1) makes reflink copies, after which a store to a shared
 // block needs new space, even in the original.
-#include "env/posix_log_file.h"
+#include "env/posix_file_system.h"
 
 #include <fcntl.h>
 #include <linux/magic.h>

@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
+// Readable files, which may outnumber the available descriptors. Across all databases they use less
+// than half of the process's limit, leaving the rest to the application. Beyond that, or when
+// descriptors run out, the least recently used idle files are closed, and reopened by path on their
+// next read. This is safe because a file is never unlinked or replaced while it has a ReadableFile.
+//
 // A read increments `readers_` for its duration; a bit in the same word marks the descriptor as
 // closed. Eviction is one compare-and-swap from "open, no readers" to "closed", so neither side
 // waits. Evictions run under the registry's mutex, and only readers reopen, under the file's mutex.
@@ -10,7 +15,7 @@
 //
 // The LRU clock is the number of opens so far. Each read stamps its file with it, which needs no
 // write to a global and is precise enough for eviction.
-#include "env/posix_readable_file.h"
+#include "env/posix_file_system.h"
 
 #include <fcntl.h>
 #include <sys/resource.h>

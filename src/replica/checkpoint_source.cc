@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/crc32c.h"
+#include "base/hash.h"
 #include "replica/identity.h"
 
 namespace firn {

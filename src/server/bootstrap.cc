@@ -14,7 +14,6 @@
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"
 #include "rpc/support/log.h"
-#include "rpc/support/whole_file.h"
 #include "server/founding_rules.h"
 #include "server/peer_calls.h"
 #include "server/process.h"

@@ -17,7 +17,6 @@
 #include "replica/command.h"
 #include "rpc/socket.h"
 #include "server/founding_rules.h"
-#include "server/settings.h"
 
 namespace firn::server {
 namespace {

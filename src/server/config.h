@@ -114,4 +114,21 @@ Assignments FirnEnvironment(std::string_view prefix = "FIRN_");
 // Converts "FIRN_PEER_LISTEN" to "peer-listen", whatever the first word is.
 std::string SettingName(std::string_view variable);
 
+// --- Setting values.
+//
+// Parses and formats setting values. settings.cc also defines the table of settings.
+
+// "67108864", "64MiB", "16KiB", "1GiB".
+Result<std::size_t> ParseBytes(std::string_view text);
+std::string FormatBytes(std::size_t bytes);
+
+// "250ms", "10s", "5m", "1h".
+Result<std::chrono::milliseconds> ParseDuration(std::string_view text);
+std::string FormatDuration(std::chrono::milliseconds duration);
+
+Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max);
+
+// "host:port", with port 0 to 65535 and an IPv6 host in brackets.
+Result<void> CheckAddress(std::string_view text);
+
 }  // namespace firn::server

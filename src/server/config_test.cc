@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "env/testing/temporary_directory.h"
-#include "server/settings.h"
 
 namespace firn::server::config_test {
 namespace {

@@ -13,7 +13,6 @@
 #include "env/posix_file_system.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
-#include "rpc/support/whole_file.h"
 
 namespace firn::server {
 

@@ -25,8 +25,7 @@
 #include "server/services/access_guard.h"
 #include "server/services/client_port.h"
 #include "server/services/cluster_service.h"
-#include "server/services/kv_service.h"
-#include "server/services/storage_service.h"
+#include "server/services/service_context.h"
 
 namespace firn::server {
 namespace {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The table of settings and the parsers for their values.
-#include "server/settings.h"
 
 #include <algorithm>
 #include <array>

@@ -17,7 +17,7 @@
 
 #include "base/child_process_testing.h"
 #include "engine/test_engine.h"
-#include "env/posix_readable_file.h"
+#include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

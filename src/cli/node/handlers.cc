@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/node/handlers.h"
+#include "cli/node/node.h"
 
 #include <functional>
 #include <map>

@@ -22,7 +22,10 @@
 #include <string_view>
 
 #include "cli/node/json_message.h"
+#include "cli/node/plain_log.h"
+#include "db/engine.h"
 #include "env/file_system.h"
+#include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn::node {
@@ -75,5 +78,19 @@ class DataDirectory {
   std::string path_;
   std::shared_ptr<FileSystem> files_;  // Null for a named directory.
 };
+
+// --- Handlers.
+//
+// Handlers for the messages of docs/protocol/node.md. The figures in replies come from the engine;
+// handlers only relay them. The engine and the log must outlive the node.
+
+// The LSM shape that the protocol reports: 4 MiB memtables, level 0 compacted at four tables or 40
+// MiB, and each level ten times larger than the one above.
+Options NodeOptions();
+
+inline constexpr std::size_t kScanReplyBytesMax = std::size_t{256} << 20;
+
+void AddHandlers(Node& node, Engine& engine, PlainLog& log,
+                 std::size_t scan_reply_bytes_max = kScanReplyBytesMax);
 
 }  // namespace firn::node

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/crc32c.h"
+#include "base/hash.h"
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt.h"

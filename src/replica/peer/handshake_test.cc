@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/coding.h"
-#include "base/crc32c.h"
+#include "base/hash.h"
 
 namespace firn::handshake_test {
 namespace {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 pkg_check_modules(spdlog REQUIRED IMPORTED_TARGET spdlog)
 firn_part(support
-  SOURCES log.cc whole_file.cc worker_pool.cc
+  SOURCES log.cc worker_pool.cc
   USES env base LINKS PkgConfig::spdlog)

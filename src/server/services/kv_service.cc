@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
+// KVService (proto/firn/v1/kv.proto): writes, point reads and scans. A write is validated, encoded
+// and submitted to the replica, and completes once applied. A read waits until the store is fresh
+// enough, then runs on the call's loop if the data is in memory and on a worker otherwise.
+//
+// A write whose deadline passes may still be applied.
+//
 // The replica completes reads and writes in batches on its own task, so its callbacks only post
 // each call to a loop or a worker.
-#include "server/services/kv_service.h"
 
 #include <optional>
 #include <utility>

@@ -18,6 +18,7 @@
 #include "env/scheduler.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
+#include "rpc/server_call.h"
 #include "rpc/support/worker_pool.h"
 #include "server/http/node_report.h"
 #include "server/services/access_control.h"
@@ -194,5 +195,11 @@ struct ServiceContext {
 LeaderHint LeaderOf(const Replica& replica);
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id);
 bool IsVoter(const ReplicaStatus& status, NodeId id);
+
+// --- Services.
+
+// `node` outlives the service.
+void AddKvService(MethodMap& methods, const ServiceContext& node);
+void AddStorageService(MethodMap& methods, const ServiceContext& node);
 
 }  // namespace firn::server

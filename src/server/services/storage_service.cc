@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/services/storage_service.h"
+//
+// StorageService (proto/firn/v1/storage.proto) inspects, flushes, compacts and backs up the local
+// store. Flushes and compactions run serially on one dedicated thread, and backups on another.
+#include "server/services/service_context.h"
 
 #include <algorithm>
 #include <chrono>
