@@ -85,6 +85,12 @@ CheckedChange CheckAdd(const MembershipRequest& request, const ClusterView& view
                                 request.member.peer_address +
                                 ": remove it first, or join at another address");
   }
+  // Right after a restore. The newcomer could never answer a leader that has no address.
+  if (const auto self = state.members.find(view.self);
+      self != state.members.end() && self->second.peer_address.empty()) {
+    return MembershipReply{CommandStatus::kOverloaded, request.node,
+                           "the leader has not published its addresses yet; retry"};
+  }
   const NodeId next{state.largest_node.value + 1};
   if (request.node != NodeId{} && request.node < next) {
     return Refuse(request.node, NodeLabel(request.node) +

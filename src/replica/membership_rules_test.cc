@@ -71,5 +71,14 @@ TEST_F(MembershipRulesTest, UpdatesAMovedMemberInPlace) {
   }
 }
 
+TEST_F(MembershipRulesTest, DefersANewNodeUntilARestoredLeaderHasAnAddress) {
+  const Member leader = state_.members[{1}];
+  state_.members[{1}].peer_address.clear();
+  const auto added = Ask(MembershipRequest::Kind::kAdd, {}, {"new", "n5:1", "n5:2"});
+  EXPECT_EQ(std::get<MembershipReply>(added).status, CommandStatus::kOverloaded);
+  EXPECT_TRUE(
+      std::holds_alternative<MembershipChange>(Ask(MembershipRequest::Kind::kAdd, {}, leader)));
+}
+
 }  // namespace
 }  // namespace firn::membership_rules_test
