@@ -37,10 +37,10 @@ bool HasLevelDBFiles(FileSystem& files, const std::string& directory) {
 Result<void> LockOutLevelDB(FileSystem& files, const std::string& directory) {
   const std::string path = JoinPath(directory, kCurrentFileName);
   if (const Result<std::string> current = ReadWholeFile(files, path)) {
-    if (*current == kLockOut) {
+    if (*current == kLockOut || !kLockOut.starts_with(*current)) {
       return {};
     }
-    FIRN_TRY(files.Delete(path));
+    FIRN_TRY(files.Delete(path));  // An earlier attempt was interrupted.
   }
   FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(path));
   FIRN_TRY(file->Append(kLockOut));
