@@ -246,14 +246,14 @@ class MappedLogFile final : public LogFile {
       zeroed_.NotifyAll();
     }
     for (std::uint64_t at = begin; has_room && at < zeros_end; at = SystemPageUp(at + 1)) {
-      Touch(memory_ + at);
+      FaultInPage(memory_ + at);
     }
     return has_room;
   }
 
   // Faults the page in for writing. Atomically replacing zero with zero is safe even if the writer
   // is storing there. It is still formally a data race: see tests/tsan_suppressions.txt.
-  static void Touch(char* byte) {
+  static void FaultInPage(char* byte) {
     char zero = '\0';
     __atomic_compare_exchange_n(byte, &zero, '\0', false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
   }
