@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "replica/checkpoint_source.h"
+#include "replica/checkpoint_transfer.h"
 #include "replica/command.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"

@@ -175,7 +175,7 @@ class Reference:
         c, = parse(r"(?s)(FIRN_INVALID_ARGUMENT =.*?)\};", source("include/firn/c.h"))
         python = re.findall(r"class (\w+)\(DatabaseError", source("clients/python/firn/errors.py"))
         node = dict(re.findall(r'case ErrorCode::(\w+):(?=[^"]*"(\w+)")',
-                               source("clients/node/binding/values.cc")))
+                               source("clients/node/binding/values.h")))
         rows = zip(declarations(body), re.findall(r"FIRN_\w+", c), python, strict=True)
         return annotated(old, "C++ | C | Python | Node.js | cause | what to do", (
             [*map(code, [name[:-1], *others, node[name[:-1]]]), about.split(".")[0] or MISSING]

@@ -25,8 +25,8 @@
 #include "env/scheduler.h"
 #include "etcd/service/etcd_node.h"
 #include "rpc/support/log.h"
+#include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/founding_rules.h"
 #include "server/process.h"
 #include "server/server.h"
 

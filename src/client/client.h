@@ -22,7 +22,6 @@
 
 #include "client/caller.h"
 #include "client/failure.h"
-#include "client/methods.h"
 #include "client/options.h"
 #include "client/streams.h"
 #include "firn/result.h"

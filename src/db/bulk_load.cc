@@ -14,7 +14,6 @@
 #include "base/check.h"
 #include "db/database.h"
 #include "db/format/entry.h"
-#include "db/format/expiry.h"
 #include "sstable/table_cursor.h"
 #include "wal/operations.h"
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "memtable/memtable.h"
 
 namespace firn {

@@ -9,9 +9,9 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "base/strong_id.h"
+#include "db/compaction/damage.h"
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
-#include "db/compaction/salvage.h"
 #include "db/engine.h"
 #include "db/view.h"
 

@@ -3,7 +3,7 @@
 // Runs background and manual compactions. Picks jobs after every flush and compaction, one at a
 // time per lane: level 0 shares the flush lane, and deeper levels run at low priority.
 //
-// An unreadable table is salvaged immediately (salvage.h), and compactions skip its damaged
+// An unreadable table is salvaged immediately, and compactions skip its damaged
 // remainder (damage.h). When space is short, compactions take smaller inputs. One that does not fit
 // is retried with backoff.
 #pragma once

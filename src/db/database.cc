@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "db/engine.h"
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "db/format/operand.h"
 #include "db/open.h"
 #include "db/shared_resources.h"

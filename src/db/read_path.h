@@ -12,7 +12,6 @@
 
 #include "base/read_context.h"
 #include "db/format/entry.h"
-#include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "db/view.h"
 #include "firn/options.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "db/view.h"
 #include "firn/options.h"
 #include "firn/result.h"

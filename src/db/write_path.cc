@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "db/change_log.h"
 #include "db/engine.h"
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "db/format/operand.h"
 #include "db/keyspaces.h"
 #include "db/read_path.h"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The storage semantics of the etcd API, without its wire protocol.
 firn_part(etcd
-  SOURCES auth.cc bolt.cc command.cc lessor.cc rows.cc store.cc txn.cc watch_hub.cc watcher.cc
+  SOURCES auth.cc bolt.cc command.cc lessor.cc rows.cc store.cc txn.cc watch_hub.cc
   USES env base)
 if(FIRN_TESTS)
   target_compile_definitions(firn_etcd PUBLIC FIRN_PLANTED_DEFECTS)

@@ -11,7 +11,7 @@
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "firn/result.h"
-#include "replica/checkpoint_source.h"
+#include "replica/checkpoint_transfer.h"
 #include "replica/node_directory.h"
 #include "replica/state_machine.h"
 #include "sstable/table.h"

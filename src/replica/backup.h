@@ -13,7 +13,7 @@
 #include "db/engine.h"
 #include "firn/result.h"
 #include "replica/backup/backup_format.h"
-#include "replica/checkpoint_source.h"
+#include "replica/checkpoint_transfer.h"
 #include "replica/identity.h"
 #include "replica/node_directory.h"
 #include "replica/recovery.h"

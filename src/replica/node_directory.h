@@ -7,7 +7,7 @@
 // the active store along with the term and vote, so one slot write switches the store, the hard
 // state and the log, which is reset if it does not continue from the store. Opening the node
 // removes older stores and checkpoints (checkpoint-…/). A newer store is an interrupted fetch, and
-// is left for the next one to reuse (checkpoint_fetcher.h).
+// is left for the next one to reuse (checkpoint_transfer.h).
 #pragma once
 
 #include <cstdint>

@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "firn/result.h"
 #include "raft/raft.h"
@@ -54,8 +56,19 @@ enum class CommandStatus : std::uint8_t {
   kFull = 7,        // Certainly not applied: the leader's disk is full. Retry later.
 };
 
-// "not leader"
-std::string_view Name(CommandStatus status);
+inline std::string_view Name(CommandStatus status) {
+  switch (status) {
+    case CommandStatus::kDone: return "done";
+    case CommandStatus::kNotLeader: return "not leader";
+    case CommandStatus::kOverloaded: return "overloaded";
+    case CommandStatus::kUnknown: return "unknown";
+    case CommandStatus::kStopped: return "stopped";
+    case CommandStatus::kTooStale: return "too stale";
+    case CommandStatus::kRefused: return "refused";
+    case CommandStatus::kFull: return "disk full";
+  }
+  return "?";
+}
 
 struct CommandReply {
   CommandStatus status = CommandStatus::kStopped;
@@ -75,7 +88,15 @@ using CommandCallback = std::function<void(const CommandReply&)>;
 using ReadCallback = std::function<void(CommandStatus)>;
 
 // Returns a waiter that runs the callback and then deletes itself.
-CommandWaiter& NewWaiter(CommandCallback callback);
+inline CommandWaiter& NewWaiter(CommandCallback callback) {
+  struct Waiter final : CommandWaiter {
+    void OnReply(const CommandReply& reply) override { std::unique_ptr<Waiter>(this)->run(reply); }
+    CommandCallback run;
+  };
+  auto waiter = std::make_unique<Waiter>();
+  waiter->run = std::move(callback);
+  return *waiter.release();
+}
 
 // The numeric values of Kind and Refusal are sent between nodes (docs/protocol/peer.md, "Calls").
 struct MembershipRequest {
@@ -121,7 +142,7 @@ enum class PeerMessageKind : std::uint8_t {
   kRaft = 1,          // A RaftMessage's bytes.
   kForward = 2,       // A client's command, for the leader (forwarder.h).
   kForwardReply = 3,  // The leader's reply.
-  kFetch = 4,         // Requests a checkpoint chunk (checkpoint_source.h).
+  kFetch = 4,         // Requests a checkpoint chunk (checkpoint_transfer.h).
   kChunk = 5,         // That chunk.
   kInstalled = 6,     // Whether the checkpoint was installed.
   kAudit = 7,         // A node's checksum at an index (consistency_checker.h).
@@ -134,7 +155,10 @@ struct PeerMessage {
   std::string bytes;
 };
 
-Error MalformedMessage(std::string_view what, std::string_view bytes);
+inline Error MalformedMessage(std::string_view what, std::string_view bytes) {
+  return {ErrorCode::kCorruption,
+          "malformed " + std::string(what) + " (" + std::to_string(bytes.size()) + " bytes)"};
+}
 
 // Called only on the node's task. Must not block.
 class PeerSender {

@@ -5,7 +5,7 @@ find_package(ZLIB REQUIRED)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 firn_part(rpc
   SOURCES event_loop.cc http2_session.cc listener.cc rpc_server.cc server_call.cc socket.cc
-    standard_services.cc wire_format.cc
+    wire_format.cc
   USES support tls env base LINKS firn_messages OpenSSL::SSL PkgConfig::nghttp2 ZLIB::ZLIB)
 target_compile_definitions(firn_rpc PRIVATE ZLIB_CONST)
 if(FIRN_TESTS)

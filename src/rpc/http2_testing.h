@@ -12,7 +12,7 @@
 
 #include "base/check.h"
 #include "rpc/http2_session.h"
-#include "rpc/standard_services.h"
+#include "rpc/rpc_server.h"
 
 namespace firn::server {
 

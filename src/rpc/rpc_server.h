@@ -9,7 +9,10 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <set>
+#include <string>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -17,6 +20,7 @@
 #include "firn/result.h"
 #include "rpc/event_loop.h"
 #include "rpc/http2_session.h"
+#include "rpc/server_call.h"
 #include "rpc/socket.h"
 #include "rpc/tls/certificates.h"
 
@@ -76,5 +80,36 @@ class RpcServer {
   std::size_t connection_count_ FIRN_GUARDED_BY(mutex_) = 0;
   std::vector<std::unique_ptr<Loop>> loops_;
 };
+
+// --- Standard services.
+//
+// The standard gRPC health and reflection services.
+
+// --- Health service.
+//
+// Implements grpc.health.v1. All services on a port share one status. Thread-safe.
+
+class HealthService {
+ public:
+  // The empty name, the server as a whole, is always known.
+  explicit HealthService(std::set<std::string> services = {}) : services_(std::move(services)) {}
+
+  // The service must outlive the server.
+  void AddMethods(MethodMap& methods);
+  void SetServing(bool serving) FIRN_EXCLUDES(mutex_);
+
+ private:
+  class Call;
+
+  const std::set<std::string> services_;
+  std::atomic<bool> is_serving_{false};
+  Mutex mutex_;
+  std::set<Call*> watchers_ FIRN_GUARDED_BY(mutex_);
+};
+
+// --- Reflection service.
+
+// Adds grpc.reflection, v1 and v1alpha, which describes the services that are in `methods`.
+void AddReflectionMethods(MethodMap& methods);
 
 }  // namespace firn::server

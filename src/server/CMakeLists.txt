@@ -2,7 +2,7 @@
 # Configuration, startup and shutdown of a node.
 firn_part(server
   SOURCES bootstrap.cc cluster_client.cc config.cc
-    founding_rules.cc membership_reconciler.cc peer_calls.cc process.cc server.cc settings.cc
+    membership_reconciler.cc peer_calls.cc process.cc server.cc settings.cc
   USES client etcd_api services rpc http peer support tls replica db env base PRECOMPILED rpc)
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)

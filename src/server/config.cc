@@ -16,7 +16,7 @@
 #include "firn/limits.h"
 #include "replica/command.h"
 #include "rpc/socket.h"
-#include "server/founding_rules.h"
+#include "server/bootstrap.h"
 
 namespace firn::server {
 namespace {

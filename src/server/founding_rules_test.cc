@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/founding_rules.h"
+#include "server/bootstrap.h"
 
 #include <gtest/gtest.h>
 

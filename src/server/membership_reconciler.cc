@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "replica/etcd_rows.h"
 #include "rpc/support/log.h"
-#include "server/founding_rules.h"
+#include "server/bootstrap.h"
 #include "server/peer_calls.h"
 #include "server/services/service_context.h"
 

@@ -29,7 +29,7 @@ struct PeerReply {
   LogIndex applied{};
   std::map<NodeId, Member> members{};
   MembershipReply change{};
-  // Set by a waiting node: a hash of its initial cluster and token, and see founding_rules.h.
+  // Set by a waiting node: a hash of its initial cluster and token, and see bootstrap.h.
   std::uint64_t settings_hash = 0;
   std::string defers_to{};
 };

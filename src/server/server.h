@@ -16,7 +16,6 @@
 #include "replica/identity.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/founding_rules.h"
 #include "server/services/service_context.h"
 
 namespace firn::server {

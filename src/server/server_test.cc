@@ -7,7 +7,7 @@
 #include <fstream>
 #include <future>
 
-#include "server/founding_rules.h"
+#include "server/bootstrap.h"
 #include "server/server_testing.h"
 
 namespace firn::server::server_test {

@@ -10,8 +10,8 @@
 
 #include "base/check.h"
 #include "rpc/socket.h"
+#include "server/bootstrap.h"
 #include "server/config.h"
-#include "server/founding_rules.h"
 
 namespace firn::server {
 

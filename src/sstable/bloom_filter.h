@@ -7,12 +7,15 @@
 // Stored as an array of lines (docs/format/table.md, "Filter"). Hashes are Hash64 of the key.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
 #include <vector>
+
+#include "base/check.h"
 
 namespace firn {
 
@@ -64,8 +67,11 @@ class BloomFilter {
     return {reinterpret_cast<const char*>(lines_.data()), lines_.size() * kBloomLineBytes};
   }
 
-  // Returns how many bits each key sets in its line.
-  static unsigned ProbesFor(unsigned bits_per_key);
+  // Returns how many bits each key sets in its line. The classic optimum is ln 2 probes per bit.
+  // Overloaded lines do better with fewer, which also makes queries cheaper.
+  static unsigned ProbesFor(unsigned bits_per_key) {
+    return std::clamp((bits_per_key * 3 + 2) / 5, 1u, kBloomProbesMax);
+  }
 
  private:
   static constexpr std::uint64_t kBitMultiplier = 0x9E3779B97F4A7C15;
@@ -90,5 +96,22 @@ class BloomFilter {
   std::vector<BloomLine> lines_;
   unsigned probes_ = 0;
 };
+
+inline BloomFilter::BloomFilter(std::span<const std::uint64_t> hashes, unsigned bits_per_key) {
+  FIRN_CHECK(bits_per_key <= kBloomBitsPerKeyMax, bits_per_key);
+  if (hashes.empty() || bits_per_key == 0) {
+    return;
+  }
+  constexpr std::size_t kLineBits = kBloomLineBytes * 8;
+  probes_ = ProbesFor(bits_per_key);
+  lines_.resize((hashes.size() * bits_per_key + kLineBits - 1) / kLineBits);
+  for (const std::uint64_t hash : hashes) {
+    BloomLine& line = lines_[LineOf(hash, lines_.size())];
+    std::uint64_t bits = hash * kBitMultiplier;
+    for (unsigned i = 0; i < probes_; ++i, bits = NextBits(hash, bits, i)) {
+      line.words[bits >> 61] |= std::uint64_t{1} << ((bits >> 55) & 63);
+    }
+  }
+}
 
 }  // namespace firn

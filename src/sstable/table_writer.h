@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "db/format/entry.h"
-#include "db/format/expiry.h"
 #include "db/format/keyspace.h"
 #include "env/file_system.h"
 #include "firn/options.h"

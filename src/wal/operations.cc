@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "db/format/keyspace.h"
 #include "db/format/operand.h"
 #include "firn/write_batch.h"

@@ -13,7 +13,6 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "db/format/entry.h"
-#include "db/format/expiry.h"
 #include "db/format/range_tombstone.h"
 #include "firn/limits.h"
 #include "firn/result.h"

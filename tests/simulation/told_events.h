@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "etcd/watcher.h"
+#include "etcd/watch_hub.h"
 
 namespace firn::simulation {
 

@@ -14,13 +14,45 @@
 namespace firn::node {
 
 // Returns a string's UTF-8 encoding or a Uint8Array's contents.
-std::string BytesOf(const Napi::Value& value);
+inline std::string BytesOf(const Napi::Value& value) {
+  if (value.IsTypedArray()) {
+    const auto bytes = value.As<Napi::Uint8Array>();
+    return {bytes.Data(), bytes.Data() + bytes.ByteLength()};
+  }
+  return value.ToString().Utf8Value();
+}
 
 // Returns a string if `as_text`, otherwise a Buffer.
-Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text);
+inline Napi::Value ValueOf(Napi::Env env, std::string_view bytes, bool as_text) {
+  if (as_text) {
+    return Napi::String::New(env, bytes.data(), bytes.size());
+  }
+  return Napi::Buffer<char>::Copy(env, bytes.data(), bytes.size());
+}
 
 // Uses abstract-level's error codes where they exist.
-Napi::Error ErrorOf(Napi::Env env, const Error& error);
+inline const char* CodeOf(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::kBusy: return "LEVEL_LOCKED";
+    case ErrorCode::kCorruption: return "LEVEL_CORRUPTION";
+    case ErrorCode::kIo:
+    case ErrorCode::kNoSpace: return "LEVEL_IO_ERROR";
+    case ErrorCode::kReadOnly: return "LEVEL_READONLY";
+    case ErrorCode::kClosed: return "LEVEL_DATABASE_NOT_OPEN";
+    case ErrorCode::kUnsupported: return "LEVEL_NOT_SUPPORTED";
+    case ErrorCode::kNotFound: return "FIRN_NOT_FOUND";
+    case ErrorCode::kAlreadyExists: return "FIRN_ALREADY_EXISTS";
+    case ErrorCode::kConflict: return "FIRN_CONFLICT";
+    case ErrorCode::kInvalidArgument: return "FIRN_INVALID_ARGUMENT";
+  }
+  return "FIRN_ERROR";
+}
+
+inline Napi::Error ErrorOf(Napi::Env env, const Error& error) {
+  Napi::Error js_error = Napi::Error::New(env, error.Describe());
+  js_error.Set("code", Napi::String::New(env, CodeOf(error.code)));
+  return js_error;
+}
 
 // Returns `held`, or throws a JavaScript error if it is empty (not yet open, or closed).
 template <typename Held>
@@ -33,7 +65,21 @@ const Held& CheckOpen(Napi::Env env, const Held& held, const char* code) {
   return held;
 }
 
-// Converts abstract-level's range options: gt, gte, lt and lte.
-ScanOptions RangeOf(const Napi::Object& options);
+// Converts abstract-level's range options: gt, gte, lt and lte. Appending a zero byte gives a
+// key's immediate successor.
+inline ScanOptions RangeOf(const Napi::Object& options) {
+  ScanOptions range;
+  if (options.Has("gte")) {
+    range.lower = BytesOf(options.Get("gte"));
+  } else if (options.Has("gt")) {
+    range.lower = BytesOf(options.Get("gt")) + '\0';
+  }
+  if (options.Has("lte")) {
+    range.upper = BytesOf(options.Get("lte")) + '\0';
+  } else if (options.Has("lt")) {
+    range.upper = BytesOf(options.Get("lt"));
+  }
+  return range;
+}
 
 }  // namespace firn::node

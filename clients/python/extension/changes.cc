@@ -15,7 +15,7 @@
 #include "database.h"
 #include "firn/bulk_load.h"
 #include "firn/change_stream.h"
-#include "options.h"
+#include "values.h"
 
 namespace firn::python {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "firn/statistics.h"
-#include "options.h"
+#include "values.h"
 
 namespace firn::python {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "options.h"
+#include "values.h"
 
 #include <chrono>
 #include <cmath>

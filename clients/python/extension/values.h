@@ -20,6 +20,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn::python {
@@ -152,6 +153,17 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
   PyErr_SetObject(PyExc_KeyError, BytesOf(key).ptr());
   throw py::error_already_set();
 }
+
+// --- Options.
+//
+// Converts Python keyword arguments to options. Names match firn/options.h, durations are seconds
+// or a timedelta, and codecs and durability levels are strings.
+
+Options OptionsOf(const py::kwargs& arguments);
+ChangedOptions ChangedOptionsOf(const py::kwargs& arguments);
+KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments);
+WriteOptions WriteOptionsOf(const py::handle& durability,
+                            const py::handle& expire_after = py::none());
 
 }  // namespace firn::python
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 find_package(nlohmann_json REQUIRED)
 firn_part(node
-  SOURCES handlers.cc json_message.cc node.cc plain_log.cc stdio_loop.cc
+  SOURCES json_message.cc node.cc plain_log.cc stdio_loop.cc
   USES db env base
   LINKS nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)

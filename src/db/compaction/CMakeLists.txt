@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(compaction
-  SOURCES damage.cc job.cc picker.cc salvage.cc version_filter.cc version_order.cc
+  SOURCES damage.cc job.cc picker.cc version_filter.cc version_order.cc
     write_controller.cc
   USES version sstable format env base)
 if(FIRN_TESTS)

@@ -21,7 +21,7 @@
 
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "db/format/operand.h"
 #include "db/version/version_set.h"
 #include "firn/options.h"

@@ -42,7 +42,7 @@ struct CompactionPlan {
   bool trivial_move = false;
   // Replaces inputs of the target level as the job proceeds, to save space (job.h).
   bool in_parts = false;
-  // The only input is damaged and is rewritten in its level (salvage.h).
+  // The only input is damaged and is rewritten in its level (damage.h).
   bool salvages = false;
   // All input keys are obsolete (version_filter.h), so the tables are dropped unread.
   bool delete_only = false;

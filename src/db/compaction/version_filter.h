@@ -19,7 +19,6 @@
 
 #include "base/strong_id.h"
 #include "db/format/entry.h"
-#include "db/format/expiry.h"
 #include "db/format/operand.h"
 #include "db/format/range_tombstone.h"
 #include "db/version/version_edit.h"

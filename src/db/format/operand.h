@@ -22,7 +22,6 @@
 #include "base/mutex.h"
 #include "base/strong_id.h"
 #include "db/format/entry.h"
-#include "db/format/expiry.h"
 #include "db/format/keyspace.h"
 #include "firn/options.h"
 #include "firn/result.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/format/expiry.h"
+#include "db/format/entry.h"
 #include "db/format/range_tombstone.h"
 #include "firn/result.h"
 #include "sstable/table.h"

@@ -2,7 +2,7 @@
 # etcd's API, version 3: proto/etcd over src/etcd.
 find_package(nlohmann_json REQUIRED)
 firn_part(etcd_api
-  SOURCES auth_methods.cc auto_compaction.cc catch_up_gate.cc cluster_methods.cc etcd_api.cc
+  SOURCES auth_methods.cc auto_compaction.cc cluster_methods.cc etcd_api.cc
     etcd_error.cc etcd_node.cc json_gateway.cc kv_methods.cc lease_methods.cc lock_methods.cc
     maintenance_methods.cc method_table.cc monitoring.cc passwords.cc watch_stream.cc
   USES services http rpc etcd replica db env base

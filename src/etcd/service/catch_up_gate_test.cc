@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "etcd/service/catch_up_gate.h"
+#include "etcd/service/etcd_node.h"
 
 #include <gtest/gtest.h>
 

@@ -11,7 +11,6 @@
 
 #include "env/scheduler.h"
 #include "etcd/service/auto_compaction.h"
-#include "etcd/service/catch_up_gate.h"
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/json_gateway.h"
 #include "etcd/service/method_table.h"

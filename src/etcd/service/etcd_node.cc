@@ -11,6 +11,36 @@
 
 namespace firn::server {
 
+// --- Catch-up gate.
+
+void CatchUpGate::Enter(Then then) {
+  const MutexLock lock(mutex_);
+  if (state_ == State::kHolding && waiting_.size() < kWaitingMax) {
+    waiting_.push_back({.then = std::move(then), .deadline = clock_.Now() + kTimeout});
+  } else {
+    then(state_ == State::kOpen);
+  }
+}
+
+void CatchUpGate::Poll(bool has_caught_up) {
+  MoveTo(has_caught_up ? State::kOpen : State::kHolding);
+}
+
+void CatchUpGate::Abandon() { MoveTo(State::kAbandoned); }
+
+void CatchUpGate::MoveTo(State state) {
+  const MutexLock lock(mutex_);
+  if (state_ != State::kHolding) {
+    return;
+  }
+  state_ = state;
+  while (!waiting_.empty() &&
+         (state != State::kHolding || waiting_.front().deadline <= clock_.Now())) {
+    waiting_.front().then(state == State::kOpen);
+    waiting_.pop_front();
+  }
+}
+
 // --- Command submission.
 
 namespace {

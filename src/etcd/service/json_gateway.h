@@ -10,7 +10,6 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "etcd/service/catch_up_gate.h"
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/method_table.h"
 #include "etcd/service/monitoring.h"

@@ -19,7 +19,7 @@
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/method_table.h"
 #include "etcd/txn.h"
-#include "etcd/watcher.h"
+#include "etcd/watch_hub.h"
 #include "replica/etcd_rows.h"
 #include "server/services/access_guard.h"
 

@@ -15,7 +15,6 @@
 #include "firn/result.h"
 #include "replica/peer/outgoing.h"
 #include "replica/peer/stream.h"
-#include "replica/peer/transport_core.h"
 #include "replica/peer/wire.h"
 
 namespace firn {

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "replica/peer/stream.h"
-#include "replica/peer/transport_core.h"
 #include "replica/peer/wire.h"
 
 namespace firn {

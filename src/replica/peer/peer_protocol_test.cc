@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "golden/golden.h"
-#include "replica/checkpoint_source.h"
+#include "replica/checkpoint_transfer.h"
 #include "replica/consistency_checker.h"
 #include "replica/forwarder.h"
 #include "replica/peer/wire.h"

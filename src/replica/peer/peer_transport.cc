@@ -17,7 +17,6 @@
 #include "replica/peer/incoming.h"
 #include "replica/peer/outgoing.h"
 #include "replica/peer/stream.h"
-#include "replica/peer/transport_core.h"
 #include "replica/peer/wire.h"
 
 namespace firn {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/standard_services.h"
+#include "rpc/rpc_server.h"
 #include "server/services/rpc_error.h"
 
 namespace firn::server {

@@ -11,7 +11,6 @@
 #include "firn/result.h"
 #include "rpc/listener.h"
 #include "rpc/rpc_server.h"
-#include "rpc/standard_services.h"
 #include "server/services/limits.h"
 
 namespace firn::server {
