@@ -13,17 +13,16 @@ namespace {
 
 using CheckedChange = std::variant<MembershipChange, MembershipReply>;
 
-using Refusal = MembershipReply::Refusal;
-
 constexpr std::size_t kUrlBytesMax = 1'024;  // For all URLs of a member.
 constexpr std::size_t kLearnersMax = 16;     // Stops a runaway script.
 
-MembershipReply Refuse(NodeId node, std::string reason, Refusal refusal = Refusal::kOther) {
+MembershipReply Refuse(NodeId node, std::string reason,
+                       MembershipError refusal = MembershipError::kOther) {
   return {CommandStatus::kRefused, node, std::move(reason), refusal};
 }
 
 MembershipReply NotAMember(NodeId node) {
-  return Refuse(node, NodeLabel(node) + " is not a member", Refusal::kNotFound);
+  return Refuse(node, NodeLabel(node) + " is not a member", MembershipError::kNotFound);
 }
 
 bool IsHostAndPort(std::string_view address) {
@@ -157,14 +156,14 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
                                                                   : CommandStatus::kOverloaded,
                            .node = node,
                            .reason = NodeLabel(node) + " is not responding; start it, then retry",
-                           .refusal = Refusal::kNotCaughtUp};
+                           .refusal = MembershipError::kNotCaughtUp};
   }
   if (progress->match.value + view.lag_max < view.commit.value) {
     return Refuse(node,
                   NodeLabel(node) + " has entries up to " + std::to_string(progress->match.value) +
                       " of " + std::to_string(view.commit.value) +
                       " and must catch up first; retry later",
-                  Refusal::kNotCaughtUp);
+                  MembershipError::kNotCaughtUp);
   }
   if (request.replaces != NodeId{}) {
     return CheckReplacement(node, request.replaces, view);
@@ -178,7 +177,7 @@ CheckedChange CheckPromotion(const MembershipRequest& request, const ClusterView
                   NodeLabel(silent) +
                       " is not responding, and another voter would increase the quorum: " +
                       "start it or remove it, then " + NodeLabel(node) + " can be promoted",
-                  Refusal::kUnhealthy);
+                  MembershipError::kUnhealthy);
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kAddVoter, node}}};
 }
@@ -192,7 +191,7 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
   }
   if (is_voter && membership.voters.size() == 1) {
     return Refuse(node, NodeLabel(node) + " is the only voter and cannot be removed",
-                  Refusal::kLastVoter);
+                  MembershipError::kLastVoter);
   }
   if (node == view.self) {
     return MembershipReply{.status = CommandStatus::kNotLeader, .node = node};
@@ -207,7 +206,7 @@ CheckedChange CheckRemoval(const MembershipRequest& request, const ClusterView& 
                     "without " + NodeLabel(node) + " only " + std::to_string(active) + " of " +
                         std::to_string(membership.voters.size() - 1) +
                         " voters would be up, which is not a quorum; start the others first",
-                    Refusal::kUnhealthy);
+                    MembershipError::kUnhealthy);
     }
   }
   return MembershipChange{.steps = {{MembershipChange::Kind::kRemove, node}}};
@@ -218,14 +217,14 @@ CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
                         const ClusterView& view) {
   const std::vector<std::string> addresses = AddressesOfUrls(urls);
   if (addresses.empty()) {
-    return Refuse(node, "peer URLs must be http(s)://host:port", Refusal::kBadUrls);
+    return Refuse(node, "peer URLs must be http(s)://host:port", MembershipError::kBadUrls);
   }
   if (view.cluster_level < kLevelOfPeerUrls) {
     return Refuse(node, "a member may not support peer URLs: start or upgrade it");
   }
   for (const auto& [id, other] : view.state.members) {
     if (id != node && IsAtAnyOf(other, urls)) {
-      return Refuse(id, NodeLabel(id) + " is the member at " + urls, Refusal::kUrlsInUse);
+      return Refuse(id, NodeLabel(id) + " is the member at " + urls, MembershipError::kUrlsInUse);
     }
   }
   member.peer_urls = urls;
@@ -236,10 +235,11 @@ CheckedChange CheckUrls(NodeId node, Member member, const std::string& urls,
 CheckedChange CheckAnnouncement(const Member& announced, const ClusterView& view) {
   if (const NodeId silent = InactiveVoter(view); silent != NodeId{} && announced.wants_vote) {
     return Refuse(silent, NodeLabel(silent) + " is not responding: start it or remove it",
-                  Refusal::kUnhealthy);
+                  MembershipError::kUnhealthy);
   }
   if (view.state.membership.learners.size() >= kLearnersMax) {
-    return Refuse({}, "too many learners: promote or remove one", Refusal::kTooManyLearners);
+    return Refuse({}, "too many learners: promote or remove one",
+                  MembershipError::kTooManyLearners);
   }
   Member member;
   member.wants_vote = announced.wants_vote;

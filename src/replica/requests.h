@@ -98,7 +98,8 @@ inline CommandWaiter& NewWaiter(CommandCallback callback) {
   return *waiter.release();
 }
 
-// The numeric values of Kind and Refusal are sent between nodes (docs/protocol/peer.md, "Calls").
+// The numeric values of Kind and MembershipError are sent between nodes (docs/protocol/peer.md,
+// "Calls").
 struct MembershipRequest {
   enum class Kind : std::uint8_t {
     kAdd,       // Adds a learner. If the directory is already a member, returns its id.
@@ -115,22 +116,22 @@ struct MembershipRequest {
   NodeId replaces{};  // kPromote: a voter that is removed in the same step. 0: none.
 };
 
-struct MembershipReply {
-  enum class Refusal : std::uint8_t {
-    kOther,
-    kNotFound,
-    kBadUrls,
-    kUrlsInUse,
-    kTooManyLearners,
-    kNotCaughtUp,
-    kLastVoter,
-    kUnhealthy,
-  };
+enum class MembershipError : std::uint8_t {
+  kOther,
+  kNotFound,
+  kBadUrls,
+  kUrlsInUse,
+  kTooManyLearners,
+  kNotCaughtUp,
+  kLastVoter,
+  kUnhealthy,
+};
 
+struct MembershipReply {
   CommandStatus status = CommandStatus::kStopped;
   NodeId node{};         // kDone: the affected node.
   std::string reason{};  // kRefused: why, and what to do.
-  Refusal refusal = Refusal::kOther;
+  MembershipError refusal = MembershipError::kOther;
 };
 
 // --- Peer messages.

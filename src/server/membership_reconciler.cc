@@ -39,7 +39,7 @@ bool WasRemovedWhileJoining(const LocalNode& node, const std::vector<Member>& in
       MembershipRequest::Kind::kStart, self.node, {FormatId(self.directory), "", ""}};
   return std::ranges::any_of(initial, [&](const Member& other) {
     const auto reply = AskPeer(node.config, other.peer_address, {self, start});
-    return reply && reply->change.refusal == MembershipReply::Refusal::kNotFound;
+    return reply && reply->change.refusal == MembershipError::kNotFound;
   });
 }
 
@@ -138,8 +138,7 @@ Result<void> MembershipReconciler::PublishOverPeerPort(const MemberStatus& self)
   }
   while (!node_.is_stopping()) {
     const MembershipReply reply = ChangeAtLeader(node_, request);
-    if (reply.status == CommandStatus::kDone ||
-        reply.refusal == MembershipReply::Refusal::kNotFound) {
+    if (reply.status == CommandStatus::kDone || reply.refusal == MembershipError::kNotFound) {
       break;
     }
     if (reply.status == CommandStatus::kRefused) {

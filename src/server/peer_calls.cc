@@ -17,7 +17,6 @@ namespace firn::server {
 namespace {
 
 using ChangeKind = MembershipRequest::Kind;
-using Refusal = MembershipReply::Refusal;
 using ChangeCallback = std::function<void(const MembershipReply&)>;
 
 constexpr std::chrono::seconds kPeerProbeTimeout{1};
@@ -66,7 +65,7 @@ Result<PeerReply> DecodePeerReply(std::string_view bytes) {
   reply.change.status = static_cast<CommandStatus>(in.Little<std::uint8_t>());
   reply.change.node = {in.Varint()};
   reply.change.reason = in.String();
-  reply.change.refusal = static_cast<Refusal>(in.Little<std::uint8_t>());
+  reply.change.refusal = static_cast<MembershipError>(in.Little<std::uint8_t>());
   reply.settings_hash = in.Varint();
   reply.defers_to = in.String();
   if (!in.ok()) {
@@ -102,7 +101,7 @@ std::optional<MembershipReply> CheckCaller(const PeerCall& call, const Identity&
   const std::string label = NodeLabel(identity.node);
   if (caller == nullptr) {
     return MembershipReply{
-        CommandStatus::kRefused, {}, label + " is not a member", Refusal::kNotFound};
+        CommandStatus::kRefused, {}, label + " is not a member", MembershipError::kNotFound};
   }
   const std::string directory = FormatId(identity.directory);
   const bool is_itself = change.node == caller->id && change.member.directory == directory;
@@ -167,7 +166,7 @@ MembershipReply ChangeOverClientPort(const LocalNode& node, const MembershipRequ
     return {changed ? CommandStatus::kDone : CommandStatus::kUnknown, request.node};
   }
   return {CommandStatus::kRefused, request.node, changed.error().context,
-          removes ? Refusal::kLastVoter : Refusal::kNotCaughtUp};
+          removes ? MembershipError::kLastVoter : MembershipError::kNotCaughtUp};
 }
 
 MembershipReply TryChange(const LocalNode& node, const MembershipRequest& request) {
@@ -293,9 +292,9 @@ MembershipReply ChangeAtLeader(LocalNode node, const MembershipRequest& request)
       return reply;
     }
     may_be_applied = may_be_applied || reply.status == CommandStatus::kUnknown;
-    const bool may_pass =
-        (reply.refusal == Refusal::kUnhealthy || reply.refusal == Refusal::kOther) &&
-        clock.Now() < start + kSettlingTime;
+    const bool may_pass = (reply.refusal == MembershipError::kUnhealthy ||
+                           reply.refusal == MembershipError::kOther) &&
+                          clock.Now() < start + kSettlingTime;
     if (node.is_stopping() || (reply.status == CommandStatus::kRefused && !may_pass)) {
       // An earlier attempt whose reply was lost may be the cause of a refusal.
       return may_be_applied ? MembershipReply{CommandStatus::kUnknown} : reply;

@@ -24,6 +24,7 @@ GLOSSARY = {
     "WaitingRoom": "PreJoinService", "MembershipCare": "MembershipReconciler",
     "Encounter": "ProbeResult", "CausesOfSlowness": "DiagnoseLatency",
     "ProtocolSorter": "ConnectionMux", "DraftFile": "AtomicFile",
+    "Refusal": "RpcError, HandshakeError, TxnError or MembershipError",
 }
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")

@@ -352,7 +352,7 @@ void DefineMaintenance(DatabaseClass& type) {
       .def("statistics",
            [](const Database& self) { return ReportOf((*self.held()->Use())->GetStatistics()); })
       .def("set_options", [](const Database& self, const py::kwargs& changed) {
-        const ChangedOptions options = ChangedOptionsOf(changed);
+        const MutableOptions options = MutableOptionsOf(changed);
         self.Do([&](firn::Database& database) { return database.SetOptions(options); });
       });
 }

@@ -128,15 +128,15 @@ Options OptionsOf(const py::kwargs& arguments) {
   return Read(known, arguments);
 }
 
-ChangedOptions ChangedOptionsOf(const py::kwargs& arguments) {
-  using Changed = ChangedOptions;
-  static const std::map<std::string_view, Setter<Changed>> known = {
-      {"memory_budget_bytes", Set<Changed, &Changed::memory_budget_bytes>},
-      {"memtable_bytes", Set<Changed, &Changed::memtable_bytes>},
-      {"durability", Set<Changed, &Changed::durability>},
-      {"auto_compaction", Set<Changed, &Changed::auto_compaction>},
-      {"compact_when_idle", Set<Changed, &Changed::compact_when_idle>},
-      {"background_bytes_per_second", Set<Changed, &Changed::background_bytes_per_second>},
+MutableOptions MutableOptionsOf(const py::kwargs& arguments) {
+  using Mutable = MutableOptions;
+  static const std::map<std::string_view, Setter<Mutable>> known = {
+      {"memory_budget_bytes", Set<Mutable, &Mutable::memory_budget_bytes>},
+      {"memtable_bytes", Set<Mutable, &Mutable::memtable_bytes>},
+      {"durability", Set<Mutable, &Mutable::durability>},
+      {"auto_compaction", Set<Mutable, &Mutable::auto_compaction>},
+      {"compact_when_idle", Set<Mutable, &Mutable::compact_when_idle>},
+      {"background_bytes_per_second", Set<Mutable, &Mutable::background_bytes_per_second>},
   };
   return Read(known, arguments);
 }

@@ -160,7 +160,7 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
 // or a timedelta, and codecs and durability levels are strings.
 
 Options OptionsOf(const py::kwargs& arguments);
-ChangedOptions ChangedOptionsOf(const py::kwargs& arguments);
+MutableOptions MutableOptionsOf(const py::kwargs& arguments);
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments);
 WriteOptions WriteOptionsOf(const py::handle& durability,
                             const py::handle& expire_after = py::none());

@@ -55,7 +55,7 @@ class SteppedScheduler final : public Scheduler {
 
   // Fires the next timer, moving the time to it; false when none is due by `limit`.
   bool FireNextTimer(std::chrono::nanoseconds limit);
-  void MoveTo(std::chrono::nanoseconds moment);
+  void MoveTo(std::chrono::nanoseconds time);
 
   Random random_;
   ManualClock clock_;

@@ -68,7 +68,7 @@ RpcStatus List(EtcdNode& node, const std::vector<MemberStatus>& members, Respons
 }
 
 RpcStatus ErrorOf(const MembershipReply& reply) {
-  using enum MembershipReply::Refusal;
+  using enum MembershipError;
   if (reply.status != CommandStatus::kRefused) {
     return EtcdStatusOf(reply.status);
   }
