@@ -42,7 +42,7 @@ struct RequestBudget {
   std::atomic<std::size_t> used{0};
 };
 
-// One connection's share of the budget.
+// One connection's share of the budget, or one JSON request's.
 class ConnectionBudget {
  public:
   // Each connection may always use this much, so that others cannot lock it out.

@@ -105,6 +105,7 @@ class Server {
   ActivityTracker activity_;
   std::atomic<bool> stopping_{false};  // Reported by health checks.
   Availability availability_;
+  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Replica> replica_;
   std::optional<StatusWatch> status_watch_;
@@ -118,7 +119,6 @@ class Server {
   std::unique_ptr<WorkerPool> backup_pool_;
   std::unique_ptr<WorkerPool> workers_;
   std::optional<ServiceContext> context_;
-  RequestBudget budget_{config_.limits.RequestBudgetBytes()};
   std::unique_ptr<ClientPort> port_;
   std::unique_ptr<EtcdApi> etcd_;                  // Null unless enabled.
   std::atomic<EtcdApi*> published_etcd_{nullptr};  // etcd_, published to the timer thread.

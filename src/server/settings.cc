@@ -416,7 +416,7 @@ std::span<const Setting> Settings() {
       Define("metadata-max", kBytes, "Maximum gRPC metadata size per request", &Config::limits,
              &Limits::metadata_bytes_max),
       Define("request-memory", kBytes,
-             "Memory budget for in-flight gRPC calls; raised to fit four maximum-size requests",
+             "Memory budget for in-flight requests; raised to fit four maximum-size requests",
              &Config::limits, &Limits::request_memory_bytes),
       Define("connections-max", kCount, "Maximum client connections", &Config::limits,
              &Limits::connections_max),

@@ -109,6 +109,7 @@ Result<void> EtcdApi::Listen() {
                  gateway_.Handle(std::move(request), std::move(writer));
                },
            .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},
+           .budget = &setup_.server.budget,
            .tls = setup_.server.tls,
            .client_certificates = setup_.server.client_certificates}));
   mux_ = std::make_unique<ConnectionMux>(

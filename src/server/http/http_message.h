@@ -31,12 +31,16 @@ constexpr bool EqualsIgnoringCase(std::string_view a, std::string_view b) {
   return std::ranges::equal(a, b, {}, LowerCaseOf, LowerCaseOf);
 }
 
+class BodyCharge;
+
 struct HttpRequest {
   std::string method{};
   std::string path{};   // As sent, without scheme, host and query.
   std::string query{};  // What follows the question mark.
   std::vector<std::pair<std::string, std::string>> headers{};  // Names in lower case.
   std::string body{};
+  // Counts the body against the node's request budget for as long as the request exists.
+  std::shared_ptr<const BodyCharge> charge{};
 
   // The client's identity. Only the transport sets these.
   std::string certificate_name{};  // Common name of the verified client certificate; empty: none.
@@ -68,8 +72,6 @@ struct HttpLimits {
   std::size_t header_bytes_max = std::size_t{32} << 10;  // Request line and headers. Above: 431.
   std::size_t headers_max = 100;                         // 431.
   std::size_t body_bytes_max = std::size_t{1} << 20;     // 413.
-  // Total for the bodies being received on all connections. Above: 503.
-  std::size_t bodies_bytes_max = std::size_t{128} << 20;
 
   // Timeout from connecting (or a later request's first byte) to the end of the headers. Includes
   // the TLS handshake.

@@ -20,6 +20,28 @@
 
 namespace firn::server {
 
+// One request body's share of the request budget.
+class BodyCharge {
+ public:
+  explicit BodyCharge(RequestBudget& total) : share_(total) {}
+  ~BodyCharge() { share_.Release(bytes_); }
+  BodyCharge(const BodyCharge&) = delete;
+  BodyCharge& operator=(const BodyCharge&) = delete;
+
+  // Returns false, and changes nothing, if the budget has no room.
+  bool GrowTo(std::size_t bytes) {
+    if (bytes > bytes_ && !share_.HasRoomFor(bytes - bytes_)) {
+      return false;
+    }
+    share_.Charge(bytes - std::exchange(bytes_, bytes));
+    return true;
+  }
+
+ private:
+  ConnectionBudget share_;
+  std::size_t bytes_ = 0;
+};
+
 // --- Connection.
 //
 // Responds to each request before reading the next, so responses stay in order and cannot pile up
@@ -54,7 +76,7 @@ class HttpConnection final : public EventLoop::Connection {
   void Read();
   void Parse(std::string_view bytes);
   void NoteProgress(RequestParser::State before);
-  void CountBody();
+  bool ChargeBody();
   void Handle();
   void CancelResponse();
 
@@ -81,8 +103,8 @@ class HttpConnection final : public EventLoop::Connection {
   bool has_hung_up_ = false;  // The client has half-closed.
 
   RequestParser parser_{limits_};
-  std::string input_;             // Bytes of the next request.
-  std::size_t counted_body_ = 0;  // This connection's share of server_.body_bytes_.
+  std::string input_;                   // Bytes of the next request.
+  std::shared_ptr<BodyCharge> charge_;  // For the body being received.
   std::chrono::nanoseconds read_deadline_ = loop_.now() + limits_.header_time;
 
   // State of the current response.
@@ -170,7 +192,6 @@ HttpConnection::~HttpConnection() {
   if (writer_) {
     writer_->Close();
   }
-  server_.body_bytes_ -= counted_body_;
   server_.quota_.Remove(id_);
   server_.connections_.erase(id_);
   server_.CountOpen();
@@ -230,11 +251,10 @@ void HttpConnection::Parse(std::string_view bytes) {
       read_deadline_ = std::min(read_deadline_, loop_.now() + limits_.header_time);
     }
     bytes.remove_prefix(parser_.Feed(bytes));
-    CountBody();
-    if (server_.body_bytes_ > limits_.bodies_bytes_max && counted_body_ > 0) {
-      Refuse(503, "too many concurrent uploads: try again");
-    } else {
+    if (ChargeBody()) {
       NoteProgress(before);
+    } else {
+      Refuse(503, "in-flight requests have used up --request-memory: try again");
     }
   }
   if (phase_ == Phase::kReading || phase_ == Phase::kResponding) {
@@ -258,17 +278,21 @@ void HttpConnection::NoteProgress(RequestParser::State before) {
   }
 }
 
-void HttpConnection::CountBody() {
-  const std::size_t now = parser_.body_bytes();
-  server_.body_bytes_ += now - counted_body_;
-  counted_body_ = now;
+bool HttpConnection::ChargeBody() {
+  if (server_.setup_.budget == nullptr || parser_.body_bytes() == 0) {
+    return true;
+  }
+  if (charge_ == nullptr) {
+    charge_ = std::make_shared<BodyCharge>(*server_.setup_.budget);
+  }
+  return charge_->GrowTo(parser_.body_bytes());
 }
 
 void HttpConnection::Handle() {
   keeps_alive_ = parser_.keeps_alive() && !is_spare_ && !server_.is_stopping_;
   is_http_1_0_ = parser_.is_http_1_0();
   HttpRequest request = parser_.TakeRequest();
-  CountBody();
+  request.charge = std::move(charge_);
   is_for_head_ = request.method == "HEAD";
   if (is_spare_ && !IsForMonitors(request)) {
     return Refuse(503, "connection limit reached: try again, or use another node");
@@ -384,7 +408,7 @@ void HttpConnection::Close() {
   read_deadline_ = EventLoop::kNever;
   input_.clear();
   static_cast<void>(parser_.TakeRequest());
-  CountBody();
+  charge_.reset();
   server_.quota_.EndResponse(id_);
 }
 

@@ -19,6 +19,7 @@
 #include "base/mutex.h"
 #include "firn/result.h"
 #include "rpc/event_loop.h"
+#include "rpc/server_call.h"
 #include "rpc/socket.h"
 #include "rpc/tls/certificates.h"
 #include "server/http/http_message.h"
@@ -86,6 +87,8 @@ class HttpServer {
     // connection's requests arrive one at a time.
     std::function<void(HttpRequest request, std::shared_ptr<ResponseWriter> writer)> handle;
     HttpLimits limits{};
+    // Bodies above it get a 503. It outlives all requests. Null suits ports that take small bodies.
+    RequestBudget* budget = nullptr;
     TlsFiles tls{};
     ClientCertificates client_certificates = ClientCertificates::kIgnored;
   };
@@ -116,7 +119,6 @@ class HttpServer {
   ConnectionQuota quota_{setup_.limits};
   std::unordered_map<ConnectionQuota::Id, HttpConnection*> connections_;
   ConnectionQuota::Id next_id_ = 0;
-  std::size_t body_bytes_ = 0;  // Total for the requests being received.
   bool is_stopping_ = false;
 
   Mutex mutex_;

@@ -223,7 +223,7 @@ TEST(HttpServer, ClosesIdleConnections) {
 }
 
 TEST(HttpServer, RejectsOversizedRequests) {
-  TestHttpServer server({.header_bytes_max = 100, .body_bytes_max = 10, .bodies_bytes_max = 15});
+  TestHttpServer server({.header_bytes_max = 100, .body_bytes_max = 10});
   const auto status = [&](const std::string& request) {
     const RawSocket client = server.Connect();
     EXPECT_TRUE(client.Write(request));
@@ -233,12 +233,44 @@ TEST(HttpServer, RejectsOversizedRequests) {
   };
   EXPECT_EQ(status("GET / HTTP/1.1\r\nA: " + std::string(100'000, 'x')), 431);
   EXPECT_EQ(status(Post("/", std::string(100'000, 'x'))), 413);
-  const RawSocket other = server.Connect();
-  ASSERT_TRUE(other.Write("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n123456789"));
+}
+
+TEST(HttpServer, BodiesUseTheRequestBudgetUntilTheHandlerDropsThem) {
+  TestHttpServer server;
+  const std::string body(100'000, 'x');
+  const auto status = [&](const std::string& sent) {
+    const RawSocket client = server.Connect();
+    EXPECT_TRUE(client.Write(Post("/", sent)));
+    return ReadHttp(client).status;
+  };
+  const std::size_t used_by_grpc = server.budget.limit - 150'000;
+  server.budget.used = used_by_grpc;
+  std::optional<TestHttpServer::Asked> queued;
+  {
+    const RawSocket leaves = server.Connect();
+    ASSERT_TRUE(leaves.Write(Post("/later", body)));
+    queued = server.Take();
+  }
+  EXPECT_EQ(status(body), 503);
+  EXPECT_EQ(queued->request.body, body);
+  queued.reset();
+  EXPECT_EQ(status(body), 200);
   server.Advance(milliseconds(0));
-  EXPECT_EQ(status(Post("/", "1234567")), 503) << "above what all may hold";
-  ASSERT_TRUE(other.Write("0"));
-  EXPECT_EQ(ReadHttp(other).status, 200);
+  EXPECT_EQ(server.budget.used, used_by_grpc);
+
+  server.budget.used = server.budget.limit;
+  EXPECT_EQ(status("small requests always fit"), 200);
+}
+
+TEST(HttpServer, IncompleteBodyUsesTheRequestBudgetUntilItTimesOut) {
+  TestHttpServer server;
+  const RawSocket client = server.Connect();
+  ASSERT_TRUE(client.Write("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n123456789"));
+  server.Advance(milliseconds(0));
+  EXPECT_EQ(server.budget.used, 9U);
+  server.Advance(HttpLimits{}.body_time);
+  EXPECT_EQ(ReadHttp(client).status, 408);
+  EXPECT_EQ(server.budget.used, 0U);
 }
 
 TEST(HttpServer, ServesMonitoringAtConnectionLimit) {

@@ -67,6 +67,8 @@ class TestHttpServer {
     std::shared_ptr<ResponseWriter> writer;
   };
 
+  RequestBudget budget{std::size_t{16} << 20};
+
   explicit TestHttpServer(HttpLimits limits = {}, const TlsFiles& tls = {},
                           ClientCertificates client_certificates = ClientCertificates::kIgnored) {
     server_ =
@@ -77,6 +79,7 @@ class TestHttpServer {
                                  Handle(std::move(request), std::move(writer));
                                },
                            .limits = limits,
+                           .budget = &budget,
                            .tls = tls,
                            .client_certificates = client_certificates})
             .value();
