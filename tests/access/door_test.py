@@ -167,7 +167,8 @@ def test_idle_connections_are_evicted_for_an_active_client(start_guarded):
     guarded.root.close()
     with contextlib.ExitStack() as connections:
         for _ in range(connections_max):
-            connections.enter_context(connect(guarded.own)).sendall(HTTP2_PREFACE)
+            with contextlib.suppress(ConnectionError):  # Those above the limit per address are reset.
+                connections.enter_context(connect(guarded.own)).sendall(HTTP2_PREFACE)
         root = Caller(guarded.tokens["root"])
         for _ in range(10):  # A rejected client retries.
             answer = root.call(guarded.own, OWN_KV + "Get", {"key": b"a/named"}, seconds=2,
