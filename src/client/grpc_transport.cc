@@ -169,9 +169,9 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
   void Begin(const OutgoingRequest& outgoing) FIRN_EXCLUDES(mutex_) {
     const grpc::Slice slice(outgoing.request);
     request_ = grpc::ByteBuffer(&slice, 1);
-    self_ = shared_from_this();
     {
       const MutexLock lock(mutex_);
+      self_ = shared_from_this();
       call_context_->stub().PrepareBidiStreamingCall(&call_context_->context(), outgoing.path,
                                                      grpc::StubOptions(), this);
     }
@@ -219,11 +219,12 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
   // gRPC's final callback.
   void OnDone(const grpc::Status& status) override FIRN_EXCLUDES(mutex_) {
-    const std::shared_ptr<StreamCall> self = std::move(self_);
+    std::shared_ptr<StreamCall> self;
     std::unique_ptr<CallContext> call_context;
     bool timed_out = false;
     {
       const MutexLock lock(mutex_);
+      self = std::move(self_);
       call_context = std::move(call_context_);
       timed_out = timed_out_;
     }
@@ -282,8 +283,8 @@ class StreamCall final : public Reactor, public std::enable_shared_from_this<Str
 
   grpc::ByteBuffer request_;
   grpc::ByteBuffer response_;
-  std::shared_ptr<StreamCall> self_;  // Keeps the call alive until OnDone.
   Mutex mutex_;
+  std::shared_ptr<StreamCall> self_ FIRN_GUARDED_BY(mutex_);  // Keeps the call alive until OnDone.
   std::unique_ptr<CallContext> call_context_ FIRN_GUARDED_BY(mutex_);  // Null after OnDone.
   std::function<void(Attempt)> done_ FIRN_GUARDED_BY(mutex_);
   std::shared_ptr<grpc::Alarm> alarm_ FIRN_GUARDED_BY(mutex_);  // Times out the current read.
