@@ -3,6 +3,7 @@
 Debian's suites are built from a temporary copy of golang-etcd-server-dev, without the tests that
 access etcd's server internals."""
 import concurrent.futures
+import itertools
 import os
 import pathlib
 import re
@@ -21,6 +22,8 @@ SOURCES = GO_PATH / "src/go.etcd.io/etcd"
 HERE = pathlib.Path(__file__).parent
 PAGE = HERE.parents[1] / "docs/etcd/suites.md"
 TEST_SECONDS_MAX = int(os.environ.get("FIRN_SUITE_SECONDS", "120"))
+# These assert latencies, so they run last, one at a time.
+TIMED = re.compile("TestWatchDelay.*|TestCtlV3AuthFromKeyPerm")
 IMPORT = re.compile(r'\s*(?:(\w+) )?"([^"]+)"$')
 
 
@@ -118,8 +121,10 @@ def check(suite: GoTests, title: str, pattern: str = ".", at_once: int = 1) -> N
             return outcome
 
         jobs = int(os.environ.get("FIRN_SUITE_JOBS", at_once))
+        names.sort(key=lambda name: bool(TIMED.fullmatch(name)))
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-            outcomes = list(pool.map(run, names))
+            outcomes = list(pool.map(run, itertools.filterfalse(TIMED.fullmatch, names)))
+        outcomes += map(run, names[len(outcomes):])
     print(f"{title}: {outcomes.count('PASS')} of {len(names)} tests pass, "
           f"{outcomes.count('EXCLUDED')} are excluded")
     failures = [f"{outcome} {logs / name}.log" for name, outcome in zip(names, outcomes)
