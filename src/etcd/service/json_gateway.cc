@@ -74,10 +74,11 @@ std::string Dump(const nlohmann::ordered_json& json) {
 }
 
 // Clients of etcd 3.5 and earlier read `error`, and in a stream `grpc_code` and `http_code`.
+// The tests of etcd 3.4 also depend on the order of the fields.
 HttpResponse Failure(const RpcStatus& status) {
   return {.status = HttpStatusOf(status.code),
           .body = Dump(
-              {{"code", status.code}, {"message", status.message}, {"error", status.message}})};
+              {{"error", status.message}, {"message", status.message}, {"code", status.code}})};
 }
 
 // Formats an error as the last line of a stream.
