@@ -2,8 +2,12 @@
 """The promise about a server's directory: `firn serve` starts on what any release left, serves all
 of it, and goes on from there."""
 import base64
+import hashlib
 import json
+import lzma
 import pathlib
+import re
+import subprocess
 import tarfile
 import tempfile
 import unittest
@@ -13,7 +17,7 @@ import urllib.request
 import grpc
 
 from firn.v1 import kv_pb2
-from serve_test import Server
+from serve_test import PROGRAM, Server, clean_environment
 
 FOLDER = pathlib.Path(__file__).parent
 # One line for each version of a format, and its archive beside this file.
@@ -55,6 +59,20 @@ def ask(server, method, **fields):
                                      json.dumps(fields).encode())
     with urllib.request.urlopen(request, timeout=60) as answer:
         return json.load(answer)
+
+
+def firn(*words, text=None):
+    return subprocess.run([PROGRAM, *words], input=text, stdout=subprocess.PIPE, check=True,
+                          env=clean_environment()).stdout
+
+
+def digest_after_a_start(directory):
+    """Hashes the firn.v1 keys and the current etcd keys, read from the store without a login."""
+    with Server(directory, "--etcd-listen", "127.0.0.1:0") as server:
+        urllib.request.urlopen(f"http://{server.ready['etcd']}/readyz", timeout=60).close()
+        assert server.stop() == 0, server.report()
+    lines = firn("open", f"{directory}/data/store-1", "--read-only", text=b'scan "" 100000\n')
+    return hashlib.sha256(re.sub(rb"(?m)^(\\xff){4}(?!ek).*\n", b"", lines)).hexdigest()[:16]
 
 
 class Stored(unittest.TestCase):
@@ -124,6 +142,17 @@ class Stored(unittest.TestCase):
                     with self.assertRaises(grpc.RpcError):
                         server.kv.Put(put, timeout=60, metadata=caller)
                 server.kv.Put(put, timeout=60, metadata=ann)
+
+    def test_a_directory_and_a_backup_of_3a37f27_read_as_in_that_release(self):
+        """The program of that release computed the digests."""
+        with tempfile.TemporaryDirectory() as directory:
+            unpack("server-3a37f27", directory)
+            self.assertEqual(digest_after_a_start(directory), "89cff4e155ebefcb")
+        with tempfile.TemporaryDirectory() as directory:
+            backup = pathlib.Path(directory, "backup.firn")
+            backup.write_bytes(lzma.decompress((FOLDER / "backup-3a37f27.firn.xz").read_bytes()))
+            firn("restore", backup, "--data", f"{directory}/data")
+            self.assertEqual(digest_after_a_start(directory), "9627118634d0f0c7")
 
 
 if __name__ == "__main__":

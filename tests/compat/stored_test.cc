@@ -4,8 +4,11 @@
 // there.
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <cstdlib>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "compat/sample.h"
@@ -121,6 +124,50 @@ TEST(StoredMerges, OpenWholeAndAreFolded) {
   database.CompactRange().value();
   ExpectHolds(database, SampleOfMerges());
   database.Verify().value();
+}
+
+// Counts and hashes (FNV-1a) the entries of every keyspace. Merge operands are appended.
+std::string Digest(const std::string& directory, bool compacts) {
+  const auto append = [](std::string_view, std::optional<std::string_view> value,
+                         std::string_view operand) {
+    return std::string(value.value_or("")).append(operand);
+  };
+  Database database = Database::Open(directory, {.callbacks = {.merge = append}}).value();
+  if (compacts) {
+    database.CompactRange().value();
+  }
+  std::size_t count = 0;
+  std::uint64_t hash = 0xCBF29CE484222325;
+  const auto add = [&](const Database& keyspace, const std::string& name) {
+    for (const auto& [key, value] : Everything(keyspace)) {
+      ++count;
+      for (const char byte : name + '\0' + key + '\0' + value + '\0') {
+        hash = (hash ^ static_cast<std::uint8_t>(byte)) * 0x100000001B3;
+      }
+    }
+  };
+  add(database, "");
+  const std::vector<std::string> names = database.Keyspaces().value();
+  for (const std::string& name : names) {
+    add(database.Keyspace(name).value(), name);
+  }
+  database.Verify().value();
+  return std::to_string(count) + " " + std::to_string(hash);
+}
+
+// The library of 3a37f27 computed these digests. No entry expires before 2066.
+TEST(StoredBy3a37f27, ReadsAsInThatRelease) {
+  const TemporaryDirectory directory;
+  ASSERT_NO_FATAL_FAILURE(Unpack("engine-3a37f27", directory.path()));
+  const std::string root = directory.path() + "/";
+  Database::Restore(root + "backups/000001", root + "first").value();
+  Database::Restore(root + "backups/000002", root + "second").value();
+  for (const bool compacts : {false, true}) {
+    EXPECT_EQ(Digest(root + "main", compacts), "2956 1566117786679575005");
+    EXPECT_EQ(Digest(root + "replica", compacts), "90 10544244372858949761");
+    EXPECT_EQ(Digest(root + "first", compacts), "3177 1942865787305774999");
+    EXPECT_EQ(Digest(root + "second", compacts), "3076 16643090467076933367");
+  }
 }
 
 TEST(StoredToday, HoldsTheSameSample) {
