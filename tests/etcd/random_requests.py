@@ -43,13 +43,16 @@ class Requests:
 
     def _range(self):
         choose = self._random.choice
-        return "KV/Range", {"key": self._key(), **_some(
+        fields = {"key": self._key(), **_some(
             self._random, range_end=self._end, limit=lambda: choose([0, 1, 2, 3, 50]),
             revision=self._revision, sort_order=lambda: choose([0, 1, 2]),
             sort_target=lambda: choose([0, 1, 2, 3, 4]), serializable=lambda: True,
             keys_only=lambda: True, count_only=lambda: True, min_mod_revision=self._revision,
             max_mod_revision=self._revision, min_create_revision=self._revision,
             max_create_revision=self._revision), **({"range_end": b"\0"} if choose([0, 1]) else {})}
+        if fields.get("limit") and fields.get("sort_target") and not fields.get("sort_order"):
+            fields["sort_order"] = 1  # Otherwise etcd limits before it sorts (docs/protocol/etcd.md).
+        return "KV/Range", fields
 
     def _put(self):
         fields = {"key": self._key(), "value": self._random.choice(VALUES), **_some(
