@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the static pod that `kubeadm init phase etcd local` writes, with Firn as its `etcd`. kubeadm
-is on PATH or in the folder FIRN_KUBERNETES. The test reruns this file in a network namespace."""
+"""Runs the static pod that `kubeadm init phase etcd local` writes, with Firn as its `etcd`.
+The test reruns this file in a network namespace."""
 import json
 import os
 import pathlib
@@ -11,6 +11,7 @@ import sys
 
 import pytest
 
+from kubernetes_release import find_kubernetes
 from servers import PROGRAM, in_network_namespace, until
 
 yaml = pytest.importorskip("yaml")
@@ -74,9 +75,9 @@ def main(kubeadm: str, root: pathlib.Path) -> None:
 
 
 def test_the_manifest_of_kubeadm_runs_unchanged(tmp_path: pathlib.Path) -> None:
-    kubeadm = shutil.which("kubeadm", path=os.environ.get("FIRN_KUBERNETES"))
-    if not kubeadm or not shutil.which("etcdctl") or os.getuid() != 0:
-        pytest.skip("needs root, etcdctl, and kubeadm on PATH or in FIRN_KUBERNETES")
+    if not shutil.which("etcdctl") or os.getuid() != 0:
+        pytest.skip("needs root and etcdctl")
+    kubeadm = find_kubernetes("kubeadm") / "kubeadm"
     environment = {name: value for name, value in os.environ.items()
                    if not name.lower().endswith("_proxy")}
     subprocess.run(in_network_namespace(sys.executable, __file__, kubeadm, tmp_path),

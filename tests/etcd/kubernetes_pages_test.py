@@ -10,7 +10,6 @@ import os
 import pathlib
 import shutil
 import ssl
-import subprocess
 import threading
 import time
 from typing import Any
@@ -18,6 +17,7 @@ from typing import Any
 import pytest
 
 from etcd_release import EtcdRelease, Unavailable
+from kubernetes_release import find_kubernetes
 from pages import Shell, sections
 from servers import until
 
@@ -33,21 +33,7 @@ def _kubernetes() -> list[pathlib.Path]:
     for tool in ("curl", "jq", "openssl"):
         if not shutil.which(tool):
             pytest.skip(f"{tool} is missing: apt-get install {tool}")
-    if "FIRN_KUBERNETES" in os.environ:
-        return [pathlib.Path(os.environ["FIRN_KUBERNETES"]).absolute()]
-    if shutil.which("kube-apiserver") and shutil.which("kubectl"):
-        return []
-    prefix = pathlib.Path(os.environ["FIRN_GO_FOLDER"]).absolute() / "kubernetes"
-    if not (prefix / "bin/kube-apiserver").exists():
-        if not shutil.which("micromamba"):
-            pytest.skip("needs kube-apiserver and kubectl on PATH or in FIRN_KUBERNETES, or "
-                        "micromamba to install them")
-        done = subprocess.run(["micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge",
-                               "kubernetes-server", "kubernetes-client"],
-                              capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            pytest.skip(f"micromamba cannot install kubernetes-server: {done.stderr[-500:]}")
-    return [prefix / "bin"]
+    return [find_kubernetes("kube-apiserver", "kubectl")]
 
 
 @pytest.fixture(name="etcd")
