@@ -15,7 +15,8 @@ from bare_debian import BareDebian, Container, Unavailable
 from dockerfile import Image
 
 SOURCE = pathlib.Path(sys.argv[1])
-PACKAGES = sorted(pathlib.Path(sys.argv[2]).glob("*.deb"))
+PACKAGES = sorted(pathlib.Path(sys.argv[2]).glob("*.deb"),  # The program comes first.
+                  key=lambda package: package.name.split("_")[0])
 EXPOSURE_MAX = 20  # Out of 100, as scored by `systemd-analyze security`.
 SHELLS = ("bash-completion", "fish", "zsh")
 COMPILING = ("cmake", "g++", "make", "pkg-config")
