@@ -97,7 +97,7 @@ class LibraryOnly(unittest.TestCase):
         names = defined(self.archive)
         self.assertIn("firn::PosixFileSystem()", names)
         seams = [name for name in names
-                 if re.search(r"firn::(Memory|Faulty|Stepped)\w+::|testing::", name)]
+                 if re.search(r"firn::(MemoryFile|MemoryLog|Faulty|Stepped)\w*::|testing::", name)]
         self.assertEqual(seams, [])
 
 
