@@ -74,6 +74,7 @@ def body(verb, title):
 
 def head(name, version, about):
     return [f'.TH {escape(name.upper())} 1 "" "firn {version}" "User Commands"',
+            ".nh",  # Hyphenation would split the names of commands and flags.
             ".SH NAME", f"{escape(name)} \\- {escape(about[0].lower() + about[1:])}"]
 
 
