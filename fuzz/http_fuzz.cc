@@ -88,7 +88,9 @@ class Server {
         std::make_shared<firn::server::AcceptedSocket>(firn::posix::Descriptor(ends[1])));
     std::string answers;
     std::array<char, 4096> buffer{};
-    for (ssize_t size = 0; (size = ::recv(ends[0], buffer.data(), buffer.size(), 0)) > 0;) {
+    const auto receive = [&] { return ::recv(ends[0], buffer.data(), buffer.size(), 0); };
+    // libFuzzer's timer interrupts blocking calls.
+    for (ssize_t size = 0; (size = firn::posix::RetryOnEintr(receive)) > 0;) {
       answers.append(buffer.data(), static_cast<std::size_t>(size));
     }
     return answers;
