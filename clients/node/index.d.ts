@@ -39,6 +39,12 @@ declare class FirnLevel<KDefault = string, VDefault = string>
   compactRange (start: KDefault, end: KDefault): Promise<void>
   compactRange<K = KDefault> (start: K, end: K, options: RangeOptions<K>): Promise<void>
 
+  /** Starts or changes the background search for damage, which is off after opening. */
+  setScrub (options?: ScrubOptions): void
+
+  /** Returns the scrub's counters, and the first known damage, which names the file. */
+  scrubStatus (): { passes: number, bytesRead: number, damage?: string }
+
   /** Returns human-readable statistics, regardless of `property`. */
   getProperty (property: string): string
 
@@ -56,6 +62,13 @@ export interface OpenOptions extends AbstractOpenOptions {
   memoryBudgetBytes?: number | undefined
   /** Bytes buffered in memory before they are flushed to a table. Defaults to 64 MiB. */
   writeBufferSize?: number | undefined
+}
+
+export interface ScrubOptions {
+  /** Read rate; 0 stops the scrub. Defaults to 1 MiB. */
+  bytesPerSecond?: number | undefined
+  /** Milliseconds between two passes. Defaults to one day. */
+  pause?: number | undefined
 }
 
 export interface WriteOptions {

@@ -124,6 +124,22 @@ class FirnLevel extends AbstractLevel {
     return this[kNative][operation](encoding.encode(start), encoding.encode(end))
   }
 
+  // Starts or changes the background search for damage. A rate of 0 stops it.
+  setScrub ({ bytesPerSecond, pause } = {}) {
+    for (const [name, value] of Object.entries({ bytesPerSecond, pause })) {
+      if (value !== undefined && !(Number.isSafeInteger(value) && value >= 0)) {
+        throw new TypeError(`The option '${name}' must be a non-negative integer`)
+      }
+    }
+    this.#checkOpen()
+    this[kNative].setScrub(bytesPerSecond, pause)
+  }
+
+  scrubStatus () {
+    this.#checkOpen()
+    return this[kNative].scrubStatus()
+  }
+
   // Returns human-readable statistics for 'leveldb.stats' or any other name.
   getProperty (property) {
     if (typeof property !== 'string') {

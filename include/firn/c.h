@@ -298,6 +298,12 @@ FIRN_API firn_error* firn_checkpoint(firn_database* database, const char* direct
 FIRN_API firn_error* firn_backup(firn_database* database, const char* folder,
                                  firn_value** directory);
 FIRN_API firn_error* firn_verify(const firn_database* database, uint64_t* bytes_read);
+/* Starts or changes the background scrub; a rate of 0 stops it. */
+FIRN_API firn_error* firn_set_scrub(firn_database* database, uint64_t bytes_per_second,
+                                    uint64_t pause_milliseconds);
+/* Stores the scrub's counters. Returns the first known damage, or NULL if there is none. */
+FIRN_API firn_error* firn_get_scrub_status(const firn_database* database, uint64_t* passes,
+                                           uint64_t* bytes_read);
 FIRN_API firn_error* firn_estimate(const firn_database* database, const char* lower,
                                    size_t lower_size, const char* upper, size_t upper_size,
                                    uint64_t* bytes, uint64_t* entries);

@@ -228,6 +228,12 @@ class Database {
   // Reads every block of every live table and checks every checksum. Returns the bytes read, or
   // the first kCorruption.
   Result<std::uint64_t> Verify() const;
+  // Starts, changes or stops the background scrub, which is off after Open. It continues where an
+  // earlier process stopped. Damage is reported as Event::Kind::kDamaged, in
+  // Statistics::damaged_tables and by GetScrubStatus. Returns kReadOnly if the database was opened
+  // read-only.
+  Result<void> SetScrub(const ScrubOptions& options = {});
+  ScrubStatus GetScrubStatus() const;
 
   // Estimates the size of [lower, upper) without reading the data. Overwritten and deleted entries
   // count until compaction drops them.

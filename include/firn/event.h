@@ -21,7 +21,7 @@ struct Event {
     kFlushed,     // A memtable was written to a table.
     kMerged,      // A compaction rewrote, moved or dropped tables.
     kHeldUp,      // A write stall; the text gives the cause.
-    kDamaged,     // A table is corrupt; its intact parts are still served.
+    kDamaged,     // A file is corrupt or unreadable; intact data is still served.
     kNoSpace,     // The disk is full: puts fail until there is space.
     kSpaceAgain,  // Space is available and puts succeed again.
     kReadOnly,    // A write or sync failed: the database is read-only until reopened.

@@ -211,6 +211,17 @@ struct ChangedOptions {
 // The preferred name. The struct keeps its own, which is part of exported symbols.
 using MutableOptions = ChangedOptions;
 
+// The background scrub, which Database::SetScrub starts. It rereads every byte of the tables, the
+// manifest and SUPER from the disk, so that damage is found before a read needs the data.
+struct ScrubOptions {
+  // Read rate; 0 stops the scrub. The default reads 84 GiB a day. Raise it for a larger database.
+  std::uint64_t bytes_per_second = std::uint64_t{1} << 20;
+
+  // Time from the end of one pass to the start of the next, up to ten years. Lower it to find
+  // damage sooner.
+  std::chrono::milliseconds pause{86'400'000};
+};
+
 struct WriteOptions {
   // Overrides Options::durability for this write.
   std::optional<Durability> durability{};

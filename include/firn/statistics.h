@@ -6,10 +6,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "firn/language.h"
+#include "firn/result.h"
 
 #pragma GCC visibility push(default)
 namespace firn {
@@ -58,6 +60,13 @@ struct FlushResult {
   std::uint64_t filter_bits = 0;
 };
 
+struct ScrubStatus {
+  std::uint64_t passes = 0;  // Completed passes.
+  std::uint64_t bytes_read = 0;
+  // The first known damage, found by the scrub or by any other reader. It names the file.
+  std::optional<Error> damage{};
+};
+
 struct Statistics {
   // Writes.
   std::uint64_t writes = 0;          // Batches and single operations acknowledged.
@@ -93,7 +102,7 @@ struct Statistics {
   std::uint64_t table_bytes_read = 0;
 
   // Tables that need attention.
-  std::uint64_t damaged_tables = 0;    // Skipped by compactions. Verify names the first one.
+  std::uint64_t damaged_tables = 0;    // Known to be damaged. Verify names the first one.
   std::uint64_t tables_to_delete = 0;  // Obsolete tables that could not be deleted yet.
 
   // Bytes written to tables per byte of user data; 0 before the first write.

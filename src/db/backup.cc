@@ -196,19 +196,6 @@ Result<void> Database::Restore(const std::string& backup, const std::string& dir
 
 // --- Checkpoint and verify.
 
-namespace {
-
-// Every live table, those without entries included.
-TableList AllTables(const Version& version) {
-  TableList all = version.empty_tables();
-  for (int level = 0; level < kLevelCount; ++level) {
-    all.insert(all.end(), version.tables(level).begin(), version.tables(level).end());
-  }
-  return all;
-}
-
-}  // namespace
-
 // Flushes all acknowledged writes, so that no log has to be copied. A live segment keeps changing
 // and must never be linked. The returned version pins its files.
 Result<std::shared_ptr<const Version>> Engine::FlushForCopy() {
@@ -260,7 +247,7 @@ Result<void> Engine::CopyTo(const std::string& directory, const Version& version
   if (setup_.options.change_retention().count() > 0) {
     edit.change_retention = setup_.options.change_retention();
   }
-  for (const auto& table : AllTables(version)) {
+  for (const auto& table : version.AllTables()) {
     FIRN_TRY(CheckOpen());  // Close aborts the copy.
     const TableMeta& meta = table->meta();
     FIRN_TRY(copy(tree_.PathOf(meta.name), JoinPath(directory, Describe(meta.name))));
@@ -282,28 +269,33 @@ Result<std::uint64_t> Engine::Verify() const {
   }
   std::uint64_t bytes = 0;
   const std::shared_ptr<const Version> version = CurrentViewReference()->version;
-  for (const auto& file : AllTables(*version)) {
+  for (const auto& file : version->AllTables()) {
     FIRN_TRY(CheckOpen());
     FIRN_TRY_ASSIGN(const std::shared_ptr<const Table> table, file->Open());
     FIRN_TRY_ASSIGN(const std::uint64_t table_bytes, table->Verify());
     bytes += table_bytes;
-    if (table->properties() != file->meta().properties) {
-      return Error{ErrorCode::kCorruption, tree_.PathOf(file->meta().name) +
-                                               ": table properties do not match the manifest"};
-    }
   }
-  FIRN_TRY(CheckVersionOrder(
-      {.version = *version, .open = [](const TableFile& table) { return table.Open(); }}));
-  return bytes;
+  Result<void> ordered = CheckVersionOrder(
+      {.version = *version, .open = [](const TableFile& table) { return table.Open(); }});
+  if (ordered) {
+    return bytes;
+  }
+  // Tables report their own damage, so without any the order is wrong.
+  if (ordered.error().code == ErrorCode::kCorruption && tree_.damage().empty()) {
+    tree_.damage().NoteOther(ordered.error());
+  }
+  return std::move(ordered).error();
 }
 
 Result<void> Engine::CheckInvariants() const {
   const std::shared_ptr<const View> view = CurrentViewReference();
   FIRN_TRY(view->version->CheckInvariants());
   FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(setup_.files(), setup_.directory));
-  for (const auto& table : AllTables(*view->version)) {
+  for (const auto& table : view->version->AllTables()) {
     if (std::ranges::find(listing.tables, table->meta().name) == listing.tables.end()) {
-      return Error{ErrorCode::kCorruption, tree_.PathOf(table->meta().name) + ": missing"};
+      Error missing{ErrorCode::kCorruption, tree_.PathOf(table->meta().name) + ": missing"};
+      tree_.damage().NoteTable(table->meta().name.number, missing);
+      return missing;
     }
   }
   for (std::size_t i = 1; i < view->frozen_newest_first.size(); ++i) {

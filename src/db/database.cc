@@ -239,6 +239,14 @@ Result<void> Database::Checkpoint(const std::string& directory) {
 
 Result<std::uint64_t> Database::Verify() const { return handle().engine().Verify(); }
 
+Result<void> Database::SetScrub(const ScrubOptions& options) {
+  return handle().engine().SetScrub(options);
+}
+
+ScrubStatus Database::GetScrubStatus() const {
+  return handle().engine().is_inherited() ? ScrubStatus{} : handle().engine().GetScrubStatus();
+}
+
 Result<RangeEstimate> Database::Estimate(std::string_view lower,
                                          std::optional<std::string_view> upper) const {
   ScanOptions range;

@@ -42,6 +42,8 @@ inline constexpr std::string_view kLockFileName = "LOCK";
 // The current and previous human-readable event logs.
 inline constexpr std::string_view kEventsFileName = "EVENTS.log";
 inline constexpr std::string_view kOlderEventsFileName = "EVENTS.old.log";
+// How far the scrub has come.
+inline constexpr std::string_view kScrubFileName = "SCRUB";
 
 // The files in a database directory, classified by name.
 struct DirectoryListing {
@@ -50,7 +52,7 @@ struct DirectoryListing {
   std::vector<ManifestNumber> manifests;
   bool has_super = false;
   bool has_repair_mark = false;    // Ignored if SUPER is valid.
-  std::vector<std::string> notes;  // LOCK, CURRENT and event logs; no data depends on them.
+  std::vector<std::string> notes;  // LOCK, CURRENT, SCRUB, event logs; no data depends on them.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
 

@@ -156,6 +156,7 @@ void Engine::FollowReplica(const AppliedPoint& applied) {
 
 void Engine::Tick() {
   ReportChanges();
+  ReportDamage();
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Balance(setup_.Now());
   }
@@ -219,6 +220,16 @@ void Engine::ReportChanges() {
   report(write_counters_.delay_debt_ns, delays_seen_[2], "compactions of deeper levels");
 }
 
+// Readers only note damage, because they must not run the user's callback.
+void Engine::ReportDamage() {
+  if (tree_.damage().empty()) {
+    return;
+  }
+  for (const Error& error : tree_.damage().TakeUnreported(*tree_.version())) {
+    ReportEvent({.kind = Event::Kind::kDamaged, .text = error.context});
+  }
+}
+
 bool Engine::IsIdle() {
   const std::uint64_t writes = write_count();
   if (writes != writes_seen_) {
@@ -266,6 +277,7 @@ Result<void> Engine::Close() {
   if (timer_) {
     setup_.scheduler().Cancel(*timer_);
   }
+  scrubber_.Stop();
   reclaimer_.Stop();
   Result<void> result = FlushBeforeClosing();
   compactor_.Stop();
@@ -274,6 +286,7 @@ Result<void> Engine::Close() {
   memory_->Stop();
   Result<void> closed = CloseLog();
   if (!setup_.options.read_only) {
+    ReportDamage();
     ReportEvent({.kind = Event::Kind::kClosed,
                  .text = closed ? setup_.directory : closed.error().Describe()});
   }
@@ -328,6 +341,19 @@ Result<void> Engine::SetOptions(const MutableOptions& changed) {
       changed.background_bytes_per_second.value_or(setup_.live->background_bytes_per_second);
   compactor_.Schedule();
   return {};
+}
+
+Result<void> Engine::SetScrub(const ScrubOptions& options) {
+  FIRN_TRY(CheckOpen());
+  if (setup_.options.read_only) {
+    return Error{ErrorCode::kReadOnly,
+                 "a read-only database does no background work: call Verify instead of the scrub"};
+  }
+  return scrubber_.Configure(options);
+}
+
+ScrubStatus Engine::GetScrubStatus() const {
+  return {.passes = scrubber_.passes(), .bytes_read = scrubber_.bytes_read(), .damage = damage()};
 }
 
 Snapshot Engine::TakeSnapshot() const {
@@ -486,7 +512,7 @@ Statistics Engine::GetStatistics() const {
   s.cache_misses = tables.Sum(TableCounter::kCacheMisses);
   s.table_bytes_read = tables.Sum(TableCounter::kFileBytesRead);
   s.cache_bytes = memory_->cache()->used_bytes();
-  s.damaged_tables = CountDamagedTables(*view->version);
+  s.damaged_tables = CountDamagedTables(*view->version, tree_.damage());
   s.tables_to_delete = tree_.tables_to_delete();
   return s;
 }

@@ -5,6 +5,7 @@
 //
 //   Flusher       writes frozen memtables to level 0
 //   Compactor     compacts tables into deeper levels
+//   Scrubber      rereads the files to find damage
 //   Tree          holds the visible memtables and tables; flushes and compactions change it
 //   MemoryBudget  divides memory among memtables, cache and compactions
 //
@@ -37,6 +38,7 @@
 #include "db/keyspaces.h"
 #include "db/memory_budget.h"
 #include "db/read_path.h"
+#include "db/scrubber.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
@@ -130,6 +132,17 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // See Database::Backup.
   Result<BackupInfo> Backup(const std::string& folder);
   Result<std::uint64_t> Verify() const;
+  // See Database::SetScrub.
+  Result<void> SetScrub(const ScrubOptions& options);
+  ScrubStatus GetScrubStatus() const;
+  // Returns the first known damage as kCorruption that names the file: a live table that a reader
+  // or the scrub found corrupt, missing or unreadable, one that holds lost blocks, or a damaged
+  // manifest or SUPER. A table stops counting when it is removed. One atomic load if all is well.
+  std::optional<Error> damage() const {
+    return tree_.damage().empty() ? std::nullopt : tree_.damage().First(*tree_.version());
+  }
+  // Records damage that the caller found. It stays until the database is closed.
+  void NoteDamage(const Error& error) { tree_.damage().NoteOther(error); }
 
   Result<RangeEstimate> Estimate(const ScanOptions& range) const;
 
@@ -195,6 +208,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void Tick();
   void ReportEvent(const Event& event);  // Ignores errors writing the event log.
   void ReportChanges();
+  void ReportDamage();
   bool IsIdle();
   void FlushDeletes(bool idle);
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
@@ -284,6 +298,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   alignas(64) Keyspaces keyspaces_{*this, *setup_.codecs, setup_.merges.get()};
   mutable ReadCounters read_counters_;
   HistoryReclaimer reclaimer_{*this, setup_};
+  Scrubber scrubber_{setup_, tree_, memory_->cache()};
   RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
 
   std::atomic<bool> is_open_{false};

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -42,6 +43,8 @@ struct Environment {
   // Called after every change of the tree, before the next one. Tests check the tree in it.
   std::function<void(const Version& version, const VersionEdit& change)> after_change{};
   MergeOperators merge_operators{};
+  // Starts the scrub at open, unless the database is read-only.
+  std::optional<ScrubOptions> scrub{};
 };
 
 // Options that may change while the database is open.

@@ -77,6 +77,9 @@ class Opener {
         !stored && stored.error().code != ErrorCode::kNoSpace) {
       return std::move(stored).error();
     }
+    if (setup_.environment.scrub) {
+      FIRN_TRY(engine->SetScrub(*setup_.environment.scrub));
+    }
     return engine;
   }
 

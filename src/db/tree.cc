@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "db/compaction/damage.h"
 #include "db/engine.h"
 
 namespace firn {
@@ -70,7 +71,10 @@ Tree::Tree(Engine& engine, Start start)
       setup_(engine.setup_),
       tables_(std::move(start.tables)),
       versions_(std::move(start.versions)),
-      view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)) {}
+      view_(std::make_unique<CurrentView>(std::move(start.view), start.lock)) {
+  versions_->version()->ForEachTable(
+      [this](int, const TableMeta& table) { NoteLostBlocks(table); });
+}
 
 Tree::~Tree() {
   view_.reset();
@@ -86,6 +90,9 @@ void Tree::Freeze(FrozenMemtable frozen, std::shared_ptr<Memtable> active) {
 
 Result<bool> Tree::Install(const TreeChange& change) {
   OpenTables opened = OpenAhead(*tables_, change.edit);  // Before blocking other installs.
+  for (const VersionEdit::Added& added : change.edit.added) {
+    NoteLostBlocks(added.table);
+  }
   {
     MutexLock lock(mutex_);
     setup_.scheduler().Wait(mutex_, free_, [this]() FIRN_REQUIRES(mutex_) { return !installing_; });
@@ -144,6 +151,15 @@ Result<bool> Tree::Publish(const TreeChange& change, const VersionEdit& edit,
   }
   engine_.AfterInstall(change);
   return true;
+}
+
+void Tree::NoteLostBlocks(const TableMeta& table) {
+  if (HoldsLostBlocks(table.properties)) {
+    damage().NoteTable(
+        table.name.number,
+        {ErrorCode::kCorruption,
+         PathOf(table.name) + ": stands in for blocks that were lost to corruption"});
+  }
 }
 
 void Tree::MarkRemoved(const Version& before, const VersionEdit& edit) {

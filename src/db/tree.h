@@ -80,6 +80,12 @@ class Tree {
     return tables_->Open(table);
   }
 
+  DamageRegistry& damage() const { return tables_->damage(); }
+  // See VersionSet::VerifyFiles.
+  Result<std::uint64_t> VerifyManifest(FileSystem& files) const {
+    return versions_->VerifyFiles(files);
+  }
+
   // Which manifest edits are durable.
   ManifestPosition durable_position() const { return versions_->durable_position(); }
   // Records the end of the synced and closed log. No change may follow.
@@ -90,6 +96,7 @@ class Tree {
  private:
   // Publishes a logged edit. Returns false if it was rolled back.
   Result<bool> Publish(const TreeChange& change, const VersionEdit& edit, const Version& before);
+  void NoteLostBlocks(const TableMeta& table);
   void MarkRemoved(const Version& before, const VersionEdit& edit);
   void DeleteOutputs(const VersionEdit& edit);
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(env
-  SOURCES file_system.cc posix_descriptor.cc posix_file_system.cc posix_log_file.cc
-    posix_readable_file.cc scheduler.cc volatile_file_system.cc
+  SOURCES file_system.cc posix_descriptor.cc posix_direct_file.cc posix_file_system.cc
+    posix_log_file.cc posix_readable_file.cc scheduler.cc volatile_file_system.cc
   USES base
   LINKS Threads::Threads)
 if(FIRN_TESTS OR FIRN_FUZZ)

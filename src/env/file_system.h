@@ -100,6 +100,11 @@ class FileSystem {
   virtual ~FileSystem() = default;
 
   virtual Result<std::unique_ptr<ReadableFile>> OpenReadable(const std::string& path) = 0;
+  // Like OpenReadable, but reads come from the device and leave the page cache as it is, where the
+  // system supports that. The file holds its descriptor until it is destroyed.
+  virtual Result<std::unique_ptr<ReadableFile>> OpenUncached(const std::string& path) {
+    return OpenReadable(path);
+  }
   // The Create methods return kAlreadyExists if the file exists.
   virtual Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) = 0;
   // Opens or creates.

@@ -71,6 +71,12 @@ Error SyncError(std::string_view operation, std::string_view path, int error_num
   return {ErrorCode::kIo, Describe(operation, path, error_number)};
 }
 
+Error AccessError(std::string_view operation, std::string_view path, int error_number) {
+  Error error = SystemError(operation, path, error_number);
+  error.code = error_number == ENOMEM ? ErrorCode::kNoSpace : error.code;
+  return error;
+}
+
 Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags) {
   constexpr mode_t kMode = 0644;
   while (true) {
@@ -83,7 +89,7 @@ Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string&
     const int error_number = errno;
     const bool ran_out = error_number == EMFILE || error_number == ENFILE;
     if (!ran_out || !CloseIdleReadableFiles()) {
-      return SystemError(operation, path, error_number);
+      return AccessError(operation, path, error_number);
     }
   }
 }
@@ -113,7 +119,7 @@ Result<void> SyncData(int descriptor, const std::string& path) {
 Result<std::uint64_t> SizeOf(int descriptor, const std::string& path) {
   struct stat status;
   if (::fstat(descriptor, &status) != 0) {
-    return SystemError("stat", path, errno);
+    return AccessError("stat", path, errno);
   }
   return static_cast<std::uint64_t>(status.st_size);
 }

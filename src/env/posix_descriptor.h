@@ -48,6 +48,9 @@ class Descriptor {
 Error SystemError(std::string_view operation, std::string_view path, int error_number);
 // Like SystemError, but always kIo, because a failed sync is unrecoverable.
 Error SyncError(std::string_view operation, std::string_view path, int error_number);
+// Like SystemError, for opening and reading. A lack of memory is kNoSpace, because it is transient
+// and says nothing about the file.
+Error AccessError(std::string_view operation, std::string_view path, int error_number);
 
 // Retries a system call on EINTR.
 template <typename Call>

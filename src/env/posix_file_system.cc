@@ -243,6 +243,10 @@ class PosixFiles final : public FileSystem {
     return OpenReadableFile(path);
   }
 
+  Result<std::unique_ptr<ReadableFile>> OpenUncached(const std::string& path) override {
+    return OpenDirectFile(path);
+  }
+
   Result<std::unique_ptr<AppendableFile>> CreateAppendable(const std::string& path) override {
     FIRN_TRY_ASSIGN(Descriptor descriptor,
                     OpenDescriptor("create", path, O_WRONLY | O_CREAT | O_EXCL));

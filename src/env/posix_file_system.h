@@ -39,6 +39,7 @@ Result<std::unique_ptr<LogFile>> RecycleLogFile(const std::string& from, const s
                                                 std::uint64_t capacity, WalAppend mode);
 
 Result<std::unique_ptr<ReadableFile>> OpenReadableFile(const std::string& path);
+Result<std::unique_ptr<ReadableFile>> OpenDirectFile(const std::string& path);
 
 // Closes some idle readable files, least recently used first. False when there was none to close.
 // Thread-safe.

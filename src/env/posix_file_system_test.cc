@@ -53,6 +53,24 @@ class PosixFiles : public ::testing::Test {
   FileSystem& files_ = *PosixFileSystem();
 };
 
+TEST_F(PosixFiles, UncachedReadsTakeAnyOffsetAndLength) {
+  std::string content;
+  for (int i = 0; content.size() < 10'000; ++i) {
+    content += std::to_string(i);
+  }
+  Put("a", content);
+  const auto file = files_.OpenUncached(directory_ / "a").value();
+  EXPECT_EQ(file->Size().value(), content.size());
+  for (const std::size_t offset : {0u, 1u, 4095u, 4096u, 9999u, 10'100u, 20'000u}) {
+    for (const std::size_t length : {0u, 1u, 4096u, 5000u, 20'000u}) {
+      std::string got(length, '\0');
+      got.resize(file->Read(offset, got).value());
+      EXPECT_EQ(got, content.substr(std::min(offset, content.size()), length));
+    }
+  }
+  EXPECT_EQ(files_.OpenUncached(directory_ / "b").error().code, ErrorCode::kNotFound);
+}
+
 TEST(Transfers, ResumeAfterInterruptsAndShortCounts) {
   std::string moved;
   int calls = 0;

@@ -212,7 +212,7 @@ Result<std::size_t> PosixReadableFile::Read(std::uint64_t offset, std::span<char
                    static_cast<off_t>(offset + done));
   });
   if (count < 0) {
-    return SystemError("read", path_ + " @" + std::to_string(offset), errno);
+    return AccessError("read", path_ + " @" + std::to_string(offset), errno);
   }
   return static_cast<std::size_t>(count);
 }

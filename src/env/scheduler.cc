@@ -83,19 +83,20 @@ struct ThreadGroup {
 
 // Indexed by lane.
 constexpr ThreadGroup kPrivateGroups[kLaneCount] = {
-    {"firn-flush"},    {"firn-compact", 1, true}, {"firn-raft-log"}, {"firn-replica"},
-    {"firn-transfer"}, {"firn-prepare"},          {"firn-sync"},     {"firn-watch"},
-    {"firn-catch-up"}, {"firn-log-sync"}};
+    {"firn-flush"},    {"firn-compact", 1, true}, {"firn-raft-log"},      {"firn-replica"},
+    {"firn-transfer"}, {"firn-prepare"},          {"firn-sync"},          {"firn-watch"},
+    {"firn-catch-up"}, {"firn-log-sync"},         {"firn-scrub", 1, true}};
 
 // Lanes with similar task durations share threads.
 constexpr ThreadGroup kSharedGroups[] = {
-    {"firn-flushes", 4}, {"firn-merges", 2, true}, {"firn-short", 2}};
+    {"firn-flushes", 4}, {"firn-merges", 2, true}, {"firn-short", 2}, {"firn-scrubs", 1, true}};
 
 constexpr std::size_t SharedGroupOf(Lane lane) {
   switch (lane) {
     case Lane::kFlush: return 0;
     case Lane::kCompaction:
     case Lane::kTransfer: return 1;
+    case Lane::kScrub: return 3;
     default: return 2;
   }
 }
@@ -212,11 +213,16 @@ void ThreadPool::Drain(std::span<const Strand> strands) {
   }
 }
 
-// A shared pool starts all of its threads, whichever lanes are requested.
+// A shared pool starts the threads that every database needs, whichever lanes are requested.
 Result<void> ThreadPool::Start(std::span<const Lane> lanes) {
   static constexpr Lane kLanePerSharedGroup[] = {Lane::kFlush, Lane::kCompaction, Lane::kSync};
   MutexLock lock(mutex_);
-  for (const Lane lane : is_shared_ ? std::span<const Lane>(kLanePerSharedGroup) : lanes) {
+  if (is_shared_) {
+    for (const Lane lane : kLanePerSharedGroup) {
+      FIRN_TRY(StartLane(lane));
+    }
+  }
+  for (const Lane lane : lanes) {
     FIRN_TRY(StartLane(lane));
   }
   return StartTimers();

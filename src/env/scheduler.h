@@ -32,8 +32,9 @@ enum class Lane : std::uint8_t {
   kWatch,       // Delivers new events to etcd watchers.
   kCatchUp,     // Delivers missed events to lagging watchers.
   kLogSync,     // Periodic syncs of a replica's log at process durability.
+  kScrub,       // Rereads stored files in short steps: runs at low priority.
 };
-inline constexpr int kLaneCount = 10;
+inline constexpr int kLaneCount = 11;
 
 using TimerId = std::uint64_t;
 

@@ -92,9 +92,10 @@ TEST(ThreadScheduler, LanesHaveNamesPrioritiesAndNoSignals) {
   }
   const int own_priority = getpriority(PRIO_PROCESS, 0);
   scheduler.reset();
-  const char* names[kLaneCount] = {"firn-flush",    "firn-compact", "firn-raft-log", "firn-replica",
-                                   "firn-transfer", "firn-prepare", "firn-sync",     "firn-watch",
-                                   "firn-catch-up", "firn-log-sync"};
+  const char* names[kLaneCount] = {"firn-flush",    "firn-compact",  "firn-raft-log",
+                                   "firn-replica",  "firn-transfer", "firn-prepare",
+                                   "firn-sync",     "firn-watch",    "firn-catch-up",
+                                   "firn-log-sync", "firn-scrub"};
   for (int lane = 0; lane < kLaneCount; ++lane) {
     EXPECT_STREQ(seen[lane].name, names[lane]);
   }

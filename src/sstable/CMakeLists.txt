@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(sstable
-  SOURCES block.cc block_cache.cc block_memory.cc block_reader.cc
+  SOURCES block.cc block_cache.cc block_checker.cc block_memory.cc block_reader.cc
     damaged_table.cc partitioned_table.cc table.cc table_cursor.cc table_format.cc table_index.cc
     table_writer.cc
   USES format base env

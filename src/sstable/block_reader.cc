@@ -27,15 +27,28 @@ constexpr std::size_t kStackBytes = std::size_t{16} << 10;
 }  // namespace
 
 Error BlockReader::At(std::uint64_t offset, const Error& error) const {
-  return {error.code, "table " + name_ + " @" + std::to_string(offset) + ": " + error.context};
+  Error located{error.code,
+                "table " + name_ + " @" + std::to_string(offset) + ": " + error.context};
+  if (on_damage_ && error.code == ErrorCode::kCorruption) {
+    on_damage_(located);
+  }
+  return located;
 }
 
 Result<void> BlockReader::Read(std::uint64_t offset, std::span<char> out) const {
   counters_.Add(TableCounter::kFileReads);
   counters_.Add(TableCounter::kFileBytesRead, out.size());
-  FIRN_TRY_ASSIGN(const std::size_t got, file_->Read(offset, out));
-  if (got != out.size()) {
-    return At(offset, Corrupt("short read: got " + std::to_string(got) + " bytes, expected " +
+  Result<std::size_t> got = file_->Read(offset, out);
+  if (!got) [[unlikely]] {
+    if (on_damage_ && IndicatesDamage(got.error())) {
+      if (const auto again = file_->Read(offset, out); !again && IndicatesDamage(again.error())) {
+        on_damage_(again.error());
+      }
+    }
+    return std::move(got).error();
+  }
+  if (*got != out.size()) {
+    return At(offset, Corrupt("short read: got " + std::to_string(*got) + " bytes, expected " +
                               std::to_string(out.size())));
   }
   return {};

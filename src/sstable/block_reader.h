@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -22,11 +23,25 @@ namespace firn {
 
 // --- Block reader.
 
+// Whether an error from opening or reading a file that must exist points at the file, rather than
+// at a lack of descriptors or memory.
+inline bool IndicatesDamage(const Error& error) {
+  return error.code == ErrorCode::kCorruption || error.code == ErrorCode::kIo ||
+         error.code == ErrorCode::kNotFound;
+}
+
+// Called on a reader's thread when it finds a table corrupt, or fails twice to read it.
+using DamageListener = std::function<void(const Error& error)>;
+
 class BlockReader {
  public:
   BlockReader(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
-              TableCounters& counters)
-      : name_(std::move(name)), file_(std::move(file)), table_id_(table_id), counters_(counters) {}
+              TableCounters& counters, DamageListener on_damage = nullptr)
+      : name_(std::move(name)),
+        file_(std::move(file)),
+        table_id_(table_id),
+        counters_(counters),
+        on_damage_(std::move(on_damage)) {}
 
   // Fills `out`. A short read is kCorruption.
   Result<void> Read(std::uint64_t offset, std::span<char> out) const;
@@ -45,7 +60,7 @@ class BlockReader {
   Result<std::string_view> Expand(const table_format::BlockExtent& extent, std::string_view stored,
                                   std::string& scratch) const;
 
-  // Prefixes the error with the table name and offset.
+  // Prefixes the error with the table name and offset, and passes corruption to the listener.
   Error At(std::uint64_t offset, const Error& error) const;
 
   std::uint64_t table_id() const { return table_id_; }
@@ -60,6 +75,7 @@ class BlockReader {
   const std::unique_ptr<ReadableFile> file_;
   const std::uint64_t table_id_;
   TableCounters& counters_;
+  const DamageListener on_damage_;
 };
 
 // Buffers consecutive stored blocks for sequential readers. Not thread-safe.

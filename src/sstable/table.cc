@@ -282,7 +282,8 @@ Result<TableIndex> TailReader::ReadIndex(const Footer& footer, const Description
 }  // namespace
 
 Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
-                                        std::shared_ptr<BlockCache> cache) {
+                                        std::shared_ptr<BlockCache> cache,
+                                        DamageListener on_damage) {
   const std::string name = path.substr(path.rfind('/') + 1);
   FIRN_TRY_ASSIGN(std::unique_ptr<ReadableFile> file, files.OpenReadable(path));
   FIRN_TRY_ASSIGN(const std::uint64_t file_bytes, file->Size());
@@ -298,7 +299,8 @@ Result<TableSections> ReadTableSections(FileSystem& files, const std::string& pa
   FIRN_TRY_ASSIGN(sections.index, tail.ReadIndex(footer, description));
   sections.tail = tail.TakeFrom(description.filter.offset);
   sections.source = std::make_shared<const TableSource>(name, std::move(file), footer.table_id,
-                                                        std::move(description), std::move(cache));
+                                                        std::move(description), std::move(cache),
+                                                        std::move(on_damage));
   return sections;
 }
 

@@ -37,8 +37,9 @@ namespace firn {
 // State shared by all readers of an open table. Immutable and thread-safe.
 struct TableSource {
   TableSource(std::string name, std::unique_ptr<ReadableFile> file, std::uint64_t table_id,
-              table_format::Description what, std::shared_ptr<BlockCache> where)
-      : reader(std::move(name), std::move(file), table_id, where->counters()),
+              table_format::Description what, std::shared_ptr<BlockCache> where,
+              DamageListener on_damage)
+      : reader(std::move(name), std::move(file), table_id, where->counters(), std::move(on_damage)),
         description(std::move(what)),
         cache(std::move(where)) {}
 
@@ -65,9 +66,10 @@ struct TableSections {
 };
 
 // Errors name the table by the last component of `path`. kCorruption includes the offset, and
-// kUnsupported names the unknown version or feature.
+// kUnsupported names the unknown version or feature. `on_damage` is for later reads of the table.
 Result<TableSections> ReadTableSections(FileSystem& files, const std::string& path,
-                                        std::shared_ptr<BlockCache> cache);
+                                        std::shared_ptr<BlockCache> cache,
+                                        DamageListener on_damage = nullptr);
 
 // --- Table.
 

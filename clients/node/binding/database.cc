@@ -7,6 +7,7 @@
 
 #include <napi.h>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -218,7 +219,9 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
          InstanceMethod<&Self::Write>("write"), InstanceMethod<&Self::Clear>("clear"),
          InstanceMethod<&Self::Estimate>("estimate"), InstanceMethod<&Self::Compact>("compact"),
          InstanceMethod<&Self::Describe>("describe"), InstanceMethod<&Self::NewScan>("scan"),
-         InstanceMethod<&Self::NewSnapshot>("snapshot")});
+         InstanceMethod<&Self::NewSnapshot>("snapshot"),
+         InstanceMethod<&Self::SetScrub>("setScrub"),
+         InstanceMethod<&Self::GetScrubStatus>("scrubStatus")});
   }
   explicit HeldDatabase(const Info& info) : Napi::ObjectWrap<HeldDatabase>(info) {}
 
@@ -381,6 +384,30 @@ class HeldDatabase final : public Napi::ObjectWrap<HeldDatabase> {
 
   Napi::Value Describe(const Info& info) {
     return Napi::String::New(info.Env(), firn::Describe(database()->GetStatistics()));
+  }
+
+  void SetScrub(const Info& info) {  // bytes per second, pause in milliseconds
+    ScrubOptions options;
+    if (info[0].IsNumber()) {
+      options.bytes_per_second = static_cast<std::uint64_t>(info[0].ToNumber().Int64Value());
+    }
+    if (info[1].IsNumber()) {
+      options.pause = std::chrono::milliseconds(info[1].ToNumber().Int64Value());
+    }
+    if (const Result<void> set = database()->SetScrub(options); !set) {
+      throw ErrorOf(info.Env(), set.error());
+    }
+  }
+
+  Napi::Value GetScrubStatus(const Info& info) {
+    const ScrubStatus status = database()->GetScrubStatus();
+    const Napi::Object report = Napi::Object::New(info.Env());
+    report.Set("passes", static_cast<double>(status.passes));
+    report.Set("bytesRead", static_cast<double>(status.bytes_read));
+    if (status.damage) {
+      report.Set("damage", status.damage->context);
+    }
+    return report;
   }
 
   Napi::Value NewScan(const Info& info) {  // options, snapshot

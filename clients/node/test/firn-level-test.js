@@ -39,6 +39,20 @@ test('close waits for pending operations and persists writes', async function (t
   t.notOk(fs.existsSync(location))
 })
 
+test('the scrub names a damaged table', async function (t) {
+  const db = new FirnLevel(path.join(folder, 'scrub'))
+  await db.put('a', '1')
+  await db.compactRange('a', 'b')
+  t.same(db.scrubStatus(), { passes: 0, bytesRead: 0 })
+  const tables = fs.readdirSync(db.location).filter((name) => name.endsWith('.sst'))
+  for (const name of tables) fs.writeFileSync(path.join(db.location, name), 'damage', { flag: 'r+' })
+  t.throws(() => db.setScrub({ bytesPerSecond: -1 }), TypeError)
+  db.setScrub({ bytesPerSecond: 2 ** 30, pause: 60000 })
+  while (db.scrubStatus().passes === 0) await new Promise(setImmediate)
+  t.ok(tables.some((name) => db.scrubStatus().damage.includes(name)))
+  await db.close()
+})
+
 test('destroying a missing database succeeds', async function (t) {
   const location = path.join(folder, 'missing')
   t.is(await FirnLevel.destroy(location), undefined)

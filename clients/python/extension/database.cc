@@ -229,6 +229,15 @@ py::dict ReportOf(const Statistics& statistics) {
   return report;
 }
 
+py::dict ReportOf(const ScrubStatus& status) {
+  py::dict report("passes"_a = status.passes, "bytes_read"_a = status.bytes_read,
+                  "damage"_a = py::none());
+  if (status.damage) {  // The text has a path, which need not be UTF-8.
+    report["damage"] = BytesOf(status.damage->context).attr("decode")("utf-8", "replace");
+  }
+  return report;
+}
+
 py::list ReportOf(const std::vector<LevelInfo>& levels) {
   py::list report;
   for (const LevelInfo& level : levels) {
@@ -351,6 +360,13 @@ void DefineMaintenance(DatabaseClass& type) {
       .def("levels", [](const Database& self) { return ReportOf((*self.held()->Use())->Levels()); })
       .def("statistics",
            [](const Database& self) { return ReportOf((*self.held()->Use())->GetStatistics()); })
+      .def("set_scrub",
+           [](const Database& self, const py::kwargs& given) {
+             const ScrubOptions options = ScrubOptionsOf(given);
+             self.Do([&](firn::Database& database) { return database.SetScrub(options); });
+           })
+      .def("scrub_status",
+           [](const Database& self) { return ReportOf((*self.held()->Use())->GetScrubStatus()); })
       .def("set_options", [](const Database& self, const py::kwargs& changed) {
         const MutableOptions options = MutableOptionsOf(changed);
         self.Do([&](firn::Database& database) { return database.SetOptions(options); });

@@ -141,6 +141,14 @@ MutableOptions MutableOptionsOf(const py::kwargs& arguments) {
   return Read(known, arguments);
 }
 
+ScrubOptions ScrubOptionsOf(const py::kwargs& arguments) {
+  static const std::map<std::string_view, Setter<ScrubOptions>> known = {
+      {"bytes_per_second", Set<ScrubOptions, &ScrubOptions::bytes_per_second>},
+      {"pause", Set<ScrubOptions, &ScrubOptions::pause>},
+  };
+  return Read(known, arguments);
+}
+
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments) {
   static const std::map<std::string_view, Setter<KeyspaceOptions>> known = {
       {"compression", Set<KeyspaceOptions, &KeyspaceOptions::compression>},

@@ -161,6 +161,7 @@ inline py::object BytesOrNone(std::optional<std::string_view> text) {
 
 Options OptionsOf(const py::kwargs& arguments);
 MutableOptions MutableOptionsOf(const py::kwargs& arguments);
+ScrubOptions ScrubOptionsOf(const py::kwargs& arguments);
 KeyspaceOptions KeyspaceOptionsOf(const py::kwargs& arguments);
 WriteOptions WriteOptionsOf(const py::handle& durability,
                             const py::handle& expire_after = py::none());

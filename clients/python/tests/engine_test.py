@@ -159,6 +159,23 @@ def test_close_invalidates_dependent_objects(tmp_path):
             firn.open(tmp_path / "a.db")
 
 
+def test_the_scrub_names_a_damaged_table(tmp_path):
+    with firn.open(tmp_path / "a.db") as database:
+        database["a"] = "1"
+        database.flush()
+        assert database.scrub_status() == {"passes": 0, "bytes_read": 0, "damage": None}
+        table, = (tmp_path / "a.db").glob("*.sst")
+        with table.open("r+b") as file:
+            file.write(b"damage")
+        with pytest.raises(firn.InvalidArgument, match="pause"):
+            database.set_scrub(pause=-1)
+        database.set_scrub(bytes_per_second=1 << 30, pause=datetime.timedelta(hours=1))
+        while database.scrub_status()["passes"] == 0:
+            pass
+        assert table.name in database.scrub_status()["damage"]
+        assert database.statistics()["damaged_tables"] == 1
+
+
 def test_parses_and_validates_options(tmp_path):
     with firn.open(tmp_path / "a.db", compression="zstd", durability="disk", memtable_bytes=1 << 20,
                    sync_interval=datetime.timedelta(milliseconds=5)) as database:

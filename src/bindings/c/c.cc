@@ -3,6 +3,7 @@
 // Implements the C API (firn/c.h) on top of the C++ API.
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <cstdlib>
 #include <optional>
 #include <string>
@@ -266,6 +267,19 @@ firn_error* firn_verify(const firn_database* database, uint64_t* bytes_read) {
   const Result<std::uint64_t> read = database->database.Verify();
   *bytes_read = read ? *read : 0;
   return ErrorOf(read);
+}
+firn_error* firn_set_scrub(firn_database* database, uint64_t bytes_per_second,
+                           uint64_t pause_milliseconds) {
+  const std::chrono::milliseconds pause(std::min<std::uint64_t>(pause_milliseconds, INT64_MAX));
+  return ErrorOf(
+      database->database.SetScrub({.bytes_per_second = bytes_per_second, .pause = pause}));
+}
+firn_error* firn_get_scrub_status(const firn_database* database, uint64_t* passes,
+                                  uint64_t* bytes_read) {
+  const firn::ScrubStatus status = database->database.GetScrubStatus();
+  *passes = status.passes;
+  *bytes_read = status.bytes_read;
+  return status.damage ? ErrorOf(*status.damage) : nullptr;
 }
 firn_error* firn_estimate(const firn_database* database, const char* lower, size_t lower_size,
                           const char* upper, size_t upper_size, uint64_t* bytes,

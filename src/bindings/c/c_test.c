@@ -177,6 +177,14 @@ static void TestTree(firn_database* database, const char* directory) {
   uint64_t entries = 0;
   OK(firn_verify(database, &bytes));
   CHECK(bytes > 0);
+  uint64_t passes = 1;
+  OK(firn_get_scrub_status(database, &passes, &bytes));
+  CHECK(passes == 0 && bytes == 0);
+  OK(firn_set_scrub(database, UINT64_MAX, 60000));
+  while (passes == 0) {
+    OK(firn_get_scrub_status(database, &passes, &bytes));
+  }
+  CHECK(bytes > 0);
   OK(firn_estimate(database, NULL, 0, NULL, 0, &bytes, &entries));
   CHECK(entries > 0);
   firn_value* levels = firn_levels(database);

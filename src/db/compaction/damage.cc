@@ -48,11 +48,13 @@ bool IsDamaged(const TableFile& table) {
   return table.damaged() || HoldsLostBlocks(table.meta().properties);
 }
 
-std::size_t CountDamagedTables(const Version& version) {
+std::size_t CountDamagedTables(const Version& version, const DamageRegistry& found) {
   std::size_t count = 0;
   for (int level = 0; level < kLevelCount; ++level) {
-    count += static_cast<std::size_t>(std::ranges::count_if(
-        version.tables(level), [](const auto& table) { return IsDamaged(*table); }));
+    count += static_cast<std::size_t>(
+        std::ranges::count_if(version.tables(level), [&found](const auto& table) {
+          return IsDamaged(*table) || found.HasTable(table->meta().name.number);
+        }));
   }
   return count;
 }

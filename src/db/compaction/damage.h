@@ -34,7 +34,8 @@ bool HoldsLostBlocks(const TableProperties& table);
 
 // Whether compactions must leave the table in place.
 bool IsDamaged(const TableFile& table);
-std::size_t CountDamagedTables(const Version& version);
+// Also counts the tables in `found`.
+std::size_t CountDamagedTables(const Version& version, const DamageRegistry& found = {});
 TableList WithoutDamaged(TableList tables);
 // Whether a damaged table in levels 0 to `deepest_level` overlaps the range.
 bool MeetsDamage(const Version& version, int deepest_level, const KeyRange& range);

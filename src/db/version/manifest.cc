@@ -231,6 +231,29 @@ Result<SuperSlot> Superblock::Read(FileSystem& files, const std::string& directo
   return *slot;
 }
 
+Result<void> Superblock::Verify(FileSystem& files, const std::string& directory,
+                                ManifestPosition durable) {
+  const std::string path = JoinPath(directory, kSuperFileName);
+  FIRN_TRY_ASSIGN(const std::string bytes, ReadWholeFile(files, path));
+  SuperSlot newest;
+  for (std::size_t i = 0; i < 2; ++i) {
+    const std::string_view stored =
+        std::string_view(bytes).substr(std::min(bytes.size(), i * kSlotBytes), kSlotBytes);
+    FIRN_TRY_ASSIGN(const std::optional<SuperSlot> slot, DecodeSuperSlot(stored, i));
+    if (!slot || Encode(*slot, i) != stored) {
+      return Error{ErrorCode::kCorruption,
+                   path + " @" + std::to_string(i * kSlotBytes) + ": slot is damaged or truncated"};
+    }
+    newest = slot->generation > newest.generation ? *slot : newest;
+  }
+  if (newest.durable != durable) {
+    return Error{ErrorCode::kCorruption, path + ": lacks its last write, which names edit " +
+                                             std::to_string(durable.edit) + " of " +
+                                             ManifestFileName(durable.manifest)};
+  }
+  return {};
+}
+
 Result<std::unique_ptr<Superblock>> Superblock::Open(FileSystem& files,
                                                      const std::string& directory,
                                                      const SuperSlot& last) {

@@ -114,6 +114,11 @@ class Superblock {
   // Reads both slots. kNotFound when there is no SUPER, kCorruption when no slot is good.
   static Result<SuperSlot> Read(FileSystem& files, const std::string& directory);
 
+  // Stricter than Read, for a SUPER whose last two writes succeeded: kCorruption unless every byte
+  // of both slots is intact and the newer one has the position `durable`.
+  static Result<void> Verify(FileSystem& files, const std::string& directory,
+                             ManifestPosition durable);
+
   // Opens or creates SUPER for writing. `last` is the newest slot read, if any.
   static Result<std::unique_ptr<Superblock>> Open(FileSystem& files, const std::string& directory,
                                                   const SuperSlot& last);

@@ -6,28 +6,39 @@
 #include "base/check.h"
 
 namespace firn {
-namespace {
 
-// A version lists the table, so its file must exist.
-template <typename T>
-Result<T> MissingIsDamage(Result<T> opened, const std::string& path) {
-  if (!opened && opened.error().code == ErrorCode::kNotFound) {
-    return Error{ErrorCode::kCorruption, path + ": missing"};
+Result<TableSections> TableDirectory::ReadSections(const TableName& name) const {
+  const DamageListener note = [damage = damage_, number = name.number](const Error& error) {
+    damage->NoteTable(number, error);
+  };
+  Result<TableSections> sections = ReadTableSections(*files_, PathOf(name), cache_, note);
+  if (sections) {
+    return sections;
   }
-  return opened;
+  Error error = std::move(sections).error();
+  if (error.code == ErrorCode::kNotFound) {  // A version lists the table, so its file must exist.
+    error = {ErrorCode::kCorruption, PathOf(name) + ": missing"};
+  }
+  if (error.code == ErrorCode::kCorruption) {
+    note(error);
+  } else if (error.code == ErrorCode::kIo) {  // One failure may be transient.
+    const Result<TableSections> again = ReadTableSections(*files_, PathOf(name), cache_);
+    if (!again && IndicatesDamage(again.error())) {
+      note(again.error());
+    }
+  }
+  return error;
 }
 
-}  // namespace
-
 Result<std::shared_ptr<const Table>> TableDirectory::Open(const TableName& name) const {
-  return MissingIsDamage(Table::Open(*files_, PathOf(name), cache_), PathOf(name));
+  FIRN_TRY_ASSIGN(TableSections sections, ReadSections(name));
+  return Table::Make(std::move(sections));
 }
 
 Result<OpenTable> TableDirectory::OpenForReads(const TableName& name) const {
   // These levels hold most of a large database, but each of their tables serves few reads.
   constexpr int kDeepLevel = 3;
-  FIRN_TRY_ASSIGN(TableSections sections,
-                  MissingIsDamage(ReadTableSections(*files_, PathOf(name), cache_), PathOf(name)));
+  FIRN_TRY_ASSIGN(TableSections sections, ReadSections(name));
   const std::size_t bytes_max =
       name.birth_level < kDeepLevel ? whole_bytes_max_ : whole_bytes_max_ / 2;
   if (cache_->resident_bytes() + sections.memory_bytes() <= bytes_max) {
@@ -86,6 +97,7 @@ TableFile::~TableFile() {
   }
   if (removed_.load(std::memory_order_relaxed)) {
     directory_->DeleteLater(meta_.name);
+    directory_->damage().ForgetTable(meta_.name.number);
   }
 }
 
@@ -105,6 +117,15 @@ Result<void> CheckIdentity(const TableMeta& meta, std::uint64_t creation,
                                            describe(meta.name.number.value, meta.properties)};
 }
 
+Result<void> TableFile::CheckOpened(std::uint64_t creation,
+                                    const TableProperties& properties) const {
+  Result<void> checked = CheckIdentity(meta_, creation, properties);
+  if (!checked) {
+    directory_->damage().NoteTable(meta_.name.number, checked.error());
+  }
+  return checked;
+}
+
 Result<std::shared_ptr<const Table>> TableFile::Open() const {
   {
     MutexLock lock(mutex_);
@@ -113,7 +134,7 @@ Result<std::shared_ptr<const Table>> TableFile::Open() const {
     }
   }
   FIRN_TRY_ASSIGN(std::shared_ptr<const Table> table, directory_->Open(meta_.name));
-  FIRN_TRY(CheckIdentity(meta_, table->creation(), table->properties()));
+  FIRN_TRY(CheckOpened(table->creation(), table->properties()));
   return table;
 }
 
@@ -127,10 +148,9 @@ Result<void> TableFile::OpenForReads() const {
 }
 
 Result<void> TableFile::Adopt(OpenTable table) const {
-  FIRN_TRY(
-      table.whole != nullptr
-          ? CheckIdentity(meta_, table.whole->creation(), table.whole->properties())
-          : CheckIdentity(meta_, table.partitioned->creation(), table.partitioned->properties()));
+  FIRN_TRY(table.whole != nullptr
+               ? CheckOpened(table.whole->creation(), table.whole->properties())
+               : CheckOpened(table.partitioned->creation(), table.partitioned->properties()));
   const std::size_t bytes = table.resident_bytes();
   {
     MutexLock lock(mutex_);

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "db/version/damage_registry.h"
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
 #include "sstable/partitioned_table.h"
@@ -50,6 +51,8 @@ class TableDirectory {
   Result<std::shared_ptr<const Table>> Open(const TableName& name) const;
   // Opens the table for future reads, whole if memory allows.
   Result<OpenTable> OpenForReads(const TableName& name) const;
+  // Has what opening these tables, and reading them, has found damaged.
+  DamageRegistry& damage() const { return *damage_; }
 
   // Queues a file for deletion. Does no I/O, because it may run on any thread and under an epoch.
   void DeleteLater(const TableName& name);
@@ -64,6 +67,9 @@ class TableDirectory {
   void RemoveResident(std::size_t bytes) { cache_->RemoveResident(bytes); }
 
  private:
+  Result<TableSections> ReadSections(const TableName& name) const;
+
+  const std::shared_ptr<DamageRegistry> damage_ = std::make_shared<DamageRegistry>();
   const std::shared_ptr<FileSystem> files_;
   const std::string directory_;
   const std::shared_ptr<BlockCache> cache_;
@@ -110,6 +116,8 @@ class TableFile {
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
 
  private:
+  Result<void> CheckOpened(std::uint64_t creation, const TableProperties& properties) const;
+
   const TableMeta meta_;
   const std::shared_ptr<TableDirectory> directory_;
   mutable std::atomic<bool> removed_{false};

@@ -226,6 +226,14 @@ std::uint64_t Version::table_count() const {
   return count;
 }
 
+TableList Version::AllTables() const {
+  TableList all = empty_;
+  for (int level = 0; level < kLevelCount; ++level) {
+    all.insert(all.end(), tables(level).begin(), tables(level).end());
+  }
+  return all;
+}
+
 TableList Version::Overlapping(int level, const KeyRange& range) const {
   TableList overlapping;
   for (const auto& table : tables(level)) {

@@ -74,6 +74,9 @@ class Version {
   // Tables from explicit flushes of an empty memtable. They are listed but never searched.
   const TableList& empty_tables() const { return empty_; }
 
+  // Every live table, those without entries included.
+  TableList AllTables() const;
+
   // Whether the range covers any table entirely.
   bool HasTableWithin(const RangeTombstone& range) const;
 

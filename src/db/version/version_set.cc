@@ -160,6 +160,26 @@ ManifestPosition VersionSet::durable_position() const {
   return durable_;
 }
 
+std::optional<std::uint64_t> VersionSet::SettledSuperWrites() const {
+  MutexLock lock(mutex_);
+  return super_is_settled_ ? std::optional(super_writes_) : std::nullopt;
+}
+
+Result<std::uint64_t> VersionSet::VerifyFiles(FileSystem& files) const {
+  const std::optional<std::uint64_t> writes = SettledSuperWrites();
+  const ManifestPosition position = durable_position();
+  if (Result<void> super = Superblock::Verify(files, directory_, position);
+      !super && writes && writes == SettledSuperWrites()) {
+    return std::move(super).error();
+  }
+  // Appends leave the durable edits alone, and a manifest is deleted only after durable_ has moved.
+  Result<ManifestContent> content = ReadManifest(files, directory_, position);
+  if (!content && durable_position().manifest == position.manifest) {
+    return std::move(content).error();
+  }
+  return 2 * kSlotBytes + (content ? content->valid_bytes : 0);
+}
+
 Result<VersionSet::State> VersionSet::After(VersionEdit edit) const {
   State next = state_;
   next.min_wal = std::max(next.min_wal, edit.min_wal.value_or(next.min_wal));
@@ -186,6 +206,11 @@ Result<void> VersionSet::NoteCleanEnd(const CleanEnd& end) {
 
 Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   const ManifestPosition position = manifest_->position();
+  {
+    MutexLock lock(mutex_);
+    ++super_writes_;
+    super_is_settled_ = false;
+  }
   FIRN_TRY(super_->Write(position, clean_end));
   if (other_manifest_) {  // Both slots now name the current manifest.
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(*other_manifest_))));
@@ -193,6 +218,7 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
   }
   MutexLock lock(mutex_);
   durable_ = position;
+  super_is_settled_ = true;
   return {};
 }
 

@@ -78,6 +78,9 @@ class VersionSet {
   // Thread-safe.
   TableNumber NewTableNumber() { return {next_table_.fetch_add(1, std::memory_order_relaxed)}; }
   ManifestPosition durable_position() const;
+  // Reads SUPER and the manifest from `files`, and checks that they hold what was written. Never
+  // blocks Log, and passes a file that Log replaces meanwhile. Returns the bytes read.
+  Result<std::uint64_t> VerifyFiles(FileSystem& files) const;
 
  private:
   VersionSet(std::shared_ptr<FileSystem> files, std::string directory,
@@ -92,6 +95,8 @@ class VersionSet {
   Result<State> After(VersionEdit edit) const;
   Result<void> ApplyInMemory(VersionEdit edit);
   Result<void> WriteSuper(const std::optional<CleanEnd>& clean_end = std::nullopt);
+  // Returns nullopt while a slot may be torn.
+  std::optional<std::uint64_t> SettledSuperWrites() const;
   // Returns the encoded initial edits of a new manifest.
   std::vector<std::string> FirstEdits();
   std::string EncodeSnapshot() const;
@@ -106,6 +111,9 @@ class VersionSet {
   std::atomic<std::uint64_t> next_table_{1};
   mutable Mutex mutex_;
   ManifestPosition durable_ FIRN_GUARDED_BY(mutex_);
+  // Counts the writes of SUPER that have started. A slot may be torn unless the last one succeeded.
+  std::uint64_t super_writes_ FIRN_GUARDED_BY(mutex_) = 0;
+  bool super_is_settled_ FIRN_GUARDED_BY(mutex_) = false;
 
   // Used only by the logging thread.
   State state_;
