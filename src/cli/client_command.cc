@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/saved_text.h"
 #include "cli/input.h"
 #include "rpc/tls/certificates.h"
 
@@ -112,7 +113,8 @@ struct ClientCommand::Flags {
     tls.is_on = tls.is_on || !tls.authorities.empty() || !tls.certificate.empty();
     for (std::string* pem : {&tls.authorities, &tls.certificate, &tls.key}) {
       if (const std::string path = *pem; !path.empty()) {
-        FIRN_TRY_ASSIGN(*pem, ReadInput(path, in));
+        FIRN_TRY_ASSIGN(const std::string saved, ReadInput(path, in));
+        *pem = DecodeSavedText(saved);
         if (pem->find("-----BEGIN ") == std::string::npos) {
           return Error{ErrorCode::kInvalidArgument, path + " is not a PEM file"};
         }
@@ -195,6 +197,7 @@ void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) con
     const int exit_code = context.Report(connected ? action(context) : connected.error());
     if (std::fflush(context.streams.out) != 0 || std::ferror(context.streams.out) != 0) {
       context.Warn("cannot write to standard output");
+      std::clearerr(context.streams.out);  // It is reported.
       return kOtherFailure;
     }
     return exit_code;

@@ -22,9 +22,11 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/random.h"
+#include "base/saved_text.h"
 #include "cli/atomic_file.h"
 #include "cli/command_line.h"
 #include "cli/input.h"
+#include "client/metadata.h"
 #include "env/posix_file_system.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt.h"
@@ -42,8 +44,11 @@ namespace {
 // --- Connection.
 
 Result<std::string> ReadPemFile(const std::string& path) {
-  return path.empty() ? Result<std::string>(std::string())
-                      : ReadWholeFile(*PosixFileSystem(), path);
+  if (path.empty()) {
+    return std::string();
+  }
+  FIRN_TRY_ASSIGN(const std::string saved, ReadWholeFile(*PosixFileSystem(), path));
+  return DecodeSavedText(saved);
 }
 
 grpc::ByteBuffer ToBytes(const google::protobuf::MessageLite& message) {
@@ -97,20 +102,20 @@ class EtcdConnection {
   // Empty before Authenticate.
   const std::string& token() const { return token_; }
 
-  // `user` is "name" or "name:password".
+  // `user` is "name" or "name:password". A CR or byte order mark is usually an editor's addition,
+  // but the account may have been created with it, so the exact text gets a second attempt.
   Result<void> Authenticate(const std::string& user) {
     const std::size_t colon = user.find(':');
-    etcdserverpb::AuthenticateRequest request;
-    request.set_name(user.substr(0, colon));
-    if (colon == std::string::npos) {
-      FIRN_TRY_ASSIGN(*request.mutable_password(), ReadPassword(user));
-    } else {
-      request.set_password(user.substr(colon + 1));
-    }
-    etcdserverpb::AuthenticateResponse response;
-    FIRN_TRY(Call("/etcdserverpb.Auth/Authenticate", request, response));
-    token_ = response.token();
-    return {};
+    const std::string name = user.substr(0, colon);
+    FIRN_TRY_ASSIGN(const std::string password,
+                    colon == std::string::npos ? ReadPassword(user) : user.substr(colon + 1));
+    const std::string plain_name = DecodeSavedLine(name);
+    const std::string plain_password = DecodeSavedLine(password);
+    Result<void> first = LogIn(plain_name, plain_password);
+    const bool is_worth_retrying = !first && first.error().code == ErrorCode::kInvalidArgument &&
+                                   (name != plain_name || password != plain_password) &&
+                                   !HasUtf16Mark(password);
+    return is_worth_retrying && LogIn(name, password) ? Result<void>() : std::move(first);
   }
 
   // Parses each response into `response` and calls `on_response`.
@@ -168,6 +173,19 @@ class EtcdConnection {
   }
 
  private:
+  Result<void> LogIn(const std::string& name, const std::string& password) {
+    etcdserverpb::AuthenticateRequest request;
+    request.set_name(name);
+    request.set_password(password);
+    etcdserverpb::AuthenticateResponse response;
+    FIRN_TRY(Call("/etcdserverpb.Auth/Authenticate", request, response));
+    if (const Result<void> valid = client::CheckMetadata("token", response.token()); !valid) {
+      return Error{ErrorCode::kIo, endpoint_ + ": " + valid.error().context};
+    }
+    token_ = response.token();
+    return {};
+  }
+
   const std::string endpoint_;
   grpc::GenericStub stub_;
   grpc::CompletionQueue queue_;

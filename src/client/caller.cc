@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/failure.h"
+#include "client/metadata.h"
 
 namespace firn::client {
 
@@ -43,6 +44,11 @@ class Caller::Call : public std::enable_shared_from_this<Call> {
   }
 
   void Prepare() {
+    for (const auto& [name, value] : spec_.options.metadata) {
+      if (const Result<void> valid = CheckMetadata(name, value); !valid) {
+        return Fail(FailureKind::kInvalid, valid.error().context);
+      }
+    }
     const bool needs_id =
         caller_.options_.has_request_ids && spec_.method.retry == RetryPolicy::kWithRequestId;
     if (!needs_id || tag_.session != 0) {

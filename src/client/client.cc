@@ -7,12 +7,13 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "client/grpc_transport.h"
+#include "client/metadata.h"
 
 namespace firn::client {
 
 namespace {
 
-// Validates the options and normalizes the endpoints for gRPC.
+// Validates the options and normalizes the endpoints and the token for gRPC.
 Result<void> Check(ClientOptions& options) {
   const auto invalid = [](std::string what) {
     return Error{ErrorCode::kInvalidArgument, "client: " + std::move(what)};
@@ -36,6 +37,7 @@ Result<void> Check(ClientOptions& options) {
   if (options.tls.certificate.empty() != options.tls.key.empty()) {
     return invalid("a TLS certificate and its key must be specified together");
   }
+  FIRN_TRY_ASSIGN(options.token, ReadToken(options.token));
   return {};
 }
 

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "client/failure.h"
 #include "client/grpc_transport.h"
+#include "client/metadata.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.grpc.pb.h"
 #include "rpc/support/log.h"
@@ -61,11 +62,16 @@ std::vector<std::string> AuthoritiesOfServers(const Config& config) {
 }
 
 Result<std::string> JoinTokenOf(const Config& config) {
-  if (config.join_token_file.empty()) {
-    return config.join_token;
+  std::string saved = config.join_token;
+  if (!config.join_token_file.empty()) {
+    FIRN_TRY_ASSIGN(saved, ReadWholeFile(*PosixFileSystem(), config.join_token_file));
   }
-  FIRN_TRY_ASSIGN(std::string token, ReadWholeFile(*PosixFileSystem(), config.join_token_file));
-  token.erase(token.find_last_not_of(" \t\r\n") + 1);
+  Result<std::string> token = client::ReadToken(saved);
+  if (!token) {
+    const std::string source =
+        config.join_token_file.empty() ? "join-token" : config.join_token_file;
+    return Error{token.error().code, source + ": " + token.error().context};
+  }
   return token;
 }
 

@@ -14,6 +14,7 @@ from firn.diagnosis import AttemptFailed, diagnose
 from firn.endpoint_text import read_endpoint
 from firn.methods import METHODS
 from firn.options import Options
+from firn.token_text import read_token
 from firn.transport import GrpcTransport
 from firn.v1 import cluster_pb2, kv_pb2, storage_pb2
 
@@ -88,8 +89,8 @@ class Client:
         self.options = dataclasses.replace(options or Options(), **overrides)
         endpoints = [read_endpoint(endpoint, bool(self.options.tls)) for endpoint in endpoints]
         self.endpoints = endpoints
-        self._world = world or World(transport=GrpcTransport(self.options.tls,
-                                                              self.options.token))
+        token = read_token(self.options.token or "")
+        self._world = world or World(transport=GrpcTransport(self.options.tls, token))
         self._caller = Caller(endpoints, self.options, self._world)
 
     async def __aenter__(self):

@@ -14,6 +14,7 @@ from firn.v1 import kv_pb2, kv_pb2_grpc, storage_pb2, storage_pb2_grpc
 class FakeNode(kv_pb2_grpc.KVServiceServicer):
     def __init__(self):
         self.results = {}
+        self.token = None  # Of the last Put.
         self.stream_time = 0  # Time left when the stream started; None without a deadline.
         self.silence_began = asyncio.Event()
         self.failures = []  # (code, trailers) to fail the next Puts with, after applying them.
@@ -22,6 +23,7 @@ class FakeNode(kv_pb2_grpc.KVServiceServicer):
         return kv_pb2.OpenSessionResponse(session=77)
 
     async def Put(self, request, context):
+        self.token = dict(context.invocation_metadata()).get("token")
         sequence = request.request_id.sequence
         self.results.setdefault(sequence, len(self.results) + 1)
         if self.failures:
@@ -73,6 +75,15 @@ async def test_write_with_a_lost_response_is_applied_once(node):
         assert (await client.Put(key="k", value="v")).revision == 1
         assert (await client.Put(key="k", value="w")).revision == 2
     assert len(node.results) == 2
+
+
+async def test_a_token_works_however_it_was_saved(node):
+    for saved in ("a.1\r\n", "\ufeffa.1\n", "a.1\r\n".encode("utf-16")):
+        async with firn.Client(node.address, token=saved) as client:
+            await client.Put(key="k", value="v")
+        assert node.token == "a.1"
+    with pytest.raises(ValueError, match="at offset 1;"):
+        firn.Client(node.address, token="a\nb")
 
 
 async def test_follows_leader_trailer_and_ignores_malformed_trailers(node):
