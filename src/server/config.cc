@@ -10,6 +10,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "base/saved_text.h"
 #include "base/text.h"
 #include "db/open.h"
 #include "env/posix_file_system.h"
@@ -130,7 +131,8 @@ bool IsValueOfServiceLink(std::string_view variable, std::string_view text) {
 constexpr std::string_view kPrefix = "FIRN_";
 constexpr std::string_view kDefaultOrigin = "default";
 // Read by other parts of the program, and by its tests.
-constexpr std::array<std::string_view, 4> kOtherVariables = {"FIRN_CONFIG", "FIRN_ENDPOINTS",
+constexpr std::array<std::string_view, 5> kOtherVariables = {"FIRN_CONFIG", "FIRN_ENDPOINTS",
+                                                             "FIRN_LEVELDB_BYTEWISE_COMPARATORS",
                                                              "FIRN_PROGRAM", "FIRN_SOAK_MINUTES"};
 constexpr std::string_view kClientPrefix = "FIRN_CLIENT_";
 // A batch plus this overhead must fit in a quarter of the memory budget.
@@ -147,6 +149,13 @@ const Setting* Find(std::string_view name) {
 std::string_view NearestTo(std::string_view name) {
   const auto distance = [name](const Setting& known) { return EditDistance(name, known.name); };
   return std::ranges::min_element(Settings(), {}, distance)->name;
+}
+
+// Allows one wrong, missing or extra letter, or two swapped ones. A long name may have two errors.
+bool IsMisspelling(std::string_view name, std::string_view known) {
+  constexpr std::size_t kLongName = 10;
+  const bool allows_two = known.size() >= kLongName || std::ranges::is_permutation(name, known);
+  return EditDistance(name, known) <= (allows_two ? 2U : 1U);
 }
 
 // The inverse of SettingName.
@@ -177,6 +186,19 @@ Result<void> Assign(LoadedConfig& loaded, std::string_view name, const std::stri
   return {};
 }
 
+// Scripts and other programs use the prefix too, so only a misspelled setting is an error. The
+// warning omits the value, which may be a secret.
+Result<void> NoteUnknownVariable(LoadedConfig& loaded, const std::string& variable) {
+  const std::string name = SettingName(variable);
+  const std::string_view nearest = IsMisspelling(name, "config") ? "config" : NearestTo(name);
+  if (IsMisspelling(name, nearest)) {
+    return InvalidConfig("environment: unknown variable " + variable + "; the closest match is " +
+                         EnvironmentName(nearest));
+  }
+  loaded.warnings.push_back(variable + " is ignored: it is not a setting");
+  return {};
+}
+
 Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environment) {
   for (const auto& [variable, text] : environment) {
     if (IsForOthers(variable)) {
@@ -191,8 +213,8 @@ Result<void> AssignEnvironment(LoadedConfig& loaded, const Assignments& environm
       continue;
     }
     if (Find(name) == nullptr || EnvironmentName(name) != variable) {
-      return InvalidConfig("environment: unknown variable " + variable + "; the closest match is " +
-                           EnvironmentName(NearestTo(name)));
+      FIRN_TRY(NoteUnknownVariable(loaded, variable));
+      continue;
     }
     FIRN_TRY(Assign(loaded, name, text, "environment " + variable));
   }
@@ -205,7 +227,7 @@ Result<void> AssignFile(LoadedConfig& loaded, const std::string& path) {
     return InvalidConfig(path + " line " + std::to_string(source.begin.line) + ": " + what);
   };
   FIRN_TRY_ASSIGN(const std::string content, ReadWholeFile(*PosixFileSystem(), path));
-  const toml::parse_result parsed = toml::parse(content);
+  const toml::parse_result parsed = toml::parse(DecodeSavedText(content));
   if (!parsed) {
     return error_at(parsed.error().source(), std::string(parsed.error().description()));
   }

@@ -3,7 +3,8 @@
 // Server configuration. In order of precedence: flags, the environment (FIRN_ plus the upper-case
 // name, with _ for -), a TOML file, defaults. One table of settings drives these, --help and `firn
 // config show`. Errors for unknown or invalid settings name the setting, its source and the closest
-// known name. Only the variables that Kubernetes sets for a Service named firn* are ignored.
+// known name. A variable that resembles no setting causes only a warning, and none if Kubernetes
+// sets it for a Service named firn*.
 #pragma once
 
 #include <chrono>

@@ -94,9 +94,32 @@ TEST_F(ConfigTest, IgnoresKubernetesServiceVariables) {
   const LoadedConfig meant = LoadConfig({.environment = {{"FIRN_PORT", "7102"}}}).value();
   ASSERT_EQ(meant.warnings.size(), 1U);
   EXPECT_NE(meant.warnings.front().find("FIRN_PORT=7102 is ignored"), std::string::npos);
-  for (const char* typo :
-       {"FIRN_SERVICE", "FIRN_EXPORT", "FIRN_SERVICE_HOST_A", "FIRN_PORT_A_TCP"}) {
-    EXPECT_NE(ErrorOf({.environment = {{typo, "x"}}}), "") << typo;
+}
+
+TEST_F(ConfigTest, WarnsOfUnknownVariablesWithoutTheirValues) {
+  for (const std::string other : {"FIRN_PYTHON", "FIRN_HOME", "FIRN_NODE", "FIRN_LEADER", "FIRN_",
+                                  "FIRN_SERVICE", "FIRN_EXPORT", "FIRN_PORT_A_TCP"}) {
+    EXPECT_EQ(LoadConfig({.environment = {{other, "secret"}}}).value().warnings,
+              std::vector{other + " is ignored: it is not a setting"});
+  }
+}
+
+TEST_F(ConfigTest, RejectsMisspelledVariables) {
+  for (const char* typo : {"FIRN_MEMROY", "FIRN_DTAA", "FIRN_DAT", "FIRN_data", "FIRN_JOINTOKEN",
+                           "FIRN_TLS_CERTIFCATES", "FIRN_CONFG"}) {
+    EXPECT_NE(ErrorOf({.environment = {{typo, "x"}}}).find("closest match"), std::string::npos)
+        << typo;
+  }
+}
+
+TEST_F(ConfigTest, ReadsAFileAsWindowsSavesIt) {
+  const std::string text = "data = \"a\"\r\nworkers = 3\r\n";
+  std::string utf16 = "\xff\xfe";
+  for (const char c : text) {
+    utf16 += {c, '\0'};
+  }
+  for (const std::string& saved : {"\xef\xbb\xbf" + text, utf16}) {
+    EXPECT_EQ(LoadConfig({.file = File(saved)}).value().config.data, "a");
   }
 }
 
