@@ -82,6 +82,9 @@ TEST(BatchLines, AcceptsAnOperationLargerThanABatch) {
 TEST(BatchLines, HandlesByteOrderMarksAndCrlf) {
   EXPECT_EQ(ReadBack("\xef\xbb\xbfput a 1\r\nput b 2\r\n", {}).value(),
             (Entries{{"a", "1"}, {"b", "2"}}));
+  EXPECT_EQ(ReadBack("x\t1\r\n\xef\xbb\xbfy\t2\r\n", {}).value(),
+            (Entries{{"x", "1"}, {"y", "2"}}));
+  EXPECT_TRUE(ReadBack("put a 1\rput b 2\r", {}).error().context.ends_with("save them with LF"));
   EXPECT_EQ(ReadBack(std::string("\xff\xfep\0u\0t\0", 8), {}).error().context,
             "line 1: the text is UTF-16; save it as UTF-8");
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdio>
 #include <cstdlib>
 #include <string_view>
@@ -37,6 +38,19 @@ bool IsSimilar(std::string_view word, std::string_view known) {
   return 2 * EditDistance(word, known) < std::max(word.size(), known.size());
 }
 
+// True for "-x", "--fiel=a" and "--2fa"; false for "-5", "- item", "-a b" and "-----BEGIN".
+bool HasShapeOfOption(std::string_view word) {
+  const std::string_view name = OptionName(word);
+  const std::string_view rest = WithoutDashes(name);
+  const std::size_t dashes = name.size() - rest.size();
+  if (dashes == 0 || dashes > 2 || rest.empty() ||
+      rest.find_first_of(" \t\r\n") != std::string_view::npos) {
+    return false;
+  }
+  const auto first = static_cast<unsigned char>(rest.front());
+  return std::isalpha(first) != 0 || (dashes == 2 && (std::isdigit(first) != 0 || first >= 0x80));
+}
+
 // Suggests a similar option of this command, or another command that has the option.
 std::string SuggestOption(const CLI::App& app, const CLI::App& command, std::string_view name) {
   const std::string_view word = WithoutDashes(name);
@@ -56,7 +70,8 @@ std::string SuggestOption(const CLI::App& app, const CLI::App& command, std::str
 }
 
 // Keys and values are arbitrary text, such as "-5" or a certificate, which CLI11 would mistake for
-// unknown options. Accepts such a word if an argument is expected and it resembles no option.
+// unknown options. Accepts such a word if an argument is expected and it cannot be meant as an
+// option.
 Result<void> CheckPositional(const CLI::App& app, const CLI::App& command, const std::string& word,
                              std::size_t position) {
   const bool is_expected =
@@ -65,7 +80,7 @@ Result<void> CheckPositional(const CLI::App& app, const CLI::App& command, const
           .size();
   if (HasDash(word)) {
     const std::string hint = SuggestOption(app, command, OptionName(word));
-    if (!hint.empty() || !is_expected) {
+    if (HasShapeOfOption(word) || !hint.empty() || !is_expected) {
       return UsageError("unknown option " + std::string(OptionName(word)) + hint +
                         "; put -- before a key or value that starts with a dash");
     }
@@ -106,6 +121,32 @@ Result<std::vector<std::string>> MovePositionalsLast(const CLI::App& app, const 
   return options;
 }
 
+// CLI11 takes any next word as an option's value, so "--data --check" and "--data= --check" would
+// create a directory "--check". Rejects the first, and gives the second an empty value.
+Result<std::vector<std::string>> SeparateValues(const CLI::App& app,
+                                                std::vector<std::string> words) {
+  const CLI::App* command = &app;
+  const CLI::Option* awaiting = nullptr;
+  for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
+    const std::string word = words[i];
+    const std::string name(OptionName(word));
+    const CLI::Option* option = HasDash(word) ? command->get_option_no_throw(name) : nullptr;
+    if (option != nullptr && awaiting != nullptr) {
+      return UsageError("option " + awaiting->get_name() + " requires a value");
+    }
+    const bool takes_value = option != nullptr && option->get_items_expected_min() > 0;
+    awaiting = takes_value && word == name ? option : nullptr;
+    if (takes_value && word == name + "=") {
+      words[i] = name;
+      words.emplace(words.begin() + static_cast<std::ptrdiff_t>(++i));
+    }
+    const auto inner =
+        command->get_subcommands([&](const CLI::App* each) { return each->get_name() == word; });
+    command = inner.empty() ? command : inner.front();
+  }
+  return words;
+}
+
 // Suggests a similar command if `word` is unknown.
 Result<const CLI::App*> FindCommand(const CLI::App& app, const std::string& word) {
   std::string nearest;
@@ -142,6 +183,9 @@ const char* AdviceFor(const std::string& command, ErrorCode code) {
   }
   if (command.starts_with("etcd ") && code == ErrorCode::kIo) {
     return "resolve the problem above and retry";
+  }
+  if (command == "import leveldb" && code == ErrorCode::kCorruption) {
+    return "restore the LevelDB database from a backup, or run LevelDB's RepairDB on a copy";
   }
   if (command == "serve" && code == ErrorCode::kCorruption) {
     // Restoring an older copy would lose writes that this node has acknowledged.
@@ -186,6 +230,8 @@ Result<int> CommandLine::Run(std::vector<std::string> arguments) {
     FIRN_TRY_ASSIGN(const CLI::App* command, FindCommand(app, arguments.front()));
     if (std::ranges::count(kKeyCommands, arguments.front()) > 0) {
       FIRN_TRY_ASSIGN(arguments, MovePositionalsLast(app, *command, arguments));
+    } else {
+      FIRN_TRY_ASSIGN(arguments, SeparateValues(app, arguments));
     }
   }
   std::ranges::reverse(arguments);  // CLI11 consumes them from the back.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/saved_text.h"
 #include "cli/output.h"
 
 namespace firn::cli {
@@ -76,6 +77,15 @@ Result<std::optional<std::string>> InputLines::Next() {
   return byte == EOF && line.empty() ? std::nullopt : std::optional(std::move(line));
 }
 
+Result<std::string_view> StripSavedLine(std::string_view line) {
+  if (HasUtf16Mark(line)) {
+    return Error{ErrorCode::kInvalidArgument, "the text is UTF-16; save it as UTF-8"};
+  }
+  line.remove_prefix(line.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+  line.remove_suffix(line.ends_with('\r') ? 1 : 0);
+  return line;
+}
+
 // --- Batch lines.
 
 namespace {
@@ -109,17 +119,6 @@ std::string KeyText(Notation notation, std::string_view key) {
   return text;
 }
 
-// Strips the BOM that some editors and shells add. Rejects UTF-16.
-Result<void> StripByteOrderMark(std::string& line) {
-  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
-    return BadLine("the text is UTF-16; save it as UTF-8");
-  }
-  if (line.starts_with("\xef\xbb\xbf")) {
-    line.erase(0, 3);
-  }
-  return {};
-}
-
 }  // namespace
 
 std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
@@ -133,9 +132,19 @@ std::string EntryLine(const LineFormat& format, const v1::KeyValue& entry) {
          "\n";
 }
 
-// Literal text cannot represent a newline, so it is parsed as escaped text.
-Result<std::string> BatchLines::Decode(std::string_view text) const {
-  return Read(format_.notation == Notation::kLiteral ? Notation::kEscaped : format_.notation, text);
+// Literal text cannot represent a newline, so by default it is parsed as escaped text. \xNN is
+// hardly an accident, and neither is \\ in the format of `firn scan`.
+Result<std::string> BatchLines::Decode(std::string_view text) {
+  if (format_.notation != Notation::kLiteral || format_.keeps_backslashes) {
+    return Read(format_.notation, text);
+  }
+  const std::string_view escape = FindEscape(text, kind_ == Kind::kEntries ? "ntr0" : "ntr0\\");
+  if (!escape.empty() && warning_.empty()) {
+    warning_ = "line " + std::to_string(number_) + ": " + std::string(escape) +
+               " is read as an escape; pass --literal to keep backslashes, or --escaped to confirm";
+  }
+  Result<std::string> bytes = Read(Notation::kEscaped, text);
+  return bytes ? std::move(bytes) : BadLine(bytes.error().context + ", or pass --literal");
 }
 
 Result<void> BatchLines::SetKind(Kind kind) {
@@ -188,15 +197,15 @@ Result<void> BatchLines::ReadOperation(std::string_view line) {
     FIRN_TRY_ASSIGN(*operation.mutable_delete_()->mutable_key(), Decode(key));
   }
   if (!NextWord(line).empty()) {
-    return BadLine("too many arguments; escape spaces in keys and values as \\x20");
+    return BadLine(format_.keeps_backslashes
+                       ? "too many arguments; for spaces in keys and values, write KEY, tab, VALUE"
+                       : "too many arguments; escape spaces in keys and values as \\x20");
   }
   return {};
 }
 
 Result<void> BatchLines::ReadLine(std::string_view line) {
-  if (line.ends_with('\r')) {
-    line.remove_suffix(1);
-  }
+  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
   const std::string_view word = FirstWord(line);
   if (word.empty()) {
     return {};
@@ -230,14 +239,12 @@ Result<bool> BatchLines::ParseNextLine() {
     }
     return false;
   }
-  const bool is_first = ++number_ == 1;
-  Result<void> read = is_first ? StripByteOrderMark(*line) : Result<void>();
-  if (read) {
-    read = ReadLine(*line);
-  }
-  if (!read) {
+  ++number_;
+  if (const Result<void> read = ReadLine(*line); !read) {
+    const bool has_inner_cr = line->find('\r') < line->size() - 1;
     return Error{read.error().code,
-                 "line " + std::to_string(number_) + ": " + read.error().context};
+                 "line " + std::to_string(number_) + ": " + read.error().context +
+                     (has_inner_cr ? "; if lines end in CR alone, save them with LF" : "")};
   }
   return true;
 }

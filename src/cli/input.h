@@ -45,6 +45,10 @@ class InputLines {
   File file_;
 };
 
+// Removes a byte order mark and a final CR, which some editors and shells add. Concatenated files
+// have marks on later lines too. Rejects UTF-16.
+Result<std::string_view> StripSavedLine(std::string_view line);
+
 // --- Batch lines.
 //
 // `firn scan` writes KEY, tab, VALUE, which `firn batch` reads back byte for byte. People write
@@ -55,6 +59,7 @@ class InputLines {
 struct LineFormat {
   Notation notation = Notation::kLiteral;
   bool is_json = false;
+  bool keeps_backslashes = false;  // Reads literal text without decoding escapes.
 };
 
 // Includes the newline.
@@ -78,6 +83,9 @@ class BatchLines {
   // The last line whose operations were returned.
   std::size_t line() const { return pending_.empty() ? number_ : number_ - 1; }
 
+  // Describes the first escape that was decoded although it may be meant literally. Usually empty.
+  const std::string& warning() const { return warning_; }
+
  private:
   enum class Kind : std::uint8_t { kUnknown, kOperations, kEntries };
 
@@ -88,13 +96,14 @@ class BatchLines {
   Result<void> ReadJson(std::string_view line);
   Result<void> SetKind(Kind kind);
   v1::Operation& Add() { return pending_.emplace_back(); }
-  Result<std::string> Decode(std::string_view text) const;
+  Result<std::string> Decode(std::string_view text);
 
   InputLines lines_;
   const LineFormat format_;
   const Limits limits_;
   Kind kind_ = Kind::kUnknown;
   std::size_t number_ = 0;
+  std::string warning_;
   std::vector<std::string> ambiguous_;  // Comments, or entries whose keys begin with #.
   std::deque<v1::Operation> pending_;   // Parsed but not yet returned.
 };

@@ -3,6 +3,7 @@
 // Commands that read and write keys: get, put, del, cas, scan, batch.
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "base/check.h"
 #include "cli/client_command.h"
@@ -177,8 +178,8 @@ Outcome ScanPages(const ClientContext& context, v1::ScanRequest request, std::ui
       }
       context.Print(request.keys_only() ? KeyLine(context, entry) : EntryLine(format, entry));
     }
-    if (page.next_page_token().empty() || left == 0) {
-      return kOk;
+    if (page.next_page_token().empty() || left == 0 || std::ferror(context.streams.out) != 0) {
+      return kOk;  // ClientCommand reports a failed write.
     }
     request.set_page_token(page.next_page_token());
     options.endpoint = endpoint;
@@ -242,8 +243,11 @@ client::Reply<std::uint64_t> Send(const ClientContext& context,
 
 // Input that fits in one batch is read completely before anything is sent.
 Outcome SendBatches(const ClientContext& context, BatchLines& lines, Progress& done) {
-  while (true) {
+  for (bool has_warned = false;;) {
     FIRN_TRY_ASSIGN(const v1::BatchWriteRequest batch, lines.Next());
+    if (!lines.warning().empty() && !std::exchange(has_warned, true)) {
+      context.Warn(lines.warning());
+    }
     if (batch.operations_size() == 0) {
       break;
     }
@@ -269,15 +273,21 @@ void AddBatch(const ClientRoot& root) {
       root, "batch", "Apply puts and deletes atomically, one per line",
       "  printf 'put a 1\\nput b two\\\\x20words\\ndel c\\n' | firn batch\n"
       "  firn batch --file operations.txt\n"
-      "  firn scan --endpoints old:7101 | firn batch --endpoints new:7101\n");
+      "  firn scan --endpoints old:7101 | firn batch --endpoints new:7101\n\n"
+      "Unlike arguments, the input is escaped text: \\\\, \\xNN, \\n, \\t, \\r and \\0 are "
+      "decoded.\n");
+  const bool& literal = command.Flag("--literal", "Keep backslashes instead of decoding escapes");
+  command.app().get_option("--literal")->excludes("--escaped", "--hex", "--base64");
   const auto& file = command.Option("--file", "Read this file instead of standard input");
   const int& size =
       command.Option("--at-once", "Operations per atomic batch; longer input is split", 10'000,
                      CLI::Range(1, 1'000'000));
   command.Run([&](const ClientContext& context) -> Outcome {
     FIRN_TRY_ASSIGN(InputLines input, InputLines::Open(file, context.streams.in));
-    BatchLines lines(std::move(input), {.notation = context.notation, .is_json = context.is_json},
-                     {.operations = size, .bytes = kBatchBytes});
+    BatchLines lines(
+        std::move(input),
+        {.notation = context.notation, .is_json = context.is_json, .keeps_backslashes = literal},
+        {.operations = size, .bytes = kBatchBytes});
     Progress done;
     const int exit_code = context.Report(SendBatches(context, lines, done));
     if (exit_code == kOk || done.batches == 0) {

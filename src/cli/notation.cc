@@ -167,4 +167,14 @@ Result<std::string> Read(Notation notation, std::string_view text) {
   return ReadEscaped(text);
 }
 
+std::string_view FindEscape(std::string_view text, std::string_view names) {
+  for (std::size_t at = text.find('\\'); at != std::string_view::npos && at + 1 < text.size();
+       at = text.find('\\', at + 2)) {
+    if (names.find(text[at + 1]) != std::string_view::npos) {
+      return text.substr(at, 2);
+    }
+  }
+  return {};
+}
+
 }  // namespace firn::cli

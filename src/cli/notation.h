@@ -20,4 +20,7 @@ std::string Write(Notation notation, std::string_view bytes);
 // Returns kInvalidArgument with the offset if the text is malformed.
 Result<std::string> Read(Notation notation, std::string_view text);
 
+// Returns the first escape in `text` whose second character is one of `names`, such as "\n", or "".
+std::string_view FindEscape(std::string_view text, std::string_view names);
+
 }  // namespace firn::cli
