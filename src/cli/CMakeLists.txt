@@ -3,8 +3,8 @@ find_package(CLI11 REQUIRED)
 firn_part(client_verbs
   SOURCES atomic_file.cc child_process.cc client_command.cc cluster_commands.cc command_line.cc
     demo_load.cc demo_play.cc demo_script.cc input.cc key_commands.cc levels_command.cc notation.cc
-    output.cc storage_commands.cc
-  USES client backup node tls env base
+    output.cc path_kind.cc paths.cc storage_commands.cc
+  USES client backup node replica db tls env base
   LINKS CLI11::CLI11 PRECOMPILED rpc)
 firn_literal(levels_page.html levels_command.cc)
 if(FIRN_TESTS)
@@ -20,8 +20,10 @@ find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
-  cert_command.cc etcd_commands.cc etcd_flags.cc import_leveldb.cc inspect.cc main.cc
-  open_command.cc paths.cc repair.cc restore.cc server_commands.cc)
+  cert_command.cc etcd_commands.cc etcd_flags.cc import_leveldb.cc inspect.cc leveldb_reader.cc
+  main.cc open_command.cc repair.cc restore.cc server_commands.cc)
+set_source_files_properties(leveldb_reader.cc PROPERTIES
+  COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")

@@ -22,6 +22,7 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "env/posix_descriptor.h"
+#include "replica/node_directory.h"
 
 namespace firn::cli {
 
@@ -197,7 +198,11 @@ Result<std::size_t> RestrictToOwner(const std::string& directory) {
   constexpr auto kSkip = fs::directory_options::skip_permission_denied;
   for (fs::recursive_directory_iterator entry(top, kSkip, error), end; !error && entry != end;
        entry.increment(error)) {
-    revoke_access(entry->path().string());
+    if (IsIgnoredEntry(entry->path().filename().string())) {
+      entry.disable_recursion_pending();
+    } else {
+      revoke_access(entry->path().string());
+    }
   }
   if (error && error != std::errc::no_such_file_or_directory) {  // Files may vanish concurrently.
     return Error{ErrorCode::kIo, "list " + directory + ": " + error.message()};

@@ -62,9 +62,9 @@ mode_t KeepNewFilesPrivate();
 void KeepNewFilesAsPrivateAs(const std::string& directory);
 
 // Recursively removes group and other permissions, and returns the number of entries changed. Skips
-// files owned by other users. Keeps group permissions if the directory is setgid, like Kubernetes
-// volumes with an fsGroup. A missing directory is not an error. If an entry cannot be changed,
-// processes the rest and then returns kIo.
+// hidden files, lost+found and the files of other users. Keeps group permissions if the directory
+// is setgid, like Kubernetes volumes with an fsGroup. A missing directory is not an error. If an
+// entry cannot be changed, processes the rest and then returns kIo.
 Result<std::size_t> RestrictToOwner(const std::string& directory);
 
 }  // namespace firn::cli

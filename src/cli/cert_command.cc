@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "cli/command_line.h"
+#include "cli/path_kind.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "rpc/tls/certificates.h"
@@ -38,9 +39,7 @@ Result<PemPair> LoadOrCreateCa(const std::string& directory) {
 // Creates the missing NAME.pem and NAME.key files, and returns a list of their names.
 Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nodes,
                                  const std::vector<std::string>& hosts) {
-  if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) {
-    return posix::SystemError("create", directory, errno);
-  }
+  FIRN_TRY(RejectOtherProducts(directory));
   FIRN_TRY_ASSIGN(const PemPair authority, LoadOrCreateCa(directory));
   // Issue all certificates before writing any, because a partial set is useless.
   std::vector<std::pair<std::string, PemPair>> issued;
@@ -62,6 +61,9 @@ Result<std::string> IssueMissing(const std::string& directory, std::uint64_t nod
     return Error{
         ErrorCode::kAlreadyExists,
         directory + " already has all certificates; raise --nodes, or delete those to reissue"};
+  }
+  if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) {
+    return posix::SystemError("create", directory, errno);
   }
   std::string names;
   for (const auto& [name, pair] : issued) {

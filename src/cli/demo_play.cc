@@ -23,6 +23,7 @@
 #include "cli/demo_script.h"
 #include "cli/input.h"
 #include "cli/output.h"
+#include "cli/path_kind.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::cli {
@@ -443,6 +444,7 @@ Result<std::string> CreateDemoDirectory(std::string path) {
     path = std::filesystem::temp_directory_path(error) / "firn-demo-XXXXXX";
     error.assign(::mkdtemp(path.data()) == nullptr ? errno : 0, std::generic_category());
   } else {
+    FIRN_TRY(RequireTarget(path, {PathKind::kDemo}));
     std::filesystem::create_directories(path, error);
   }
   return error ? posix::SystemError("create", path, error.value()) : Result<std::string>(path);

@@ -2,16 +2,19 @@
 //
 // Migrates a LevelDB database to Firn. The new database replaces the old one only once it is
 // complete, and the old one is kept next to it.
-#include <leveldb/db.h>
-
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <memory>
+#include <vector>
 
 #include "base/check.h"
 #include "cli/command_line.h"
+#include "cli/leveldb_reader.h"
+#include "cli/path_kind.h"
 #include "cli/paths.h"
-#include "db/directory.h"
+#include "db/directory_format.h"
+#include "db/leveldb_guard.h"
+#include "db/version/manifest.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
@@ -21,75 +24,61 @@ namespace {
 
 namespace fs = std::filesystem;
 
-Result<std::unique_ptr<leveldb::DB>> OpenOld(const std::string& directory) {
-  if (!HasLevelDBFiles(*PosixFileSystem(), directory)) {
-    return Error{ErrorCode::kNotFound, directory + ": not a LevelDB database"};
-  }
-  leveldb::Options options;
-  options.paranoid_checks = true;  // Report corruption instead of skipping it.
-  leveldb::DB* opened = nullptr;
-  const leveldb::Status status = leveldb::DB::Open(options, directory, &opened);
-  if (!status.ok()) {
-    const std::string text = status.ToString();
-    const bool is_locked = text.find("/LOCK:") != std::string::npos;
-    return Error{status.IsCorruption() ? ErrorCode::kCorruption
-                 : is_locked           ? ErrorCode::kBusy
-                                       : ErrorCode::kIo,
-                 text};
-  }
-  return std::unique_ptr<leveldb::DB>(opened);
-}
-
-Result<std::uint64_t> Fill(Database& database, leveldb::DB& old) {
+Result<std::uint64_t> Fill(Database& database, LevelDBReader& old) {
   FIRN_TRY_ASSIGN(BulkLoad load, database.BeginBulkLoad());
-  leveldb::ReadOptions options;
-  options.verify_checksums = true;
-  options.fill_cache = false;
-  const std::unique_ptr<leveldb::Iterator> rows(old.NewIterator(options));
   std::uint64_t count = 0;
-  for (rows->SeekToFirst(); rows->Valid(); rows->Next()) {
-    FIRN_TRY(load.Put({rows->key().data(), rows->key().size()},
-                      {rows->value().data(), rows->value().size()}));
+  FIRN_TRY(old.ForEach([&](std::string_view key, std::string_view value) {
     ++count;
-  }
-  if (!rows->status().ok()) {
-    return Error{ErrorCode::kCorruption, rows->status().ToString()};
-  }
+    return load.Put(key, value);
+  }));
   FIRN_TRY(load.Finish());
   FIRN_TRY(database.Close());
   return count;
 }
 
 // A failed copy removes the files it created.
-Result<std::uint64_t> Copy(const std::string& from, const std::string& to) {
-  FIRN_TRY_ASSIGN(const std::unique_ptr<leveldb::DB> old, OpenOld(from));
+Result<std::uint64_t> Copy(LevelDBReader& old, const std::string& from, const std::string& to) {
+  FIRN_TRY(RequireTarget(to));
   const std::string resolved = ResolvePath(to).string();
-  std::error_code ignored;
-  const bool has_other_files = fs::exists(resolved, ignored) && !fs::is_empty(resolved, ignored);
-  const auto owner = has_other_files ? std::nullopt : IntendedOwner(resolved, from);
+  const auto owner = IntendedOwner(resolved, from);
   Result<std::uint64_t> copied = 0;
   {
     FIRN_TRY_ASSIGN(Database database, Database::Open(to, {.error_if_exists = true}));
-    const Result<void> locked_out = LockOutLevelDB(*PosixFileSystem(), to);
-    copied = locked_out ? Fill(database, *old) : locked_out.error();
+    copied = Fill(database, old);
   }
-  if (!copied) {
+  const Result<void> guarded = copied ? LockOutLevelDB(*PosixFileSystem(), to) : copied.error();
+  if (!guarded) {
     static_cast<void>(Database::Destroy(to).has_value());
-    return copied;
+    return guarded.error();
   }
   FIRN_TRY(TransferOwnership(resolved, owner));
   return copied;
 }
 
-Result<int> ImportInPlace(const std::string& directory) {
+// Returns an entry of the directory that LevelDB has not written, or "".
+Result<std::string> FindOtherFile(const std::string& directory) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, PosixFileSystem()->List(directory));
+  const auto other = std::ranges::find_if_not(names, [](const std::string& name) {
+    return IsLevelDBDataFile(name) || ParseManifestName(name) || name == kCurrentFileName ||
+           name == "LOCK" || name == "LOG" || name == "LOG.old" || name == "lost";
+  });
+  return other == names.end() ? "" : *other;
+}
+
+Result<int> ImportInPlace(LevelDBReader& old, const std::string& directory) {
   const std::string kept = directory + ".leveldb";
   const std::string staging = directory + ".importing";
   std::error_code error;
   if (fs::exists(kept, error)) {
     return Error{ErrorCode::kAlreadyExists, kept + ": this path is needed for the old database"};
   }
-  fs::remove_all(staging, error);  // Left over from an interrupted import.
-  FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(directory, staging));
+  FIRN_TRY_ASSIGN(const std::string other, FindOtherFile(directory));
+  FIRN_TRY_ASSIGN(const PathKind leftover, RecognizePath(staging));
+  if (leftover == PathKind::kDatabase) {  // From an interrupted import.
+    FIRN_TRY(PosixFileSystem()->OpenSlotted(JoinPath(staging, kSuperFileName)));  // For Destroy.
+    FIRN_TRY(Database::Destroy(staging));
+  }
+  FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, staging));
   fs::rename(directory, kept, error);
   if (!error) {
     fs::rename(staging, directory, error);
@@ -100,8 +89,11 @@ Result<int> ImportInPlace(const std::string& directory) {
   }
   // Otherwise a power loss could undo the renames, and with them all later writes.
   FIRN_TRY(posix::SyncDirectoryAt(posix::ParentOf(directory)));
-  std::printf("%llu keys are in %s; LevelDB's files are in %s, delete them when all is well\n",
-              keys, directory.c_str(), kept.c_str());
+  const std::string advice = other.empty() ? "delete them when all is well"
+                                           : "along with other files such as " + other +
+                                                 ": move back those that the program needs";
+  std::printf("%llu keys are in %s; LevelDB's files are in %s, %s\n", keys, directory.c_str(),
+              kept.c_str(), advice.c_str());
   return kOk;
 }
 
@@ -126,10 +118,13 @@ LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
       return Error{ErrorCode::kInvalidArgument,
                    "\"" + from + "\": " + (error ? error.message() : "empty path")};
     }
+    FIRN_TRY(RequireSource(directory, PathKind::kLevelDB));
+    LevelDBReader old;
+    FIRN_TRY(old.Open(directory));
     if (to.empty()) {
-      return ImportInPlace(directory);
+      return ImportInPlace(old, directory);
     }
-    FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(directory, to));
+    FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, to));
     std::printf("%llu keys are in %s\n", keys, to.c_str());
     return kOk;
   });

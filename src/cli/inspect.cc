@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "cli/command_line.h"
+#include "cli/path_kind.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
@@ -222,6 +223,9 @@ int InspectManifest(const std::string& path) {
 
 // Opening replays the log, which checks it; Verify reads the tables.
 int Verify(const std::string& directory) {
+  if (const Result<void> found = RequireSource(directory, PathKind::kDatabase); !found) {
+    return Fail("verify", found.error());
+  }
   Options options;
   options.read_only = true;
   options.create_if_missing = false;

@@ -4,6 +4,7 @@
 // as an HTML page that animates their history. The database may be in use.
 #include <algorithm>
 #include <cmath>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <memory>
@@ -12,6 +13,8 @@
 #include "base/check.h"
 #include "cli/client_command.h"
 #include "cli/output.h"
+#include "cli/path_kind.h"
+#include "db/directory_format.h"
 #include "db/version/key_scale.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
@@ -181,6 +184,12 @@ constexpr std::string_view kMark = "/* steps */";
 
 // Fills in the page template. Escapes < in the JSON, so that a key cannot close the script element.
 Result<void> WritePage(const std::string& path, const Json& steps) {
+  std::error_code missing;
+  if (std::filesystem::file_size(path, missing) > 0 && !missing &&
+      !FileStartsWith(*PosixFileSystem(), path, kPage.substr(0, kPage.find("<html")))) {
+    return Error{ErrorCode::kAlreadyExists,
+                 path + " is not a page of 'firn levels'; choose another file"};
+  }
   std::ofstream file(path, std::ios::binary | std::ios::trunc);
   const std::size_t mark = kPage.find(kMark);
   file << kPage.substr(0, mark);
@@ -197,6 +206,7 @@ Result<void> DrawLevels(const ClientContext& context, const std::string& directo
   if (directory.empty()) {
     return Error{ErrorCode::kInvalidArgument, "--html requires a database directory"};
   }
+  FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
   FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
   if (!page.empty()) {
     return WritePage(page, StepsOf(manifest.edits));

@@ -2,6 +2,7 @@
 //
 // The `firn` program, and the commands that only call into other code.
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -16,7 +17,7 @@
 #include "cli/etcd_flags.h"
 #include "cli/node/node.h"
 #include "cli/node/stdio_loop.h"
-#include "cli/paths.h"
+#include "cli/path_kind.h"
 #include "env/posix_file_system.h"
 #include "server/process.h"
 
@@ -57,6 +58,7 @@ The directory must not be in use by another process.)");
     FIRN_TRY_ASSIGN(const server::StopSignals signals, server::StopSignals::Install());
     if (!path.empty()) {
       FIRN_TRY(RejectNodeDirectory(path));
+      FIRN_TRY(RequireTarget(path, {PathKind::kDatabase}));
     }
     const std::shared_ptr<FileSystem> files = PosixFileSystem();
     FIRN_TRY_ASSIGN(DataDirectory directory,
@@ -77,7 +79,10 @@ The file is only read, so the database may be in use. A write in progress may th
   const auto add = [&](const char* name, const char* summary, int (*dump)(const std::string&)) {
     const Command command = inspect.Add(name, summary);
     const auto& file = command.Required("FILE", "File to dump");
-    command.Run([&file, dump] { return dump(file); });
+    command.Run([&file, dump]() -> Result<int> {
+      FIRN_TRY(RejectOtherProducts(SplitPath(file).directory));  // Their files are not corrupt.
+      return dump(file);
+    });
   };
   add("wal", "Print the header and records of a write-ahead log segment", InspectWal);
   add("table", "Print a table's properties and verify its blocks", InspectTable);
@@ -139,6 +144,32 @@ void OpenMissingStreams() {
   }
 }
 
+// A pipe that another program has made non-blocking fails reads and writes instead of waiting.
+// Reopening it changes the mode for this process only.
+void WaitOnPipes() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO}) {
+    const int flags = ::fcntl(stream, F_GETFL);
+    struct stat status{};
+    if ((flags & O_NONBLOCK) == 0 || ::fstat(stream, &status) != 0 || !S_ISFIFO(status.st_mode)) {
+      continue;
+    }
+    const std::string path = "/proc/self/fd/" + std::to_string(stream);
+    const posix::Descriptor own(::open(path.c_str(), (flags & O_ACCMODE) | O_NONBLOCK));
+    if (own.valid() && ::fcntl(own.get(), F_SETFL, 0) == 0) {
+      ::dup2(own.get(), stream);
+    }
+  }
+}
+
+// A command whose output was lost has failed.
+int FinishOutput(int exit_code) {
+  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) {
+    return exit_code;
+  }
+  std::fputs("firn: cannot write to standard output\n", stderr);
+  return exit_code == kOk ? kFailed : exit_code;
+}
+
 int Main(int argc, char** argv) {
   std::vector<std::string> arguments(argv + 1, argv + argc);
   if (const std::optional<int> exit_code = RunIfEtcdServe(argv[0], arguments)) {
@@ -175,10 +206,6 @@ int Main(int argc, char** argv) {
     // Help goes to standard output and is not an error.
     return line.app.exit(error) == 0 ? kOk : kUsage;
   }
-  if (line.exit_code == kOk && (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)) {
-    std::fprintf(stderr, "firn: cannot write to standard output\n");
-    return kFailed;
-  }
   return line.exit_code;
 }
 
@@ -187,11 +214,12 @@ int Main(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   firn::cli::OpenMissingStreams();
+  firn::cli::WaitOnPipes();
   // gRPC's own resolver waits for DNS even if /etc/hosts has the name, for longer than a probe
   // lasts.
   ::setenv("GRPC_DNS_RESOLVER", "native", 0);
   try {
-    return firn::cli::Main(argc, argv);
+    return firn::cli::FinishOutput(firn::cli::Main(argc, argv));
   } catch (const std::exception& error) {  // Thrown by libraries, such as std::bad_alloc.
     std::fprintf(stderr, "firn: %s\n", error.what());
     return firn::cli::kFailed;

@@ -12,7 +12,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <iostream>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,9 +22,10 @@
 
 #include "base/check.h"
 #include "cli/command_line.h"
+#include "cli/input.h"
 #include "cli/notation.h"
 #include "cli/output.h"
-#include "cli/paths.h"
+#include "cli/path_kind.h"
 #include "firn/database.h"
 #include "firn/result.h"
 
@@ -38,7 +39,7 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-constexpr std::uint64_t kDefaultScanLimit = 50;
+constexpr std::uint64_t kTerminalScanLimit = 50;
 
 std::string Escape(std::string_view bytes) { return Write(Notation::kEscaped, bytes); }
 
@@ -82,6 +83,23 @@ Result<std::vector<std::string>> Tokenize(std::string_view line) {
   return words;
 }
 
+// Points out pasted text, such as a Windows path or JSON, that Tokenize changes.
+void WarnOfChangedText(std::string_view line) {
+  if (const std::string_view escape = FindEscape(line, "ntr0"); !escape.empty()) {
+    std::fprintf(stderr, "warning: \\%c is read as an escape; write \\\\ for a backslash\n",
+                 escape[1]);
+  }
+  const auto is_blank = [line](std::size_t at) {
+    return at >= line.size() || line[at] == ' ' || line[at] == '\t';
+  };
+  for (std::size_t at = 1; at < line.size(); at += line[at] == '\\' ? 2U : 1U) {
+    if (line[at] == '"' && !is_blank(at - 1) && !is_blank(at + 1)) {
+      std::fputs("warning: quotes within a word are removed; write \\\" for a quote\n", stderr);
+      return;
+    }
+  }
+}
+
 Result<std::uint64_t> ParseCount(const std::string& word) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
@@ -116,19 +134,23 @@ class Shell {
     return std::string();
   }
 
+  // Prints as it reads, because the result may not fit in memory.
   Result<std::string> Scan(const Words& words) {
-    std::uint64_t left = kDefaultScanLimit;
+    std::uint64_t left =
+        isatty(STDOUT_FILENO) != 0 ? kTerminalScanLimit : std::numeric_limits<std::uint64_t>::max();
     if (words.size() > 1) {
       FIRN_TRY_ASSIGN(left, ParseCount(words[1]));
     }
     Iterator iterator = target().NewIterator(
         {.prefix = words.empty() ? std::string() : words[0], .fill_cache = false});
-    std::string text;
     for (iterator.SeekToFirst(); iterator.valid() && left > 0; iterator.Next(), --left) {
-      text += Escape(iterator.key()) + "  " + Escape(iterator.value()) + "\n";
+      const std::string line = Escape(iterator.key()) + "  " + Escape(iterator.value()) + "\n";
+      if (std::fputs(line.c_str(), stdout) == EOF) {
+        return std::string();  // RunShell notices it.
+      }
     }
     FIRN_TRY(iterator.status());
-    return iterator.valid() ? text + "and more: say how many, scan PREFIX COUNT\n" : text;
+    return std::string(iterator.valid() ? "and more: say how many, scan PREFIX COUNT\n" : "");
   }
 
   Result<std::string> Count(const Words& words) {
@@ -226,7 +248,7 @@ constexpr ShellCommand kShellCommands[] = {
     {"get KEY", "read a key", 1, 1, &Shell::Get},
     {"put KEY VALUE", "write a key", 2, 2, &Shell::Put},
     {"delete KEY", "delete a key", 1, 1, &Shell::Delete},
-    {"scan [PREFIX [COUNT]]", "list entries in order, 50 by default", 0, 2, &Shell::Scan},
+    {"scan [PREFIX [COUNT]]", "list entries in order; a terminal gets 50", 0, 2, &Shell::Scan},
     {"count [PREFIX]", "count keys", 0, 1, &Shell::Count},
     {"keyspaces", "list the keyspaces", 0, 0, &Shell::Keyspaces},
     {"use [KEYSPACE]", "switch to a keyspace, or back to the default", 0, 1, &Shell::Use},
@@ -243,11 +265,15 @@ Result<std::string> Shell::Help(const Words& /*words*/) {
   for (const ShellCommand& command : kShellCommands) {
     rows.push_back({std::string(command.usage), std::string(command.summary)});
   }
-  return TextTable(rows) + "\nQuote keys and values that contain spaces. \\xNN is any byte.\n";
+  return TextTable(rows) +
+         "\nQuote keys and values that contain spaces. \\xNN is any byte, \\\\ a backslash and "
+         "\\\" a quote.\n";
 }
 
-Result<std::string> Execute(Shell& shell, const std::string& line) {
+Result<std::string> Execute(Shell& shell, std::string_view line) {
+  FIRN_TRY_ASSIGN(line, StripSavedLine(line));
   FIRN_TRY_ASSIGN(Words words, Tokenize(line));
+  WarnOfChangedText(line);
   if (words.empty()) {
     return std::string();
   }
@@ -298,15 +324,15 @@ class LineEditor {
   }
 
   // Returns nullopt at the end of input.
-  std::optional<std::string> Next(const std::string& prompt) const {
+  Result<std::optional<std::string>> Next(const std::string& prompt) const {
     if (!is_terminal_) {
-      std::string line;
-      return std::getline(std::cin, line) ? std::optional(line) : std::nullopt;
+      FIRN_TRY_ASSIGN(InputLines lines, InputLines::Open("-", stdin));
+      return lines.Next();
     }
     const std::unique_ptr<char, decltype(&std::free)> line(readline(prompt.c_str()), &std::free);
     if (line == nullptr) {
       std::puts("");
-      return std::nullopt;
+      return std::optional<std::string>();
     }
     if (*line != '\0') {
       add_history(line.get());
@@ -314,7 +340,7 @@ class LineEditor {
         write_history(history_.c_str());  // Save now, because Ctrl-C kills the process.
       }
     }
-    return std::string(line.get());
+    return std::optional<std::string>(line.get());
   }
 
  private:
@@ -322,13 +348,13 @@ class LineEditor {
   std::string history_;  // History file; empty if there is none.
 };
 
-// Returns kFailed if any command failed.
-int RunShell(Database& database) {
+// Returns kFailed if any command failed. Stops once output is lost, which main reports.
+Result<int> RunShell(Database& database) {
   Shell shell(database);
   const LineEditor editor;
   int exit_code = kOk;
-  while (!shell.ended()) {
-    const std::optional<std::string> line = editor.Next(shell.Prompt());
+  while (!shell.ended() && std::ferror(stdout) == 0) {
+    FIRN_TRY_ASSIGN(const std::optional<std::string> line, editor.Next(shell.Prompt()));
     if (!line) {
       break;
     }
@@ -360,9 +386,11 @@ database open, open a checkpoint or a copy instead.)");
     if (!read_only) {
       FIRN_TRY(RejectNodeDirectory(directory));
     }
+    FIRN_TRY(create ? RequireTarget(directory, {PathKind::kDatabase})
+                    : RequireSource(directory, PathKind::kDatabase));
     FIRN_TRY_ASSIGN(Database database, Database::Open(directory, {.create_if_missing = create,
                                                                   .read_only = read_only}));
-    const int exit_code = RunShell(database);
+    Result<int> exit_code = RunShell(database);
     FIRN_TRY(database.Close());
     return exit_code;
   });

@@ -12,7 +12,6 @@
 #include <filesystem>
 #include <system_error>
 
-#include "replica/identity.h"
 #include "replica/node_directory.h"
 
 namespace firn::cli {
@@ -27,22 +26,6 @@ fs::path ResolvePath(const std::string& path) {
 
 bool IsWithin(const fs::path& inner, const fs::path& outer) {
   return std::mismatch(outer.begin(), outer.end(), inner.begin(), inner.end()).first == outer.end();
-}
-
-bool IsNode(const fs::path& directory) {
-  std::error_code ignored;
-  return fs::exists(directory / kIdentityFileName, ignored);
-}
-
-Result<void> RejectNodeDirectory(const std::string& directory) {
-  const fs::path resolved = ResolvePath(directory);
-  if (!IsNode(resolved) && !IsNode(resolved.parent_path())) {
-    return {};
-  }
-  return Error{ErrorCode::kInvalidArgument,
-               directory +
-                   " belongs to a node, and direct writes would bypass replication; write with "
-                   "`firn put`, or read its store (such as store-1) with `firn open --read-only`"};
 }
 
 // --- Ownership.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Path resolution, safety checks and ownership for directories named on the command line.
+// Path resolution and ownership for directories named on the command line.
 #pragma once
 
 #include <sys/types.h>
@@ -17,13 +17,6 @@ namespace firn::cli {
 std::filesystem::path ResolvePath(const std::string& path);
 
 bool IsWithin(const std::filesystem::path& inner, const std::filesystem::path& outer);
-
-// Whether this is a node's data directory, which holds more than a database and is replicated.
-bool IsNode(const std::filesystem::path& directory);
-
-// Rejects a node's data directory and its direct children, because writes there would bypass
-// replication.
-Result<void> RejectNodeDirectory(const std::string& directory);
 
 // --- Ownership.
 //

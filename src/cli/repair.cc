@@ -14,6 +14,7 @@
 #include "cli/atomic_file.h"
 #include "cli/command_line.h"
 #include "cli/output.h"
+#include "cli/path_kind.h"
 #include "cli/paths.h"
 #include "env/posix_file_system.h"
 #include "server/process.h"
@@ -92,8 +93,13 @@ int Report(const std::string& to, const RepairReport& report) {
 
 int Repair(const std::string& from, const std::string& to) {
   const fs::path original = ResolvePath(from);
-  if (IsNode(original)) {
+  if (RequireSource(from, PathKind::kNode)) {
     return RefuseNode(from);
+  }
+  for (const Result<void>& fit : {RequireSource(from, PathKind::kDatabase), RequireTarget(to)}) {
+    if (!fit) {
+      return Fail(kRepairVerb, fit.error());
+    }
   }
   if (IsWithin(ResolvePath(to), original)) {
     return Fail(kRepairVerb, {ErrorCode::kInvalidArgument,

@@ -17,6 +17,7 @@
 #include "cli/atomic_file.h"
 #include "cli/command_line.h"
 #include "cli/output.h"
+#include "cli/path_kind.h"
 #include "cli/paths.h"
 #include "env/posix_file_system.h"
 #include "replica/backup.h"
@@ -111,6 +112,7 @@ Result<int> CheckBackup(const BackupInput& input) {
 }
 
 Result<int> RestoreBackup(const BackupInput& input, const std::string& directory) {
+  FIRN_TRY(RequireTarget(directory, {PathKind::kUnfinishedNode}));
   const std::string target = ResolvePath(directory).string();
   const auto owner = IntendedOwner(target);
   Restoration restoration(NewNodeSetup(target), input.name);
@@ -199,6 +201,8 @@ Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
     if (IsWithin(target, source)) {
       return Error{ErrorCode::kInvalidArgument, to + ": the target must be outside " + from};
     }
+    FIRN_TRY(RequireSource(from, PathKind::kNode));
+    FIRN_TRY(RequireTarget(to, {PathKind::kUnfinishedNode}));
     const auto owner = IntendedOwner(to, from);
     FIRN_TRY_ASSIGN(const auto recovery, Recovery::Begin(NewNodeSetup(target), source));
     WarnOfDataLoss(from, *recovery);

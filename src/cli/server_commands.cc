@@ -21,6 +21,7 @@
 #include "cli/atomic_file.h"
 #include "cli/command_line.h"
 #include "cli/etcd_flags.h"
+#include "cli/path_kind.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
 #include "etcd/service/etcd_node.h"
@@ -277,6 +278,7 @@ Result<int> Serve(const server::LoadedConfig& loaded, const server::ConfigSource
   for (const std::string& warning : loaded.warnings) {
     Log(LogLevel::kWarning, "settings", {{"what", warning}});
   }
+  FIRN_TRY(RequireTarget(config.data, {PathKind::kNode, PathKind::kUnfinishedNode}));
   constexpr mode_t kReadable = 0644;
   const mode_t ready_file_mode = kReadable & ~KeepNewFilesPrivate();
   RestrictDataDirectory(config.data);

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(db
   SOURCES backup.cc bulk_load.cc change_log.cc commit_queue.cc compactor.cc database.cc
-    directory.cc engine.cc flusher.cc history_reclaimer.cc iterator.cc keyspaces.cc
+    directory.cc directory_format.cc leveldb_guard.cc
+    engine.cc flusher.cc history_reclaimer.cc iterator.cc keyspaces.cc
     memory_budget.cc merging_cursor.cc open.cc read_path.cc read_set.cc repair.cc
     scrubber.cc shared_resources.cc transaction.cc tree.cc view.cc write_path.cc
   USES compaction version sstable memtable wal format env base)

@@ -13,7 +13,9 @@
 #include "base/check.h"
 #include "db/compaction/version_order.h"
 #include "db/directory.h"
+#include "db/directory_format.h"
 #include "db/engine.h"
+#include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
@@ -312,12 +314,15 @@ Result<void> Engine::CheckInvariants() const {
 Result<void> Database::Destroy(const std::string& directory) {
   const std::shared_ptr<FileSystem> files = PosixFileSystem();
   const std::string path = files->CanonicalPath(directory);
-  FIRN_TRY_ASSIGN(DirectoryListing listing, ListDirectory(*files, path));
-  if (!listing.has_super) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> found, files->List(path));
+  const bool is_marked = std::ranges::count(found, kSuperFileName) > 0 ||
+                         std::ranges::count(found, kGuardDirectoryName) > 0;
+  if (!is_marked || FormatOf(*files, path, found) != DirectoryFormat::kFirn) {
     return Error{ErrorCode::kNotFound, path + ": no database found"};
   }
   FIRN_TRY_ASSIGN(const auto lock, LockDirectory(*files, path, {.create_if_missing = false}));
-  FIRN_TRY_ASSIGN(listing, ListDirectory(*files, path));  // Locking may have created LOCK.
+  FIRN_TRY(RemoveLevelDBGuard(*files, path));
+  FIRN_TRY_ASSIGN(const DirectoryListing listing, ListDirectory(*files, path));
   std::vector<std::string> names;
   names.reserve(listing.tables.size() + listing.segments.size() + listing.manifests.size());
   for (const TableName& table : listing.tables) {
@@ -330,7 +335,9 @@ Result<void> Database::Destroy(const std::string& directory) {
     names.push_back(ManifestFileName(manifest));
   }
   names.insert(names.end(), listing.notes.begin(), listing.notes.end());
-  names.emplace_back(kSuperFileName);
+  if (listing.has_super) {
+    names.emplace_back(kSuperFileName);
+  }
   for (const std::string& name : names) {
     FIRN_TRY(files->Delete(JoinPath(path, name)));
   }

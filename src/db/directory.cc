@@ -10,44 +10,12 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
+#include "db/directory_format.h"
+#include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
 #include "wal/log.h"
 
 namespace firn {
-
-// --- LevelDB.
-
-namespace {
-
-constexpr std::string_view kCurrentFileName = "CURRENT";
-// LevelDB takes this for the path of its manifest, and quotes it in the error. A path below a file
-// is an I/O error; a missing file would be corruption, which some programs repair automatically.
-constexpr std::string_view kLockOut =
-    "SUPER/ this is a Firn database: start the program with LD_PRELOAD=libfirn-leveldb.so\n";
-
-}  // namespace
-
-bool HasLevelDBFiles(FileSystem& files, const std::string& directory) {
-  const Result<std::string> current = ReadWholeFile(files, JoinPath(directory, kCurrentFileName));
-  return current ? *current != kLockOut
-                 : std::ranges::count(files.List(directory).value_or(std::vector<std::string>()),
-                                      kCurrentFileName) > 0;
-}
-
-Result<void> LockOutLevelDB(FileSystem& files, const std::string& directory) {
-  const std::string path = JoinPath(directory, kCurrentFileName);
-  if (const Result<std::string> current = ReadWholeFile(files, path)) {
-    if (*current == kLockOut || !kLockOut.starts_with(*current)) {
-      return {};
-    }
-    FIRN_TRY(files.Delete(path));  // An earlier attempt was interrupted.
-  }
-  FIRN_TRY_ASSIGN(const auto file, files.CreateAppendable(path));
-  FIRN_TRY(file->Append(kLockOut));
-  FIRN_TRY(file->Sync());
-  FIRN_TRY(file->Close());
-  return files.SyncDirectory(directory);
-}
 
 // --- Directory lock.
 
@@ -85,21 +53,28 @@ Result<bool> MayLockSuper(FileSystem& files, const std::string& directory, const
          (options.create_if_missing && listing.tables.empty() && listing.segments.empty());
 }
 
-// Creates the directory if the options allow it.
+// Creates the directory if the options allow it. Fails unless a LOCK file belongs there.
 Result<void> RequireDirectory(FileSystem& files, const std::string& directory,
                               const Options& options) {
+  const bool may_create = options.create_if_missing && !options.read_only;
   const Result<std::vector<std::string>> names = files.List(directory);
-  if (names && !names->empty() && HasLevelDBFiles(files, directory)) {
+  if (!names) {
+    if (names.error().code != ErrorCode::kNotFound) {
+      return names.error();
+    }
+    return may_create ? files.CreateDirectory(directory)
+                      : Error{ErrorCode::kNotFound, directory + ": no such database"};
+  }
+  const DirectoryFormat format = FormatOf(files, directory, *names);
+  if (format == DirectoryFormat::kLevelDB || format == DirectoryFormat::kRocksDB) {
     return Error{ErrorCode::kAlreadyExists, directory +
                                                 ": contains a LevelDB or RocksDB database; run "
                                                 "'firn import leveldb' to migrate from LevelDB"};
   }
-  if (names || names.error().code != ErrorCode::kNotFound) {
-    return names ? Result<void>() : names.error();
+  if (format == DirectoryFormat::kNone && !may_create) {
+    return Error{ErrorCode::kNotFound, directory + ": no database found"};
   }
-  return options.create_if_missing && !options.read_only
-             ? files.CreateDirectory(directory)
-             : Error{ErrorCode::kNotFound, directory + ": no such database"};
+  return {};
 }
 
 Result<std::shared_ptr<const FileLock>> LockForWriting(FileSystem& files,
@@ -160,6 +135,7 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
   FIRN_TRY_ASSIGN(const std::vector<std::string> names, files.List(directory));
   DirectoryListing listing;
   for (const std::string& name : names) {
+    listing.has_leveldb_guard |= name == kCurrentFileName || name == kGuardDirectoryName;
     if (const auto table = ParseTableName(name)) {
       listing.tables.push_back(*table);
     } else if (const auto segment = ParseWalFileName(name)) {

@@ -52,6 +52,7 @@ struct DirectoryListing {
   std::vector<ManifestNumber> manifests;
   bool has_super = false;
   bool has_repair_mark = false;    // Ignored if SUPER is valid.
+  bool has_leveldb_guard = false;  // Possibly incomplete (leveldb_guard.h).
   std::vector<std::string> notes;  // LOCK, CURRENT, SCRUB, event logs; no data depends on them.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
@@ -62,15 +63,6 @@ Result<std::uint64_t> CopyFile(FileSystem& from_files, const std::string& from,
 
 // Cleans up after a failed database copy. Files that cannot be deleted will block a retry.
 void DeleteCopy(FileSystem& files, const std::string& directory);
-
-// --- LevelDB.
-
-// Whether the directory has a CURRENT file of LevelDB or RocksDB.
-bool HasLevelDBFiles(FileSystem& files, const std::string& directory);
-
-// Makes LevelDB fail to open this Firn database. It would otherwise create a new one there, and
-// overwrite the manifest. The caller holds the directory lock.
-Result<void> LockOutLevelDB(FileSystem& files, const std::string& directory);
 
 // --- Read-only files.
 

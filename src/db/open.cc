@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "db/change_log.h"
 #include "db/directory.h"
+#include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
 #include "memtable/memtable.h"
 #include "wal/log_salvage.h"
@@ -57,6 +58,9 @@ class Opener {
   Result<std::shared_ptr<Engine>> Open() {
     FIRN_TRY_ASSIGN(lock_, LockDirectory(files(), setup_.directory, setup_.options));
     FIRN_TRY_ASSIGN(listing_, ListDirectory(files(), setup_.directory));
+    if (listing_.has_leveldb_guard) {
+      FIRN_TRY(RenewLevelDBGuard());
+    }
     FIRN_TRY(RecoverVersionSet());
     if (!setup_.options.read_only) {
       FIRN_TRY(CompareTables());
@@ -105,6 +109,20 @@ class Opener {
 
   FileSystem& files() { return setup_.files(); }
 
+  // A full disk must not prevent opening; the next open retries.
+  Result<void> RenewLevelDBGuard() {
+    manifest_files_ = WithSpareManifests(manifest_files_, setup_.directory);
+    if (setup_.options.read_only) {
+      return {};
+    }
+    if (Result<void> renewed = LockOutLevelDB(files(), setup_.directory);
+        !renewed && renewed.error().code != ErrorCode::kNoSpace) {
+      return renewed;
+    }
+    FIRN_TRY_ASSIGN(listing_, ListDirectory(files(), setup_.directory));
+    return {};
+  }
+
   // A SUPER with no valid slot and no tables or logs means that creation crashed: the first slot is
   // durable before any such file is created.
   bool IsUninitialized() {
@@ -132,8 +150,7 @@ class Opener {
     if (setup_.options.error_if_exists) {
       return Error{ErrorCode::kAlreadyExists, setup_.directory + ": a database already exists"};
     }
-    FIRN_TRY_ASSIGN(versions_,
-                    VersionSet::Recover(setup_.environment.files, setup_.directory, tables_));
+    FIRN_TRY_ASSIGN(versions_, VersionSet::Recover(manifest_files_, setup_.directory, tables_));
     for (const TableName& table : listing_.tables) {
       versions_->NoteExisting(table.number);
     }
@@ -155,7 +172,7 @@ class Opener {
     if (!setup_.options.create_if_missing || setup_.options.read_only) {
       return Error{ErrorCode::kNotFound, setup_.directory + ": no database found"};
     }
-    versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
+    versions_ = VersionSet::Fresh(manifest_files_, setup_.directory, tables_);
     return {};
   }
 
@@ -451,6 +468,7 @@ class Opener {
   }
 
   EngineSetup setup_;
+  std::shared_ptr<FileSystem> manifest_files_ = setup_.environment.files;
   std::unique_ptr<MemoryBudget> memory_;
   std::shared_ptr<TableDirectory> tables_;
   std::unique_ptr<VersionSet> versions_;

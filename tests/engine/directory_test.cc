@@ -172,6 +172,21 @@ TEST_F(DatabaseDirectory, LeavesALevelDBDirectoryUntouched) {
   EXPECT_EQ(left, (std::vector<std::string>{"000003.log", "CURRENT", "MANIFEST-000002"}));
 }
 
+TEST_F(DatabaseDirectory, LeavesNoLockWhereThereIsNoDatabase) {
+  std::filesystem::create_directory(path_);
+  EXPECT_EQ(Database::Open(path_, {.create_if_missing = false}).error().code, ErrorCode::kNotFound);
+  EXPECT_TRUE(std::filesystem::is_empty(path_));
+}
+
+TEST_F(DatabaseDirectory, KeepsUserFilesThatAreNamedLikeLevelDBs) {
+  Database::Open(path_).value().Close().value();
+  std::ofstream(path_ + "/CURRENT") << "20240101.log";
+  std::ofstream(path_ + "/20240101.log") << "mine";
+  Database::Open(path_).value().Close().value();
+  EXPECT_EQ(std::filesystem::file_size(path_ + "/CURRENT"), 12U);
+  EXPECT_EQ(std::filesystem::file_size(path_ + "/20240101.log"), 4U);
+}
+
 // Earlier releases lock all of LOCK and nothing else.
 TEST_F(DatabaseDirectory, ExcludesReleasesThatLockOneFile) {
   const auto lock_as_before = [this] {

@@ -210,11 +210,12 @@ def test_join_survives_crashes_between_its_steps(cluster: Cluster) -> None:
     data = b.directory / "data"
     join = (data / "JOIN").read_bytes()
     b.kill()
-    (data / "obstacle").touch()  # Stops it after the leader has admitted it.
+    obstacle = data / "store-1/LOCK"
+    obstacle.mkdir(parents=True)  # Cannot be unlinked, which stops it after it has been admitted.
     a.start([a]).ready()
-    with pytest.raises(NotReady, match="unexpected file"):
+    with pytest.raises(NotReady, match="store-1/LOCK"):
         b.start([a, b], "existing").ready()
-    (data / "obstacle").unlink()
+    obstacle.rmdir()
     assert (data / "JOIN").read_bytes().split()[1] == join.split()[1]
     b.start([a, b], "existing").logs("catching up")
     b.kill()

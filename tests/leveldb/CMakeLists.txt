@@ -2,6 +2,8 @@
 # Programs of LevelDB on Firn.
 set(library ${PROJECT_BINARY_DIR}/lib/libfirn-leveldb.so)
 firn_python_test(leveldb.drop_in extended PYTEST drop_in_test.py ENVIRONMENT FIRN_LEVELDB=${library})
+firn_python_test(leveldb.without_drop_in slow PYTEST without_drop_in_test.py
+  ENVIRONMENT "FIRN_PRELOAD=${FIRN_SANITIZER_RUNTIME} ${library}")
 find_library(LEVELDB_LIBRARY libleveldb.so REQUIRED)
 add_executable(leveldb_misuse_test misuse_test.cc)
 target_compile_options(leveldb_misuse_test PRIVATE -fno-rtti)

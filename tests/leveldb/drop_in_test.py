@@ -64,14 +64,13 @@ def test_leveldb_itself_cannot_overwrite_the_database(tmp_path, is_imported):
         assert import_leveldb(database).returncode == 0
     else:
         run(database, LD_PRELOAD=str(LIBRARY))
-    before = {path: path.read_bytes() for path in database.iterdir()}
+    before = {path: path.read_bytes() for path in database.rglob("*") if path.is_file()}
     with pytest.raises(plyvel.IOError, match="LD_PRELOAD=libfirn-leveldb.so"):
         plyvel.DB(str(database), create_if_missing=True)
     assert {path: path.read_bytes() for path in before} == before
     assert "not a LevelDB database" in import_leveldb(database, "--to", tmp_path / "again").stderr
     run(database, LD_PRELOAD=str(LIBRARY))
 
-    (database / "LOG").unlink()  # From LevelDB's attempt.
     subprocess.run(["/usr/bin/python3", "-c", f"import plyvel; plyvel.destroy_db('{database}')"],
                    check=True, timeout=120, env={**os.environ, "LD_PRELOAD": str(LIBRARY)})
     assert not database.exists()
@@ -98,4 +97,4 @@ def test_an_import_by_root_keeps_the_owner(tmp_path: pathlib.Path) -> None:
     run(database)
     os.chown(database, 12345, 54321)
     assert import_leveldb(database).returncode == 0
-    assert {path.stat().st_uid for path in (database, *database.iterdir())} == {12345}
+    assert {path.stat().st_uid for path in (database, *database.rglob("*"))} == {12345}

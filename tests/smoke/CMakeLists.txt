@@ -10,3 +10,6 @@ firn_python_test(smoke.sample_conversation quick SCRIPT sample_conversation.py $
 firn_python_test(smoke.bench_cluster.rows quick SCRIPT bench_cluster_test.py -k every_row)
 firn_python_test(smoke.kill.timed timed SCRIPT kill_test.py)
 firn_python_test(smoke.browser outside SCRIPT browser_test.py)
+firn_python_test(smoke.secrets quick PYTEST secrets_test.py)
+firn_python_test(smoke.foreign_paths quick PYTEST foreign_paths_test.py -k "rocksdb or not refuse")
+firn_python_test(smoke.foreign_paths.all slow PYTEST foreign_paths_test.py -k refuse)

@@ -20,6 +20,27 @@ class CommandLine(unittest.TestCase):
             self.assertEqual(done.stdout, "", arguments)
             self.assertNotEqual(done.stderr, "", arguments)
 
+    def test_every_command_rejects_an_unknown_option(self):
+        with tempfile.TemporaryDirectory() as directory:
+            for words in ("put k", "del", "scan", "cas k --if-absent", "get", "batch", "backup f",
+                          "serve", "etcd serve", "etcd export f", "open d --create", "levels",
+                          "cert dev", "demo", "node", "restore f", "version"):
+                done = run(*words.split(), "--fiel=x", cwd=directory, input="")
+                self.assertEqual(done.returncode, 2, words)
+                self.assertIn("-fiel", done.stderr, words)
+            done = run("cert", "dev", "--directory", "--help", cwd=directory)
+            self.assertIn("--directory requires a value", done.stderr)
+            run("cert", "dev", "--directory=", "--help", cwd=directory)
+            self.assertEqual(os.listdir(directory), [])
+
+    def test_lost_output_is_a_failure(self):
+        for words in ("--help", "--version", "etcd serve --version", "config show"):
+            with open("/dev/full", "wb") as full:
+                done = subprocess.run([PROGRAM, *words.split()], stdout=full, check=False,
+                                      stderr=subprocess.PIPE, text=True)
+            self.assertEqual(done.returncode, 1, words)
+            self.assertIn("cannot write to standard output", done.stderr)
+
     def test_unknown_command_suggests_a_similar_one(self):
         for other, meant in (("delete", "del"), ("set", "put"), ("stauts", "status")):
             self.assertIn(f"did you mean '{meant}'", run(other, "a").stderr)
@@ -249,7 +270,7 @@ class Tools(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("repair never modifies", done.stderr)
         with open(os.path.join(used, "IDENTITY"), "w", encoding="utf-8") as file:
-            file.write("of a node")
+            file.write("FIRNNODE")
         done = run("repair", used, "--to", new)
         self.assertEqual(done.returncode, 1)
         self.assertIn("firn remove-member", done.stderr)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`firn open`: commands from a pipe and from a terminal."""
+import fcntl
 import json
 import os
 import pty
@@ -46,6 +47,24 @@ class Open(unittest.TestCase):
         again = run("open", self.database, "--read-only", input="get 'x'\nget user:1\nput a b\n")
         self.assertEqual((again.returncode, again.stdout), (1, "Alice \"A.\" Brown\n"))
         self.assertEqual(len(again.stderr.splitlines()), 2, again.stderr)
+
+    def test_a_pipe_gets_every_key_even_if_it_is_non_blocking(self):
+        lines = "".join(f"put k{i:03} {'v' * 999}\n" for i in range(300)) + "scan\n"
+        source, sink = os.pipe()
+        os.set_blocking(sink, False)
+        fcntl.fcntl(sink, fcntl.F_SETPIPE_SZ, 4096)
+        with subprocess.Popen([PROGRAM, "open", self.database, "--create"], stdin=subprocess.PIPE,
+                              stdout=sink) as shell, open(source, "rb") as output:
+            os.close(sink)
+            shell.stdin.write(lines.encode())
+            shell.stdin.close()
+            self.assertEqual((len(output.readlines()), shell.wait()), (300, 0))
+
+    def test_text_is_not_changed_in_silence(self):
+        done = run("open", self.database, "--create", input="\ufeffput a 1\r\nget a\r\n")
+        self.assertEqual((done.stdout, done.stderr), ("1\n", ""))
+        done = run("open", self.database, input='put a C:\\new\nput b {"c":1}\n')
+        self.assertRegex(done.stderr, r"\\n is read as an escape.*\n.*quotes within a word")
 
     def test_reports_and_skips_invalid_commands(self):
         done = run("open", self.database, "--create",

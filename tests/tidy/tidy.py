@@ -32,7 +32,7 @@ SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 SERVICES = ("src/server/", "src/etcd/service/")
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
-    ("leveldb/", ("src/bindings/leveldb/", "src/cli/import_leveldb.cc", "bench/",
+    ("leveldb/", ("src/bindings/leveldb/", "src/cli/leveldb_reader.cc", "bench/",
                   "tests/leveldb/")),
     ("nlohmann/", (*SERVICES, "src/cli/", "bench/", "tests/")),
     ("CLI/", ("src/cli/", "bench/")),

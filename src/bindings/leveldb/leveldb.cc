@@ -7,16 +7,18 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
-#include <filesystem>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "db/directory.h"
+#include "db/directory_format.h"
+#include "db/leveldb_guard.h"
 #include "env/posix_file_system.h"
 #include "firn/database.h"
 #include "leveldb/cache.h"
@@ -237,8 +239,6 @@ class FirnDatabase final : public DB {
 
 namespace {
 
-namespace fs = std::filesystem;
-
 // Environment variable: comma-separated names of comparators that the user declares to be bytewise.
 constexpr const char* kBytewiseComparators = "FIRN_LEVELDB_BYTEWISE_COMPARATORS";
 
@@ -316,10 +316,35 @@ firn::Options OptionsOf(const Options& options) {
   return result;
 }
 
-bool HoldsLevelDB(const std::string& name) {
-  std::error_code ignored;
-  return firn::HasLevelDBFiles(*firn::PosixFileSystem(), name) &&
-         !fs::exists(name + "/SUPER", ignored);
+firn::DirectoryFormat FormatAt(const std::string& name) {
+  const std::shared_ptr<firn::FileSystem> files = firn::PosixFileSystem();
+  return firn::FormatOf(*files, name, files->List(name).value_or(std::vector<std::string>()));
+}
+
+// Rejects the files of other engines, so that the program neither replaces nor deletes them.
+Status CheckFormat(const std::string& name, firn::DirectoryFormat format) {
+  switch (format) {
+    case firn::DirectoryFormat::kLevelDB:
+      return Status::InvalidArgument(
+          name,
+          "contains a LevelDB database: run 'firn import leveldb " + name + "' to migrate it");
+    case firn::DirectoryFormat::kRocksDB:
+      return Status::InvalidArgument(name, "contains a RocksDB database, which Firn cannot open");
+    default: return Status::OK();
+  }
+}
+
+// Opens with the guard against LevelDB itself. If that cannot be created, the next open retries.
+firn::Result<firn::Database> OpenGuarded(const std::string& name, const firn::Options& options,
+                                         firn::DirectoryFormat format) {
+  const bool is_new = format == firn::DirectoryFormat::kNone;
+  if (!options.in_memory && !name.empty() &&
+      (is_new ? options.create_if_missing : !options.error_if_exists)) {
+    const std::shared_ptr<firn::FileSystem> files = firn::PosixFileSystem();
+    static_cast<void>(files->CreateDirectory(name));
+    static_cast<void>(files->CreateDirectory(firn::JoinPath(name, firn::kGuardDirectoryName)));
+  }
+  return firn::Database::Open(name, options);
 }
 
 }  // namespace
@@ -341,15 +366,12 @@ Status DB::Open(const Options& options, const std::string& name, DB** database) 
   if (const Status usable = Check(name, options); !usable.ok()) {
     return usable;
   }
-  if (!IsInMemory(options.env) && HoldsLevelDB(name)) {
-    return Status::InvalidArgument(
-        name, "contains a LevelDB database: run 'firn import leveldb " + name + "' to migrate it");
+  const auto format = IsInMemory(options.env) ? firn::DirectoryFormat::kNone : FormatAt(name);
+  if (const Status own = CheckFormat(name, format); !own.ok()) {
+    return own;
   }
-  firn::Result<firn::Database> opened = firn::Database::Open(name, OptionsOf(options));
+  firn::Result<firn::Database> opened = OpenGuarded(name, OptionsOf(options), format);
   if (opened) {
-    if (!IsInMemory(options.env)) {  // A full disk must not prevent reading; the next open retries.
-      static_cast<void>(firn::LockOutLevelDB(*firn::PosixFileSystem(), name));
-    }
     *database = std::make_unique<FirnDatabase>(*std::move(opened)).release();
     return Status::OK();
   }
@@ -370,9 +392,18 @@ Status DestroyDB(const std::string& name, const Options& options) {
   if (const Status usable = CheckEnv(name, options.env); !usable.ok() || IsInMemory(options.env)) {
     return usable;
   }
+  if (const Status own = CheckFormat(name, FormatAt(name)); !own.ok()) {
+    return own;
+  }
   const firn::Result<void> destroyed = firn::Database::Destroy(name);
-  if (destroyed || destroyed.error().code == firn::ErrorCode::kNotFound) {
+  if (destroyed) {
     return Status::OK();
+  }
+  if (destroyed.error().code == firn::ErrorCode::kNotFound) {
+    const auto left = firn::ListDirectory(*firn::PosixFileSystem(), name);
+    return !left || (left->tables.empty() && left->segments.empty())
+               ? Status::OK()
+               : Status::Corruption(name, "has tables or logs but no SUPER; nothing was deleted");
   }
   return destroyed.error().code == firn::ErrorCode::kBusy
              ? Status::IOError("lock " + name + "/LOCK", destroyed.error().Describe())
@@ -384,10 +415,16 @@ Status RepairDB(const std::string& name, const Options& options) {
   if (const Status usable = Check(name, options); !usable.ok()) {
     return usable;
   }
+  // A program whose repair fails moves the directory aside and starts empty. So leave the files of
+  // another engine as they are, and let the next Open say what to do.
+  const auto format = IsInMemory(options.env) ? firn::DirectoryFormat::kNone : FormatAt(name);
+  if (!CheckFormat(name, format).ok()) {
+    return Status::OK();
+  }
   firn::Options existing = OptionsOf(options);
   existing.create_if_missing = true;  // As LevelDB does.
   existing.error_if_exists = false;
-  const firn::Result<firn::Database> opened = firn::Database::Open(name, existing);
+  const firn::Result<firn::Database> opened = OpenGuarded(name, existing, format);
   if (!opened && opened.error().code == firn::ErrorCode::kNotFound) {
     return Status::NotFound(name, "No such file or directory");  // Programs match on this message.
   }
