@@ -136,6 +136,7 @@ void LogIn(EtcdNode& node, CallContext& call, const etcdserverpb::AuthenticateRe
     return call.End(is_verify_only ? RpcStatus{RpcCode::kUnknown, token.error().context}
                                    : EtcdStatusOf(token.error()));
   }
+  node.throttle.NoteSuccess(request.name(), address);
   node.server.access_log.NoteLogin(request.name(), address, true);
   node.FillHeader(*response.mutable_header());
   response.set_token(*token);

@@ -59,6 +59,40 @@ TEST_F(LoginThrottleTest, QueuesConcurrentAttemptsAndRejectsExcess) {
   EXPECT_EQ(throttle_.Reserve("root", "10.0.0.9"), milliseconds(4'000));
 }
 
+TEST_F(LoginThrottleTest, AStalePasswordDoesNotDelayOtherUsersAtItsAddress) {
+  for (int i = 0; i < 50; ++i) {
+    Guess("stale", "10.0.0.9");
+  }
+  while (throttle_.Reserve("stale", "10.0.0.9")) {
+  }
+  for (int i = 0; i < 50; ++i) {
+    EXPECT_EQ(throttle_.Reserve("good", "10.0.0.9"), nanoseconds(0));
+  }
+  EXPECT_EQ(Guess("clumsy", "10.0.0.9").count(), 0);
+  EXPECT_LE(throttle_.Reserve("clumsy", "10.0.0.9").value(), LoginThrottle::kDelayMin);
+}
+
+TEST_F(LoginThrottleTest, UsersThatKeepFailingAtOneAddressShareAQueue) {
+  for (int i = 0; i < 30; ++i) {
+    Guess("user" + std::to_string(i % 3), "10.0.0.9");
+  }
+  EXPECT_EQ(throttle_.Reserve("user0", "10.0.0.9"), milliseconds(2'000));
+  EXPECT_EQ(throttle_.Reserve("user1", "10.0.0.9"), milliseconds(4'000));
+  EXPECT_EQ(throttle_.Reserve("user2", "10.0.0.9"), std::nullopt);
+}
+
+TEST_F(LoginThrottleTest, AUserWhoHasLoggedInWaitsOnlyForItsOwnFailures) {
+  throttle_.NoteSuccess("good", "10.0.0.9");
+  for (int i = 0; i < 20; ++i) {
+    Guess("user" + std::to_string(i), "10.0.0.9");
+  }
+  for (int i = 0; i < LoginThrottle::kFreeFailures; ++i) {
+    EXPECT_EQ(Guess("good", "10.0.0.9").count(), 0);
+  }
+  throttle_.NoteSuccess("good", "10.0.0.9");
+  EXPECT_EQ(Guess("good", "10.0.0.9"), LoginThrottle::kDelayMin);
+}
+
 TEST_F(LoginThrottleTest, FailuresAreForgotten) {
   for (int i = 0; i < 50; ++i) {
     Guess("root", "10.0.0.9");
@@ -79,8 +113,9 @@ TEST_F(LoginThrottleTest, CountsIpv6NetworkAsOneAddress) {
 TEST_F(LoginThrottleTest, MemoryIsBounded) {
   for (std::size_t i = 0; i < LoginThrottle::kEntriesMax + 100; ++i) {
     throttle_.NoteFailure("user" + std::to_string(i), "host" + std::to_string(i));
+    throttle_.NoteSuccess("user" + std::to_string(i), "host");
   }
-  EXPECT_LE(throttle_.size(), 2 * LoginThrottle::kEntriesMax);
+  EXPECT_LE(throttle_.size(), LoginThrottle::kEntriesMax);
 }
 
 }  // namespace

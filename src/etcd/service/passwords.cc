@@ -157,8 +157,17 @@ LoginThrottle::LoginThrottle(const Clock& clock) : clock_(clock), seed_(EntropyS
 std::uint64_t LoginThrottle::KeyOf(std::string_view text) const {
   return Mix64(seed_, Hash64(text));
 }
-std::uint64_t LoginThrottle::KeyOfAddress(const std::string& address) const {
-  return KeyOf(NetworkOf(address));
+
+LoginThrottle::Keys LoginThrottle::KeysOf(const std::string& user,
+                                          const std::string& address) const {
+  const std::string network = NetworkOf(address);
+  return {
+      .user = KeyOf(user), .address = KeyOf(network), .login = Mix64(KeyOf(network), KeyOf(user))};
+}
+
+// Once a user has failed at this address, its failures at other addresses count too.
+bool LoginThrottle::KeepsFailing(const Keys& keys) const {
+  return CountIn(logins_, keys.login) > 0 && CountIn(users_, keys.user) >= kFreeFailures;
 }
 
 int LoginThrottle::CountOf(const Failures& failures) const {
@@ -187,32 +196,48 @@ LoginThrottle::Failures& LoginThrottle::Add(Table& table, std::uint64_t key) con
 
 std::optional<std::chrono::nanoseconds> LoginThrottle::Reserve(const std::string& user,
                                                                const std::string& address) {
+  const Keys keys = KeysOf(user, address);
   MutexLock lock(mutex_);
-  const auto own = addresses_.find(KeyOfAddress(address));
-  const int own_count = own == addresses_.end() ? 0 : CountOf(own->second);
-  if (own_count == 0) {
+  const bool keeps_failing = KeepsFailing(keys);
+  Table& queues = keeps_failing ? failing_queues_ : ordinary_queues_;
+  const int count = CountIn(queues, keys.address);
+  if (count == 0 || (!keeps_failing && successful_logins_.contains(keys.login))) {
     return std::chrono::nanoseconds(0);
   }
+  Failures& queue = queues.at(keys.address);
   const std::chrono::nanoseconds now = clock_.Now();
-  const std::chrono::nanoseconds at = std::max(now, own->second.next_attempt);
+  const std::chrono::nanoseconds at = std::max(now, queue.next_attempt);
   if (at - now > kWaitMax) {
     return std::nullopt;
   }
-  own->second.next_attempt = at + DelayAfter(std::max(own_count, CountIn(users_, KeyOf(user))));
+  queue.next_attempt =
+      at + DelayAfter(std::max(count, keeps_failing ? CountIn(users_, keys.user) : 0));
   return at - now;
 }
 
 void LoginThrottle::NoteFailure(const std::string& user, const std::string& address) {
+  const Keys keys = KeysOf(user, address);
   MutexLock lock(mutex_);
-  const Failures& of_user = Add(users_, KeyOf(user));
-  Failures& own = Add(addresses_, KeyOfAddress(address));
-  own.next_attempt =
-      std::max(own.next_attempt, clock_.Now() + DelayAfter(std::max(own.count, of_user.count)));
+  const int user_count = Add(users_, keys.user).count;
+  Add(logins_, keys.login);
+  Failures& queue = Add(KeepsFailing(keys) ? failing_queues_ : ordinary_queues_, keys.address);
+  queue.next_attempt =
+      std::max(queue.next_attempt, clock_.Now() + DelayAfter(std::max(queue.count, user_count)));
+}
+
+void LoginThrottle::NoteSuccess(const std::string& user, const std::string& address) {
+  const Keys keys = KeysOf(user, address);
+  MutexLock lock(mutex_);
+  if (successful_logins_.size() >= kEntriesMax && !successful_logins_.contains(keys.login)) {
+    successful_logins_.erase(successful_logins_.begin());
+  }
+  successful_logins_.insert(keys.login);
 }
 
 std::size_t LoginThrottle::size() const {
   MutexLock lock(mutex_);
-  return users_.size() + addresses_.size();
+  return std::max({users_.size(), logins_.size(), failing_queues_.size(), ordinary_queues_.size(),
+                   successful_logins_.size()});
 }
 
 }  // namespace firn::server
