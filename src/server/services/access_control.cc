@@ -213,13 +213,19 @@ Result<std::optional<TokenClaims>> AccessControl::Verify(const std::string& toke
   }
   const std::string signature = parts->signature.substr(0, kTokenSignatureBytes);
   const std::string expiry = parts->signature.substr(signature.size());
-  FIRN_TRY_ASSIGN(const bool is_signed,
-                  keys_.Verify(parts->node, kTokenContext,
-                               SignedBytes(*known.state, parts->user) + expiry, signature));
-  if (!is_signed || (expiry.empty() && tokens_.ttl.count() != 0)) {
+  if (expiry.empty() && tokens_.ttl.count() != 0) {
     return std::optional<TokenClaims>();
   }
+  const std::string bytes = SignedBytes(*known.state, parts->user) + expiry;
   TokenClaims claims{.user = parts->user};
+  FIRN_TRY_ASSIGN(const bool is_signed, keys_.Verify(parts->node, kTokenContext, bytes, signature));
+  if (!is_signed) {
+    // A token expires when its issuer leaves, so only the streams that it has opened continue.
+    FIRN_TRY_ASSIGN(const bool was_signed,
+                    keys_.VerifyEvenIfRemoved(parts->node, kTokenContext, bytes, signature));
+    claims.expires = std::chrono::seconds::min();
+    return was_signed ? std::optional(std::move(claims)) : std::nullopt;
+  }
   if (!expiry.empty()) {
     claims.expires = std::chrono::seconds(static_cast<std::int64_t>(Decoder(expiry).Varint()));
   }

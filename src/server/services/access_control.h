@@ -100,8 +100,8 @@ class AccessControl {
   // Whether Identify neither reads the store nor verifies a signature.
   bool CanIdentifyWithoutBlocking(const Credentials& caller) const
       FIRN_EXCLUDES(mutex_, verified_mutex_);
-  // A stream cannot replace its token, so once it `is_admitted`, the token's age no longer matters.
-  // May fail with kCorruption or kIo.
+  // A stream cannot replace its token, so once it `is_admitted`, it no longer matters whether the
+  // token has expired or its issuer has left. May fail with kCorruption or kIo.
   Result<Access> Identify(const Credentials& caller, bool is_admitted = false) const
       FIRN_EXCLUDES(mutex_);
   // Returns the current users and roles.

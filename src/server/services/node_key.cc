@@ -117,11 +117,12 @@ std::string EncodeRow(const std::string& directory, const std::string& public_ke
   return row;
 }
 
-// The public key, if the row belongs to this data directory.
-std::optional<std::string> PublicKeyIn(std::string_view row, std::string_view directory) {
+// The public key, if the row belongs to this data directory. Without a directory, any will do.
+std::optional<std::string> PublicKeyIn(std::string_view row,
+                                       std::optional<std::string_view> directory) {
   Decoder in(row);
   const bool is_known = in.Little<std::uint8_t>() == kRowVersion;
-  const bool is_its_own = in.String() == directory;
+  const bool is_its_own = in.String() == directory || !directory;
   const std::string_view public_key = in.String();
   return in.ok() && is_known && is_its_own && public_key.size() == kPublicKeyBytes
              ? std::optional<std::string>(public_key)
@@ -249,6 +250,15 @@ Result<bool> NodeKeys::Verify(NodeId node, std::string_view context, std::string
   // The node may have just joined or changed its key.
   FIRN_TRY_ASSIGN(const std::shared_ptr<const Peers> now, RefreshPeers());
   return now->generation != known->generation && now->Verify(node, message, signature);
+}
+
+Result<bool> NodeKeys::VerifyEvenIfRemoved(NodeId node, std::string_view context,
+                                           std::string_view bytes,
+                                           std::string_view signature) const {
+  FIRN_TRY_ASSIGN(const std::optional<std::string> row, cluster_.read(RowOf(node)));
+  const std::optional<std::string> key = row ? PublicKeyIn(*row, std::nullopt) : std::nullopt;
+  return key && Peers{.public_keys = {{node, *key}}}.Verify(node, Message(node, context, bytes),
+                                                            signature);
 }
 
 Result<std::uint64_t> NodeKeys::Generation() {

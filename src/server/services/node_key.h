@@ -61,6 +61,10 @@ class NodeKeys {
   // Whether `node` is a current member and made this signature. Takes about 100 µs.
   Result<bool> Verify(NodeId node, std::string_view context, std::string_view bytes,
                       std::string_view signature) FIRN_EXCLUDES(peers_mutex_);
+  // Whether `node` made this signature with the last key that it published, even if it has left the
+  // cluster since. Reads the store.
+  Result<bool> VerifyEvenIfRemoved(NodeId node, std::string_view context, std::string_view bytes,
+                                   std::string_view signature) const;
   // Changes when a member's key is added, removed or replaced, which invalidates earlier
   // verifications. Cheap; lags by at most kRefreshInterval.
   Result<std::uint64_t> Generation() FIRN_EXCLUDES(peers_mutex_);

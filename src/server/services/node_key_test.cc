@@ -103,6 +103,15 @@ TEST_F(NodeKeysTest, ConcurrentFirstCallersShareOneKey) {
   EXPECT_EQ(writes_, 1);
 }
 
+TEST_F(NodeKeysTest, StillRecognizesWhatARemovedNodeSigned) {
+  const auto one = Join(kOne);
+  const std::string signature = Join(kTwo)->Sign("token", "bytes").value();
+  members_.pop_back();
+  EXPECT_TRUE(one->VerifyEvenIfRemoved({2}, "token", "bytes", signature).value());
+  EXPECT_FALSE(one->VerifyEvenIfRemoved({2}, "token", "other", signature).value());
+  EXPECT_FALSE(one->VerifyEvenIfRemoved({3}, "token", "bytes", signature).value());
+}
+
 TEST_F(NodeKeysTest, RejectsSignaturesOfRemovedNode) {
   const auto one = Join(kOne);
   const auto two = Join(kTwo);
