@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "base/check.h"
+#include "base/descriptor_shortage.h"
 
 namespace firn {
 
@@ -26,7 +27,7 @@ std::string_view Name(ErrorCode code) {
 }
 
 std::string Error::Describe() const {
-  std::string text(Name(code));
+  std::string text(IsOutOfDescriptors(*this) ? "out of file descriptors" : Name(code));
   return text.append(": ").append(context);
 }
 

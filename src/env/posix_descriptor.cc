@@ -18,6 +18,7 @@
 #include <system_error>
 
 #include "base/check.h"
+#include "base/descriptor_shortage.h"
 #include "base/mutex.h"
 #include "env/posix_file_system.h"
 
@@ -27,6 +28,11 @@ namespace firn::posix {
 
 namespace {
 
+bool IsDescriptorShortage(int error_number) {
+  return error_number == EMFILE || error_number == ENFILE;
+}
+
+// Callers retry after kNoSpace, whereas kIo would disable writes. See base/descriptor_shortage.h.
 ErrorCode CodeOf(int error_number) {
   switch (error_number) {
     case ENOENT: return ErrorCode::kNotFound;
@@ -44,7 +50,9 @@ ErrorCode CodeOf(int error_number) {
 }
 
 std::string Describe(std::string_view operation, std::string_view path, int error_number) {
-  std::string reason = std::generic_category().message(error_number);
+  std::string reason = error_number == EMFILE   ? kTooManyOpenFiles
+                       : error_number == ENFILE ? std::string(kTooManyOpenFiles) + " in system"
+                                                : std::generic_category().message(error_number);
   reason[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(reason[0])));
   return std::string(operation).append(" ").append(path).append(": ").append(reason);
 }
@@ -64,6 +72,9 @@ int Descriptor::Close() {
 }
 
 Error SystemError(std::string_view operation, std::string_view path, int error_number) {
+  if (IsDescriptorShortage(error_number)) {
+    NoteDescriptorShortage();
+  }
   return {CodeOf(error_number), Describe(operation, path, error_number)};
 }
 
@@ -87,8 +98,7 @@ Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string&
       return Descriptor(number);
     }
     const int error_number = errno;
-    const bool ran_out = error_number == EMFILE || error_number == ENFILE;
-    if (!ran_out || !CloseIdleReadableFiles()) {
+    if (!IsDescriptorShortage(error_number) || !CloseIdleReadableFiles()) {
       return AccessError(operation, path, error_number);
     }
   }

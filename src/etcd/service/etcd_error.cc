@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "base/descriptor_shortage.h"
+
 namespace firn::server {
 
 RpcStatus StatusOf(etcd::TxnError refusal) {
@@ -34,7 +36,7 @@ RpcStatus StatusOf(etcd::TxnError refusal) {
     case kPermissionNotGranted: return failed("etcdserver: permission is not granted to the role");
     case kRevisionExists:
       return failed("the cluster already has these revisions: import into an empty one");
-    case kNoSpace: return EtcdStatusOf(CommandStatus::kFull);
+    case kNoSpace: return kErrNoSpace;
     case kCorrupt: return {RpcCode::kDataLoss, "etcdserver: corrupt cluster"};
     case kAlarmNotActive: return RpcStatus{};  // Disarming is idempotent.
     case kTooManyAlarms: return failed("etcdserver: too many active alarms: disarm some first");
@@ -66,7 +68,10 @@ RpcStatus EtcdStatusOf(CommandStatus status) {
     case CommandStatus::kStopped: return kErrStopped;
     case CommandStatus::kRefused: return kErrRequestTooLarge;
     case CommandStatus::kFull:
-      return {RpcCode::kResourceExhausted, "etcdserver: mvcc: database space exceeded"};
+      return RanOutOfDescriptorsRecently()
+                 ? RpcStatus{RpcCode::kResourceExhausted,
+                             std::string("etcdserver: ") + kDescriptorShortage}
+                 : kErrNoSpace;
     case CommandStatus::kTooStale: return kErrTimeout;
   }
   return kErrUnhealthy;

@@ -44,6 +44,8 @@ inline constexpr ConstStatus kErrLeaseTtlTooLarge{RpcCode::kOutOfRange,
                                                   "etcdserver: too large lease TTL"};
 inline constexpr ConstStatus kErrTooManyRequests{RpcCode::kResourceExhausted,
                                                  "etcdserver: too many requests"};
+inline constexpr ConstStatus kErrNoSpace{RpcCode::kResourceExhausted,
+                                         "etcdserver: mvcc: database space exceeded"};
 inline constexpr ConstStatus kErrNoLeader{RpcCode::kUnavailable, "etcdserver: no leader"};
 inline constexpr ConstStatus kErrTimeout{RpcCode::kUnavailable, "etcdserver: request timed out"};
 inline constexpr ConstStatus kErrStopped{RpcCode::kUnavailable, "etcdserver: server stopped"};

@@ -238,7 +238,7 @@ void AskLease(EtcdNode& node, const etcd::AskLease& question,
 std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server) {
   std::vector<etcd::Alarm> alarms = server.replica.etcd().state.alarms;
   const etcd::Alarm full_disk{.member = server.id().value, .type = etcd::Alarm::Type::kNoSpace};
-  if (server.replica.Status().needs_space && std::ranges::count(alarms, full_disk) == 0) {
+  if (IsDiskFull(server.replica.Status()) && std::ranges::count(alarms, full_disk) == 0) {
     alarms.push_back(full_disk);
   }
   return alarms;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/descriptor_shortage.h"
 #include "base/hash.h"
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
@@ -281,7 +282,7 @@ void AnswerStatus(EtcdNode& node, CallContext& call, const etcdserverpb::StatusR
       response.add_errors("etcdserver: no leader");
     }
     if (status.needs_space) {
-      response.add_errors("the disk is full");
+      response.add_errors(IsDiskFull(status) ? "the disk is full" : kDescriptorShortage);
     }
     for (const etcd::Alarm& alarm : ActiveAlarms(node.server)) {
       response.add_errors("memberID:" + std::to_string(alarm.member) + " alarm:" + alarm.name());

@@ -4,6 +4,8 @@
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/unknown_field_set.h>
 
+#include "base/descriptor_shortage.h"
+
 namespace firn::server {
 namespace {
 
@@ -104,7 +106,10 @@ RpcError RpcErrorOf(CommandStatus status, RequestKind kind, const LeaderHint& le
               .reason = Reason::REFUSED,
               .text = std::string(reason)};
     case CommandStatus::kFull:
-      return Overloaded("the leader's disk is full: free space on it", kFullRetryMs);
+      return Overloaded(RanOutOfDescriptorsRecently()
+                            ? kDescriptorShortage
+                            : "the leader's disk is full: free space on it",
+                        kFullRetryMs);
     case CommandStatus::kUnknown:
     case CommandStatus::kDone: break;
   }
@@ -137,7 +142,11 @@ std::optional<RpcError> RpcErrorOf(const Outcome& outcome) {
 
 RpcError RpcErrorOf(const Error& error) {
   const auto [code, advice] = CodeAndAdvice(error.code);
-  return {.code = code, .text = error.Describe() + "; " + advice};
+  return {.code = code,
+          .text = error.Describe() + "; " +
+                  (IsOutOfDescriptors(error)
+                       ? "try another node, and raise this one's open file limit (ulimit -n)"
+                       : advice)};
 }
 
 RpcError InvalidRequest(std::string text) {

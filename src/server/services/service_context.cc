@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/descriptor_shortage.h"
+
 namespace firn::server {
 
 // --- Service context.
@@ -28,6 +30,10 @@ const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id) {
 bool IsVoter(const ReplicaStatus& status, NodeId id) {
   const MemberStatus* member = FindMember(status, id);
   return member != nullptr && !member->is_learner;
+}
+
+bool IsDiskFull(const ReplicaStatus& status) {
+  return status.needs_space && !RanOutOfDescriptorsRecently();
 }
 
 // --- Status watch.

@@ -195,6 +195,8 @@ struct ServiceContext {
 LeaderHint LeaderOf(const Replica& replica);
 const MemberStatus* FindMember(const ReplicaStatus& status, NodeId id);
 bool IsVoter(const ReplicaStatus& status, NodeId id);
+// The replica also reports `needs_space` when it has run out of descriptors.
+bool IsDiskFull(const ReplicaStatus& status);
 
 // --- Services.
 

@@ -207,7 +207,7 @@ MaybeError GetStorageStats(const ServiceContext& node, const v1::GetStorageStats
   AddTiming("call that writes", all.writes, recent.writes, response);
   AddTiming("call that reads", all.reads, recent.reads, response);
   for (const std::string& cause :
-       DiagnoseLatency(recent, LatencyWindow::kLength, node.replica.Status().needs_space)) {
+       DiagnoseLatency(recent, LatencyWindow::kLength, IsDiskFull(node.replica.Status()))) {
     response.add_slow_because(cause);
   }
   return std::nullopt;

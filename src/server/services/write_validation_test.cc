@@ -148,5 +148,12 @@ TEST(Answers, FailedConditionIsErrorExceptForCompareAndSet) {
   EXPECT_EQ(put.revision(), 13U);
 }
 
+TEST(RpcErrorOf, DoesNotBlameTheDiskForAShortageOfDescriptors) {
+  const Error error{ErrorCode::kNoSpace, "open 000007.log: too many open files"};
+  EXPECT_EQ(RpcErrorOf(error).text,
+            "out of file descriptors: open 000007.log: too many open files; try another node, and "
+            "raise this one's open file limit (ulimit -n)");
+}
+
 }  // namespace
 }  // namespace firn::server::write_validation_test
