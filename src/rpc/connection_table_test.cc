@@ -4,13 +4,15 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
+#include <array>
 #include <cerrno>
 
 namespace firn::server::connection_table_test {
 namespace {
 
 struct Loopback {
-  explicit Loopback(const std::string& host = "127.0.0.1") {
+  Loopback() : Loopback("127.0.0.1") {}
+  explicit Loopback(const std::string& host) {
     SocketAddress at = Resolve(host + ":0").value().front();
     const auto* raw = reinterpret_cast<const sockaddr*>(&at.storage);
     const posix::Descriptor listener = BindTo(at, host).value();
@@ -42,6 +44,26 @@ TEST(ConnectionTable, LeavesRoomForOtherClients) {
   EXPECT_FALSE(table->Admit(*Loopback("127.0.0.3").server));
   first.server.reset();
   EXPECT_TRUE(table->Admit(*second.server));
+}
+
+TEST(ConnectionTable, TakesOwnThenCommonThenSpareDescriptors) {
+  ManualClock clock;
+  const auto one = [] { return std::make_shared<DescriptorPool>(1); };
+  const auto common = one();
+  const auto http = std::make_shared<ConnectionTable>(clock, ConnectionLimits{},
+                                                      PortDescriptors{one(), common, one()});
+  const auto grpc =
+      std::make_shared<ConnectionTable>(clock, ConnectionLimits{}, PortDescriptors{one(), common});
+  std::array<Loopback, 5> sockets;
+  for (std::size_t i = 0; i < 3; ++i) {
+    EXPECT_TRUE(http->Admit(*sockets[i].server));
+    EXPECT_EQ(sockets[i].server->is_spare(), i == 2);
+  }
+  EXPECT_FALSE(http->Admit(*sockets[3].server));
+  EXPECT_TRUE(grpc->Admit(*sockets[3].server));
+  EXPECT_FALSE(grpc->Admit(*sockets[4].server));
+  sockets[1].server.reset();
+  EXPECT_TRUE(grpc->Admit(*sockets[4].server));
 }
 
 TEST(ConnectionTable, CountsAnIpv6NetworkAsOneClient) {

@@ -395,6 +395,7 @@ void Http2Session::StartCall(std::int32_t stream_id) {
   call.state_bytes_ = kCallStateBytes + head_.bytes;
   state_->budget.Charge(call.state_bytes_);
   call.is_grpc_ = is_grpc;
+  call.list_limit_ = is_grpc ? &head_.factory->list_limit : nullptr;
   call.content_length_ = head_.validator.content_length();
   call.metadata_ = std::move(head_.metadata);
   call.encoding_ = is_grpc ? head_.encoding : MessageEncoding::kIdentity;
@@ -423,7 +424,7 @@ void Http2Session::FeedCall(ServerCall& call, std::string_view bytes) {
     }
   }
   call.unacknowledged_bytes_ += bytes.size();
-  if (call.WantsInput() && call.HasRoom()) {
+  if (call.WantsInput() && !call.IsInputPaused()) {
     nghttp2_session_consume_stream(session_, call.stream_id_,
                                    std::exchange(call.unacknowledged_bytes_, 0));
   }
@@ -462,6 +463,11 @@ void Http2Session::Schedule(ServerCall& call) {
   }
 }
 
+void Http2Session::Resume(const ServerCall& call) {
+  writable_.push_back(call.stream_id_);
+  transport_.RequestFlush();
+}
+
 // The backlog can also shrink without any event on this connection, hence the timer.
 void Http2Session::Park(std::function<void()> task) {
   parked_.push_back(std::move(task));
@@ -494,12 +500,15 @@ bool Http2Session::Produce(std::string& out, std::size_t bytes_max) {
 }
 
 void Http2Session::ResumeProducers() {
-  for (const std::int32_t stream_id : std::exchange(writable_, {})) {
-    if (ServerCall* call = FindCall(stream_id); call != nullptr && call->is_open()) {
+  for (std::size_t i = 0; i < writable_.size(); ++i) {  // A call may resume its input meanwhile.
+    if (ServerCall* call = FindCall(writable_[i]); call != nullptr && call->is_open()) {
       FeedCall(*call, {});
-      call->OnWritable();
+      if (call->HasRoom()) {
+        call->OnWritable();
+      }
     }
   }
+  writable_.clear();
   for (std::size_t left = parked_.size(); left > 0 && !state_->budget.IsBacklogged(); --left) {
     parked_.front()();
     parked_.pop_front();
@@ -572,7 +581,7 @@ void Http2Session::CheckCall(ServerCall& call) {
   // Streams may wait for their clients for as long as their services allow.
   const bool awaits_reader = call.shape_ == ServerCall::Shape::kUnary && !call.output_.empty();
   const bool awaits_writer =
-      call.WantsInput() && call.HasRoom() &&
+      call.WantsInput() && !call.IsInputPaused() &&
       (call.shape_ != ServerCall::Shape::kBidirectional || !call.input_.empty());
   if (is_draining_ && !call.output_.empty() && stalled >= kStallTimeoutInDrain) {
     call.Abort({RpcCode::kUnavailable, "the node is stopping"});

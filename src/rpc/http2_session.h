@@ -154,6 +154,7 @@ class Http2Session {
   const SessionOptions& options() const { return options_; }
   std::chrono::nanoseconds now() const { return transport_.Now(); }
   void Schedule(ServerCall& call);
+  void Resume(const ServerCall& call);
   void Park(std::function<void()> task);
 
   bool MayHaveHeaders(std::int32_t stream_id);
@@ -186,7 +187,7 @@ class Http2Session {
   std::int32_t last_reset_id_ = 0;
   std::vector<std::shared_ptr<ServerCall>> calls_;
   std::vector<std::int32_t> scheduled_;      // Streams with something to submit.
-  std::vector<std::int32_t> writable_;       // Streams whose output has room again.
+  std::vector<std::int32_t> writable_;       // Streams that have room again, for output or input.
   std::list<std::function<void()>> parked_;  // Tasks that wait for the backlog to shrink.
 
   // How many more frames that do no useful work the client may send.

@@ -243,7 +243,81 @@ TEST_F(Http2, AnOldConnectionFinishesItsCallsBeforeItCloses) {
   EXPECT_TRUE(client_.IsOver());
 }
 
+// --- The cost of a request.
+
+TEST_F(Http2, ALargeMessageIsNeitherReservedNorExpandedUntilItsCallerIsKnown) {
+  const std::string small(kAnonymousMessageBytesMax, 'x');
+  const std::string gzip = Field("grpc-encoding", "gzip");
+  EXPECT_EQ(client_.Code(client_.Call("/t/Guarded", Message(small))), RpcCode::kOk);
+  EXPECT_EQ(client_.Code(client_.Call("/t/Guarded", Message(Gzip(small), true), gzip)),
+            RpcCode::kOk);
+  const std::size_t plain = client_.Call("/t/Guarded", Message(small + "x"));
+  const std::size_t compressed = client_.Call("/t/Guarded", Message(Gzip(small + "x"), true), gzip);
+  client_.Write(client_.Open("/t/Guarded"), EncodeMessagePrefix(false, 4 << 20));
+  client_.Wait(70s);  // The clients are not to blame for this time.
+  EXPECT_EQ(client_.server.handled(), 2U);
+  EXPECT_LT(budget_.used, 30'000U);
+  client_.server.IdentifyHeld();
+  client_.Read();
+  EXPECT_EQ(client_.streams[plain].data, Message(small + "x"));
+  EXPECT_EQ(client_.streams[compressed].data, Message(small + "x"));
+  EXPECT_GT(budget_.used, 4U << 20);
+}
+
+TEST_F(Http2, HealthAndReflectionTakeOnlySmallMessages) {
+  for (const char* path : {"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
+                           "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"}) {
+    const std::string large(kAnonymousMessageBytesMax + 1, 'x');
+    EXPECT_EQ(client_.Code(client_.Call(path, Message(large))), RpcCode::kResourceExhausted);
+    EXPECT_EQ(client_.Code(
+                  client_.Call(path, Message(Gzip(large), true), Field("grpc-encoding", "gzip"))),
+              RpcCode::kResourceExhausted);
+  }
+}
+
+TEST_F(Http2, ParsedFieldsCountAgainstTheBudgetUntilTheCallEnds) {
+  RequestBudget budget{1'000 * 4 * kParsedFieldBytes};
+  Client client(budget);
+  std::string fields;
+  for (int i = 0; i < 1'000; ++i) {
+    fields += "\n\0"s;
+  }
+  EXPECT_EQ(client.Code(client.Call("/t/Parse", Message(fields + "\n\0"s))),
+            RpcCode::kResourceExhausted);
+  EXPECT_EQ(client.Code(client.Call("/t/Parse", Message(fields))), std::nullopt);
+  EXPECT_GT(budget.used, 1'000 * kParsedFieldBytes);
+  EXPECT_EQ(client.Code(client.Call("/t/Parse", Message(fields))), RpcCode::kResourceExhausted);
+  client.server.AnswerHeld();
+  client.Read();
+  EXPECT_EQ(budget.used, 0U);
+}
+
 // --- Backpressure.
+
+TEST_F(Http2, AFullQueueSlowsAStreamAndNeverEndsIt) {
+  const std::size_t stream = client_.Open("/t/Queue");
+  for (int i = 0; i < 1'000; ++i) {
+    client_.Write(stream, Message(std::string(1'000, 'x')));
+  }
+  client_.Send(Frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream));
+  client_.Wait(70s);
+  EXPECT_EQ(client_.Code(client_.Call("/t/Echo")), RpcCode::kOk);
+  EXPECT_GT(budget_.used, 1'000'000U) << "both the queue and the input behind it";
+  budget_.used += budget_.limit;  // Input that has been accepted needs no more room.
+  client_.server.EmptyQueues();
+  client_.Read();
+  EXPECT_EQ(client_.server.handled(), 102U) << "one at a time while the budget is used up";
+  budget_.used -= budget_.limit;
+  for (std::size_t handled = 102; handled < 1'001; handled += 100) {
+    EXPECT_EQ(client_.server.handled(), handled);
+    EXPECT_EQ(client_.Code(stream), std::nullopt);
+    EXPECT_EQ(client_.streams[stream].window_granted, 0U);
+    client_.server.EmptyQueues();
+    client_.Read();
+  }
+  EXPECT_EQ(client_.server.handled(), 1'001U);
+  EXPECT_EQ(client_.Code(stream), RpcCode::kOk);
+}
 
 TEST_F(Http2, FlowControlStopsTheProducerOfAStream) {
   const std::size_t stream = client_.Call("/t/Endless");

@@ -3,6 +3,7 @@
 // An Http2Session on a manual clock, with a few methods, for tests and the fuzzer.
 #pragma once
 
+#include <google/protobuf/struct.pb.h>
 #include <google/protobuf/wrappers.pb.h>
 
 #include <memory>
@@ -24,7 +25,8 @@ class TestSession final : public Http2Session::Transport {
       : options_(std::move(options)),
         state_(new ConnectionState{.budget = ConnectionBudget(budget),
                                    .mailbox = std::make_shared<LoopMailbox>(posix::Descriptor())}) {
-    for (const char* path : {"/t/Echo", "/t/Chat", "/t/Hold", "/t/Large", "/t/Endless"}) {
+    for (const char* path : {"/t/Echo", "/t/Chat", "/t/Hold", "/t/Large", "/t/Endless",
+                             "/t/Guarded", "/t/Parse", "/t/Queue"}) {
       options_.methods[path] = [this, path] { return std::make_shared<Call>(*this, path); };
     }
     health_.AddMethods(options_.methods);
@@ -61,26 +63,55 @@ class TestSession final : public Http2Session::Transport {
       call->Respond({}, google::protobuf::BytesValue());
     }
   }
+  // The callers of /t/Guarded are now known.
+  void IdentifyHeld() {
+    for (const auto& call : std::exchange(held_, {})) {
+      static_cast<Call&>(*call).AcceptLargeMessages();
+    }
+  }
+  // The services of /t/Queue have handled their waiting requests.
+  void EmptyQueues() {
+    for (const auto& call : std::exchange(held_, {})) {
+      static_cast<Call&>(*call).EmptyQueue();
+    }
+  }
+
+  static constexpr std::size_t kQueueBytesMax = 100'000;
 
  private:
   class Call final : public ServerCall {
    public:
     Call(TestSession& test, std::string_view path)
-        : ServerCall(path == "/t/Chat"      ? Shape::kBidirectional
-                     : path == "/t/Endless" ? Shape::kServerStreaming
-                                            : Shape::kUnary),
+        : ServerCall(path == "/t/Chat" || path == "/t/Queue" ? Shape::kBidirectional
+                     : path == "/t/Endless"                  ? Shape::kServerStreaming
+                                                             : Shape::kUnary),
           test_(test),
           path_(path) {}
 
+    using ServerCall::AcceptLargeMessages;
+    void EmptyQueue() { NoteQueue(queue_bytes_ = 0, false); }
+
    private:
+    void OnLargeMessage() override {
+      path_ == "/t/Guarded" ? test_.held_.push_back(shared_from_this()) : AcceptLargeMessages();
+    }
     void OnMessage(std::string_view bytes) override {
+      if (path_ == "/t/Queue") {
+        ++test_.handled_;
+        test_.held_.push_back(shared_from_this());
+        queue_bytes_ += bytes.size();
+        return NoteQueue(queue_bytes_, queue_bytes_ >= kQueueBytesMax);
+      }
+      if (google::protobuf::ListValue list; path_ == "/t/Parse" && !Parse(bytes, list)) {
+        return;
+      }
       RunWhenWritable([this, self = shared_from_this(), request = std::string(bytes)] {
         ++test_.handled_;
-        if (path_ == "/t/Hold") {
+        if (path_ == "/t/Hold" || path_ == "/t/Parse") {
           return test_.held_.push_back(self);
         }
         SendSerialized(Rope(path_ == "/t/Large" ? std::string(kLargeBytes, 'x') : request));
-        path_ == "/t/Echo" || path_ == "/t/Large" ? Finish({}) : OnWritable();
+        path_ == "/t/Chat" || path_ == "/t/Endless" ? OnWritable() : Finish({});
       });
     }
     void OnHalfClose() override { Finish({}); }
@@ -92,6 +123,7 @@ class TestSession final : public Http2Session::Transport {
 
     TestSession& test_;
     const std::string_view path_;
+    std::size_t queue_bytes_ = 0;
   };
 
   std::chrono::nanoseconds Now() const override { return now_; }

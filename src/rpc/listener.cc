@@ -111,7 +111,7 @@ Result<std::unique_ptr<ClientListener>> ClientListener::Bind(const std::string& 
 ClientListener::~ClientListener() { Stop(); }
 
 void ClientListener::Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take) {
-  connections_ = std::make_shared<ConnectionTable>(clock, limits);
+  connections_ = std::make_shared<ConnectionTable>(clock, limits, descriptors_);
   take_ = std::move(take);
   thread_ = std::make_unique<WorkerPool>("firn-accept", 1);
   thread_->Post([this] { Run(); });
@@ -323,7 +323,8 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
         size <= 0 ? std::nullopt
                   : ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
     is_over_ = protocol || size == 0 || (size < 0 && errno != EAGAIN);
-    if (protocol && (protocol == ClientProtocol::kGrpc ? allowed.grpc : allowed.http)) {
+    const bool serves_grpc = allowed.grpc && !socket_->is_spare();
+    if (protocol && (protocol == ClientProtocol::kGrpc ? serves_grpc : allowed.http)) {
       setup.loop.StopWatching(*this);
       (protocol == ClientProtocol::kGrpc ? setup.take_grpc : setup.take_http)(std::move(socket_));
     }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "env/posix_descriptor.h"
@@ -49,6 +50,8 @@ class ClientListener {
   // The first bound address, with the actual port.
   const std::string& address() const { return address_; }
 
+  // Call before Start. Without it, only the connection limits apply.
+  void SetDescriptors(PortDescriptors descriptors) { descriptors_ = std::move(descriptors); }
   // Call once. `take` runs on the listener's thread.
   void Start(const Clock& clock, const ConnectionLimits& limits, SocketHandler take);
   // Closes the listening sockets. `take` is not called after this returns.
@@ -78,6 +81,7 @@ class ClientListener {
   std::vector<AllowedProtocols> protocols_;  // Parallel to sockets_.
   posix::Descriptor wake_read_;
   posix::Descriptor wake_write_;
+  PortDescriptors descriptors_;
   SocketHandler take_;
   std::shared_ptr<ConnectionTable> connections_;
 

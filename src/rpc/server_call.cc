@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rpc/server_call.h"
 
-#include <google/protobuf/message_lite.h>
+#include <google/protobuf/message.h>
 
 #include <algorithm>
 #include <utility>
@@ -10,9 +10,15 @@
 
 namespace firn::server {
 
+RpcStatus AnonymousMessageTooLarge() {
+  return {RpcCode::kResourceExhausted, "the request is larger than " +
+                                           std::to_string(kAnonymousMessageBytesMax) +
+                                           " bytes, the limit for this method: send less"};
+}
+
 ServerCall::~ServerCall() {
   if (connection_ != nullptr) {
-    connection_->budget.Release(state_bytes_ + input_bytes_);
+    connection_->budget.Release(state_bytes_ + queued_bytes_ + input_bytes_);
   }
 }
 
@@ -45,7 +51,7 @@ void ServerCall::ReceiveData(std::string_view bytes) {
   }
   if (!WantsInput() || !ReserveInput(input_.size())) {
     std::string().swap(input_);
-  } else if (is_half_closed_ && (input_.empty() || HasRoom())) {
+  } else if (is_half_closed_ && (input_.empty() || !IsInputPaused())) {
     has_all_input_ = true;
     if (shape_ == Shape::kBidirectional && input_.empty()) {
       OnHalfClose();
@@ -58,7 +64,7 @@ void ServerCall::ReceiveData(std::string_view bytes) {
 // Returns the number of bytes consumed. A client that reads no responses is not read from either.
 std::size_t ServerCall::DeliverMessages(std::string_view bytes) {
   std::string_view rest = bytes;
-  while (WantsInput() && HasRoom() && rest.size() >= kMessagePrefixBytes) {
+  while (WantsInput() && !IsInputPaused() && rest.size() >= kMessagePrefixBytes) {
     const std::size_t length = DecodeMessageLength(rest);
     if (const std::size_t limit = session_->options().message_bytes_max; length > limit) {
       Finish({RpcCode::kResourceExhausted, "Received message larger than max (" +
@@ -67,38 +73,92 @@ std::size_t ServerCall::DeliverMessages(std::string_view bytes) {
       break;
     }
     const std::size_t framed = kMessagePrefixBytes + length;
-    if (!ReserveInput(framed) || rest.size() < framed) {
+    if ((length > kAnonymousMessageBytesMax && !MayExpandLargeMessage()) || !ReserveInput(framed) ||
+        rest.size() < framed) {
       break;
     }
-    Deliver(rest.front() != 0, rest.substr(kMessagePrefixBytes, length));
+    const std::string_view message = rest.substr(kMessagePrefixBytes, length);
+    if (rest.front() == 0) [[likely]] {
+      Deliver(message, rest.size() - framed);
+    } else if (const std::optional<std::string> inflated = Decompress(message)) {
+      Deliver(*inflated, rest.size() - framed);
+    } else {
+      break;
+    }
     rest.remove_prefix(framed);
   }
   return bytes.size() - rest.size();
 }
 
-void ServerCall::Deliver(bool is_compressed, std::string_view message) {
-  std::string inflated;
-  if (is_compressed) [[unlikely]] {
-    if (encoding_ == MessageEncoding::kIdentity) {
-      return Finish({RpcCode::kInternal, "the request is compressed but has no grpc-encoding"});
-    }
-    if (RpcStatus status = Inflate(message, session_->options().message_bytes_max, inflated);
-        !status.ok()) {
-      return Finish(std::move(status));
-    }
-    if (!ReserveInput(inflated.size())) {
-      return;
-    }
-    message = inflated;
+bool ServerCall::MayExpandLargeMessage() {
+  if (large_messages_ == LargeMessages::kUnasked) {
+    large_messages_ = LargeMessages::kAsked;
+    OnLargeMessage();
   }
+  return large_messages_ == LargeMessages::kAccepted;
+}
+
+void ServerCall::AcceptLargeMessages() {
+  large_messages_ = LargeMessages::kAccepted;
+  ResumeInput();
+}
+
+// Returns nullopt if it has finished the call or paused the input.
+std::optional<std::string> ServerCall::Decompress(std::string_view message) {
+  if (encoding_ == MessageEncoding::kIdentity) {
+    Finish({RpcCode::kInternal, "the request is compressed but has no grpc-encoding"});
+    return std::nullopt;
+  }
+  const std::size_t limit = session_->options().message_bytes_max;
+  std::string inflated;
+  RpcStatus status = Inflate(message, std::min(limit, kAnonymousMessageBytesMax), inflated);
+  if (status.code == RpcCode::kResourceExhausted && limit > kAnonymousMessageBytesMax) {
+    if (!MayExpandLargeMessage()) {
+      return std::nullopt;
+    }
+    const std::size_t room = input_bytes_ + connection_->budget.Room();
+    status = Inflate(message, std::min(limit, room), inflated);
+    if (status.code == RpcCode::kResourceExhausted && room < limit) {
+      status = session_->options().overloaded;
+    }
+  }
+  if (!status.ok()) {
+    Finish(std::move(status));
+    return std::nullopt;
+  }
+  return ReserveInput(inflated.size()) ? std::optional(std::move(inflated)) : std::nullopt;
+}
+
+// A stream stays charged for the input behind the message.
+void ServerCall::Deliver(std::string_view message, std::size_t bytes_behind) {
   has_all_input_ = shape_ != Shape::kBidirectional;
   progress_at_ = session_->now();
   if (metrics_ != nullptr) {
     metrics_->NoteReceived(message.size());
   }
   OnMessage(message);
-  if (shape_ == Shape::kBidirectional && input_bytes_ > 0) {
-    connection_->budget.Release(std::exchange(input_bytes_, 0));
+  if (shape_ == Shape::kBidirectional && input_bytes_ > bytes_behind) {
+    connection_->budget.Release(std::exchange(input_bytes_, bytes_behind) - bytes_behind);
+  }
+}
+
+void ServerCall::NoteQueue(std::size_t bytes, bool is_full) {
+  if (bytes > queued_bytes_) {
+    connection_->budget.Charge(bytes - queued_bytes_);
+  } else if (bytes < queued_bytes_) {
+    connection_->budget.Release(queued_bytes_ - bytes);
+  }
+  queued_bytes_ = bytes;
+  const bool throttles = is_full || (bytes > 0 && !connection_->budget.HasRoomFor(bytes));
+  if (std::exchange(is_throttled_, throttles) && !throttles) {
+    ResumeInput();
+  }
+}
+
+void ServerCall::ResumeInput() {
+  if (WantsInput()) {
+    progress_at_ = session_->now();  // The pause was not the client's fault.
+    session_->Resume(*this);
   }
 }
 
@@ -116,12 +176,25 @@ bool ServerCall::ReserveInput(std::size_t bytes) {
   return true;
 }
 
-bool ServerCall::Parse(std::string_view bytes, google::protobuf::MessageLite& request) {
-  if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return true;
+std::optional<std::size_t> ServerCall::Parse(std::string_view bytes,
+                                             google::protobuf::Message& request) {
+  constexpr std::size_t kFewFields = 8;  // Admitted with the call.
+  const google::protobuf::Descriptor& type = *request.GetDescriptor();
+  FieldCount count = CountFields(
+      bytes, type, {.list = *list_limit_, .budget_bytes = connection_->budget.total_limit()});
+  if (!count.status.ok()) {
+    Finish(std::move(count.status));
+    return std::nullopt;
   }
-  Finish({RpcCode::kInternal, "the request is not a valid " + request.GetTypeName()});
-  return false;
+  const std::size_t objects = count.fields * kParsedFieldBytes;
+  if (count.fields > kFewFields && !ReserveInput(std::max(input_bytes_, bytes.size()) + objects)) {
+    return std::nullopt;
+  }
+  if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+    Finish(MalformedRequest(type));
+    return std::nullopt;
+  }
+  return bytes.size() + objects;
 }
 
 // --- Responses.

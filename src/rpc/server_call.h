@@ -7,6 +7,7 @@
 // holds a reference until the stream closes. A handler that works asynchronously holds one too.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -23,11 +24,13 @@
 #include "base/clock.h"
 #include "base/counters.h"
 #include "rpc/event_loop.h"
+#include "rpc/field_count.h"
 #include "rpc/wire_format.h"
 
 namespace google::protobuf {
+class Message;
 class MessageLite;
-}
+}  // namespace google::protobuf
 
 namespace firn::server {
 
@@ -51,11 +54,18 @@ class ConnectionBudget {
 
   explicit ConnectionBudget(RequestBudget& total) : total_(total) {}
 
-  // A connection gets at most half of the budget.
+  std::size_t total_limit() const { return total_.limit; }
+  // How many more bytes fit. A connection gets at most half of the budget.
+  std::size_t Room() const {
+    const auto left = [](std::size_t limit, std::size_t used) {
+      return limit - std::min(limit, used);
+    };
+    const std::size_t used = used_;
+    return std::max(left(kGuaranteedBytes, used),
+                    std::min(left(total_.limit / 2, used), left(total_.limit, total_.used)));
+  }
   bool HasRoomFor(std::size_t bytes) const {
-    const std::size_t wanted = used_ + bytes;
-    return wanted <= kGuaranteedBytes ||
-           (wanted <= total_.limit / 2 && total_.used + bytes <= total_.limit);
+    return used_ + bytes <= kGuaranteedBytes || bytes <= Room();
   }
   void Charge(std::size_t bytes) {
     used_ += bytes;
@@ -136,10 +146,16 @@ class CallMetrics {
 class Http2Session;
 class ServerCall;
 
+// A larger message is buffered, decompressed and parsed only for a caller whose identity is known.
+inline constexpr std::size_t kAnonymousMessageBytesMax = std::size_t{16} << 10;
+// The answer to a larger message for a method that needs no login.
+RpcStatus AnonymousMessageTooLarge();
+
 struct CallFactory : std::function<std::shared_ptr<ServerCall>()> {
   using function::function;
   // Optional. Also counts the calls that the session rejects. Must outlive the server.
   CallMetrics* metrics = nullptr;
+  ListLimit list_limit{};
 };
 // Keyed by "/package.Service/Method". The empty path handles unlisted methods.
 using MethodMap = std::map<std::string, CallFactory, std::less<>>;
@@ -189,14 +205,27 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   bool is_open() const { return session_ != nullptr && !status_; }
 
  protected:
-  // Finishes the call and returns false if the bytes are not a valid message.
-  bool Parse(std::string_view bytes, google::protobuf::MessageLite& request);
+  // Counts the fields, charges them to the budget, and only then parses. Returns the memory that
+  // the request takes. Finishes the call and returns nullopt if it is invalid or above a limit.
+  std::optional<std::size_t> Parse(std::string_view bytes, google::protobuf::Message& request);
+  // Answers OnLargeMessage, for the rest of the call.
+  void AcceptLargeMessages();
+  // Charges a stream for the requests that wait in its service. Flow control stops the client while
+  // the queue is full, or while the budget has no room to double the queue.
+  void NoteQueue(std::size_t bytes, bool is_full);
+  // kCancelled unless the call was finished.
+  RpcCode outcome() const { return status_ ? status_->code : RpcCode::kCancelled; }
 
  private:
   friend class Http2Session;
   static constexpr std::size_t kOutputBytes = std::size_t{64} << 10;
 
+  enum class LargeMessages : std::uint8_t { kUnasked, kAsked, kAccepted };
+
   virtual void OnStart() {}
+  // The next message exceeds kAnonymousMessageBytesMax. Input pauses until the call finishes or
+  // calls AcceptLargeMessages.
+  virtual void OnLargeMessage() { Finish(AnonymousMessageTooLarge()); }
   // The bytes are valid until this returns. Called once, unless the call is bidirectional.
   virtual void OnMessage(std::string_view) {}
   // The client of a bidirectional call has sent its last message.
@@ -207,9 +236,15 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
 
   void ReceiveData(std::string_view bytes);
   std::size_t DeliverMessages(std::string_view bytes);
-  void Deliver(bool is_compressed, std::string_view message);
+  bool MayExpandLargeMessage();
+  std::optional<std::string> Decompress(std::string_view message);
+  void Deliver(std::string_view message, std::size_t bytes_behind);
   bool ReserveInput(std::size_t bytes);
   bool WantsInput() const { return is_open() && !has_all_input_; }
+  bool IsInputPaused() const {
+    return !HasRoom() || is_throttled_ || large_messages_ == LargeMessages::kAsked;
+  }
+  void ResumeInput();
   bool Compresses(std::size_t bytes) const;
   void AppendOutput(Rope bytes);
   void CountEnd(RpcCode code);
@@ -218,10 +253,13 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
 
   const Shape shape_;
   std::shared_ptr<ConnectionState> connection_;
+  const ListLimit* list_limit_ = nullptr;
   MetadataList metadata_;
   MessageEncoding encoding_ = MessageEncoding::kIdentity;
   bool sends_gzip_ = false;
-  std::size_t state_bytes_ = 0;  // Charged to the budget, as are input_bytes_ and output_.
+  // Charged to the budget, as are input_bytes_ and output_.
+  std::size_t state_bytes_ = 0;
+  std::size_t queued_bytes_ = 0;
 
   Http2Session* session_ = nullptr;  // Null once the stream has closed.
   CallMetrics* metrics_ = nullptr;   // Null once the call has ended.
@@ -232,11 +270,13 @@ class ServerCall : public std::enable_shared_from_this<ServerCall> {
   std::chrono::nanoseconds progress_at_{0};
   std::size_t bytes_since_progress_ = 0;
 
-  std::string input_;  // A partial message, or messages held back while the output is full.
+  std::string input_;  // A partial message, or messages held back while the input is paused.
   std::size_t input_bytes_ = 0;
   std::optional<std::uint64_t> content_length_;
   std::uint64_t received_bytes_ = 0;
   std::size_t unacknowledged_bytes_ = 0;  // Not yet returned to the stream's flow-control window.
+  LargeMessages large_messages_ = LargeMessages::kUnasked;
+  bool is_throttled_ = false;
   bool is_half_closed_ = false;
   bool has_all_input_ = false;
 

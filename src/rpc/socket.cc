@@ -108,6 +108,9 @@ AcceptedSocket::~AcceptedSocket() {
     MutexLock lock(table_->mutex_);
     table_->Remove(*this);
   }
+  if (pool_ != nullptr) {
+    pool_->Release();
+  }
 }
 
 bool ConnectionTable::Admit(AcceptedSocket& socket) {
@@ -118,6 +121,9 @@ bool ConnectionTable::Admit(AcceptedSocket& socket) {
     if (!HasRoomFor(client)) {
       return false;
     }
+  }
+  if (!AcquireDescriptor(socket)) {
+    return false;
   }
   socket.table_ = shared_from_this();
   socket.admitted_at_ = clock_.Now();
@@ -132,6 +138,25 @@ bool ConnectionTable::HasRoomFor(const std::string& client) const {
   const auto found = count_by_client_.find(client);
   return sockets_.size() < limits_.total &&
          (found == count_by_client_.end() || found->second < per_client);
+}
+
+// An evicted connection frees its descriptor only later, in time for the client's next attempt.
+bool ConnectionTable::AcquireDescriptor(AcceptedSocket& socket) {
+  if (descriptors_.common == nullptr) {
+    return true;
+  }
+  for (const auto* pool : {&descriptors_.own, &descriptors_.common}) {
+    if ((*pool)->TryAcquire()) {
+      socket.pool_ = *pool;
+      return true;
+    }
+  }
+  EvictSilent();
+  if (descriptors_.spare != nullptr && descriptors_.spare->TryAcquire()) {
+    socket.pool_ = descriptors_.spare;
+    socket.is_spare_ = true;
+  }
+  return socket.is_spare_;
 }
 
 // The owner of an evicted socket sees it hang up and closes it.

@@ -26,15 +26,16 @@
 #include "base/mutex.h"
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
+#include "rpc/descriptor_budget.h"
 #include "rpc/tls/certificates.h"
 
 namespace firn::server {
 
 // --- Connection table.
 //
-// Limits the connections of a port, in total and for each client. A client is an IPv4 address or an
-// IPv6 network of 64 bits. When there is no room, connections that have not made a request in time
-// are evicted. Thread-safe.
+// Limits the connections of a port: in total, for each client, and to its share of the descriptors.
+// A client is an IPv4 address or an IPv6 network of 64 bits. When there is no room, connections
+// that have not made a request in time are evicted. Thread-safe.
 
 class ConnectionTable;
 
@@ -58,6 +59,8 @@ class AcceptedSocket {
   // The client's address without its port: "127.0.0.1", "::1".
   const std::string& address() const { return address_; }
   AllowedProtocols& protocols() { return protocols_; }
+  // Whether it got one of the port's last descriptors, which only monitoring may use.
+  bool is_spare() const { return is_spare_; }
   // Exempts the connection from eviction.
   void NoteRequest() { has_request_.store(true, std::memory_order_relaxed); }
 
@@ -69,6 +72,8 @@ class AcceptedSocket {
   AllowedProtocols protocols_;
   std::atomic<bool> has_request_{false};
   std::shared_ptr<ConnectionTable> table_;
+  std::shared_ptr<DescriptorPool> pool_;  // Null if there is no limit.
+  bool is_spare_ = false;
   std::chrono::nanoseconds admitted_at_{0};
 };
 
@@ -84,8 +89,9 @@ struct ConnectionLimits {
 class ConnectionTable : public std::enable_shared_from_this<ConnectionTable> {
  public:
   // `clock` outlives the last call of Admit.
-  ConnectionTable(const Clock& clock, const ConnectionLimits& limits)
-      : clock_(clock), limits_(limits) {}
+  ConnectionTable(const Clock& clock, const ConnectionLimits& limits,
+                  PortDescriptors descriptors = {})
+      : clock_(clock), limits_(limits), descriptors_(std::move(descriptors)) {}
 
   // Returns false if there is no room.
   bool Admit(AcceptedSocket& socket) FIRN_EXCLUDES(mutex_);
@@ -94,11 +100,13 @@ class ConnectionTable : public std::enable_shared_from_this<ConnectionTable> {
   friend class AcceptedSocket;
 
   bool HasRoomFor(const std::string& client) const FIRN_REQUIRES(mutex_);
+  bool AcquireDescriptor(AcceptedSocket& socket) FIRN_REQUIRES(mutex_);
   void EvictSilent() FIRN_REQUIRES(mutex_);
   void Remove(AcceptedSocket& socket) FIRN_REQUIRES(mutex_);
 
   const Clock& clock_;
   const ConnectionLimits limits_;
+  const PortDescriptors descriptors_;
   Mutex mutex_;
   std::unordered_set<AcceptedSocket*> sockets_ FIRN_GUARDED_BY(mutex_);
   std::unordered_map<std::string, std::size_t> count_by_client_ FIRN_GUARDED_BY(mutex_);

@@ -222,6 +222,7 @@ class FixedReply final : public ServerCall {
 
  private:
   void OnMessage(std::string_view) override { Respond(outcome_, response_); }
+  void OnLargeMessage() override { OnMessage({}); }
 
   const RpcStatus& outcome_;
   const v1::GetStatusResponse& response_;

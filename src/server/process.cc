@@ -105,6 +105,12 @@ std::size_t ProcessorCount() {
   return static_cast<std::size_t>(std::max(1, CPU_COUNT(&allowed)));
 }
 
+std::size_t DescriptorLimit() {
+  rlimit limit{};
+  FIRN_CHECK(::getrlimit(RLIMIT_NOFILE, &limit) == 0);
+  return static_cast<std::size_t>(limit.rlim_cur);
+}
+
 std::size_t RaiseDescriptorLimit() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) {

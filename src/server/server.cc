@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/descriptor_shortage.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "etcd/service/etcd_api.h"
@@ -86,6 +87,26 @@ std::string CompleteAddresses(const std::string& list, const std::string& bound,
   return completed;
 }
 
+DescriptorBudget DescriptorBudgetOf(const Config& config) {
+  const std::size_t ports = 1 + (config.etcd_listen.empty() ? 0 : 1) +
+                            (config.http_listen.empty() ? 0 : 1) +
+                            SplitAddresses(config.etcd_metrics_listen).size();
+  return {DescriptorLimit(), ports};
+}
+
+// The default limit per address follows the total, which must therefore be within reach.
+Limits FitConnections(Limits limits, const DescriptorBudget& descriptors) {
+  if (const std::size_t capacity = descriptors.port_capacity();
+      capacity < static_cast<std::size_t>(limits.connections_max)) {
+    limits.connections_max = static_cast<int>(capacity);
+    Log(LogLevel::kWarning,
+        "the open file limit restricts the connections of all ports together; raise it (ulimit -n)",
+        {{"open_files", std::to_string(DescriptorLimit())},
+         {"connections", std::to_string(capacity)}});
+  }
+  return limits;
+}
+
 // etcd's flags do not name this port, so a restart must not fail if another socket has taken it.
 Result<std::unique_ptr<ClientListener>> BindNativePort(const Config& config,
                                                        const std::string& former) {
@@ -101,6 +122,7 @@ Server::Server(const Config& config, Events events)
       events_(std::move(events)),
       clock_(scheduler_->clock()),
       started_(clock_.Now()),
+      descriptors_(DescriptorBudgetOf(config)),
       pins_(clock_,
             {.count_max = config.limits.scans_max, .idle_max = config.limits.scan_idle_max}),
       streams_(clock_,
@@ -151,6 +173,9 @@ Result<void> Server::Open() {
   FIRN_TRY_ASSIGN(auto listener,
                   ExplainBindError("listen", BindNativePort(config_, former.client)));
   addresses_.client = listener->address();
+  const PortDescriptors native_descriptors =
+      descriptors_.ForPort(DescriptorBudget::Protocol::kGrpc);
+  listener->SetDescriptors(native_descriptors);
   std::unique_ptr<ClientListener> etcd_listener;
   if (!config_.etcd_listen.empty()) {
     FIRN_TRY_ASSIGN(
@@ -160,10 +185,10 @@ Result<void> Server::Open() {
                                               config_.etcd_http_listen)));
     addresses_.etcd = etcd_listener->address();
   }
-  FIRN_TRY_ASSIGN(
-      metrics_ports_,
-      ExplainBindError("etcd-metrics-listen",
-                       MetricsPorts::Bind(SplitAddresses(config_.etcd_metrics_listen))));
+  FIRN_TRY_ASSIGN(metrics_ports_,
+                  ExplainBindError("etcd-metrics-listen",
+                                   MetricsPorts::Bind(SplitAddresses(config_.etcd_metrics_listen),
+                                                      descriptors_)));
   FIRN_TRY(StartPages(WithFormerPort(config_.http_listen, former.http)));
   const NodeSetup setup = NodeSetupOf(config_, scheduler_);
   {
@@ -183,6 +208,7 @@ Result<void> Server::Open() {
                                .on_wait = [this](const auto& why) { SetStartupStatus(why); }}));
     if (!listener) {
       FIRN_TRY_ASSIGN(listener, ClientListener::Bind(addresses_.client));
+      listener->SetDescriptors(native_descriptors);
     }
     FIRN_TRY(RecheckClaim(local, PeerConfigFor(peer_port.address()), availability_));
     FIRN_TRY(StartReplica(setup, peer_port.address()));
@@ -229,6 +255,10 @@ PeerTransportConfig Server::PeerConfigFor(const std::string& peer_address) const
   peer_config.listen = peer_address;
   peer_config.advertise = advertised_.peer;
   peer_config.tls = config_.peer_tls;
+  // Each open connection may cause an outgoing one.
+  const std::size_t fifth = std::max<std::size_t>(descriptors_.for_peers() / 5, 4);
+  peer_config.connections_max = std::min(peer_config.connections_max, 2 * fifth);
+  peer_config.handshakes_max = std::min(peer_config.handshakes_max, fifth);
   peer_config.log = [](const std::string& line, bool is_refusal) {
     Log(is_refusal ? LogLevel::kWarning : LogLevel::kInfo, "peers", {{"what", line}});
   };
@@ -323,7 +353,7 @@ Result<void> Server::StartServices(std::unique_ptr<ClientListener> listener) {
                              {.listener = std::move(listener),
                               .server = RpcOptionsOf(config_, clock_, budget_, std::move(methods)),
                               .reflection = config_.reflection}));
-  port_->Listen(config_.limits);
+  port_->Listen(FitConnections(config_.limits, descriptors_));
   PollStatus();
   timers_.push_back(scheduler_->Every(kWatchInterval, [this] { PollStatus(); }));
   timers_.push_back(scheduler_->Every(LatencyWindow::kStep, [this] {
@@ -353,6 +383,7 @@ Result<void> Server::StartEtcd(std::unique_ptr<ClientListener> listener) {
   if (!listener) {
     return {};
   }
+  listener->SetDescriptors(descriptors_.ForPort(DescriptorBudget::Protocol::kHttp));
   const std::string scheme = config_.tls.is_on() ? "https://" : "http://";
   const std::string& urls =
       config_.etcd_advertise.empty() ? config_.etcd_listen : config_.etcd_advertise;
@@ -384,6 +415,7 @@ Result<void> Server::StartPages(const std::string& listen) {
     return {};
   }
   FIRN_TRY_ASSIGN(auto listener, ExplainBindError("http-listen", ClientListener::Bind(listen)));
+  listener->SetDescriptors(descriptors_.ForPort(DescriptorBudget::Protocol::kHttp));
   FIRN_TRY_ASSIGN(http_,
                   NodePages::Start(std::move(listener), clock_, [this] { return Report(); }));
   addresses_.http = http_->address();
@@ -404,8 +436,12 @@ NodeReport Server::Report() const {
   const ClientListener::Statistics connections = port_->listener().GetStatistics();
   const Measured times = Measure(timings_, engine->GetStatistics());
   ReplicaStatus replica = replica_->Status();
+  replica.needs_space = IsDiskFull(replica);
   std::vector<std::string> causes =
       DiagnoseLatency(latency_window_.Since(times), LatencyWindow::kLength, replica.needs_space);
+  if (RanOutOfDescriptorsRecently()) {
+    causes.emplace_back(kDescriptorShortage);
+  }
   return {.version = FIRN_VERSION,
           .durability = DurabilityName(),
           .identity = identity(),
@@ -462,7 +498,8 @@ void Server::PollStatus() {
       events_.on_etcd_ready();
     }
   }
-  LogFullDisk(status.needs_space);
+  LogFullDisk(IsDiskFull(status));
+  LogDescriptorShortage();
   status_watch_->Poll();
   level_->MaybeRaiseInBackground();
 }
@@ -478,6 +515,15 @@ void Server::LogFullDisk(bool is_full) {
   } else if (disk_full_at_ && now - *disk_full_at_ >= kDiskRecoveryDelay) {
     Log(LogLevel::kInfo, "the disk has space again");
     disk_full_at_.reset();
+  }
+}
+
+void Server::LogDescriptorShortage() {
+  const bool lacks = RanOutOfDescriptorsRecently();
+  if (std::exchange(lacks_descriptors_, lacks) != lacks) {
+    Log(lacks ? LogLevel::kWarning : LogLevel::kInfo,
+        lacks ? kDescriptorShortage : "file descriptors are available again",
+        {{"open_files", std::to_string(DescriptorLimit())}});
   }
 }
 

@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "firn/result.h"
 #include "replica/identity.h"
+#include "rpc/descriptor_budget.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
 #include "server/services/service_context.h"
@@ -76,6 +77,7 @@ class Server {
   void OnRemoved();
   void PollStatus();
   void LogFullDisk(bool is_full);
+  void LogDescriptorShortage();
   void StepDown();
   void AwaitCalls();
   const char* DurabilityName() const {
@@ -87,6 +89,7 @@ class Server {
   const std::shared_ptr<Scheduler> scheduler_ = MakeThreadScheduler();
   const Clock& clock_;
   const std::chrono::nanoseconds started_;
+  const DescriptorBudget descriptors_;
   BootstrapResult bootstrap_;
   ServerAddresses addresses_;
   AdvertisedAddresses advertised_;
@@ -129,6 +132,7 @@ class Server {
   // Used by the timer thread.
   Mutex watch_mutex_;  // Startup calls Watch while its timer is running.
   bool is_etcd_ready_ = false;
+  bool lacks_descriptors_ = false;
   std::optional<bool> health_;                            // Last reported value.
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
 };

@@ -129,13 +129,14 @@ class Caller:
             stream.cancel()
             is_over.set()
 
-    def call_raw(self, address, path, request, seconds=SECONDS_MAX):
-        """Calls a method that is not in METHODS. Reads only the first response of a stream."""
+    def call_raw(self, address, path, request, seconds=SECONDS_MAX, compression=None):
+        """Sends a serialized request to any method. Reads only the first response of a stream."""
         kind = "stream_stream" if path.endswith("Info") else "unary_unary"
         invoke = getattr(self.channel(address), kind)(path, _unchanged, _unchanged)
         try:
             if kind == "unary_unary":
-                return Answer("OK", "", invoke(request, timeout=seconds, metadata=self._metadata()))
+                return Answer("OK", "", invoke(request, timeout=seconds, metadata=self._metadata(),
+                                               compression=compression))
             return Answer("OK", "", next(invoke(iter([request]), timeout=seconds,
                                                 metadata=self._metadata())))
         except grpc.RpcError as error:

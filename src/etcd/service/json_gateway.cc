@@ -6,16 +6,18 @@
 
 #include <atomic>
 #include <chrono>
+#include <deque>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
 #include "replica/etcd_rows.h"
+#include "rpc/field_count.h"
 #include "rpc/wire_format.h"
+#include "server/http/body_charge.h"
 #include "server/http/http_message.h"
 
 namespace firn::server {
@@ -150,12 +152,42 @@ class JsonGateway::Call : public Interface {
   }
 
  protected:
+  // Checks the caller of a large body, counts the fields and charges them to the budget. Calls
+  // `then` on a thread of the gateway, with OK if the body may be parsed. `then` must own the call.
+  void AdmitBody(const std::function<void(const RpcStatus&)>& then) {
+    if (http_.body.size() <= kAnonymousMessageBytesMax) {
+      return then(ChargeFields());
+    }
+    gateway_.node_.server.guard.AdmitLargeMessage(
+        {.method = handler_.method, .credentials = GetCredentials()},
+        [this, then](const RpcStatus& status) {
+          gateway_.threads_.Post(
+              [this, then, status] { then(status.ok() ? ChargeFields() : status); });
+        });
+  }
+
   JsonGateway& gateway_;
   const MethodHandler& handler_;
   const HttpRequest http_;
   const std::shared_ptr<ResponseWriter> writer_;
   CallMetrics& metrics_ = *handler_.metrics;
   const std::chrono::nanoseconds started_at_ = gateway_.node_.server.clock.Now();
+
+ private:
+  RpcStatus ChargeFields() {
+    if (http_.charge == nullptr) {
+      return {};
+    }
+    const FieldCount count = CountJsonFields(
+        http_.body, {.list = handler_.list_limit, .budget_bytes = http_.charge->budget_bytes()});
+    if (!count.status.ok()) {
+      return count.status;
+    }
+    const std::size_t decoded = http_.body.size() / 4 * 3;  // From base64.
+    return http_.charge->Resize(http_.body.size() + decoded + count.fields * kParsedFieldBytes)
+               ? RpcStatus{}
+               : kErrTooManyRequests;
+  }
 };
 
 // One request and one response.
@@ -164,16 +196,7 @@ class JsonGateway::Unary final : public Call<CallContext>,
  public:
   using Call::Call;
 
-  void Begin() {
-    if (const RpcStatus parsed = FromJson(http_.body, *message_); !parsed.ok()) {
-      return writer_->Send(Failure(parsed));
-    }
-    const std::shared_ptr<Unary> held = shared_from_this();  // It may end before this returns.
-    until_end_ = held;
-    metrics_.NoteStarted();
-    metrics_.NoteReceived(message_->ByteSizeLong());
-    handler_.answer(*this, *message_, *response_);
-  }
+  void Begin() { AdmitBody(std::bind_front(&Unary::Answer, shared_from_this())); }
 
   void Post(std::function<void()> task) override { gateway_.threads_.Post(std::move(task)); }
   void End(const RpcStatus& status) override {
@@ -191,6 +214,20 @@ class JsonGateway::Unary final : public Call<CallContext>,
   }
 
  private:
+  void Answer(const RpcStatus& admission) {
+    if (const RpcStatus parsed = admission.ok() ? FromJson(http_.body, *message_) : RpcStatus{};
+        !parsed.ok()) {
+      return writer_->Send(Failure(parsed));
+    }
+    until_end_ = shared_from_this();
+    metrics_.NoteStarted();
+    if (!admission.ok()) {
+      return End(admission);
+    }
+    metrics_.NoteReceived(message_->ByteSizeLong());
+    handler_.answer(*this, *message_, *response_);
+  }
+
   const std::unique_ptr<Message> message_{handler_.request->New()};
   const std::unique_ptr<Message> response_{handler_.response->New()};
   const std::chrono::nanoseconds begun_ = gateway_.node_.server.clock.Now();
@@ -203,33 +240,58 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
  public:
   using Call::Call;
 
-  void Begin() {
-    std::vector<std::unique_ptr<Message>> requests;
+  void Begin() { AdmitBody(std::bind_front(&Stream::Open, shared_from_this())); }
+
+ private:
+  void Open(const RpcStatus& admission) {
+    if (const RpcStatus parsed = admission.ok() ? ParseRequests() : admission; !parsed.ok()) {
+      return writer_->Send(Failure(parsed));
+    }
+    metrics_.NoteStarted();
+    Listen();
+    if (listener_ != nullptr && requests_.empty()) {
+      listener_->ReceiveEnd();
+    }
+    DeliverRequests();
+    Run();
+  }
+
+  RpcStatus ParseRequests() {
     for (std::string_view rest = http_.body; !rest.empty();) {
       const std::string_view object = TakeObject(rest);
       if (object.find('{') == std::string_view::npos) {
         continue;  // Trailing text after the last object.
       }
-      requests.emplace_back(handler_.request->New());
-      if (const RpcStatus parsed = FromJson(object, *requests.back()); !parsed.ok()) {
-        return writer_->Send(Failure(parsed));
+      requests_.emplace_back(handler_.request->New());
+      if (RpcStatus parsed = FromJson(object, *requests_.back()); !parsed.ok()) {
+        return parsed;
       }
     }
-    metrics_.NoteStarted();
-    Listen();
-    for (const std::unique_ptr<Message>& request : requests) {
-      if (listener_ != nullptr) {
-        metrics_.NoteReceived(request->ByteSizeLong());
-        listener_->Receive(*request);
-      }
-    }
-    if (listener_ != nullptr) {
-      listener_->ReceiveEnd();
-    }
-    Run();
+    return {};
   }
 
- private:
+  // Goes only as fast as the handler works and the client reads. Once the handler has all requests,
+  // only the body remains charged.
+  void DeliverRequests() {
+    if (listener_ == nullptr) {
+      return;
+    }
+    RequestListener::Queue queue = listener_->Advance();
+    while (!requests_.empty() && !queue.is_full && outbox_->HasRoom()) {
+      const std::size_t bytes = requests_.front()->ByteSizeLong();
+      metrics_.NoteReceived(bytes);
+      listener_->Receive(std::move(requests_.front()), bytes + kParsedFieldBytes);
+      requests_.pop_front();
+      if (requests_.empty()) {
+        listener_->ReceiveEnd();
+      }
+      queue = listener_->Advance();
+    }
+    if (requests_.empty() && queue.bytes == 0 && http_.charge != nullptr) {
+      http_.charge->Resize(http_.body.size());
+    }
+  }
+
   // The outbox and the writer keep the stream alive until it ends.
   void Listen() {
     const std::shared_ptr<Stream> self = shared_from_this();
@@ -273,6 +335,7 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
         return;
       }
       Outbox::Next next = outbox_->Take();
+      DeliverRequests();
       if (next.end) {
         return End(*next.end);
       }
@@ -329,6 +392,7 @@ class JsonGateway::Stream final : public Call<Caller>, public std::enable_shared
 
   const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
   std::shared_ptr<RequestListener> listener_;
+  std::deque<std::unique_ptr<Message>> requests_;  // Not yet delivered.
   bool has_begun_ = false;
   bool has_ended_ = false;
   std::atomic<bool> is_cancelled_{false};

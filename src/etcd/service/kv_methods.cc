@@ -827,7 +827,10 @@ void RegisterKvService(MethodTable& table) {
   table.Add<PutRequest, PutResponse>(Method::kEtcdPut, {"/kv/put"}, AnswerWrite);
   table.Add<DeleteRangeRequest, DeleteRangeResponse>(Method::kEtcdDeleteRange, {"/kv/deleterange"},
                                                      AnswerWrite);
-  table.Add<TxnRequest, TxnResponse>(Method::kEtcdTxn, {"/kv/txn"}, AnswerTxn);
+  table.Add<TxnRequest, TxnResponse>(
+      Method::kEtcdTxn, {"/kv/txn"}, AnswerTxn,
+      {.length_max = static_cast<std::size_t>(table.limits().etcd_operations_max),
+       .refusal = kErrTooManyOperations});
   table.Add<CompactionRequest, CompactionResponse>(Method::kEtcdCompact, {"/kv/compaction"},
                                                    AnswerCompact);
 }

@@ -4,6 +4,7 @@
 // TTLs, after a quorum has confirmed its leadership.
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -13,7 +14,7 @@
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/method_table.h"
 #include "replica/etcd_rows.h"
-#include "server/services/access_guard.h"
+#include "server/services/guarded_stream.h"
 
 namespace firn::server {
 namespace {
@@ -28,28 +29,63 @@ class KeepAliveHandler final : public StreamHandler,
   KeepAliveHandler(EtcdNode& node, const Credentials&, std::shared_ptr<Outbox> outbox)
       : node_(node), outbox_(std::move(outbox)) {}
 
+  void Receive(const google::protobuf::Message& message, const Access&) override {
+    Count(1);
+    Renew({.lease = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(message).id()});
+  }
+  bool IsBusy() const override { return open_ > kRenewalsInFlightMax; }
+  void ReceiveEnd() override { Count(-1); }
+  void Leave() override { has_left_ = true; }
+
+ private:
+  static constexpr int kRenewalsInFlightMax = 500;
+  // How long a renewal is retried after it has first timed out or missed the leader.
+  static constexpr std::chrono::seconds kRetryTime{7};
+
+  struct Renewal {
+    std::int64_t lease = 0;
+    std::optional<std::chrono::nanoseconds> retries_until{};
+  };
+
   // Fills the header before renewing, so that a renewal never reports a revision at which the lease
   // was already revoked.
-  void Receive(const google::protobuf::Message& message, const Access&) override {
-    const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(message);
+  void Renew(const Renewal& renewal) {
     auto response = std::make_shared<etcdserverpb::LeaseKeepAliveResponse>();
     node_.FillHeader(*response->mutable_header());
-    response->set_id(request.id());
-    Count(1);
-    AskLease(node_, {.lease = static_cast<std::uint64_t>(request.id()), .renews = true},
-             [self = shared_from_this(), response](CommandStatus status,
-                                                   const etcd::LeaseAnswer& answer) {
+    response->set_id(renewal.lease);
+    AskLease(node_, {.lease = static_cast<std::uint64_t>(renewal.lease), .renews = true},
+             [self = shared_from_this(), renewal, response](CommandStatus status,
+                                                            const etcd::LeaseAnswer& answer) {
                if (status != CommandStatus::kDone) {
-                 return self->outbox_->End(EtcdStatusOf(status));
+                 return self->RetryOrEnd(renewal, status);
                }
                response->set_ttl(static_cast<std::int64_t>(answer.granted_seconds));
                self->outbox_->Put(Encode(*response));
                self->Count(-1);
              });
   }
-  void ReceiveEnd() override { Count(-1); }
 
- private:
+  // All streams of a follower share its queue to the leader, so a burst can fill that queue or make
+  // renewals time out in it. Renewing twice is harmless. Without a leader the stream ends, so that
+  // the client tries another member. Retries at the next status poll.
+  void RetryOrEnd(Renewal renewal, CommandStatus failure) {
+    const std::chrono::nanoseconds now = node_.server.clock.Now();
+    if (failure == CommandStatus::kUnknown || failure == CommandStatus::kNotLeader) {
+      renewal.retries_until = renewal.retries_until.value_or(now + kRetryTime);
+    }
+    const bool may_retry = failure == CommandStatus::kOverloaded || now < renewal.retries_until;
+    if (!may_retry || has_left_ || !node_.server.availability.is_open()) {
+      return outbox_->End(EtcdStatusOf(failure));
+    }
+    node_.server.status_watch.Await(
+        {.holds = [](const ReplicaStatus&) { return true; },
+         .done =
+             [self = shared_from_this(), renewal, failure](bool, const ReplicaStatus& status) {
+               status.raft.leader == NodeId{} ? self->outbox_->End(EtcdStatusOf(failure))
+                                              : self->Renew(renewal);
+             }});
+  }
+
   // Counts pending responses, plus one until the client half-closes. Ends the stream at zero.
   void Count(int more) {
     if (open_.fetch_add(more) + more == 0) {
@@ -58,6 +94,7 @@ class KeepAliveHandler final : public StreamHandler,
   }
 
   std::atomic<int> open_{1};
+  std::atomic<bool> has_left_{false};
   EtcdNode& node_;
   const std::shared_ptr<Outbox> outbox_;
 };

@@ -21,7 +21,7 @@
 #include "etcd/txn.h"
 #include "etcd/watch_hub.h"
 #include "replica/etcd_rows.h"
-#include "server/services/access_guard.h"
+#include "server/services/guarded_stream.h"
 
 namespace firn::server {
 namespace {

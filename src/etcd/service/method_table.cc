@@ -27,7 +27,6 @@ class EtcdCall final : public UnaryCall {
 }  // namespace
 
 void MethodTable::AddUnary(Method method, Paths paths, MethodHandler handler) {
-  handler.method = method;
   const MethodHandler& unguarded = unary_.emplace_back(handler);
   AddMethod<EtcdCall>(grpc_, node_.server, method, &unguarded);  // UnaryCall runs the guard.
   handler.answer = [this, method, &unguarded](CallContext& call, const Message& request,
@@ -63,7 +62,9 @@ void MethodTable::AddStream(Method method, Paths paths, StreamFactory make, Meth
 
 void MethodTable::AddPathsAndMetrics(Method method, Paths paths, MethodHandler handler) {
   handler.metrics = &metrics_.try_emplace(method, node_.server.clock).first->second;
+  handler.method = method;
   grpc_[PathOf(method)].metrics = handler.metrics;
+  grpc_[PathOf(method)].list_limit = handler.list_limit;
   for (const char* path : paths) {
     json_[path] = handler;
   }

@@ -15,7 +15,7 @@
 
 #include "etcd/service/etcd_node.h"
 #include "rpc/server_call.h"
-#include "server/services/access_guard.h"
+#include "server/services/guarded_stream.h"
 
 namespace firn::server {
 
@@ -30,8 +30,8 @@ struct MethodHandler {
   MakeListener listen{};
   bool has_single_response = false;  // With `listen`: the stream has only one response.
   CallMetrics* metrics = nullptr;    // Shared by gRPC and JSON calls.
-  // With `answer`: the method that JSON calls are counted under.
   Method method{};
+  ListLimit list_limit{};
 };
 
 class MethodTable {
@@ -39,6 +39,7 @@ class MethodTable {
   // `node` outlives the table and its service.
   explicit MethodTable(EtcdNode& node);
 
+  const Limits& limits() const { return node_.server.limits; }
   const MethodMap& grpc_methods() const { return grpc_; }
   const std::map<Method, CallMetrics>& metrics() const { return metrics_; }
   // Returns null for an unknown path.
@@ -51,11 +52,16 @@ class MethodTable {
   // These register a method for gRPC and, under `paths`, for JSON.
   template <typename Request, typename Response>
   void Add(Method method, Paths paths,
-           void (*answer)(EtcdNode&, CallContext&, const Request&, Response&)) {
+           void (*answer)(EtcdNode&, CallContext&, const Request&, Response&),
+           ListLimit list_limit = {}) {
     const auto erased = [&node = node_, answer](CallContext& call, auto& request, auto& response) {
       answer(node, call, static_cast<const Request&>(request), static_cast<Response&>(response));
     };
-    AddUnary(method, paths, {&Request::default_instance(), &Response::default_instance(), erased});
+    AddUnary(method, paths,
+             {.request = &Request::default_instance(),
+              .response = &Response::default_instance(),
+              .answer = erased,
+              .list_limit = std::move(list_limit)});
   }
   template <typename Request, typename Response>
   void AddStreams(Method method, Paths paths, StreamFactory make,

@@ -46,7 +46,8 @@ class EtcdMonitor {
 class MetricsPorts {
  public:
   // Each URL is http://host:port or https://host:port. Fails like ClientListener::Bind.
-  static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls);
+  static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls,
+                                                    const DescriptorBudget& descriptors);
   // The https ports use the client port's certificates. Fails like HttpServer::Start.
   Result<void> Start(EtcdMonitor& monitor, const RpcServer::Options& client_port);
 

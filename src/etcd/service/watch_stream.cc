@@ -4,6 +4,7 @@
 // responses share one outbox, so a watch is confirmed before its first event and a progress
 // notification never overtakes an event. Thread-safe.
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -18,7 +19,7 @@
 #include "etcd/service/etcd_error.h"
 #include "etcd/service/etcd_node.h"
 #include "etcd/service/method_table.h"
-#include "server/services/access_guard.h"
+#include "server/services/guarded_stream.h"
 
 namespace firn::server {
 namespace {
@@ -30,6 +31,8 @@ using etcdserverpb::WatchResponse;
 constexpr std::size_t kFragmentBytesMax = std::size_t{2} << 20;
 // Smaller events are copied; larger ones are shared by all streams that send them.
 constexpr std::size_t kSharedBytesMin = std::size_t{4} << 10;
+// Each progress request holds a list of the stream's watchers until the hub has handled it.
+constexpr int kProgressRequestsMax = 4;
 // The tag of WatchResponse.events: field 11, length-delimited.
 constexpr char kEventsTag = 11 << 3 | 2;
 
@@ -55,6 +58,16 @@ etcd::WatchRequest RequestOf(const WatchCreateRequest& request, std::int64_t id,
 bool IsEmpty(const etcd::WatchRequest& request) {
   const std::string_view end = request.end;
   return !end.empty() && end != etcd::kOpenEnd && request.key >= end;
+}
+
+// A watch keeps only the fields that later checks and responses need.
+std::shared_ptr<const etcdserverpb::WatchRequest> KeptPartOf(const WatchCreateRequest& request) {
+  auto kept = std::make_shared<etcdserverpb::WatchRequest>();
+  WatchCreateRequest& create = *kept->mutable_create_request();
+  create.set_key(request.key());
+  create.set_range_end(request.range_end());
+  create.set_fragment(request.fragment());
+  return kept;
 }
 
 // Builds a response from a header and shared, pre-encoded events.
@@ -83,6 +96,7 @@ class WatchStream final : public StreamHandler,
       : node_(node), credentials_(std::move(credentials)), outbox_(std::move(outbox)) {}
 
   void Receive(const google::protobuf::Message& request, const Access& access) override;
+  bool IsBusy() const override { return progress_requests_ >= kProgressRequestsMax; }
   bool ReceiveRefused(const RpcStatus& status) override;
   void Leave() override FIRN_EXCLUDES(mutex_);
   void HasRoomAgain() override { node_.hub.NoteRoom(); }
@@ -109,6 +123,7 @@ class WatchStream final : public StreamHandler,
   EtcdNode& node_;
   const Credentials credentials_;
   const std::shared_ptr<Outbox> outbox_;
+  std::atomic<int> progress_requests_{0};  // In the hub.
 
   Mutex mutex_;
   std::int64_t next_id_ FIRN_GUARDED_BY(mutex_) = 0;
@@ -171,12 +186,10 @@ std::optional<std::int64_t> WatchStream::ReserveId(const etcdserverpb::WatchRequ
     id = next_id_++;
   }
   ++created_count_;
-  const bool is_new =
-      watches_
-          .try_emplace(id,
-                       Watch{.request = std::make_shared<const etcdserverpb::WatchRequest>(request),
-                             .permitted_at = auth_revision})
-          .second;
+  const bool is_new = watches_
+                          .try_emplace(id, Watch{.request = KeptPartOf(request.create_request()),
+                                                 .permitted_at = auth_revision})
+                          .second;
   return is_new ? std::optional(id) : std::nullopt;
 }
 
@@ -251,7 +264,14 @@ void WatchStream::AskProgress() {
       watchers.push_back(watch.watcher);
     }
   }
-  node_.hub.AskProgress(shared_from_this(), std::move(watchers), created);
+  // The hub may drop a request without an answer, but it always drops this reference.
+  ++progress_requests_;
+  const auto on_handled = [self = shared_from_this()](WatchStream*) {
+    --self->progress_requests_;
+    self->outbox_->WakeSender();
+  };
+  node_.hub.AskProgress(std::shared_ptr<WatchStream>(this, on_handled), std::move(watchers),
+                        created);
 }
 
 void WatchStream::Leave() {

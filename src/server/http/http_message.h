@@ -40,7 +40,7 @@ struct HttpRequest {
   std::vector<std::pair<std::string, std::string>> headers{};  // Names in lower case.
   std::string body{};
   // Counts the body against the node's request budget for as long as the request exists.
-  std::shared_ptr<const BodyCharge> charge{};
+  std::shared_ptr<BodyCharge> charge{};  // Null without a body or a budget.
 
   // The client's identity. Only the transport sets these.
   std::string certificate_name{};  // Common name of the verified client certificate; empty: none.

@@ -17,30 +17,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/http/body_charge.h"
 
 namespace firn::server {
-
-// One request body's share of the request budget.
-class BodyCharge {
- public:
-  explicit BodyCharge(RequestBudget& total) : share_(total) {}
-  ~BodyCharge() { share_.Release(bytes_); }
-  BodyCharge(const BodyCharge&) = delete;
-  BodyCharge& operator=(const BodyCharge&) = delete;
-
-  // Returns false, and changes nothing, if the budget has no room.
-  bool GrowTo(std::size_t bytes) {
-    if (bytes > bytes_ && !share_.HasRoomFor(bytes - bytes_)) {
-      return false;
-    }
-    share_.Charge(bytes - std::exchange(bytes_, bytes));
-    return true;
-  }
-
- private:
-  ConnectionBudget share_;
-  std::size_t bytes_ = 0;
-};
 
 // --- Connection.
 //
@@ -285,7 +264,7 @@ bool HttpConnection::ChargeBody() {
   if (charge_ == nullptr) {
     charge_ = std::make_shared<BodyCharge>(*server_.setup_.budget);
   }
-  return charge_->GrowTo(parser_.body_bytes());
+  return charge_->Resize(parser_.body_bytes());
 }
 
 void HttpConnection::Handle() {
@@ -573,7 +552,8 @@ void HttpServer::AddConnection(const std::shared_ptr<AcceptedSocket>& accepted) 
   EnableKeepAlive(accepted->descriptor());
   StreamSocket socket(accepted, tls_->Get());
   const ConnectionQuota::Id id = next_id_++;
-  const ConnectionQuota::Admission admission = quota_.Admit(id, socket.address());
+  const ConnectionQuota::Admission admission =
+      quota_.Admit(id, socket.address(), accepted->is_spare());
   if (admission.evicted) {
     connections_.at(*admission.evicted)->Abort();
   }
@@ -603,14 +583,16 @@ std::optional<ConnectionQuota::Id> ConnectionQuota::LongestWaiting(const Network
   return network == nullptr ? waiting_.begin()->second : waiting_.at(*network->waiting.begin());
 }
 
-ConnectionQuota::Admission ConnectionQuota::Admit(Id id, const std::string& address) {
+ConnectionQuota::Admission ConnectionQuota::Admit(Id id, const std::string& address,
+                                                  bool has_spare_descriptor) {
   Member member{.network = NetworkOf(address)};
   Network& network = networks_[member.network];
   const bool is_network_full = network.connections >= limits_.connections_per_address_max;
   Admission admission;
-  if (is_network_full || members_.size() >= limits_.connections_max) {
+  if (has_spare_descriptor || is_network_full || members_.size() >= limits_.connections_max) {
     admission.evicted = LongestWaiting(is_network_full ? &network : nullptr);
-    member.is_spare = !admission.evicted || members_.at(*admission.evicted).is_spare;
+    member.is_spare =
+        has_spare_descriptor || !admission.evicted || members_.at(*admission.evicted).is_spare;
   }
   ++network.connections;  // Count it first, so that the eviction cannot erase `network`.
   if (admission.evicted) {

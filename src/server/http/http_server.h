@@ -43,8 +43,9 @@ class ConnectionQuota {
     bool is_spare = false;  // For monitoring only.
     std::optional<Id> evicted{};
   };
-  // Adds a connection in the waiting state. An evicted connection no longer counts.
-  Admission Admit(Id id, const std::string& address);
+  // Adds a connection in the waiting state. An evicted connection no longer counts. A connection
+  // with a spare descriptor is a spare, and evicts another to free a descriptor for its retry.
+  Admission Admit(Id id, const std::string& address, bool has_spare_descriptor = false);
   // A connection cannot be evicted between these two calls.
   void BeginResponse(Id id);
   void EndResponse(Id id);

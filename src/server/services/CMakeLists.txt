@@ -4,8 +4,8 @@ find_package(OpenSSL REQUIRED)
 find_package(nlohmann_json REQUIRED)
 firn_part(services
   SOURCES access_control.cc access_guard.cc access_rules.cc call_context.cc calls.cc client_port.cc
-    cluster_level.cc cluster_service.cc jwt.cc kv_service.cc node_key.cc page.cc rpc_counts.cc
-    rpc_error.cc service_context.cc storage_service.cc validation.cc
+    cluster_level.cc cluster_service.cc guarded_stream.cc jwt.cc kv_service.cc node_key.cc page.cc
+    rpc_counts.cc rpc_error.cc service_context.cc storage_service.cc validation.cc
   USES rpc http peer support tls replica etcd db env base
   LINKS firn_messages firn_etcd_messages OpenSSL::Crypto nlohmann_json::nlohmann_json)
 if(FIRN_TESTS)

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "rpc/server_call.h"
 #include "server/services/rpc_error.h"
 #include "server/services/service_context.h"
 
@@ -77,7 +78,7 @@ struct AccessGuard::Pending {
 void AccessGuard::Run(Method method, CallContext& call, const google::protobuf::Message& request,
                       std::function<void()> handler) const {
   call.guard_ = this;
-  call.method_ = method;
+  call.guarded_method_ = method;
   call.request_ = &request;
   call.handler_ = std::move(handler);
   Ask(call, false);
@@ -92,7 +93,7 @@ void AccessGuard::Ask(CallContext& call, bool has_changed) const {
     call.access_ = Access();
     return call.handler_();
   }
-  Admit({.method = call.method_,
+  Admit({.method = call.guarded_method_,
          .credentials = call.GetCredentials(),
          .request = *call.request_,
          .has_changed = has_changed},
@@ -166,7 +167,7 @@ std::optional<AccessGuard::Verdict> AccessGuard::TryToDecide(const Question& que
   const AccessQuery query(*access, engine.get());
   const Access::Denial denial = Check(RuleOf(question.method), query, question.request);
   if (denial != Access::Denial::kNone) {
-    return Refuse(question, access->user(), denial);
+    return Refuse(question.method, question.credentials, *access, denial);
   }
   if (query.needs_store() && !may_wait) {
     return std::nullopt;
@@ -185,15 +186,50 @@ AccessGuard::Verdict AccessGuard::DecideByProof(const Question& question) const 
   return VerdictOf({.code = RpcCode::kUnauthenticated, .text = proof.error().context});
 }
 
-RpcStatus AccessGuard::CheckNow(const Question& question) const {
-  return is_on() ? TryToDecide(question, true)->status : RpcStatus{};
+AccessGuard::Verdict AccessGuard::DecideNow(const Question& question) const {
+  return is_on() ? *TryToDecide(question, true) : Verdict{};
 }
 
-AccessGuard::Verdict AccessGuard::Refuse(const Question& question, const std::string& user,
-                                         Access::Denial denial) const {
-  setup_.log.NoteRefusal(question.method, user, question.credentials.address, ReasonOf(denial));
-  return IsEtcdApi(question.method) ? Verdict{.status = setup_.etcd_status_of_denial(denial)}
-                                    : VerdictOf(DenialOf(question.method, user, denial));
+// A known caller waits for no quorum. An unknown one may be a user whom this node has yet to apply.
+void AccessGuard::AdmitLargeMessage(Sender sender,
+                                    std::function<void(const RpcStatus&)> then) const {
+  if (RuleOf(sender.method).who == Who::kEverybody) {
+    return then(AnonymousMessageTooLarge());
+  }
+  if (!is_on() ||
+      (setup_.control.CanIdentifyWithoutBlocking(sender.credentials) && IsKnown(sender))) {
+    return then({});
+  }
+  setup_.workers.Post([this, sender = std::move(sender), then = std::move(then)] {
+    const auto decide = [this, sender, then] { then(CheckIdentity(sender)); };
+    if (IsKnown(sender) || setup_.replica.etcd().leader == NodeId{}) {
+      return decide();
+    }
+    setup_.replica.Read([this, decide](CommandStatus) { setup_.workers.Post(decide); });
+  });
+}
+
+bool AccessGuard::IsKnown(const Sender& sender) const {
+  const Result<Access> access = setup_.control.Identify(sender.credentials, sender.is_admitted);
+  return access && access->IsKnown() == Access::Denial::kNone;
+}
+
+RpcStatus AccessGuard::CheckIdentity(const Sender& sender) const {
+  const Result<Access> access = setup_.control.Identify(sender.credentials, sender.is_admitted);
+  if (!access) {
+    return StatusOf(server::RpcErrorOf(access.error()));
+  }
+  const Access::Denial denial = access->IsKnown();
+  return denial == Access::Denial::kNone
+             ? RpcStatus{}
+             : Refuse(sender.method, sender.credentials, *access, denial).status;
+}
+
+AccessGuard::Verdict AccessGuard::Refuse(Method method, const Credentials& credentials,
+                                         const Access& access, Access::Denial denial) const {
+  setup_.log.NoteRefusal(method, access.user(), credentials.address, ReasonOf(denial));
+  return IsEtcdApi(method) ? Verdict{.status = setup_.etcd_status_of_denial(denial)}
+                           : VerdictOf(DenialOf(method, access.user(), denial));
 }
 
 AccessGuard::Verdict AccessGuard::Refuse(const Question& question, CommandStatus status) const {
@@ -298,80 +334,6 @@ void AccessLog::Write(Kind kind, std::initializer_list<LogField> fields) {
 AccessCounters AccessLog::counters() const {
   MutexLock lock(mutex_);
   return counters_;
-}
-
-// --- Guarded stream.
-
-void GuardedStream::Receive(const google::protobuf::Message& request) {
-  {
-    MutexLock lock(mutex_);
-    if (has_left_) {
-      return;
-    }
-    if (waiting_.empty() && !setup_.guard.is_on()) {
-      return setup_.handler->Receive(request, Access());
-    }
-    if (waiting_.size() == kWaitingMax) {
-      return setup_.outbox->End({RpcCode::kResourceExhausted,
-                                 "too many pending requests on this stream: send fewer at once"});
-    }
-    waiting_.emplace_back(request.New())->CopyFrom(request);
-    if (waiting_.size() > 1) {
-      return;
-    }
-  }
-  CheckFirst();
-}
-
-void GuardedStream::CheckFirst() {
-  const google::protobuf::Message* request = nullptr;
-  bool is_admitted = false;
-  {
-    MutexLock lock(mutex_);
-    request = waiting_.front().get();
-    is_admitted = is_admitted_;
-  }
-  setup_.guard.Admit({.method = setup_.method,
-                      .credentials = setup_.credentials,
-                      .request = *request,
-                      .is_admitted = is_admitted},
-                     *this, [own = shared_from_this()](const AccessGuard::Verdict& verdict) {
-                       if (own->PassFirst(verdict)) {
-                         own->CheckFirst();
-                       }
-                     });
-}
-
-// Returns whether more requests are queued.
-bool GuardedStream::PassFirst(const AccessGuard::Verdict& verdict) {
-  MutexLock lock(mutex_);
-  if (!has_left_) {
-    if (verdict.status.ok()) {
-      is_admitted_ = verdict.access.revision() != 0;
-      setup_.handler->Receive(*waiting_.front(), verdict.access);
-    } else if (!setup_.handler->ReceiveRefused(verdict.status)) {
-      setup_.outbox->End(verdict.status);
-    }
-  }
-  waiting_.pop_front();
-  if (waiting_.empty() && has_ended_ && !has_left_) {
-    setup_.handler->ReceiveEnd();
-  }
-  return !waiting_.empty();
-}
-
-void GuardedStream::ReceiveEnd() {
-  MutexLock lock(mutex_);
-  has_ended_ = true;
-  if (waiting_.empty() && !has_left_) {
-    setup_.handler->ReceiveEnd();
-  }
-}
-
-void GuardedStream::Leave() {
-  MutexLock lock(mutex_);
-  has_left_ = true;
-  setup_.handler->Leave();
 }
 
 }  // namespace firn::server

@@ -11,7 +11,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -142,7 +141,17 @@ class AccessGuard {
   void Admit(Question question, TaskRunner& runner, Then then) const;
 
   // Checks against the local auth state. May block on disk I/O.
-  RpcStatus CheckNow(const Question& question) const;
+  Verdict DecideNow(const Question& question) const;
+  RpcStatus CheckNow(const Question& question) const { return DecideNow(question).status; }
+
+  struct Sender {
+    Method method;
+    Credentials credentials;
+    bool is_admitted = false;  // As in Question.
+  };
+  // Decides whether a message above kAnonymousMessageBytesMax may be expanded, which takes a known
+  // caller. The parsed request must still be authorized. Calls `then` at once or on a worker.
+  void AdmitLargeMessage(Sender sender, std::function<void(const RpcStatus&)> then) const;
 
  private:
   friend class CallContext;
@@ -154,65 +163,13 @@ class AccessGuard {
   std::optional<Verdict> TryToDecide(const Question& question, bool may_wait) const;
   // Authenticates a node that requests a membership change.
   Verdict DecideByProof(const Question& question) const;
-  Verdict Refuse(const Question& question, const std::string& user, Access::Denial denial) const;
+  bool IsKnown(const Sender& sender) const;
+  RpcStatus CheckIdentity(const Sender& sender) const;
+  Verdict Refuse(Method method, const Credentials& credentials, const Access& access,
+                 Access::Denial denial) const;
   Verdict Refuse(const Question& question, CommandStatus status) const;
 
   const Setup setup_;
-};
-
-// --- Guarded stream.
-//
-// Authorizes each request of a stream and passes it to the handler, in order. Thread-safe.
-
-// Responds to a stream's requests through an Outbox. Calls are serialized but may change threads.
-class StreamHandler {
- public:
-  virtual ~StreamHandler() = default;
-  virtual void Receive(const google::protobuf::Message& request, const Access& access) = 0;
-  // Return false to end the stream with this status.
-  virtual bool ReceiveRefused(const RpcStatus&) { return false; }
-  // The client has half-closed.
-  virtual void ReceiveEnd() {}
-  // The client has disconnected. This is the last call.
-  virtual void Leave() {}
-  // May be called at any time, from any thread.
-  virtual void HasRoomAgain() {}
-};
-
-class GuardedStream final : public RequestListener,
-                            public TaskRunner,
-                            public std::enable_shared_from_this<GuardedStream> {
- public:
-  struct Setup {
-    const AccessGuard& guard;
-    WorkerPool& workers;
-    Method method;
-    Credentials credentials;
-    std::shared_ptr<Outbox> outbox;
-    std::shared_ptr<StreamHandler> handler;
-  };
-  explicit GuardedStream(Setup setup) : setup_(std::move(setup)) {}
-
-  void Receive(const google::protobuf::Message& request) override FIRN_EXCLUDES(mutex_);
-  void ReceiveEnd() override FIRN_EXCLUDES(mutex_);
-  void Leave() override FIRN_EXCLUDES(mutex_);
-  void HasRoomAgain() override { setup_.handler->HasRoomAgain(); }
-  void Post(std::function<void()> task) override { setup_.workers.Post(std::move(task)); }
-
- private:
-  // The stream ends if the client queues more requests than this.
-  static constexpr std::size_t kWaitingMax = 1'000;
-
-  void CheckFirst() FIRN_EXCLUDES(mutex_);
-  bool PassFirst(const AccessGuard::Verdict& verdict) FIRN_EXCLUDES(mutex_);
-
-  const Setup setup_;
-  Mutex mutex_;
-  // The front request is being checked.
-  std::deque<std::unique_ptr<google::protobuf::Message>> waiting_ FIRN_GUARDED_BY(mutex_);
-  bool is_admitted_ FIRN_GUARDED_BY(mutex_) = false;
-  bool has_ended_ FIRN_GUARDED_BY(mutex_) = false;
-  bool has_left_ FIRN_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace firn::server

@@ -34,6 +34,11 @@ void Outbox::Wake() {
   }
 }
 
+void Outbox::WakeSender() {
+  MutexLock lock(mutex_);
+  Wake();
+}
+
 void Outbox::Put(Rope message) {
   MutexLock lock(mutex_);
   if (end_) {

@@ -43,6 +43,8 @@ class Outbox {
   // Ends the stream after the queued messages. The first status wins.
   void End(RpcStatus status) FIRN_EXCLUDES(mutex_);
   bool HasRoom() const FIRN_EXCLUDES(mutex_);
+  // Wakes the sender without a message, so that it calls RequestListener::Advance.
+  void WakeSender() FIRN_EXCLUDES(mutex_);
 
   // The next message or the final status. If neither is set, wait for `wake`.
   struct Next {
@@ -114,7 +116,7 @@ class CallContext : public Caller, public TaskRunner {
   friend class AccessGuard;
 
   const AccessGuard* guard_ = nullptr;
-  Method method_{};
+  Method guarded_method_{};
   const google::protobuf::Message* request_ = nullptr;
   std::function<void()> handler_;
   Access access_;
@@ -126,7 +128,18 @@ class CallContext : public Caller, public TaskRunner {
 class RequestListener {
  public:
   virtual ~RequestListener() = default;
-  virtual void Receive(const google::protobuf::Message& request) = 0;
+  // `bytes` is the memory that the request takes.
+  virtual void Receive(std::unique_ptr<google::protobuf::Message> request, std::size_t bytes) = 0;
+
+  struct Queue {
+    std::size_t bytes = 0;  // The memory of the requests that wait.
+    bool is_full = false;   // The transport must deliver no more until the outbox wakes it.
+  };
+  // Starts on the requests that wait. The transport calls this after each Receive, and after it has
+  // taken messages from the outbox or found none.
+  virtual Queue Advance() = 0;
+  // Whether a request has passed a check with auth enabled.
+  virtual bool IsAdmitted() const = 0;
   // The client has half-closed.
   virtual void ReceiveEnd() {}
   // The client has disconnected. This is the last call.

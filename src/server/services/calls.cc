@@ -8,8 +8,6 @@
 
 namespace firn::server {
 
-// --- Unary call.
-
 Credentials CredentialsOf(const ServerCall& call) {
   const auto metadata = [&call](std::string_view name) {
     return std::string(call.FindMetadata(name));
@@ -19,6 +17,19 @@ Credentials CredentialsOf(const ServerCall& call) {
           .address = call.connection().address,
           .node_proof = metadata(kNodeProofMetadata)};
 }
+
+void ServiceCall::OnLargeMessage() {
+  const auto then = [this, self = shared_from_this()](const RpcStatus& status) {
+    const auto resume = [this, self, status] {
+      status.ok() ? AcceptLargeMessages() : Finish(status);
+    };
+    connection().mailbox->IsLoopThread() ? resume() : PostToLoop(resume);
+  };
+  node_.guard.AdmitLargeMessage(
+      {.method = method_, .credentials = CredentialsOf(*this), .is_admitted = IsAdmitted()}, then);
+}
+
+// --- Unary call.
 
 UnaryCall::~UnaryCall() {
   if (begun_) {
@@ -37,6 +48,13 @@ void UnaryCall::OnMessage(std::string_view bytes) {
       }
       node_.guard.Run(method_, *this, request(), [this] { Begin(); });
     });
+  }
+}
+
+void UnaryCall::OnClose() {
+  is_abandoned_.store(true, std::memory_order_relaxed);
+  if (!begun_) {
+    node_.counts.Count(method_, outcome());
   }
 }
 
@@ -152,6 +170,9 @@ void StreamCall::End(RpcStatus status, Rope last) {
 
 void StreamCall::OnClose() {
   is_closed_ = true;
+  if (self_ == nullptr) {  // It has not begun.
+    return node_.counts.Count(method_, outcome());
+  }
   OnWritable();
   ReleaseIfDone();
 }
@@ -173,9 +194,7 @@ void StreamCall::ReleaseIfDone() {
 
 DuplexCall::DuplexCall(const ServiceContext& node, Method method,
                        const google::protobuf::Message* prototype, MakeListener make)
-    : ServerCall(Shape::kBidirectional),
-      node_(node),
-      method_(method),
+    : ServiceCall(Shape::kBidirectional, node, method),
       prototype_(*prototype),
       make_(std::move(make)) {}
 
@@ -188,9 +207,20 @@ void DuplexCall::OnStart() {
 }
 
 void DuplexCall::OnMessage(std::string_view bytes) {
-  const std::unique_ptr<google::protobuf::Message> request(prototype_.New());
-  if (listener_ != nullptr && Parse(bytes, *request)) {
-    listener_->Receive(*request);
+  if (listener_ == nullptr) {
+    return;
+  }
+  std::unique_ptr<google::protobuf::Message> request(prototype_.New());
+  if (const std::optional<std::size_t> parsed_bytes = Parse(bytes, *request)) {
+    listener_->Receive(std::move(request), *parsed_bytes);
+    AdvanceQueue();
+  }
+}
+
+void DuplexCall::AdvanceQueue() {
+  if (is_open() && listener_ != nullptr) {
+    const RequestListener::Queue queue = listener_->Advance();
+    NoteQueue(queue.bytes, queue.is_full);
   }
 }
 
@@ -206,12 +236,12 @@ void DuplexCall::OnWritable() {
     if (next.message) {
       SendSerialized(*std::move(next.message));
     } else if (next.end) {
-      outcome_ = next.end->code;
       Finish(*std::move(next.end));
     } else {
-      return;
+      break;
     }
   }
+  AdvanceQueue();
 }
 
 void DuplexCall::OnClose() {
@@ -219,7 +249,7 @@ void DuplexCall::OnClose() {
     listener_->Leave();
   }
   outbox_->Close();
-  node_.counts.Count(method_, outcome_);
+  node_.counts.Count(method_, outcome());
   node_.counts.Done();
 }
 

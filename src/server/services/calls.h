@@ -20,11 +20,6 @@
 
 namespace firn::server {
 
-// --- Unary call.
-//
-// The call keeps itself alive from its request until End. One thread owns it at a time, starting
-// with the loop, and must not touch it after ending it.
-
 // Serves `method` with calls that are constructed from the node, the method and `arguments`.
 template <typename Call, typename... Arguments>
 void AddMethod(MethodMap& methods, const ServiceContext& node, Method method,
@@ -36,10 +31,29 @@ void AddMethod(MethodMap& methods, const ServiceContext& node, Method method,
 
 Credentials CredentialsOf(const ServerCall& call);
 
-class UnaryCall : public ServerCall, public CallContext {
+// A call of a method with an access rule. It identifies its caller before it takes a large message.
+class ServiceCall : public ServerCall {
+ protected:
+  ServiceCall(Shape shape, const ServiceContext& node, Method method)
+      : ServerCall(shape), node_(node), method_(method) {}
+
+  const ServiceContext& node_;
+  const Method method_;
+
+ private:
+  // Whether an earlier request of this call has passed a check with auth enabled.
+  virtual bool IsAdmitted() const { return false; }
+  void OnLargeMessage() final;
+};
+
+// --- Unary call.
+//
+// The call keeps itself alive from its request until End. One thread owns it at a time, starting
+// with the loop, and must not touch it after ending it.
+
+class UnaryCall : public ServiceCall, public CallContext {
  public:
-  UnaryCall(const ServiceContext& node, Method method)
-      : ServerCall(Shape::kUnary), node_(node), method_(method) {}
+  UnaryCall(const ServiceContext& node, Method method) : ServiceCall(Shape::kUnary, node, method) {}
   ~UnaryCall() override;
 
   std::string Metadata(const std::string& name) const final {
@@ -69,15 +83,12 @@ class UnaryCall : public ServerCall, public CallContext {
   // Whether a follower may forward the request to the leader.
   bool MayForward() const { return FindMetadata("firn-forward") != "no"; }
 
-  const ServiceContext& node_;
-
  private:
   virtual google::protobuf::Message& request() = 0;
   virtual const google::protobuf::Message& response() const = 0;
   void OnMessage(std::string_view bytes) final;
-  void OnClose() final { is_abandoned_.store(true, std::memory_order_relaxed); }
+  void OnClose() final;
 
-  const Method method_;
   std::shared_ptr<ServerCall> self_;
   std::optional<std::chrono::nanoseconds> begun_;
   std::atomic<bool> is_abandoned_{false};
@@ -136,10 +147,10 @@ class TaskCall final : public TypedCall<Request, Response> {
 // client has taken the last. The call keeps itself alive until it has ended; a thread must not
 // touch it after sending a response or ending it.
 
-class StreamCall : public ServerCall, public TaskRunner {
+class StreamCall : public ServiceCall, public TaskRunner {
  public:
   StreamCall(const ServiceContext& node, Method method)
-      : ServerCall(Shape::kServerStreaming), node_(node), method_(method) {}
+      : ServiceCall(Shape::kServerStreaming, node, method) {}
 
   void Post(std::function<void()> task) final { PostToLoop(std::move(task)); }
 
@@ -166,8 +177,6 @@ class StreamCall : public ServerCall, public TaskRunner {
   // Checks the caller again, then continues on the loop or ends the call. Any thread.
   void Reauthorize(std::function<void()> then);
 
-  const ServiceContext& node_;
-
  private:
   void OnMessage(std::string_view bytes) final;
   void OnWritable() final;
@@ -177,7 +186,6 @@ class StreamCall : public ServerCall, public TaskRunner {
   void Write(Rope framed);
   void ReleaseIfDone();
 
-  const Method method_;
   std::shared_ptr<ServerCall> self_;
   std::uint64_t permitted_at_ = 0;  // The auth revision.
   bool is_fresh_ = false;
@@ -192,7 +200,7 @@ class StreamCall : public ServerCall, public TaskRunner {
 //
 // A bidirectional gRPC stream: requests go to a RequestListener, responses come from an Outbox.
 
-class DuplexCall final : public ServerCall, private Caller {
+class DuplexCall final : public ServiceCall, private Caller {
  public:
   // `prototype` is the default instance of the request type.
   DuplexCall(const ServiceContext& node, Method method, const google::protobuf::Message* prototype,
@@ -204,19 +212,18 @@ class DuplexCall final : public ServerCall, private Caller {
   }
   Credentials GetCredentials() const override { return CredentialsOf(*this); }
 
+  bool IsAdmitted() const override { return listener_ != nullptr && listener_->IsAdmitted(); }
   void OnStart() override;
   void OnMessage(std::string_view bytes) override;
   void OnHalfClose() override;
   void OnWritable() override;
   void OnClose() override;
+  void AdvanceQueue();
 
-  const ServiceContext& node_;
-  const Method method_;
   const google::protobuf::Message& prototype_;
   const MakeListener make_;
   const std::shared_ptr<Outbox> outbox_ = std::make_shared<Outbox>();
   std::shared_ptr<RequestListener> listener_;  // Null if the stream was refused.
-  RpcCode outcome_ = RpcCode::kCancelled;
 };
 
 }  // namespace firn::server

@@ -280,6 +280,12 @@ void AddKvService(MethodMap& methods, const ServiceContext& node) {
   AddMethod<WriteCall<v1::DeleteRequest, v1::DeleteResponse>>(methods, node, Method::kDelete);
   AddMethod<WriteCall<v1::BatchWriteRequest, v1::BatchWriteResponse>>(methods, node,
                                                                       Method::kBatchWrite);
+  const std::size_t operations_max = node.limits.batch_operations_max;
+  methods[PathOf(Method::kBatchWrite)].list_limit = {
+      .length_max = operations_max,
+      .refusal =
+          StatusOf(InvalidRequest("the batch exceeds the limit of " +
+                                  std::to_string(operations_max) + " operations; split it"))};
   AddMethod<WriteCall<v1::CompareAndSetRequest, v1::CompareAndSetResponse>>(methods, node,
                                                                             Method::kCompareAndSet);
   AddMethod<WriteCall<v1::OpenSessionRequest, v1::OpenSessionResponse>>(methods, node,

@@ -10,6 +10,7 @@
 #include <cstdint>
 
 #include "firn/limits.h"
+#include "rpc/field_count.h"
 
 namespace firn::server {
 
@@ -43,9 +44,16 @@ struct Limits {
     // A condition and an update carry a value each.
     return 2 * (single > batch_bytes_max ? single : batch_bytes_max) + kFraming;
   }
-  // The largest request has to fit into a connection's half of the budget, with room to spare.
+  // The bytes and the parsed fields of the largest request each take at most a quarter of the
+  // budget, so that both fit into a connection's half.
   std::size_t RequestBudgetBytes() const {
-    return std::max({request_memory_bytes, 4 * MessageBytesMax(), 4 * etcd_request_bytes_max});
+    constexpr std::size_t kBatchOperationFields = 4;
+    constexpr std::size_t kTxnOperationFields = 32;  // A comparison, and one in each branch.
+    const std::size_t fields =
+        std::max(kBatchOperationFields * (batch_operations_max + 1),
+                 kTxnOperationFields * static_cast<std::size_t>(etcd_operations_max));
+    return std::max({request_memory_bytes, 4 * MessageBytesMax(), 4 * etcd_request_bytes_max,
+                     4 * fields * kParsedFieldBytes});
   }
 };
 

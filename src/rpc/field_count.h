@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Counts the fields of a request before it is parsed. Two bytes on the wire can become an object of
+// a hundred, so a limit on the size alone does not bound what parsing takes. Counting skips the
+// contents of strings and stops at the first excess. Pure functions.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "rpc/wire_format.h"
+
+namespace google::protobuf {
+class Descriptor;
+}
+
+namespace firn::server {
+
+// The memory that parsing takes for one field, besides the contents of a string.
+inline constexpr std::size_t kParsedFieldBytes = 128;
+
+// A method's limit on the elements of each repeated field, at any depth.
+struct ListLimit {
+  std::size_t length_max = SIZE_MAX;
+  RpcStatus refusal{};
+};
+
+struct FieldLimits {
+  const ListLimit& list;
+  std::size_t budget_bytes;  // The limit of the RequestBudget.
+
+  // The most fields in a request, including nested and unknown ones and the elements of lists.
+  std::size_t FieldsMax() const;
+};
+
+struct FieldCount {
+  std::size_t fields = 0;
+  RpcStatus status{};  // Unless this is OK, the request must not be parsed.
+};
+
+FieldCount CountFields(std::string_view message, const google::protobuf::Descriptor& type,
+                       const FieldLimits& limits);
+// Takes any number of concatenated values, and leaves syntax errors to the parser.
+FieldCount CountJsonFields(std::string_view json, const FieldLimits& limits);
+
+RpcStatus MalformedRequest(const google::protobuf::Descriptor& type);
+
+}  // namespace firn::server
