@@ -82,7 +82,7 @@ def test_cluster_renews_ten_thousand_leases_on_one_stream(start_members):
 
 @pytest.mark.parametrize("has_users", (False, True))
 def test_cluster_renewals_wait_for_a_followers_queue_to_the_leader(has_users, start_members):
-    """Together the streams have more renewals in flight than a follower forwards."""
+    """Together the streams send more renewals than a follower can forward at once."""
     guarded = start_members()
     if not has_users:
         guarded.must(AUTH + "AuthDisable")

@@ -3,6 +3,7 @@
 // State and helpers shared by the etcd services. The state is thread-safe and outlives all calls.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -195,6 +196,7 @@ struct EtcdNode {
   OpenStreams streams;
   PageCounts counts{};
   Quota quota{};
+  const std::shared_ptr<std::atomic<int>> renewals_in_flight = std::make_shared<std::atomic<int>>();
   LoginThrottle throttle;
   PasswordWorkers passwords;  // Destroyed first: its threads use the members above.
 

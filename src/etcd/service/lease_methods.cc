@@ -31,14 +31,20 @@ class KeepAliveHandler final : public StreamHandler,
 
   void Receive(const google::protobuf::Message& message, const Access&) override {
     Count(1);
+    ++*in_flight_;
     Renew({.lease = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(message).id()});
   }
-  bool IsBusy() const override { return open_ > kRenewalsInFlightMax; }
+  // Each stream keeps a few renewals in flight, whose responses also wake it.
+  bool IsBusy() const override {
+    return open_ > kOwnRenewals && *in_flight_ >= kRenewalsInFlightMax;
+  }
   void ReceiveEnd() override { Count(-1); }
   void Leave() override { has_left_ = true; }
 
  private:
-  static constexpr int kRenewalsInFlightMax = 500;
+  // For all streams together. More would crowd out writes and heartbeats on the way to the leader.
+  static constexpr int kRenewalsInFlightMax = 1'000;
+  static constexpr int kOwnRenewals = 16;
   // How long a renewal is retried after it has first timed out or missed the leader.
   static constexpr std::chrono::seconds kRetryTime{7};
 
@@ -60,6 +66,7 @@ class KeepAliveHandler final : public StreamHandler,
                  return self->RetryOrEnd(renewal, status);
                }
                response->set_ttl(static_cast<std::int64_t>(answer.granted_seconds));
+               --*self->in_flight_;
                self->outbox_->Put(Encode(*response));
                self->Count(-1);
              });
@@ -69,21 +76,26 @@ class KeepAliveHandler final : public StreamHandler,
   // renewals time out in it. Renewing twice is harmless. Without a leader the stream ends, so that
   // the client tries another member. Retries at the next status poll.
   void RetryOrEnd(Renewal renewal, CommandStatus failure) {
-    const std::chrono::nanoseconds now = node_.server.clock.Now();
+    const std::chrono::nanoseconds now = server_.clock.Now();
     if (failure == CommandStatus::kUnknown || failure == CommandStatus::kNotLeader) {
       renewal.retries_until = renewal.retries_until.value_or(now + kRetryTime);
     }
     const bool may_retry = failure == CommandStatus::kOverloaded || now < renewal.retries_until;
-    if (!may_retry || has_left_ || !node_.server.availability.is_open()) {
-      return outbox_->End(EtcdStatusOf(failure));
+    if (!may_retry || has_left_ || !server_.availability.is_open()) {
+      return Fail(failure);
     }
-    node_.server.status_watch.Await(
+    server_.status_watch.Await(
         {.holds = [](const ReplicaStatus&) { return true; },
          .done =
              [self = shared_from_this(), renewal, failure](bool, const ReplicaStatus& status) {
-               status.raft.leader == NodeId{} ? self->outbox_->End(EtcdStatusOf(failure))
-                                              : self->Renew(renewal);
+               status.raft.leader == NodeId{} || self->has_left_ ? self->Fail(failure)
+                                                                 : self->Renew(renewal);
              }});
+  }
+
+  void Fail(CommandStatus failure) {
+    --*in_flight_;
+    outbox_->End(EtcdStatusOf(failure));
   }
 
   // Counts pending responses, plus one until the client half-closes. Ends the stream at zero.
@@ -96,6 +108,9 @@ class KeepAliveHandler final : public StreamHandler,
   std::atomic<int> open_{1};
   std::atomic<bool> has_left_{false};
   EtcdNode& node_;
+  const ServiceContext& server_ = node_.server;
+  // Shared, because the replica may answer after the node is gone.
+  const std::shared_ptr<std::atomic<int>> in_flight_ = node_.renewals_in_flight;
   const std::shared_ptr<Outbox> outbox_;
 };
 
