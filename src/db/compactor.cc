@@ -177,7 +177,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
   auto due = is_deep ? PickDeep(*version, setup_.limits, busy_)
                      : PickLevel0(*version, setup_.limits, busy_);
   if (!due && is_deep) {
-    due = PickExpired(*version, setup_.UnixNow(), busy_);
+    due = PickExpired(*version, tree_.ConfirmedNow(), busy_);
   }
   if (!due) {
     due = PickSweepStep(*version, lane);
@@ -415,14 +415,13 @@ Result<CompactionResult> Compactor::MoveOrDrop(const CompactionPlan& plan) {
 Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
   FIRN_TRY_ASSIGN(CompactionPlan plan, FitToFreeSpace(std::move(planned)));
   const auto start = setup_.Now();
-  const UnixTime now = setup_.UnixNow();
+  const UnixTime now = tree_.ConfirmedNow();
   std::vector<TableNumber> inputs = NumbersOf(plan);
   std::ranges::sort(inputs);
   const LiveSnapshots readers = engine_.snapshots_.CurrentSnapshots();
   std::shared_ptr<const Version> version = tree_.version();
   TableOutput::Setup output = tree_.output_setup();
-  output.now = now;
-  output.needs_expired_entries = true;
+  output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
   const bool is_early = lane == Lane::kFlush && !IsLevel0Full();

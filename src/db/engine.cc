@@ -155,6 +155,7 @@ void Engine::FollowReplica(const AppliedPoint& applied) {
 }
 
 void Engine::Tick() {
+  static_cast<void>(tree_.ConfirmedNow());  // Notices steps of the wall clock.
   ReportChanges();
   ReportDamage();
   if (setup_.options.resources != nullptr) {

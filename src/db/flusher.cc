@@ -146,7 +146,7 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
   TableOutput output(setup);
   FIRN_TRY(output.Begin(0, entries));
   VersionFilter filter(readers, range_tombstones);
-  MergeHelper fold(setup_.merges.get(), setup_.UnixNow(), [&](const Entry& entry) {
+  MergeHelper fold(setup_.merges.get(), tree_.ConfirmedNow(), [&](const Entry& entry) {
     return entry.value.size() < kLargeValueBytes
                ? output.Add(entry)
                : output.AddLarge(entry, std::make_unique<CopiedValue>(entry.value));

@@ -54,6 +54,9 @@ bool DatabaseIterator::ResolveValue() {
   std::optional<UnixTime> expires;
   if (state.kind == Kind::kPutWithExpiry) {
     if (IsExpired(merge_->value(), setup_->values.now)) {
+      if (merge_->value().size() >= kExpiryBytes) {
+        last_expiry_ = std::max(last_expiry_, ExpiryOf(merge_->value()));
+      }
       return false;
     }
     expires = ExpiryOf(merge_->value());
@@ -72,6 +75,7 @@ bool DatabaseIterator::ResolveValue() {
       return true;
     }
     if (!value->IsLive(setup_->values.now)) {
+      last_expiry_ = std::max(last_expiry_, value->expires.value_or(UnixTime{0}));
       return false;
     }
     own_value_ = *std::move(value->bytes);
@@ -116,6 +120,7 @@ void DatabaseIterator::SkipManyTombstones(bool forward) {
       const bool helps = range && merge_->PassEmptyRange(*range, range->HidesUpTo(horizon_));
       is_outdated = is_outdated || (helps && IsOutdated(*range));
       if (helps) {  // Another range may begin where this one ends.
+        last_expiry_ = std::max(last_expiry_, range->seen.time);
         interval = kShortWalk;
         continue;
       }
@@ -151,6 +156,7 @@ bool DatabaseIterator::IsOutdated(const EmptyRange& range) const {
 // reader does not see.
 void DatabaseIterator::Remember(std::string from, bool forward) {
   EmptyRange range{.lower = {}, .upper = {}, .seen = horizon_};
+  range.seen.time = last_expiry_;
   if (forward) {
     range.lower = std::move(from);
     range.upper = merge_->valid() ? std::string(merge_->key()) : setup_->bounds.upper;

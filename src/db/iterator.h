@@ -127,7 +127,8 @@ class DatabaseIterator {
       : setup_(std::move(setup)),
         usable_(std::move(usable)),
         horizon_{.complete = std::min(setup_->complete, setup_->sequence),
-                 .as_of = setup_->sequence},
+                 .as_of = setup_->sequence,
+                 .time = setup_->values.now},
         merge_(*setup_->hold.view, setup_->bounds,
                RunCursor::Setup{.as_of = setup_->sequence, .fill_cache = setup_->fill_cache}),
         ranges_(*setup_->hold.view, setup_->sequence, setup_->scope == ScanScope::kAllButKeyspaces),
@@ -265,6 +266,7 @@ class DatabaseIterator {
   bool lacks_value_ = false;           // usable_ holds the reason until the next move.
   std::uint64_t passed_in_range_ = 0;  // Range-deleted entries skipped one by one.
   std::uint64_t long_walk_steps_ = 0;
+  UnixTime last_expiry_{0};         // The latest among the expired entries passed so far.
   std::shared_ptr<ReadSet> reads_;  // Null outside transactions.
   std::size_t read_range_ = 0;
 };

@@ -50,6 +50,7 @@ class Opener {
 
   std::shared_ptr<Engine> MakeClosed() {
     versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
+    versions_->StartClock(setup_.scheduler().clock());
     active_ = std::make_shared<Memtable>();
     return MakeEngine();
   }
@@ -142,6 +143,7 @@ class Opener {
     for (ManifestNumber manifest : listing_.manifests) {
       versions_->NoteExisting(manifest);
     }
+    versions_->StartClock(setup_.scheduler().clock());
     versions_->set_roll_over_bytes(setup_.environment.manifest_bytes_max);
     return {};
   }

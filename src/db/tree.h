@@ -86,6 +86,9 @@ class Tree {
     return versions_->VerifyFiles(files);
   }
 
+  // Data that expired by this time may be removed for good (confirmed_clock.h).
+  UnixTime ConfirmedNow() const { return versions_->ConfirmedNow(); }
+
   // Which manifest edits are durable.
   ManifestPosition durable_position() const { return versions_->durable_position(); }
   // Records the end of the synced and closed log. No change may follow.

@@ -133,7 +133,8 @@ std::optional<EmptyRange> TombstoneSkipCache::Find(std::string_view key,
     }
     Remembered& found = std::prev(behind)->second;
     const auto serves = [&](const EmptyRange& range) {
-      return range.Contains(key) && range.seen.as_of <= reader.complete;
+      return range.Contains(key) && range.seen.as_of <= reader.complete &&
+             range.seen.time <= reader.time;
     };
     if (serves(found.range) || (found.before && serves(*found.before))) {
       found.is_used = true;

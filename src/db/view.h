@@ -36,7 +36,8 @@ namespace firn {
 // Caches key ranges that readers found empty after a long walk over tombstones, so that the walk is
 // paid for once. For example, every seek to the head of a queue passes the same deleted jobs.
 //
-// Writes never need to invalidate the cache. A hidden entry stays hidden from all later readers. A
+// Writes never need to invalidate the cache. A hidden entry stays hidden from all later readers,
+// unless it expired and the clock steps back, so a range records the time that it needs. A
 // later put into the range lands in a source with newer sequences than the range covers, and such
 // sources are still read (MergingCursor::PassEmptyRange).
 //
@@ -47,6 +48,8 @@ namespace firn {
 struct ReadHorizon {
   SequenceNumber complete;
   SequenceNumber as_of;
+  // The reader's clock. In an EmptyRange, the last expiry that the range depends on.
+  UnixTime time{0};
 };
 
 // A reader at `seen` found no key in [lower, upper). A missing `upper` means unbounded.

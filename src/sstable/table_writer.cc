@@ -66,7 +66,8 @@ Result<void> TableWriter::Add(const Entry& entry) {
   }
   last_stands_alone_ = stands_alone;
   if (entry.kind == Kind::kPutWithExpiry) {
-    if (!options_.needs_expired_entries || !IsExpired(entry.value, options_.now)) {
+    if (options_.expiry_applied_to.count() == 0 ||
+        !IsExpired(entry.value, options_.expiry_applied_to)) {
       expiries_.Add(ExpiryOf(entry.value), entry.key.size() + entry.value.size());
     }
   } else if (entry.kind == Kind::kMerge) {

@@ -40,8 +40,9 @@ struct TableWriterOptions {
   // Used to reserve space for filter hashes. 0 if unknown.
   std::size_t expected_entries = 0;
   UnixTime now{0};
-  // Set if entries that expired before `now` are still needed, so recompacting would not drop them.
-  bool needs_expired_entries = false;
+  // Entries that expired by this time are here because they are needed. They do not count towards
+  // half_expired_at, or the table would be compacted again and again.
+  UnixTime expiry_applied_to{0};
 };
 
 class TableWriter {

@@ -49,11 +49,25 @@ class ExpiryRun {
       case 1: engine_.engine().CompactLevel(static_cast<int>(random_.Below(3))).value(); break;
       case 2: engine_.engine().CompactRange({}).value(); break;
       case 3: Reopen(); break;
-      case 4:
+      case 4: VisitTheFuture(); break;
       case 5:
       case 6: engine_.scheduler().Advance(milliseconds(1 + random_.Below(40))); break;
       default: Write();
     }
+  }
+
+  // Nothing is written meanwhile, and afterwards the model must hold as before.
+  void VisitTheFuture() {
+    engine_.SetWallClockError(std::chrono::days(365));
+    if (random_.OneIn(4)) {
+      Reopen();
+    }
+    engine_.scheduler().Advance(milliseconds(random_.Below(20)));
+    if (random_.OneIn(2)) {
+      engine_.engine().CompactRange({}).value();
+    }
+    Check();
+    engine_.SetWallClockError(milliseconds(0));
   }
 
   void Reopen() {
@@ -267,6 +281,78 @@ TEST(Expiry, AFewLongLivedEntriesDoNotKeepExpiredOnesOnDisk) {
   engine.scheduler().Advance(std::chrono::minutes(1));
   engine.scheduler().RunUntilIdle();
   EXPECT_EQ(engine.EntriesInTables(), 2u);
+}
+
+class WrongClock : public testing::Test {
+ protected:
+  static constexpr std::chrono::days kYear{365};
+  static constexpr std::uint64_t kKeys = 200;
+
+  WrongClock() {
+    engine_.Open(options_).value();
+    Database database = engine_.Handle();
+    for (std::uint64_t i = 0; i < kKeys; ++i) {
+      database.Put(std::to_string(i), "value", {.expire_after = std::chrono::days(30)}).value();
+    }
+    database.CompactRange().value();
+  }
+
+  void Run(std::chrono::seconds time) {
+    engine_.scheduler().Advance(time);
+    engine_.scheduler().RunUntilIdle();
+  }
+  void ReopenWithError(milliseconds error) {
+    engine_.Close().value();
+    engine_.SetWallClockError(error);
+    engine_.Open(options_).value();
+  }
+  std::uint64_t Scanned() {
+    std::uint64_t count = 0;
+    Iterator rows = engine_.engine().NewIterator({});
+    for (rows.SeekToFirst(); rows.valid(); rows.Next()) {
+      ++count;
+    }
+    return count;
+  }
+
+  const Options options_{.sync_interval = milliseconds(1'000)};
+  TestEngine engine_;
+};
+
+TEST_F(WrongClock, HidesEntriesFromGetAndScanOnlyWhileItLasts) {
+  engine_.SetWallClockError(kYear);
+  EXPECT_EQ(Scanned(), 0u);
+  EXPECT_EQ(engine_.Get("7").value(), std::nullopt);
+  Run(std::chrono::minutes(9));
+  engine_.engine().CompactRange({}).value();
+  EXPECT_EQ(Scanned(), 0u);
+  engine_.SetWallClockError(milliseconds(0));
+  EXPECT_EQ(Scanned(), kKeys);
+  EXPECT_EQ(engine_.Get("7").value(), "value");
+}
+
+TEST_F(WrongClock, DestroysNothingAtOpen) {
+  for (const milliseconds error : {milliseconds(kYear), milliseconds(kYear), milliseconds(0)}) {
+    ReopenWithError(error);
+    Run(std::chrono::seconds(3));
+    engine_.engine().CompactRange({}).value();
+  }
+  EXPECT_EQ(Scanned(), kKeys);
+}
+
+TEST_F(WrongClock, IsBelievedOnceItHasKeptPace) {
+  engine_.SetWallClockError(kYear);
+  Run(std::chrono::minutes(11));
+  EXPECT_EQ(engine_.EntriesInTables(), 0u);
+}
+
+TEST_F(WrongClock, DoesNotKeepBriefProgramsFromReclaimingSpace) {
+  ReopenWithError(kYear);
+  Run(std::chrono::seconds(1));
+  EXPECT_EQ(engine_.EntriesInTables(), kKeys);
+  ReopenWithError(kYear + std::chrono::hours(1));
+  engine_.scheduler().RunUntilIdle();
+  EXPECT_EQ(engine_.EntriesInTables(), 0u);
 }
 
 }  // namespace

@@ -49,6 +49,7 @@ class TestEngine {
     const auto elapsed = scheduler_ ? scheduler_->clock().Now() : std::chrono::nanoseconds(0);
     scheduler_ = std::make_shared<SteppedScheduler>(seed_);
     scheduler_->Advance(elapsed);
+    scheduler_->SetWallClockError(wall_clock_error_);
     auto engine =
         Engine::Open({.files = files_,
                       .scheduler = scheduler_,
@@ -113,6 +114,12 @@ class TestEngine {
         engine_, nullptr, internal::DatabaseHandle::OnDestruction::kLeavesOpen));
   }
 
+  // Lasts across reopens.
+  void SetWallClockError(std::chrono::milliseconds error) {
+    wall_clock_error_ = error;
+    scheduler_->SetWallClockError(error);
+  }
+
   // These take effect at the next Open.
   void set_manifest_bytes_max(std::uint64_t bytes) { manifest_bytes_max_ = bytes; }
   void set_retention(std::function<Result<Retention>(const AppliedPoint&)> retention) {
@@ -171,6 +178,7 @@ class TestEngine {
   }
 
   std::uint64_t seed_;
+  std::chrono::milliseconds wall_clock_error_{0};
   std::uint64_t manifest_bytes_max_ = VersionSet::kRollOverBytes;
   std::function<Result<Retention>(const AppliedPoint&)> retention_;
   std::shared_ptr<MemoryFileSystem> memory_;

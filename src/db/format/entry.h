@@ -156,7 +156,7 @@ class CopiedValue final : public ValueSource {
 //
 // Expiring entries (kPutWithExpiry). The value starts with the expiry time in milliseconds since
 // 1970, as eight little-endian bytes. From then on no reader sees the entry, even through a
-// snapshot, and compactions drop it.
+// snapshot, and compactions drop it once the clock is confirmed (db/version/confirmed_clock.h).
 
 inline constexpr std::size_t kExpiryBytes = 8;
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(version
-  SOURCES damage_registry.cc key_scale.cc manifest.cc table_file.cc version.cc version_edit.cc
-    version_set.cc
+  SOURCES confirmed_clock.cc damage_registry.cc key_scale.cc manifest.cc table_file.cc version.cc
+    version_edit.cc version_set.cc
   USES format sstable wal env base)
 if(FIRN_TESTS)
   firn_test(version_test

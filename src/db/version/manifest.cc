@@ -174,25 +174,27 @@ namespace {
 constexpr SlotFormat kFormat{
     .name = kSuperFileName, .magic = "FIRNSUPR", .version = 1, .field_bytes = 8 + 8};
 constexpr std::size_t kCleanEndOffset = 48;
-constexpr std::size_t kCleanEndFieldBytes = 8 + 8;
+constexpr std::size_t kClockOffset = 72;
+
+// An optional record in a slot's padding. Zeros mean absent.
+using Extension = std::pair<std::uint64_t, std::uint64_t>;
+constexpr std::size_t kExtensionFieldBytes = 8 + 8;
 
 // The checksum extends the slot's, which invalidates a record left by another generation.
-void StoreCleanEnd(char* out, const CleanEnd& end, std::uint32_t slot_checksum) {
-  StoreLittle(out, end.segment.value);
-  StoreLittle(out + 8, end.last_sequence.value);
-  StoreLittle(out + kCleanEndFieldBytes, Crc32c({out, kCleanEndFieldBytes}, slot_checksum));
+void StoreExtension(char* out, const Extension& fields, std::uint32_t slot_checksum) {
+  StoreLittle(out, fields.first);
+  StoreLittle(out + 8, fields.second);
+  StoreLittle(out + kExtensionFieldBytes, Crc32c({out, kExtensionFieldBytes}, slot_checksum));
 }
 
-std::optional<CleanEnd> LoadCleanEnd(std::string_view slot, std::uint32_t slot_checksum) {
-  Decoder in(slot.substr(std::min(slot.size(), kCleanEndOffset)));
-  const std::string_view fields = in.Bytes(kCleanEndFieldBytes);
+Extension LoadExtension(std::string_view slot, std::size_t offset, std::uint32_t slot_checksum) {
+  Decoder in(slot.substr(std::min(slot.size(), offset)));
+  const std::string_view fields = in.Bytes(kExtensionFieldBytes);
   const auto checksum = in.Little<std::uint32_t>();
   if (!in.ok() || checksum != Crc32c(fields, slot_checksum)) {
-    return std::nullopt;
+    return {};
   }
-  const CleanEnd end{.segment = {LoadLittle<std::uint64_t>(fields.data())},
-                     .last_sequence = {LoadLittle<std::uint64_t>(fields.data() + 8)}};
-  return end.segment.value == 0 ? std::nullopt : std::optional(end);  // Zero means absent.
+  return {LoadLittle<std::uint64_t>(fields.data()), LoadLittle<std::uint64_t>(fields.data() + 8)};
 }
 
 }  // namespace
@@ -202,10 +204,17 @@ std::string Encode(const SuperSlot& slot, std::size_t slot_index) {
   PutLittle(fields, slot.durable.manifest.value);
   PutLittle(fields, slot.durable.edit);
   std::string out = EncodeSlot(kFormat, slot.generation, fields, slot_index);
+  const auto checksum =
+      LoadLittle<std::uint32_t>(out.data() + SlotHeadBytes(kFormat) - sizeof(std::uint32_t));
   if (slot.clean_end) {
-    const auto checksum =
-        LoadLittle<std::uint32_t>(out.data() + SlotHeadBytes(kFormat) - sizeof(std::uint32_t));
-    StoreCleanEnd(out.data() + kCleanEndOffset, *slot.clean_end, checksum);
+    StoreExtension(out.data() + kCleanEndOffset,
+                   {slot.clean_end->segment.value, slot.clean_end->last_sequence.value}, checksum);
+  }
+  if (slot.clock != ClockRecord{}) {
+    StoreExtension(out.data() + kClockOffset,
+                   {static_cast<std::uint64_t>(slot.clock.confirmed.count()),
+                    static_cast<std::uint64_t>(slot.clock.unconfirmed.count())},
+                   checksum);
   }
   return out;
 }
@@ -219,7 +228,12 @@ Result<std::optional<SuperSlot>> DecodeSuperSlot(std::string_view bytes, std::si
   SuperSlot super{.generation = slot->generation, .durable = {}};
   super.durable.manifest = {fields.Little<std::uint64_t>()};
   super.durable.edit = fields.Little<std::uint64_t>();
-  super.clean_end = LoadCleanEnd(bytes, slot->checksum);
+  if (const auto [segment, last] = LoadExtension(bytes, kCleanEndOffset, slot->checksum);
+      segment != 0) {
+    super.clean_end = {.segment = {segment}, .last_sequence = {last}};
+  }
+  const auto [confirmed, unconfirmed] = LoadExtension(bytes, kClockOffset, slot->checksum);
+  super.clock = {.confirmed = UnixTime(confirmed), .unconfirmed = UnixTime(unconfirmed)};
   return std::optional(super);
 }
 
@@ -262,10 +276,12 @@ Result<std::unique_ptr<Superblock>> Superblock::Open(FileSystem& files,
   return std::unique_ptr<Superblock>(new Superblock(std::move(file)));
 }
 
-Result<void> Superblock::Write(ManifestPosition durable, std::optional<CleanEnd> clean_end) {
+Result<void> Superblock::Write(ManifestPosition durable, std::optional<CleanEnd> clean_end,
+                               const ClockRecord& clock) {
   Result<void> written = file_->Write([&](std::uint64_t generation, std::size_t slot_index) {
-    return Encode({.generation = generation, .durable = durable, .clean_end = clean_end},
-                  slot_index);
+    return Encode(
+        {.generation = generation, .durable = durable, .clean_end = clean_end, .clock = clock},
+        slot_index);
   });
   file_->ReleaseDescriptor();
   return written;

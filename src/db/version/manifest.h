@@ -96,10 +96,19 @@ struct CleanEnd {
   friend bool operator==(const CleanEnd&, const CleanEnd&) = default;
 };
 
+// What a ConfirmedClock passes to the next process. Zeros if absent.
+struct ClockRecord {
+  UnixTime confirmed{0};
+  UnixTime unconfirmed{0};  // The oldest wall clock reading that awaits confirmation.
+
+  friend bool operator==(const ClockRecord&, const ClockRecord&) = default;
+};
+
 struct SuperSlot {
   std::uint64_t generation = 0;
   ManifestPosition durable;  // The manifest must hold at least this many edits.
   std::optional<CleanEnd> clean_end{};
+  ClockRecord clock{};
 
   friend bool operator==(const SuperSlot&, const SuperSlot&) = default;
 };
@@ -125,7 +134,8 @@ class Superblock {
 
   // Persists `durable`. Blocks on disk I/O. Fails with kIo or kNoSpace; after kNoSpace either the
   // old or the new position applies until a later call succeeds. Not thread-safe.
-  Result<void> Write(ManifestPosition durable, std::optional<CleanEnd> clean_end = std::nullopt);
+  Result<void> Write(ManifestPosition durable, std::optional<CleanEnd> clean_end = std::nullopt,
+                     const ClockRecord& clock = {});
 
  private:
   explicit Superblock(std::unique_ptr<TwoSlotFile> file) : file_(std::move(file)) {}

@@ -78,6 +78,12 @@ void VersionSet::NoteExisting(ManifestNumber manifest) {
   next_manifest_ = std::max(next_manifest_, manifest.Next());
 }
 
+void VersionSet::StartClock(const Clock& clock) {
+  const bool is_fresh = last_super_.generation == 0;
+  clock_ = std::make_unique<ConfirmedClock>(
+      clock, is_fresh ? ClockRecord{.confirmed = clock.UnixNow()} : last_super_.clock);
+}
+
 Result<void> VersionSet::StartManifest() {
   if (super_ == nullptr) {
     // The manifest's directory sync also covers a newly created SUPER.
@@ -211,7 +217,8 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
     ++super_writes_;
     super_is_settled_ = false;
   }
-  FIRN_TRY(super_->Write(position, clean_end));
+  FIRN_TRY(
+      super_->Write(position, clean_end, clock_ != nullptr ? clock_->Record() : ClockRecord{}));
   if (other_manifest_) {  // Both slots now name the current manifest.
     static_cast<void>(files_->Delete(JoinPath(directory_, ManifestFileName(*other_manifest_))));
     other_manifest_.reset();
@@ -266,7 +273,7 @@ Result<void> TableOutput::BeginNamed(const TableName& name, std::uint64_t expect
                                .codecs = setup_.codecs,
                                .expected_entries = expected_entries,
                                .now = setup_.now,
-                               .needs_expired_entries = setup_.needs_expired_entries,
+                               .expiry_applied_to = setup_.expiry_applied_to,
                            }));
   return {};
 }

@@ -15,6 +15,7 @@
 
 #include "base/mutex.h"
 #include "db/format/keyspace.h"
+#include "db/version/confirmed_clock.h"
 #include "db/version/manifest.h"
 #include "db/version/table_file.h"
 #include "db/version/version.h"
@@ -69,6 +70,12 @@ class VersionSet {
   // Recorded by the previous run. Valid between Recover and StartManifest.
   const std::optional<CleanEnd>& clean_end() const { return last_super_.clean_end; }
 
+  // Continues the clock that SUPER records, and stores it with each later write of SUPER. A Fresh
+  // set has no data to protect, so it trusts the wall clock. Call before StartManifest.
+  void StartClock(const Clock& clock);
+  // Requires StartClock. Thread-safe.
+  UnixTime ConfirmedNow() const { return clock_->Now(); }
+
   // The state after the last successful Log. Only the logging thread may read it.
   const std::shared_ptr<const Version>& version() const { return state_.version; }
   WalNumber min_wal() const { return state_.min_wal; }
@@ -106,6 +113,7 @@ class VersionSet {
   const std::string directory_;
   const std::shared_ptr<TableDirectory> tables_;
   std::uint64_t roll_over_bytes_ = kRollOverBytes;
+  std::unique_ptr<ConfirmedClock> clock_;
 
   // Thread-safe.
   std::atomic<std::uint64_t> next_table_{1};
@@ -152,7 +160,7 @@ class TableOutput {
     std::uint64_t seed = 0;
     SequenceNumber range_deletes_applied_to{};  // See TableMeta.
     UnixTime now{0};
-    bool needs_expired_entries = false;  // See TableWriterOptions.
+    UnixTime expiry_applied_to{0};  // See TableWriterOptions.
   };
 
   // Destruction deletes the file of a table that was begun and not finished.

@@ -63,7 +63,7 @@ TimerId SteppedScheduler::Every(nanoseconds interval, std::function<void()> task
 void SteppedScheduler::Cancel(TimerId timer) { timers_.erase(timer); }
 
 void SteppedScheduler::MoveTo(nanoseconds time) {
-  clock_.Advance(std::max(time - clock_.Now(), nanoseconds(0)));
+  clock_.right.Advance(std::max(time - clock_.Now(), nanoseconds(0)));
 }
 
 bool SteppedScheduler::FireNextTimer(nanoseconds limit) {

@@ -29,6 +29,8 @@ class SteppedScheduler final : public Scheduler {
   // Advances virtual time, firing each timer at its deadline.
   void Advance(std::chrono::nanoseconds duration);
   std::size_t pending() const;
+  // Sets how far the wall clock is ahead of the right time.
+  void SetWallClockError(std::chrono::milliseconds error) { clock_.error = error; }
 
   void Submit(Lane lane, std::function<void()> task) override;
   TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) override;
@@ -43,6 +45,13 @@ class SteppedScheduler final : public Scheduler {
   const Clock& clock() const override { return clock_; }
 
  private:
+  struct SkewedClock final : Clock {
+    std::chrono::nanoseconds Now() const override { return right.Now(); }
+    std::chrono::milliseconds UnixNow() const override { return right.UnixNow() + error; }
+
+    ManualClock right;
+    std::chrono::milliseconds error{0};
+  };
   struct LaneState {
     std::deque<std::function<void()>> tasks;
     bool running = false;
@@ -58,7 +67,7 @@ class SteppedScheduler final : public Scheduler {
   void MoveTo(std::chrono::nanoseconds time);
 
   Random random_;
-  ManualClock clock_;
+  SkewedClock clock_;
   std::array<LaneState, kLaneCount> lanes_;
   std::map<TimerId, Timer> timers_;
   TimerId last_timer_ = 0;
