@@ -4,7 +4,8 @@ firn_part(db
     directory.cc directory_format.cc leveldb_guard.cc
     engine.cc flusher.cc history_reclaimer.cc iterator.cc keyspaces.cc
     memory_budget.cc merging_cursor.cc open.cc read_path.cc read_set.cc repair.cc
-    scrubber.cc shared_resources.cc transaction.cc tree.cc view.cc write_path.cc
+    scrubber.cc shared_resources.cc space_reserve.cc
+    transaction.cc tree.cc view.cc write_path.cc
   USES compaction version sstable memtable wal format env base)
 if(FIRN_TESTS)
   firn_test(db_test

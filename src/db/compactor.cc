@@ -80,6 +80,9 @@ bool HasOperandAbove(const View& view, std::string_view key, int target_level,
 // Retry delay for a salvage that failed to read or ran out of space.
 constexpr std::chrono::minutes kSalvageRetryDelay{1};
 
+// Room for a manifest edit, which even a job that writes no table needs.
+constexpr std::uint64_t kEditBytes = 64 << 10;
+
 // Extra outputs that a compaction installed in parts keeps on disk at any time.
 constexpr std::uint64_t kOutputsAhead = 2;
 
@@ -91,6 +94,23 @@ std::vector<TableNumber> NumbersOf(const CompactionPlan& plan) {
     }
   }
   return numbers;
+}
+
+std::uint64_t LargestInputBytes(const CompactionPlan& plan) {
+  std::uint64_t largest = 0;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      largest = std::max(largest, table->meta().bytes());
+    }
+  }
+  return largest;
+}
+
+bool HasTombstones(const Version& version) {
+  bool has_any = !version.range_tombstones().empty();
+  version.ForEachTable(
+      [&has_any](int, const TableMeta& table) { has_any |= table.properties.tombstone_count > 0; });
+  return has_any;
 }
 
 std::vector<TableNumber> NumbersIn(const Version& version, int level, const KeyRange& range) {
@@ -228,7 +248,11 @@ void Compactor::RunLane(Lane lane) {
     }
   }
   DeleteInputs();
-  UpdateSpaceReserve();
+  const bool is_idle = [this] {
+    MutexLock lock(mutex_);
+    return idle_;
+  }();
+  engine_.UpdateReserve(is_idle);
   Schedule();
 }
 
@@ -325,6 +349,7 @@ Result<CompactionResult> Compactor::Salvage(const CompactionPlan& plan, Lane lan
 
 Result<CompactionResult> Compactor::RunPlan(CompactionPlan plan, Lane lane) {
   FIRN_TRY(engine_.background_error_.CheckWritable());
+  engine_.reserve_.MakeRoom(kEditBytes);
   const auto start = setup_.Now();
   FIRN_TRY_ASSIGN(CompactionResult result, plan.salvages ? Salvage(plan, lane)
                                            : plan.delete_only || plan.trivial_move
@@ -351,28 +376,6 @@ void Compactor::DeleteInputs() {
   tree_.DeleteRemoved();
 }
 
-// Reserves disk space for deletes, which need room for the log, a flush and a compaction before
-// they free any. On a nearly full disk, puts fail with kNoSpace while deletes continue. The reserve
-// grows with the database, so that a small one can start on a small disk.
-void Compactor::UpdateSpaceReserve() {
-  const Result<std::uint64_t> free = setup_.files().FreeBytes(setup_.directory);
-  if (!free || !setup_.options.wal || !setup_.live->auto_compaction) {
-    return;  // Without a WAL, writes replay an external log that has already accepted them.
-  }
-  const std::shared_ptr<const Version> version = tree_.version();
-  std::uint64_t table_bytes = 0;
-  for (int level = 0; level < kLevelCount; ++level) {
-    table_bytes += version->bytes(level);
-  }
-  // Enough for a log segment, a flush, and a compaction's extra outputs.
-  const std::uint64_t reserve =
-      std::min(table_bytes / 8,
-               2 * setup_.options.memtable_bytes + kOutputsAhead * setup_.options.table_bytes);
-  engine_.free_bytes_ = *free;
-  // Hysteresis keeps each put from flipping the state.
-  engine_.is_low_on_space_ = *free < (engine_.is_low_on_space_ ? reserve + reserve / 4 : reserve);
-}
-
 void Compactor::RecheckFreeSpace() {
   for (Backoff* backoff : {&level0_.backoff, &deep_.backoff}) {
     if (backoff->waiting()) {
@@ -385,6 +388,10 @@ void Compactor::RecheckFreeSpace() {
 bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
   const std::uint64_t tombstones = view.active->tombstone_count();
   const bool is_queue = IsQueueWorkload(tombstones, view.active->entry_count());
+  if (setup_.options.wal && setup_.live->auto_compaction && engine_.reserve_.is_nearly_full() &&
+      idle && (tombstones > 0 || !view.active->ranges().empty())) {
+    return true;  // Any space is worth it, and the flush also frees the log.
+  }
   return setup_.live->compact_when_idle && setup_.live->auto_compaction &&
          level0_.backoff.IsDue(setup_.Now()) && (idle || is_queue) &&
          IsFlushWorthwhile(*view.version, tombstones);
@@ -485,7 +492,8 @@ std::uint64_t Compactor::SpaceNeededFor(const CompactionPlan& plan) const {
 // runs even if it might not fit, because outputs are often smaller than inputs and a failure is
 // harmless.
 Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) const {
-  FIRN_TRY_ASSIGN(const std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
+  FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
+  free += engine_.reserve_.held_bytes();
   const int level = plan.inputs.front().level;
   const std::uint64_t ahead = kOutputsAhead * setup_.options.table_bytes;
   if (free < SpaceNeededFor(plan) && level + 1 == plan.target_level) {
@@ -494,13 +502,16 @@ Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) const {
       plan = OldestOf(plan, *tree_.version(), free - std::min(free, ahead));
     }
   }
-  const std::uint64_t need =
-      plan.in_parts ? std::min(ahead, SpaceNeededFor(plan)) : SpaceNeededFor(plan);
+  std::uint64_t need = plan.in_parts ? std::min(ahead, SpaceNeededFor(plan)) : SpaceNeededFor(plan);
+  if (engine_.reserve_.is_nearly_full() && HasTombstones(*tree_.version())) {
+    need = std::min(need, LargestInputBytes(plan));  // Nothing else can give space back.
+  }
   if (free < need) {
     return Error{ErrorCode::kNoSpace, setup_.directory + ": a compaction needs " +
                                           std::to_string(need) + " bytes, " + std::to_string(free) +
                                           " are free"};
   }
+  engine_.reserve_.MakeRoom(SpaceNeededFor(plan) + kEditBytes);
   return plan;
 }
 
@@ -619,6 +630,11 @@ std::uint64_t Compactor::pending() const {
   const bool level0 = level0_.task.is_scheduled() || IsDue(Lane::kFlush);
   const bool deep = deep_.task.is_scheduled() || IsDue(Lane::kCompaction);
   return (level0 ? 1u : 0u) + (deep ? 1u : 0u) + (manual_runs_ ? 1u : 0u);
+}
+
+bool Compactor::is_running() const {
+  MutexLock lock(mutex_);
+  return !busy_.empty() || manual_runs_;
 }
 
 void Compactor::Stop() {

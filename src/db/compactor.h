@@ -57,13 +57,12 @@ class Compactor {
   // Reports that such a flush ran out of space.
   void NoteNoSpaceForFlush();
 
-  // Checks free space, and decides whether to reserve the rest for deletes and compactions.
-  void UpdateSpaceReserve();
   // Rechecks free space after a compaction ran out of it.
   void RecheckFreeSpace();
 
   // Jobs that run, wait for their lane, or are due.
   std::uint64_t pending() const;
+  bool is_running() const;
 
   // Makes running jobs end at their next pause, so that flushes need not wait for them.
   void RequestCancel() { cancel_requested_.store(true, std::memory_order_relaxed); }

@@ -58,6 +58,7 @@ Result<Database> Database::Open(const std::string& directory, const Options& opt
     used.durability = Durability::kProcess;
   }
   environment.logs_events = !options.in_memory;
+  environment.holds_reserve = !options.in_memory;
   FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine,
                   Engine::Open(std::move(environment), directory, used));
   engine->keyspaces().Load();

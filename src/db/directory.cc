@@ -147,7 +147,7 @@ Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& dir
     } else if (name == kUnfinishedRepairFileName) {
       listing.has_repair_mark = true;
     } else if (name == kLockFileName || name == kCurrentFileName || name == kEventsFileName ||
-               name == kOlderEventsFileName || name == kScrubFileName) {
+               name == kOlderEventsFileName || name == kScrubFileName || IsReserveFileName(name)) {
       listing.notes.push_back(name);
     }
   }

@@ -44,6 +44,12 @@ inline constexpr std::string_view kEventsFileName = "EVENTS.log";
 inline constexpr std::string_view kOlderEventsFileName = "EVENTS.old.log";
 // How far the scrub has come.
 inline constexpr std::string_view kScrubFileName = "SCRUB";
+// The numbered files of the SpaceReserve.
+inline constexpr std::string_view kReserveFilePrefix = "RESERVE-";
+inline bool IsReserveFileName(std::string_view name) {
+  return name.starts_with(kReserveFilePrefix) && name.size() > kReserveFilePrefix.size() &&
+         name.find_first_not_of("0123456789", kReserveFilePrefix.size()) == std::string_view::npos;
+}
 
 // The files in a database directory, classified by name.
 struct DirectoryListing {
@@ -53,7 +59,7 @@ struct DirectoryListing {
   bool has_super = false;
   bool has_repair_mark = false;    // Ignored if SUPER is valid.
   bool has_leveldb_guard = false;  // Possibly incomplete (leveldb_guard.h).
-  std::vector<std::string> notes;  // LOCK, CURRENT, SCRUB, event logs; no data depends on them.
+  std::vector<std::string> notes;  // LOCK, event logs and others on which no data depends.
 };
 Result<DirectoryListing> ListDirectory(FileSystem& files, const std::string& directory);
 

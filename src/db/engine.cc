@@ -118,6 +118,8 @@ void Engine::Begin() {
   if (setup_.options.resources != nullptr) {
     setup_.options.resources->shared().Join(this);
   }
+  reserve_.AdoptFiles();
+  reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kGrow);
   flusher_.Schedule();
   compactor_.Schedule();
   last_write_seen_ = setup_.Now();
@@ -163,7 +165,6 @@ void Engine::Tick() {
   }
   flusher_.RecheckFreeSpace();
   compactor_.RecheckFreeSpace();
-  compactor_.UpdateSpaceReserve();
   PeriodicSync();
   if (background_error_.no_space()) {
     flusher_.Schedule();
@@ -181,6 +182,7 @@ void Engine::Tick() {
     }
   }
   was_idle_ = idle;
+  UpdateReserve(idle);
   FlushDeletes(idle);
   reclaimer_.Schedule();
   tree_.DeleteRemoved();
@@ -189,7 +191,7 @@ void Engine::Tick() {
 // Reports conditions that no single job reports.
 void Engine::ReportChanges() {
   const auto no_space = background_error_.no_space();
-  const bool lacks_space = no_space || is_low_on_space_;
+  const bool lacks_space = no_space || reserve_.is_low();
   if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
     const std::string why = no_space
                                 ? no_space->context
@@ -240,6 +242,19 @@ bool Engine::IsIdle() {
   return setup_.Now() - last_write_seen_ >= kIdleAfter;
 }
 
+void Engine::UpdateReserve(bool idle) {
+  if (reserve_.is_low() && log_ != nullptr) {
+    log_->ReleaseSpareSegments();  // Large segments would use up the reserve.
+  }
+  using Files = SpaceReserve::Files;
+  const std::shared_ptr<const View> view = CurrentViewReference();
+  // Running work may have counted on the space that is free.
+  const bool is_working = !view->frozen_newest_first.empty() || compactor_.is_running();
+  reserve_.Update(*view, is_working && reserve_.is_nearly_full() ? Files::kKeep
+                         : idle                                  ? Files::kResize
+                                                                 : Files::kGrow);
+}
+
 void Engine::FlushDeletes(bool idle) {
   const bool history_trimmed = idle && history_trimmed_.exchange(false);
   if (!history_trimmed && !compactor_.IsFlushOfDeletesDue(*CurrentViewReference(), idle)) {
@@ -287,6 +302,12 @@ Result<void> Engine::Close() {
   memory_->Stop();
   Result<void> closed = CloseLog();
   if (!setup_.options.read_only) {
+    if (log_ != nullptr) {
+      log_->ReleaseSpareSegments();
+    }
+    if (closed) {
+      reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kFinal);
+    }
     ReportDamage();
     ReportEvent({.kind = Event::Kind::kClosed,
                  .text = closed ? setup_.directory : closed.error().Describe()});

@@ -39,6 +39,7 @@
 #include "db/memory_budget.h"
 #include "db/read_path.h"
 #include "db/scrubber.h"
+#include "db/space_reserve.h"
 #include "db/tree.h"
 #include "env/scheduler.h"
 #include "firn/database.h"
@@ -211,6 +212,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void ReportDamage();
   bool IsIdle();
   void FlushDeletes(bool idle);
+  void UpdateReserve(bool idle);
   // Prefaults memtable and log pages on a separate lane. Otherwise a writer waits for the kernel to
   // zero each page and allocate it in the file, which takes as long as ten writes.
   void PrepareMemory();
@@ -242,6 +244,8 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void CountDelay(const WriteController::Delay& delay);
   Result<void> SyncLog();
   Result<void> RunExclusively(const std::function<Result<void>()>& action);
+  // After kNoSpace from the log, frees what it can. Returns whether a retry may succeed.
+  bool FreeSpaceFor(const Error& error);
   void StopUnlessFull(const Error& error);
   void FreeDeletedRanges(std::string_view operations);
   // Called periodically. Syncs new writes, or marks an idle log as synced.
@@ -269,8 +273,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   mutable SnapshotList snapshots_;
   Tree tree_;
   WriteController controller_;
-  std::atomic<bool> is_low_on_space_{false};  // See Compactor::UpdateSpaceReserve.
-  std::atomic<std::uint64_t> free_bytes_{0};
+  SpaceReserve reserve_{setup_, background_error_};
   WriteCounters write_counters_;
   Mutex event_log_mutex_;
   std::unique_ptr<Log> log_;

@@ -45,6 +45,7 @@ struct Environment {
   MergeOperators merge_operators{};
   // Starts the scrub at open, unless the database is read-only.
   std::optional<ScrubOptions> scrub{};
+  bool holds_reserve = false;  // Preallocates the files of the SpaceReserve.
 };
 
 // Options that may change while the database is open.

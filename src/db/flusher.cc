@@ -108,6 +108,9 @@ void Flusher::SyncAndInstall(Written written) {
 // Marks this memtable and all later ones for retry.
 void Flusher::GiveUp(std::uint64_t ticket, const Error& error) {
   backoff_.NoteFailure(setup_.Now(), setup_.FreeBytes());
+  if (error.code == ErrorCode::kNoSpace) {
+    engine_.reserve_.Release();
+  }
   MutexLock lock(mutex_);
   begun_ticket_ = std::min(begun_ticket_, ticket - 1);
   NoteFailure(error);  // Last, so that a later successful flush sees the state above and retries.
@@ -139,6 +142,7 @@ Result<Flusher::Written> Flusher::Write(FrozenMemtable frozen) const {
       RangeSet::Of(frozen.memtable->ranges().All(), readers.SequencesOfRanges());
   std::vector<UnsyncedTable> tables;
   const std::uint64_t entries = frozen.memtable->entry_count();
+  engine_.reserve_.MakeRoom(SpaceReserve::FlushBytes(frozen.memtable->data_bytes(), entries));
   const bool is_one_table = IsExpected(frozen.ticket);
   FlushCut cut(entries);
   TableOutput::Setup setup = tree_.output_setup();

@@ -48,6 +48,11 @@ class Opener {
             "run 'firn repair " + setup_.directory + " --to NEW' to salvage the readable data"};
   }
 
+  // After Run has failed. Returns whether that freed any space.
+  bool ReleaseReserve() {
+    return lock_ != nullptr && SpaceReserve::DeleteFiles(files(), setup_.directory);
+  }
+
   std::shared_ptr<Engine> MakeClosed() {
     versions_ = VersionSet::Fresh(setup_.environment.files, setup_.directory, tables_);
     versions_->StartClock(setup_.scheduler().clock());
@@ -399,7 +404,7 @@ class Opener {
                        {.tables = std::move(tables_),
                         .versions = std::move(versions_),
                         .view = std::move(view),
-                        .lock = std::move(lock_)}),
+                        .lock = lock_}),
             Engine::EngineDeleter()};
   }
 
@@ -611,6 +616,13 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
     environment.copies = environment.files;
   }
   if (!options.read_only) {
+    {
+      Opener opener(environment, path, options);
+      Result<std::shared_ptr<Engine>> engine = opener.Run();
+      if (engine || engine.error().code != ErrorCode::kNoSpace || !opener.ReleaseReserve()) {
+        return engine;
+      }
+    }
     return Opener(std::move(environment), path, options).Run();
   }
   const auto state = std::make_shared<UnlockedFiles>(environment.files, path);

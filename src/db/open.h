@@ -8,6 +8,7 @@
 //   5. Start a new manifest, because a crash may have torn the old one.
 //   6. Start a new log segment, which records where its predecessor ended.
 //   7. Delete unreferenced files.
+// If the disk is full, the files of the SpaceReserve are deleted and all steps are repeated.
 // A read-only open stops after step 4 and tolerates damage: a missing table fails only the reads
 // that need it, and a damaged log is replayed up to the damage. Verify, and scans that reach their
 // end, then report the missing data.

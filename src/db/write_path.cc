@@ -121,9 +121,9 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
   if (!operations.empty()) {
     FIRN_TRY(CheckOperations(request));
   }
-  if (is_low_on_space_.load(std::memory_order_relaxed) && HasPuts(request)) [[unlikely]] {
+  if (reserve_.is_low() && HasPuts(request)) [[unlikely]] {
     return Error{ErrorCode::kNoSpace,
-                 setup_.directory + ": only " + std::to_string(free_bytes_.load()) +
+                 setup_.directory + ": only " + std::to_string(reserve_.available_bytes()) +
                      " bytes are free, reserved for deletes and compactions: free disk space"};
   }
   FIRN_TRY(background_error_.CheckWritable());
@@ -255,8 +255,12 @@ Result<void> Engine::AppendToLog(Requests requests) {
     append_parts_.push_back(request->key);
     append_parts_.push_back(request->value);
   }
-  if (Result<void> appended = log_->Append(SequenceNumber{last_sequence_ + 1}, append_parts_);
-      !appended) {
+  const SequenceNumber first{last_sequence_ + 1};
+  Result<void> appended = log_->Append(first, append_parts_);
+  if (!appended && FreeSpaceFor(appended.error())) [[unlikely]] {
+    appended = log_->Append(first, append_parts_);
+  }
+  if (!appended) {
     StopUnlessFull(appended.error());
     return appended;
   }
@@ -311,6 +315,16 @@ void Engine::RecordChange(SequenceNumber first, std::string_view operations) {
                setup_.options.change_retention());
 }
 
+bool Engine::FreeSpaceFor(const Error& error) {
+  if (error.code != ErrorCode::kNoSpace || !setup_.environment.holds_reserve) {
+    return false;
+  }
+  log_->ReleaseSpareSegments();  // Also makes the next segment small.
+  reserve_.Release();
+  reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);
+  return true;
+}
+
 // kNoSpace leaves the log intact, and a retry may succeed.
 void Engine::StopUnlessFull(const Error& error) {
   if (error.code != ErrorCode::kNoSpace) {
@@ -336,6 +350,9 @@ Result<void> Engine::SwitchMemtable() {
                         .applied = applied_};
   if (log_ != nullptr) {
     Result<WalNumber> segment = log_->StartSegment();
+    if (!segment && FreeSpaceFor(segment.error())) {
+      segment = log_->StartSegment();
+    }
     if (!segment) {
       StopUnlessFull(segment.error());
       return std::move(segment).error();

@@ -60,7 +60,8 @@ class TestEngine {
                           [memory = memory_](const Version& version, const VersionEdit& change) {
                             CheckOrder(memory, version, change);
                           },
-                      .merge_operators = merge_operators},
+                      .merge_operators = merge_operators,
+                      .holds_reserve = true},
                      kTestDirectory, options);
     if (!engine) {
       return std::move(engine).error();

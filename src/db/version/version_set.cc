@@ -231,7 +231,8 @@ Result<void> VersionSet::WriteSuper(const std::optional<CleanEnd>& clean_end) {
 
 std::vector<std::string> VersionSet::FirstEdits() {
   std::vector<std::string> edits = std::exchange(history_, {});
-  if (edits.empty()) {
+  // On a nearly full disk, the space is needed for the log.
+  if (edits.empty() || files_->FreeBytes(directory_).value_or(UINT64_MAX) < 4 * kHistoryBytesMax) {
     return {EncodeSnapshot()};
   }
   VersionEdit allocated;

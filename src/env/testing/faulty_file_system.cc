@@ -222,6 +222,16 @@ void FaultyFileSystem::SetQuota(std::optional<std::uint64_t> bytes) {
   MutexLock lock(injector_->mutex);
   injector_->quota = bytes;
 }
+void FaultyFileSystem::LeaveFree(const std::string& directory, std::uint64_t bytes) {
+  SetQuota(std::nullopt);
+  for (const std::string& name : base_->List(directory).value()) {
+    const std::string path = JoinPath(directory, name);
+    injector_->Refund(path);
+    injector_->Charge(path, base_->OpenReadable(path).value()->Size().value()).value();
+  }
+  MutexLock lock(injector_->mutex);
+  injector_->quota = injector_->used + bytes;
+}
 void FaultyFileSystem::SetOpenLimit(std::optional<std::size_t> files) {
   MutexLock lock(injector_->mutex);
   injector_->open_limit = files;

@@ -72,6 +72,9 @@ class FaultyFileSystem final : public FileSystem {
   // Limits the bytes appended and allocated, minus deleted files. Beyond the quota, operations
   // return kNoSpace until it is raised or removed. FreeBytes reports the remainder.
   void SetQuota(std::optional<std::uint64_t> bytes);
+  // Sets the quota to the bytes in use plus `bytes`, like another program that takes the rest.
+  // Files in `directory` that this object did not write count from now on.
+  void LeaveFree(const std::string& directory, std::uint64_t bytes);
   // Limits the number of open files. Further opens return kNoSpace.
   void SetOpenLimit(std::optional<std::size_t> files);
   void SetHook(std::function<void(const Operation&)> hook);

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// On a disk with no free byte a database opens, takes deletes and gives space back.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <tuple>
+
+#include "base/check.h"
+#include "engine/story.h"
+#include "engine/test_engine.h"
+
+namespace firn::full_disk_test {
+namespace {
+
+enum class Restart { kNone, kClose, kKill, kPowerLoss };
+
+// The default options, scaled down by 256.
+class FullDisk : public testing::TestWithParam<std::tuple<Restart, bool>> {
+ protected:
+  static constexpr std::uint64_t kDiskBytes = 4 << 20;
+
+  FullDisk() {
+    options_.memory_budget_bytes = 2 << 20;
+    options_.memtable_bytes = options_.table_bytes = 256 << 10;
+    options_.level0_bytes_max = 2 << 20;
+    options_.compression = Compression::kNone;
+    test_.Open(options_).value();
+  }
+
+  static std::string Key(std::uint64_t row) { return std::to_string(1'000'000 + row); }
+  Result<void> Put(std::uint64_t row) { return test_.Put(Key(row), std::string(1'000, 'v')); }
+  void Run(int ticks) {
+    for (; ticks > 0; --ticks) {
+      test_.scheduler().Advance(std::chrono::milliseconds(100));
+      test_.scheduler().RunUntilIdle();
+    }
+  }
+  // Returns the number of rows.
+  std::uint64_t Fill(std::uint64_t rows_max) {
+    std::uint64_t rows = 0;
+    while (rows < rows_max && Put(rows)) {
+      Run(++rows % 50 == 0 ? 1 : 0);
+    }
+    Run(50);
+    test_.engine().Sync().value();
+    return rows;
+  }
+
+  // Another program takes every free byte, while the database is open or between two runs.
+  void LoseTheRest(Restart restart) {
+    Random random(1);
+    switch (restart) {
+      case Restart::kNone: break;
+      case Restart::kClose: test_.Close().value(); break;
+      case Restart::kKill: test_.CrashByKill(); break;
+      case Restart::kPowerLoss: test_.CrashByPowerLoss(random, 0); break;
+    }
+    test_.files().LeaveFree(kTestDirectory, 0);
+    if (restart != Restart::kNone) {
+      test_.Open(options_).value();
+    }
+  }
+
+  void DeleteRows(std::uint64_t deleted, bool by_range) {
+    if (by_range) {
+      test_.Handle().DeleteRange(Key(0), Key(deleted)).value();
+    }
+    for (std::uint64_t row = 0; !by_range && row < deleted; ++row) {
+      test_.Delete(Key(row)).value();
+    }
+  }
+
+  void DeleteAndExpectSpace(std::uint64_t deleted, std::uint64_t rows, bool by_range) {
+    DeleteRows(deleted, by_range);
+    Run(100);
+    EXPECT_LT(test_.EntriesInTables(), rows - deleted * 3 / 4);
+    const Result<void> put = Put(rows);
+    ASSERT_TRUE(put.has_value()) << put.error().Describe();
+    const History::Content content = ReadAll(test_.engine()).value();
+    EXPECT_EQ(content.size(), rows - deleted + 1);
+    EXPECT_EQ(content.begin()->first, Key(deleted));
+  }
+
+  Options options_;
+  TestEngine test_;
+};
+
+INSTANTIATE_TEST_SUITE_P(Ways, FullDisk,
+                         testing::Combine(testing::Values(Restart::kNone, Restart::kClose,
+                                                          Restart::kKill, Restart::kPowerLoss),
+                                          testing::Bool()));
+
+TEST_P(FullDisk, IsFreedByDeletesAfterTheDatabaseFilledIt) {
+  test_.files().SetQuota(kDiskBytes);
+  const std::uint64_t rows = Fill(UINT64_MAX);
+  ASSERT_GT(rows * 1'000, kDiskBytes / 3);
+  LoseTheRest(std::get<0>(GetParam()));
+  DeleteAndExpectSpace(rows * 2 / 3, rows, std::get<1>(GetParam()));
+}
+
+TEST_P(FullDisk, IsFreedByDeletesAfterAnotherProgramFilledIt) {
+  const std::uint64_t rows = Fill(2'400);
+  LoseTheRest(std::get<0>(GetParam()));
+  DeleteAndExpectSpace(rows * 2 / 3, rows, std::get<1>(GetParam()));
+}
+
+// The power fails at each sync and delete while the space is being freed.
+TEST_P(FullDisk, OpensAndLosesNothingAfterAPowerLossWhileItIsFreed) {
+  const std::uint64_t rows = Fill(900);
+  LoseTheRest(std::get<0>(GetParam()));
+  Random random(2);
+  int crashes = 0;
+  test_.files().SetHook([&](const Operation& operation) {
+    if (operation.kind != OperationKind::kSync && operation.kind != OperationKind::kDelete) {
+      return;
+    }
+    if (!random.OneIn(kIsSanitized ? 6 : 1)) {
+      return;
+    }
+    ++crashes;
+    TestEngine after(1, test_.memory().CloneAfterPowerLoss(random));
+    after.files().LeaveFree(kTestDirectory, test_.files().FreeBytes(kTestDirectory).value());
+    const Result<void> opened = after.Open(options_);
+    ASSERT_TRUE(opened.has_value()) << operation.path << ": " << opened.error().Describe();
+    const History::Content content = ReadAll(after.engine()).value();
+    EXPECT_EQ(std::distance(content.lower_bound(Key(600)), content.end()), rows - 600);
+    EXPECT_TRUE(after.Delete(Key(0)).has_value());
+  });
+  DeleteRows(600, std::get<1>(GetParam()));
+  Run(20);
+  test_.files().SetHook(nullptr);
+  EXPECT_GT(crashes, 0);
+  EXPECT_LT(test_.EntriesInTables(), 600u);
+}
+
+}  // namespace
+}  // namespace firn::full_disk_test
