@@ -351,7 +351,7 @@ class Opener {
   // Every open starts a segment, and segments that never fill would accumulate. So release empty
   // ones immediately, and flush once several small ones have piled up.
   Result<void> StartManifest() {
-    constexpr std::size_t kSegmentsMax = 8;
+    constexpr std::size_t kSegmentsMax = 6;
     const std::size_t segments = NeededSegments().size();
     if (active_->empty() && frozen_.empty() && (SkipAppliedRangeDeletes() || segments > 0)) {
       VersionEdit edit;
