@@ -33,6 +33,7 @@ class RaftStorage {
 // What to make durable, in this order.
 struct LogWrite {
   HardState hard;
+  PossibleLoss loss;
   std::optional<StateSnapshot> snapshot;  // Replaces the log and the state machine.
   std::vector<LogEntry> entries;          // The first may replace the end of the log.
   // Votes and acknowledgements that depend on this write, the node's own included.

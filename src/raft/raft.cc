@@ -15,6 +15,13 @@ using enum RaftMessageKind;
 // Marks the vote requests of a node that its leader has asked to take over.
 constexpr std::string_view kTransferContext = "CampaignTransfer";
 
+// Marks the heartbeat replies of a node that has lost its vote. No read round has this length.
+constexpr std::string_view kVoteLostContext = "VoteIsLost";
+
+// The hints of vote replies. Both are sent as rejections, which is all that earlier releases see.
+constexpr LogIndex kGrantedInDoubtHint{1};
+constexpr LogIndex kDamagedHint{2};
+
 // Beyond these limits requests are dropped, and their senders retry.
 constexpr std::size_t kHeldMessagesMax = 1'024;
 constexpr std::size_t kPendingReadsMax = 1'024;
@@ -27,6 +34,31 @@ bool IsReply(RaftMessageKind kind) {
 }
 
 bool IsVoteRequest(RaftMessageKind kind) { return kind == kVote || kind == kPreVote; }
+
+RaftMessage WithBallot(RaftMessage reply, Ballot ballot) {
+  reply.is_rejection = ballot != Ballot::kGranted;
+  if (ballot == Ballot::kGrantedInDoubt || ballot == Ballot::kDamaged) {
+    reply.hint = ballot == Ballot::kDamaged ? kDamagedHint : kGrantedInDoubtHint;
+  }
+  return reply;
+}
+
+Ballot BallotOf(const RaftMessage& reply) {
+  if (!reply.is_rejection) {
+    return Ballot::kGranted;
+  }
+  if (reply.hint == kGrantedInDoubtHint) {
+    return Ballot::kGrantedInDoubt;
+  }
+  return reply.hint == kDamagedHint ? Ballot::kDamaged : Ballot::kRejected;
+}
+
+// The read round of a heartbeat or its reply, or 0.
+std::uint64_t RoundOf(const RaftMessage& message) {
+  return message.context.size() == sizeof(std::uint64_t)
+             ? LoadLittle<std::uint64_t>(message.context.data())
+             : 0;
+}
 
 std::string_view ReadContextOf(const RaftMessage& message) {
   return EntryReader(message).Next()->data;
@@ -61,7 +93,12 @@ Raft::Raft(const RaftConfig& config, const RecoveredState& recovered, RaftStorag
       state_{.hard = recovered.hard, .leader = {}},
       written_term_(recovered.hard.term),
       log_(storage),
-      applied_(recovered.applied) {
+      applied_(recovered.applied),
+      loss_(recovered.loss) {
+  if (loss_) {
+    doubt_id_ = 1 + random_.Below(INT64_MAX);
+  }
+  EndDoubtWhenRefilled();
   SetMembership(recovered.membership);
   ChangeRole(RaftRole::kFollower, term());
   // The commit index on disk lags, but a change in the log proves the one before it committed.
@@ -80,7 +117,13 @@ void Raft::Step(const RaftMessage& message) {
   }
   PeerProgress* const peer = FindPeer(message.from);
   const bool is_reply = IsReply(message.kind);
-  if ((is_reply && peer == nullptr) || !AcceptTerm(message)) {
+  if (is_reply && peer == nullptr) {
+    return;
+  }
+  if (message.kind == kVoteReply || message.kind == kPreVoteReply) {
+    LearnCommit({message.log_term, message.commit});
+  }
+  if (!AcceptTerm(message)) {
     return;
   }
   if (is_reply) {
@@ -112,8 +155,8 @@ bool Raft::AcceptTerm(const RaftMessage& message) {
     if (IsVoteRequest(message.kind) && has_live_leader && message.context != kTransferContext) {
       return false;
     }
-    const bool is_hypothetical =
-        message.kind == kPreVote || (message.kind == kPreVoteReply && !message.is_rejection);
+    const bool is_hypothetical = message.kind == kPreVote || (message.kind == kPreVoteReply &&
+                                                              BallotOf(message) > Ballot::kPending);
     if (!is_hypothetical) {
       ChangeRole(RaftRole::kFollower, message.term);
     }
@@ -127,12 +170,10 @@ void Raft::OnLeaderMessage(const RaftMessage& message) {
   }
   state_.leader = message.from;
   ResetElectionTimer();
-  if (message.kind == kAppend) {
-    OnAppend(message);
-  } else if (message.kind == kHeartbeat) {
-    OnHeartbeat(message);
-  } else {
-    OnSnapshot(message);
+  if (message.kind == kHeartbeat) {
+    loss_ ? OnHeartbeatInDoubt(message) : OnHeartbeat(message);
+  } else if (loss_.kind != PossibleLoss::Kind::kVote) {  // It may have promised a later term.
+    message.kind == kAppend ? OnAppend(message) : OnSnapshot(message);
   }
 }
 
@@ -144,12 +185,13 @@ void Raft::OnReply(PeerProgress& peer, const RaftMessage& reply) {
     peer.recently_active = true;
     reply.is_rejection ? OnAppendRejected(peer, reply) : OnAppendAccepted(peer, reply.index);
   } else if (is(RaftRole::kLeader, kHeartbeatReply)) {
-    peer.recently_active = true;
+    peer.recently_active = reply.context != kVoteLostContext;
+    reply.is_rejection ? OnDoubtReported(peer, reply) : void(peer.doubt = {});
     OnHeartbeatReply(peer, reply);
   } else if (is(RaftRole::kFollower, kReadIndexReply)) {
     host_.OnReadIndex(reply.index, ReadContextOf(reply));
   } else if (is(RaftRole::kCandidate, kVoteReply) || is(RaftRole::kPreCandidate, kPreVoteReply)) {
-    CountVote(peer, !reply.is_rejection);
+    CountVote(peer, BallotOf(reply));
   }
 }
 
@@ -183,13 +225,15 @@ void Raft::SendAfterWrite(const RaftMessage& message) {
 bool Raft::HasWrite() const {
   const LogWrite& write = log_.open_write();
   return write.snapshot || !write.entries.empty() || !write.messages.empty() ||
-         term() != written_term_;
+         term() != written_term_ || loss_.kind != written_loss_;
 }
 
 LogWrite& Raft::BeginWrite() {
   LogWrite& write = log_.BeginWrite();
   write.hard = state_.hard;
+  write.loss = loss_;
   written_term_ = term();
+  written_loss_ = loss_.kind;
   if (Has(PlantedDefect::kVoteNotPersisted)) {
     write.hard.vote = {};
   }
@@ -201,6 +245,7 @@ void Raft::FinishWrite() {
   if (write.snapshot) {
     applied_ = write.snapshot->index;
   }
+  EndDoubtWhenRefilled();
   for (const RaftMessage& message : write.messages) {
     Deliver(message);
   }
@@ -299,6 +344,7 @@ void Raft::TickLeader() {
 // A candidate counts votes by its applied membership, which must be the last committed one.
 bool Raft::MayCampaign() const {
   return membership_.HasVoter(id()) && !is_disk_stalled_ && log_.PendingSnapshot() == nullptr &&
+         Judge(log_.last()) > Ballot::kPending &&
          (LastChangeUpTo(commit()) == applied_ || Has(PlantedDefect::kCampaignWithUnappliedChange));
 }
 
@@ -325,7 +371,7 @@ void Raft::RequestPreVotes() {
       Send(request);
     }
   }
-  CountVote(*FindPeer(id()), true);
+  CountVote(*FindPeer(id()), Judge(log_.last()));
 }
 
 // The requests wait for the disk too. Otherwise a candidate could crash, campaign in the same term
@@ -340,7 +386,19 @@ void Raft::RequestVotes(std::string_view context) {
       Has(PlantedDefect::kVoteRequestBeforeSync) ? Send(request) : SendAfterWrite(request);
     }
   }
-  SendAfterWrite(MessageTo(id(), kVoteReply));
+  SendAfterWrite(WithBallot(MessageTo(id(), kVoteReply), Judge(log_.last())));
+}
+
+// §3.6.1. A node in doubt vouches only for a log that has all that it may have acknowledged.
+Ballot Raft::Judge(LogPosition candidate) const {
+  if (Has(PlantedDefect::kLongerLogWins) ? candidate.index < log_.LastIndex()
+                                         : candidate < log_.last()) {
+    return Ballot::kRejected;
+  }
+  if (loss_.IsRepairedAt(candidate) || Has(PlantedDefect::kLossIgnoredInVotes)) {
+    return Ballot::kGranted;
+  }
+  return loss_.kind == PossibleLoss::Kind::kTail ? Ballot::kGrantedInDoubt : Ballot::kDamaged;
 }
 
 // Learners answer too: they may not know of their promotion yet.
@@ -348,32 +406,66 @@ void Raft::OnVoteRequest(const RaftMessage& request) {
   const NodeId vote = Has(PlantedDefect::kVotesTwice) ? NodeId{} : state_.hard.vote;
   const bool is_free_now = vote == NodeId{} ? state_.leader == NodeId{} : vote == request.from;
   const bool is_free = request.term == term() ? is_free_now : request.term > term();
-  const bool is_up_to_date = Has(PlantedDefect::kLongerLogWins)
-                                 ? request.index >= log_.LastIndex()
-                                 : LogPosition{request.log_term, request.index} >= log_.last();
-  RaftMessage reply = MessageTo(request.from, request.kind == kVote ? kVoteReply : kPreVoteReply);
-  reply.is_rejection = !is_free || !is_up_to_date;
+  const Ballot ballot = is_free ? Judge({request.log_term, request.index}) : Ballot::kRejected;
+  const bool is_granted = ballot > Ballot::kPending;
+  RaftMessage reply = WithBallot(
+      MessageTo(request.from, request.kind == kVote ? kVoteReply : kPreVoteReply), ballot);
+  if (!is_granted && config_.rejections_carry_commit) {
+    reply.commit = commit();
+    reply.log_term = log_.TermAt(commit());
+  }
   if (request.kind == kPreVote) {
-    reply.term = reply.is_rejection ? term() : request.term;
+    // A candidate ignores a reply from an earlier term, but it may need this one.
+    reply.term = is_granted                   ? request.term
+                 : ballot == Ballot::kDamaged ? std::max(term(), Term{request.term.value - 1})
+                                              : term();
     return Send(reply);
   }
-  if (!reply.is_rejection) {
+  if (is_granted) {
     state_.hard.vote = request.from;
     ResetElectionTimer();
   }
   SendAfterWrite(reply);
 }
 
-void Raft::CountVote(PeerProgress& peer, bool is_granted) {
+void Raft::CountVote(PeerProgress& peer, Ballot ballot) {
   if (peer.ballot == Ballot::kPending) {
-    peer.ballot = is_granted ? Ballot::kGranted : Ballot::kRejected;
+    peer.ballot = ballot;
   }
   const auto result = static_cast<Ballot>(
       Quorum([](const PeerProgress& voter) { return static_cast<std::uint64_t>(voter.ballot); }));
-  if (result == Ballot::kRejected) {
+  if (result < Ballot::kPending) {
     StepDown();
-  } else if (result == Ballot::kGranted) {
+  } else if (result == Ballot::kGranted ||
+             (result == Ballot::kGrantedInDoubt && OutweighsDoubt(membership_.voters) &&
+              OutweighsDoubt(membership_.outgoing_voters))) {
     state_.role == RaftRole::kPreCandidate ? RequestVotes({}) : BecomeLeader();
+  }
+}
+
+// A power loss can tear the last write on every voter, but damage strikes only a minority. The
+// candidate wins if the voters that may have had an entry that it lacks are too few to commit one.
+bool Raft::OutweighsDoubt(const std::vector<NodeId>& voters) {
+  const auto count = [&](Ballot ballot) {
+    return std::ranges::count(voters, ballot,
+                              [&](NodeId voter) { return FindPeer(voter)->ballot; });
+  };
+  const std::ptrdiff_t minority = (std::ssize(voters) - 1) / 2;
+  const std::ptrdiff_t damaged = count(Ballot::kDamaged);
+  const std::ptrdiff_t may_be_damaged =
+      std::clamp(minority, damaged, damaged + count(Ballot::kGrantedInDoubt));
+  return count(Ballot::kRejected) + count(Ballot::kPending) + may_be_damaged <=
+         std::ssize(voters) / 2;
+}
+
+// A removed voter with the longest log refuses its vote and cannot campaign. Its commit index lets
+// the candidate apply the removal, after which it no longer needs that vote (I-R35).
+void Raft::LearnCommit(LogPosition committed) {
+  if (!is_leader() && committed.index > commit() && log_.Contains(committed)) {
+    CommitUpTo(committed.index);
+    if (state_.role != RaftRole::kFollower && !MayCampaign()) {
+      StepDown();
+    }
   }
 }
 
@@ -438,16 +530,8 @@ void Raft::OnHeartbeat(const RaftMessage& message) {
   Send(reply);
 }
 
-// §5.1. A log that already has the snapshot's last entry is kept: what follows may be acknowledged.
 void Raft::OnSnapshot(const RaftMessage& message) {
-  StateSnapshot snapshot = SnapshotOf(message);
-  if (snapshot.index > commit() && snapshot.membership.HasMember(id())) {
-    CommitUpTo(snapshot.index);
-    if (!log_.Contains({snapshot.term, snapshot.index})) {
-      SetMembership(snapshot.membership);
-      log_.Reset(std::move(snapshot));
-    }
-  }
+  Restore(SnapshotOf(message));
   Acknowledge(message.from, commit());
 }
 
@@ -499,6 +583,9 @@ void Raft::BroadcastAppend() {
 void Raft::BroadcastHeartbeat() {
   std::array<char, sizeof read_round_> round{};
   StoreLittle(round.data(), read_round_);
+  const bool has_rounds = !reads_.empty() || std::ranges::any_of(peers_, [](const auto& peer) {
+    return peer.doubt.vote_round != 0;
+  });
   for (PeerProgress& peer : peers_) {
     if (peer.id == id()) {
       peer.read_round = read_round_;
@@ -507,8 +594,13 @@ void Raft::BroadcastHeartbeat() {
     RaftMessage heartbeat = MessageTo(peer.id, kHeartbeat);
     heartbeat.commit = peer.sent_commit =
         Has(PlantedDefect::kCommitBeyondMatch) ? commit() : std::min(commit(), peer.match);
-    if (!reads_.empty() && read_round_ > 0) {
+    if (has_rounds && read_round_ > 0) {
       heartbeat.context = {round.data(), round.size()};
+    }
+    if (peer.doubt.id != 0 && IsTermConfirmedFor(peer)) {
+      heartbeat.hint = {peer.doubt.id};
+      heartbeat.log_term = log_.last().term;
+      heartbeat.index = log_.last().index;
     }
     Send(heartbeat);
   }
@@ -629,11 +721,10 @@ void Raft::OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply) {
       SendAppend(peer);
     }
   }
-  if (reply.context.size() == sizeof read_round_) {
-    const auto round = Has(PlantedDefect::kOldHeartbeatConfirmsRead)
-                           ? read_round_
-                           : LoadLittle<std::uint64_t>(reply.context.data());
+  if (const std::uint64_t answered = RoundOf(reply); answered != 0) {
+    const auto round = Has(PlantedDefect::kOldHeartbeatConfirmsRead) ? read_round_ : answered;
     peer.read_round = std::clamp(round, peer.read_round, read_round_);
+    peer.seen_round = std::max(peer.seen_round, peer.read_round);
     ReleaseReads();
   }
 }
@@ -665,6 +756,93 @@ void Raft::ReportSnapshot(NodeId peer_id, bool is_installed) {
   if (peer != nullptr && peer->state == ReplicationState::kSnapshot) {
     peer->Restart(ReplicationState::kProbe, is_installed ? peer->pending_snapshot : LogIndex{});
     peer->awaits_reply = true;
+  }
+}
+
+// --- Recovery from damage (I-R32, I-R33).
+
+// Reports the doubt, with an id that the leader echoes. The echo was sent after this node started,
+// so the leader's log then held all that this node has acknowledged and that can still matter.
+void Raft::OnHeartbeatInDoubt(const RaftMessage& message) {
+  if (message.hint.value == doubt_id_) {
+    loss_.bound = std::min(loss_.bound, LogPosition{message.log_term, message.index});
+    if (loss_.kind == PossibleLoss::Kind::kVote) {
+      loss_.kind = PossibleLoss::Kind::kLog;
+      state_.hard.vote = message.from;
+    }
+    EndDoubtWhenRefilled();
+  }
+  // The commit index refers to the log before the loss. Only one that ends in this term matches it.
+  if (log_.last().term == term()) {
+    CommitUpTo(std::min(message.commit, log_.LastIndex()));
+  }
+  RaftMessage reply = MessageTo(message.from, kHeartbeatReply);
+  reply.is_rejection = true;
+  reply.hint = {doubt_id_};
+  reply.log_term = log_.last().term;
+  reply.index = log_.last().index;
+  reply.context = message.context;
+  if (loss_.kind == PossibleLoss::Kind::kVote) {  // Its answer must confirm no read.
+    reply.context = kVoteLostContext;
+    reply.commit = {RoundOf(message)};
+  }
+  Send(reply);
+}
+
+void Raft::EndDoubtWhenRefilled() {
+  if (loss_ && loss_.IsRepairedAt({log_.TermAt(log_.DurableIndex()), log_.DurableIndex()})) {
+    loss_ = {};
+  }
+}
+
+void Raft::OnDoubtReported(PeerProgress& peer, const RaftMessage& reply) {
+  const bool is_vote_lost = reply.context == kVoteLostContext;
+  if (peer.doubt.id != reply.hint.value || (peer.doubt.vote_round != 0) != is_vote_lost) {
+    peer.doubt = {.id = reply.hint.value, .vote_round = is_vote_lost ? ++read_round_ : 0};
+  }
+  peer.seen_round = std::clamp(reply.commit.value, peer.seen_round, read_round_);
+  const bool has_match = reply.index >= peer.match && log_.Contains({reply.log_term, reply.index});
+  if (peer.match != LogIndex{} && !has_match && !Has(PlantedDefect::kProgressKeptInDoubt)) {
+    peer.match = {};
+    if (peer.state != ReplicationState::kSnapshot) {
+      peer.Restart(ReplicationState::kProbe, log_.LastIndex());
+    }
+  }
+}
+
+// A node that has lost its vote may have given it to any voter in any term. Each candidate stores
+// its term before it asks, so there is no such vote if all other voters are still in this term.
+bool Raft::IsTermConfirmedFor(const PeerProgress& doubter) {
+  const std::uint64_t round = doubter.doubt.vote_round;
+  const auto has_answered = [&](const PeerProgress& peer) {
+    return peer.is_learner || peer.id == id() || peer.id == doubter.id || peer.seen_round >= round;
+  };
+  return round == 0 || (last_change_ <= applied_ && std::ranges::all_of(peers_, has_answered) &&
+                        Quorum([](const PeerProgress& peer) { return peer.read_round; }) >= round);
+}
+
+// §5.1. A log that already has the snapshot's last entry is kept: what follows may be acknowledged.
+void Raft::Restore(StateSnapshot snapshot) {
+  if (snapshot.index > commit() && snapshot.membership.HasMember(id())) {
+    if (state_.role != RaftRole::kFollower) {
+      StepDown();
+    }
+    CommitUpTo(snapshot.index);
+    if (!log_.Contains({snapshot.term, snapshot.index})) {
+      SetMembership(snapshot.membership);
+      log_.Reset(std::move(snapshot));
+    }
+  }
+}
+
+void Raft::OnRestored(LogIndex applied, Membership membership) {
+  if (state_.role != RaftRole::kFollower) {
+    StepDown();
+  }
+  applied_ = applied;
+  CommitUpTo(applied);
+  if (log_.PendingSnapshot() == nullptr) {
+    SetMembership(std::move(membership));
   }
 }
 

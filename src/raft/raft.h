@@ -42,7 +42,21 @@ enum class ReplicationState : std::uint8_t {
   kSnapshot,   // Waiting until the member has installed a snapshot.
 };
 
-enum class Ballot : std::uint8_t { kRejected, kPending, kGranted };
+// In the order of their weight.
+enum class Ballot : std::uint8_t {
+  kRejected,
+  kDamaged,  // The voter has lost entries or its vote, and cannot judge the candidate's log.
+  kPending,
+  kGrantedInDoubt,  // The candidate may lack the voter's last write, which is unreadable.
+  kGranted,
+};
+
+// What a leader knows about a member that is in doubt.
+struct PeerDoubt {
+  std::uint64_t id = 0;  // Chosen by the member at its start. 0: it is not in doubt.
+  // If it has lost its vote: the heartbeat round that all other voters must answer.
+  std::uint64_t vote_round = 0;
+};
 
 struct PeerProgress {
   struct InFlight {
@@ -63,7 +77,9 @@ struct PeerProgress {
   LogIndex sent_commit{};
   std::uint64_t retry_tick = 0;  // Before it, a heartbeat reply triggers no append.
   std::uint64_t read_round = 0;  // The newest that the member has confirmed.
+  std::uint64_t seen_round = 0;  // The newest that it has answered, with or without its vote.
   Ballot ballot = Ballot::kPending;
+  PeerDoubt doubt{};
 
   bool is_paused() const { return awaits_reply || state == ReplicationState::kSnapshot; }
 
@@ -101,6 +117,7 @@ struct RaftConfig {
   std::uint64_t election_ticks = 10;
   bool pre_vote = true;      // §9.6
   bool check_quorum = true;  // §6.2, and followers of a live leader ignore candidates (§4.2.3).
+  bool rejections_carry_commit = true;  // Of votes. etcd's Raft has no such rule.
 
   // Byte limits count the data of entries, and one entry always fits.
   std::uint64_t message_bytes_max = std::uint64_t{1} << 20;
@@ -119,6 +136,7 @@ struct RecoveredState {
   HardState hard{};
   LogIndex applied{};
   Membership membership{};  // As of `applied`.
+  PossibleLoss loss{};
 };
 
 enum class RaftRole : std::uint8_t {
@@ -176,6 +194,12 @@ class Raft {
   Result<void> ApplyChange(const MembershipChange& change);
   void OnApplied(const EntryView& entry);
 
+  // For a node whose state machine is damaged. Restore takes committed state from any member whose
+  // term is at most this node's, and replaces the log only if the log lacks the snapshot's entry.
+  // If the log is kept, the owner replaces the state machine and then calls OnRestored.
+  void Restore(StateSnapshot snapshot);
+  void OnRestored(LogIndex applied, Membership membership);
+
   void Campaign();
   // Moves the election timeout to `ticks` from now. A message from a leader undoes that.
   void ScheduleElection(std::uint64_t ticks) { election_due_ = elapsed_ + ticks; }
@@ -206,6 +230,7 @@ class Raft {
   }
   // The log lacks entries that this node has acknowledged. Its owner must stop it (I-R24).
   bool has_log_regressed() const { return has_log_regressed_; }
+  const PossibleLoss& loss() const { return loss_; }
 
  private:
   struct PendingRead {
@@ -235,7 +260,10 @@ class Raft {
   void RequestVotes(std::string_view context);
   RaftMessage VoteRequest(NodeId to, RaftMessageKind kind) const;
   void OnVoteRequest(const RaftMessage& request);
-  void CountVote(PeerProgress& peer, bool is_granted);
+  Ballot Judge(LogPosition candidate) const;
+  void CountVote(PeerProgress& peer, Ballot ballot);
+  bool OutweighsDoubt(const std::vector<NodeId>& voters);
+  void LearnCommit(LogPosition committed);
 
   void OnAppend(const RaftMessage& message);
   void OnHeartbeat(const RaftMessage& message);
@@ -255,6 +283,11 @@ class Raft {
   void OnAppendAccepted(PeerProgress& peer, LogIndex index);
   void OnHeartbeatReply(PeerProgress& peer, const RaftMessage& reply);
   bool AdvanceCommit();
+
+  void OnHeartbeatInDoubt(const RaftMessage& message);
+  void EndDoubtWhenRefilled();
+  void OnDoubtReported(PeerProgress& peer, const RaftMessage& reply);
+  bool IsTermConfirmedFor(const PeerProgress& doubter);
 
   void OnReadRequest(NodeId from, std::string_view context);
   void StartReadRounds();
@@ -280,6 +313,9 @@ class Raft {
   std::string buffer_;  // The message being sent.
   bool is_disk_stalled_ = false;
   bool has_log_regressed_ = false;
+  PossibleLoss loss_;
+  PossibleLoss::Kind written_loss_ = loss_.kind;  // As of the last BeginWrite.
+  std::uint64_t doubt_id_ = 0;
 
   std::uint64_t ticks_ = 0;
   std::uint64_t elapsed_ = 0;  // Since the leader's last message, or its last quorum check.

@@ -3,6 +3,7 @@
 // The nouns of Raft (Ongaro and Ousterhout 2014, figure 2).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -33,6 +34,32 @@ struct HardState {
   LogIndex commit{};  // May lag on disk.
 
   friend bool operator==(const HardState&, const HardState&) = default;
+};
+
+// What a node may have promised to others and no longer has on disk (Alagappan et al. 2018,
+// "Protocol-Aware Recovery for Consensus-Based Storage"). The node is in doubt until its log
+// reaches `bound` (I-R32).
+struct PossibleLoss {
+  enum class Kind : std::uint8_t {
+    kNone = 0,
+    kTail = 1,  // The last write is unreadable: torn by a crash, or damaged since.
+    kLog = 2,   // Synced entries are gone.
+    kVote = 3,  // The term and the vote are gone too.
+  };
+  static constexpr LogIndex kAnyIndex{UINT64_MAX};
+  static constexpr LogPosition kAnyPosition{{UINT64_MAX}, kAnyIndex};
+
+  Kind kind = Kind::kNone;
+  LogPosition bound{};  // The node has acknowledged nothing beyond it.
+
+  explicit operator bool() const { return kind != Kind::kNone; }
+  void Add(const PossibleLoss& other) {
+    kind = std::max(kind, other.kind);
+    bound = std::max(bound, other.bound);
+  }
+  bool IsRepairedAt(LogPosition last) const { return kind != Kind::kVote && last >= bound; }
+
+  friend bool operator==(const PossibleLoss&, const PossibleLoss&) = default;
 };
 
 // The members of a cluster. Each list is sorted.

@@ -148,6 +148,7 @@ RandomCluster::RandomCluster(const Options& options) : options_(options), random
   RaftConfig config{.election_ticks = 4 + random_.Below(6),
                     .pre_vote = !random_.OneIn(3),
                     .check_quorum = !random_.OneIn(3),
+                    .rejections_carry_commit = !options.has_twin,
                     .in_flight_messages_max = 1 + random_.Below(8),
                     .probe_retry_ticks = options.has_twin ? 0 : random_.Below(6),
                     .defect = options.defect};

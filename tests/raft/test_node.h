@@ -26,7 +26,8 @@ class TestNode final : public RaftStorage, public RaftHost {
     machine = flushed;
     hard.commit = std::max(hard.commit, flushed.index);
     ++config.seed;
-    raft = Raft::Start(config, {hard, flushed.index, flushed.membership}, *this, *this).value();
+    raft =
+        Raft::Start(config, {hard, flushed.index, flushed.membership, loss}, *this, *this).value();
   }
 
   void Step(const std::string& bytes) const { raft->Step(DecodeRaftMessage(bytes).value()); }
@@ -39,6 +40,7 @@ class TestNode final : public RaftStorage, public RaftHost {
       machine = flushed = *write.snapshot;
     }
     hard = write.hard;
+    loss = write.loss;
     hard.commit = std::min(hard.commit, LastIndex());
     for (const LogEntry& entry : write.entries) {
       entries.resize(entry.index.value - FirstIndex().value);
@@ -107,6 +109,7 @@ class TestNode final : public RaftStorage, public RaftHost {
   bool has_snapshot = true;
   // Durable.
   HardState hard;
+  PossibleLoss loss;
   StateSnapshot flushed;
   std::vector<LogEntry> entries;
   // Lost in a crash.
