@@ -96,6 +96,7 @@ struct ReplayReport {
   ManifestPosition durable_manifest;  // The newest one in any segment header.
   std::uint64_t records = 0;
   std::uint64_t bytes_cut = 0;  // Size of the torn tail, up to its last nonzero byte.
+  std::optional<Error> damage;  // Only with ReplayRange::ends_at_damage.
 };
 
 struct ReplayRange {
@@ -103,6 +104,9 @@ struct ReplayRange {
   LogContent content = LogContent::kBatches;
   // The segments in the directory, if the caller has just listed it.
   std::optional<std::vector<WalNumber>> segments = std::nullopt;
+  // Drops corrupt synced data and all that follows like a torn tail, and reports it in `damage`.
+  // For a log that has other copies.
+  bool ends_at_damage = false;
 };
 
 // Passes every accepted record of segments >= min_live to `apply`, in order, and stops at its first
@@ -299,6 +303,7 @@ class Log {
   std::uint64_t synced_position() const { return synced_.load(std::memory_order_acquire); }
 
   WalNumber current_segment() const { return current_->number; }  // Appender only.
+  std::uint64_t end_offset() const { return offset_; }            // In that segment. Appender only.
   LogPlace last_place() const { return last_place_; }             // The last record. Appender only.
   LogCounters counters() const {                                  // Thread-safe.
     return {.appended_bytes = appended_bytes_.load(std::memory_order_relaxed),

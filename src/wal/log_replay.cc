@@ -54,7 +54,10 @@ class LogReplay {
   Result<void> RuleOutLoss(const Damage& damage, std::uint64_t search_from);
   Result<void> RuleOutLossIn(SegmentReader& segment, const Damage& damage, std::uint64_t from);
   Result<void> CheckSegmentsAfterChain();
+  // Fails with `error`, unless replay is to end at damage.
+  Result<void> Report(Error error);
 
+  bool ends_at_damage_ = false;
   const LogContent content_;
   const Apply& apply_;
   SegmentReaders segments_;
@@ -103,6 +106,16 @@ Error SyncedDataLost(const Damage& damage, const std::string& witness) {
                                       ", but it was synced according to " + witness};
 }
 
+Result<void> LogReplay::Report(Error error) {
+  if (!ends_at_damage_) {
+    return error;
+  }
+  if (!report_.damage) {
+    report_.damage = std::move(error);
+  }
+  return {};
+}
+
 Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_from) {
   if (const auto damaged = segments_.find(damage.segment); damaged != segments_.end()) {
     FIRN_TRY(RuleOutLossIn(damaged->second, damage, search_from));
@@ -115,7 +128,7 @@ Result<void> LogReplay::RuleOutLoss(const Damage& damage, std::uint64_t search_f
     const SegmentHeader& header = segment.header();
     if (header.predecessor.position - std::min(header.unsynced, header.predecessor.position) >
         damage.position) {
-      return SyncedDataLost(damage, At(number, 0));
+      return Report(SyncedDataLost(damage, At(number, 0)));
     }
     FIRN_TRY(RuleOutLossIn(segment, damage, kFirstRecord));
   }
@@ -141,7 +154,7 @@ Result<void> LogReplay::RuleOutLossIn(SegmentReader& segment, const Damage& dama
   FIRN_TRY_ASSIGN(const std::uint64_t last,
                   segment.FindHeaders(from, segment.size(), find_witness));
   if (witness) {
-    return SyncedDataLost(damage, At(number, *witness));
+    return Report(SyncedDataLost(damage, At(number, *witness)));
   }
   const std::uint64_t counted_from =
       number == damage.segment ? std::max(damage.offset, kFirstRecord) : kFirstRecord;
@@ -223,19 +236,21 @@ Result<bool> LogReplay::ReadSegment(SegmentReader& segment, const SegmentHeader*
     FIRN_TRY(Accept(record));
   }
   // Once synced, a segment always keeps its full length.
-  if (was_synced && segment.size() < header.capacity) {
-    return Error{ErrorCode::kCorruption, At(header.number, segment.size()) +
-                                             ": file is truncated; it was synced at " +
-                                             std::to_string(header.capacity) + " bytes"};
+  const bool has_all_records = ends_at_damage_ && next != nullptr && !invalid;
+  if (was_synced && segment.size() < header.capacity && !has_all_records) {
+    FIRN_TRY(Report({ErrorCode::kCorruption, At(header.number, segment.size()) +
+                                                 ": file is truncated; it was synced at " +
+                                                 std::to_string(header.capacity) + " bytes"}));
   }
   if (invalid) {
     FIRN_TRY(Reject(segment, *invalid, limit));
   } else if (next != nullptr && end_ != next->predecessor) {
-    return Error{ErrorCode::kCorruption, At(next->number, 0) + ": predecessor ends at " +
-                                             At(header.number, end_.offset) + " with checksum " +
-                                             std::to_string(end_.running_crc) + ", not at " +
-                                             std::to_string(limit) + " with " +
-                                             std::to_string(next->predecessor.running_crc)};
+    FIRN_TRY(Report({ErrorCode::kCorruption,
+                     At(next->number, 0) + ": predecessor ends at " +
+                         At(header.number, end_.offset) + " with checksum " +
+                         std::to_string(end_.running_crc) + ", not at " + std::to_string(limit) +
+                         " with " + std::to_string(next->predecessor.running_crc)}));
+    return false;
   }
   segment.DropWindow();
   return !invalid;
@@ -244,6 +259,7 @@ Result<bool> LogReplay::ReadSegment(SegmentReader& segment, const SegmentHeader*
 Result<ReplayReport> LogReplay::Run(FileSystem& files, const std::string& directory,
                                     ReplayRange range) {
   const WalNumber min_live = range.min_live;
+  ends_at_damage_ = range.ends_at_damage;
   if (range.segments) {
     report_.segments = *std::move(range.segments);
   } else {
@@ -254,12 +270,16 @@ Result<ReplayReport> LogReplay::Run(FileSystem& files, const std::string& direct
   report_.largest_segment.value = min_live.value - std::min<std::uint64_t>(min_live.value, 1);
   FIRN_TRY_ASSIGN(segments_, OpenSegments(files, directory, report_.segments, min_live));
   for (const auto& [number, segment] : segments_) {
-    if (segment.is_misnamed()) {  // No crash causes this: a new segment is fresh or zeroed.
+    // No crash causes this: a new segment is fresh or zeroed.
+    if (segment.is_misnamed() && !ends_at_damage_) {
       return Error{ErrorCode::kCorruption, At(number, 0) + ": " + segment.header_error()};
     }
     report_.largest_segment = number;
     report_.durable_manifest =
         std::max(report_.durable_manifest, segment.header().durable_manifest);
+  }
+  if (ends_at_damage_) {  // No new segment can continue one that lacks the room before its records.
+    std::erase_if(segments_, [](const auto& entry) { return entry.second.size() < kFirstRecord; });
   }
   for (bool linked = false; !linked;) {
     FIRN_TRY_ASSIGN(linked, LinkChain(min_live));
