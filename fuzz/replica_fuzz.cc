@@ -18,6 +18,7 @@
 #include "replica/identity.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
+#include "replica/vote_file.h"
 
 namespace {
 

@@ -31,8 +31,8 @@ int RefuseNode(const std::string& directory) {
   std::fprintf(stderr,
                "firn repair: %s is the data directory of a node, which gets its data from its "
                "cluster\n"
-               "firn repair: remove the node with 'firn remove-member', delete the directory, and "
-               "start it with --join. If it was the only node, repair the database in it, "
+               "firn repair: start the node, and the other members repair it. "
+               "If it was the only node, repair the database in it, "
                "such as %s/store-1, to recover the keys as an embedded database\n",
                directory.c_str(), directory.c_str());
   return kFailed;

@@ -134,6 +134,10 @@ void WarnOfDataLoss(const std::string& from, const Recovery& recovery) {
       FormatId(recovery.former().cluster).c_str(),
       static_cast<unsigned long long>(recovery.last().term.value),
       static_cast<unsigned long long>(recovery.last().index.value));
+  if (!recovery.damage().empty()) {
+    std::fprintf(stderr, "This node is damaged, so its log may have gone further: %s\n",
+                 recovery.damage().c_str());
+  }
 }
 
 bool Confirm(const std::string& to) {

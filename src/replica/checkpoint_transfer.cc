@@ -34,7 +34,13 @@ std::optional<StateSnapshot> CheckpointSource::Get(const std::shared_ptr<Engine>
   }
   if (!creating_.is_in_flight()) {
     const std::uint64_t id = ++ids_;
-    creating_.Start([this, engine, id] { return Create(engine, id); });
+    creating_.Start([this, engine, id] {
+      Result<Checkpoint> made = Create(engine, id);
+      if (!made && made.error().code == ErrorCode::kNotFound) {
+        static_cast<void>(engine->Verify());  // A table may be missing.
+      }
+      return made;
+    });
   }
   return std::nullopt;
 }
@@ -50,12 +56,39 @@ Result<CheckpointSource::Checkpoint> CheckpointSource::Create(const std::shared_
     return Error{ErrorCode::kUnsupported,
                  path + ": too many files for one listing: " + std::to_string(listing.size())};
   }
+  std::map<std::string, std::uint64_t> sizes;
+  for (const ListedFile& file : listing) {
+    sizes[file.name] = file.size;
+  }
   return Checkpoint{.id = id,
                     .state = {.index = state.index,
                               .term = state.term,
                               .membership = state.membership,
                               .data = EncodeCheckpointId(id)},
-                    .listing = std::move(bytes)};
+                    .listing = std::move(bytes),
+                    .sizes = std::move(sizes),
+                    .engine = engine};
+}
+
+void CheckpointSource::DropCurrent() {
+  if (current_) {
+    context_.RemoveInBackground(PathOf(current_->id));
+    current_.reset();
+  }
+}
+
+// The checkpoint shares its tables with the store. The engine notes what Verify finds, and the
+// driver then repairs the store instead of sending it again.
+void CheckpointSource::Distrust(std::uint64_t checkpoint) {
+  if (!current_ || current_->id != checkpoint) {
+    return;
+  }
+  context_.node.warn(PathOf(checkpoint) + ": this snapshot is damaged; verifying the store");
+  if (const std::shared_ptr<Engine> engine = current_->engine.lock();
+      engine != nullptr && !verifying_.is_in_flight()) {
+    verifying_.Start([engine] { return engine->Verify().has_value(); });
+  }
+  DropCurrent();
 }
 
 void CheckpointSource::NoteSent(NodeId peer) {
@@ -74,6 +107,9 @@ void CheckpointSource::Receive(NodeId from, const FetchRequest& request) {
 }
 
 bool CheckpointSource::Receive(NodeId from, const Installed& installed) {
+  if (installed.is_damaged) {
+    Distrust(installed.checkpoint);
+  }
   const auto transfer = transfers_.find(from);
   if (transfer == transfers_.end() || transfer->second.checkpoint != installed.checkpoint ||
       transfer->second.is_in_place) {
@@ -112,9 +148,8 @@ std::vector<NodeId> CheckpointSource::Tick() {
   std::erase_if(transfers_,
                 [this](const auto& each) { return each.second.idle_ticks > timeout_ticks_; });
   unused_ticks_ = transfers_.empty() ? unused_ticks_ + 1 : 0;
-  if (current_ && unused_ticks_ > kUnusedLifetime * timeout_ticks_) {
-    context_.RemoveInBackground(PathOf(current_->id));
-    current_.reset();
+  if (unused_ticks_ > kUnusedLifetime * timeout_ticks_) {
+    DropCurrent();
   }
   return failed;
 }
@@ -122,9 +157,7 @@ std::vector<NodeId> CheckpointSource::Tick() {
 void CheckpointSource::Turn() {
   if (std::optional<Result<Checkpoint>> made = creating_.Take()) {
     if (*made) {
-      if (current_) {
-        context_.RemoveInBackground(PathOf(current_->id));
-      }
+      DropCurrent();
       current_ = **std::move(made);
       unused_ticks_ = 0;
     } else {
@@ -133,15 +166,22 @@ void CheckpointSource::Turn() {
   }
   if (std::optional<Chunk> chunk = reading_.Take()) {
     SendChunk(requester_, *chunk);
+    if (chunk->is_gone) {
+      Distrust(chunk->request.checkpoint);
+    }
   }
+  static_cast<void>(verifying_.Take());
   while (!requests_.empty() && !reading_.is_in_flight()) {
     const QueuedRequest queued = std::move(requests_.front());
     requests_.pop_front();
-    const bool is_here = current_ && current_->id == queued.request.checkpoint;
-    if (is_here && !queued.request.file.empty()) {
+    const std::string& name = queued.request.file;
+    const bool is_here = current_ && current_->id == queued.request.checkpoint &&
+                         (name.empty() || (current_->sizes.contains(name) &&
+                                           queued.request.offset <= current_->sizes[name]));
+    if (is_here && !name.empty()) {
       requester_ = queued.from;
-      reading_.Start([this, request = queued.request] {
-        Result<std::string> bytes = ReadChunk(request);
+      reading_.Start([this, request = queued.request, size = current_->sizes[name]] {
+        Result<std::string> bytes = ReadChunk(request, size);
         return Chunk{request, !bytes, bytes ? *std::move(bytes) : std::string()};
       });
       continue;
@@ -159,12 +199,13 @@ void CheckpointSource::SendChunk(NodeId to, const Chunk& chunk) {
 }
 
 // Runs on a lane. An unreadable file is reported as gone.
-Result<std::string> CheckpointSource::ReadChunk(const FetchRequest& request) const {
+Result<std::string> CheckpointSource::ReadChunk(const FetchRequest& request,
+                                                std::uint64_t size) const {
   const std::string path = JoinPath(PathOf(request.checkpoint), request.file);
   FIRN_TRY_ASSIGN(const auto file, context_.files.OpenReadable(path));
-  FIRN_TRY_ASSIGN(const std::uint64_t size, file->Size());
-  if (request.offset > size) {
-    return Error{ErrorCode::kInvalidArgument, path + ": offset is past the end of the file"};
+  FIRN_TRY_ASSIGN(const std::uint64_t size_now, file->Size());
+  if (size_now != size) {
+    return Error{ErrorCode::kCorruption, path + ": its size has changed"};
   }
   return ReadPart(*file, request.offset,
                   std::min<std::uint64_t>(size - request.offset, kChunkBytesMax));
@@ -299,7 +340,7 @@ Result<Chunk> DecodeChunk(std::string_view bytes) {
 std::string Encode(const Installed& installed) {
   std::string out;
   PutLittle(out, installed.checkpoint);
-  out.push_back(installed.is_in_place ? '\1' : '\0');
+  out.push_back(installed.is_damaged ? '\2' : static_cast<char>(installed.is_in_place));
   return out;
 }
 
@@ -307,11 +348,12 @@ Result<Installed> DecodeInstalled(std::string_view bytes) {
   Decoder in(bytes);
   Installed installed;
   installed.checkpoint = in.Little<std::uint64_t>();
-  const auto is_in_place = in.Little<std::uint8_t>();
-  if (!in.ok() || !in.done() || is_in_place > 1) {
+  const auto result = in.Little<std::uint8_t>();
+  if (!in.ok() || !in.done() || result > 2) {
     return MalformedMessage("install report", bytes);
   }
-  installed.is_in_place = is_in_place == 1;
+  installed.is_in_place = result == 1;
+  installed.is_damaged = result == 2;
   return installed;
 }
 
@@ -514,6 +556,13 @@ std::optional<CheckpointFetcher::Fetched> CheckpointFetcher::Turn() {
       const std::unique_ptr<Fetch> done = std::move(fetch_);
       return Fetched{done->from, done->checkpoint, done->message, done->store,
                      **std::move(prepared)};
+    }
+    if (const Error& error = prepared->error(); error.code == ErrorCode::kCorruption) {
+      context_.node.warn("the snapshot from " + NodeLabel(fetch_->from) +
+                         " is damaged: " + error.context);
+      // Earlier releases ignore this report, and get the usual one next.
+      const Installed report{.checkpoint = fetch_->checkpoint, .is_damaged = true};
+      context_.peers.Send({PeerMessageKind::kInstalled, fetch_->from, Encode(report)});
     }
     fetch_->finished.clear();  // A file may be corrupt despite its mark, so reuse none.
     fetch_->is_aborted = true;

@@ -75,6 +75,7 @@ Result<Chunk> DecodeChunk(std::string_view bytes);
 struct Installed {
   std::uint64_t checkpoint = 0;
   bool is_in_place = false;
+  bool is_damaged = false;  // The files arrived, but failed verification.
 
   friend bool operator==(const Installed&, const Installed&) = default;
 };
@@ -127,6 +128,8 @@ class CheckpointSource {
     std::uint64_t id = 0;
     StateSnapshot state;
     std::string listing;
+    std::map<std::string, std::uint64_t> sizes;  // By file name.
+    std::weak_ptr<Engine> engine;
   };
   struct Transfer {
     std::uint64_t checkpoint = 0;
@@ -141,7 +144,9 @@ class CheckpointSource {
 
   std::string PathOf(std::uint64_t id) const;
   Result<Checkpoint> Create(const std::shared_ptr<Engine>& engine, std::uint64_t id) const;
-  Result<std::string> ReadChunk(const FetchRequest& request) const;
+  Result<std::string> ReadChunk(const FetchRequest& request, std::uint64_t size) const;
+  void DropCurrent();
+  void Distrust(std::uint64_t checkpoint);
   void SendChunk(NodeId to, const Chunk& chunk);
 
   const DriverContext& context_;
@@ -154,6 +159,7 @@ class CheckpointSource {
   NodeId requester_;  // Sender of the request being served.
   LaneTask<Result<Checkpoint>> creating_{context_, Lane::kTransfer};
   LaneTask<Chunk> reading_{context_, Lane::kTransfer};
+  LaneTask<bool> verifying_{context_, Lane::kTransfer};
 };
 
 // --- Fetching.
@@ -195,6 +201,7 @@ class CheckpointFetcher {
 
   // Whether the offered snapshot is too large for the free disk space.
   bool lacks_space() const { return lacks_space_; }
+  bool is_fetching() const { return fetch_ != nullptr; }
 
  private:
   struct Fetch;

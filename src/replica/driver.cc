@@ -32,6 +32,12 @@ constexpr std::uint64_t kSyncTicks = 2;
 // log_bytes_kept.
 constexpr std::uint64_t kKeptForLaggingPeers = 4;
 
+// Election timeouts for which a leader may apply nothing before it hands over: longer than a flush
+// takes on a busy disk.
+constexpr std::uint64_t kApplyStallTimeout = 8;
+// Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
+constexpr std::uint64_t kHandOverInterval = 6;
+
 // Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
@@ -50,32 +56,36 @@ Result<bool> FitsOneEntry(const Command& command) {
 
 Result<std::unique_ptr<Driver>> Driver::Start(const DriverContext& context, NodeParts& node) {
   std::unique_ptr<Driver> driver(new Driver(context, node));
-  const DriverConfig& config = context.config;
-  RaftLog& log = *node.log;
-  node.machine->Plant(config.defect);
-  if (IsPlanted(config.defect, PlantedDefect::kCommittedTruncated)) {
-    log.ForgetLast();
+  node.machine->Plant(context.config.defect);
+  if (IsPlanted(context.config.defect, PlantedDefect::kCommittedTruncated)) {
+    node.log->ForgetLast();
   }
-  const ReplicaState& state = driver->replica_state();
-  const VoteRecord& vote = driver->durable_vote_;
-  // The vote's term is older than the log's only in a directory that was just created.
-  const HardState hard{
-      .term = std::max(vote.term, log.TermAt(log.LastIndex())),
-      .vote = vote.vote,
-      .commit = std::max(state.index, std::min(log.recovered_commit(), log.LastIndex()))};
-  const RaftConfig raft{.id = config.id,
-                        .seed = config.seed,
-                        .election_ticks = config.election_ticks,
-                        .message_bytes_max = config.group_bytes_max,
-                        .defect = config.defect};
-  FIRN_TRY_ASSIGN(driver->raft_,
-                  Raft::Start(raft, {hard, state.index, state.membership}, log, *driver));
-  if (state.membership.IsSoleVoter(config.id)) {
-    driver->raft_->ScheduleElection(1);
-  }
-  driver->NoteState();
+  FIRN_TRY(driver->StartRaft());
   context.peers.SetMembers(driver->replica_state().members);
   return driver;
+}
+
+Result<void> Driver::StartRaft() {
+  const ReplicaState& state = replica_state();
+  durable_vote_ = node_.vote_file->record();
+  // The vote's term is older than the log's only if the vote is lost or the directory is new.
+  const HardState hard{
+      .term = std::max(durable_vote_.term, log().TermAt(log().LastIndex())),
+      .vote = durable_vote_.vote,
+      .commit = std::max(state.index, std::min(log().recovered_commit(), log().LastIndex()))};
+  const RaftConfig raft{.id = config_.id,
+                        .seed = config_.seed ^ (ticks_ << 32),
+                        .election_ticks = config_.election_ticks,
+                        .message_bytes_max = config_.group_bytes_max,
+                        .defect = config_.defect};
+  FIRN_TRY_ASSIGN(
+      raft_,
+      Raft::Start(raft, {hard, state.index, state.membership, durable_vote_.loss}, log(), *this));
+  if (state.membership.IsSoleVoter(config_.id)) {
+    raft_->ScheduleElection(1);
+  }
+  NoteState();
+  return {};
 }
 
 Driver::~Driver() {
@@ -97,6 +107,9 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
     raft_->Tick();
   }
   FIRN_TRY(WatchDisk());
+  WatchStore();
+  FIRN_TRY(WatchLog());
+  HandOverIfUnfit();
   NoteState();
   proposals_.Tick(elapsed_ms);
   AdvanceLeaseClock();
@@ -117,7 +130,7 @@ Result<void> Driver::Tick(std::uint64_t elapsed_ms) {
     FinishChange(CommandStatus::kUnknown);
   }
   if (std::exchange(retry_write_, false)) {
-    write_.Start([this, last = log().LastIndex()] { return Write(last); });
+    StartWrite();
   }
   SweepRetired();
   FIRN_TRY(SyncLogPeriodically());
@@ -136,12 +149,12 @@ void Driver::Receive(NodeId from, PeerMessageKind kind, std::string_view bytes) 
     case PeerMessageKind::kForwardReply: forwarder_.ReceiveReply(bytes); return;
     case PeerMessageKind::kFetch:
       if (const Result<FetchRequest> request = DecodeFetchRequest(bytes)) {
-        source_.Receive(from, *request);
+        ReceiveFetch(from, *request);
       }
       return;
     case PeerMessageKind::kChunk:
       if (const Result<Chunk> chunk = DecodeChunk(bytes)) {
-        fetcher_.Receive(from, *chunk);
+        ReceiveChunk(from, *chunk);
       }
       return;
     case PeerMessageKind::kInstalled:
@@ -167,12 +180,14 @@ void Driver::ReceiveRaft(NodeId from, std::string_view bytes) {
   }
   last_heard_[from] = ticks_;
   if (message->kind == RaftMessageKind::kAppend &&
-      log().BytesOf(applied().Next(), raft_->AppliableIndex()) > config_.apply_backlog_bytes_max) {
+      (log_damage() || log().BytesOf(applied().Next(), raft_->AppliableIndex()) >
+                           config_.apply_backlog_bytes_max)) {
     return;
   }
   if (message->kind == RaftMessageKind::kSnapshot) {
     if (const StateSnapshot snapshot = SnapshotOf(*message); snapshot.index > raft_->commit()) {
-      if (!fetched_) {  // Otherwise that one is installed first.
+      // A fetched one is installed first, and without its vote the node would ignore this one.
+      if (!fetched_ && raft_->loss().kind != PossibleLoss::Kind::kVote) {
         fetcher_.Begin(from, message->term, std::string(bytes), snapshot);
       }
       return;
@@ -207,6 +222,8 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
                                                : std::optional<etcd::AskLease>();
   if (!FitsOneEntry(command).value_or(false)) {
     waiter.OnReply({.status = CommandStatus::kRefused});
+  } else if (is_store_broken_) {
+    waiter.OnReply({.status = CommandStatus::kNotLeader});
   } else if (question) {
     ServeLeaseRequest(*question, waiter);
   } else if (is_leader() && IsFull()) {
@@ -257,17 +274,21 @@ void Driver::ServeLeaseRequest(const etcd::AskLease& question, CommandWaiter& wa
   }
 }
 
-// Time during which the node was paused does not count, since clients could not renew.
+// Time during which the node was paused or could not apply does not count, since clients could not
+// renew.
 void Driver::AdvanceLeaseClock() {
   constexpr std::chrono::nanoseconds kStepMax = std::chrono::milliseconds(kElapsedMax);
   const std::chrono::nanoseconds now = clock_.Now();
-  machine().lessor().Pass(std::min(now - std::exchange(lease_clock_, now), kStepMax));
+  const std::chrono::nanoseconds passed = now - std::exchange(lease_clock_, now);
+  if (apply_stall_ticks_ == 0) {
+    machine().lessor().Pass(std::min(passed, kStepMax));
+  }
 }
 
 // The next batch is proposed when the last one is applied, so a writer never queues behind more
 // than one entry of revocations. Without wide groups each revocation needs an entry of its own.
 void Driver::RevokeExpired() {
-  if (!is_leader() || revocations_in_flight_ > 0 || IsFull()) {
+  if (!is_leader() || revocations_in_flight_ > 0 || IsFull() || is_store_broken_) {
     return;
   }
   const bool is_wide = allows_wide_groups();
@@ -298,10 +319,14 @@ void Driver::ChangeMembership(const MembershipRequest& request,
     return reply({CommandStatus::kOverloaded, node, "another membership change is in progress"});
   }
   NoteProgress();
+  std::vector<PeerProgress> peers = progress_;
+  for (PeerProgress& peer : peers) {  // A member in doubt may not be able to vote.
+    peer.recently_active = peer.recently_active && peer.doubt.id == 0;
+  }
   const auto checked = CheckMembershipChange(request, {.state = replica_state(),
                                                        .self = config_.id,
                                                        .commit = state_.hard.commit,
-                                                       .peers = progress_,
+                                                       .peers = peers,
                                                        .cluster_level = machine().cluster_level()});
   if (const auto* settled = std::get_if<MembershipReply>(&checked)) {
     reply(*settled);
@@ -361,12 +386,13 @@ void Driver::TransferLeadership(NodeId to) {
   }
   if (to == NodeId{}) {
     NoteProgress();
-    LogIndex furthest;
+    std::pair<bool, LogIndex> best;
     for (const PeerProgress& peer : progress_) {
-      if (!peer.is_learner && peer.recently_active && peer.id != config_.id &&
-          (to == NodeId{} || peer.match > furthest)) {
+      const std::pair fitness(!repair_.IsDamaged(peer.id), peer.match);
+      if (!peer.is_learner && peer.recently_active && peer.id != config_.id && peer.doubt.id == 0 &&
+          (fitness.first || !store_damage_) && (to == NodeId{} || fitness > best)) {
         to = peer.id;
-        furthest = peer.match;
+        best = fitness;
       }
     }
   }
@@ -434,6 +460,7 @@ Result<void> Driver::Turn() {
   if (std::optional<CheckpointFetcher::Fetched> fetched = fetcher_.Turn()) {
     fetched_ = std::move(fetched);
   }
+  FIRN_TRY(ReplaceStore());
   BeginWrite();  // The disk works while entries are applied.
   if (const auto context = reads_.StartRound(state_.hard.term, state_.leader)) {
     raft_->ReadIndex(*context);
@@ -449,9 +476,10 @@ Result<void> Driver::Turn() {
 // While a write is in flight, only a large group is worth an entry.
 void Driver::ProposeGroup() {
   // A leader appends nothing behind its own removal. With the longest log it would refuse the votes
-  // that the others need, and could not campaign itself.
+  // that the others need, and could not campaign itself. Nor does it append to a damaged log.
   const std::vector<NodeId>& voters = raft_->membership().voters;
-  if (applied() < inherited_change_ || !std::ranges::binary_search(voters, config_.id)) {
+  if (applied() < inherited_change_ || !std::ranges::binary_search(voters, config_.id) ||
+      log_damage()) {
     return;
   }
   if (!is_leader() || !proposals_.IsGroupDue() ||
@@ -481,37 +509,51 @@ void Driver::BeginWrite() {
   if (writing_ != nullptr) {
     return;
   }
-  if (fetched_) {
-    raft_->Step(DecodeRaftMessage(fetched_->message).value());
-    NoteState();
-    if (!is_installing()) {  // Raft has moved past it.
-      DropFetched();
-    }
+  if (fetched_ && !is_replacing_) {
+    StepFetched();
   }
   if (!raft_->HasWrite()) {
     return;
   }
   LogWrite& write = raft_->BeginWrite();
   if (write.snapshot || !write.entries.empty() || write.hard.term != durable_vote_.term ||
-      write.hard.vote != durable_vote_.vote) {
+      write.hard.vote != durable_vote_.vote || write.loss.kind != durable_vote_.loss.kind) {
     writing_ = &write;
-    write_.Start([this, last = log().LastIndex()] { return Write(last); });
+    StartWrite();
   } else {
     raft_->FinishWrite();  // Its messages only had to wait for the previous write.
   }
 }
 
+void Driver::StartWrite() {
+  write_.Start([this, last = log().LastIndex(), others = has_other_voters()] {
+    return Write(last, others);
+  });
+}
+
 // Runs on the log lane.
-Result<RaftLog::Places> Driver::Write(LogIndex durable_last) const {
-  const VoteRecord record{.term = writing_->hard.term,
-                          .vote = writing_->hard.vote,
-                          .store = writing_->snapshot ? fetched_->store : durable_vote_.store};
-  if (writing_->snapshot) {
-    return WriteInstall(record);
+Result<RaftLog::Places> Driver::Write(LogIndex durable_last, bool has_other_voters) const {
+  VoteRecord record = node_.vote_file->record();
+  if (!Has(PlantedDefect::kVoteNotWritten)) {
+    record.term = writing_->hard.term;
+    record.vote = writing_->hard.vote;
   }
-  if (record != durable_vote_ && !Has(PlantedDefect::kVoteNotWritten)) {
+  record.loss = writing_->loss;
+  record.has_other_voters = has_other_voters || record.loss;
+  if (writing_->snapshot) {
+    record.store = fetched_->store;
+  } else {
     FIRN_TRY(node_.vote_file->Write(record));
   }
+  FIRN_TRY_ASSIGN(RaftLog::Places places,
+                  writing_->snapshot ? WriteInstall(record) : WriteEntries(durable_last));
+  if (log().end().segment != record.log_end.segment) {  // Or its loss would leave no trace.
+    FIRN_TRY(RecordLogEnd(node_));
+  }
+  return places;
+}
+
+Result<RaftLog::Places> Driver::WriteEntries(LogIndex durable_last) const {
   if (writing_->entries.empty()) {
     return RaftLog::Places();
   }
@@ -531,7 +573,7 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
   retry_write_ = log_is_full_ = !written && written.error().code == ErrorCode::kNoSpace;
   if (log_is_full_) {
     // The log has priority over a fetch, which could not be installed before this write anyway.
-    if (!is_installing()) {
+    if (!is_installing() && !switch_.is_in_flight()) {
       fetcher_.FreeDiskSpace();
       DropFetched();
     }
@@ -554,28 +596,64 @@ Result<void> Driver::FinishWrite(Result<RaftLog::Places> written) {
 
 // --- Applying.
 
+bool Driver::MayApply() const {
+  return applied() < raft_->AppliableIndex() && machine().HasRoom() && !is_store_broken_ &&
+         !switch_.is_in_flight();
+}
+
 Result<void> Driver::ApplyCommitted() {
-  for (std::uint64_t bytes = 0; applied() < raft_->AppliableIndex() && machine().HasRoom();) {
+  for (std::uint64_t bytes = 0; MayApply();) {
     if (bytes >= kAppliedBytesPerTurn) {
       context_.host.Wake();
       break;
     }
-    FIRN_TRY_ASSIGN(const LogEntry entry, log().Read(applied().Next()));
-    const std::chrono::nanoseconds start = clock_.Now();
-    FIRN_TRY(entry.kind == EntryKind::kData ? ApplyGroup(entry) : ApplyChange(entry));
-    if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
-      FinishChange(CommandStatus::kDone);
+    const Result<LogEntry> entry = log().Read(applied().Next());
+    if (!entry && (entry.error().code == ErrorCode::kCorruption ||
+                   entry.error().code == ErrorCode::kNotFound)) {
+      scrubber_.SetDamage(
+          Error{ErrorCode::kCorruption, LogPath(context_.node) + ": " + entry.error().context});
+      break;
     }
-    if (config_.timings != nullptr) {
-      config_.timings->etcd.NoteApplied(start, clock_.Now());
+    FIRN_TRY(entry);
+    if (const Result<void> done = Apply(*entry); !done) {
+      FIRN_TRY(OnApplyFailed(*entry, done.error()));
     }
-    proposals_.NoteApplied();
-    checker_.NoteApplied(machine());
-    raft_->OnApplied(entry.view());
-    bytes += entry.data.size();
+    bytes += entry->data.size();
   }
   CountStall();
   NoteState();
+  return {};
+}
+
+Result<void> Driver::Apply(const LogEntry& entry) {
+  const std::chrono::nanoseconds start = clock_.Now();
+  FIRN_TRY(entry.kind == EntryKind::kData ? ApplyGroup(entry) : ApplyChange(entry));
+  if (change_ && entry.index >= change_->index && !replica_state().membership.is_joint()) {
+    FinishChange(CommandStatus::kDone);
+  }
+  if (config_.timings != nullptr) {
+    config_.timings->etcd.NoteApplied(start, clock_.Now());
+  }
+  proposals_.NoteApplied();
+  checker_.NoteApplied(machine());
+  raft_->OnApplied(entry.view());
+  return {};
+}
+
+// An entry cannot be skipped, so one that needs a damaged table waits for another member's store.
+Result<void> Driver::OnApplyFailed(const LogEntry& entry, const Error& error) {
+  store_damage_ = machine().engine().damage();
+  if (!store_damage_ || applied() >= entry.index || Has(PlantedDefect::kStoreDamageIgnored)) {
+    return error;
+  }
+  if (raft_->peers().size() < 2) {
+    return Error{ErrorCode::kCorruption,
+                 store_damage_->context +
+                     "; this node has no other member to repair it from: restore a backup, or "
+                     "salvage the store with `firn repair`"};
+  }
+  is_store_broken_ = true;
+  proposals_.AbortPending();
   return {};
 }
 
@@ -599,7 +677,11 @@ Result<void> Driver::ApplyGroup(const LogEntry& entry) {
   const etcd::StoreState before = replica_state().etcd;
   const std::uint64_t level_before = machine().cluster_level();
   const std::chrono::nanoseconds start = clock_.Now();
-  FIRN_TRY_ASSIGN(const StateMachine::Applied applied, machine().Apply(entry));
+  Result<StateMachine::Applied> result = machine().Apply(entry);
+  if (!result) {
+    machine().AbandonEntry(before);
+  }
+  FIRN_TRY_ASSIGN(const StateMachine::Applied applied, std::move(result));
   if (config_.timings != nullptr && !entry.data.empty()) {
     AddLatency(config_.timings->applies, clock_.Now() - start);
     config_.timings->groups.Add(applied.outcomes.size());
@@ -630,9 +712,12 @@ Result<void> Driver::ApplyChange(const LogEntry& entry) {
   return {};
 }
 
-// --- Snapshots, log compaction and the health of the disk.
+// --- Snapshots and log compaction.
 
 std::optional<StateSnapshot> Driver::Snapshot() {
+  if (store_damage_) {
+    return std::nullopt;
+  }
   const LogIndex change =
       Has(PlantedDefect::kSnapshotOlderThanLearner) ? LogIndex{} : newest_change_;
   // The peer must be able to continue from the log, so the snapshot covers unreadable entries too.
@@ -653,8 +738,24 @@ Result<RaftLog::Places> Driver::WriteInstall(const VoteRecord& record) const {
   return RaftLog::Places{start};
 }
 
+// A store that Raft does not need can still replace a damaged one.
+void Driver::StepFetched() {
+  const RaftMessage message = DecodeRaftMessage(fetched_->message).value();
+  StoreRepair::IsOffer(message) ? raft_->Restore(SnapshotOf(message)) : raft_->Step(message);
+  NoteState();
+  if (is_installing()) {
+    return;
+  }
+  const ReplicaState& state = fetched_->machine->state();
+  is_replacing_ = store_damage_ && state.index <= raft_->commit() &&
+                  raft_->log().Contains({state.term, state.index});
+  is_replacing_ ? context_.host.Wake() : DropFetched();
+}
+
 void Driver::SwitchStore() {
-  retired_.push_back({durable_vote_.store, machine().shared_engine()});
+  retired_.push_back({std::exchange(store_, fetched_->store), machine().shared_engine()});
+  node_.store_damage = store_damage_ = std::nullopt;
+  is_store_broken_ = is_replacing_ = false;
   node_.machine = std::move(fetched_->machine);
   machine().Plant(config_.defect);
   if (Has(PlantedDefect::kSessionsNotInSnapshot)) {
@@ -671,10 +772,17 @@ void Driver::SwitchStore() {
 // Trimmed entries are therefore deleted only after the next flush.
 Result<void> Driver::TrimLog() {
   static_cast<void>(release_.Take());
+  if (node_.store_damage) {
+    return {};
+  }
   FIRN_TRY_ASSIGN(const ReplicaState flushed, machine().Flushed());
-  // Entries that write nothing, such as failed transactions, never fill a memtable.
+  FIRN_TRY(scrubber_.Tick(flushed.min_log_segment));
+  // Entries that write nothing, such as failed transactions, never fill a memtable. A node that
+  // loses its log must still know from its store that it is not alone.
   if (log().BytesOf(flushed.index.Next(), applied().Next()) >
-      config_.log_bytes_kept + context_.node.engine.memtable_bytes) {
+          config_.log_bytes_kept + context_.node.engine.memtable_bytes ||
+      (flushed.index < newest_change_ && flushed.membership.IsSoleVoter(config_.id) &&
+       has_other_voters())) {
     FIRN_TRY(machine().engine().FlushSoon());
   }
   LogIndex point = std::min(log().TrimPoint(config_.log_bytes_kept), flushed.index);
@@ -689,11 +797,13 @@ Result<void> Driver::TrimLog() {
       point = std::min(point, peer.match);
     }
   }
-  if (point >= log().FirstIndex() && !is_installing()) {
+  // A replacement store may need the entries since it was offered.
+  const bool awaits_store = store_damage_ && (fetched_ || fetcher_.is_fetching());
+  if (point >= log().FirstIndex() && !is_installing() && !is_replacing_ && !awaits_store) {
     log().Trim(point);
     machine().SetMinLogSegment(log().min_live_segment());
   }
-  if (flushed.min_log_segment > released_ && !release_.is_in_flight()) {
+  if (flushed.min_log_segment > released_ && !release_.is_in_flight() && !scrubber_.is_busy()) {
     released_ = flushed.min_log_segment;
     release_.Start([&log = log(), min_live = released_] { return log.ReleaseSegments(min_live); });
   }
@@ -701,6 +811,7 @@ Result<void> Driver::TrimLog() {
 }
 
 void Driver::DropFetched() {
+  is_replacing_ = false;
   if (const auto fetched = std::exchange(fetched_, std::nullopt)) {
     fetcher_.Report(fetched->from, fetched->checkpoint, false);
     retired_.push_back({fetched->store, fetched->machine->shared_engine()});
@@ -723,6 +834,128 @@ void Driver::SweepRetired() {
     }
   }
 }
+
+// --- Damage (docs/internals/repair.md).
+
+void Driver::ReceiveFetch(NodeId from, const FetchRequest& request) {
+  const std::optional<LogIndex> index_min = repair_.Receive(from, request);
+  if (!index_min) {
+    return source_.Receive(from, request);
+  }
+  if (store_damage_ || applied() < *index_min) {
+    return;
+  }
+  if (const auto snapshot =
+          source_.Get(machine().shared_engine(), std::max(*index_min, newest_change_))) {
+    source_.NoteSent(from);
+    repair_.Offer(from, state_.hard.term, *snapshot);
+  }
+}
+
+// With state from a later term, the node would acknowledge entries of a deposed leader.
+void Driver::ReceiveChunk(NodeId from, const Chunk& chunk) {
+  const std::optional<RaftMessage> offer = repair_.OfferIn(from, chunk);
+  if (!offer) {
+    fetcher_.Receive(from, chunk);
+  } else if (store_damage_ && !fetched_ && !fetcher_.is_fetching() &&
+             offer->term <= durable_vote_.term) {
+    fetcher_.Begin(from, offer->term, chunk.bytes, SnapshotOf(*offer));
+  }
+}
+
+void Driver::WatchStore() {
+  repair_.Tick();
+  const bool has_applied = std::exchange(applied_at_tick_, applied()) != applied();
+  apply_stall_ticks_ = has_applied || applied() >= raft_->commit() ? 0 : apply_stall_ticks_ + 1;
+  if (!is_store_broken_ && !Has(PlantedDefect::kStoreDamageIgnored)) {
+    store_damage_ = machine().engine().damage();
+  }
+  if (store_damage_ && !fetched_ && !fetcher_.is_fetching()) {
+    repair_.Ask(raft_->membership(), Previous(log().FirstIndex()));
+  }
+}
+
+// Applies the log to the fetched store until it has caught up with the damaged one, which serves
+// meanwhile. One write to VOTE then switches them, and the log stays (I-R9, I-R34).
+Result<void> Driver::ReplaceStore() {
+  if (const std::optional<Result<bool>> switched = switch_.Take()) {
+    FIRN_TRY(*switched);
+    **switched ? SwitchStore() : DropFetched();
+    if (**switched) {
+      raft_->OnRestored(applied(), replica_state().membership);
+      NoteState();
+    }
+  }
+  if (!is_replacing_ || switch_.is_in_flight()) {
+    return {};
+  }
+  StateMachine& next = *fetched_->machine;
+  for (std::uint64_t bytes = 0; next.state().index < applied();) {
+    if (bytes >= 2 * kAppliedBytesPerTurn || !next.HasRoom()) {
+      return {};
+    }
+    const Result<LogEntry> entry = log().Read(next.state().index.Next());
+    if (!entry || !next.Replay(*entry)) {
+      scrubber_.Hurry();
+      DropFetched();
+      return {};
+    }
+    bytes += entry->data.size();
+  }
+  if (next.state().index <= raft_->AppliableIndex()) {
+    switch_.Start([this, &next, store = fetched_->store,
+                   segment = log().min_live_segment()]() -> Result<bool> {
+      if (!next.FlushWithMinLogSegment(segment)) {
+        return false;
+      }
+      VoteRecord record = node_.vote_file->record();
+      record.store = store;
+      FIRN_TRY(node_.vote_file->Write(record));
+      return true;
+    });
+  }
+  return {};
+}
+
+// A damaged log is reopened as at a start, once it is idle and the leadership is handed over.
+Result<void> Driver::WatchLog() {
+  if (std::exchange(unreadable_seen_, log().last_unreadable()) < log().last_unreadable()) {
+    scrubber_.Hurry();
+  }
+  log_damage_ticks_ = log_damage() ? log_damage_ticks_ + 1 : 0;
+  const bool may_hand_over =
+      is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
+  if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() || fetched_ ||
+      scrubber_.is_busy() || release_.is_in_flight() || sync_.is_in_flight() ||
+      !machine().HasRoom()) {
+    return {};
+  }
+  context_.node.warn(log_damage()->context + "; reopening the log");
+  raft_->StepDown();
+  NoteState();
+  FIRN_TRY(ReopenLog(context_.node, node_));
+  scrubber_.SetDamage(std::nullopt);
+  return StartRaft();
+}
+
+bool Driver::is_apply_stuck() const {
+  return is_store_broken_ || (has_other_voters() && !IsFull() &&
+                              apply_stall_ticks_ >= kApplyStallTimeout * config_.election_ticks);
+}
+
+// It does not step down: the other members may be no better off.
+void Driver::HandOverIfUnfit() {
+  if (!is_leader()) {
+    next_hand_over_ = std::min(next_hand_over_, ticks_ + config_.election_ticks);
+  } else if ((store_damage_ || log_damage() || is_apply_stuck()) && ticks_ >= next_hand_over_) {
+    TransferLeadership({});
+    if (raft_->transferee() != NodeId{}) {
+      next_hand_over_ = ticks_ + kHandOverInterval * config_.election_ticks;
+    }
+  }
+}
+
+// --- The health of the disk.
 
 bool Driver::IsFull() const {
   return log_is_full_ || (!machine().HasRoom() && machine().engine().lacks_space());

@@ -32,10 +32,12 @@
 #include "replica/consistency_checker.h"
 #include "replica/driver_context.h"
 #include "replica/forwarder.h"
-#include "replica/node_directory.h"
+#include "replica/log_scrubber.h"
+#include "replica/node_opener.h"
 #include "replica/proposals.h"
 #include "replica/read_index_queue.h"
 #include "replica/requests.h"
+#include "replica/store_repair.h"
 
 namespace firn {
 
@@ -106,6 +108,13 @@ class Driver final : private RaftHost {
   std::uint64_t write_overdue_ticks() const { return write_ticks_; }
   // Whether the node lacks disk space for its log, its tables or an incoming snapshot.
   bool needs_space() const { return IsFull() || fetcher_.lacks_space(); }
+  // Damage that awaits repair, if any: it names the file.
+  const std::optional<Error>& store_damage() const { return store_damage_; }
+  const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
+  // Why the node is in doubt about its log or its vote (I-R32), or null.
+  const std::string* doubt() const { return raft_->loss() ? &node_.loss_reason : nullptr; }
+  // Whether the store is too damaged to apply entries, or has applied none for a long time.
+  bool is_apply_stuck() const;
 
  private:
   // A store that a snapshot replaced, or that was fetched but not installed.
@@ -134,6 +143,7 @@ class Driver final : private RaftHost {
   }
   std::optional<StateSnapshot> Snapshot() override;
 
+  Result<void> StartRaft();
   void ReceiveRaft(NodeId from, std::string_view bytes);
   void ProposeGroup();
   void SuspectLeader();
@@ -148,10 +158,15 @@ class Driver final : private RaftHost {
   void FinishChange(CommandStatus status);
 
   void BeginWrite();
-  Result<RaftLog::Places> Write(LogIndex durable_last) const;
+  void StartWrite();
+  Result<RaftLog::Places> Write(LogIndex durable_last, bool has_other_voters) const;
+  Result<RaftLog::Places> WriteEntries(LogIndex durable_last) const;
   Result<void> FinishWrite(Result<RaftLog::Places> written);
 
   Result<void> ApplyCommitted();
+  bool MayApply() const;
+  Result<void> Apply(const LogEntry& entry);
+  Result<void> OnApplyFailed(const LogEntry& entry, const Error& error);
   void CountStall();
   Result<void> ApplyGroup(const LogEntry& entry);
   Result<void> ApplyChange(const LogEntry& entry);
@@ -164,9 +179,19 @@ class Driver final : private RaftHost {
 
   // State snapshots.
   Result<RaftLog::Places> WriteInstall(const VoteRecord& record) const;
+  void StepFetched();
   void SwitchStore();
   void DropFetched();
   void SweepRetired();
+
+  // Damage.
+  void ReceiveFetch(NodeId from, const FetchRequest& request);
+  void ReceiveChunk(NodeId from, const Chunk& chunk);
+  void WatchStore();
+  Result<void> ReplaceStore();
+  Result<void> WatchLog();
+  void HandOverIfUnfit();
+  bool has_other_voters() const { return !raft_->membership().IsSoleVoter(config_.id); }
 
   // Trims flushed entries that no peer is likely to need, and deletes the segments that the flushed
   // state no longer refers to.
@@ -205,6 +230,16 @@ class Driver final : private RaftHost {
   std::optional<PendingChange> change_;
   std::optional<CheckpointFetcher::Fetched> fetched_;  // To be installed.
   std::vector<RetiredStore> retired_;
+  std::uint64_t store_ = durable_vote_.store;  // The number of the one in use.
+
+  std::optional<Error> store_damage_ = node_.store_damage;
+  bool is_store_broken_ = store_damage_.has_value();  // It cannot apply the next entry.
+  bool is_replacing_ = false;           // `fetched_` catches up from the log, which is kept.
+  std::uint64_t log_damage_ticks_ = 0;  // Since the log was found damaged.
+  LogIndex unreadable_seen_;            // RaftLog::last_unreadable at the last tick.
+  LogIndex applied_at_tick_;
+  std::uint64_t apply_stall_ticks_ = 0;  // Since committed entries were last applied.
+  std::uint64_t next_hand_over_ = 0;     // A tick.
 
   Proposals proposals_{config_};
   ReadIndexQueue reads_{context_};
@@ -212,8 +247,11 @@ class Driver final : private RaftHost {
   ConsistencyChecker checker_{context_};
   CheckpointSource source_{context_};
   CheckpointFetcher fetcher_{context_, durable_vote_.store + 1};
+  StoreRepair repair_{context_};
+  LogScrubber scrubber_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<RaftLog::Places>> write_{context_, Lane::kRaftLog};
+  LaneTask<Result<bool>> switch_{context_, Lane::kRaftLog};  // To the replacement store.
   LaneTask<Result<void>> release_{context_, Lane::kFlush};
   LaneTask<Result<void>> sync_{context_, Lane::kLogSync};
 };

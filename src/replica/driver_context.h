@@ -35,8 +35,10 @@ struct DriverConfig {
   std::uint64_t disk_timeout_ticks = 600;        // A write that takes longer stops the node.
   std::uint64_t audit_history_interval = 1'024;  // Entries between checksum comparisons.
   std::uint64_t audit_rows_interval = std::uint64_t{1} << 20;  // Entries between row hashes.
-  ReplicaTimings* timings = nullptr;                           // Optional. Must outlive the driver.
-  PlantedDefect defect = PlantedDefect::kNone;                 // For tests only.
+  std::uint64_t scrub_round_ticks = 200;                       // See LogScrubber.
+  std::uint64_t scrub_rounds_per_reread = 5;
+  ReplicaTimings* timings = nullptr;            // Optional. Must outlive the driver.
+  PlantedDefect defect = PlantedDefect::kNone;  // For tests only.
 };
 
 // The driver's owner: a Replica, or a simulated node in tests.

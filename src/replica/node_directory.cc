@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "etcd/command.h"
 #include "replica/etcd_rows.h"
+#include "wal/log_format.h"
 
 namespace firn {
 
@@ -73,6 +74,25 @@ bool IsStoreOrCheckpoint(std::string_view name) {
   return name.starts_with(kStorePrefix) || name.starts_with(kCheckpointPrefix);
 }
 
+// Whether the directory holds more than an interrupted CreateNode leaves: every start adds a log
+// segment, and the first store begins at index 1 at most.
+bool HasRun(const NodeSetup& setup) {
+  FileSystem& files = *setup.environment.files;
+  if (files.OpenReadable(JoinPath(setup.directory, kRecoveredFileName))) {
+    return false;  // An unfinished copy.
+  }
+  const auto segments = wal::ListSegments(files, LogPath(setup));
+  const auto later_stores = StoresFrom(setup, kFirstStore + 1);
+  if ((segments && std::ranges::any_of(*segments, [](WalNumber each) { return each.value > 1; })) ||
+      (later_stores && !later_stores->empty())) {
+    return true;
+  }
+  Options options = setup.engine;
+  options.read_only = true;
+  const auto store = Engine::Open(setup.environment, StorePath(setup, kFirstStore), options);
+  return store && (*store)->AppliedIndex() > 1;
+}
+
 // Removes a partly created node. Fails if the directory holds anything else.
 Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
   Result<std::vector<std::string>> names = files.List(directory);
@@ -98,8 +118,10 @@ Result<void> ClearDirectory(FileSystem& files, const std::string& directory) {
   return {};
 }
 
-Result<std::shared_ptr<Engine>> OpenEngine(const NodeSetup& setup, std::uint64_t number) {
+Result<std::shared_ptr<Engine>> OpenEngine(const NodeSetup& setup, std::uint64_t number,
+                                           bool creates) {
   Options options = setup.engine;
+  options.create_if_missing = creates;
   options.wal = false;
   Environment environment = setup.environment;
   environment.retention = [](const AppliedPoint& applied) -> Result<Retention> {
@@ -110,28 +132,6 @@ Result<std::shared_ptr<Engine>> OpenEngine(const NodeSetup& setup, std::uint64_t
     return RetentionOf(state);
   };
   return Engine::Open(std::move(environment), StorePath(setup, number), options);
-}
-
-Result<void> RemoveLeftovers(const NodeSetup& setup, std::uint64_t store) {
-  FileSystem& files = *setup.environment.files;
-  FIRN_TRY_ASSIGN(const auto names, files.List(setup.directory));
-  for (const std::string& name : names) {
-    const bool may_serve = StoreNumber(name).value_or(0) >= store;
-    if (IsStoreOrCheckpoint(name) && !may_serve) {
-      FIRN_TRY(RemoveDirectory(files, JoinPath(setup.directory, name)));
-    }
-  }
-  return {};
-}
-
-RaftLogSetup LogSetupOf(const NodeSetup& setup, const ReplicaState& flushed) {
-  return {.files = *setup.environment.files,
-          .directory = LogPath(setup),
-          .durability = setup.durability,
-          .segment_bytes = setup.log_segment_bytes,
-          .cache_bytes = setup.log_cache_bytes,
-          .flushed = {.index = flushed.index, .term = flushed.term},
-          .min_live = flushed.min_log_segment};
 }
 
 // The last step of creating a node, once its store exists.
@@ -145,52 +145,17 @@ Result<void> BeginLog(const NodeSetup& setup, const Identity& identity, const Re
   return WriteIdentity(files, setup.directory, identity);
 }
 
-// Whether this node is the only voter, as far as it can tell. Membership changes are synced at any
-// durability, so each one is in the tables or the log.
-bool IsSoleVoter(const NodeParts& parts) {
-  const ReplicaState& state = parts.machine->state();
-  bool is_lone = state.membership.IsSoleVoter(parts.identity.node);
-  for (LogIndex index = state.index.Next(); index <= parts.log->LastIndex(); index = index.Next()) {
-    is_lone = is_lone && parts.log->KindAt(index) == EntryKind::kData;
-  }
-  return is_lone;
-}
-
-// I-R20. After a reboot there is no way to tell whether unsynced entries were lost.
-Result<void> CheckUnsyncedMarks(const NodeSetup& setup, NodeParts& parts) {
-  FIRN_TRY_ASSIGN(const auto marked, ReadUnsyncedMarks(*setup.environment.files, setup.directory));
-  if (std::ranges::all_of(
-          marked, [&](const std::string& id) { return !id.empty() && id == setup.boot_id; })) {
-    return {};
-  }
-  if (!IsSoleVoter(parts)) {
-    return Error{ErrorCode::kCorruption,
-                 setup.directory +
-                     ": the machine rebooted while this node ran at process durability, so "
-                     "acknowledged entries may be lost: remove member " +
-                     std::to_string(parts.identity.node.value) +
-                     " from its cluster and rejoin with an empty directory"};
-  }
-  parts.notice =
-      "the machine rebooted while this node ran at process durability: its most recent writes may "
-      "be lost";
-  return {};
-}
-
-// Records this run's durability for the next start.
-Result<void> MarkDurability(const NodeSetup& setup) {
-  if (setup.durability == Durability::kDisk) {
-    return MarkUnsynced(*setup.environment.files, setup.directory, {});
-  }
-  if (setup.boot_id.empty()) {
-    return Error{ErrorCode::kUnsupported,
-                 "process durability needs the machine's boot id, which is unavailable; use disk "
-                 "durability"};
-  }
-  return MarkUnsynced(*setup.environment.files, setup.directory, setup.boot_id);
-}
-
 }  // namespace
+
+RaftLogSetup LogSetupOf(const NodeSetup& setup, const ReplicaState& flushed) {
+  return {.files = *setup.environment.files,
+          .directory = LogPath(setup),
+          .durability = setup.durability,
+          .segment_bytes = setup.log_segment_bytes,
+          .cache_bytes = setup.log_cache_bytes,
+          .flushed = {.index = flushed.index, .term = flushed.term},
+          .min_live = flushed.min_log_segment};
+}
 
 std::string LogPath(const NodeSetup& setup) { return JoinPath(setup.directory, kLogFolder); }
 
@@ -220,21 +185,44 @@ Result<void> RemoveDirectory(FileSystem& files, const std::string& path) {
 }
 
 Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uint64_t number) {
-  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, OpenEngine(setup, number));
-  if (engine->Applied().state.empty()) {
+  Result<std::shared_ptr<Engine>> engine = OpenEngine(setup, number, false);
+  if (!engine && engine.error().code != ErrorCode::kNotFound) {
+    return engine.error();
+  }
+  if (!engine || (*engine)->Applied().state.empty()) {
     return Error{ErrorCode::kCorruption,
                  StorePath(setup, number) + ": this node's store is missing"};
   }
-  return StateMachine::Open(std::move(engine), {});
+  return StateMachine::Open(*std::move(engine), {});
+}
+
+Result<std::unique_ptr<StateMachine>> CreateStore(const NodeSetup& setup,
+                                                  const ReplicaState& initial) {
+  FIRN_TRY_ASSIGN(std::shared_ptr<Engine> engine, OpenEngine(setup, kFirstStore, true));
+  return StateMachine::Open(std::move(engine), initial);
+}
+
+Result<void> RemoveLeftovers(const NodeSetup& setup, std::uint64_t store) {
+  FileSystem& files = *setup.environment.files;
+  FIRN_TRY_ASSIGN(const auto names, files.List(setup.directory));
+  for (const std::string& name : names) {
+    const bool may_serve = StoreNumber(name).value_or(0) >= store;
+    if (IsStoreOrCheckpoint(name) && !may_serve) {
+      FIRN_TRY(RemoveDirectory(files, JoinPath(setup.directory, name)));
+    }
+  }
+  return {};
 }
 
 Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
                         const ReplicaState& initial) {
+  if (HasRun(setup)) {
+    return Error{ErrorCode::kAlreadyExists, setup.directory + ": already contains a node"};
+  }
   FIRN_TRY(ClearDirectory(*setup.environment.files, setup.directory));
   {
-    FIRN_TRY_ASSIGN(const auto engine, OpenEngine(setup, kFirstStore));
-    FIRN_TRY_ASSIGN(const auto machine, StateMachine::Open(engine, initial));
-    FIRN_TRY(engine->Close());
+    FIRN_TRY_ASSIGN(const auto machine, CreateStore(setup, initial));
+    FIRN_TRY(machine->engine().Close());
   }
   return BeginLog(setup, identity, initial);
 }
@@ -263,22 +251,52 @@ Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity
   return BeginLog(setup, identity, state);
 }
 
-Result<NodeParts> OpenNode(const NodeSetup& setup) {
+Result<Identity> IdentifyNode(const NodeSetup& setup) {
   FileSystem& files = *setup.environment.files;
-  NodeParts parts;
-  FIRN_TRY_ASSIGN(parts.identity, ReadIdentity(files, setup.directory));
-  FIRN_TRY_ASSIGN(parts.vote_file, VoteFile::Open(files, LogPath(setup)));
-  const std::uint64_t store = parts.vote_file->record().store;
-  FIRN_TRY_ASSIGN(parts.machine, OpenStore(setup, store));
-  FIRN_TRY_ASSIGN(parts.log, RaftLog::Open(LogSetupOf(setup, parts.machine->state())));
-  FIRN_TRY(CheckUnsyncedMarks(setup, parts));
-  FIRN_TRY(MarkDurability(setup));  // Opening the log synced any writes from before a crash.
-  FIRN_TRY(RemoveLeftovers(setup, store));
-  return parts;
+  Result<Identity> identity = ReadIdentity(files, setup.directory);
+  if (identity || (identity.error().code != ErrorCode::kNotFound &&
+                   identity.error().code != ErrorCode::kCorruption)) {
+    return identity;
+  }
+  const auto vote = VoteFile::Open(files, LogPath(setup));
+  if (vote && (*vote)->record().identity != Identity()) {
+    return (*vote)->record().identity;
+  }
+  if (identity.error().code == ErrorCode::kNotFound && !HasRun(setup)) {
+    return identity;
+  }
+  return Error{ErrorCode::kCorruption,
+               identity.error().context +
+                   ", and raft/VOTE has no copy of it; move this directory aside and rejoin the "
+                   "cluster with an empty one, or restore a backup"};
+}
+
+Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity) {
+  FileSystem& files = *setup.environment.files;
+  const Result<Identity> stored = ReadIdentity(files, setup.directory);
+  if (stored && *stored == identity) {
+    return false;
+  }
+  if (stored || stored.error().code == ErrorCode::kCorruption) {
+    FIRN_TRY(files.Delete(JoinPath(setup.directory, kIdentityFileName)));
+  } else if (stored.error().code != ErrorCode::kNotFound) {
+    return stored.error();
+  }
+  FIRN_TRY(WriteIdentity(files, setup.directory, identity));
+  return true;
+}
+
+Result<void> RecordLogEnd(const NodeParts& parts) {
+  VoteRecord record = parts.vote_file->record();
+  if (const LogMark end = parts.log->end(); end != LogMark()) {
+    FIRN_TRY(parts.log->Sync());
+    record.log_end = end;
+  }
+  return parts.vote_file->Write(record);
 }
 
 Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts) {
-  FIRN_TRY(parts.log->Sync());
+  FIRN_TRY(RecordLogEnd(parts));
   return MarkUnsynced(*setup.environment.files, setup.directory, {});
 }
 

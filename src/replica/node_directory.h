@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A replica's data directory: its identity (IDENTITY), its store (store-1/), and the Raft log and
-// vote (raft/). IDENTITY is created last. A directory without it was never a member, and its other
-// contents are ignored.
+// vote (raft/). IDENTITY is created last, and VOTE gets a copy at the first start. A directory with
+// neither was never a member.
 //
 // A snapshot is built next to the current store under the next number (store-2/, …). VOTE records
 // the active store along with the term and vote, so one slot write switches the store, the hard
@@ -11,7 +11,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +25,7 @@
 #include "replica/identity.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
+#include "replica/vote_file.h"
 
 namespace firn {
 
@@ -43,15 +46,22 @@ struct NodeSetup {
   std::string boot_id{};
   std::uint64_t log_segment_bytes = std::uint64_t{16} << 20;
   std::size_t log_cache_bytes = std::size_t{16} << 20;
+  // Told of damage that the node has repaired by itself. Called on any thread.
+  std::function<void(const std::string&)> warn = [](const std::string&) {};
+  PlantedDefect defect = PlantedDefect::kNone;  // For tests only.
 };
 
 // A node's open on-disk state. Members are destroyed in reverse order.
 struct NodeParts {
+  std::unique_ptr<FileLock> lock;
   Identity identity;
   std::unique_ptr<VoteFile> vote_file;
   std::unique_ptr<StateMachine> machine;  // Owns the engine.
   std::unique_ptr<RaftLog> log;
   std::string notice;  // A startup warning for the operator; usually empty.
+  // Why the store did not open. `machine` and `log` are then blank, and only in memory.
+  std::optional<Error> store_damage;
+  std::string loss_reason;  // For the possible loss in the vote record. Names the file.
 };
 
 // Creates the directory of a new node: either a cluster's first, as its only member, or a joining
@@ -66,20 +76,30 @@ Result<void> CreateNode(const NodeSetup& setup, const Identity& identity,
 // too, and its history is marked as compacted.
 Result<void> BootstrapFromStore(const NodeSetup& setup, const Identity& identity);
 
-// kNotFound if there is no node. kCorruption if something is corrupt or missing, or if the machine
-// rebooted while the node ran at process durability and there are other voters. kBusy if another
-// process has it open. kUnsupported for process durability without a boot id.
-Result<NodeParts> OpenNode(const NodeSetup& setup);
 // Syncs everything for a clean shutdown; log writes must have stopped. Without this call, the next
 // start treats the node as crashed.
 Result<void> CloseNode(const NodeSetup& setup, NodeParts& parts);
 
+// Returns the node's identity, from VOTE if IDENTITY is damaged or missing. Changes nothing.
+// kNotFound if there is no node; kCorruption.
+Result<Identity> IdentifyNode(const NodeSetup& setup);
+// Writes IDENTITY again unless it holds `identity`. Returns whether it had to.
+Result<bool> RestoreIdentity(const NodeSetup& setup, const Identity& identity);
+// Syncs the log and records its end in VOTE. Not concurrently with other writes to either.
+Result<void> RecordLogEnd(const NodeParts& parts);
+
+RaftLogSetup LogSetupOf(const NodeSetup& setup, const ReplicaState& flushed);
 std::string LogPath(const NodeSetup& setup);
 std::string StorePath(const NodeSetup& setup, std::uint64_t number);
 // Returns the numbers of existing stores that are at least `first`. kIo.
 Result<std::vector<std::uint64_t>> StoresFrom(const NodeSetup& setup, std::uint64_t first);
 // Opens an existing store. kCorruption if its replica state is missing or inconsistent.
 Result<std::unique_ptr<StateMachine>> OpenStore(const NodeSetup& setup, std::uint64_t number);
+// Creates the first store.
+Result<std::unique_ptr<StateMachine>> CreateStore(const NodeSetup& setup,
+                                                  const ReplicaState& initial);
+// Removes all checkpoints, and the stores before this one.
+Result<void> RemoveLeftovers(const NodeSetup& setup, std::uint64_t store);
 
 // Whether a directory with only this entry still counts as empty: lost+found, and the dotfiles that
 // packages and version control use as placeholders.
@@ -93,7 +113,7 @@ Result<void> RemoveDirectory(FileSystem& files, const std::string& path);
 // A node at process durability keeps an empty file UNSYNCED-<boot id>, naming the boot whose page
 // cache may hold unsynced writes. Within that boot it has no effect, since a process crash loses
 // nothing. After a reboot, acknowledged entries may be gone, and the node's vote could undo a
-// commit (I-R20).
+// commit, so it starts in doubt (I-R20).
 //
 // It is removed once everything is synced: by a clean stop, or a start at disk durability.
 

@@ -10,10 +10,9 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "wal/log_format.h"
 
 namespace firn {
-
-// --- Raft log.
 
 namespace {
 
@@ -52,44 +51,90 @@ Result<RaftLogRecord> DecodeRaftLogRecord(std::string_view payload) {
 }
 
 Result<std::unique_ptr<RaftLog>> RaftLog::Open(RaftLogSetup setup) {
-  std::unique_ptr<RaftLog> log(new RaftLog(std::move(setup)));
-  FIRN_TRY(log->Recover());
+  FIRN_TRY_ASSIGN(std::unique_ptr<RaftLog> log, Inspect(std::move(setup)));
+  if (log->damage_) {
+    return *log->damage_;
+  }
+  FIRN_TRY(log->StartWriting());
   return log;
 }
 
-Result<void> RaftLog::Recover() {
-  FIRN_TRY_ASSIGN(
-      ReplayReport replayed,
-      ReplayLog(setup_.files, setup_.directory, {setup_.min_live, LogContent::kRaftEntries},
-                [this](const LogRecord& record) { return Replay(record); }));
-  if (replayed.segments.empty() && !setup_.create) {
-    return Error{ErrorCode::kCorruption, setup_.directory + ": the replicated log is missing"};
+Result<std::unique_ptr<RaftLog>> RaftLog::Inspect(RaftLogSetup setup) {
+  std::unique_ptr<RaftLog> log(new RaftLog(std::move(setup)));
+  FIRN_TRY(log->ReadFiles());
+  return log;
+}
+
+std::unique_ptr<RaftLog> RaftLog::Blank(RaftLogSetup setup) {
+  return std::unique_ptr<RaftLog>(new RaftLog(std::move(setup)));
+}
+
+Result<void> RaftLog::ReadFiles() {
+  FIRN_TRY_ASSIGN(replayed_, ReplayLog(setup_.files, setup_.directory,
+                                       {.min_live = setup_.min_live,
+                                        .content = LogContent::kRaftEntries,
+                                        .ends_at_damage = true},
+                                       [this](const LogRecord& record) { return Replay(record); }));
+  if (start_ != LogStart() && start_.term == Term{}) {  // It begins in the middle.
+    Trim(FirstIndex());
   }
-  const bool begins_in_the_middle = start_ != LogStart() && start_.term == Term{};
-  const bool has_start = replayed.records > 0;
+  const LogStart& flushed = setup_.flushed;
+  if (replayed_.damage) {
+    damage_ = {ErrorCode::kCorruption, setup_.directory + ": " + replayed_.damage->context};
+  } else if (replayed_.segments.empty() && !setup_.create) {
+    damage_ = {ErrorCode::kCorruption, setup_.directory + ": the replicated log is missing"};
+  } else if (start_.index > flushed.index) {
+    damage_ = {ErrorCode::kCorruption, setup_.directory + ": the log starts after entry " +
+                                           std::to_string(start_.index.value) +
+                                           ", but the tables end at entry " +
+                                           std::to_string(flushed.index.value)};
+  }
+  replayed_end_ = {replayed_.end.segment, replayed_.end.offset,
+                   std::max(LastIndex(), flushed.index)};
+  needs_start_ = replayed_.records == 0 || start_.index > flushed.index ||
+                 LastIndex() < flushed.index || TermAt(flushed.index) != flushed.term;
+  if (needs_start_) {
+    AdoptStart(flushed, {});
+    recovered_commit_ = flushed.index;
+  }
+  return {};
+}
+
+Result<void> RaftLog::CreateWriter() {
   FIRN_TRY_ASSIGN(log_, Log::Create({.files = setup_.files,
                                      .directory = setup_.directory,
                                      .content = LogContent::kRaftEntries,
                                      .segment_bytes = setup_.segment_bytes,
                                      .way = setup_.way,
-                                     .first_segment = replayed.largest_segment.Next(),
-                                     .predecessor = replayed.end,
-                                     .synced_position = replayed.synced_position,
-                                     .earlier_segments = std::move(replayed.segments),
+                                     .first_segment = replayed_.largest_segment.Next(),
+                                     .predecessor = replayed_.end,
+                                     .synced_position = replayed_.synced_position,
+                                     .earlier_segments = replayed_.segments,
                                      .durable_manifest = [] { return ManifestPosition(); }}));
-  if (begins_in_the_middle) {
-    Trim(FirstIndex());
+  return {};
+}
+
+Result<void> RaftLog::StartWriting() {
+  FIRN_TRY(CreateWriter());
+  written_last_ = {LastIndex(), TermAt(LastIndex())};
+  return needs_start_ ? Reset(setup_.flushed) : Result<void>();
+}
+
+Result<WalNumber> RaftLog::BeginSegment() {
+  if (log_ != nullptr) {
+    return log_->StartSegment();
   }
-  const LogStart& flushed = setup_.flushed;
-  if (start_.index > flushed.index) {
-    return Error{ErrorCode::kCorruption, setup_.directory + ": the log starts after entry " +
-                                             std::to_string(start_.index.value) +
-                                             ", but the tables end at entry " +
-                                             std::to_string(flushed.index.value)};
-  }
-  const bool continues =
-      has_start && LastIndex() >= flushed.index && TermAt(flushed.index) == flushed.term;
-  return continues ? Result<void>() : Reset(flushed);
+  FIRN_TRY_ASSIGN(replayed_.segments, wal::ListSegments(setup_.files, setup_.directory));
+  std::ranges::sort(replayed_.segments);
+  replayed_.largest_segment = std::max(
+      setup_.min_live, replayed_.segments.empty() ? WalNumber{} : replayed_.segments.back());
+  FIRN_TRY(CreateWriter());
+  return log_->current_segment();
+}
+
+LogMark RaftLog::end() const {
+  return log_ != nullptr ? LogMark{log_->current_segment(), log_->end_offset(), written_last_.index}
+                         : LogMark();
 }
 
 Result<void> RaftLog::Replay(const LogRecord& record) {
@@ -121,7 +166,7 @@ Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogInd
   // Resume after kNoSpace. Rewriting all entries on each retry would itself fill the disk.
   if (const std::size_t done = unfinished_.size();
       done > entries.size() ||
-      (done > 0 && LogStart{entries[done - 1].index, entries[done - 1].term} != unfinished_last_)) {
+      (done > 0 && LogStart{entries[done - 1].index, entries[done - 1].term} != written_last_)) {
     unfinished_.clear();  // Not a retry of the same entries.
   }
   unfinished_.reserve(entries.size());
@@ -133,12 +178,13 @@ Result<RaftLog::Places> RaftLog::Write(std::span<const LogEntry> entries, LogInd
     const std::string_view parts[] = {head, entry.data};
     FIRN_TRY(log_->Append({entry.index.value}, parts));
     unfinished_.push_back(log_->last_place());
-    unfinished_last_ = {entry.index, entry.term};
+    written_last_ = {entry.index, entry.term};
   }
   Places places = std::exchange(unfinished_, {});
   const auto is_data = [](const LogEntry& entry) { return entry.kind == EntryKind::kData; };
   if (setup_.durability == Durability::kDisk || !std::ranges::all_of(entries, is_data)) {
     FIRN_TRY(log_->Sync());
+    FIRN_TRY(log_->MarkSynced());  // Not synced itself, but it outlives a crash of the process.
   }
   return places;
 }
@@ -260,6 +306,7 @@ Result<LogPlace> RaftLog::WriteStart(const LogStart& start) {
       {.commit = start.index, .term = start.term, .kind = RaftLogRecord::Kind::kStart, .data = {}});
   const std::string_view parts[] = {head};
   FIRN_TRY(log_->Append({start.index.value}, parts));
+  written_last_ = start;
   FIRN_TRY(log_->Sync());
   return log_->last_place();
 }
@@ -274,73 +321,6 @@ void RaftLog::AdoptStart(const LogStart& start, const LogPlace& place) {
 Result<void> RaftLog::Reset(const LogStart& start) {
   FIRN_TRY_ASSIGN(const LogPlace place, WriteStart(start));
   AdoptStart(start, place);
-  return {};
-}
-
-// --- Vote file.
-
-namespace {
-
-constexpr SlotFormat kFormat{
-    .name = kVoteFileName, .magic = "FIRNVOTE", .version = 1, .field_bytes = 8 + 8 + 8};
-
-}  // namespace
-
-std::string Encode(const VoteSlot& slot, std::size_t slot_index) {
-  std::string fields;
-  PutLittle(fields, slot.record.term.value);
-  PutLittle(fields, slot.record.vote.value);
-  PutLittle(fields, slot.record.store);
-  return EncodeSlot(kFormat, slot.generation, fields, slot_index);
-}
-
-Result<std::optional<VoteSlot>> DecodeVoteSlot(std::string_view bytes, std::size_t slot_index) {
-  FIRN_TRY_ASSIGN(const std::optional<Slot> slot, DecodeSlot(kFormat, bytes, slot_index));
-  if (!slot) {
-    return std::optional<VoteSlot>();
-  }
-  Decoder fields(slot->fields);
-  VoteSlot vote{.generation = slot->generation, .record = {}};
-  vote.record.term = {fields.Little<std::uint64_t>()};
-  vote.record.vote = {fields.Little<std::uint64_t>()};
-  vote.record.store = fields.Little<std::uint64_t>();
-  return std::optional(vote);
-}
-
-// Writes both slots, so that a bad checksum always means corruption, never a new file.
-Result<std::unique_ptr<VoteFile>> VoteFile::Create(FileSystem& files, const std::string& directory,
-                                                   const VoteRecord& record) {
-  const std::string path = JoinPath(directory, kVoteFileName);
-  if (const auto present = files.OpenReadable(path); present) {
-    return Error{ErrorCode::kAlreadyExists, path};
-  }
-  FIRN_TRY_ASSIGN(std::unique_ptr<TwoSlotFile> file, TwoSlotFile::Open(files, path, 0));
-  std::unique_ptr<VoteFile> made(new VoteFile(std::move(file), {}));
-  FIRN_TRY(made->Write(record));
-  FIRN_TRY(made->Write(record));
-  FIRN_TRY(files.SyncDirectory(directory));
-  return made;
-}
-
-Result<std::unique_ptr<VoteFile>> VoteFile::Open(FileSystem& files, const std::string& directory) {
-  const std::string path = JoinPath(directory, kVoteFileName);
-  Result<TwoSlotFile::Newest> newest = TwoSlotFile::Read(files, path, kFormat);
-  if (!newest && newest.error().code == ErrorCode::kNotFound) {
-    return Error{ErrorCode::kCorruption, path + ": file is missing, so this node's vote is lost"};
-  }
-  FIRN_TRY(newest);
-  FIRN_TRY_ASSIGN(const std::optional<VoteSlot> last,
-                  DecodeVoteSlot(newest->bytes, newest->slot_index));
-  FIRN_TRY_ASSIGN(std::unique_ptr<TwoSlotFile> file,
-                  TwoSlotFile::Open(files, path, last->generation));
-  return std::unique_ptr<VoteFile>(new VoteFile(std::move(file), last->record));
-}
-
-Result<void> VoteFile::Write(const VoteRecord& record) {
-  FIRN_TRY(file_->Write([&record](std::uint64_t generation, std::size_t slot_index) {
-    return Encode({.generation = generation, .record = record}, slot_index);
-  }));
-  record_ = record;
   return {};
 }
 

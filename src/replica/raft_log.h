@@ -1,5 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// A node's durable Raft state: the log and the vote file (docs/format/raft-log.md).
+// The Raft log on disk (docs/format/raft-log.md). It stores consecutive entries in WAL segments,
+// and replaces the engine's own WAL, which a replica disables. Writing an entry at or below the
+// last index truncates the log from there.
+//
+// Write runs on the I/O thread. Everything else runs on the driver's thread, which adopts entries
+// once they are durable, so Raft sees only what is on disk (or in the page cache, at process
+// durability). Recent entries are cached; older ones are read back and verified.
 #pragma once
 
 #include <cstdint>
@@ -19,21 +25,24 @@
 
 namespace firn {
 
-// --- Raft log.
-//
-// Stores consecutive entries in WAL segments, and replaces the engine's own WAL, which a replica
-// disables. Writing an entry at or below the last index truncates the log from there.
-//
-// Write runs on the I/O thread. Everything else runs on the driver's thread, which adopts entries
-// once they are durable, so Raft sees only what is on disk (or in the page cache, at process
-// durability). Recent entries are cached; older ones are read back and verified.
-
 // The position just before the log's first entry.
 struct LogStart {
   LogIndex index;
   Term term;
 
   friend bool operator==(const LogStart&, const LogStart&) = default;
+};
+
+// A place between two records of the log.
+struct LogMark {
+  WalNumber segment{};  // 0: unknown.
+  std::uint64_t offset = 0;
+  LogIndex index{};  // The log's last index there.
+
+  bool IsBefore(const LogMark& other) const {
+    return std::pair(segment, offset) < std::pair(other.segment, other.offset);
+  }
+  friend bool operator==(const LogMark&, const LogMark&) = default;
 };
 
 struct RaftLogSetup {
@@ -56,6 +65,19 @@ class RaftLog final : public RaftStorage {
   // first entry. kUnsupported, kIo, kNoSpace.
   static Result<std::unique_ptr<RaftLog>> Open(RaftLogSetup setup);
 
+  // Open in two steps, for a log that may be damaged. Inspect changes no file, and ends the log
+  // where damage() begins. StartWriting drops the rest for good.
+  static Result<std::unique_ptr<RaftLog>> Inspect(RaftLogSetup setup);
+  Result<void> StartWriting();
+  // The kCorruption that Open would return.
+  const std::optional<Error>& damage() const { return damage_; }
+  // Where the readable records ended.
+  const LogMark& replayed_end() const { return replayed_end_; }
+
+  // An empty log for a node without a store. It leaves the files alone until BeginSegment, and
+  // takes no entries before that.
+  static std::unique_ptr<RaftLog> Blank(RaftLogSetup setup);
+
   // The on-disk location of each entry.
   using Places = std::vector<LogPlace>;
 
@@ -66,7 +88,9 @@ class RaftLog final : public RaftStorage {
   Result<Places> Write(std::span<const LogEntry> entries, LogIndex commit);
 
   // Makes earlier writes survive power loss. Thread-safe. kIo is fatal.
-  Result<void> Sync() { return log_->Sync(); }
+  Result<void> Sync() { return log_ != nullptr ? log_->Sync() : Result<void>(); }
+  // The end of the last record, which may not be synced yet. On Write's thread.
+  LogMark end() const;
 
   // Moves in the entries that Write made durable. The first must be at most LastIndex() + 1.
   void Adopt(std::span<LogEntry> entries, const Places& places);
@@ -109,7 +133,7 @@ class RaftLog final : public RaftStorage {
   Result<void> Reset(const LogStart& start);
   // Reset in steps. BeginSegment returns the new log's first segment; earlier ones are obsolete
   // once the snapshot is installed. WriteStart runs on Write's thread, AdoptStart on Adopt's.
-  Result<WalNumber> BeginSegment() { return log_->StartSegment(); }
+  Result<WalNumber> BeginSegment();
   Result<LogPlace> WriteStart(const LogStart& start);
   void AdoptStart(const LogStart& start, const LogPlace& place);
 
@@ -125,18 +149,23 @@ class RaftLog final : public RaftStorage {
 
   explicit RaftLog(RaftLogSetup setup) : setup_(std::move(setup)) {}
 
-  Result<void> Recover();
+  Result<void> ReadFiles();
+  Result<void> CreateWriter();
   Result<void> Replay(const LogRecord& record);
   void Truncate(LogIndex from);
   void Push(Slot slot);
   const Slot& At(LogIndex index) const { return slots_[index.value - start_.index.value - 1]; }
 
   const RaftLogSetup setup_;
-  std::unique_ptr<Log> log_;
+  std::unique_ptr<Log> log_;  // Null until writing starts.
+  ReplayReport replayed_;
+  LogMark replayed_end_;
+  std::optional<Error> damage_;
+  bool needs_start_ = false;  // The files do not continue the tables.
 
-  // Used by Write: the entries appended before kNoSpace, and the position of the last one.
+  // Used by Write: the entries appended before kNoSpace, and the last position in the files.
   Places unfinished_;
-  LogStart unfinished_last_;
+  LogStart written_last_;
 
   // Used on the driver's thread.
   LogStart start_;          // During recovery its term may be 0 (unknown).
@@ -165,53 +194,5 @@ struct RaftLogRecord {
 std::string EncodeRecordHead(const RaftLogRecord& record);
 // kCorruption if malformed, kUnsupported for an unknown kind.
 Result<RaftLogRecord> DecodeRaftLogRecord(std::string_view payload);
-
-// --- Vote file.
-//
-// The two-slot file VOTE (env/file_system.h) holds the term, the vote and the active store
-// (node_directory.h). A node that forgets a vote can vote twice, so every change is synced before
-// peers learn of it, in every durability mode (Raft §5.2; I-R2).
-
-inline constexpr std::string_view kVoteFileName = "VOTE";
-
-struct VoteRecord {
-  Term term;
-  NodeId vote;  // 0: none.
-  std::uint64_t store = 0;
-
-  friend bool operator==(const VoteRecord&, const VoteRecord&) = default;
-};
-
-struct VoteSlot {
-  std::uint64_t generation = 0;
-  VoteRecord record;
-};
-
-// Returns the slot's on-disk form, kSlotBytes long.
-std::string Encode(const VoteSlot& slot, std::size_t slot_index);
-// Returns nothing on a checksum mismatch; kUnsupported if a newer version wrote it.
-Result<std::optional<VoteSlot>> DecodeVoteSlot(std::string_view bytes, std::size_t slot_index);
-
-class VoteFile {
- public:
-  // Syncs the file and its directory. kAlreadyExists, kIo, kNoSpace.
-  static Result<std::unique_ptr<VoteFile>> Create(FileSystem& files, const std::string& directory,
-                                                  const VoteRecord& record);
-  // kCorruption if the file is missing or has no valid slot: the vote is lost. kUnsupported, kIo.
-  static Result<std::unique_ptr<VoteFile>> Open(FileSystem& files, const std::string& directory);
-
-  const VoteRecord& record() const { return record_; }
-
-  // Durable once this returns. Blocks on the disk; one thread at a time. After an error the file
-  // must not be used any more.
-  Result<void> Write(const VoteRecord& record);
-
- private:
-  VoteFile(std::unique_ptr<TwoSlotFile> file, const VoteRecord& record)
-      : file_(std::move(file)), record_(record) {}
-
-  const std::unique_ptr<TwoSlotFile> file_;
-  VoteRecord record_;
-};
 
 }  // namespace firn

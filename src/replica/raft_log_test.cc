@@ -8,6 +8,7 @@
 #include "env/testing/memory_file_system.h"
 #include "golden/golden.h"
 #include "replica/command.h"
+#include "replica/vote_file.h"
 #include "wal/operations.h"
 
 namespace firn::raft_log_test {

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "db/directory.h"
 #include "db/version/manifest.h"
-#include "raft/raft.h"
+#include "replica/log_loss.h"
 
 namespace firn {
 
@@ -36,7 +36,7 @@ Recovery::Recovery(NodeSetup to, const std::string& from) : to_(std::move(to)), 
 
 Result<std::unique_ptr<Recovery>> Recovery::Begin(NodeSetup to, const std::string& from) {
   std::unique_ptr<Recovery> recovery(new Recovery(std::move(to), from));
-  Result<Identity> former = ReadIdentity(*recovery->to_.environment.files, from);
+  Result<Identity> former = IdentifyNode(recovery->from_);
   if (!former && former.error().code == ErrorCode::kNotFound) {
     return Error{ErrorCode::kNotFound, from + ": not a node's data directory"};
   }
@@ -65,14 +65,20 @@ Result<std::string> Recovery::Fingerprint() const {
   return fingerprint;
 }
 
-// Opening a log or vote file may write to it, so open the copy.
+// A damaged log counts up to the damage.
 Result<void> Recovery::ReadLog() {
   FileSystem& files = *to_.environment.files;
-  FIRN_TRY(CopyDirectory(files, LogPath(from_), LogPath(to_)));
-  {
-    FIRN_TRY_ASSIGN(const auto vote_file, VoteFile::Open(files, LogPath(to_)));
-    store_ = vote_file->record().store;
+  VoteRecord vote;
+  if (const auto vote_file = VoteFile::Open(files, LogPath(from_))) {
+    vote = (*vote_file)->record();
+  } else if (vote_file.error().code == ErrorCode::kCorruption) {
+    FIRN_TRY_ASSIGN(const std::vector<std::uint64_t> stores, StoresFrom(from_, kFirstStore));
+    vote.store = stores.empty() ? kFirstStore : std::ranges::min(stores);
+    damage_ = vote_file.error().context;
+  } else {
+    return vote_file.error();
   }
+  store_ = vote.store;
   ReplicaState flushed;
   {
     Options options = from_.engine;
@@ -86,24 +92,27 @@ Result<void> Recovery::ReadLog() {
     }
     FIRN_TRY_ASSIGN(flushed, DecodeReplicaState(applied.state));
   }
-  FIRN_TRY_ASSIGN(log_, RaftLog::Open({.files = files,
-                                       .directory = LogPath(to_),
-                                       .flushed = {.index = flushed.index, .term = flushed.term},
-                                       .min_live = flushed.min_log_segment}));
+  const RaftLogSetup log = LogSetupOf(from_, flushed);
+  FIRN_TRY_ASSIGN(log_, RaftLog::Inspect(log));
   last_ = {.index = log_->LastIndex(), .term = log_->TermAt(log_->LastIndex())};
+  FIRN_TRY_ASSIGN(const LogLoss found, AssessLogLoss(log, *log_, vote));
+  if (found.loss.kind == PossibleLoss::Kind::kLog && found.loss.bound.index > last_.index) {
+    damage_ = found.reason;
+  } else if (vote.loss.kind >= PossibleLoss::Kind::kLog) {
+    damage_ = LogPath(from_) + ": the node was still waiting for entries that it had lost";
+  }
   return {};
 }
 
 Result<Identity> Recovery::Finish() {
   FileSystem& files = *to_.environment.files;
   FIRN_TRY(CopyDirectory(files, StorePath(from_, store_), target_->store()));
+  const Result<void> applied = ApplyLog();
   FIRN_TRY_ASSIGN(const std::string fingerprint, Fingerprint());
   if (fingerprint != fingerprint_) {
     return Error{ErrorCode::kBusy, from_.directory + ": the node was started during the copy"};
   }
-  FIRN_TRY(ApplyLog());
-  log_.reset();
-  FIRN_TRY(RemoveDirectory(files, LogPath(to_)));
+  FIRN_TRY(applied);
   return target_->Bootstrap(former_.node);
 }
 
@@ -115,12 +124,7 @@ Result<void> Recovery::ApplyLog() {
       FIRN_TRY(machine->engine().Flush());
     }
     FIRN_TRY_ASSIGN(const LogEntry entry, log_->Read(machine->state().index.Next()));
-    if (entry.kind != EntryKind::kData) {
-      FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
-      FIRN_TRY(machine->ApplyChange(entry, change));
-    } else {
-      FIRN_TRY(machine->Apply(entry));
-    }
+    FIRN_TRY(machine->Replay(entry));
   }
   FIRN_TRY(machine->engine().Flush());
   return machine->engine().Close();

@@ -55,7 +55,7 @@ class UnfinishedNode {
 
 class Recovery {
  public:
-  // Inspects the node in `from` and copies its log to `to`, which must be absent or empty and is
+  // Inspects the node in `from` and claims `to`, which must be absent or empty and is
   // cleaned up unless Finish succeeds. kNotFound: there is no node; kBusy: it is running;
   // kAlreadyExists: `to` is not empty; kInvalidArgument: the node never received data; kCorruption,
   // kIo, kNoSpace.
@@ -65,6 +65,8 @@ class Recovery {
   // The node's last log entry. Among several survivors, the one with the highest term, then the
   // highest index, has the most complete log (Raft §5.4.1).
   const LogStart& last() const { return last_; }
+  // Names the damaged file if the log may have gone further. Usually empty.
+  const std::string& damage() const { return damage_; }
 
   // Copies the store, blocking until done, and returns the new node's identity. Call once.
   Result<Identity> Finish();
@@ -83,8 +85,9 @@ class Recovery {
   std::string fingerprint_;
   std::uint64_t store_ = 0;
   std::unique_ptr<UnfinishedNode> target_;
-  std::unique_ptr<RaftLog> log_;  // The copy in the new directory.
+  std::unique_ptr<RaftLog> log_;  // Only read.
   LogStart last_;
+  std::string damage_;
 };
 
 }  // namespace firn

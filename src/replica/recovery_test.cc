@@ -6,6 +6,7 @@
 #include <map>
 
 #include "replica/client_testing.h"
+#include "replica/node_opener.h"
 
 namespace firn::recovery_test {
 namespace {

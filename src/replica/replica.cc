@@ -293,6 +293,10 @@ void Replica::Publish(std::optional<Error> failure) {
   status_.write_overdue_ticks = driver_->write_overdue_ticks();
   status_.needs_space = driver_->needs_space();
   status_.checksum = state.checksum;
+  status_.is_apply_stuck = driver_->is_apply_stuck();
+  const std::optional<Error>& damage = driver_->store_damage();
+  status_.store_damage = damage ? std::string_view(damage->context) : "";
+  status_.doubt = driver_->doubt() != nullptr ? std::string_view(*driver_->doubt()) : "";
   status_.is_catching_up = catch_up_ != CatchUp::kDone;
   is_sole_member_ =
       !status_.is_catching_up && !failure && driver_->is_leader() && HasOneMember(state);

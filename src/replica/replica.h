@@ -63,6 +63,10 @@ struct ReplicaStatus {
   // Writes that were acknowledged before this process started may still be missing here.
   bool is_catching_up = false;
   std::optional<Error> failure;  // Why the node stopped.
+  // These name the file, and are empty if all is well.
+  std::string store_damage;  // The store awaits another member's copy.
+  std::string doubt;         // The node may have lost entries or its vote, and awaits a leader.
+  bool is_apply_stuck = false;
 };
 
 class Replica final : private DriverHost {

@@ -182,16 +182,15 @@ TEST_F(ProcessDurabilityTest, NodeRestartsAfterAProcessCrash) {
   EXPECT_TRUE(StartKilled({1}).has_value());
 }
 
-TEST_F(ProcessDurabilityTest, VoterWithPeersRefusesToStartAfterAReboot) {
+TEST_F(ProcessDurabilityTest, VoterWithPeersIsInDoubtAfterAReboot) {
   Create({1}, {.voters = {{1}, {2}}, .learners = {}});
   Start({1});
   boot_id_ = "second";
   for (const Durability durability : {Durability::kProcess, Durability::kDisk}) {
     durability_ = durability;
     const auto started = StartKilled({1});
-    ASSERT_FALSE(started.has_value());
-    EXPECT_EQ(started.error().code, ErrorCode::kCorruption);
-    EXPECT_NE(started.error().context.find("remove member 1"), std::string::npos);
+    ASSERT_TRUE(started.has_value());
+    EXPECT_NE((*started)->Status().doubt.find("the machine rebooted"), std::string::npos);
   }
 }
 

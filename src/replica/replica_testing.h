@@ -17,7 +17,8 @@
 #include "engine/test_engine.h"
 #include "raft/safety_monitor.h"
 #include "replica/driver.h"
-#include "replica/node_directory.h"
+#include "replica/node_opener.h"
+#include "wal/log_format.h"
 
 namespace firn {
 
@@ -35,6 +36,7 @@ class TestReplica : private DriverHost {
     std::uint64_t log_bytes_kept = 100 << 10;
     PlantedDefect defect = PlantedDefect::kNone;
     std::function<void(const std::string&)> violation;
+    bool scrubs_often = false;
   };
 
   TestReplica(Setup setup, PeerSender& peers)
@@ -72,6 +74,8 @@ class TestReplica : private DriverHost {
   std::uint64_t log_bytes_kept;               // Takes effect at the next start.
   Durability durability = Durability::kDisk;  // Likewise.
   bool disk_is_stuck = false;
+  bool may_be_damaged = false;  // Set by a test that has damaged its files: reads may fail.
+  std::vector<std::string> warnings;
   // The clock advances, but the node does not run and messages queue up. Calling its driver
   // simulates a request that arrives just as it resumes.
   bool is_paused = false;
@@ -79,7 +83,7 @@ class TestReplica : private DriverHost {
   std::function<void()> on_stop;  // Called before any stop or crash. May be null.
   std::vector<std::string> Listing() { return memory_->List(kNodeDirectory).value(); }
   MemoryFileSystem& disk() { return *memory_; }  // Also while it is down.
-  std::size_t segment_count() { return memory_->List("/node/raft").value().size() - 1; }  // VOTE.
+  std::size_t segment_count() { return wal::ListSegments(*memory_, "/node/raft").value().size(); }
   FaultyFileSystem& files() { return *files_; }
   NodeId id() const { return setup_.id; }
 
@@ -100,6 +104,10 @@ class TestReplica : private DriverHost {
     promised_ = {};
     Start();
   }
+  void SetDisk(std::shared_ptr<MemoryFileSystem> disk) {
+    memory_ = std::move(disk);
+  }  // While down.
+  const NodeSetup& setup() const { return node_setup_; }
   void Stop() {
     if (on_stop) {
       on_stop();
@@ -113,8 +121,8 @@ class TestReplica : private DriverHost {
     BeginLife();
     node_setup_ = NodeSetupNow();
     FIRN_TRY_ASSIGN(parts_, OpenNode(node_setup_));
-    const VoteRecord& record = parts_->vote_file->record();
-    if (record.term < promised_) {
+    const VoteRecord record = parts_->vote_file->record();
+    if (record.term < promised_ && record.loss.kind != PossibleLoss::Kind::kVote) {
       setup_.violation("node " + std::to_string(setup_.id.value) + " has forgotten its term");
     }
     DriverConfig config;
@@ -125,10 +133,29 @@ class TestReplica : private DriverHost {
     config.defect = setup_.defect;
     config.audit_history_interval = 16;
     config.audit_rows_interval = 64;
+    if (setup_.scrubs_often) {
+      config.scrub_round_ticks = 20;
+      config.scrub_rounds_per_reread = 1;
+    }
     config.boot = (setup_.id.value << 48) + (boots_ << 32);
     engine_ = &machine().engine();
     FIRN_TRY_ASSIGN(driver_, Driver::Start({config, node_setup_, peers_, *this}, *parts_));
     return {};
+  }
+  // Whether the node runs, knows of no damage, and would find none in its files after a kill.
+  bool IsIntact() {
+    if (!is_up() || driver_->store_damage() || driver_->log_damage() || driver_->doubt()) {
+      return false;
+    }
+    NodeSetup copy = node_setup_;
+    copy.environment.files = memory_->CloneAfterKill();
+    copy.environment.scheduler = std::make_shared<SteppedScheduler>(1);
+    bool has_warned = false;
+    copy.warn = [&has_warned](const std::string&) { has_warned = true; };
+    const Result<NodeParts> parts = OpenNode(copy);
+    return parts && !has_warned && !parts->store_damage &&
+           parts->vote_file->record().loss.kind < PossibleLoss::Kind::kLog &&
+           parts->machine->engine().Verify();
   }
   // Snapshots installed, across restarts.
   std::uint64_t installs() const { return installs_; }
@@ -154,17 +181,23 @@ class TestReplica : private DriverHost {
     files_ = std::make_shared<FaultyFileSystem>(memory_);
     scheduler_ = std::make_shared<SteppedScheduler>(setup_.seed + boots_);
   }
-  NodeSetup NodeSetupNow() const {
-    return {.environment = {.files = files_,
-                            .scheduler = scheduler_,
-                            .seed = setup_.seed,
-                            .manifest_bytes_max = VersionSet::kRollOverBytes},
-            .directory = kNodeDirectory,
-            .engine = SmallOptions(),
-            .durability = durability,
-            .boot_id = "boot",
-            .log_segment_bytes = 64 << 10,
-            .log_cache_bytes = 16 << 10};
+  NodeSetup NodeSetupNow() {
+    constexpr ScrubOptions kFastScrub{.bytes_per_second = 1 << 30,
+                                      .pause = std::chrono::seconds(2)};
+    return {
+        .environment = {.files = files_,
+                        .scheduler = scheduler_,
+                        .seed = setup_.seed,
+                        .manifest_bytes_max = VersionSet::kRollOverBytes,
+                        .scrub = setup_.scrubs_often ? std::optional(kFastScrub) : std::nullopt},
+        .directory = kNodeDirectory,
+        .engine = SmallOptions(),
+        .durability = durability,
+        .boot_id = "boot",
+        .log_segment_bytes = 64 << 10,
+        .log_cache_bytes = 16 << 10,
+        .warn = [this](const std::string& text) { warnings.push_back(text); },
+        .defect = setup_.defect};
   }
 
   static constexpr const char* kNodeDirectory = "/node";
@@ -198,6 +231,7 @@ struct ClusterSetup {
   PlantedDefect defect = PlantedDefect::kNone;
   // Called on a safety violation, such as two leaders in a term or divergence. If null, aborts.
   std::function<void(const std::string&)> violation;
+  bool scrubs_often = false;  // Every two seconds.
 };
 
 class TestCluster {
@@ -342,7 +376,8 @@ class TestCluster {
                                                          .seed = random_.Next(),
                                                          .log_bytes_kept = setup_.log_bytes_kept,
                                                          .defect = setup_.defect,
-                                                         .violation = setup_.violation},
+                                                         .violation = setup_.violation,
+                                                         .scrubs_often = setup_.scrubs_often},
                                       *senders_[id]);
   }
   bool IsIsolated(NodeId id) const { return std::ranges::find(isolated, id) != isolated.end(); }

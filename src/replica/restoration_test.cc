@@ -6,6 +6,7 @@
 
 #include "replica/client_testing.h"
 #include "replica/etcd_rows.h"
+#include "replica/node_opener.h"
 
 namespace firn::restoration_test {
 namespace {

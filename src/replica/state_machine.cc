@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "etcd/command.h"
+#include "raft/message.h"
 #include "replica/etcd_rows.h"
 #include "wal/operations.h"
 
@@ -308,6 +309,15 @@ Result<void> StateMachine::ApplyChange(const LogEntry& entry, const MembershipCh
                 [this](const auto& member) { return !state_.membership.HasMember(member.first); });
   Advance(entry, {});
   return engine_->NoteApplied({.index = entry.index.value, .state = EncodeState()});
+}
+
+Result<void> StateMachine::Replay(const LogEntry& entry) {
+  if (entry.kind == EntryKind::kData) {
+    FIRN_TRY(Apply(entry));
+    return {};
+  }
+  FIRN_TRY_ASSIGN(const MembershipChange change, DecodeMembershipChange(entry.view()));
+  return ApplyChange(entry, change);
 }
 
 std::string StateMachine::EncodeState() const {

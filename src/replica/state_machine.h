@@ -73,6 +73,11 @@ class StateMachine {
   Result<Applied> Apply(const LogEntry& entry);
   // Applies the next entry, which holds `change`. kCorruption if the change is impossible.
   Result<void> ApplyChange(const LogEntry& entry, const MembershipChange& change);
+  // Applies the next entry, of any kind, for a caller that needs no outcomes.
+  Result<void> Replay(const LogEntry& entry);
+  // After a failed Apply, makes the etcd state match the engine again. Reads remain possible, but
+  // nothing may be applied any more.
+  void AbandonEntry(const etcd::StoreState& before) { state_.etcd = before; }
 
   void Plant(PlantedDefect defect);
   void ForgetSessions() { sessions_ = SessionTable(*engine_); }  // For a planted defect.

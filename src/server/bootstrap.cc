@@ -333,7 +333,7 @@ class Bootstrapper {
 };
 
 Result<BootstrapResult> Bootstrapper::Run() {
-  Result<Identity> known = ReadIdentity(*setup_.node.environment.files, config_.data);
+  Result<Identity> known = IdentifyNode(setup_.node);
   if (known) {
     return BootstrapResult{.identity = *known, .arrival = Arrival::kReturned};
   }

@@ -43,6 +43,8 @@ constexpr milliseconds kPollInterval{5};
 // Grace period for clients to read the last responses and notice the shutdown.
 constexpr milliseconds kShutdownGrace{250};
 constexpr milliseconds kStreamShutdownGrace{1'000};
+// Between passes. The default rate bounds the cost, and a large store takes much longer than this.
+constexpr std::chrono::seconds kScrubPause{30};
 constexpr std::size_t kWorkersMin = 4;
 
 NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler) {
@@ -50,6 +52,8 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.environment.files = PosixFileSystem();
   setup.environment.scheduler = scheduler;
   setup.environment.seed = EntropySeed();
+  setup.environment.scrub = ScrubOptions{.pause = kScrubPause};
+  setup.warn = [](const std::string& what) { Log(LogLevel::kWarning, "damage", {{"what", what}}); };
   setup.directory = config.data;
   setup.engine = config.engine;
   setup.durability = config.durability;
@@ -487,7 +491,8 @@ void Server::PollStatus() {
   const ReplicaStatus status = replica_->Status();
   activity_.NoteMembers(status, clock_.Now(), config_.tick);
   const bool serves = !stopping_.load() && availability_.is_open() &&
-                      status.raft.leader.value != 0 && !status.failure && !status.is_catching_up;
+                      status.raft.leader.value != 0 && !status.failure && !status.is_catching_up &&
+                      !status.is_apply_stuck;
   if (health_ != serves) {
     health_ = serves;
     port_->health().SetServing(serves);
@@ -500,6 +505,7 @@ void Server::PollStatus() {
   }
   LogFullDisk(IsDiskFull(status));
   LogDescriptorShortage();
+  LogRepair(status);
   status_watch_->Poll();
   level_->MaybeRaiseInBackground();
 }
@@ -524,6 +530,19 @@ void Server::LogDescriptorShortage() {
     Log(lacks ? LogLevel::kWarning : LogLevel::kInfo,
         lacks ? kDescriptorShortage : "file descriptors are available again",
         {{"open_files", std::to_string(DescriptorLimit())}});
+  }
+}
+
+void Server::LogRepair(const ReplicaStatus& status) {
+  const std::optional<HealthProblem> problem = RepairProblem(status);
+  const std::string what = problem ? problem->reason : "";
+  if (std::exchange(logged_repair_, what) == what) {
+    return;
+  }
+  if (problem) {
+    Log(LogLevel::kWarning, "repair needed", {{"what", what}, {"advice", problem->next_step}});
+  } else {
+    Log(LogLevel::kInfo, "repair finished");
   }
 }
 

@@ -78,6 +78,7 @@ class Server {
   void PollStatus();
   void LogFullDisk(bool is_full);
   void LogDescriptorShortage();
+  void LogRepair(const ReplicaStatus& status);
   void StepDown();
   void AwaitCalls();
   const char* DurabilityName() const {
@@ -135,6 +136,7 @@ class Server {
   bool lacks_descriptors_ = false;
   std::optional<bool> health_;                            // Last reported value.
   std::optional<std::chrono::nanoseconds> disk_full_at_;  // Last seen full; reset on recovery.
+  std::string logged_repair_;
 };
 
 }  // namespace firn::server

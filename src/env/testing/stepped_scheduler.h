@@ -31,6 +31,10 @@ class SteppedScheduler final : public Scheduler {
   std::size_t pending() const;
   // Sets how far the wall clock is ahead of the right time.
   void SetWallClockError(std::chrono::milliseconds error) { clock_.error = error; }
+  // While a lane is held its tasks wait, as behind one that hangs.
+  void HoldLane(Lane lane, bool is_held) {
+    lanes_[static_cast<std::size_t>(lane)].running = is_held;
+  }
 
   void Submit(Lane lane, std::function<void()> task) override;
   TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) override;

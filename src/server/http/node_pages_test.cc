@@ -263,8 +263,8 @@ TEST(NodeHealth, ListsTheMostUrgentProblemFirst) {
   EXPECT_EQ(first().reason, "50 of the last 1000 get requests failed");
   report.activity.members[{2}] = Replication::kLagging;
   EXPECT_EQ(first().reason, "node 2 is lagging");
-  report.engine.damaged_tables = 1;
-  EXPECT_EQ(first().reason, "the store has damaged tables");
+  report.replica.store_damage = "L0_001.sst: missing";
+  EXPECT_EQ(first().reason, "the store is damaged: L0_001.sst: missing");
   report.alarms = {{.member = 1, .type = etcd::Alarm::Type::kNoSpace}};
   EXPECT_EQ(first().reason, "the NOSPACE alarm blocks etcd writes");
   report.disk->free_bytes = 40;

@@ -193,6 +193,21 @@ std::optional<DiskUsage> DiskUsageOf(const std::string& directory) {
   return DiskUsage{.used_bytes = space.capacity - space.free, .free_bytes = space.available};
 }
 
+std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status) {
+  if (!status.store_damage.empty()) {
+    return HealthProblem{"degraded", "the store is damaged: " + status.store_damage,
+                         "check the disk; the node copies the store of a healthy member by itself; "
+                         "if there is none, restore a backup"};
+  }
+  if (!status.doubt.empty()) {
+    return HealthProblem{
+        "degraded", "the node may have lost writes that it acknowledged: " + status.doubt,
+        "a leader refills its log: start all other members; if they elect no leader even then, no "
+        "intact copy remains: restore a backup, or use `firn recover`"};
+  }
+  return std::nullopt;
+}
+
 std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
   if (report.replica.failure) {
     return HealthProblem{"failed", "the node has failed: " + report.replica.failure->Describe(),
@@ -219,6 +234,10 @@ std::optional<HealthProblem> ReadinessProblem(const NodeReport& report) {
   }
   if (report.is_draining) {
     return HealthProblem{"draining", "the node is draining", "point clients at the other members"};
+  }
+  if (report.replica.is_apply_stuck) {
+    return HealthProblem{"unavailable", "the node cannot apply writes to its store",
+                         "check its disk and its log, and point clients at the other members"};
   }
   if (report.replica.raft.leader == NodeId{}) {
     return HealthProblem{"no_quorum", "no leader is known",
@@ -255,9 +274,8 @@ void DiagnoseStorage(const NodeReport& report, std::vector<HealthProblem>& probl
                             ? "run etcdctl compact, defrag and alarm disarm, or raise the quota"
                             : "find out why it was raised, then run etcdctl alarm disarm"});
   }
-  if (report.engine.damaged_tables > 0) {
-    problems.push_back({kDegraded, "the store has damaged tables",
-                        "check the disk, then replace this member or restore a backup"});
+  if (std::optional<HealthProblem> repair = RepairProblem(report.replica)) {
+    problems.push_back(*std::move(repair));
   }
 }
 

@@ -183,6 +183,8 @@ struct HealthProblem {
   std::string reason;
   std::string next_step;
 };
+// The damage that the node is waiting to have repaired, if any.
+std::optional<HealthProblem> RepairProblem(const ReplicaStatus& status);
 // Returns nothing if the node is ready for requests.
 std::optional<HealthProblem> ReadinessProblem(const NodeReport& report);
 // Returns the most urgent problem first, or none if the node is healthy.

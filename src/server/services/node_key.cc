@@ -20,6 +20,7 @@
 #include "base/coding.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
+#include "rpc/support/log.h"
 #include "rpc/tls/openssl.h"
 #include "server/services/cluster_level.h"
 #include "wal/operations.h"
@@ -57,8 +58,8 @@ Result<Key> FromPem(const std::string& path, const std::string& pem) {
   if (key == nullptr || EVP_PKEY_get_id(key.get()) != EVP_PKEY_ED25519) {
     return Error{ErrorCode::kCorruption,
                  path +
-                     ": not an Ed25519 key; delete the file to generate a new one, which revokes "
-                     "the tokens that this node issued"};
+                     ": not an Ed25519 key; a new one replaces it, which revokes the tokens "
+                     "that this node issued"};
   }
   return key;
 }
@@ -87,9 +88,12 @@ Result<void> WritePrivate(const std::string& path, const std::string& content) {
 Result<Key> ReadOrMakeKey(const std::string& path) {
   const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
   if (text) {
-    return FromPem(path, *text);
-  }
-  if (text.error().code != ErrorCode::kNotFound) {
+    Result<Key> stored = FromPem(path, *text);
+    if (stored) {
+      return stored;
+    }
+    Log(LogLevel::kWarning, "damage", {{"what", stored.error().context}});
+  } else if (text.error().code != ErrorCode::kNotFound) {
     return text.error();
   }
   Key key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));

@@ -137,7 +137,7 @@ TEST_F(NodeKeysTest, RestoredClusterRejectsOldSignatures) {
   EXPECT_FALSE(restored->Verify({1}, "token", "bytes", signature).value());
 }
 
-TEST_F(NodeKeysTest, ReplacesMissingKeyAndReportsCorruptKeyFile) {
+TEST_F(NodeKeysTest, ReplacesAMissingOrCorruptKeyFile) {
   const auto one = Join(kOne);
   const auto two = Join(kTwo);
   const std::string former = one->Sign("token", "bytes").value();
@@ -148,10 +148,9 @@ TEST_F(NodeKeysTest, ReplacesMissingKeyAndReportsCorruptKeyFile) {
   EXPECT_FALSE(two->Verify({1}, "token", "bytes", former).value());
 
   std::ofstream(KeyFileOf(kOne)) << "no key";
-  const Result<std::string> signature = OpenKeys(kOne)->Sign("token", "bytes");
-  ASSERT_FALSE(signature);
-  EXPECT_EQ(signature.error().code, ErrorCode::kCorruption);
-  EXPECT_NE(signature.error().context.find(KeyFileOf(kOne)), std::string::npos);
+  const std::string replaced = OpenKeys(kOne)->Sign("token", "bytes").value();
+  EXPECT_TRUE(two->Verify({1}, "token", "bytes", replaced).value());
+  EXPECT_FALSE(two->Verify({1}, "token", "bytes", latter).value());
 }
 
 }  // namespace

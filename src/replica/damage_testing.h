@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// Damages the files of a simulated node (replica_testing.h), whether it is running or not.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replica/replica_testing.h"
+
+namespace firn {
+
+// The paths of all files of the node whose path contains `part`, sorted.
+inline std::vector<std::string> FilesOf(TestReplica& node, std::string_view part = {}) {
+  std::vector<std::string> paths;
+  for (const std::string& name : node.Listing()) {
+    const std::string path = JoinPath("/node", name);
+    if (node.disk().OpenReadable(path)) {
+      paths.push_back(path);
+      continue;
+    }
+    for (const std::string& inner : node.disk().List(path).value()) {
+      paths.push_back(JoinPath(path, inner));
+    }
+  }
+  std::erase_if(paths, [part](const std::string& path) { return path.find(part) == path.npos; });
+  return paths;
+}
+
+inline std::string ContentOf(TestReplica& node, const std::string& path) {
+  return ReadWholeFile(node.disk(), path).value();
+}
+
+// In place, so that open handles and hard links see it too.
+inline void FlipBit(TestReplica& node, const std::string& path, std::uint64_t offset, int bit = 0) {
+  const char flipped = static_cast<char>(ContentOf(node, path).at(offset) ^ (1 << bit));
+  const auto file = node.disk().OpenSlotted(path).value();
+  file->Write(offset, {&flipped, 1}).value();
+  file->Sync().value();
+  node.may_be_damaged = true;
+}
+
+inline void TruncateFile(TestReplica& node, const std::string& path, std::uint64_t size) {
+  node.disk().SetContent(path, ContentOf(node, path).substr(0, size));
+  node.may_be_damaged = true;
+}
+
+inline void DeleteFile(TestReplica& node, const std::string& path) {
+  node.disk().Delete(path).value();
+  node.disk().SyncDirectory(path.substr(0, path.rfind('/'))).value();
+  node.may_be_damaged = true;
+}
+
+}  // namespace firn

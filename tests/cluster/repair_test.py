@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real processes with damaged files: a member is repaired, and a single node says what to do."""
+import asyncio
+import shutil
+import subprocess
+import time
+
+import pytest
+
+import cluster as processes
+
+SECONDS_MAX = 120
+KEYS = 300
+
+
+def flip(path):
+    content = bytearray(path.read_bytes())
+    content[len(content.rstrip(b"\0")) * 2 // 3] ^= 1
+    with path.open("r+b") as file:
+        file.write(content)
+
+
+def truncate(path):
+    with path.open("r+b") as file:
+        file.truncate(len(file.read().rstrip(b"\0")) // 2)
+
+
+def delete(path):
+    shutil.rmtree(path) if path.is_dir() else path.unlink()
+
+
+def run(*arguments):
+    return subprocess.run([processes.PROGRAM, *map(str, arguments)], stdin=subprocess.DEVNULL,
+                          capture_output=True, timeout=SECONDS_MAX, check=False)
+
+
+async def until(condition):
+    deadline = time.monotonic() + SECONDS_MAX
+    while not condition():
+        assert time.monotonic() < deadline
+        await asyncio.sleep(processes.POLL_SECONDS)
+
+
+async def fill(cluster):
+    async with cluster.client(timeout=SECONDS_MAX) as client:
+        for i in range(KEYS):
+            await client.Put(key=b"key%03d" % i, value=b"%d" % i * 200)
+
+
+def has_all_keys(node):
+    done = run("scan", "key", "--node", node.client_address)
+    return done.returncode == 0 and done.stdout.count(b"\n") == KEYS
+
+
+@pytest.mark.parametrize("damage", [flip, truncate, delete])
+async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damage):
+    patterns = ["IDENTITY", "raft/VOTE", "raft/*.wal", "store-*/*.sst", "store-*/MANIFEST*",
+                "store-*/SUPER", "ADDRESSES", *(["raft", "store-*"] if damage is delete else [])]
+    async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
+        await fill(cluster)
+        for number, pattern in enumerate(patterns):
+            node = cluster.nodes[number % 3]
+            node.kill()
+            path = max((node.directory / "data").glob(pattern))
+            damage(path)
+            node.start()
+            await node.ready()
+            # A backup verifies the store, and a member in doubt cannot lead.
+            await until(lambda: run("backup", "-", "--node", node.client_address).returncode == 0)
+            await until(lambda: run("transfer", number % 3 + 1, "--node",
+                                    ",".join(cluster.endpoints)).returncode == 0)
+            await until(lambda: has_all_keys(node))
+            assert all(each.is_running for each in cluster.nodes), pattern
+
+
+async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
+    async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
+        await fill(cluster)
+        leader = await cluster.leader()
+        assert run("flush", "--node", leader.client_address).returncode == 0
+        tables = list(leader.directory.glob("data/store-*/*.sst"))
+        for table in tables:
+            flip(table)
+        await until(lambda: "repair finished" in leader.log())
+        assert any(table.name in leader.log() for table in tables)
+        assert await cluster.leader() is not leader
+        await until(lambda: has_all_keys(leader))
+
+
+async def test_single_node_names_its_damaged_log_and_can_be_recovered(grown, tmp_path):
+    async with grown(processes.Cluster(), 1) as cluster:
+        await fill(cluster)
+        [node] = cluster.nodes
+        node.kill()
+        segment = max(node.directory.glob("data/raft/*.wal"))
+        flip(segment)
+        node.start()
+        with pytest.raises(processes.NotReady, match=f"{segment.name}.*firn recover"):
+            await node.ready()
+        recovered = processes.Node(tmp_path / "recovered", {}, processes.Loopback())
+        cluster.nodes.append(recovered)
+        done = run("recover", node.directory / "data", "--to", recovered.directory / "data", "--yes")
+        assert done.returncode == 0 and segment.name.encode() in done.stderr
+        recovered.start()
+        await recovered.ready()
+        assert run("get", "key000", "--node", recovered.client_address).returncode == 0
