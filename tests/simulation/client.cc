@@ -334,7 +334,11 @@ void SimulatedClient::TakeRead(TestReplica& node, const TaskPtr& task, CommandSt
     Scan(node, task->operation.start);
     return;
   }
-  const TracedRead read = node.machine().engine().Get(KeyName(task->key), {}).value();
+  const Result<TracedRead> got = node.machine().engine().Get(KeyName(task->key), {});
+  if (!got && node.may_be_damaged) {
+    return;
+  }
+  const TracedRead& read = got.value();
   task->operation.value = read.value ? std::stoi(*read.value) : kAbsent;
   // A stale read may be linearized before it was issued.
   task->operation.start -= std::min(task->operation.start, task->stale_steps);
@@ -350,13 +354,18 @@ void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
   const Snapshot snapshot = engine->TakeSnapshot();
   ReadOptions options;
   options.snapshot = &snapshot;
-  const auto read = [&](const std::string& key) { return engine->Get(key, options).value(); };
+  bool has_failed = false;
+  const auto read = [&](const std::string& key) {
+    const Result<TracedRead> got = engine->Get(key, options);
+    has_failed = has_failed || !got;
+    return got || !node.may_be_damaged ? got.value() : TracedRead();
+  };
   const TracedRead ledger = read("bank/ledger");
   std::vector<int> funds;
   const auto add = [&](int account) {
     const TracedRead held = read(AccountName(account));
     funds.push_back(held.value ? std::stoi(*held.value) : kFunds);
-    if (held.value.has_value() != ledger.value.has_value()) {
+    if (!has_failed && held.value.has_value() != ledger.value.has_value()) {
       Violation("half a transfer was seen");
     }
   };
@@ -369,6 +378,9 @@ void SimulatedClient::Scan(TestReplica& node, std::uint64_t start) {
   const TracedRead second = read("list/b");
   add(2);
   add(3);
+  if (has_failed) {
+    return;
+  }
   int sum = 0;
   for (const int held : funds) {
     sum += held;

@@ -173,7 +173,12 @@ void EtcdWatchers::BeginHub(TestReplica& node) {
           },
       .encode = &ToldEvents::Encode,
       .progress_interval = kProgressInterval,
-      .on_error = [this](const Error& error) { setup_.violation(error.Describe()); },
+      .on_error =
+          [this, &node](const Error& error) {
+            if (!node.may_be_damaged) {
+              setup_.violation(error.Describe());
+            }
+          },
       .defect = setup_.defect});
 }
 

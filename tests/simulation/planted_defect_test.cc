@@ -17,6 +17,7 @@ struct Planted {
   PlantedDefect defect;
   const char* violation;         // A substring of the expected message.
   std::uint64_t first_seed = 1;  // For a rare defect: the seed that last showed it, to save time.
+  bool needs_damage = false;
 };
 
 constexpr Planted kPlanted[] = {
@@ -48,6 +49,11 @@ constexpr Planted kPlanted[] = {
     {"LeasesForgotten", PlantedDefect::kLeasesForgotten, "a lease does not end"},
     {"LeasesNotExtended", PlantedDefect::kLeasesNotExtended, "steps before its time"},
     {"RenewalWithoutQuorum", PlantedDefect::kRenewalWithoutQuorum, "steps before its time", 138},
+    {"LossIgnoredInVotes", PlantedDefect::kLossIgnoredInVotes, "leader completeness", 1, true},
+    {"LostTailIgnored", PlantedDefect::kLostTailIgnored, "leader completeness", 1, true},
+    {"LostVoteIgnored", PlantedDefect::kLostVoteIgnored, "has forgotten its term", 1, true},
+    {"ProgressKeptInDoubt", PlantedDefect::kProgressKeptInDoubt, "does not come to rest", 1, true},
+    {"StoreDamageIgnored", PlantedDefect::kStoreDamageIgnored, "does not come to rest", 1, true},
 };
 
 // The search stops at the first hit. Some defects are rare, and any change of timing moves their
@@ -55,8 +61,10 @@ constexpr Planted kPlanted[] = {
 constexpr std::uint64_t kSeedsMax = 1'000;
 
 bool IsSeen(const Planted& planted, std::uint64_t seed) {
-  const SimulationReport report =
-      Simulate({.seed = seed, .defect = planted.defect, .steps = 2'000});
+  const SimulationReport report = Simulate({.seed = seed,
+                                            .defect = planted.defect,
+                                            .steps = 2'000,
+                                            .damages_files = planted.needs_damage});
   return std::ranges::any_of(report.violations, [&planted](const std::string& violation) {
     return violation.find(planted.violation) != std::string::npos;
   });

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "raft/raft.h"
 #include "simulation/client.h"
+#include "simulation/damage_injector.h"
 #include "simulation/etcd_clients.h"
 #include "simulation/users.h"
 
@@ -31,7 +32,8 @@ class World {
                   .seed = setup.seed,
                   .log_bytes_kept = 1 << 10,
                   .defect = setup.defect,
-                  .violation = [this](const std::string& text) { Violation(text); }}) {
+                  .violation = [this](const std::string& text) { Violation(text); },
+                  .scrubs_often = setup.damages_files}) {
     cluster_.on_error = [this](TestReplica& node, const Error& error) { OnError(node, error); };
     seen_.on_acknowledged = [this](const Outcome& outcome) {
       CheckMajority({outcome.revision >> kOrdinalBits}, "acknowledged");
@@ -63,6 +65,7 @@ class World {
       }
       MaybeCrash();
       MaybeSpoilDisk();
+      MaybeDamageFiles();
       MaybeHoldInstallation();
       MaybeChangeMembership();
       Restart(false);
@@ -77,7 +80,7 @@ class World {
 
  private:
   bool IsOver() const { return !report_.violations.empty() || !seen_.violations.empty(); }
-  void Violation(const std::string& text) { seen_.violations.push_back(text); }
+  void Violation(const std::string& text) { seen_.violations.push_back(text + damage_.Describe()); }
 
   void StepAll(bool is_ending) {
     NoteMembership();
@@ -149,6 +152,13 @@ class World {
     if (!random_.OneIn(120 * calmness_)) {
       return;
     }
+    if (random_.OneIn(8)) {  // The power fails everywhere.
+      for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
+        if (cluster_.node(id).is_up()) {
+          Crash(cluster_.node(id), false);
+        }
+      }
+    }
     TestReplica& node = cluster_.node(1 + random_.Below(cluster_.size()));
     if (node.is_up()) {
       Crash(node, random_.OneIn(3));
@@ -180,6 +190,20 @@ class World {
         break;
       default: node.files().ClearFaults(); break;
     }
+  }
+
+  // Two nodes are a minority only of five voters, and only while no removal may be under way.
+  void MaybeDamageFiles() {
+    const std::uint64_t id = 1 + random_.Below(cluster_.size());
+    if (!setup_.damages_files || !random_.OneIn(40 * calmness_) || gone_.contains(id)) {
+      return;
+    }
+    TestReplica& node = cluster_.node(id);
+    if (node.is_up() && random_.OneIn(2)) {
+      Crash(node, random_.OneIn(2));
+    }
+    const bool has_five = membership_.voters.size() == kVotersMax && !may_be_removing_;
+    damage_.Strike(node, has_five ? 2 : 1);
   }
 
   // Stalls a disk during a snapshot installation, until the next ChangeWeather.
@@ -221,6 +245,9 @@ class World {
       return;
     }
     const Membership membership = leader->machine().state().membership;
+    if (membership.voters.size() == kVotersMax && damage_.CountVictims() > 1) {
+      return;
+    }
     if (!membership.learners.empty()) {
       const NodeId learner = membership.learners.front();
       Ask(*leader,
@@ -246,6 +273,7 @@ class World {
                           leader.machine().cluster_level() >= kLevelOfJointChanges &&
                           !random_.OneIn(4);
     const NodeId replaces = is_joint ? voters[random_.Below(voters.size())] : NodeId{};
+    may_be_removing_ = may_be_removing_ || kind == MembershipRequest::Kind::kRemove || is_joint;
     leader.driver().ChangeMembership(
         {.kind = kind, .node = node, .member = TestReplica::MemberOf(node), .replaces = replaces},
         [this, kind, node, replaces](const MembershipReply& reply) {
@@ -254,6 +282,7 @@ class World {
             return;
           }
           ++report_.membership_changes;
+          may_be_removing_ = false;
           if (kind == MembershipRequest::Kind::kRemove) {
             to_retire_.push_back(node.value);
           } else if (replaces != NodeId{}) {
@@ -267,6 +296,7 @@ class World {
   void Retire() {
     for (const std::uint64_t id : std::exchange(to_retire_, {})) {
       gone_.insert(id);
+      damage_.Forget({id});
       if (cluster_.node(id).is_up()) {
         cluster_.node(id).Stop();
       }
@@ -283,8 +313,10 @@ class World {
       return;
     }
     const auto& voters = leader->machine().state().membership.voters;
-    const auto durable = std::ranges::count_if(
-        voters, [&](NodeId voter) { return cluster_.node(voter.value).durable_last() >= index; });
+    const auto durable = std::ranges::count_if(voters, [&](NodeId voter) {
+      TestReplica& node = cluster_.node(voter.value);
+      return node.may_be_damaged || node.durable_last() >= index;
+    });
     if (static_cast<std::size_t>(durable) < voters.size() / 2 + 1) {
       Violation("entry " + std::to_string(index.value) + " was " + what + " with only " +
                 std::to_string(durable) + " of " + std::to_string(voters.size()) +
@@ -350,7 +382,14 @@ class World {
       return node->is_up() && node->driver().applied() == leader->driver().applied() &&
              node->driver().state().leader == leader->id();
     });
-    return are_equal && Unrest().empty();
+    if (!are_equal || !Unrest().empty()) {
+      return false;
+    }
+    const auto is_healed = [](TestReplica* node) { return !node->may_be_damaged; };
+    if (cluster_.now() % 50 == 0) {
+      damage_.CountVictims();
+    }
+    return std::ranges::all_of(Members(*leader), is_healed);
   }
   // What the etcd clients are still waiting for.
   std::string Unrest() {
@@ -385,6 +424,8 @@ class World {
               std::to_string(node.durable_last().value) + ", " +
               std::to_string(node.machine().state().membership.voters.size()) +
               " voters, log from " + std::to_string(node.driver().raft().log().FirstIndex().value);
+      text += node.driver().doubt() != nullptr ? ", in doubt: " + *node.driver().doubt() : "";
+      text += node.driver().store_damage() ? ", " + node.driver().store_damage()->context : "";
       for (const PeerProgress& peer : node.driver().progress()) {
         text += "\n    peer " + std::to_string(peer.id.value) + ": match " +
                 std::to_string(peer.match.value) + ", next " + std::to_string(peer.next.value) +
@@ -418,6 +459,7 @@ class World {
     report_.acknowledged = seen_.acknowledged;
     report_.reads = seen_.reads;
     report_.scans = seen_.scans;
+    report_.damaged_files = damage_.counts();
     for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
       report_.installs += cluster_.node(id).installs();
       report_.trace = Mix64(report_.trace, cluster_.node(id).durable_last().value);
@@ -435,11 +477,13 @@ class World {
   std::set<std::uint64_t> gone_;
   std::vector<std::uint64_t> to_retire_;
   bool is_changing_ = false;
-  Membership membership_;  // The leader's last known membership, as of changed_at_.
+  bool may_be_removing_ = false;  // A removal was requested, and no change has finished since.
+  Membership membership_;         // The leader's last known membership, as of changed_at_.
   std::uint64_t changed_at_ = 0;
   std::unique_ptr<EtcdClients> etcd_clients_;
   std::unique_ptr<Users> users_;  // Set for every fourth seed.
-  TestCluster cluster_;           // Last: nodes reply to clients as they are destroyed.
+  DamageInjector damage_{cluster_, setup_.seed * 2};
+  TestCluster cluster_;  // Last: nodes reply to clients as they are destroyed.
 };
 
 }  // namespace

@@ -5,11 +5,12 @@
 //
 // It checks that each key's history is linearizable, multi-key writes are atomic, retries apply
 // once, permissions and session ownership are enforced, each term has one leader, nodes agree at
-// every index, acknowledged writes are durable on a quorum, and the cluster converges once the
-// faults stop.
+// every index, acknowledged writes are durable on a quorum, and the cluster converges and
+// repairs its damaged files once the faults stop.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct SimulationSetup {
   std::uint64_t seed = 0;
   PlantedDefect defect = PlantedDefect::kNone;
   int steps = 2'000;  // 10 ms each, with faults. A fault-free phase follows.
+  bool damages_files = true;
 };
 
 struct SimulationReport {
@@ -31,8 +33,9 @@ struct SimulationReport {
   std::uint64_t crashes = 0;
   std::uint64_t installs = 0;  // Snapshots installed.
   std::uint64_t membership_changes = 0;
-  std::uint64_t replacements = 0;  // Changes by joint consensus.
-  std::uint64_t trace = 0;         // A hash of the final state; equal for equal seeds.
+  std::uint64_t replacements = 0;                      // Changes by joint consensus.
+  std::map<std::string, std::uint64_t> damaged_files;  // By kind and way.
+  std::uint64_t trace = 0;  // A hash of the final state; equal for equal seeds.
 };
 
 SimulationReport Simulate(const SimulationSetup& setup);

@@ -45,6 +45,9 @@ void RunSeeds(const Seeds& seeds) {
     sum.replacements += report.replacements;
     sum.installs += report.installs;
     sum.membership_changes += report.membership_changes;
+    for (const auto& [kind, count] : report.damaged_files) {
+      sum.damaged_files[kind] += count;
+    }
     if (testing::Test::HasFailure()) {
       return;
     }
@@ -54,6 +57,10 @@ void RunSeeds(const Seeds& seeds) {
             << sum.crashes << " crashes, " << sum.installs << " snapshots installed, "
             << sum.membership_changes << " membership changes, " << sum.replacements
             << " of them joint\n";
+  for (const auto& [kind, count] : sum.damaged_files) {
+    std::cout << "  " << kind << ": " << count << "\n";
+  }
+  EXPECT_TRUE(seeds.first == seeds.last || !sum.damaged_files.empty());
   EXPECT_GT(sum.acknowledged, 50 * (seeds.last - seeds.first + 1));
 }
 

@@ -35,8 +35,12 @@ bool MayWrite(TestReplica& node) {
     return true;
   }
   const std::shared_ptr<Engine> engine = node.machine().shared_engine();
-  const etcd::AuthState state =
-      etcd::ReadAuth(HistoricalReader(engine, engine->TakeSnapshot())).value();
+  const Result<etcd::AuthState> read =
+      etcd::ReadAuth(HistoricalReader(engine, engine->TakeSnapshot()));
+  if (!read && node.may_be_damaged) {
+    return false;
+  }
+  const etcd::AuthState& state = read.value();
   const auto user = state.users.find(kUser);
   return user != state.users.end() &&
          state.Permits(user->second, etcd::Permission::Kind::kWrite, {.key = kKey});

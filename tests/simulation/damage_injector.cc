@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "simulation/damage_injector.h"
+
+#include <algorithm>
+#include <array>
+
+#include "replica/damage_testing.h"
+
+namespace firn::simulation {
+
+void DamageInjector::Strike(TestReplica& node, std::size_t victims_max) {
+  if (!victims_.contains(node.id()) && victims_.size() >= victims_max &&
+      CountVictims() >= victims_max) {
+    return;
+  }
+  Victim& victim = victims_[node.id()];
+  for (std::uint64_t files = random_.OneIn(3) ? 2 + random_.Below(2) : 1; files > 0; --files) {
+    DamageFile(node, victim);
+  }
+}
+
+void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
+  constexpr std::array kKinds = {".wal", ".wal",     ".wal",  "VOTE",     "VOTE",        ".sst",
+                                 ".sst", "MANIFEST", "SUPER", "IDENTITY", "checkpoint-", "/node"};
+  const std::string kind = kKinds[random_.Below(kKinds.size())];
+  const std::vector<std::string> paths = FilesOf(node, kind);
+  if (paths.empty()) {
+    return;
+  }
+  const std::string& path = random_.OneIn(2) ? paths.back() : paths[random_.Below(paths.size())];
+  if (!victim.spared.empty() && path.ends_with(victim.spared)) {
+    return;
+  }
+  if (path.ends_with("VOTE") || path.ends_with("IDENTITY")) {
+    victim.spared = path.ends_with("VOTE") ? "IDENTITY" : "VOTE";
+  }
+  // Most of a segment or a slot is zeros, and the end of what is written matters most.
+  const std::string content = ContentOf(node, path);
+  const std::uint64_t used = content.find_last_not_of('\0') + 1;
+  const std::uint64_t span = random_.OneIn(2) ? std::min<std::uint64_t>(used, 200) : used;
+  const std::uint64_t offset = used == 0 ? 0 : used - 1 - random_.Below(span);
+  std::string way = "deleted";
+  if (used == 0 || random_.OneIn(4)) {
+    DeleteFile(node, path);
+  } else if (random_.OneIn(3)) {
+    way = "truncated";
+    TruncateFile(node, path, random_.OneIn(4) ? 0 : offset);
+  } else {
+    way = "flipped";
+    FlipBit(node, path, offset, static_cast<int>(random_.Below(8)));
+  }
+  ++counts_[kind + " " + way];
+  victim.story += " " + path + " " + way + " @" + std::to_string(offset) + " in step " +
+                  std::to_string(cluster_.now()) + (node.is_up() ? ";" : ", down;");
+}
+
+std::size_t DamageInjector::CountVictims() {
+  std::erase_if(victims_, [this](const auto& victim) {
+    TestReplica& node = cluster_.node(victim.first.value);
+    node.may_be_damaged = !node.IsIntact();
+    return !node.may_be_damaged;
+  });
+  return victims_.size();
+}
+
+std::string DamageInjector::Describe() const {
+  std::string text;
+  for (const auto& [id, victim] : victims_) {
+    text += "\n  damage to " + NodeLabel(id) + ":" + victim.story;
+  }
+  return text;
+}
+
+}  // namespace firn::simulation

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Flips bits in, truncates and deletes files of every kind on a minority of the voters. A node
+// counts as damaged until its files are intact again, whether or not it has noticed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "base/random.h"
+#include "replica/replica_testing.h"
+
+namespace firn::simulation {
+
+class DamageInjector {
+ public:
+  DamageInjector(TestCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
+
+  // Damages up to three files of `node`, unless that would exceed `victims_max` damaged nodes.
+  void Strike(TestReplica& node, std::size_t victims_max);
+  // Forgets the nodes that have healed, and returns how many are left.
+  std::size_t CountVictims();
+  void Forget(NodeId removed) { victims_.erase(removed); }
+
+  // How many files were damaged, by kind and way: ".wal truncated".
+  const std::map<std::string, std::uint64_t>& counts() const { return counts_; }
+  // What was done to the nodes that have not healed.
+  std::string Describe() const;
+
+ private:
+  struct Victim {
+    // IDENTITY and VOTE hold the only two copies of the identity. Losing both is losing the disk.
+    std::string spared;
+    std::string story;
+  };
+
+  void DamageFile(TestReplica& node, Victim& victim);
+
+  TestCluster& cluster_;
+  Random random_;
+  std::map<NodeId, Victim> victims_;
+  std::map<std::string, std::uint64_t> counts_;
+};
+
+}  // namespace firn::simulation
