@@ -480,12 +480,12 @@ void WatchHub::CatchUp() {
   }
 }
 
-void WatchHub::CancelCompacted(Watcher& watcher, std::uint64_t compacted,
-                               const WatchedStore& store) {
+void WatchHub::EndWatch(Watcher& watcher, WatchNotification why, const WatchedStore& store) {
   if (!watcher.is_removed.exchange(true)) {
     watcher_count_.fetch_sub(1);
-    watcher.receiver->Take(
-        {.watch = watcher.request.id, .revision = store.state.revision, .compacted = compacted});
+    why.watch = watcher.request.id;
+    why.revision = store.state.revision;
+    watcher.receiver->Take(std::move(why));
   }
 }
 
@@ -500,7 +500,7 @@ void WatchHub::SyncWatchers(const WatchedStore& store, std::vector<WatcherPointe
       watcher->next = compacted;
       return false;
     }
-    CancelCompacted(*watcher, compacted, store);
+    EndWatch(*watcher, {.compacted = compacted}, store);
     return true;
   });
   if (watchers.empty()) {
@@ -530,8 +530,12 @@ void WatchHub::SyncWatchers(const WatchedStore& store, std::vector<WatcherPointe
     }
   }
   std::erase_if(watchers, [&](const WatcherPointer& watcher) {
-    if (is_lost && watcher->next <= first) {  // Compacted meanwhile, or unreadable.
-      CancelCompacted(*watcher, std::max(compacted, first + 1), store);
+    if (is_lost && watcher->next <= first) {
+      // A client skips what it believes to be compacted, but another member can still read it.
+      EndWatch(*watcher,
+               reached ? WatchNotification{.compacted = std::max(compacted, first + 1)}
+                       : WatchNotification{.failure = reached.error().Describe()},
+               store);
       return true;
     }
     watcher->next = std::max(watcher->next, is_lost ? first : *reached + 1);

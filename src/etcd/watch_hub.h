@@ -48,6 +48,7 @@ struct WatchNotification {
   std::vector<SharedEvent> events{};  // Empty in a progress notification.
   std::uint64_t compacted = 0;        // If nonzero, the watch ends: its events were compacted.
   std::uint64_t question = 0;         // The AskProgress call that this answers.
+  std::string failure{};              // If not empty, the watch ends: its events are unreadable.
 };
 inline constexpr std::int64_t kAllWatches = -1;
 
@@ -240,7 +241,7 @@ class WatchHub {
   // those that cannot continue.
   void SyncWatchers(const WatchedStore& store, std::vector<WatcherPointer>& watchers);
   // Cancels a watcher whose next revision precedes `compacted`.
-  void CancelCompacted(Watcher& watcher, std::uint64_t compacted, const WatchedStore& store);
+  void EndWatch(Watcher& watcher, WatchNotification why, const WatchedStore& store);
 
   std::chrono::nanoseconds Now() const { return setup_.scheduler->clock().Now(); }
   bool Has(PlantedDefect defect) const { return IsPlanted(setup_.defect, defect); }

@@ -27,6 +27,8 @@ class EtcdWatchers::Watcher final : public etcd::WatchReceiver {
     }
     if (!watcher_) {
       Violation("was told something after its end");
+    } else if (!news.failure.empty()) {  // The hub has reported the error.
+      Leave();
     } else if (news.compacted != 0) {
       TakeCompaction(news.compacted);
     } else if (news.events.empty()) {

@@ -300,6 +300,9 @@ void WatchStream::Take(etcd::WatchNotification notification) {
     // Cancel before unlocking, so that no later event or progress response can hide the gap.
     return Cancel(notification.watch, FormatAsGoError(kErrDenied));
   }
+  if (!notification.failure.empty()) {
+    return Cancel(notification.watch, "this member cannot read the events; watch on another one");
+  }
   if (notification.compacted != 0) {
     head.mutable_header()->clear_revision();  // Matches etcd.
     head.set_canceled(true);
