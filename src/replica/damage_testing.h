@@ -40,8 +40,17 @@ inline void FlipBit(TestReplica& node, const std::string& path, std::uint64_t of
   node.may_be_damaged = true;
 }
 
+// Replacing a file that the node goes on rewriting would roll it back instead, so its end is
+// zeroed.
 inline void TruncateFile(TestReplica& node, const std::string& path, std::uint64_t size) {
-  node.disk().SetContent(path, ContentOf(node, path).substr(0, size));
+  const std::string content = ContentOf(node, path);
+  if (node.is_up() && (path.ends_with("VOTE") || path.ends_with("SUPER"))) {
+    const auto file = node.disk().OpenSlotted(path).value();
+    file->Write(size, std::string(content.size() - size, '\0')).value();
+    file->Sync().value();
+  } else {
+    node.disk().SetContent(path, content.substr(0, size));
+  }
   node.may_be_damaged = true;
 }
 

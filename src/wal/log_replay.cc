@@ -228,7 +228,7 @@ Result<bool> LogReplay::ReadSegment(SegmentReader& segment, const SegmentHeader*
   while (next != nullptr ? end_.offset < limit : end_.offset + kRecordHeaderBytes <= limit) {
     FIRN_TRY_ASSIGN(const auto record, segment.ReadRecord(end_.offset, end_.running_crc));
     if (!record.header_ok || !record.content_ok ||
-        end_.offset + RecordBytes(record.header.length) > limit) {
+        end_.offset + RecordBytes(record.header.length) > std::min(limit, segment.size())) {
       invalid = record;
       break;
     }
