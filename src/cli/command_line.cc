@@ -189,8 +189,8 @@ const char* AdviceFor(const std::string& command, ErrorCode code) {
   }
   if (command == "serve" && code == ErrorCode::kCorruption) {
     // Restoring an older copy would lose writes that this node has acknowledged.
-    return "remove this member ('firn remove-member') and rejoin with an empty data directory; use "
-           "'firn repair' only for a single-node cluster";
+    return "if the cluster has other voters, remove this member ('firn remove-member') and rejoin "
+           "with an empty data directory; if not, keep the directory";
   }
   switch (code) {
     case ErrorCode::kInvalidArgument: return "correct the command and retry";

@@ -388,8 +388,9 @@ void Compactor::RecheckFreeSpace() {
 bool Compactor::IsFlushOfDeletesDue(const View& view, bool idle) const {
   const std::uint64_t tombstones = view.active->tombstone_count();
   const bool is_queue = IsQueueWorkload(tombstones, view.active->entry_count());
-  if (setup_.options.wal && setup_.live->auto_compaction && engine_.reserve_.is_nearly_full() &&
-      idle && (tombstones > 0 || !view.active->ranges().empty())) {
+  if ((setup_.options.wal || setup_.environment.holds_reserve) && setup_.live->auto_compaction &&
+      engine_.reserve_.is_nearly_full() && idle &&
+      (tombstones > 0 || !view.active->ranges().empty())) {
     return true;  // Any space is worth it, and the flush also frees the log.
   }
   return setup_.live->compact_when_idle && setup_.live->auto_compaction &&

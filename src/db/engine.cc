@@ -191,7 +191,7 @@ void Engine::Tick() {
 // Reports conditions that no single job reports.
 void Engine::ReportChanges() {
   const auto no_space = background_error_.no_space();
-  const bool lacks_space = no_space || reserve_.is_low();
+  const bool lacks_space = no_space || (reserve_.is_low() && setup_.options.wal);
   if (lacks_space != std::exchange(had_no_space_, lacks_space)) {
     const std::string why = no_space
                                 ? no_space->context

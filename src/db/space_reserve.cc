@@ -86,10 +86,9 @@ void SpaceReserve::Update(const View& view, Files files) {
   const std::uint64_t available = *free + held_bytes_;
   available_bytes_ = available;
   is_nearly_full_ = available < kNearlyFullReserves * reserve;
-  // Without a WAL, writes replay an external log that has already accepted them. Hysteresis keeps
-  // each put from flipping the state.
-  is_low_ = setup_.options.wal && setup_.live->auto_compaction &&
-            available < (is_low_ ? reserve + reserve / 8 : reserve);
+  // Hysteresis keeps each put from flipping the state.
+  is_low_ = (setup_.options.wal || setup_.environment.holds_reserve) &&
+            setup_.live->auto_compaction && available < (is_low_ ? reserve + reserve / 8 : reserve);
   const bool is_in_use =
       files != Files::kFinal && released_at_ && setup_.Now() - *released_at_ < kRefillAfter;
   if (setup_.environment.holds_reserve && files != Files::kKeep && !is_in_use) {

@@ -121,7 +121,8 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
   if (!operations.empty()) {
     FIRN_TRY(CheckOperations(request));
   }
-  if (reserve_.is_low() && HasPuts(request)) [[unlikely]] {
+  // Without a WAL, writes replay an external log that has already accepted them.
+  if (reserve_.is_low() && setup_.options.wal && HasPuts(request)) [[unlikely]] {
     return Error{ErrorCode::kNoSpace,
                  setup_.directory + ": only " + std::to_string(reserve_.available_bytes()) +
                      " bytes are free, reserved for deletes and compactions: free disk space"};

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(replica
   SOURCES backup.cc checkpoint_transfer.cc command.cc consistency_checker.cc
-    driver.cc etcd_rows.cc forwarder.cc identity.cc log_loss.cc log_scrubber.cc
-    membership_rules.cc node_directory.cc node_opener.cc proposals.cc raft_log.cc read_index_queue.cc
+    driver.cc etcd_rows.cc forwarder.cc identity.cc log_loss.cc log_reserve.cc
+    log_scrubber.cc membership_rules.cc node_directory.cc node_opener.cc proposals.cc raft_log.cc read_index_queue.cc
     recovery.cc replica.cc session_table.cc state_machine.cc store_repair.cc vote_file.cc
   USES etcd db version wal raft backup env base)
 if(FIRN_TESTS)

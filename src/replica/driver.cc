@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/descriptor_shortage.h"
 #include "replica/membership_rules.h"
 #include "wal/operations.h"
 
@@ -38,6 +39,10 @@ constexpr std::uint64_t kApplyStallTimeout = 8;
 // Election timeouts between an unfit leader's attempts to hand over. Each one pauses writes.
 constexpr std::uint64_t kHandOverInterval = 6;
 
+// Election timeouts between those of a leader that is low on space. It still serves deletes, and
+// the disks of a cluster tend to fill together.
+constexpr std::uint64_t kLowSpaceHandOverInterval = 120;
+
 // Half of an entry's revisions are reserved for session rows.
 Result<bool> FitsOneEntry(const Command& command) {
   if (command.kind == Command::Kind::kEtcd ||  // Its size is checked when it is applied.
@@ -50,6 +55,21 @@ Result<bool> FitsOneEntry(const Command& command) {
     return {};
   }));
   return count <= kGroupOperationsMax / 2;
+}
+
+// Sessions are small, and a client needs one to delete.
+bool ConsumesSpace(const Command& command) {
+  if (command.kind == Command::Kind::kEtcd) {
+    const Result<etcd::Request> request = etcd::DecodeRequest(command.operations);
+    return request && etcd::ConsumesSpace(request->command);
+  }
+  bool has_puts = false;
+  static_cast<void>(VisitOperations(command.operations, [&](const BatchOperation& operation) {
+    has_puts =
+        has_puts || (operation.kind == Kind::kPut && !operation.key.starts_with(kReservedPrefix));
+    return Result<void>();
+  }));
+  return has_puts;
 }
 
 }  // namespace
@@ -226,8 +246,10 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
     waiter.OnReply({.status = CommandStatus::kNotLeader});
   } else if (question) {
     ServeLeaseRequest(*question, waiter);
-  } else if (is_leader() && IsFull()) {
-    waiter.OnReply({.status = CommandStatus::kFull});
+  } else if (is_leader() && (IsFull() || (IsLowOnSpace() && ConsumesSpace(command)))) {
+    const bool lacks_descriptors = route == Route::kForwarded && RanOutOfDescriptorsRecently();
+    waiter.OnReply(
+        {.status = lacks_descriptors ? CommandStatus::kOverloaded : CommandStatus::kFull});
   } else if (is_leader()) {
     proposals_.Add(command, waiter);
   } else if (route == Route::kForwardable && state_.leader != NodeId{} && IsActive(state_.leader)) {
@@ -527,7 +549,12 @@ void Driver::BeginWrite() {
 
 void Driver::StartWrite() {
   write_.Start([this, last = log().LastIndex(), others = has_other_voters()] {
-    return Write(last, others);
+    Result<RaftLog::Places> written = Write(last, others);
+    while (!written && written.error().code == ErrorCode::kNoSpace &&
+           !IsOutOfDescriptors(written.error()) && node_.reserve->ReleaseOne()) {
+      written = Write(last, others);
+    }
+    return written;
   });
 }
 
@@ -785,7 +812,13 @@ Result<void> Driver::TrimLog() {
        has_other_voters())) {
     FIRN_TRY(machine().engine().FlushSoon());
   }
-  LogIndex point = std::min(log().TrimPoint(config_.log_bytes_kept), flushed.index);
+  // A node that is low on space keeps no entries in stock, and flushes to release their segments.
+  const bool is_low = IsLowOnSpace() && !is_store_broken_;
+  if (is_low && (flushed.min_log_segment < replica_state().min_log_segment ||
+                 log().BytesOf(flushed.index.Next(), applied().Next()) > kAppliedBytesPerTurn)) {
+    FIRN_TRY(machine().FlushSoon());
+  }
+  LogIndex point = std::min(log().TrimPoint(is_low ? 0 : config_.log_bytes_kept), flushed.index);
   if (const std::optional<LogIndex> pinned = source_.pinned();
       pinned && !Has(PlantedDefect::kTrimmedUnderTransfer)) {
     point = std::min(point, *pinned);
@@ -926,8 +959,8 @@ Result<void> Driver::WatchLog() {
   const bool may_hand_over =
       is_leader() && has_other_voters() && log_damage_ticks_ < 2 * config_.election_ticks;
   if (!log_damage() || may_hand_over || writing_ != nullptr || raft_->HasWrite() || fetched_ ||
-      scrubber_.is_busy() || release_.is_in_flight() || sync_.is_in_flight() ||
-      !machine().HasRoom()) {
+      scrubber_.is_busy() || refill_.is_in_flight() || release_.is_in_flight() ||
+      sync_.is_in_flight() || !machine().HasRoom()) {
     return {};
   }
   context_.node.warn(log_damage()->context + "; reopening the log");
@@ -961,6 +994,10 @@ bool Driver::IsFull() const {
   return log_is_full_ || (!machine().HasRoom() && machine().engine().lacks_space());
 }
 
+bool Driver::IsLowOnSpace() const {
+  return !node_.reserve->is_complete() || machine().engine().is_low_on_space();
+}
+
 // Runs concurrently with writes. A power failure loses at most two ticks plus one sync.
 Result<void> Driver::SyncLogPeriodically() {
   if (std::optional<Result<void>> synced = sync_.Take()) {
@@ -988,8 +1025,21 @@ Result<void> Driver::WatchDisk() {
   full_ticks_ = IsFull() ? full_ticks_ + 1 : 0;
   const std::uint64_t overdue_ticks = std::max(write_ticks_, full_ticks_);
   raft_->ReportDisk(overdue_ticks >= 2 * config_.election_ticks);
-  if (overdue_ticks == config_.election_ticks) {
+  low_ticks_ = IsLowOnSpace() && is_leader() ? low_ticks_ + 1 : 0;
+  if (overdue_ticks == config_.election_ticks ||
+      (low_ticks_ == config_.election_ticks && ticks_ >= next_low_space_hand_over_)) {
+    next_low_space_hand_over_ = ticks_ + kLowSpaceHandOverInterval * config_.election_ticks;
     TransferLeadership({});
+  }
+  low_ticks_ %= config_.election_ticks;
+  // The store's reserve comes first: a compaction may be about to use the free space.
+  static_cast<void>(refill_.Take());
+  if (!node_.reserve->is_complete() && !machine().engine().is_low_on_space() && !log_damage() &&
+      !refill_.is_in_flight()) {
+    refill_.Start([this] {
+      node_.reserve->Refill();
+      return true;
+    });
   }
   if (write_ticks_ <= config_.disk_timeout_ticks) {
     return {};

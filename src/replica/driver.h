@@ -107,7 +107,7 @@ class Driver final : private RaftHost {
   // Age of the write in flight.
   std::uint64_t write_overdue_ticks() const { return write_ticks_; }
   // Whether the node lacks disk space for its log, its tables or an incoming snapshot.
-  bool needs_space() const { return IsFull() || fetcher_.lacks_space(); }
+  bool needs_space() const { return IsFull() || IsLowOnSpace() || fetcher_.lacks_space(); }
   // Damage that awaits repair, if any: it names the file.
   const std::optional<Error>& store_damage() const { return store_damage_; }
   const std::optional<Error>& log_damage() const { return scrubber_.damage(); }
@@ -201,6 +201,8 @@ class Driver final : private RaftHost {
   Result<void> SyncLogPeriodically();
   // Whether a full disk blocks writing or applying.
   bool IsFull() const;
+  // Whether the node lives on its reserves, which are for deletes.
+  bool IsLowOnSpace() const;
   void NoteProgress();
 
   const DriverContext context_;
@@ -217,11 +219,13 @@ class Driver final : private RaftHost {
   std::chrono::nanoseconds lease_clock_ = clock_.Now();       // As last read.
   std::size_t revocations_in_flight_ = 0;
 
-  LogWrite* writing_ = nullptr;    // From Raft::BeginWrite to FinishWrite.
-  std::uint64_t write_ticks_ = 0;  // Age of the write in flight.
-  std::uint64_t full_ticks_ = 0;   // How long the disk has been full.
-  bool log_is_full_ = false;       // The last write failed with kNoSpace.
-  bool retry_write_ = false;       // The disk was full; retry at the next tick.
+  LogWrite* writing_ = nullptr;                 // From Raft::BeginWrite to FinishWrite.
+  std::uint64_t write_ticks_ = 0;               // Age of the write in flight.
+  std::uint64_t low_ticks_ = 0;                 // As a leader that is low on space; wraps.
+  std::uint64_t next_low_space_hand_over_ = 0;  // A tick.
+  std::uint64_t full_ticks_ = 0;                // How long the disk has been full.
+  bool log_is_full_ = false;                    // The last write failed with kNoSpace.
+  bool retry_write_ = false;                    // The disk was full; retry at the next tick.
   VoteRecord durable_vote_ = node_.vote_file->record();
   bool is_unsynced_ = false;  // Entries were written since SyncLogPeriodically last started a sync.
   WalNumber released_;        // Segments of the log below this one are deleted, or being deleted.
@@ -252,6 +256,7 @@ class Driver final : private RaftHost {
   // Declared last: their destructors wait for tasks that use the members above.
   LaneTask<Result<RaftLog::Places>> write_{context_, Lane::kRaftLog};
   LaneTask<Result<bool>> switch_{context_, Lane::kRaftLog};  // To the replacement store.
+  LaneTask<bool> refill_{context_, Lane::kRaftLog};
   LaneTask<Result<void>> release_{context_, Lane::kFlush};
   LaneTask<Result<void>> sync_{context_, Lane::kLogSync};
 };

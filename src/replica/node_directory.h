@@ -23,6 +23,7 @@
 #include "firn/options.h"
 #include "firn/result.h"
 #include "replica/identity.h"
+#include "replica/log_reserve.h"
 #include "replica/raft_log.h"
 #include "replica/state_machine.h"
 #include "replica/vote_file.h"
@@ -46,6 +47,7 @@ struct NodeSetup {
   std::string boot_id{};
   std::uint64_t log_segment_bytes = std::uint64_t{16} << 20;
   std::size_t log_cache_bytes = std::size_t{16} << 20;
+  std::size_t log_reserve_files = 0;  // See LogReserve.
   // Told of damage that the node has repaired by itself. Called on any thread.
   std::function<void(const std::string&)> warn = [](const std::string&) {};
   PlantedDefect defect = PlantedDefect::kNone;  // For tests only.
@@ -55,6 +57,7 @@ struct NodeSetup {
 struct NodeParts {
   std::unique_ptr<FileLock> lock;
   Identity identity;
+  std::unique_ptr<LogReserve> reserve;
   std::unique_ptr<VoteFile> vote_file;
   std::unique_ptr<StateMachine> machine;  // Owns the engine.
   std::unique_ptr<RaftLog> log;

@@ -79,6 +79,7 @@ class NodeOpener {
 Result<void> NodeOpener::Open() {
   FIRN_TRY_ASSIGN(parts_.identity, IdentifyNode(setup_));
   FIRN_TRY_ASSIGN(parts_.lock, LockNode(setup_));
+  parts_.reserve = std::make_unique<LogReserve>(files_, LogPath(setup_), setup_.log_reserve_files);
   FIRN_TRY(ReadVote());
   FIRN_TRY(OpenActiveStore());
   FIRN_TRY(parts_.store_damage ? StartBlank()
@@ -90,6 +91,7 @@ Result<void> NodeOpener::Open() {
     setup_.warn(JoinPath(setup_.directory, kIdentityFileName) +
                 " was damaged or missing, and has been restored: check the disk");
   }
+  parts_.reserve->Refill();
   FIRN_TRY(MarkDurability(setup_));  // Opening the log synced any writes from before a crash.
   return RemoveLeftovers(setup_, parts_.store_damage ? 0 : record_.store);
 }
@@ -157,6 +159,7 @@ Result<void> NodeOpener::StartBlank() {
   NodeSetup in_memory = setup_;
   in_memory.environment.files = std::make_shared<VolatileFileSystem>();
   in_memory.environment.scrub.reset();
+  in_memory.environment.holds_reserve = false;
   FIRN_TRY_ASSIGN(parts_.machine, CreateStore(in_memory, {}));
   RaftLogSetup log = LogSetupOf(setup_, {});
   log.min_live = record_.log_end.segment;  // Never reuse the number of a lost segment.
@@ -213,7 +216,11 @@ Result<void> NodeOpener::StartLog() {
   if (record_.loss != parts_.vote_file->record().loss) {
     FIRN_TRY(parts_.vote_file->Write(record_));
   }
-  FIRN_TRY(parts_.log->StartWriting());
+  Result<void> started = parts_.log->StartWriting();
+  while (!started && started.error().code == ErrorCode::kNoSpace && parts_.reserve->ReleaseOne()) {
+    started = parts_.log->StartWriting();
+  }
+  FIRN_TRY(started);
   record_.log_end = parts_.log->end();
   return parts_.vote_file->Write(record_);
 }

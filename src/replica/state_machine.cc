@@ -95,6 +95,11 @@ Result<std::unique_ptr<StateMachine>> StateMachine::Open(std::shared_ptr<Engine>
   return machine;
 }
 
+Result<void> StateMachine::FlushSoon() {
+  FIRN_TRY(engine_->NoteApplied({.index = state_.index.value, .state = EncodeState()}));
+  return engine_->FlushSoon();
+}
+
 Result<void> StateMachine::FlushWithMinLogSegment(WalNumber segment) {
   state_.min_log_segment = segment;
   FIRN_TRY(engine_->NoteApplied({.index = state_.index.value, .state = Encode(state_)}));

@@ -88,6 +88,8 @@ class StateMachine {
   const ReplicaState& state() const { return state_; }
   // Persisted by the next flush.
   void SetMinLogSegment(WalNumber segment) { state_.min_log_segment = segment; }
+  // Starts a flush of the state as it is now, and does not wait.
+  Result<void> FlushSoon();
   // Persists it immediately, for a store fetched from another node. Blocks on the disk.
   Result<void> FlushWithMinLogSegment(WalNumber segment);
   // The state as of the last flush.

@@ -192,9 +192,12 @@ Result<ServerAddresses> FormerAddresses(const std::string& directory) {
 }
 
 Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses) {
-  return ReplaceFile(JoinPath(directory, kAddressesFileName),
-                     "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
-                         addresses.http + "\netcd " + addresses.etcd + "\n");
+  const std::string path = JoinPath(directory, kAddressesFileName);
+  const std::string text = "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
+                           addresses.http + "\netcd " + addresses.etcd + "\n";
+  // A restart on a full disk must need no space for this.
+  const Result<std::string> stored = ReadWholeFile(*PosixFileSystem(), path);
+  return stored && *stored == text ? Result<void>() : ReplaceFile(path, text);
 }
 
 std::string WithFormerPort(const std::string& address, const std::string& bound) {

@@ -45,6 +45,8 @@ constexpr milliseconds kShutdownGrace{250};
 constexpr milliseconds kStreamShutdownGrace{1'000};
 // Between passes. The default rate bounds the cost, and a large store takes much longer than this.
 constexpr std::chrono::seconds kScrubPause{30};
+// Each is good for one start on a full disk, or for about 10,000 deletes.
+constexpr std::size_t kLogReserveFiles = 4;
 constexpr std::size_t kWorkersMin = 4;
 
 NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& scheduler) {
@@ -54,6 +56,8 @@ NodeSetup NodeSetupOf(const Config& config, const std::shared_ptr<Scheduler>& sc
   setup.environment.seed = EntropySeed();
   setup.environment.scrub = ScrubOptions{.pause = kScrubPause};
   setup.warn = [](const std::string& what) { Log(LogLevel::kWarning, "damage", {{"what", what}}); };
+  setup.environment.holds_reserve = true;
+  setup.log_reserve_files = kLogReserveFiles;
   setup.directory = config.data;
   setup.engine = config.engine;
   setup.durability = config.durability;

@@ -119,6 +119,41 @@ async def test_single_node_reports_a_full_disk_serves_reads_and_recovers(
         await filler.check()
 
 
+@pytest.mark.parametrize("nodes", [1, 3])
+async def test_nodes_start_without_a_free_byte_take_deletes_and_give_space_back(
+        mounts, grown, tmp_path, nodes):
+    disks = [small_disk.SmallDisk(tmp_path / f"disk{i}", 40 * MIB, 32 * MIB) for i in range(nodes)]
+    cluster = Cluster(**SETTINGS, settings_of=lambda number: {
+        "data": str(disks[number - 1].directory / "data")})
+    try:
+        async with grown(cluster, nodes), cluster.client(timeout=SECONDS_MAX) as client:
+            filler = Filler(client)
+            while len(filler.values) * VALUE_BYTES < 12 * MIB:
+                await filler.write()
+            for node, disk in zip(cluster.nodes, disks):
+                node.kill()
+                disk.fill()
+                assert disk.free() == 0
+            for node in cluster.nodes:
+                node.start()
+            for node in cluster.nodes:
+                await node.ready()
+            await filler.check()
+            for key in list(filler.values)[100:]:
+                await client.Delete(key=key)
+                del filler.values[key]
+
+            async def has_space():
+                return all(disk.free() > 6 * MIB for disk in disks)
+
+            await _until(has_space)
+            await filler.write()
+            await filler.check()
+    finally:
+        for disk in disks:
+            disk.end()
+
+
 @pytest.mark.parametrize("number", [1, 2], ids=["leader", "follower"])
 async def test_five_nodes_tolerate_one_full_disk(cluster_with, disk, capsys, number):
     async with (cluster_with(number, 5) as cluster, Workload(cluster) as workload,

@@ -3,6 +3,7 @@
 free space.
 
 It is mounted in the test's private namespace, and disappears with the process. Needs root."""
+import contextlib
 import ctypes
 import os
 import pathlib
@@ -42,6 +43,12 @@ class SmallDisk:
     def free(self):
         status = os.statvfs(self.directory)
         return status.f_bavail * status.f_frsize
+
+    def fill(self):
+        """Takes every byte that is free."""
+        with self._other.open("ab", buffering=0) as other, contextlib.suppress(OSError):
+            while other.write(bytes(4096)):
+                pass
 
     def make_space(self):
         self._other.unlink()

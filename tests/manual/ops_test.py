@@ -257,10 +257,11 @@ def test_first_node_rejoins_after_losing_its_disk(hosts: Hosts) -> None:
     hosts.expect_voters(*NODES)
 
 
-def test_damaged_node_is_found_and_rebuilt(hosts: Hosts) -> None:
+def test_damaged_node_is_repaired_and_can_be_rebuilt(hosts: Hosts) -> None:
     hosts.start()
     table = hosts.damage(3)
-    assert table in hosts.fail(commands_of("recovery", "Verify a node"))
+    hosts.until("grep -q 'repair finished' ~/db3.log")
+    assert table in hosts.run("cat ~/db3.log")
     hosts.follow(3, "recovery", "Rebuild the node")
     hosts.expect_voters(*NODES)
     hosts.follow(1, "recovery", "Verify a node")
@@ -268,7 +269,8 @@ def test_damaged_node_is_found_and_rebuilt(hosts: Hosts) -> None:
 
 def test_damaged_single_node_is_salvaged(hosts: Hosts) -> None:
     hosts.start(1)
-    hosts.damage(1)
+    table = hosts.damage(1)
+    assert table in hosts.fail(commands_of("recovery", "Verify a node").replace("db3", "db1"))
     output = hosts.follow(1, "recovery", "Salvage a single node")
     assert "lost:" in output and "Alice" in output
 
