@@ -319,10 +319,13 @@ class ConnectionMux::PendingConnection final : public EventLoop::Connection {
       allowed.plaintext = false;
     }
     const bool has_tls = setup.has_tls && !allowed.plaintext;
+    if (size <= 0) {
+      is_over_ = size == 0 || errno != EAGAIN;
+      return;
+    }
     const std::optional<ClientProtocol> protocol =
-        size <= 0 ? std::nullopt
-                  : ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
-    is_over_ = protocol || size == 0 || (size < 0 && errno != EAGAIN);
+        ProtocolOf({begin.data(), static_cast<std::size_t>(size)}, has_tls);
+    is_over_ = protocol.has_value();
     const bool serves_grpc = allowed.grpc && !socket_->is_spare();
     if (protocol && (protocol == ClientProtocol::kGrpc ? serves_grpc : allowed.http)) {
       setup.loop.StopWatching(*this);
