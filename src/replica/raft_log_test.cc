@@ -313,6 +313,16 @@ std::string RunExample(const golden::Command& command) {
   if (command.name == "authored") {
     return golden::HexDump(AuthoredGroupOf(command));
   }
+  if (command.name == "doubt") {
+    const VoteRecord record{
+        .term = {number("term")},
+        .store = 1,
+        .identity = {0xC1, {number("node")}, 0xD1},
+        .log_end = {{number("segment")}, number("offset"), {number("index")}},
+        .loss = {PossibleLoss::Kind::kLog, {{number("term")}, {number("bound")}}},
+        .has_other_voters = true};
+    return golden::HexDump(Encode(VoteSlot{.generation = 2, .record = record}, 0).substr(0, 144));
+  }
   const VoteSlot slot{
       .generation = number("generation"),
       .record = {.term = {number("term")}, .vote = {number("vote")}, .store = number("store")}};

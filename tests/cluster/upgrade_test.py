@@ -15,7 +15,7 @@ import cluster as processes
 from firn.v1 import kv_pb2, kv_pb2_grpc
 
 SOURCE = pathlib.Path(__file__).parents[2]
-RELEASES = ("5de2ecf", "3a37f27")
+RELEASES = ("5de2ecf", "3a37f27", "f98201e5")
 WITH_USERS = "3a37f27"  # The first of these releases with authentication.
 USERS = ("root", "ann")
 # The log is so short that a restarted node needs a snapshot from the leader.

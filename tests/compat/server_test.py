@@ -25,6 +25,7 @@ STORED = (
     "server-5de2ecf",
     "server-132bacc",
     "server-e3138ce",
+    "server-c73dd6d",
 )
 
 
