@@ -42,11 +42,10 @@ enum class PlantedDefect : std::uint8_t {
   kCampaignWithUnappliedChange,  // A candidate counts votes using a stale membership.
   kChangesForgottenAtStart,      // A restart trusts the commit index on disk alone.
   // In the recovery from damage.
-  kLossIgnoredInVotes,   // A node that has lost entries judges candidates by those that are left.
-  kLostTailIgnored,      // Missing or damaged records at the end of the log count as torn.
-  kLostVoteIgnored,      // A node without its vote file starts as if it had never voted.
-  kProgressKeptInDoubt,  // A leader still believes what a node acknowledged before its loss.
-  kStoreDamageIgnored,   // A node keeps its damaged store.
+  kLossIgnoredInVotes,  // A node that has lost entries judges candidates by those that are left.
+  kLostTailIgnored,     // Missing or damaged records at the end of the log count as torn.
+  kLostVoteIgnored,     // A node without its vote file starts as if it had never voted.
+  kStoreDamageIgnored,  // A node keeps its damaged store.
   // In the etcd API.
   kWatchSkipsRevision,    // A blocked watcher skips the revision that did not fit.
   kWatchRepeatsRevision,  // A blocked watcher receives the previous revision again.

@@ -802,7 +802,7 @@ void Raft::OnDoubtReported(PeerProgress& peer, const RaftMessage& reply) {
   }
   peer.seen_round = std::clamp(reply.commit.value, peer.seen_round, read_round_);
   const bool has_match = reply.index >= peer.match && log_.Contains({reply.log_term, reply.index});
-  if (peer.match != LogIndex{} && !has_match && !Has(PlantedDefect::kProgressKeptInDoubt)) {
+  if (peer.match != LogIndex{} && !has_match) {
     peer.match = {};
     if (peer.state != ReplicationState::kSnapshot) {
       peer.Restart(ReplicationState::kProbe, log_.LastIndex());

@@ -831,7 +831,7 @@ Result<void> Driver::TrimLog() {
     }
   }
   // A replacement store may need the entries since it was offered.
-  const bool awaits_store = store_damage_ && (fetched_ || fetcher_.is_fetching());
+  const bool awaits_store = store_damage_ && is_fetching();
   if (point >= log().FirstIndex() && !is_installing() && !is_replacing_ && !awaits_store) {
     log().Trim(point);
     machine().SetMinLogSegment(log().min_live_segment());
@@ -890,8 +890,7 @@ void Driver::ReceiveChunk(NodeId from, const Chunk& chunk) {
   const std::optional<RaftMessage> offer = repair_.OfferIn(from, chunk);
   if (!offer) {
     fetcher_.Receive(from, chunk);
-  } else if (store_damage_ && !fetched_ && !fetcher_.is_fetching() &&
-             offer->term <= durable_vote_.term) {
+  } else if (store_damage_ && !is_fetching() && offer->term <= durable_vote_.term) {
     fetcher_.Begin(from, offer->term, chunk.bytes, SnapshotOf(*offer));
   }
 }
@@ -903,7 +902,7 @@ void Driver::WatchStore() {
   if (!is_store_broken_ && !Has(PlantedDefect::kStoreDamageIgnored)) {
     store_damage_ = machine().engine().damage();
   }
-  if (store_damage_ && !fetched_ && !fetcher_.is_fetching()) {
+  if (store_damage_ && !is_fetching()) {
     repair_.Ask(raft_->membership(), Previous(log().FirstIndex()));
   }
 }

@@ -104,6 +104,8 @@ class Driver final : private RaftHost {
   const std::vector<PeerProgress>& progress() const { return progress_; }
   // Whether a snapshot is being installed.
   bool is_installing() const { return raft_->log().PendingSnapshot() != nullptr; }
+  // Whether another store is on its way, or waits to be installed.
+  bool is_fetching() const { return fetched_ || fetcher_.is_fetching(); }
   // Age of the write in flight.
   std::uint64_t write_overdue_ticks() const { return write_ticks_; }
   // Whether the node lacks disk space for its log, its tables or an incoming snapshot.

@@ -203,8 +203,8 @@ Result<void> NodeOpener::CheckUnsyncedMarks() {
   }
   const std::string text = "the machine rebooted while this node ran at process durability";
   if (record_.has_other_voters) {
-    AddLoss({LossKind::kLog, {record_.term, PossibleLoss::kAnyIndex}},
-            LogPath(setup_) + ": " + text);
+    const Term term = std::max(record_.term, parts_.log->TermAt(parts_.log->LastIndex()));
+    AddLoss({LossKind::kLog, {term, PossibleLoss::kAnyIndex}}, LogPath(setup_) + ": " + text);
   } else {
     parts_.notice = text + ": its most recent writes may be lost";
   }

@@ -93,6 +93,11 @@ class TestReplica : private DriverHost {
         (message.kind == RaftMessageKind::kAppendReply && !message.is_rejection)) {
       promised_ = std::max(promised_, message.term);
     }
+    if (!message.is_rejection &&
+        (message.kind == RaftMessageKind::kVoteReply ||
+         (message.kind == RaftMessageKind::kAppendReply && message.index != LogIndex{}))) {
+      supported_ = std::max(supported_, message.term);
+    }
   }
 
   // Loses a random part of the unsynced data.
@@ -101,7 +106,7 @@ class TestReplica : private DriverHost {
   // Restarts from an earlier copy of the disk.
   void SetBack(const std::shared_ptr<MemoryFileSystem>& earlier) {
     StopAs(earlier);
-    promised_ = {};
+    promised_ = supported_ = {};
     Start();
   }
   void SetDisk(std::shared_ptr<MemoryFileSystem> disk) {
@@ -122,7 +127,9 @@ class TestReplica : private DriverHost {
     node_setup_ = NodeSetupNow();
     FIRN_TRY_ASSIGN(parts_, OpenNode(node_setup_));
     const VoteRecord record = parts_->vote_file->record();
-    if (record.term < promised_ && record.loss.kind != PossibleLoss::Kind::kVote) {
+    if (record.loss.kind == PossibleLoss::Kind::kVote) {
+      promised_ = supported_;  // Its own candidacy may have left no trace, and binds no other node.
+    } else if (record.term < promised_) {
       setup_.violation("node " + std::to_string(setup_.id.value) + " has forgotten its term");
     }
     DriverConfig config;
@@ -144,7 +151,8 @@ class TestReplica : private DriverHost {
   }
   // Whether the node runs, knows of no damage, and would find none in its files after a kill.
   bool IsIntact() {
-    if (!is_up() || driver_->store_damage() || driver_->log_damage() || driver_->doubt()) {
+    if (!is_up() || driver_->store_damage() || driver_->log_damage() || driver_->doubt() ||
+        driver_->is_fetching()) {
       return false;
     }
     NodeSetup copy = node_setup_;
@@ -205,6 +213,7 @@ class TestReplica : private DriverHost {
   PeerSender& peers_;
   std::uint64_t boots_ = 0;
   Term promised_;
+  Term supported_;  // The last term in which it voted for another node, or took its entries.
   std::uint64_t installs_ = 0;
   const Engine* engine_ = nullptr;
   LogIndex durable_last_;

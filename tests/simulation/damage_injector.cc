@@ -50,25 +50,22 @@ void DamageInjector::DamageFile(TestReplica& node, Victim& victim) {
     FlipBit(node, path, offset, static_cast<int>(random_.Below(8)));
   }
   ++counts_[kind + " " + way];
-  victim.story += " " + path + " " + way + " @" + std::to_string(offset) + " in step " +
-                  std::to_string(cluster_.now()) + (node.is_up() ? ";" : ", down;");
+  story_ += "\n  " + NodeLabel(node.id()) + ": " + path + " " + way + " @" +
+            std::to_string(offset) + " in step " + std::to_string(cluster_.now()) +
+            (node.is_up() ? "" : ", while down");
 }
 
 std::size_t DamageInjector::CountVictims() {
   std::erase_if(victims_, [this](const auto& victim) {
     TestReplica& node = cluster_.node(victim.first.value);
     node.may_be_damaged = !node.IsIntact();
+    if (!node.may_be_damaged) {
+      story_ +=
+          "\n  " + NodeLabel(node.id()) + " is intact in step " + std::to_string(cluster_.now());
+    }
     return !node.may_be_damaged;
   });
   return victims_.size();
-}
-
-std::string DamageInjector::Describe() const {
-  std::string text;
-  for (const auto& [id, victim] : victims_) {
-    text += "\n  damage to " + NodeLabel(id) + ":" + victim.story;
-  }
-  return text;
 }
 
 }  // namespace firn::simulation

@@ -24,14 +24,13 @@ class DamageInjector {
 
   // How many files were damaged, by kind and way: ".wal truncated".
   const std::map<std::string, std::uint64_t>& counts() const { return counts_; }
-  // What was done to the nodes that have not healed.
-  std::string Describe() const;
+  // What was damaged and when the nodes healed, a line each.
+  const std::string& story() const { return story_; }
 
  private:
   struct Victim {
     // IDENTITY and VOTE hold the only two copies of the identity. Losing both is losing the disk.
     std::string spared;
-    std::string story;
   };
 
   void DamageFile(TestReplica& node, Victim& victim);
@@ -40,6 +39,7 @@ class DamageInjector {
   Random random_;
   std::map<NodeId, Victim> victims_;
   std::map<std::string, std::uint64_t> counts_;
+  std::string story_;
 };
 
 }  // namespace firn::simulation

@@ -178,7 +178,7 @@ void EtcdWatchers::BeginHub(TestReplica& node) {
       .on_error =
           [this, &node](const Error& error) {
             if (!node.may_be_damaged) {
-              setup_.violation(error.Describe());
+              setup_.violation(NodeLabel(node.id()) + " cannot read events: " + error.Describe());
             }
           },
       .defect = setup_.defect});

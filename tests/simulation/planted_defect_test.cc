@@ -50,10 +50,9 @@ constexpr Planted kPlanted[] = {
     {"LeasesNotExtended", PlantedDefect::kLeasesNotExtended, "steps before its time"},
     {"RenewalWithoutQuorum", PlantedDefect::kRenewalWithoutQuorum, "steps before its time", 138},
     {"LossIgnoredInVotes", PlantedDefect::kLossIgnoredInVotes, "leader completeness", 1, true},
-    {"LostTailIgnored", PlantedDefect::kLostTailIgnored, "leader completeness", 1, true},
+    {"LostTailIgnored", PlantedDefect::kLostTailIgnored, "leader completeness", 79, true},
     {"LostVoteIgnored", PlantedDefect::kLostVoteIgnored, "has forgotten its term", 1, true},
-    {"ProgressKeptInDoubt", PlantedDefect::kProgressKeptInDoubt, "does not come to rest", 1, true},
-    {"StoreDamageIgnored", PlantedDefect::kStoreDamageIgnored, "does not come to rest", 1, true},
+    {"StoreDamageIgnored", PlantedDefect::kStoreDamageIgnored, "does not come to rest", 26, true},
 };
 
 // The search stops at the first hit. Some defects are rare, and any change of timing moves their

@@ -80,7 +80,7 @@ class World {
 
  private:
   bool IsOver() const { return !report_.violations.empty() || !seen_.violations.empty(); }
-  void Violation(const std::string& text) { seen_.violations.push_back(text + damage_.Describe()); }
+  void Violation(const std::string& text) { seen_.violations.push_back(text + damage_.story()); }
 
   void StepAll(bool is_ending) {
     NoteMembership();

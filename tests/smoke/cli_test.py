@@ -273,7 +273,7 @@ class Tools(unittest.TestCase):
             file.write("FIRNNODE")
         done = run("repair", used, "--to", new)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("firn remove-member", done.stderr)
+        self.assertIn("the other members repair it", done.stderr)
         self.assertFalse(os.path.exists(new))
 
 
