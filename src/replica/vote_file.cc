@@ -130,8 +130,15 @@ std::unique_ptr<VoteFile> VoteFile::Replacement(FileSystem& files, const std::st
 Result<std::unique_ptr<VoteFile>> VoteFile::Open(FileSystem& files, const std::string& directory) {
   const std::string path = JoinPath(directory, kVoteFileName);
   FIRN_TRY_ASSIGN(const VoteSlots slots, ReadVoteSlots(files, path));
-  const std::optional<VoteSlot>& newest = *std::ranges::max_element(
+  const auto found = std::ranges::max_element(
       slots, {}, [](const auto& slot) { return slot ? slot->generation : 0; });
+  std::optional<VoteSlot> newest = *found;
+  // Earlier releases never repeat a record, so this one has lost its trailer to zeros.
+  if (const auto& other = slots[found == slots.begin() ? 1 : 0];
+      newest && other && !newest->is_mirrored && other->is_mirrored &&
+      newest->record == VoteRecord{other->record.term, other->record.vote, other->record.store}) {
+    newest = {newest->generation, other->record};
+  }
   if (!newest || (!newest->is_mirrored && !(slots[0] && slots[1]))) {
     return Error{ErrorCode::kCorruption, path + ": checksum mismatch, so this node's vote is lost"};
   }

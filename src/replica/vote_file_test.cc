@@ -64,6 +64,9 @@ TEST_F(VoteFileTest, DamageToOneSlotNeverRestoresAnOlderVote) {
       bytes[offset] ^= 4;
       files_.SetContent(kPath, bytes);
       EXPECT_EQ(VoteFile::Open(files_, "/n").value()->record(), record) << offset;
+      bytes.replace(offset, slot + 160 - offset, slot + 160 - offset, '\0');
+      files_.SetContent(kPath, bytes);
+      EXPECT_EQ(VoteFile::Open(files_, "/n").value()->record(), record) << "zeros from " << offset;
     }
   }
 }
