@@ -19,8 +19,8 @@ def _firn(cluster):
     """Runs a command with --json through the newest node, checks the exit code and returns the
     parsed output."""
     def run(*arguments, stdin=b"", exit_code=SUCCESS):
-        done = subprocess.run([PROGRAM, *arguments, "--json"], input=stdin, capture_output=True,
-                              timeout=SECONDS_MAX, check=False,
+        done = subprocess.run([PROGRAM, arguments[0], "--json", *arguments[1:]], input=stdin,
+                              capture_output=True, timeout=SECONDS_MAX, check=False,
                               env={**os.environ, "FIRN_ENDPOINTS": cluster.endpoints[-1]})
         assert done.returncode == exit_code, (arguments, done.stdout, done.stderr)
         values = [json.loads(line) for line in done.stdout.splitlines()]
@@ -48,9 +48,12 @@ async def test_binary_data_round_trips(firn):
 
 
 async def test_arguments_are_taken_literally(firn):
-    for text in ["-5", "-param", "--verbose", "-----BEGIN CERTIFICATE-----\nMIIB\n", "", "-",
+    for text in ["-5", "-----BEGIN CERTIFICATE-----\nMIIB\n", "", "-",
                  "C:\\temp\\new", r"^\d+\.\w$", '{"text":"two\\nlines"}', "{}", "[1,2]", "Zoë\t"]:
         firn("put", "key", text)
+        assert firn("get", "key")["value"] == text
+    for text in ["-param", "--verbose"]:
+        firn("put", "key", "--", text)
         assert firn("get", "key")["value"] == text
 
 

@@ -67,14 +67,14 @@ async def test_member_is_repaired_after_damage_to_each_of_its_files(grown, damag
             await node.ready()
             # A backup verifies the store, and a member in doubt cannot lead.
             await until(lambda: run("backup", "-", "--node", node.client_address).returncode == 0)
-            await until(lambda: run("transfer", number % 3 + 1, "--node",
+            await until(lambda: run("transfer", number % 3 + 1, "--endpoints",
                                     ",".join(cluster.endpoints)).returncode == 0)
             await until(lambda: has_all_keys(node))
             assert all(each.is_running for each in cluster.nodes), pattern
 
 
 async def test_scrub_finds_a_damaged_table_that_no_client_reads(grown):
-    async with grown(processes.Cluster(memtable="64KiB"), 3) as cluster:
+    async with grown(processes.Cluster(memtable="64KiB", auto_compaction="false"), 3) as cluster:
         await fill(cluster)
         leader = await cluster.leader()
         assert run("flush", "--node", leader.client_address).returncode == 0

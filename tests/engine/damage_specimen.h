@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "db/directory.h"
 #include "engine/scripts.h"
 #include "wal/log_format.h"
 
@@ -43,7 +44,9 @@ class Specimen {
     files_ = story_.engine().memory().CloneAfterKill();
     content_ = ContentAfter(story_.history().begun());
     for (const std::string& name : files_->List(kTestDirectory).value()) {
-      bytes_[name] = ReadWholeFile(*files_, PathOf(name)).value();
+      if (!name.starts_with(kReserveFilePrefix)) {  // Never read, and larger than all the rest.
+        bytes_[name] = ReadWholeFile(*files_, PathOf(name)).value();
+      }
     }
     ReadLog();
   }
