@@ -106,6 +106,20 @@ std::uint64_t LargestInputBytes(const CompactionPlan& plan) {
   return largest;
 }
 
+// The size of the outputs if the tombstones delete entries of the table with the largest ones.
+std::uint64_t BytesLeftByTombstones(const CompactionPlan& plan) {
+  std::uint64_t entry_bytes = 0;
+  std::uint64_t tombstones = 0;
+  for (const CompactionInput& input : plan.inputs) {
+    for (const auto& table : input.tables) {
+      const TableProperties& properties = table->meta().properties;
+      entry_bytes = std::max(entry_bytes, table->meta().bytes() / (properties.entry_count + 1));
+      tombstones += properties.tombstone_count;
+    }
+  }
+  return plan.input_bytes() - std::min(plan.input_bytes(), tombstones * entry_bytes);
+}
+
 bool HasTombstones(const Version& version) {
   bool has_any = !version.range_tombstones().empty();
   version.ForEachTable(
@@ -492,13 +506,19 @@ std::uint64_t Compactor::SpaceNeededFor(const CompactionPlan& plan) const {
 // Shrinks the plan if space is short; in level 0 the oldest tables can go first. The smallest plan
 // runs even if it might not fit, because outputs are often smaller than inputs and a failure is
 // harmless.
-Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) const {
+Result<CompactionPlan> Compactor::FitToFreeSpace(CompactionPlan plan) {
   FIRN_TRY_ASSIGN(std::uint64_t free, setup_.files().FreeBytes(setup_.directory));
   free += engine_.reserve_.held_bytes();
   const int level = plan.inputs.front().level;
   const std::uint64_t ahead = kOutputsAhead * setup_.options.table_bytes;
   if (free < SpaceNeededFor(plan) && level + 1 == plan.target_level) {
     plan.in_parts = true;
+    // The oldest tables lack the tombstones. The guess may be wrong, so every other plan shrinks.
+    if (free < SpaceNeededFor(plan) && free > BytesLeftByTombstones(plan) &&
+        HasTombstones(*tree_.version()) && hopeful_plans_++ % 2 == 0) {
+      engine_.reserve_.Release();
+      return plan;
+    }
     if (free < SpaceNeededFor(plan) && level == 0) {
       plan = OldestOf(plan, *tree_.version(), free - std::min(free, ahead));
     }

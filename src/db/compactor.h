@@ -96,7 +96,7 @@ class Compactor {
   bool MustRunFast() const;
   bool IsLevel0Full() const;
   std::uint64_t SpaceNeededFor(const CompactionPlan& plan) const;
-  Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan) const;
+  Result<CompactionPlan> FitToFreeSpace(CompactionPlan plan);
   std::optional<CompactionPlan> Pick(Lane lane) const FIRN_REQUIRES(mutex_);
   bool IsDue(Lane lane) const FIRN_REQUIRES(mutex_) { return Pick(lane).has_value(); }
   // State of each of the two compaction lanes.
@@ -117,6 +117,7 @@ class Compactor {
   mutable Mutex mutex_;
   ConditionVariable changed_;
   BusyTables busy_ FIRN_GUARDED_BY(mutex_);
+  std::atomic<std::uint64_t> hopeful_plans_{0};  // Those that fit only if tombstones free space.
   // Damaged tables awaiting salvage, with the earliest time to try.
   std::map<TableNumber, std::chrono::nanoseconds> damaged_ FIRN_GUARDED_BY(mutex_);
   std::optional<Sweep> sweep_ FIRN_GUARDED_BY(mutex_);

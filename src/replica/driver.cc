@@ -549,12 +549,7 @@ void Driver::BeginWrite() {
 
 void Driver::StartWrite() {
   write_.Start([this, last = log().LastIndex(), others = has_other_voters()] {
-    Result<RaftLog::Places> written = Write(last, others);
-    while (!written && written.error().code == ErrorCode::kNoSpace &&
-           !IsOutOfDescriptors(written.error()) && node_.reserve->ReleaseOne()) {
-      written = Write(last, others);
-    }
-    return written;
+    return node_.reserve->Retry([&] { return Write(last, others); });
   });
 }
 

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <string>
 
+#include "base/descriptor_shortage.h"
 #include "env/file_system.h"
 
 namespace firn {
@@ -20,12 +21,21 @@ class LogReserve {
 
   // Creates the missing files, as far as that leaves the log room for a segment. Best effort.
   void Refill();
-  // Deletes one file. Returns false if there is none left.
-  bool ReleaseOne();
+  // Runs `attempt`, and again after deleting each file for as long as it finds the disk full.
+  template <typename Attempt>
+  auto Retry(const Attempt& attempt) {
+    auto result = attempt();
+    while (!result && result.error().code == ErrorCode::kNoSpace &&
+           !IsOutOfDescriptors(result.error()) && ReleaseOne()) {
+      result = attempt();
+    }
+    return result;
+  }
 
   bool is_complete() const { return held_ == count_; }  // Thread-safe.
 
  private:
+  bool ReleaseOne();  // False if no file is left.
   std::string PathOf(std::size_t index) const;
 
   FileSystem& files_;

@@ -131,7 +131,9 @@ Result<void> NodeOpener::OpenActiveStore() {
     std::ranges::sort(numbers, std::greater());
   }
   for (const std::uint64_t number : numbers) {
-    Result<std::unique_ptr<StateMachine>> opened = OpenStore(setup_, number);
+    // The store's own reserve is gone if the node stopped during a compaction.
+    Result<std::unique_ptr<StateMachine>> opened =
+        parts_.reserve->Retry([&] { return OpenStore(setup_, number); });
     if (opened || opened.error().code != ErrorCode::kCorruption) {
       FIRN_TRY_ASSIGN(parts_.machine, std::move(opened));
       record_.store = number;
@@ -216,11 +218,7 @@ Result<void> NodeOpener::StartLog() {
   if (record_.loss != parts_.vote_file->record().loss) {
     FIRN_TRY(parts_.vote_file->Write(record_));
   }
-  Result<void> started = parts_.log->StartWriting();
-  while (!started && started.error().code == ErrorCode::kNoSpace && parts_.reserve->ReleaseOne()) {
-    started = parts_.log->StartWriting();
-  }
-  FIRN_TRY(started);
+  FIRN_TRY(parts_.reserve->Retry([this] { return parts_.log->StartWriting(); }));
   record_.log_end = parts_.log->end();
   return parts_.vote_file->Write(record_);
 }

@@ -122,7 +122,7 @@ async def test_single_node_reports_a_full_disk_serves_reads_and_recovers(
 @pytest.mark.parametrize("nodes", [1, 3])
 async def test_nodes_start_without_a_free_byte_take_deletes_and_give_space_back(
         mounts, grown, tmp_path, nodes):
-    disks = [small_disk.SmallDisk(tmp_path / f"disk{i}", 40 * MIB, 32 * MIB) for i in range(nodes)]
+    disks = [small_disk.SmallDisk(tmp_path / f"disk{i}", 56 * MIB, 48 * MIB) for i in range(nodes)]
     cluster = Cluster(**SETTINGS, settings_of=lambda number: {
         "data": str(disks[number - 1].directory / "data")})
     try:
