@@ -243,7 +243,7 @@ bool Engine::IsIdle() {
 }
 
 void Engine::UpdateReserve(bool idle) {
-  if (reserve_.is_low() && log_ != nullptr) {
+  if (reserve_.is_nearly_full() && log_ != nullptr) {
     log_->ReleaseSpareSegments();  // Large segments would use up the reserve.
   }
   using Files = SpaceReserve::Files;

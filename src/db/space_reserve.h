@@ -48,6 +48,17 @@ class SpaceReserve {
   // Decides whether puts are refused, and adjusts the files. Blocks on disk I/O.
   void Update(const View& view, Files files);
 
+  // Counts a write, and returns whether the writer should call Update. On a nearly full disk a fast
+  // writer would otherwise use up the reserve between two ticks.
+  bool IsUpdateDueAfter(std::uint64_t bytes) {
+    constexpr int kIntervalBits = 20;
+    if (!is_nearly_full_.load(std::memory_order_relaxed)) [[likely]] {
+      return false;
+    }
+    const std::uint64_t before = written_bytes_.fetch_add(bytes, std::memory_order_relaxed);
+    return (before + bytes) >> kIntervalBits != before >> kIntervalBits;
+  }
+
   // Deletes the files. Returns whether that freed any space.
   bool Release();
   // Calls Release if fewer than `bytes` are free.
@@ -70,6 +81,7 @@ class SpaceReserve {
   std::atomic<bool> is_low_{false};
   std::atomic<std::uint64_t> available_bytes_{0};
   std::atomic<std::uint64_t> held_bytes_{0};
+  std::atomic<std::uint64_t> written_bytes_{0};  // While nearly full.
   Mutex mutex_;  // Held during I/O, so that the files and the free space are counted consistently.
   std::size_t file_count_ FIRN_GUARDED_BY(mutex_) = 0;
   std::optional<std::chrono::nanoseconds> released_at_ FIRN_GUARDED_BY(mutex_);

@@ -121,6 +121,12 @@ Result<void> Engine::Write(CommitRequest& request, const WriteOptions& options) 
   if (!operations.empty()) {
     FIRN_TRY(CheckOperations(request));
   }
+  if (reserve_.IsUpdateDueAfter(request.user_bytes())) [[unlikely]] {
+    if (log_ != nullptr) {
+      log_->ReleaseSpareSegments();  // One large segment could take the room of a flush.
+    }
+    reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);
+  }
   // Without a WAL, writes replay an external log that has already accepted them.
   if (reserve_.is_low() && setup_.options.wal && HasPuts(request)) [[unlikely]] {
     return Error{ErrorCode::kNoSpace,

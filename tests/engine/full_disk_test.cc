@@ -100,6 +100,24 @@ TEST_P(FullDisk, IsFreedByDeletesAfterTheDatabaseFilledIt) {
   DeleteAndExpectSpace(rows * 2 / 3, rows, std::get<1>(GetParam()));
 }
 
+// No tick comes between the puts, and one log segment is as large as a flush.
+TEST(FullDiskWithAFastWriter, KeepsRoomForAFlush) {
+  for (const std::uint64_t mebibytes : {38u, 42u, 46u}) {
+    Options options;
+    options.memtable_bytes = options.table_bytes = 8 << 20;
+    options.compression = Compression::kNone;
+    TestEngine test;
+    test.files().SetQuota(mebibytes << 20);
+    test.Open(options).value();
+    const std::string value(50'000, 'v');
+    for (int row = 1'000; test.Put(std::to_string(row), value); ++row) {
+      test.scheduler().RunUntilIdle();
+    }
+    const Result<FlushResult> flushed = test.engine().Flush();
+    EXPECT_TRUE(flushed.has_value()) << mebibytes << " MiB: " << flushed.error().Describe();
+  }
+}
+
 TEST_P(FullDisk, IsFreedByDeletesAfterAnotherProgramFilledIt) {
   const std::uint64_t rows = Fill(2'400);
   LoseTheRest(std::get<0>(GetParam()));
