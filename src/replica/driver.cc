@@ -237,13 +237,14 @@ void Driver::Submit(Command command, Route route, CommandWaiter& waiter) {
   if (route != Route::kForwarded && machine().cluster_level() < kLevelOfAuthors) {
     command.author = {};
   }
+  if (is_store_broken_) {
+    return waiter.OnReply({.status = CommandStatus::kNotLeader});
+  }
   const bool is_etcd = command.kind == Command::Kind::kEtcd;
   const auto question = is_etcd && is_leader() ? etcd::AskLeaseOf(command.operations)
                                                : std::optional<etcd::AskLease>();
   if (!FitsOneEntry(command).value_or(false)) {
     waiter.OnReply({.status = CommandStatus::kRefused});
-  } else if (is_store_broken_) {
-    waiter.OnReply({.status = CommandStatus::kNotLeader});
   } else if (question) {
     ServeLeaseRequest(*question, waiter);
   } else if (is_leader() && (IsFull() || (IsLowOnSpace() && ConsumesSpace(command)))) {

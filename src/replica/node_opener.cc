@@ -19,6 +19,12 @@ Error NoOtherCopy(const std::string& damage, const std::string& advice) {
           damage + "; this node knows of no other voter to repair it from: " + advice};
 }
 
+Error WithPath(const std::string& path, const Error& error) {
+  return error.context.find(path) != std::string::npos
+             ? error
+             : Error{error.code, path + ": " + error.context};
+}
+
 // Whether this node is the only voter, as far as it can tell. Membership changes are synced at any
 // durability, so each one is in the tables or the log, unless that is damaged.
 bool IsSoleVoter(const NodeParts& parts) {
@@ -141,10 +147,7 @@ Result<void> NodeOpener::OpenActiveStore() {
       return {};
     }
     if (!parts_.store_damage) {
-      const std::string path = StorePath(setup_, number);
-      const std::string& text = opened.error().context;
-      parts_.store_damage = {ErrorCode::kCorruption,
-                             text.find(path) != std::string::npos ? text : path + ": " + text};
+      parts_.store_damage = WithPath(StorePath(setup_, number), opened.error());
       record_.store = number;
     }
   }

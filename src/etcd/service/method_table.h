@@ -53,7 +53,7 @@ class MethodTable {
   template <typename Request, typename Response>
   void Add(Method method, Paths paths,
            void (*answer)(EtcdNode&, CallContext&, const Request&, Response&),
-           ListLimit list_limit = {}) {
+           const ListLimit& list_limit = {}) {
     const auto erased = [&node = node_, answer](CallContext& call, auto& request, auto& response) {
       answer(node, call, static_cast<const Request&>(request), static_cast<Response&>(response));
     };
