@@ -143,6 +143,7 @@ void Engine::AfterInstall(const TreeChange& change) {
     reclaimer_.Schedule();
   }
   compactor_.Schedule();
+  reserve_.Update(*CurrentViewReference(), SpaceReserve::Files::kKeep);  // A tick may be too late.
 }
 
 // After a crash, a replica resumes from its tables and may read history that it had since
