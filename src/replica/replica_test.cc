@@ -190,7 +190,10 @@ TEST_F(ProcessDurabilityTest, VoterWithPeersIsInDoubtAfterAReboot) {
     durability_ = durability;
     const auto started = StartKilled({1});
     ASSERT_TRUE(started.has_value());
-    EXPECT_NE((*started)->Status().doubt.find("the machine rebooted"), std::string::npos);
+    // The first start finds the marker, and the second the doubt that the first has stored.
+    const bool is_first = durability == Durability::kProcess;
+    EXPECT_NE((*started)->Status().doubt.find(is_first ? "the machine rebooted" : "were lost"),
+              std::string::npos);
   }
 }
 
