@@ -57,8 +57,8 @@ if(FIRN_NODE)
 endif()
 if(FIRN_SERVER)
   add_subdirectory(proto)
-  foreach(part raft etcd replica/backup replica rpc/support rpc/tls rpc replica/peer server/http
-      server/services etcd/service server client cli/node cli)
+  foreach(part net/tls net rpc rpc/http raft etcd replica/backup replica replica/peer client
+      server/status server/services server/etcd server cli/node cli)
     add_subdirectory(src/${part})
   endforeach()
   add_subdirectory(clients/python)

@@ -17,8 +17,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "server/http/http_message.h"
-#include "server/http/http_server.h"
+#include "rpc/http/http_message.h"
+#include "rpc/http/http_server.h"
 
 namespace {
 

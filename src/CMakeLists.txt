@@ -2,7 +2,7 @@
 # The parts of libfirn.
 add_subdirectory(base)
 add_subdirectory(env)
-add_subdirectory(db/format)
+add_subdirectory(format)
 add_subdirectory(wal)
 add_subdirectory(memtable)
 add_subdirectory(sstable)

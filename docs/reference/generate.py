@@ -222,17 +222,17 @@ class Reference:
             for section, header in headers.items())
 
     def status_routes(self, old: str) -> str:
-        paths = re.findall(r'path == "(.*?)"', source("src/server/http/node_pages.cc"))
+        paths = re.findall(r'path == "(.*?)"', source("src/server/status/node_pages.cc"))
         return annotated(old, "path | response", ([code(path)] for path in paths))
 
     def probe_routes(self, old: str) -> str:
-        text = source("src/etcd/service/monitoring.cc")
+        text = source("src/server/etcd/monitoring.cc")
         paths = set(re.findall(r'"(/(?!proc/)\w[\w/]*)"', text))
         return annotated(old, "path | response", ([code(path)] for path in sorted(paths)))
 
     def json_routes(self, old: str) -> str:
         routes = re.findall(r'Method::kEtcd(\w+),\s*\{\s*("/.*?)\}',
-                            source("src/etcd/service/*.cc"), re.DOTALL)
+                            source("src/server/etcd/*.cc"), re.DOTALL)
         return table("path | etcd method", sorted(
             [code(*("/v3" + path for path in paths.split('"')[1::2])), code(method)]
             for method, paths in routes))

@@ -13,7 +13,7 @@
 #include "cli/path_kind.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
-#include "rpc/tls/certificates.h"
+#include "net/tls/certificates.h"
 
 namespace firn::cli {
 namespace {

@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/saved_text.h"
 #include "cli/input.h"
-#include "rpc/tls/certificates.h"
+#include "net/tls/certificates.h"
 
 namespace firn::cli {
 namespace {

@@ -18,8 +18,8 @@
 
 #include "base/check.h"
 #include "env/posix_file_system.h"
-#include "rpc/socket.h"
-#include "rpc/tls/certificates.h"
+#include "net/socket.h"
+#include "net/tls/certificates.h"
 #include "server/config.h"
 
 namespace firn::cli {

@@ -24,10 +24,10 @@
 #include "cli/path_kind.h"
 #include "env/posix_file_system.h"
 #include "env/scheduler.h"
-#include "etcd/service/etcd_node.h"
-#include "rpc/support/log.h"
+#include "net/log.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
+#include "server/etcd/etcd_node.h"
 #include "server/process.h"
 #include "server/server.h"
 

@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "db/database.h"
-#include "db/format/entry.h"
+#include "format/entry.h"
 #include "sstable/table_cursor.h"
 #include "wal/operations.h"
 

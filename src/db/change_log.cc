@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "db/database.h"
-#include "db/format/keyspace.h"
+#include "format/keyspace.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "db/format/entry.h"
+#include "format/entry.h"
 #include "memtable/memtable.h"
 
 namespace firn {

@@ -21,9 +21,9 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/format/entry.h"
-#include "db/format/keyspace.h"
 #include "firn/result.h"
+#include "format/entry.h"
+#include "format/keyspace.h"
 
 namespace firn {
 

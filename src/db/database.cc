@@ -11,14 +11,14 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "db/engine.h"
-#include "db/format/entry.h"
-#include "db/format/operand.h"
 #include "db/open.h"
 #include "db/shared_resources.h"
 #include "env/posix_file_system.h"
 #include "env/volatile_file_system.h"
 #include "firn/database.h"
 #include "firn/resources.h"
+#include "format/entry.h"
+#include "format/operand.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -16,12 +16,12 @@
 #include "base/counters.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
-#include "db/format/keyspace.h"
-#include "db/format/operand.h"
 #include "db/version/version_set.h"
 #include "env/file_system.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
+#include "format/keyspace.h"
+#include "format/operand.h"
 
 namespace firn {
 

@@ -9,8 +9,8 @@
 #include "base/epoch.h"
 #include "db/compaction/version_filter.h"
 #include "db/engine.h"
-#include "db/format/entry.h"
 #include "db/version/version_set.h"
+#include "format/entry.h"
 
 namespace firn {
 

@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "base/fork.h"
-#include "db/format/keyspace.h"
-#include "db/format/range_tombstone.h"
 #include "db/merging_cursor.h"
 #include "db/read_path.h"
 #include "db/read_set.h"
 #include "db/view.h"
 #include "firn/database.h"
+#include "format/keyspace.h"
+#include "format/range_tombstone.h"
 
 namespace firn {
 

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/format/keyspace.h"
-#include "db/format/operand.h"
 #include "firn/options.h"
 #include "firn/result.h"
+#include "format/keyspace.h"
+#include "format/operand.h"
 
 namespace firn {
 

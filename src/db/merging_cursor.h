@@ -23,11 +23,11 @@
 
 #include "base/key_head.h"
 #include "base/loser_tree.h"
-#include "db/format/entry.h"
 #include "db/read_set.h"
 #include "db/version/version.h"
 #include "db/view.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "memtable/memtable.h"
 #include "sstable/table_cursor.h"
 

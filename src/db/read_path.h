@@ -11,11 +11,11 @@
 #include <span>
 
 #include "base/read_context.h"
-#include "db/format/entry.h"
-#include "db/format/operand.h"
 #include "db/view.h"
 #include "firn/options.h"
 #include "firn/result.h"
+#include "format/entry.h"
+#include "format/operand.h"
 #include "sstable/table.h"
 
 namespace firn {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "db/format/keyspace.h"
 #include "db/merging_cursor.h"
 #include "db/read_path.h"
+#include "format/keyspace.h"
 
 namespace firn {
 

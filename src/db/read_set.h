@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/format/entry.h"
 #include "db/view.h"
 #include "firn/options.h"
 #include "firn/result.h"
+#include "format/entry.h"
 
 namespace firn {
 
@@ -32,7 +32,7 @@ struct ScanBounds {
 enum class ScanScope : std::uint8_t {
   kAll,              // All keys, in stored form.
   kAllButKeyspaces,  // Only the database's own keys.
-  kOneKeyspace,      // Bounded to one keyspace, with its prefix stripped (db/format/keyspace.h).
+  kOneKeyspace,      // Bounded to one keyspace, with its prefix stripped (format/keyspace.h).
 };
 
 // Fails with kInvalidArgument if a prefix is combined with a bound.

@@ -13,10 +13,10 @@
 #include "base/text.h"
 #include "db/change_log.h"
 #include "db/engine.h"
-#include "db/format/entry.h"
-#include "db/format/operand.h"
 #include "db/keyspaces.h"
 #include "db/read_path.h"
+#include "format/entry.h"
+#include "format/operand.h"
 #include "wal/operations.h"
 
 namespace firn {

@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "base/strong_id.h"
-#include "db/format/entry.h"
-#include "db/format/range_tombstone.h"
+#include "format/entry.h"
+#include "format/range_tombstone.h"
 #include "memtable/arena.h"
 #include "memtable/node.h"
 #include "memtable/tree.h"

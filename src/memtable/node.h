@@ -27,7 +27,7 @@
 
 #include "base/page.h"
 #include "base/strong_id.h"
-#include "db/format/entry.h"
+#include "format/entry.h"
 #include "memtable/arena.h"
 
 #if defined(FIRN_RACE_POINTS)

@@ -18,7 +18,7 @@
 #include <optional>
 #include <string_view>
 
-#include "db/format/entry.h"
+#include "format/entry.h"
 #include "memtable/arena.h"
 #include "memtable/node.h"
 

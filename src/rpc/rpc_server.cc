@@ -14,8 +14,8 @@
 #include "base/check.h"
 #include "grpc/health/v1/health.pb.h"
 #include "grpc/reflection/v1alpha/reflection.pb.h"
-#include "rpc/socket.h"
-#include "rpc/support/log.h"
+#include "net/log.h"
+#include "net/socket.h"
 
 namespace firn::server {
 

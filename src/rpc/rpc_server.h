@@ -18,11 +18,11 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "firn/result.h"
-#include "rpc/event_loop.h"
+#include "net/event_loop.h"
+#include "net/socket.h"
+#include "net/tls/certificates.h"
 #include "rpc/http2_session.h"
 #include "rpc/server_call.h"
-#include "rpc/socket.h"
-#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 

@@ -23,7 +23,7 @@
 
 #include "base/clock.h"
 #include "base/counters.h"
-#include "rpc/event_loop.h"
+#include "net/event_loop.h"
 #include "rpc/field_count.h"
 #include "rpc/wire_format.h"
 

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "firn/result.h"
+#include "net/listener.h"
 #include "replica/identity.h"
 #include "replica/membership_rules.h"
 #include "replica/node_directory.h"
 #include "replica/peer/peer_transport.h"
-#include "rpc/listener.h"
 #include "rpc/rpc_server.h"
 #include "server/cluster_client.h"
 #include "server/config.h"

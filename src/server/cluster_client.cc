@@ -14,7 +14,7 @@
 #include "client/metadata.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.grpc.pb.h"
-#include "rpc/support/log.h"
+#include "net/log.h"
 #include "server/services/access_control.h"
 
 namespace firn::server {

@@ -15,8 +15,8 @@
 #include "db/open.h"
 #include "env/posix_file_system.h"
 #include "firn/limits.h"
+#include "net/socket.h"
 #include "replica/command.h"
-#include "rpc/socket.h"
 #include "server/bootstrap.h"
 
 namespace firn::server {

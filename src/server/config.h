@@ -18,11 +18,11 @@
 #include <utility>
 #include <vector>
 
-#include "etcd/service/auto_compaction.h"
 #include "firn/options.h"
 #include "firn/result.h"
-#include "rpc/support/log.h"
-#include "rpc/tls/certificates.h"
+#include "net/log.h"
+#include "net/tls/certificates.h"
+#include "server/etcd/auto_compaction.h"
 #include "server/services/limits.h"
 
 namespace firn::server {

@@ -13,8 +13,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "rpc/listener.h"
-#include "rpc/socket.h"
+#include "net/listener.h"
+#include "net/socket.h"
 #include "server/server_testing.h"
 
 namespace firn::server::connection_flood_test {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "net/log.h"
 #include "replica/etcd_rows.h"
-#include "rpc/support/log.h"
 #include "server/bootstrap.h"
 #include "server/peer_calls.h"
 #include "server/services/service_context.h"

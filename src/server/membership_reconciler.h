@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "firn/result.h"
+#include "net/worker_pool.h"
 #include "replica/peer/peer_transport.h"
-#include "rpc/support/worker_pool.h"
 #include "server/bootstrap.h"
 #include "server/cluster_client.h"
 

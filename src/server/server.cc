@@ -14,12 +14,11 @@
 #include "base/descriptor_shortage.h"
 #include "base/random.h"
 #include "env/posix_file_system.h"
-#include "etcd/service/etcd_api.h"
+#include "net/log.h"
+#include "net/socket.h"
 #include "replica/peer/peer_transport.h"
-#include "rpc/socket.h"
-#include "rpc/support/log.h"
 #include "server/cluster_client.h"
-#include "server/http/node_pages.h"
+#include "server/etcd/etcd_api.h"
 #include "server/membership_reconciler.h"
 #include "server/peer_calls.h"
 #include "server/process.h"
@@ -27,6 +26,7 @@
 #include "server/services/client_port.h"
 #include "server/services/cluster_service.h"
 #include "server/services/service_context.h"
+#include "server/status/node_pages.h"
 
 namespace firn::server {
 namespace {

@@ -13,8 +13,8 @@
 
 #include "base/mutex.h"
 #include "firn/result.h"
+#include "net/descriptor_budget.h"
 #include "replica/identity.h"
-#include "rpc/descriptor_budget.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
 #include "server/services/service_context.h"

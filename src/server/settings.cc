@@ -9,7 +9,7 @@
 #include <type_traits>
 
 #include "base/check.h"
-#include "rpc/socket.h"
+#include "net/socket.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
 

@@ -20,8 +20,8 @@
 #include "base/key_head.h"
 #include "base/page.h"
 #include "base/strong_id.h"
-#include "db/format/entry.h"
 #include "firn/result.h"
+#include "format/entry.h"
 
 namespace firn::block_format {
 

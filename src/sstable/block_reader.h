@@ -12,9 +12,9 @@
 #include <string_view>
 
 #include "base/hash.h"
-#include "db/format/entry.h"
 #include "env/file_system.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "db/format/entry.h"
 #include "env/file_system.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block.h"
 #include "sstable/table_format.h"
 

@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "base/read_context.h"
-#include "db/format/entry.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block.h"
 #include "sstable/block_cache.h"
 #include "sstable/table.h"

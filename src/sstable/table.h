@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "base/read_context.h"
-#include "db/format/entry.h"
 #include "env/file_system.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_reader.h"
 #include "sstable/bloom_filter.h"

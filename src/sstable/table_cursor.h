@@ -15,8 +15,8 @@
 #include <string_view>
 
 #include "base/key_head.h"
-#include "db/format/entry.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block.h"
 #include "sstable/block_cache.h"
 #include "sstable/block_reader.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "db/format/entry.h"
+#include "format/entry.h"
 #include "sstable/damaged_table.h"
 #include "sstable/table.h"
 #include "sstable/table_cursor.h"

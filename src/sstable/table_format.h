@@ -145,7 +145,7 @@ enum class SectionKind : std::uint8_t {
 };
 
 // Bits of Footer::features that this version knows.
-inline constexpr std::uint32_t kMergeOperands = 2;  // Timestamped operands (db/format/operand.h).
+inline constexpr std::uint32_t kMergeOperands = 2;  // Timestamped operands (format/operand.h).
 
 struct Footer {
   std::uint64_t table_id = 0;

@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "db/format/entry.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/block.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/page.h"
-#include "db/format/entry.h"
+#include "format/entry.h"
 #include "sstable/block.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_format.h"

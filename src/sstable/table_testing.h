@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "db/format/entry.h"
 #include "env/testing/memory_file_system.h"
+#include "format/entry.h"
 #include "sstable/table.h"
 #include "sstable/table_writer.h"
 

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/page.h"
-#include "db/format/operand.h"
+#include "format/operand.h"
 #include "sstable/block.h"
 #include "sstable/bloom_filter.h"
 #include "sstable/table_format.h"

@@ -14,11 +14,11 @@
 #include <utility>
 #include <vector>
 
-#include "db/format/entry.h"
-#include "db/format/keyspace.h"
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
+#include "format/entry.h"
+#include "format/keyspace.h"
 #include "sstable/block.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_format.h"

@@ -8,10 +8,10 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "db/format/entry.h"
-#include "db/format/keyspace.h"
-#include "db/format/operand.h"
 #include "firn/write_batch.h"
+#include "format/entry.h"
+#include "format/keyspace.h"
+#include "format/operand.h"
 
 namespace firn {
 

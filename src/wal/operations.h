@@ -12,11 +12,11 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "db/format/entry.h"
-#include "db/format/range_tombstone.h"
 #include "firn/limits.h"
 #include "firn/result.h"
 #include "firn/write_batch.h"
+#include "format/entry.h"
+#include "format/range_tombstone.h"
 
 namespace firn {
 

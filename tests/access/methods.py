@@ -41,7 +41,7 @@ def _paths_by_enumerator():
 
 def _etcd_methods(path_of):
     """Reads the server's method table, because the etcd .proto files define no services."""
-    table = "".join(file.read_text() for file in sorted((SOURCES / "etcd/service").glob("*.cc")))
+    table = "".join(file.read_text() for file in sorted((SOURCES / "server/etcd").glob("*.cc")))
     for streams, request, response, enumerator, json_paths in re.findall(
             r"\bAdd(Streams)?<([\w:]+),\s*([\w:]+)>\(\s*Method::(\w+),\s*\{([^}]*)\}", table):
         path = path_of[enumerator]

@@ -14,11 +14,11 @@
 #include <vector>
 
 #include "base/random.h"
-#include "db/format/keyspace.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/resources.h"
 #include "firn/tuple_key.h"
+#include "format/keyspace.h"
 
 namespace firn::database_test {
 namespace {

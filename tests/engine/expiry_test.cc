@@ -12,11 +12,11 @@
 #include <string>
 
 #include "db/database.h"
-#include "db/format/operand.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
+#include "format/operand.h"
 
 namespace firn::expiry_test {
 namespace {

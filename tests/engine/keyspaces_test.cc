@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "db/format/keyspace.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
+#include "format/keyspace.h"
 
 namespace firn::keyspaces_test {
 namespace {

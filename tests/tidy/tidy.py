@@ -29,7 +29,7 @@ GLOSSARY = {
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
 SOURCE_PATH = re.compile(r"`([\w/]+\.(?:h|cc))`")
 
-SERVICES = ("src/server/", "src/etcd/service/")
+SERVICES = ("src/server/",)
 # Third-party headers that only some places may include.
 GUARDED_HEADERS = [
     ("leveldb/", ("src/bindings/leveldb/", "src/cli/leveldb_reader.cc", "bench/",
@@ -37,10 +37,10 @@ GUARDED_HEADERS = [
     ("nlohmann/", (*SERVICES, "src/cli/", "bench/", "tests/")),
     ("CLI/", ("src/cli/", "bench/")),
     ("asio", ("src/replica/peer/",)),
-    ("openssl/", ("src/rpc/", "src/replica/peer/", *SERVICES)),
+    ("openssl/", ("src/net/", "src/rpc/", "src/replica/peer/", *SERVICES)),
     ("nghttp2/", ("src/rpc/",)),
-    ("llhttp", ("src/server/http/",)),
-    ("prometheus/", ("src/server/http/",)),
+    ("llhttp", ("src/rpc/http/",)),
+    ("prometheus/", ("src/server/status/",)),
     ("grpc", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
     ("google/protobuf", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
     ("firn/v1/", (*SERVICES, "src/client/", "src/cli/", "bench/cluster/",
@@ -58,7 +58,7 @@ SYSTEM_FACILITIES = [
      ("src/base/clock.h", "bench/")),
     (r"\bs?rand\(|std::random_device|std::mt19937", "base/random.h", ("src/base/random.cc",)),
     (r"std::j?thread\b(?!::)", "env/scheduler.h",
-     ("src/env/", "bench/", "src/rpc/support/worker_pool.", "clients/python/extension/")),
+     ("src/env/", "bench/", "src/net/worker_pool.", "clients/python/extension/")),
 ]
 STRING = re.compile(r'"(\\.|[^"\\])*"')
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')

@@ -18,9 +18,9 @@
 #include "db/compaction/damage.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
-#include "db/format/entry.h"
 #include "db/version/version_set.h"
 #include "firn/result.h"
+#include "format/entry.h"
 #include "sstable/table_cursor.h"
 
 namespace firn {

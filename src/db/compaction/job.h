@@ -21,12 +21,12 @@
 
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
-#include "db/format/entry.h"
-#include "db/format/operand.h"
 #include "db/version/version_set.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "firn/statistics.h"
+#include "format/entry.h"
+#include "format/operand.h"
 
 namespace firn {
 

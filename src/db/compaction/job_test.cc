@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "db/format/operand.h"
 #include "env/testing/memory_file_system.h"
+#include "format/operand.h"
 #include "sstable/table_cursor.h"
 
 namespace firn::job_test {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "db/format/entry.h"
+#include "format/entry.h"
 
 namespace firn {
 namespace {

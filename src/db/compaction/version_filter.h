@@ -18,11 +18,11 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/format/entry.h"
-#include "db/format/operand.h"
-#include "db/format/range_tombstone.h"
 #include "db/version/version_edit.h"
 #include "firn/result.h"
+#include "format/entry.h"
+#include "format/operand.h"
+#include "format/range_tombstone.h"
 
 namespace firn {
 

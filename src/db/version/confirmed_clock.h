@@ -15,8 +15,8 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "db/format/entry.h"
 #include "db/version/manifest.h"
+#include "format/entry.h"
 
 namespace firn {
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "base/strong_id.h"
-#include "db/format/entry.h"
-#include "db/format/range_tombstone.h"
 #include "firn/result.h"
+#include "format/entry.h"
+#include "format/range_tombstone.h"
 #include "sstable/table.h"
 
 namespace firn {

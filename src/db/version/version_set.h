@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/format/keyspace.h"
 #include "db/version/confirmed_clock.h"
 #include "db/version/manifest.h"
 #include "db/version/table_file.h"
@@ -22,6 +21,7 @@
 #include "env/file_system.h"
 #include "firn/options.h"
 #include "firn/result.h"
+#include "format/keyspace.h"
 #include "sstable/table_writer.h"
 
 namespace firn {

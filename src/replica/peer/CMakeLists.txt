@@ -3,7 +3,7 @@
 find_package(OpenSSL REQUIRED)
 firn_part(peer
   SOURCES asio.cc incoming.cc outgoing.cc peer_queues.cc peer_transport.cc stream.cc wire.cc
-  USES support tls replica env base LINKS OpenSSL::SSL)
+  USES net tls replica env base LINKS OpenSSL::SSL)
 # Asio uses aligned_alloc depending on include order, which would mismatch allocation and release
 # across files, so it is disabled. Its fences matter only for multithreaded contexts, and
 # ThreadSanitizer does not support them.
@@ -13,8 +13,8 @@ target_compile_definitions(firn_peer PUBLIC
 if(FIRN_TESTS)
   firn_test(peer_test
     SOURCES frame_test.cc handshake_test.cc network_address_test.cc peer_hostile_test.cc
-    peer_move_test.cc peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc
-    peer_tls_test.cc peer_transport_test.cc
+      peer_move_test.cc peer_protocol_test.cc peer_queues_test.cc peer_replica_test.cc
+      peer_tls_test.cc peer_transport_test.cc
     LINKS firn_peer
     CONCURRENT *)
 endif()

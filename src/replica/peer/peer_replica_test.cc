@@ -8,9 +8,9 @@
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
+#include "net/tls/certificates.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
-#include "rpc/tls/certificates.h"
 #include "wal/operations.h"
 
 namespace firn::peer_replica_test {

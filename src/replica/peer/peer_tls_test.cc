@@ -8,8 +8,8 @@
 #include <memory>
 
 #include "env/testing/temporary_directory.h"
+#include "net/tls/certificates.h"
 #include "replica/peer/peer_testing.h"
-#include "rpc/tls/certificates.h"
 
 namespace firn::peer_tls_test {
 namespace {

@@ -20,13 +20,13 @@
 #include <string_view>
 
 #include "firn/result.h"
+#include "net/tls/certificates.h"
+#include "net/worker_pool.h"
 #include "raft/types.h"
 #include "replica/identity.h"
 #include "replica/peer/wire.h"
 #include "replica/requests.h"
 #include "replica/timings.h"
-#include "rpc/support/worker_pool.h"
-#include "rpc/tls/certificates.h"
 
 namespace firn {
 

@@ -17,7 +17,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "rpc/tls/certificates.h"
+#include "net/tls/certificates.h"
 
 namespace firn {
 namespace {

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "replica/etcd_rows.h"
-#include "server/http/http_message.h"
+#include "rpc/http/http_message.h"
 
 namespace firn::server {
 

@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "etcd/rpc.pb.h"
-#include "rpc/listener.h"
+#include "net/listener.h"
 #include "server/server_testing.h"
 
 namespace firn::server::access_control_test {

@@ -20,17 +20,17 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "net/log.h"
+#include "net/worker_pool.h"
 #include "replica/replica.h"
-#include "rpc/support/log.h"
-#include "rpc/support/worker_pool.h"
 #include "rpc/wire_format.h"
-#include "server/http/node_report.h"
 #include "server/services/access_control.h"
 #include "server/services/access_rules.h"
 #include "server/services/call_context.h"
 #include "server/services/cluster_level.h"
 #include "server/services/node_key.h"
 #include "server/services/rpc_counts.h"
+#include "server/status/node_report.h"
 
 namespace firn::server {
 

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "rpc/support/worker_pool.h"
+#include "net/worker_pool.h"
 #include "rpc/wire_format.h"
 #include "server/services/access_control.h"
 #include "server/services/rpc_counts.h"

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "firn/result.h"
-#include "rpc/listener.h"
+#include "net/listener.h"
 #include "rpc/rpc_server.h"
 #include "server/services/limits.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "rpc/support/log.h"
+#include "net/log.h"
 
 namespace firn::server {
 namespace {

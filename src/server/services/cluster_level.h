@@ -13,8 +13,8 @@
 
 #include "base/mutex.h"
 #include "env/scheduler.h"
+#include "net/worker_pool.h"
 #include "replica/replica.h"
-#include "rpc/support/worker_pool.h"
 
 namespace firn::server {
 

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "firn/v1/cluster.pb.h"
+#include "net/log.h"
 #include "replica/membership_rules.h"
 #include "replica/requests.h"
-#include "rpc/support/log.h"
 #include "server/services/calls.h"
 #include "server/services/validation.h"
 

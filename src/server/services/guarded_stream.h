@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "rpc/support/worker_pool.h"
+#include "net/worker_pool.h"
 #include "server/services/access_guard.h"
 #include "server/services/call_context.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/check.h"
 #include "env/posix_file_system.h"
-#include "rpc/tls/openssl.h"
+#include "net/tls/openssl.h"
 
 namespace firn::server {
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <openssl/x509.h>
 
-#include "rpc/tls/certificates.h"
+#include "net/tls/certificates.h"
 
 namespace firn::server::member_authority_test {
 namespace {

@@ -20,8 +20,8 @@
 #include "base/coding.h"
 #include "env/posix_descriptor.h"
 #include "env/posix_file_system.h"
-#include "rpc/support/log.h"
-#include "rpc/tls/openssl.h"
+#include "net/log.h"
+#include "net/tls/openssl.h"
 #include "server/services/cluster_level.h"
 #include "wal/operations.h"
 

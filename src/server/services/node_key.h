@@ -27,10 +27,10 @@
 #include "base/mutex.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
+#include "net/tls/certificates.h"
 #include "raft/types.h"
 #include "replica/identity.h"
 #include "replica/replica.h"
-#include "rpc/tls/certificates.h"
 
 namespace firn::server {
 

@@ -16,7 +16,7 @@
 
 #include "base/counters.h"
 #include "rpc/wire_format.h"
-#include "server/http/node_report.h"
+#include "server/status/node_report.h"
 
 namespace firn::server {
 

@@ -7,7 +7,7 @@
 
 #include "env/testing/memory_file_system.h"
 #include "env/testing/stepped_scheduler.h"
-#include "rpc/support/worker_pool.h"
+#include "net/worker_pool.h"
 #include "server/services/page.h"
 #include "server/services/service_context.h"
 

@@ -16,11 +16,10 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "env/scheduler.h"
+#include "net/worker_pool.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
 #include "rpc/server_call.h"
-#include "rpc/support/worker_pool.h"
-#include "server/http/node_report.h"
 #include "server/services/access_control.h"
 #include "server/services/access_guard.h"
 #include "server/services/cluster_level.h"
@@ -29,6 +28,7 @@
 #include "server/services/page.h"
 #include "server/services/rpc_counts.h"
 #include "server/services/rpc_error.h"
+#include "server/status/node_report.h"
 
 namespace firn::server {
 

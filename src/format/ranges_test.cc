@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/random.h"
+#include "format/range_tombstone.h"
+
+namespace firn {
+namespace {
+
+constexpr int kKeys = 60;
+
+std::string KeyOf(std::uint64_t number) {
+  const std::string digits = std::to_string(number);
+  return "k" + std::string(3 - digits.size(), '0') + digits;
+}
+
+// A brute-force reference model that owns its keys.
+struct Model {
+  struct Range {
+    std::string lower;
+    std::optional<std::string> upper;
+    SequenceNumber sequence;
+  };
+  std::vector<Range> ranges;
+
+  void Add(Random& random, SequenceNumber sequence) {
+    const std::uint64_t lower = random.Below(kKeys);
+    Range range{.lower = random.OneIn(10) ? "" : KeyOf(lower), .upper = {}, .sequence = sequence};
+    if (!random.OneIn(12)) {
+      range.upper = KeyOf(lower + random.Below(random.OneIn(4) ? kKeys : 6));
+    }
+    ranges.push_back(std::move(range));
+  }
+  RangeTombstone At(std::size_t index) const {
+    const Range& range = ranges[index];
+    return {.lower = range.lower,
+            .upper = range.upper ? std::optional<std::string_view>(*range.upper) : std::nullopt,
+            .sequence = range.sequence};
+  }
+  SequenceNumber Newest(const std::string& key, SequenceNumber as_of) const {
+    SequenceNumber newest;
+    for (const Range& range : ranges) {
+      if (range.sequence <= as_of && range.lower <= key && (!range.upper || key < *range.upper)) {
+        newest = std::max(newest, range.sequence);
+      }
+    }
+    return newest;
+  }
+};
+
+// Checks the result for each key, and the range that it claims to cover.
+template <typename Ranges>
+void ExpectLike(const Model& model, const Ranges& ranges, SequenceNumber as_of) {
+  for (int i = 0; i < kKeys; ++i) {
+    const std::string key = KeyOf(static_cast<std::uint64_t>(i));
+    ASSERT_EQ(ranges.Newest(key, as_of), model.Newest(key, as_of))
+        << key << " as of " << as_of.value;
+    const RangeCover cover = ranges.At(key, as_of);
+    ASSERT_EQ(cover.sequence, model.Newest(key, as_of)) << key << " as of " << as_of.value;
+    ASSERT_TRUE(cover.Holds(key));
+    for (int j = 0; j < kKeys; ++j) {
+      const std::string other = KeyOf(static_cast<std::uint64_t>(j));
+      if (cover.Holds(other)) {
+        ASSERT_EQ(model.Newest(other, as_of), cover.sequence) << other << " around " << key;
+      }
+    }
+  }
+}
+
+TEST(RangeHistory, MatchesModelForEveryReader) {
+  for (std::uint64_t seed = 0; seed < 20; ++seed) {
+    Random random(seed);
+    Model model;
+    RangeHistory history;
+    EXPECT_TRUE(history.empty());
+    for (std::uint64_t sequence = 1; sequence < 70; ++sequence) {
+      model.Add(random, {2 * sequence});
+      history.Add(model.At(model.ranges.size() - 1));
+    }
+    for (const std::uint64_t as_of : {0U, 1U, 2U, 7U, 30U, 31U, 64U, 99U, 138U, 200U}) {
+      ExpectLike(model, history, {as_of});
+    }
+  }
+}
+
+TEST(RangeHistory, ScalesToManyNestedRanges) {
+  RangeHistory history;
+  // Like the head of a queue: each range contains all earlier ones.
+  for (std::uint64_t i = 1; i <= 10'000; ++i) {
+    const std::string upper = std::to_string(1'000'000 + i);
+    history.Add({.lower = "", .upper = upper, .sequence = {i}});
+  }
+  EXPECT_LT(history.memory_bytes(), 10'000 * 1000);
+  EXPECT_EQ(history.Newest("1000500", {10'000}), SequenceNumber{10'000});
+  EXPECT_EQ(history.Newest("1000500", {501}), SequenceNumber{501});
+  EXPECT_EQ(history.Newest("1000500", {500}), SequenceNumber{0});
+}
+
+TEST(RangeHistory, SupportsConcurrentReadsWhileGrowing) {
+  RangeHistory history;
+  std::atomic<std::uint64_t> published{0};
+  std::thread writer([&] {
+    for (std::uint64_t i = 1; i <= 3000; ++i) {
+      history.Add({.lower = KeyOf(i % 50), .upper = KeyOf(i % 50 + 5), .sequence = {i}});
+      published.store(i, std::memory_order_release);
+    }
+  });
+  for (std::uint64_t seen = 0; seen < 3000;) {
+    seen = published.load(std::memory_order_acquire);
+    if (seen > 0) {
+      EXPECT_EQ(history.Newest(KeyOf(seen % 50), {seen}), SequenceNumber{seen});
+    }
+  }
+  writer.join();
+}
+
+TEST(RangeSet, MatchesModelForLiveReadersAfterEveryChange) {
+  for (std::uint64_t seed = 0; seed < 40; ++seed) {
+    Random random(seed);
+    Model model;
+    RangeSet set;
+    std::vector<SequenceNumber> readers;
+    std::uint64_t sequence = 0;
+    for (int flush = 0; flush < 8; ++flush) {
+      const std::size_t first = model.ranges.size();
+      for (std::uint64_t i = random.Below(20); i > 0; --i) {
+        model.Add(random, {++sequence});
+        if (random.OneIn(12)) {
+          readers.push_back({sequence});
+        }
+      }
+      if (readers.empty() || readers.back().value != sequence) {
+        readers.push_back({sequence});  // The latest state.
+      }
+      std::vector<RangeTombstone> added;
+      for (std::size_t i = first; i < model.ranges.size(); ++i) {
+        added.push_back(model.At(i));
+      }
+      set.Append(RangeSet::Of(std::move(added), readers));
+      set = set.Merged(readers);
+      EXPECT_LE(set.layer_count(), readers.size());
+      for (const SequenceNumber reader : readers) {
+        ExpectLike(model, set, reader);
+      }
+      std::erase_if(readers, [&random](SequenceNumber) { return random.OneIn(2); });
+    }
+  }
+}
+
+TEST(RangeSet, DropsUnneededTombstones) {
+  const SequenceNumber reader{9};
+  const RangeSet all = RangeSet::Of({{.lower = "a", .upper = "d", .sequence = {5}},
+                                     {.lower = "c", .upper = "f", .sequence = {7}}},
+                                    {&reader, 1});
+  const RangeSet rest =
+      all.Only([](const RangeTombstone& range) { return range.sequence != SequenceNumber{7}; });
+  EXPECT_EQ(rest.Newest("b", reader), SequenceNumber{5});
+  EXPECT_EQ(rest.Newest("c", reader), SequenceNumber{0});
+  EXPECT_TRUE(rest.Only([](const RangeTombstone&) { return false; }).empty());
+}
+
+TEST(RangeLayer, IgnoresEmptyRanges) {
+  const std::vector<RangeTombstone> nothing = {{.lower = "b", .upper = "b", .sequence = {1}},
+                                               {.lower = "c", .upper = "a", .sequence = {2}}};
+  EXPECT_TRUE(RangeLayer::Of(nothing).empty());
+}
+
+}  // namespace
+}  // namespace firn

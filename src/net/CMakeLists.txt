@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: Apache-2.0
+# Event loops, sockets and connection limits, for clients and peers alike.
+find_package(OpenSSL REQUIRED)
+pkg_check_modules(spdlog REQUIRED IMPORTED_TARGET spdlog)
+firn_part(net
+  SOURCES descriptor_budget.cc event_loop.cc listener.cc log.cc socket.cc worker_pool.cc
+  USES tls env base LINKS OpenSSL::SSL PkgConfig::spdlog)
+if(FIRN_TESTS)
+  firn_test(net_test
+    SOURCES connection_mux_test.cc connection_table_test.cc descriptor_budget_test.cc
+    LINKS firn_net
+    CONCURRENT *)
+endif()

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "net/event_loop.h"
+
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+
+namespace firn::server {
+namespace {
+
+constexpr std::size_t kEventsMax = 256;  // Per round.
+constexpr std::chrono::milliseconds kSleepMax{60'000};
+
+thread_local const LoopMailbox* mailbox_of_thread = nullptr;
+
+// OpenSSL writes without MSG_NOSIGNAL.
+void BlockSigpipe() {
+  sigset_t signals;
+  ::sigemptyset(&signals);
+  ::sigaddset(&signals, SIGPIPE);
+  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+}
+
+}  // namespace
+
+void LoopMailbox::Post(std::function<void()> task) {
+  bool wakes = false;
+  {
+    MutexLock lock(mutex_);
+    if (is_closed_) {
+      return;
+    }
+    tasks_.push_back(std::move(task));
+    wakes = std::exchange(is_asleep_, false);
+  }
+  if (wakes) {
+    static_cast<void>(::eventfd_write(wake_.get(), 1));
+  }
+}
+
+bool LoopMailbox::PrepareSleep() {
+  MutexLock lock(mutex_);
+  is_asleep_ = tasks_.empty();
+  return is_asleep_;
+}
+
+bool LoopMailbox::RunTasks() {
+  {
+    MutexLock lock(mutex_);
+    is_asleep_ = false;
+    running_.swap(tasks_);
+  }
+  for (std::function<void()>& task : running_) {
+    std::exchange(task, nullptr)();
+  }
+  const bool has_run = !running_.empty();
+  running_.clear();
+  return has_run;
+}
+
+bool LoopMailbox::IsLoopThread() const { return mailbox_of_thread == this; }
+
+void LoopMailbox::Close() {
+  std::vector<std::function<void()>> dropped;  // Destroyed unlocked: destructors may post.
+  MutexLock lock(mutex_);
+  is_closed_ = true;
+  std::swap(dropped, tasks_);
+}
+
+Result<std::unique_ptr<EventLoop>> EventLoop::Start(const std::string& name, const Clock& clock) {
+  posix::Descriptor epoll(::epoll_create1(EPOLL_CLOEXEC));
+  posix::Descriptor wake(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
+  if (!epoll.valid() || !wake.valid() ||
+      ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, wake.get(), &event) != 0) {
+    return posix::SystemError("create an event loop for", "connections", errno);
+  }
+  return std::unique_ptr<EventLoop>(
+      new EventLoop(name, clock, std::move(epoll), std::make_shared<LoopMailbox>(std::move(wake))));
+}
+
+EventLoop::EventLoop(const std::string& name, const Clock& clock, posix::Descriptor epoll,
+                     std::shared_ptr<LoopMailbox> mailbox)
+    : clock_(clock),
+      epoll_(std::move(epoll)),
+      mailbox_(std::move(mailbox)),
+      now_(clock.Now()),
+      thread_(std::make_unique<WorkerPool>(name, 1)) {
+  thread_->Post([this] { Run(); });
+}
+
+EventLoop::~EventLoop() {
+  Post([this] { is_ending_ = true; });
+  thread_.reset();
+}
+
+void EventLoop::PostAndWait(const std::function<void()>& task) {
+  Mutex mutex;
+  ConditionVariable changed;
+  bool is_done = false;
+  Post([&] {
+    task();
+    MutexLock lock(mutex);
+    is_done = true;
+    changed.NotifyAll();
+  });
+  MutexLock lock(mutex);
+  while (!is_done) {
+    changed.Wait(mutex);
+  }
+}
+
+bool EventLoop::Add(std::unique_ptr<Connection> connection, std::uint32_t events) {
+  Connection& added = *connection;
+  epoll_event event{.events = events, .data = {.ptr = &added}};
+  if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, added.descriptor(), &event) != 0) {
+    return false;
+  }
+  added.watched_ = events;
+  connections_.emplace(&added, std::move(connection));
+  Touch(added);
+  return true;
+}
+
+void EventLoop::Watch(Connection& connection, std::uint32_t events) {
+  if (connection.watched_ != events) {
+    connection.watched_ = events;
+    epoll_event event{.events = events, .data = {.ptr = &connection}};
+    ::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, connection.descriptor(), &event);
+  }
+}
+
+void EventLoop::StopWatching(Connection& connection) {
+  ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, connection.descriptor(), nullptr);
+}
+
+void EventLoop::SetDeadline(Connection& connection, std::chrono::nanoseconds at) {
+  if (connection.deadline_ == at) {
+    return;
+  }
+  deadlines_.erase({connection.deadline_, &connection});
+  connection.deadline_ = at;
+  if (at != kNever) {
+    deadlines_.emplace(at, &connection);
+  }
+}
+
+void EventLoop::Touch(Connection& connection) {
+  if (!std::exchange(connection.is_touched_, true)) {
+    touched_.push_back(&connection);
+  }
+}
+
+int EventLoop::SleepMs() const {
+  if (deadlines_.empty()) {
+    return -1;
+  }
+  const std::chrono::nanoseconds rest = deadlines_.begin()->first - clock_.Now();
+  const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(rest);
+  return static_cast<int>(
+      std::clamp(rounded, std::chrono::milliseconds::zero(), kSleepMax).count());
+}
+
+void EventLoop::Run() {
+  mailbox_of_thread = mailbox_.get();
+  BlockSigpipe();
+  std::array<epoll_event, kEventsMax> events{};
+  while (!is_ending_) {
+    const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()),
+                                   mailbox_->PrepareSleep() ? SleepMs() : 0);
+    now_ = clock_.Now();
+    for (int i = 0; i < count; ++i) {
+      const epoll_event& event = events[static_cast<std::size_t>(i)];
+      if (auto* connection = static_cast<Connection*>(event.data.ptr)) {
+        connection->OnReady(event.events);
+        Touch(*connection);
+      } else {
+        eventfd_t ignored = 0;
+        static_cast<void>(::eventfd_read(mailbox_->wake_.get(), &ignored));
+      }
+    }
+    mailbox_->RunTasks();
+    FireDeadlines();
+    FlushTouched();
+  }
+  mailbox_->Close();
+  connections_.clear();
+}
+
+void EventLoop::FireDeadlines() {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now_) {
+    Connection& late = *deadlines_.begin()->second;
+    SetDeadline(late, kNever);
+    late.OnDeadline();
+    Touch(late);
+  }
+}
+
+// Connections are destroyed only here, so pointers to them stay valid throughout a round.
+void EventLoop::FlushTouched() {
+  for (std::size_t i = 0; i < touched_.size(); ++i) {  // A flush may touch others.
+    Connection& connection = *touched_[i];
+    const bool stays_open = connection.Flush();
+    connection.is_touched_ = false;
+    if (!stays_open) {
+      SetDeadline(connection, kNever);
+      StopWatching(connection);
+      connections_.erase(&connection);
+    }
+  }
+  touched_.clear();
+}
+
+}  // namespace firn::server

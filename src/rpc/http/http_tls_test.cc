@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+#include <openssl/ssl.h>
+
+#include <filesystem>
+#include <memory>
+#include <string>
+
+#include "env/testing/temporary_directory.h"
+#include "net/tls/certificates.h"
+#include "rpc/http/http_testing.h"
+
+namespace firn::server::http_tls_test {
+namespace {
+
+const std::string kRequest = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+
+const PemPair& Authority() {
+  static const PemPair authority = MakeCertificateAuthority("firn test authority").value();
+  return authority;
+}
+
+class HttpTlsTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    WritePem(directory_ / "ca", Authority()).value();
+    WritePem(directory_ / "node", IssueNodeCertificate(Authority(), {}, {}).value()).value();
+    for (const char* name : {"ann", "root"}) {
+      WritePem(directory_ / name, IssueClientCertificate(Authority(), name).value()).value();
+    }
+    const PemPair other = MakeCertificateAuthority("other").value();
+    WritePem(directory_ / "stranger", IssueClientCertificate(other, "root").value()).value();
+  }
+  TlsFiles Files() const {
+    return {.certificate = directory_ / "node.pem",
+            .key = directory_ / "node.key",
+            .authority = directory_ / "ca.pem"};
+  }
+
+  // Returns the response body, or "" if TLS fails. `name` selects a client certificate.
+  std::string Ask(TestHttpServer& server, const std::string& name = "",
+                  const std::string& protocols = "") {
+    const RawSocket socket = server.Connect();
+    const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context(SSL_CTX_new(TLS_client_method()),
+                                                               SSL_CTX_free);
+    if (!name.empty()) {
+      SSL_CTX_use_certificate_file(context.get(), (directory_ / (name + ".pem")).c_str(),
+                                   SSL_FILETYPE_PEM);
+      SSL_CTX_use_PrivateKey_file(context.get(), (directory_ / (name + ".key")).c_str(),
+                                  SSL_FILETYPE_PEM);
+    }
+    const std::unique_ptr<SSL, void (*)(SSL*)> tls(SSL_new(context.get()), SSL_free);
+    SSL_set_alpn_protos(tls.get(), reinterpret_cast<const unsigned char*>(protocols.data()),
+                        static_cast<unsigned>(protocols.size()));
+    SSL_set_fd(tls.get(), socket.descriptor());
+    if (SSL_connect(tls.get()) != 1 ||
+        SSL_write(tls.get(), kRequest.data(), static_cast<int>(kRequest.size())) <= 0) {
+      return "";
+    }
+    const std::unique_ptr<X509, void (*)(X509*)> shown(SSL_get1_peer_certificate(tls.get()),
+                                                       X509_free);
+    const ASN1_INTEGER* serial = X509_get0_serialNumber(shown.get());
+    serial_.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(serial)),
+                   static_cast<std::size_t>(ASN1_STRING_length(serial)));
+    std::string answer(4096, '\0');
+    const int size = SSL_read(tls.get(), answer.data(), static_cast<int>(answer.size()));
+    answer.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
+    return answer.substr(std::min(answer.size(), answer.find("\r\n\r\n") + 4));
+  }
+
+  const TemporaryDirectory directory_;
+  std::string serial_;  // From the server's most recent certificate.
+};
+
+TEST_F(HttpTlsTest, IdentifiesClientsByCertificate) {
+  TestHttpServer server({}, Files(), ClientCertificates::kOptional);
+  EXPECT_EQ(Ask(server, "ann"), "GET / [] by 'ann' at 127.0.0.1");
+  EXPECT_EQ(Ask(server), "GET / [] by '' at 127.0.0.1");
+  EXPECT_EQ(Ask(server, "stranger"), "");
+}
+
+TEST_F(HttpTlsTest, RequiresClientCertificateWhenConfigured) {
+  TestHttpServer strict({}, Files(), ClientCertificates::kRequired);
+  EXPECT_EQ(Ask(strict, "root"), "GET / [] by 'root' at 127.0.0.1");
+  EXPECT_EQ(Ask(strict), "");
+  TestHttpServer lenient({}, Files(), ClientCertificates::kIgnored);
+  EXPECT_EQ(Ask(lenient, "stranger"), "GET / [] by '' at 127.0.0.1");
+}
+
+TEST_F(HttpTlsTest, NegotiatesOnlyHttp11) {
+  TestHttpServer server({}, Files());
+  EXPECT_NE(Ask(server, "", "\x02h2\x08http/1.1"), "");
+  EXPECT_EQ(Ask(server, "", "\x02h2"), "");
+}
+
+TEST_F(HttpTlsTest, ReloadsReplacedCertificate) {
+  TestHttpServer server({}, Files());
+  EXPECT_NE(Ask(server), "");
+  const std::string first = serial_;
+  std::filesystem::remove(directory_ / "node.pem");
+  EXPECT_NE(Ask(server), "") << "while it is replaced";
+  EXPECT_EQ(serial_, first);
+  std::filesystem::remove(directory_ / "node.key");
+  WritePem(directory_ / "node", IssueNodeCertificate(Authority(), {}, {}).value()).value();
+  EXPECT_NE(Ask(server), "");
+  EXPECT_NE(serial_, first);
+}
+
+}  // namespace
+}  // namespace firn::server::http_tls_test

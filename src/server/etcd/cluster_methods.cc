@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's Cluster service (docs/etcd/members.md).
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "base/check.h"
+#include "replica/etcd_rows.h"
+#include "replica/membership_rules.h"
+#include "server/etcd/etcd_node.h"
+#include "server/etcd/method_table.h"
+
+namespace firn::server {
+namespace {
+
+constexpr std::chrono::seconds kMembershipTimeout{2};
+
+constexpr ConstStatus kErrBadPeerUrls{RpcCode::kInvalidArgument,
+                                      "etcdserver: given member URLs are invalid"};
+constexpr ConstStatus kErrPeerUrlsExist{RpcCode::kFailedPrecondition,
+                                        "etcdserver: Peer URLs already exists"};
+constexpr ConstStatus kErrTooManyLearners{RpcCode::kFailedPrecondition,
+                                          "etcdserver: too many learner members in cluster"};
+
+// An announced voter is listed as one, although it only votes once it has caught up.
+bool IsListedAsLearner(const MemberStatus& member) {
+  return member.is_learner && !member.member.wants_vote;
+}
+
+Result<void> FillMember(EtcdNode& node, const MemberStatus& status, etcdserverpb::Member& proto) {
+  const Member& member = status.member;
+  proto.set_id(status.id.value);
+  proto.set_name(member.name);
+  proto.set_islearner(IsListedAsLearner(status));
+  for (const std::string& url : SplitAddresses(member.peer_urls)) {
+    proto.add_peerurls(url);
+  }
+  if (member.peer_urls.empty()) {
+    proto.add_peerurls((node.server.peers.has_tls() ? "https://" : "http://") +
+                       member.peer_address);
+  }
+  FIRN_TRY_ASSIGN(const TracedRead row,
+                  node.server.replica.engine()->Get(etcd::MemberRowName(status.id.value), {}));
+  if (row.value && !member.is_unstarted()) {
+    FIRN_TRY_ASSIGN(const etcd::MemberRow known, etcd::DecodeMemberRow(*row.value));
+    proto.set_name(std::string(known.name));
+    for (const std::string& url : SplitAddresses(std::string(known.client_url))) {
+      proto.add_clienturls(url);
+    }
+  }
+  return {};
+}
+
+template <typename Response>
+RpcStatus List(EtcdNode& node, const std::vector<MemberStatus>& members, Response& response) {
+  node.FillHeader(*response.mutable_header());
+  response.mutable_header()->clear_revision();
+  for (const MemberStatus& member : members) {
+    if (const Result<void> filled = FillMember(node, member, *response.add_members()); !filled) {
+      return EtcdStatusOf(filled.error());
+    }
+  }
+  return {};
+}
+
+RpcStatus ErrorOf(const MembershipReply& reply) {
+  using enum MembershipError;
+  if (reply.status != CommandStatus::kRefused) {
+    return EtcdStatusOf(reply.status);
+  }
+  switch (reply.refusal) {
+    case kNotFound: return kErrMemberNotFound;
+    case kBadUrls: return kErrBadPeerUrls;
+    case kUrlsInUse: return kErrPeerUrlsExist;
+    case kTooManyLearners: return kErrTooManyLearners;
+    case kNotCaughtUp: return kErrLearnerNotReady;
+    case kLastVoter: return kErrTooFewMembers;
+    case kUnhealthy: return kErrUnhealthy;
+    case kOther: break;
+  }
+  return {RpcCode::kFailedPrecondition, "etcdserver: " + reply.reason};
+}
+
+// Blocks. This node may lag behind the change, and never applies its own removal.
+template <typename Response>
+RpcStatus ChangeAndList(EtcdNode& node, const MembershipRequest& request, Response& response) {
+  if (!request.member.peer_urls.empty()) {
+    node.server.level.Raise();  // If that fails, the change is refused.
+  }
+  const MembershipReply reply = node.change_at_leader(request);
+  if (reply.status != CommandStatus::kDone) {
+    return ErrorOf(reply);
+  }
+  std::vector<MemberStatus> members = node.server.replica.Status().members;
+  const auto is_affected = [&](const MemberStatus& member) { return member.id == reply.node; };
+  if (request.kind == MembershipRequest::Kind::kRemove ||
+      request.kind == MembershipRequest::Kind::kAnnounce) {
+    std::erase_if(members, is_affected);
+  }
+  if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
+    members.push_back(
+        {.id = reply.node, .member = request.member, .is_learner = true, .match = {}});
+    if (const auto filled = FillMember(node, members.back(), *response.mutable_member()); !filled) {
+      return EtcdStatusOf(filled.error());
+    }
+  }
+  return List(node, members, response);
+}
+
+template <typename Response>
+void Change(EtcdNode& node, CallContext& call, const MembershipRequest& request,
+            Response& response) {
+  AwaitLinearizable(node, call, [&node, &call, request, &response] {
+    const ReplicaStatus status = node.server.replica.Status();
+    const MemberStatus* member = FindMember(status, request.node);
+    if (member == nullptr && request.kind != MembershipRequest::Kind::kAnnounce) {
+      return call.End(kErrMemberNotFound);
+    }
+    if (request.kind == MembershipRequest::Kind::kPromote && !IsListedAsLearner(*member)) {
+      return call.End(kErrMemberNotLearner);
+    }
+    node.server.workers.Post(
+        [&node, &call, request, &response] { call.End(ChangeAndList(node, request, response)); });
+  });
+}
+
+template <typename Response>
+void ChangeWithUrls(EtcdNode& node, CallContext& call, MembershipRequest request,
+                    const google::protobuf::RepeatedPtrField<std::string>& urls,
+                    Response& response) {
+  std::string& joined = request.member.peer_urls;
+  for (const std::string& url : urls) {
+    joined += (joined.empty() ? "" : ",") + url;
+  }
+  if (urls.empty() || std::ssize(AddressesOfUrls(joined)) != urls.size()) {
+    return call.End(kErrBadPeerUrls);
+  }
+  Change(node, call, request, response);
+}
+
+// A node that has just joined waits briefly to learn the membership.
+void AnswerMemberList(EtcdNode& node, CallContext& call,
+                      const etcdserverpb::MemberListRequest& request,
+                      etcdserverpb::MemberListResponse& response) {
+  const auto end = [&node, &call, &response] {
+    node.server.workers.Post([&node, &call, &response] {
+      call.End(List(node, node.server.replica.Status().members, response));
+    });
+  };
+  const auto is_member = [self = node.server.id()](const ReplicaStatus& status) {
+    return FindMember(status, self) != nullptr;
+  };
+  if (request.linearizable()) {
+    AwaitLinearizable(node, call, end);
+  } else if (is_member(node.server.replica.Status())) {
+    end();
+  } else {
+    node.server.status_watch.Await({.holds = is_member,
+                                    .limit = kMembershipTimeout,
+                                    .done = [end](bool, const ReplicaStatus&) { end(); }});
+  }
+}
+
+void AnswerMemberAdd(EtcdNode& node, CallContext& call,
+                     const etcdserverpb::MemberAddRequest& request,
+                     etcdserverpb::MemberAddResponse& response) {
+  MembershipRequest change{MembershipRequest::Kind::kAnnounce, {}, {}};
+  change.member.wants_vote = !request.islearner();
+  ChangeWithUrls(node, call, change, request.peerurls(), response);
+}
+
+void AnswerMemberUpdate(EtcdNode& node, CallContext& call,
+                        const etcdserverpb::MemberUpdateRequest& request,
+                        etcdserverpb::MemberUpdateResponse& response) {
+  ChangeWithUrls(node, call, {MembershipRequest::Kind::kUpdate, {request.id()}, {}},
+                 request.peerurls(), response);
+}
+
+void AnswerMemberRemove(EtcdNode& node, CallContext& call,
+                        const etcdserverpb::MemberRemoveRequest& request,
+                        etcdserverpb::MemberRemoveResponse& response) {
+  Change(node, call, {MembershipRequest::Kind::kRemove, {request.id()}, {}}, response);
+}
+
+void AnswerMemberPromote(EtcdNode& node, CallContext& call,
+                         const etcdserverpb::MemberPromoteRequest& request,
+                         etcdserverpb::MemberPromoteResponse& response) {
+  Change(node, call, {MembershipRequest::Kind::kPromote, {request.id()}, {}}, response);
+}
+
+}  // namespace
+
+void RegisterClusterService(MethodTable& table) {
+  using namespace etcdserverpb;
+  table.Add<MemberAddRequest, MemberAddResponse>(Method::kEtcdMemberAdd, {"/cluster/member/add"},
+                                                 AnswerMemberAdd);
+  table.Add<MemberRemoveRequest, MemberRemoveResponse>(
+      Method::kEtcdMemberRemove, {"/cluster/member/remove"}, AnswerMemberRemove);
+  table.Add<MemberUpdateRequest, MemberUpdateResponse>(
+      Method::kEtcdMemberUpdate, {"/cluster/member/update"}, AnswerMemberUpdate);
+  table.Add<MemberListRequest, MemberListResponse>(Method::kEtcdMemberList,
+                                                   {"/cluster/member/list"}, AnswerMemberList);
+  table.Add<MemberPromoteRequest, MemberPromoteResponse>(
+      Method::kEtcdMemberPromote, {"/cluster/member/promote"}, AnswerMemberPromote);
+}
+
+}  // namespace firn::server

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/etcd/etcd_api.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "net/log.h"
+#include "replica/etcd_rows.h"
+#include "server/etcd/etcd_node.h"
+
+namespace firn::server {
+namespace {
+
+// Watches are long-lived, and one connection carries thousands of them.
+constexpr int kStreamsMax = 1'000'000;
+// Time for clients to receive GOAWAY.
+constexpr std::chrono::milliseconds kGoAwayDelay{50};
+constexpr int kConnectionsMax = 10'000;
+// gRPC clients leave this many connections to health probes and metrics.
+constexpr int kHttpReserve = 64;
+// Overhead allowed on top of the request size limit.
+constexpr std::size_t kFramingBytes = std::size_t{512} << 10;
+
+// Base64 expands three bytes to four. Slightly oversized requests are still read, so that they fail
+// with etcd's error message.
+constexpr std::size_t JsonBytesMax(std::size_t request) {
+  return std::max(std::size_t{8} << 20, request / 3 * 4 + kFramingBytes);
+}
+
+etcd::WatchHub::Setup HubOf(const EtcdApi::Setup& setup) {
+  return {.scheduler = setup.scheduler,
+          .store =
+              [&replica = setup.node.replica] {
+                EtcdNow now = replica.etcd();
+                return etcd::WatchedStore{
+                    .history = std::make_shared<const EtcdHistory>(std::move(now.engine)),
+                    .state = now.state};
+              },
+          .encode = EncodeWatchEvent,
+          .progress_interval = setup.progress_interval,
+          .on_error =
+              [](const Error& error) {
+                Log(LogLevel::kError, "failed to read events for a watch",
+                    {{"what", error.Describe()}});
+              }};
+}
+
+}  // namespace
+
+EtcdApi::EtcdApi(Setup setup)
+    : setup_(std::move(setup)),
+      compaction_(setup_.retention),
+      node_{.server = setup_.node,
+            .change_at_leader = setup_.change_at_leader,
+            .snapshot_directory = setup_.directory,
+            .hub = etcd::WatchHub(HubOf(setup_)),
+            .ids = LeaseIds(setup_.seed),
+            .streams = OpenStreams(setup_.node.clock),
+            .throttle = LoginThrottle(setup_.node.clock),
+            .passwords = PasswordWorkers(setup_.node.clock, setup_.server.loops)},
+      methods_(node_),
+      gateway_(node_, methods_, gate_, setup_.render_metrics) {}
+
+Result<std::unique_ptr<EtcdApi>> EtcdApi::Start(Setup setup) {
+  std::unique_ptr<EtcdApi> api(new EtcdApi(std::move(setup)));
+  api->DeleteStaleSnapshots();
+  api->setup_.node.replica.SetWatchHub(&api->node_.hub);
+  FIRN_TRY(api->Listen());
+  return api;
+}
+
+// Deletes snapshot files left behind by a crash.
+void EtcdApi::DeleteStaleSnapshots() const {
+  const std::shared_ptr<FileSystem> files = setup_.node.replica.engine()->files();
+  const Result<std::vector<std::string>> names = files->List(setup_.directory);
+  for (const std::string& name : names ? *names : std::vector<std::string>()) {
+    if (name.starts_with(kSnapshotPrefix)) {
+      static_cast<void>(files->Delete(JoinPath(setup_.directory, name)));
+    }
+  }
+}
+
+Result<void> EtcdApi::Listen() {
+  RpcServer::Options server = setup_.server;
+  server.session = SessionOptionsFor(setup_.node.limits, methods_.grpc_methods());
+  server.session.message_bytes_max = setup_.node.limits.etcd_request_bytes_max + kFramingBytes;
+  server.session.streams_max = kStreamsMax;
+  if (setup_.streams_max != 0) {
+    server.session.streams_max = setup_.streams_max;
+  }
+  server.session.renews_connections = false;
+  server.session.enforces_deadlines = false;
+  server.session.overloaded = kErrTooManyRequests;
+  FIRN_TRY_ASSIGN(port_, ClientPort::Create({.listener = std::move(setup_.listener),
+                                             .server = std::move(server),
+                                             .health_of = {}}));
+  EventLoop& loop = port_->server().first_loop();
+  FIRN_TRY_ASSIGN(
+      http_,
+      HttpServer::Start(
+          {.loop = loop,
+           .clock = setup_.node.clock,
+           .handle =
+               [this](HttpRequest request, std::shared_ptr<ResponseWriter> writer) {
+                 if (!setup_.serves_json && request.path.starts_with("/v3")) {
+                   return writer->Send({404, "text/plain", "the JSON gateway is disabled\n"});
+                 }
+                 gateway_.Handle(std::move(request), std::move(writer));
+               },
+           .limits = {.body_bytes_max = JsonBytesMax(setup_.node.limits.etcd_request_bytes_max)},
+           .budget = &setup_.server.budget,
+           .tls = setup_.server.tls,
+           .client_certificates = setup_.server.client_certificates}));
+  mux_ = std::make_unique<ConnectionMux>(
+      ConnectionMux::Setup{.loop = loop,
+                           .has_tls = setup_.server.tls.is_on(),
+                           .take_grpc = std::bind_front(&EtcdApi::ServeGrpc, this),
+                           .take_http = std::bind_front(&HttpServer::Serve, http_.get())});
+  Limits limits = setup_.node.limits;
+  limits.connections_max = kConnectionsMax + kHttpReserve;
+  port_->Listen(limits, std::bind_front(&ConnectionMux::Add, mux_.get()));
+  return {};
+}
+
+// A held connection gets no handshake, so a client with several endpoints uses the other members.
+void EtcdApi::ServeGrpc(std::shared_ptr<AcceptedSocket> socket) {
+  gate_.Enter([&server = port_->server(), socket = std::move(socket)](bool is_admitted) {
+    if (is_admitted && server.connection_count() < kConnectionsMax) {
+      server.Serve(socket);
+    }
+  });
+}
+
+// Stops notifications first, then the listener, the mux and the servers, in that order.
+EtcdApi::~EtcdApi() {
+  gate_.Abandon();
+  setup_.node.replica.SetWatchHub(nullptr);
+  node_.hub.Stop();
+  node_.passwords.Stop();
+  if (port_) {
+    port_->listener().Stop();
+  }
+  mux_.reset();
+  http_.reset();
+  port_.reset();
+}
+
+void EtcdApi::StopAccepting() {
+  gate_.Abandon();
+  port_->listener().Stop();
+  node_.passwords.Stop();
+}
+
+// Sends GOAWAY before ending streams. Otherwise clients would reopen their streams on the same
+// connection and be cancelled permanently.
+void EtcdApi::Shutdown(std::chrono::milliseconds drain) {
+  const TimerId ending =
+      setup_.scheduler->Every(kGoAwayDelay, [this] { node_.streams.EndAll(kErrStopped); });
+  port_->server().Shutdown(drain);
+  setup_.scheduler->Cancel(ending);
+}
+
+void EtcdApi::Poll(bool serves) {
+  port_->health().SetServing(serves);
+  gate_.Poll(serves || !setup_.node.replica.Status().is_catching_up);
+  node_.passwords.Poll();
+  node_.streams.NoteLeader(setup_.node.replica.etcd().leader.value != 0);
+  CompactWhenDue();
+  if (serves && !is_published_ && !is_publishing_.exchange(true)) {
+    Publish();
+  }
+}
+
+void EtcdApi::CompactWhenDue() {
+  const EtcdNow now = setup_.node.replica.etcd();
+  const std::optional<std::uint64_t> revision =
+      compaction_.Next(setup_.node.clock.Now(), now.state.revision, now.state.compacted);
+  if (!revision || now.leader != setup_.node.id()) {
+    return;
+  }
+  const auto command = std::make_shared<const std::string>(etcd::Encode(
+      etcd::Compact{.revision = static_cast<std::int64_t>(*revision)}, now.state.auth_revision));
+  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, false,
+                             [command](const CommandReply&) {});
+}
+
+// Runs on every start, because the name or URL may have changed.
+void EtcdApi::Publish() {
+  const auto command = std::make_shared<const std::string>(etcd::Encode(
+      etcd::Introduce{.node = setup_.node.id().value,
+                      .member = {.name = setup_.name, .client_url = setup_.client_url}}));
+  setup_.node.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                             [this, command](const CommandReply& reply) {
+                               is_published_ = reply.status == CommandStatus::kDone;
+                               is_publishing_ = false;
+                             });
+}
+
+}  // namespace firn::server

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Serves the etcd API on its own port. docs/protocol/etcd.md describes it for clients.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "env/scheduler.h"
+#include "etcd/watch_hub.h"
+#include "firn/result.h"
+#include "net/listener.h"
+#include "rpc/http/http_server.h"
+#include "server/etcd/auto_compaction.h"
+#include "server/etcd/etcd_node.h"
+#include "server/etcd/json_gateway.h"
+#include "server/etcd/method_table.h"
+#include "server/services/client_port.h"
+#include "server/services/service_context.h"
+
+namespace firn::server {
+
+class EtcdApi {
+ public:
+  struct Setup {
+    const ServiceContext& node;
+    std::string directory;  // For temporary files.
+    std::shared_ptr<Scheduler> scheduler;
+    std::unique_ptr<ClientListener> listener;  // Bound, not started.
+    std::string name;                          // The node name reported to clients.
+    std::string client_url;                    // Comma-separated.
+    bool serves_json = true;
+    std::uint32_t streams_max = 0;  // Per connection; 0 means no limit.
+    RpcServer::Options server;      // Its session options are ignored.
+    std::uint64_t seed = 0;
+    EtcdRetention retention{};
+    std::chrono::milliseconds progress_interval{std::chrono::minutes(10)};      // For idle watches.
+    std::function<MembershipReply(const MembershipRequest&)> change_at_leader;  // As in EtcdNode.
+    std::function<std::string()> render_metrics;                                // For Prometheus.
+  };
+  // Fails like RpcServer::Start.
+  static Result<std::unique_ptr<EtcdApi>> Start(Setup setup);
+  ~EtcdApi();
+  EtcdApi(const EtcdApi&) = delete;
+  EtcdApi& operator=(const EtcdApi&) = delete;
+
+  // Call periodically. `serves` is whether the node is ready for requests.
+  void Poll(bool serves);
+  // Whether the cluster has committed this member's name and URLs since it started.
+  bool is_published() const { return is_published_; }
+
+  // Stops accepting connections and rejects waiting clients. Shutdown ends the open streams.
+  void StopAccepting();
+  void Shutdown(std::chrono::milliseconds drain);
+  const std::string& address() const { return port_->listener().address(); }
+  EtcdMonitor& monitor() { return gateway_.monitor(); }
+
+ private:
+  explicit EtcdApi(Setup setup);
+  void DeleteStaleSnapshots() const;
+  Result<void> Listen();
+  void ServeGrpc(std::shared_ptr<AcceptedSocket> socket);
+  void Publish();
+  void CompactWhenDue();
+
+  Setup setup_;
+  AutoCompaction compaction_;  // Used only by Poll.
+  EtcdNode node_;
+  MethodTable methods_;
+  CatchUpGate gate_{setup_.node.clock};
+  JsonGateway gateway_;
+  std::unique_ptr<ClientPort> port_;
+  std::unique_ptr<HttpServer> http_;
+  std::unique_ptr<ConnectionMux> mux_;
+  // Whether this node has published its client URL.
+  std::atomic<bool> is_published_{false};
+  std::atomic<bool> is_publishing_{false};
+};
+
+}  // namespace firn::server

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/etcd/etcd_error.h"
+
+#include <string>
+
+#include "base/descriptor_shortage.h"
+
+namespace firn::server {
+
+RpcStatus StatusOf(etcd::TxnError refusal) {
+  using enum etcd::TxnError;
+  const auto failed = [](const char* text) {
+    return RpcStatus{RpcCode::kFailedPrecondition, text};
+  };
+  switch (refusal) {
+    case kNone: return RpcStatus{};
+    case kKeyNotFound: return {RpcCode::kInvalidArgument, "etcdserver: key not found"};
+    case kLeaseNotFound: return {RpcCode::kNotFound, "etcdserver: requested lease not found"};
+    case kLeaseExists: return {RpcCode::kFailedPrecondition, "etcdserver: lease already exists"};
+    case kCompacted:
+      return {RpcCode::kOutOfRange, "etcdserver: mvcc: required revision has been compacted"};
+    case kFutureRevision:
+      return {RpcCode::kOutOfRange, "etcdserver: mvcc: required revision is a future revision"};
+    case kTooManyKeys:
+      return {RpcCode::kInvalidArgument,
+              "etcdserver: too many keys to delete at once: split the range into smaller ones"};
+    case kAuthChanged:
+      return {RpcCode::kInvalidArgument, "etcdserver: revision of auth store is old"};
+    case kInvalidAuthChange:
+      return {RpcCode::kInvalidArgument, "etcdserver: invalid auth management"};
+    case kUserExists: return failed("etcdserver: user name already exists");
+    case kUserNotFound: return failed("etcdserver: user name not found");
+    case kRoleExists: return failed("etcdserver: role name already exists");
+    case kRoleNotFound: return failed("etcdserver: role name not found");
+    case kRoleNotGranted: return failed("etcdserver: role is not granted to the user");
+    case kPermissionNotGranted: return failed("etcdserver: permission is not granted to the role");
+    case kRevisionExists:
+      return failed("the cluster already has these revisions: import into an empty one");
+    case kNoSpace: return kErrNoSpace;
+    case kCorrupt: return {RpcCode::kDataLoss, "etcdserver: corrupt cluster"};
+    case kAlarmNotActive: return RpcStatus{};  // Disarming is idempotent.
+    case kTooManyAlarms: return failed("etcdserver: too many active alarms: disarm some first");
+    case kNoRootUser: return failed("etcdserver: root user does not exist");
+    case kNoRootRole: return failed("etcdserver: root user does not have root role");
+  }
+  return kErrUnhealthy;
+}
+
+RpcStatus StatusOf(Access::Denial denial) {
+  switch (denial) {
+    case Access::Denial::kNone: return RpcStatus{};
+    case Access::Denial::kNobody: return kErrEmptyUser;
+    case Access::Denial::kBadToken:
+      return {RpcCode::kUnauthenticated, "etcdserver: invalid auth token"};
+    case Access::Denial::kOldRevision: return StatusOf(etcd::TxnError::kAuthChanged);
+    case Access::Denial::kDenied: return kErrDenied;
+  }
+  return kErrUnhealthy;
+}
+
+// "request timed out" means that a write's outcome is unknown.
+RpcStatus EtcdStatusOf(CommandStatus status) {
+  switch (status) {
+    case CommandStatus::kDone: return RpcStatus{};
+    case CommandStatus::kNotLeader: return kErrNoLeader;
+    case CommandStatus::kOverloaded: return kErrTooManyRequests;
+    case CommandStatus::kUnknown: return kErrTimeout;
+    case CommandStatus::kStopped: return kErrStopped;
+    case CommandStatus::kRefused: return kErrRequestTooLarge;
+    case CommandStatus::kFull:
+      return RanOutOfDescriptorsRecently()
+                 ? RpcStatus{RpcCode::kResourceExhausted,
+                             std::string("etcdserver: ") + kDescriptorShortage}
+                 : kErrNoSpace;
+    case CommandStatus::kTooStale: return kErrTimeout;
+  }
+  return kErrUnhealthy;
+}
+
+RpcStatus EtcdStatusOf(const Error& error) {
+  const RpcCode code =
+      error.code == ErrorCode::kCorruption ? RpcCode::kDataLoss : RpcCode::kUnavailable;
+  return {code, "etcdserver: " + error.Describe()};
+}
+
+RpcStatus NotImplemented(const char* what) {
+  return {RpcCode::kUnimplemented, std::string("etcdserver: firn does not support ") + what};
+}
+
+}  // namespace firn::server

@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/etcd/etcd_node.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "net/log.h"
+#include "replica/etcd_rows.h"
+
+namespace firn::server {
+
+// --- Catch-up gate.
+
+void CatchUpGate::Enter(Then then) {
+  const MutexLock lock(mutex_);
+  if (state_ == State::kHolding && waiting_.size() < kWaitingMax) {
+    waiting_.push_back({.then = std::move(then), .deadline = clock_.Now() + kTimeout});
+  } else {
+    then(state_ == State::kOpen);
+  }
+}
+
+void CatchUpGate::Poll(bool has_caught_up) {
+  MoveTo(has_caught_up ? State::kOpen : State::kHolding);
+}
+
+void CatchUpGate::Abandon() { MoveTo(State::kAbandoned); }
+
+void CatchUpGate::MoveTo(State state) {
+  const MutexLock lock(mutex_);
+  if (state_ != State::kHolding) {
+    return;
+  }
+  state_ = state;
+  while (!waiting_.empty() &&
+         (state != State::kHolding || waiting_.front().deadline <= clock_.Now())) {
+    waiting_.front().then(state == State::kOpen);
+    waiting_.pop_front();
+  }
+}
+
+// --- Command submission.
+
+namespace {
+
+// etcd's default request timeout, which allows for two elections.
+constexpr std::chrono::seconds kRequestTimeout{7};
+// Outlasts a leadership transfer, during which proposals are rejected.
+constexpr std::chrono::seconds kTransferRetryTimeout{2};
+
+class Submission : public std::enable_shared_from_this<Submission> {
+ public:
+  using Then = std::function<void(const EtcdOutcome&)>;
+
+  Submission(EtcdNode& node, TaskRunner& runner, std::string command, Then then)
+      : node_(node.server),
+        runner_(runner),
+        command_(std::move(command)),
+        then_(std::move(then)),
+        began_(node_.clock.Now()) {
+    node_.timings.replica.etcd.NoteProposalStarted();
+  }
+
+  void Start() {
+    node_.replica.Submit(
+        {.kind = Command::Kind::kEtcd, .operations = command_}, true,
+        [self = shared_from_this()](const CommandReply& reply) { self->Take(reply); });
+  }
+
+ private:
+  // Runs in the node's task.
+  void Take(const CommandReply& reply) {
+    if (node_.availability.is_open() &&
+        node_.clock.Now() < began_ + RetryTimeoutFor(reply.status)) {
+      return AwaitLeader();
+    }
+    runner_.Post([self = shared_from_this(), reply] { self->End(reply); });
+  }
+
+  // How long to retry. Only commands that were definitely not applied are retried.
+  static std::chrono::nanoseconds RetryTimeoutFor(CommandStatus status) {
+    switch (status) {
+      case CommandStatus::kNotLeader: return kRequestTimeout;
+      case CommandStatus::kOverloaded: return kTransferRetryTimeout;
+      default: return std::chrono::nanoseconds(0);
+    }
+  }
+
+  // Retries no earlier than the next status poll, tens of milliseconds later.
+  void AwaitLeader() {
+    node_.status_watch.Await(
+        {.holds = [](const ReplicaStatus& status) { return status.raft.leader.value != 0; },
+         .limit = began_ + kRequestTimeout - node_.clock.Now(),
+         .done = [self = shared_from_this()](bool, const ReplicaStatus&) { self->Start(); }});
+  }
+
+  void End(const CommandReply& reply) {
+    node_.timings.replica.etcd.NoteProposalEnded(reply.status == CommandStatus::kDone);
+    if (reply.status != CommandStatus::kDone) {
+      return then_({.status = EtcdStatusOf(reply.status)});
+    }
+    Result<etcd::TxnResult> result = etcd::DecodeResult(reply.outcome.details);
+    if (!result) {
+      return then_({.status = EtcdStatusOf(result.error())});
+    }
+    then_({.status = StatusOf(result->refusal), .result = *std::move(result)});
+  }
+
+  const ServiceContext& node_;
+  TaskRunner& runner_;
+  const std::string command_;
+  const Then then_;
+  const std::chrono::nanoseconds began_;
+};
+
+// Fails a write that exceeds the quota, once its client can see the alarm.
+void RaiseNoSpace(EtcdNode& node, TaskRunner& runner, std::uint64_t auth_revision,
+                  Submission::Then then) {
+  Log(LogLevel::kWarning, "etcd quota exceeded: raising the NOSPACE alarm",
+      {{"quota", std::to_string(node.server.limits.etcd_quota_bytes)},
+       {"advice", "compact and defragment, or raise the quota, then run `etcdctl alarm disarm`"}});
+  const etcd::Alarm alarm{.member = node.server.id().value, .type = etcd::Alarm::Type::kNoSpace};
+  Submit(node, runner, etcd::SetAlarm{.alarm = alarm}, auth_revision,
+         [then = std::move(then)](const EtcdOutcome&) {
+           then({.status = StatusOf(etcd::TxnError::kNoSpace)});
+         });
+}
+
+}  // namespace
+
+void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header, std::uint64_t revision) const {
+  header.set_cluster_id(server.replica.identity().cluster);
+  header.set_member_id(server.id().value);
+  header.set_revision(static_cast<std::int64_t>(revision));
+  header.set_raft_term(server.replica.etcd().term.value);
+}
+
+void EtcdNode::FillHeader(etcdserverpb::ResponseHeader& header) const {
+  FillHeader(header, server.replica.etcd().state.revision);
+}
+
+void Submit(EtcdNode& node, TaskRunner& runner, const etcd::Command& command,
+            std::uint64_t auth_revision, std::function<void(const EtcdOutcome&)> then) {
+  std::string bytes = etcd::Encode(command, auth_revision);
+  if (!node.server.availability.is_open()) {
+    return then({.status = kErrStopped});
+  }
+  if (bytes.size() > node.server.limits.etcd_request_bytes_max) {
+    return then({.status = kErrRequestTooLarge});
+  }
+  if (const std::size_t longest = etcd::LongestStoredKey(command);
+      longest > etcd::kEtcdKeyBytesMax) {
+    return then({.status = {RpcCode::kInvalidArgument,
+                            "etcdserver: a key or name of " + std::to_string(longest) +
+                                " bytes is too long: use at most " +
+                                std::to_string(etcd::kEtcdKeyBytesMax)}});
+  }
+  if (node.server.limits.etcd_quota_bytes != 0 && etcd::ConsumesSpace(command)) {
+    const bool may_raise = node.server.level.is_raised() &&
+                           !node.server.replica.etcd().state.HasAlarm(etcd::Alarm::Type::kNoSpace);
+    if (!node.quota.Admit(node.server, bytes.size(), may_raise)) {
+      return may_raise ? RaiseNoSpace(node, runner, auth_revision, std::move(then))
+                       : then({.status = StatusOf(etcd::TxnError::kNoSpace)});
+    }
+  }
+  std::make_shared<Submission>(node, runner, std::move(bytes), std::move(then))->Start();
+}
+
+void Submit(EtcdNode& node, CallContext& call, const etcd::Command& command,
+            std::function<void(const EtcdOutcome&)> then) {
+  Submit(node, call, command, call.access().revision(),
+         [&call, then = std::move(then)](const EtcdOutcome& outcome) {
+           if (outcome.result.refusal == etcd::TxnError::kAuthChanged) {
+             return call.Restart();
+           }
+           then(outcome);
+         });
+}
+
+void SubmitAndEnd(EtcdNode& node, CallContext& call, const etcd::Command& command,
+                  etcdserverpb::ResponseHeader& header) {
+  Submit(node, call, command, [&node, &call, &header](const EtcdOutcome& outcome) {
+    node.FillHeader(header, outcome.result.revision);
+    call.End(outcome.status);
+  });
+}
+
+void AwaitLinearizable(EtcdNode& node, CallContext& call, std::function<void()> then) {
+  if (call.is_fresh()) {
+    return then();
+  }
+  node.server.replica.Read([&call, then = std::move(then)](CommandStatus status) {
+    call.Post([&call, then, status] {
+      if (call.NeedsRestart()) {
+        return call.Restart();
+      }
+      status == CommandStatus::kDone ? then() : call.End(EtcdStatusOf(status));
+    });
+  });
+}
+
+void ReadAndEnd(EtcdNode& node, CallContext& call, etcdserverpb::ResponseHeader& header,
+                std::function<RpcStatus()> read) {
+  AwaitLinearizable(node, call, [&node, &call, &header, read = std::move(read)] {
+    node.server.workers.Post([&node, &call, &header, read] {
+      node.FillHeader(header);
+      call.End(read());
+    });
+  });
+}
+
+void CatchUpIfPossible(EtcdNode& node, CallContext& call, std::function<void()> then) {
+  Replica& replica = node.server.replica;
+  if (call.is_fresh() || replica.etcd().leader == NodeId{} || replica.Status().needs_space) {
+    return then();
+  }
+  replica.Read([&call, then = std::move(then)](CommandStatus) { call.Post(then); });
+}
+
+void AskLease(EtcdNode& node, const etcd::AskLease& question,
+              std::function<void(CommandStatus, const etcd::LeaseAnswer&)> then) {
+  const auto command = std::make_shared<const std::string>(etcd::Encode(question));
+  node.server.replica.Submit({.kind = Command::Kind::kEtcd, .operations = *command}, true,
+                             [command, then = std::move(then)](const CommandReply& reply) {
+                               const Result<etcd::LeaseAnswer> answer =
+                                   reply.status == CommandStatus::kDone
+                                       ? etcd::DecodeLeaseAnswer(reply.outcome.details)
+                                       : Result<etcd::LeaseAnswer>(etcd::LeaseAnswer());
+                               then(answer ? reply.status : CommandStatus::kUnknown,
+                                    answer ? *answer : etcd::LeaseAnswer());
+                             });
+}
+
+// --- Alarms and quota.
+
+std::vector<etcd::Alarm> ActiveAlarms(const ServiceContext& server) {
+  std::vector<etcd::Alarm> alarms = server.replica.etcd().state.alarms;
+  const etcd::Alarm full_disk{.member = server.id().value, .type = etcd::Alarm::Type::kNoSpace};
+  if (IsDiskFull(server.replica.Status()) && std::ranges::count(alarms, full_disk) == 0) {
+    alarms.push_back(full_disk);
+  }
+  return alarms;
+}
+
+bool Quota::Admit(const ServiceContext& server, std::uint64_t bytes, bool confirm) {
+  constexpr std::chrono::milliseconds kMeasureInterval{100};
+  const std::uint64_t limit = server.limits.etcd_quota_bytes;
+  const std::chrono::nanoseconds now = server.clock.Now();
+  MutexLock lock(mutex_);
+  if (now >= stale_at_ || (confirm && used_ + bytes > limit)) {
+    used_ = StoreSizeOf(*server.replica.engine()).total;
+    stale_at_ = now + kMeasureInterval;
+  }
+  if (used_ + bytes > limit) {
+    return false;
+  }
+  used_ += bytes;
+  return true;
+}
+
+// --- Open streams.
+
+namespace {
+
+// Three typical election timeouts. Reopening a stream costs a client more than waiting.
+constexpr std::chrono::milliseconds kLeaderlessTimeout{1'500};
+constexpr std::size_t kSweptMin = 64;
+
+}  // namespace
+
+// Sweeps out finished streams whenever the list has doubled.
+void OpenStreams::Add(const std::shared_ptr<Outbox>& stream, bool needs_leader) {
+  MutexLock lock(mutex_);
+  if (streams_.size() >= std::max(kSweptMin, 2 * swept_)) {
+    std::erase_if(streams_, [](const Stream& each) { return each.outbox.expired(); });
+    swept_ = streams_.size();
+  }
+  streams_.push_back({.outbox = stream, .needs_leader = needs_leader});
+}
+
+void OpenStreams::EndAll(const RpcStatus& status) {
+  std::vector<Stream> streams;
+  {
+    MutexLock lock(mutex_);
+    streams = std::exchange(streams_, {});
+  }
+  for (const Stream& stream : streams) {
+    if (const std::shared_ptr<Outbox> outbox = stream.outbox.lock()) {
+      outbox->End(status);
+    }
+  }
+}
+
+void OpenStreams::NoteLeader(bool has_leader) {
+  std::vector<std::weak_ptr<Outbox>> ended;
+  {
+    MutexLock lock(mutex_);
+    if (has_leader) {
+      has_had_leader_ = true;
+      leaderless_since_.reset();
+      return;
+    }
+    leaderless_since_ = leaderless_since_.value_or(clock_.Now());
+    if (clock_.Now() - *leaderless_since_ < kLeaderlessTimeout) {
+      return;
+    }
+    std::erase_if(streams_, [&ended](const Stream& stream) {
+      if (stream.needs_leader) {
+        ended.push_back(stream.outbox);
+      }
+      return stream.needs_leader;
+    });
+  }
+  for (const std::weak_ptr<Outbox>& stream : ended) {
+    if (const std::shared_ptr<Outbox> outbox = stream.lock()) {
+      outbox->End(kErrNoLeader);
+    }
+  }
+}
+
+}  // namespace firn::server

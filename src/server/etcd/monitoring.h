@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// etcd's monitoring endpoints: /metrics, /health, /livez, /readyz and /version. They need no login
+// and expose no keys. docs/etcd/monitoring.md describes them for operators.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "firn/result.h"
+#include "net/event_loop.h"
+#include "net/listener.h"
+#include "net/worker_pool.h"
+#include "rpc/http/http_server.h"
+#include "rpc/rpc_server.h"
+#include "server/etcd/etcd_node.h"
+#include "server/etcd/method_table.h"
+
+namespace firn::server {
+
+class EtcdMonitor {
+ public:
+  // The arguments must outlive the monitor, which must outlive its HTTP servers.
+  EtcdMonitor(const EtcdNode& node, const MethodTable& methods,
+              std::function<std::string()> render_firn_metrics)
+      : node_(node), methods_(methods), render_firn_metrics_(std::move(render_firn_metrics)) {}
+
+  // Thread-safe. Does not block.
+  void Handle(HttpRequest request, const std::shared_ptr<ResponseWriter>& writer);
+
+ private:
+  void Respond(const HttpRequest& request, const std::shared_ptr<ResponseWriter>& writer) const;
+
+  const EtcdNode& node_;
+  const MethodTable& methods_;
+  const std::function<std::string()> render_firn_metrics_;
+  // Separate threads, so that neither calls nor scrapes can starve the probes.
+  WorkerPool probes_{"firn-health", 1};
+  WorkerPool scrapes_{"firn-metrics", WorkerPool::OnDemand{.threads_max = 1}};
+};
+
+// The ports of --etcd-metrics-listen, which serve only the monitor.
+class MetricsPorts {
+ public:
+  // Each URL is http://host:port or https://host:port. Fails like ClientListener::Bind.
+  static Result<std::unique_ptr<MetricsPorts>> Bind(const std::vector<std::string>& urls,
+                                                    const DescriptorBudget& descriptors);
+  // The https ports use the client port's certificates. Fails like HttpServer::Start.
+  Result<void> Start(EtcdMonitor& monitor, const RpcServer::Options& client_port);
+
+ private:
+  struct Port {
+    bool has_tls = false;
+    std::unique_ptr<HttpServer> server{};
+    std::unique_ptr<ClientListener> listener;  // Last, so that it stops first.
+  };
+
+  std::unique_ptr<EventLoop> loop_;
+  std::vector<Port> ports_;
+};
+
+}  // namespace firn::server

@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: Apache-2.0
+# What a node reports about itself: metrics, health checks and the live page.
+find_package(nlohmann_json REQUIRED)
+pkg_check_modules(prometheus REQUIRED IMPORTED_TARGET prometheus-cpp-core)
+
+firn_part(status
+  SOURCES node_pages.cc node_report.cc
+  USES http rpc peer net tls replica env base
+  LINKS nlohmann_json::nlohmann_json PkgConfig::prometheus)
+firn_literal(node_page.html node_pages.cc)
+if(FIRN_TESTS)
+  firn_test(status_test
+    SOURCES node_pages_test.cc slowness_test.cc
+    LINKS firn_status
+    CONCURRENT *)
+endif()
