@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "replica/peer/wire.h"
 
 namespace {

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "replica/checkpoint_transfer.h"
 #include "replica/command.h"
 #include "replica/consistency_checker.h"

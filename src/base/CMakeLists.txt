@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(base
-  SOURCES counters.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc
+  SOURCES crc.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc striped_counters.cc
   LINKS PkgConfig::xxhash Threads::Threads)
 if(FIRN_TESTS)
-  firn_test(base_test SOURCES base_test.cc striped_counter_test.cc LINKS firn_base CONCURRENT *)
+  firn_test(base_test
+    SOURCES coding_test.cc crc_test.cc epoch_test.cc key_head_test.cc random_test.cc result_test.cc
+      striped_counters_test.cc
+    LINKS firn_base
+    CONCURRENT *)
 endif()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Assertions, error propagation macros and sanitizer detection.
+// Macros that end a function when a step fails: by aborting, or by returning the error.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,6 @@
 
 namespace firn::internal {
 
-// --- Assertions.
-//
 // FIRN_CHECK(condition, values…) asserts an internal invariant. On failure it prints the condition
 // and values and aborts, even in release builds. Never use it to validate input from the disk, the
 // network or a caller; return an error instead.
@@ -48,8 +46,6 @@ std::string DescribeValues(const Values&... values) {
        : ::firn::internal::CheckFailed(__FILE__, __LINE__, #condition, \
                                        ::firn::internal::DescribeValues(__VA_ARGS__)))
 
-// --- Error propagation.
-//
 // FIRN_TRY(expression) returns the error from the enclosing function if the expression fails.
 // FIRN_TRY_ASSIGN(declaration, expression) also assigns the value of a successful Result<T>.
 
@@ -72,22 +68,3 @@ std::string DescribeValues(const Values&... values) {
     return std::move(name).error();                     \
   }                                                     \
   declaration = std::move(name).value()
-
-namespace firn {
-
-// --- Sanitizer detection.
-
-// True under AddressSanitizer or ThreadSanitizer, which are much slower and use extra memory.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-inline constexpr bool kIsSanitized = true;
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-inline constexpr bool kIsSanitized = true;
-#else
-inline constexpr bool kIsSanitized = false;
-#endif
-#else
-inline constexpr bool kIsSanitized = false;
-#endif
-
-}  // namespace firn

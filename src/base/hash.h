@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Hashes and checksums that are stable enough to persist. The hash is XXH3 with its default secret.
+// A hash that is stable enough to persist: XXH3 with its default secret.
 #pragma once
 
 #include <cstdint>
@@ -35,19 +35,5 @@ constexpr std::uint64_t Mix64(std::uint64_t a, std::uint64_t b) {
   z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
   return z ^ (z >> 31);
 }
-
-// --- Checksums.
-//
-// CRC-32C (Castagnoli), the checksum of the log and the manifest. Uses hardware instructions if
-// available and a lookup table otherwise; both give the same results.
-
-// Extends the checksum `seed` with `bytes`. Seed 0 starts a new checksum.
-std::uint32_t Crc32c(std::string_view bytes, std::uint32_t seed = 0);
-
-// The portable form, for tests and for processors without the instruction.
-std::uint32_t Crc32cPortable(std::string_view bytes, std::uint32_t seed = 0);
-
-// CRC-32 (IEEE 802.3, as in zlib), required by the stdio protocol's plain log.
-std::uint32_t Crc32(std::string_view bytes);
 
 }  // namespace firn

@@ -1,29 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Helpers for comparing, searching and assembling keys.
-#pragma once
-
-#include <algorithm>
-#include <array>
-#include <bit>
-#include <cstddef>
-#include <cstdint>
-#include <cstring>
-#include <memory>
-#include <span>
-#include <string_view>
-#include <utility>
-
-#include "base/coding.h"
-
-namespace firn {
-
-// --- Key heads.
-//
 // A head is the first eight bytes of a key after the common prefix of its node or block, as a
 // zero-padded big-endian integer. Heads order like their keys, but equal heads are inconclusive:
 // "a" and "a\0" tie, as do keys that differ later. Firn's ordered structures search an array of
 // heads first and compare whole keys only on a tie.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <span>
+#include <string_view>
+
+#include "base/coding.h"
+
+namespace firn {
 
 inline constexpr std::size_t kHeadBytes = 8;
 
@@ -100,38 +92,5 @@ inline std::size_t CommonPrefix(std::string_view a, std::string_view b) {
   }
   return i;
 }
-
-// --- Key buffer.
-//
-// A reusable buffer for assembling a key. Typical keys need no allocation. Not thread-safe.
-
-class KeyBuffer {
- public:
-  const char* data() const { return heap_ != nullptr ? heap_.get() : inline_.data(); }
-  char* data() { return heap_ != nullptr ? heap_.get() : inline_.data(); }
-
-  // Ensures a capacity of `bytes`, preserving the first `kept` bytes.
-  void Reserve(std::size_t bytes, std::size_t kept) {
-    if (bytes > capacity()) [[unlikely]] {
-      Grow(bytes, kept);
-    }
-  }
-
- private:
-  static constexpr std::size_t kInlineBytes = 64;
-
-  std::size_t capacity() const { return heap_ != nullptr ? heap_bytes_ : kInlineBytes; }
-  void Grow(std::size_t bytes, std::size_t kept) {
-    bytes = std::max(bytes, 2 * capacity());
-    auto larger = std::make_unique_for_overwrite<char[]>(bytes);
-    std::memcpy(larger.get(), data(), kept);
-    heap_ = std::move(larger);
-    heap_bytes_ = bytes;
-  }
-
-  std::array<char, kInlineBytes> inline_;
-  std::unique_ptr<char[]> heap_;
-  std::size_t heap_bytes_ = 0;
-};
 
 }  // namespace firn

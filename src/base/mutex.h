@@ -8,8 +8,6 @@
 #include <condition_variable>
 #include <mutex>
 
-// --- Thread annotations.
-//
 // These expand to nothing on compilers other than clang.
 
 #if defined(__clang__)
@@ -32,8 +30,6 @@
 #define FIRN_NO_THREAD_SAFETY_ANALYSIS FIRN_THREAD_ATTRIBUTE(no_thread_safety_analysis)
 
 namespace firn {
-
-// --- Mutex and condition variable.
 
 class FIRN_CAPABILITY("mutex") Mutex {
  public:

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/edit_distance.h"
 
 namespace firn::cli {
 namespace {

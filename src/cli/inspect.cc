@@ -5,7 +5,7 @@
 #include <cstdio>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "cli/command_line.h"
 #include "cli/path_kind.h"
 #include "db/version/manifest.h"

@@ -19,6 +19,7 @@
 #include "cli/node/stdio_loop.h"
 #include "cli/path_kind.h"
 #include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 #include "server/process.h"
 
 namespace firn::cli {

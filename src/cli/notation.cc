@@ -4,7 +4,7 @@
 #include <charconv>
 #include <optional>
 
-#include "base/text.h"
+#include "base/utf8.h"
 
 namespace firn::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <iterator>
 
-#include "base/text.h"
+#include "base/utf8.h"
 
 namespace firn::cli {
 

@@ -20,6 +20,7 @@
 #include "cli/path_kind.h"
 #include "cli/paths.h"
 #include "env/posix_file_system.h"
+#include "env/thread_scheduler.h"
 #include "replica/backup.h"
 #include "replica/recovery.h"
 #include "server/process.h"

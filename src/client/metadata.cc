@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
+#include "base/printable.h"
 #include "base/saved_text.h"
-#include "base/text.h"
 
 namespace firn::client {
 

@@ -13,7 +13,6 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/counters.h"
 #include "db/compaction/picker.h"
 #include "db/compaction/version_filter.h"
 #include "db/version/version_set.h"

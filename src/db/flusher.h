@@ -21,6 +21,7 @@
 #include "db/background_error.h"
 #include "db/engine_setup.h"
 #include "db/tree.h"
+#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
 #include "firn/statistics.h"

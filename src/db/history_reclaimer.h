@@ -16,6 +16,7 @@
 #include "db/compaction/version_filter.h"
 #include "db/engine_setup.h"
 #include "db/tree.h"
+#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/result.h"
 

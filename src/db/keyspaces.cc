@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "db/change_log.h"
 #include "db/engine.h"
 #include "wal/operations.h"

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
 #include "memtable/arena.h"

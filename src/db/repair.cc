@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "db/directory.h"
 #include "db/open.h"
 #include "db/version/manifest.h"

@@ -20,6 +20,7 @@
 #include "base/strong_id.h"
 #include "db/engine_setup.h"
 #include "db/tree.h"
+#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "firn/options.h"
 #include "firn/result.h"

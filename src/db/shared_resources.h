@@ -13,6 +13,7 @@
 #include "base/mutex.h"
 #include "db/engine.h"
 #include "env/scheduler.h"
+#include "env/thread_scheduler.h"
 
 namespace firn::internal {
 

@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "base/counters.h"
 #include "base/epoch.h"
 
 namespace firn {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "db/change_log.h"
 #include "db/engine.h"
 #include "db/keyspaces.h"

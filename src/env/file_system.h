@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The file system interface and helpers built on it (ProvisionalFile, TwoSlotFile). All storage
-// goes through a FileSystem: the real one (posix_file_system.h) or the in-memory one
-// (volatile_file_system.h). The layers in testing/ simulate crashes and inject faults.
+// The file system interface. All storage goes through a FileSystem: the real one
+// (posix_file_system.h) or the in-memory one (volatile_file_system.h). The layers in testing/
+// simulate crashes and inject faults.
 //
 // Paths are opaque strings joined by '/'. Any call may block on the device. Errors name the
 // operation and path; the code is kNotFound, kAlreadyExists, kBusy, kNoSpace, kUnsupported, or else
@@ -12,22 +12,16 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
-#include "base/check.h"
 #include "firn/options.h"
 #include "firn/result.h"
 
 namespace firn {
-
-// --- Interfaces.
 
 // A random-access file. Thread-safe.
 class ReadableFile {
@@ -144,112 +138,5 @@ inline std::string JoinPath(std::string_view directory, std::string_view name) {
 
 // Only for files that are known to be small.
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path);
-
-// --- Provisional file.
-//
-// A new file that is deleted unless Keep succeeds, so that a failed writer leaves nothing behind.
-// Not thread-safe, but may be handed to another thread.
-
-class ProvisionalFile {
- public:
-  // `files` must outlive this object.
-  ProvisionalFile(FileSystem& files, std::string path, std::unique_ptr<AppendableFile> file)
-      : files_(&files), path_(std::move(path)), file_(std::move(file)) {}
-  ~ProvisionalFile() { Abandon(); }
-  ProvisionalFile(ProvisionalFile&&) = default;
-  ProvisionalFile& operator=(ProvisionalFile&& other) noexcept {
-    std::swap(files_, other.files_);
-    std::swap(path_, other.path_);
-    std::swap(file_, other.file_);
-    return *this;
-  }
-  ProvisionalFile(const ProvisionalFile&) = delete;
-  ProvisionalFile& operator=(const ProvisionalFile&) = delete;
-
-  // True until the file is kept, abandoned or moved from.
-  bool is_open() const { return file_ != nullptr; }
-  Result<void> Append(std::string_view bytes) { return file_->Append(bytes); }
-
-  // Syncs, closes and keeps the file. Blocks. After an error, the destructor still deletes it.
-  Result<void> Keep() {
-    FIRN_TRY(file_->Sync());
-    FIRN_TRY(file_->Close());
-    file_.reset();
-    return {};
-  }
-
-  // Closes and deletes the file. Idempotent. Ignores errors, because the owner cleans up leftover
-  // files later.
-  void Abandon() {
-    if (file_ != nullptr) {
-      static_cast<void>(file_->Close());
-      file_.reset();
-      static_cast<void>(files_->Delete(path_));
-    }
-  }
-
- private:
-  FileSystem* files_;
-  std::string path_;
-  std::unique_ptr<AppendableFile> file_;
-};
-
-// --- Two-slot file.
-//
-// A small file that is updated atomically without a rename. Writes alternate between two slots,
-// each with a generation and a checksum, so a torn write leaves the other slot intact. The owner
-// defines the payload (docs/format/manifest.md, docs/format/raft-log.md).
-
-inline constexpr std::size_t kSlotBytes = 4096;
-
-struct SlotFormat {
-  std::string_view name;   // File name for error messages.
-  std::string_view magic;  // Eight bytes.
-  std::uint32_t version = 1;
-  std::size_t field_bytes = 0;  // Payload size.
-};
-
-struct Slot {
-  std::uint64_t generation = 0;
-  std::string_view fields;
-  std::uint32_t checksum = 0;
-};
-
-// Encodes a slot, zero-padded from SlotHeadBytes(format) to kSlotBytes.
-std::string EncodeSlot(const SlotFormat& format, std::uint64_t generation, std::string_view fields,
-                       std::size_t slot_index);
-std::size_t SlotHeadBytes(const SlotFormat& format);
-// Returns nullopt on a checksum mismatch, or kUnsupported if a newer version wrote the slot.
-Result<std::optional<Slot>> DecodeSlot(const SlotFormat& format, std::string_view bytes,
-                                       std::size_t slot_index);
-
-class TwoSlotFile {
- public:
-  // Encodes the slot for a given generation and index.
-  using Encoder = std::function<std::string(std::uint64_t generation, std::size_t slot_index)>;
-
-  struct Newest {
-    std::string bytes;
-    std::size_t slot_index = 0;
-  };
-  // Returns the newest valid slot. Errors: kNotFound, kCorruption (none valid), kUnsupported, kIo.
-  static Result<Newest> Read(FileSystem& files, const std::string& path, const SlotFormat& format);
-
-  // Creates the file if needed. `generation` is that of the newest valid slot, or 0 if none.
-  static Result<std::unique_ptr<TwoSlotFile>> Open(FileSystem& files, const std::string& path,
-                                                   std::uint64_t generation);
-
-  // Blocks until the slot is durable. After kNoSpace, either the old or the new slot may be current
-  // until a later call succeeds. Not thread-safe.
-  Result<void> Write(const Encoder& encode);
-  void ReleaseDescriptor() { file_->ReleaseDescriptor(); }
-
- private:
-  TwoSlotFile(std::unique_ptr<SlottedFile> file, std::uint64_t generation)
-      : file_(std::move(file)), generation_(generation) {}
-
-  const std::unique_ptr<SlottedFile> file_;
-  std::uint64_t generation_;
-};
 
 }  // namespace firn

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// POSIX building blocks: an RAII descriptor, I/O that retries interrupted and short transfers,
-// errors that name the operation, path and cause, and a fork-aware table of open descriptors.
+// An open POSIX descriptor, with system calls that retry interrupted and short transfers. Errors
+// name the operation, path and cause.
 //
 // Before it reports EMFILE, OpenDescriptor closes idle readable files (posix_readable_file.cc). The
 // functions are thread-safe; a Descriptor is not.
@@ -12,7 +12,6 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,8 +19,6 @@
 #include "firn/result.h"
 
 namespace firn::posix {
-
-// --- System call wrappers.
 
 class Descriptor {
  public:
@@ -80,8 +77,9 @@ ssize_t TransferAll(std::size_t length, Call transfer) {
   return static_cast<ssize_t>(done);
 }
 
-// Calls open(2) with O_CLOEXEC and mode 0644, and registers the result in the descriptor table (see
-// below). Closes idle readable files if descriptors run out. `operation` appears in errors.
+// Calls open(2) with O_CLOEXEC and mode 0644, and registers the result in the descriptor table
+// (descriptor_table.h). Closes idle readable files if descriptors run out. `operation` appears in
+// errors.
 Result<Descriptor> OpenDescriptor(std::string_view operation, const std::string& path, int flags);
 
 // Writes all of `bytes` at `offset`.
@@ -100,25 +98,5 @@ std::string CanonicalPathOf(const std::string& path);
 // Makes the directory's entries durable, if the file system supports that.
 Result<void> SyncDirectory(const Descriptor& directory, const std::string& path);
 Result<void> SyncDirectoryAt(const std::string& path);
-
-// --- Descriptor table.
-//
-// Tracks all descriptors opened here, to guarantee that:
-//   - None is 0, 1 or 2, even if the application closed those. Otherwise printed output could end
-//     up in a database file.
-//   - A forked child closes them all immediately. Otherwise it would keep the database locked and
-//     deleted files allocated after its parent exits.
-// Thread-safe. A fork waits for calls in flight.
-
-// Runs `open` and registers the result. Both return an O_CLOEXEC descriptor, or -1 with errno set.
-int OpenInTable(const std::function<int()>& open);
-
-// Unregisters `number`, if registered, and runs `close`. Passes on its result and errno.
-int CloseInTable(int number, const std::function<int()>& close);
-
-std::size_t OpenDescriptorCount();
-
-// Runs `call` with forks blocked, for resources that take several steps to make non-inheritable.
-void WithForksBlocked(const std::function<void()>& call);
 
 }  // namespace firn::posix

@@ -22,15 +22,14 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
+#include "env/descriptor_table.h"
 #include "env/file_system.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {
 namespace {
 
-// --- File locks.
-//
-// These ensure that only one process writes to a directory. Thread-safe.
+// File locks ensure that only one process writes to a directory. Thread-safe.
 //
 // Uses open file description (OFD) locks. Unlike classic record locks, they also exclude a second
 // open in this process, and survive closing another descriptor for the file. A forked process's
@@ -92,8 +91,6 @@ class PosixFileLock final : public FileLock {
   const pid_t process_ = ::getpid();
   const ForkSafe<SharedDescriptor> file_;
 };
-
-// --- Files and directories.
 
 constexpr std::size_t kAppendBufferBytes = 64 << 10;
 constexpr std::uint64_t kWriteBackBytes = 1 << 20;

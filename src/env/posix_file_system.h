@@ -31,8 +31,7 @@ Result<void> ReplaceFile(const std::string& path, std::string_view content,
 
 namespace firn::posix {
 
-// --- The files behind PosixFileSystem.
-
+// The files behind PosixFileSystem.
 Result<std::unique_ptr<LogFile>> CreateLogFile(const std::string& path, std::uint64_t capacity,
                                                WalAppend mode);
 Result<std::unique_ptr<LogFile>> RecycleLogFile(const std::string& from, const std::string& path,

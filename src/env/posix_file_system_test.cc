@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/page.h"
+#include "base/sanitizers.h"
 #include "env/posix_descriptor.h"
 #include "env/testing/temporary_directory.h"
 

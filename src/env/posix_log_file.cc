@@ -47,6 +47,7 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "base/page.h"
+#include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {

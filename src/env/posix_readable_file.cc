@@ -31,6 +31,7 @@
 #include "base/check.h"
 #include "base/fork.h"
 #include "base/mutex.h"
+#include "env/descriptor_table.h"
 #include "env/posix_descriptor.h"
 
 namespace firn::posix {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "env/scheduler.h"
+#include "env/repeating_task.h"
 
 #include <gtest/gtest.h>
 
 #include <functional>
 #include <string>
 
+#include "env/scheduler.h"
 #include "env/testing/stepped_scheduler.h"
 
 namespace firn::repeating_task_test {

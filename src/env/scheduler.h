@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Background work: the Scheduler interface, RepeatingTask and a shared thread pool. Code submits
-// tasks to lanes instead of starting threads, and waits through the scheduler. ThreadScheduler runs
-// one thread per lane. SteppedScheduler (testing/stepped_scheduler.h) runs all tasks on the calling
-// thread in a seeded order, and runs other tasks during waits. Thread-safe.
+// The interface for background work. Code submits tasks to lanes instead of starting threads, and
+// waits through the scheduler. ThreadScheduler (thread_scheduler.h) runs one thread per lane.
+// SteppedScheduler (testing/stepped_scheduler.h) runs all tasks on the calling thread in a seeded
+// order, and runs other tasks during waits. Thread-safe.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <span>
-#include <utility>
 
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "firn/result.h"
 
 namespace firn {
-
-// --- Scheduler.
 
 enum class Lane : std::uint8_t {
   kFlush,       // Flushes and level 0: writers wait for it.
@@ -73,113 +69,5 @@ class Scheduler {
 
   virtual const Clock& clock() const = 0;
 };
-
-// Uses one thread per lane and one for timers, started by Start or on first use. The destructor
-// drains the submitted tasks and joins the threads.
-std::shared_ptr<Scheduler> MakeThreadScheduler();
-
-// --- Repeating task.
-//
-// A background task that never runs concurrently with itself. Schedule calls are coalesced; one
-// during a run triggers another run. Thread-safe. Once stopped, it may outlive the scheduler.
-
-class RepeatingTask {
- public:
-  // Whether a task scheduled during its run reruns immediately or goes to the back of the lane.
-  enum class Again : std::uint8_t { kAtOnce, kBehindOthers };
-
-  RepeatingTask(Scheduler& scheduler, Lane lane, std::function<void()> run,
-                Again again = Again::kAtOnce)
-      : scheduler_(scheduler), lane_(lane), again_(again), run_(std::move(run)) {}
-
-  // Does not wait.
-  void Schedule() FIRN_EXCLUDES(mutex_) {
-    {
-      MutexLock lock(mutex_);
-      is_wanted_ = true;
-      if (is_scheduled_ || is_stopped_) {
-        return;
-      }
-      is_scheduled_ = true;
-    }
-    Submit();
-  }
-
-  bool is_scheduled() const FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    return is_scheduled_;
-  }
-
-  // Waits until the task is neither running nor queued.
-  void Await() FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    scheduler_.Wait(mutex_, ended_, [this]() FIRN_REQUIRES(mutex_) { return !is_scheduled_; });
-  }
-
-  // Like Await, but also prevents further runs.
-  void Stop() FIRN_EXCLUDES(mutex_) {
-    {
-      MutexLock lock(mutex_);
-      is_stopped_ = true;
-    }
-    Await();
-  }
-
- private:
-  void Submit() {
-    scheduler_.Submit(lane_, [this] { Run(); });
-  }
-
-  void Run() FIRN_EXCLUDES(mutex_) {
-    while (Begin()) {
-      run_();
-      if (again_ == Again::kBehindOthers && IsWanted()) {
-        Submit();
-        return;
-      }
-    }
-  }
-
-  // Once this returns false, a waiter may destroy the object.
-  bool Begin() FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    if (is_wanted_ && !is_stopped_) {
-      is_wanted_ = false;
-      return true;
-    }
-    is_scheduled_ = false;
-    ended_.NotifyAll();
-    return false;
-  }
-  bool IsWanted() const FIRN_EXCLUDES(mutex_) {
-    MutexLock lock(mutex_);
-    return is_wanted_;
-  }
-
-  Scheduler& scheduler_;
-  const Lane lane_;
-  const Again again_;
-  const std::function<void()> run_;
-  mutable Mutex mutex_;
-  ConditionVariable ended_;
-  bool is_wanted_ FIRN_GUARDED_BY(mutex_) = false;
-  bool is_scheduled_ FIRN_GUARDED_BY(mutex_) = false;
-  bool is_stopped_ FIRN_GUARDED_BY(mutex_) = false;
-};
-
-// --- Shared threads.
-//
-// A thread pool shared by many schedulers, for applications with many databases. Each scheduler has
-// its own serial lanes, which the threads serve round robin. Compactions use separate low-priority
-// threads, so that they cannot delay flushes.
-
-class SharedThreads : public std::enable_shared_from_this<SharedThreads> {
- public:
-  virtual ~SharedThreads() = default;
-  // The scheduler keeps the pool alive. Thread-safe.
-  virtual std::shared_ptr<Scheduler> MakeScheduler() = 0;
-};
-
-std::shared_ptr<SharedThreads> MakeSharedThreads();
 
 }  // namespace firn

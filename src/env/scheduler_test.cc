@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "env/testing/stepped_scheduler.h"
+#include "env/thread_scheduler.h"
 
 namespace firn::scheduler_test {
 namespace {

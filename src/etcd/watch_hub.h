@@ -24,6 +24,7 @@
 
 #include "base/mutex.h"
 #include "base/planted_defect.h"
+#include "env/repeating_task.h"
 #include "env/scheduler.h"
 #include "etcd/rows.h"
 #include "etcd/store.h"

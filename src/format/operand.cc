@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/coding.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "format/keyspace.h"
 
 namespace firn {

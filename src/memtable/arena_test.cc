@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/page.h"
 #include "base/random.h"
+#include "base/sanitizers.h"
 
 namespace firn::arena_test {
 namespace {

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "base/sanitizers.h"
 #include "memtable/key_shapes_testing.h"
 #include "memtable/memtable.h"
 

@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "base/sanitizers.h"
 #include "memtable/arena.h"
 #include "memtable/key_shapes_testing.h"
 #include "memtable/tree.h"

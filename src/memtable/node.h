@@ -25,7 +25,7 @@
 #include <string_view>
 #include <thread>
 
-#include "base/page.h"
+#include "base/prefetch.h"
 #include "base/strong_id.h"
 #include "format/entry.h"
 #include "memtable/arena.h"

@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "base/text.h"
+#include "base/printable.h"
 
 namespace firn::server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "replica/identity.h"
 
 namespace firn {

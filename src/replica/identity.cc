@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "base/random.h"
 
 namespace firn {

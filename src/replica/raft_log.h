@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "env/file_system.h"
+#include "env/two_slot_file.h"
 #include "firn/result.h"
 #include "raft/log_overlay.h"
 #include "raft/types.h"

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 #include "replica/node_directory.h"
 #include "wal/operations.h"
 

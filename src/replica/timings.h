@@ -10,7 +10,8 @@
 #include <utility>
 #include <variant>
 
-#include "base/counters.h"
+#include "base/histogram.h"
+#include "base/striped_counters.h"
 #include "etcd/command.h"
 
 namespace firn {

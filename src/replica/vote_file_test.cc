@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "base/random.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"

@@ -22,7 +22,8 @@
 #include <string_view>
 
 #include "base/clock.h"
-#include "base/counters.h"
+#include "base/histogram.h"
+#include "base/striped_counters.h"
 #include "net/event_loop.h"
 #include "rpc/field_count.h"
 #include "rpc/wire_format.h"

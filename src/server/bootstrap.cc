@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/mutex.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"

@@ -5,7 +5,7 @@
 
 #include <fstream>
 
-#include "base/text.h"
+#include "base/edit_distance.h"
 #include "env/testing/temporary_directory.h"
 
 namespace firn::server::config_test {

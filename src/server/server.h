@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "env/thread_scheduler.h"
 #include "firn/result.h"
 #include "net/descriptor_budget.h"
 #include "replica/identity.h"

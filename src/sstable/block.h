@@ -18,7 +18,7 @@
 
 #include "base/coding.h"
 #include "base/key_head.h"
-#include "base/page.h"
+#include "base/prefetch.h"
 #include "base/strong_id.h"
 #include "firn/result.h"
 #include "format/entry.h"

@@ -20,10 +20,10 @@
 #include <span>
 #include <vector>
 
-#include "base/counters.h"
 #include "base/epoch.h"
 #include "base/mutex.h"
-#include "base/read_context.h"
+#include "base/ref_counted.h"
+#include "base/striped_counters.h"
 #include "sstable/block.h"
 
 namespace firn {

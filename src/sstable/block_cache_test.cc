@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "base/sanitizers.h"
 #include "sstable/block_memory.h"
 #include "sstable/table_cursor.h"
 #include "sstable/table_testing.h"

@@ -27,6 +27,7 @@
 #include "base/fork.h"
 #include "base/mutex.h"
 #include "base/page.h"
+#include "base/sanitizers.h"
 
 namespace firn::block_memory {
 

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "sstable/block.h"
 
 namespace firn {

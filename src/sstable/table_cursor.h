@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/key_buffer.h"
 #include "base/key_head.h"
 #include "firn/result.h"
 #include "format/entry.h"

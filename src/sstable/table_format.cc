@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
-#include "base/text.h"
+#include "base/printable.h"
 
 namespace firn::table_format {
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "env/file_system.h"
+#include "env/provisional_file.h"
 #include "firn/options.h"
 #include "firn/result.h"
 #include "format/entry.h"

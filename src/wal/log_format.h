@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "env/file_system.h"
 #include "firn/result.h"
 #include "wal/log.h"

@@ -18,6 +18,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "base/sanitizers.h"
 #include "env/testing/temporary_directory.h"
 #include "firn/database.h"
 

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "base/sanitizers.h"
 #include "db/iterator.h"
 #include "engine/test_engine.h"
 #include "env/testing/temporary_directory.h"

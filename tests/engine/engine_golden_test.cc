@@ -17,7 +17,7 @@
 #include <functional>
 #include <map>
 
-#include "base/text.h"
+#include "base/printable.h"
 #include "db/open.h"
 #include "engine/test_engine.h"
 #include "golden/golden.h"

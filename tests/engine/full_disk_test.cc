@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "base/sanitizers.h"
 #include "engine/story.h"
 #include "engine/test_engine.h"
 

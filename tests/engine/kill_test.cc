@@ -25,6 +25,7 @@
 #include "engine/test_run.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 
 namespace firn::kill_test {
 namespace {

@@ -3,14 +3,15 @@
 // Compares random histories with a model. Each history depends only on its seed and runs under
 // several random option sets, all of which must match the model. The model distinguishes empty
 // values from absent ones. A failure prints how to reproduce it.
+#include "engine/model.h"
+
 #include <gtest/gtest.h>
 
 #include <cstdio>
 #include <deque>
 #include <sstream>
 
-#include "base/text.h"
-#include "engine/model.h"
+#include "base/printable.h"
 #include "engine/test_engine.h"
 #include "engine/test_run.h"
 

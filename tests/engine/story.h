@@ -17,7 +17,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
 #include "engine/test_engine.h"
 
 namespace firn {

@@ -17,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/sanitizers.h"
 
 namespace firn {
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <variant>
 
-#include "base/text.h"
+#include "base/printable.h"
 #include "firn/c.h"
 #include "firn/database.h"
 #include "firn/resources.h"

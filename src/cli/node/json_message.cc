@@ -14,7 +14,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/printable.h"
+#include "base/utf8.h"
 #include "firn/limits.h"
 
 namespace firn::node {

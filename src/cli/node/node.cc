@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "db/version/table_file.h"
 
 namespace firn::node {

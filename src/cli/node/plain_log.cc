@@ -11,7 +11,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 
 namespace firn::node {
 namespace {

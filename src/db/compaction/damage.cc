@@ -11,7 +11,6 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "env/file_system.h"
 #include "sstable/block.h"
 #include "sstable/damaged_table.h"
 #include "sstable/table_format.h"

@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <sstream>
 
-#include "base/text.h"
+#include "base/printable.h"
 #include "db/compaction/write_controller.h"
 #include "golden/golden.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/loser_tree.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "sstable/table_cursor.h"
 
 namespace firn {

@@ -17,6 +17,7 @@
 #include "base/strong_id.h"
 #include "db/version/version_edit.h"
 #include "env/file_system.h"
+#include "env/two_slot_file.h"
 #include "firn/result.h"
 #include "wal/log.h"
 

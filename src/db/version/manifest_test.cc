@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/text.h"
 #include "db/version/version_set.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/key_head.h"
-#include "base/text.h"
+#include "base/printable.h"
 
 namespace firn {
 namespace {

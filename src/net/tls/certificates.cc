@@ -20,7 +20,7 @@
 #include <cstring>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/printable.h"
 #include "net/tls/openssl.h"
 
 namespace firn::openssl {

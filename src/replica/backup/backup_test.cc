@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"
 

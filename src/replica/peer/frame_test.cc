@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "base/random.h"
 
 namespace firn::frame_test {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 
 namespace firn::handshake_test {
 namespace {

@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "base/coding.h"
-#include "base/hash.h"
+#include "base/crc.h"
 #include "replica/peer/peer_testing.h"
 
 namespace firn::peer_hostile_test {

@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 #include "net/tls/certificates.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"

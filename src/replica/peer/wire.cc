@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "base/hash.h"
-#include "base/text.h"
+#include "base/crc.h"
+#include "base/printable.h"
 
 namespace firn {
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/crc.h"
 #include "base/descriptor_shortage.h"
-#include "base/hash.h"
 #include "etcd/auth.h"
 #include "etcd/auth.pb.h"
 #include "etcd/bolt.h"

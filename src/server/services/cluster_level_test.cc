@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "env/posix_file_system.h"
 #include "env/testing/temporary_directory.h"
+#include "env/thread_scheduler.h"
 
 namespace firn::server::cluster_level_test {
 namespace {

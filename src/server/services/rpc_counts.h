@@ -14,7 +14,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/counters.h"
 #include "rpc/wire_format.h"
 #include "server/status/node_report.h"
 

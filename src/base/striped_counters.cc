@@ -2,7 +2,7 @@
 //
 // Assigns stripe numbers to threads and reclaims them on thread exit. The mutex orders the previous
 // owner's additions before any reuse, so the new owner's plain stores cannot lose counts.
-#include "base/counters.h"
+#include "base/striped_counters.h"
 
 #include <pthread.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "env/scheduler.h"
+#include "env/thread_scheduler.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -22,8 +22,6 @@
 #include "firn/result.h"
 
 namespace firn {
-
-// --- Starting threads.
 
 inline constexpr int kLowPriority = 10;  // The default of nice(1).
 
@@ -65,8 +63,6 @@ Result<void> StartThread(std::thread& thread, Work work) {
   return {};
 }
 
-// --- Thread pool.
-//
 // A scheduler runs on a pool that is either its own, with one thread per lane, or shared. One mutex
 // guards the pool's queues, timers and thread lifetimes; tasks run without it.
 
@@ -332,8 +328,6 @@ void ThreadPool::RunTimers() {
   }
   mutex_.Unlock();
 }
-
-// --- Thread scheduler.
 
 class ThreadScheduler final : public Scheduler {
  public:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests that striped counters lose no counts when threads start, exit or outnumber the stripes.
-#include "base/counters.h"
+#include "base/striped_counters.h"
 
 #include <gtest/gtest.h>
 

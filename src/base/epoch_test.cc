@@ -1,115 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "base/epoch.h"
+
 #include <gtest/gtest.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
-#include <algorithm>
 #include <atomic>
-#include <cerrno>
 #include <cstddef>
 #include <iterator>
-#include <memory>
-#include <string>
 #include <thread>
 #include <vector>
 
 #include "base/child_process_testing.h"
-#include "base/coding.h"
-#include "base/epoch.h"
-#include "base/hash.h"
-#include "base/key_head.h"
-#include "base/random.h"
-#include "firn/result.h"
 
-namespace firn::base_test {
+namespace firn::epoch_test {
 namespace {
-
-TEST(Crc32c, MatchesThePublishedVectors) {
-  EXPECT_EQ(Crc32c("123456789"), 0xE3069283u);
-  EXPECT_EQ(Crc32c(std::string(32, '\0')), 0x8A9136AAu);
-  EXPECT_EQ(Crc32("123456789"), 0xCBF43926u);
-}
-
-TEST(Crc32c, InstructionAndTableAgreeAtEveryLengthAndSeed) {
-  Random random(1);
-  std::string bytes;
-  for (int length = 0; length < 2500; ++length) {  // Long enough to reach the striped path.
-    const auto seed = static_cast<std::uint32_t>(random.Next());
-    ASSERT_EQ(Crc32c(bytes, seed), Crc32cPortable(bytes, seed)) << length;
-    bytes.push_back(static_cast<char>(random.Next()));
-  }
-}
-
-TEST(Crc32c, ContinuesFromASeed) {
-  EXPECT_EQ(Crc32c("456789", Crc32c("123")), Crc32c("123456789"));
-}
-
-TEST(Coding, VarintsOfEveryWidthRoundTrip) {
-  for (int bit = 0; bit < 64; ++bit) {
-    for (std::uint64_t value : {(std::uint64_t{1} << bit) - 1, std::uint64_t{1} << bit}) {
-      std::string bytes;
-      PutVarint(bytes, value);
-      EXPECT_EQ(bytes.size(), VarintBytes(value));
-      Decoder decoder(bytes);
-      EXPECT_EQ(decoder.Varint(), value);
-      EXPECT_TRUE(decoder.ok() && decoder.done());
-    }
-  }
-}
-
-TEST(Coding, DecoderRejectsMalformedInput) {
-  for (std::string_view bytes : {std::string_view("\x80"),
-                                 std::string_view("\x05"
-                                                  "abc"),
-                                 std::string_view("\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF\x02")}) {
-    Decoder decoder(bytes);
-    decoder.String();
-    EXPECT_FALSE(decoder.ok());
-    EXPECT_EQ(decoder.Little<std::uint64_t>(), 0u);
-  }
-}
-
-TEST(KeyHead, PreservesKeyOrderExceptForTies) {
-  EXPECT_EQ(KeyHead("a"), KeyHead(std::string_view("a\0", 2)));
-  EXPECT_LT(KeyHead("a"), KeyHead("b"));
-  EXPECT_LT(KeyHead("\x7F"), KeyHead("\x80"));
-  EXPECT_EQ(KeyHead("prefix12345678", 6), KeyHead("12345678zzz"));
-  EXPECT_EQ(CommonPrefix("user:000123", "user:000456"), 8u);
-  EXPECT_EQ(CommonPrefix("abc", "abc"), 3u);
-}
-
-TEST(KeyHead, SearchMatchesLowerBoundAtEveryLength) {
-  Random random(1);
-  std::vector<std::uint64_t> heads;
-  while (heads.size() < 70) {
-    for (std::uint64_t wanted = 0; wanted < 50; ++wanted) {
-      const auto expected = std::ranges::lower_bound(heads, wanted) - heads.begin();
-      ASSERT_EQ(LowerHead(heads, wanted), expected) << heads.size() << " heads, " << wanted;
-    }
-    heads.push_back(random.Below(50));
-    std::ranges::sort(heads);
-  }
-}
-
-TEST(Random, SameSeedSameNumbers) {
-  Random a(7);
-  Random b(7);
-  for (int i = 0; i < 100; ++i) {
-    ASSERT_EQ(a.Next(), b.Next());
-    ASSERT_LT(a.Below(10), 10u);
-    b.Below(10);
-  }
-}
-
-TEST(Result, CarriesEitherAValueOrAnError) {
-  const Result<int> good = 5;
-  const Result<int> bad = Error{ErrorCode::kIo, "disk on fire"};
-  EXPECT_EQ(*good, 5);
-  EXPECT_EQ(bad.error().Describe(), "i/o error: disk on fire");
-  EXPECT_DEATH(bad.value(), "disk on fire");
-}
 
 TEST(Epoch, GuardDelaysReclamation) {
   bool destroyed = false;
@@ -216,4 +123,5 @@ TEST(Epoch, ReclaimsNothingIfMembarrierFails) {
 }
 
 }  // namespace
-}  // namespace firn::base_test
+
+}  // namespace firn::epoch_test

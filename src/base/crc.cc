@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "base/crc.h"
+
+#if defined(__x86_64__)
+#include <immintrin.h>
+#endif
+
+#include <array>
+#include <cstddef>
+
+#include "base/coding.h"
+
+namespace firn {
+
+namespace {
+
+using Table = std::array<std::uint32_t, 256>;
+
+constexpr std::uint32_t kCastagnoliPolynomial = 0x82F63B78;  // Bit-reflected, like all values here.
+
+constexpr Table MakeTable(std::uint32_t reflected_polynomial) {
+  Table table{};
+  for (std::uint32_t i = 0; i < table.size(); ++i) {
+    std::uint32_t crc = i;
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc >> 1) ^ ((crc & 1) != 0 ? reflected_polynomial : 0);
+    }
+    table[i] = crc;
+  }
+  return table;
+}
+
+constexpr Table kCastagnoli = MakeTable(kCastagnoliPolynomial);
+constexpr Table kIeee = MakeTable(0xEDB88320);
+
+std::uint32_t ByTable(const Table& table, std::string_view bytes, std::uint32_t seed) {
+  std::uint32_t crc = ~seed;
+  for (char byte : bytes) {
+    crc = table[(crc ^ static_cast<std::uint8_t>(byte)) & 0xFF] ^ (crc >> 8);
+  }
+  return ~crc;
+}
+
+#if defined(__x86_64__)
+// The instruction has a latency of three cycles and a throughput of one per cycle, so long inputs
+// are processed three stripes at a time and combined by multiplication (Gopal et al., Fast CRC
+// Computation for iSCSI Polynomial Using CRC32 Instruction, 2011).
+constexpr std::size_t kStripeBytes = 256;
+
+// Returns x^exponent modulo the polynomial.
+constexpr std::uint32_t PowerOfX(std::size_t exponent) {
+  std::uint32_t power = 0x80000000;
+  for (; exponent > 0; --exponent) {
+    power = (power >> 1) ^ ((power & 1) != 0 ? kCastagnoliPolynomial : 0);
+  }
+  return power;
+}
+
+// Advances `crc` over `Stripes` stripes of zeros. The product of two reflected values is off by a
+// factor of x, and the reduction by the CRC instruction contributes another x^32.
+template <std::size_t Stripes>
+__attribute__((target("sse4.2,pclmul"))) std::uint64_t AfterZeros(std::uint64_t crc) {
+  constexpr std::uint32_t kFactor = PowerOfX(Stripes * kStripeBytes * 8 - 33);
+  const __m128i product = _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<long long>(crc)),
+                                               _mm_cvtsi64_si128(kFactor), 0);
+  return _mm_crc32_u64(0, static_cast<std::uint64_t>(_mm_cvtsi128_si64(product)));
+}
+
+// The length must be a multiple of three stripes.
+__attribute__((target("sse4.2,pclmul"), noinline)) std::uint64_t ByStripes(std::uint64_t crc,
+                                                                           std::string_view bytes) {
+  for (; !bytes.empty(); bytes.remove_prefix(3 * kStripeBytes)) {
+    const char* const p = bytes.data();
+    std::uint64_t second = 0;
+    std::uint64_t third = 0;
+    for (std::size_t at = 0; at < kStripeBytes; at += 8) {
+      crc = _mm_crc32_u64(crc, LoadLittle<std::uint64_t>(p + at));
+      second = _mm_crc32_u64(second, LoadLittle<std::uint64_t>(p + kStripeBytes + at));
+      third = _mm_crc32_u64(third, LoadLittle<std::uint64_t>(p + 2 * kStripeBytes + at));
+    }
+    crc = AfterZeros<2>(crc) ^ AfterZeros<1>(second) ^ third;
+  }
+  return crc;
+}
+
+// Some virtual CPUs support only one of the two instructions.
+const bool kHasInstruction = __builtin_cpu_supports("sse4.2") != 0;
+const bool kHasMultiplication = __builtin_cpu_supports("pclmul") != 0;
+
+__attribute__((target("sse4.2"))) std::uint32_t ByInstruction(std::string_view bytes,
+                                                              std::uint32_t seed) {
+  std::uint64_t crc = static_cast<std::uint32_t>(~seed);
+  if (bytes.size() >= 3 * kStripeBytes && kHasMultiplication) [[unlikely]] {
+    const std::size_t striped = bytes.size() - bytes.size() % (3 * kStripeBytes);
+    crc = ByStripes(crc, bytes.substr(0, striped));
+    bytes.remove_prefix(striped);
+  }
+  const char* p = bytes.data();
+  std::size_t left = bytes.size();
+  for (; left >= 8; left -= 8, p += 8) {
+    crc = _mm_crc32_u64(crc, LoadLittle<std::uint64_t>(p));
+  }
+  auto tail = static_cast<std::uint32_t>(crc);
+  if ((left & 4) != 0) {
+    tail = _mm_crc32_u32(tail, LoadLittle<std::uint32_t>(p));
+    p += 4;
+  }
+  if ((left & 2) != 0) {
+    tail = _mm_crc32_u16(tail, LoadLittle<std::uint16_t>(p));
+    p += 2;
+  }
+  if ((left & 1) != 0) {
+    tail = _mm_crc32_u8(tail, static_cast<std::uint8_t>(*p));
+  }
+  return ~tail;
+}
+#endif
+
+}  // namespace
+
+std::uint32_t Crc32c(std::string_view bytes, std::uint32_t seed) {
+#if defined(__x86_64__)
+  if (kHasInstruction) [[likely]] {
+    return ByInstruction(bytes, seed);
+  }
+#endif
+  return Crc32cPortable(bytes, seed);
+}
+
+std::uint32_t Crc32cPortable(std::string_view bytes, std::uint32_t seed) {
+  return ByTable(kCastagnoli, bytes, seed);
+}
+
+std::uint32_t Crc32(std::string_view bytes) { return ByTable(kIeee, bytes, 0); }
+
+}  // namespace firn
