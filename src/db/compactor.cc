@@ -13,6 +13,7 @@
 #include "db/compaction/job.h"
 #include "db/compaction/picker.h"
 #include "db/engine.h"
+#include "db/lanes.h"
 #include "db/view.h"
 
 namespace firn {
@@ -145,7 +146,7 @@ void Compactor::Schedule() {
   if (sweep_ && !PickSweep(*tree_.version(), *sweep_, {})) {
     sweep_.reset();
   }
-  for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
+  for (const Lane lane : {kFlushLane, kCompactionLane}) {
     if (!stopped_ && manual_ == 0 && StateOf(lane).backoff.IsDue(setup_.Now()) && IsDue(lane)) {
       StateOf(lane).task.Schedule();
     }
@@ -178,7 +179,7 @@ bool Compactor::IsSweeping() const {
 
 std::optional<CompactionPlan> Compactor::PickSweepStep(const Version& version, Lane lane) const {
   auto plan = sweep_ ? PickSweep(version, *sweep_, busy_) : std::nullopt;
-  const bool is_for_lane = plan && (plan->inputs.front().level == 0) == (lane == Lane::kFlush);
+  const bool is_for_lane = plan && (plan->inputs.front().level == 0) == (lane == kFlushLane);
   return is_for_lane ? std::move(plan) : std::nullopt;
 }
 
@@ -186,7 +187,7 @@ Result<void> Compactor::ScanInputs(std::vector<CompactionInput> inputs,
                                    const std::function<void(const Entry&)>& visit) {
   const CompactionPlan plan{.inputs = std::move(inputs)};
   Result<void> scanned = VisitInputs(plan, engine_.memory_->CompactionBufferBytes(), visit,
-                                     [this] { return Pause(Lane::kFlush, nullptr); });
+                                     [this] { return Pause(kFlushLane, nullptr); });
   if (!scanned && scanned.error().code == ErrorCode::kCorruption) {
     NoteDamage(NumbersOf(plan));
   }
@@ -198,7 +199,7 @@ std::optional<CompactionPlan> Compactor::Pick(Lane lane) const {
     return damaged;
   }
   const std::shared_ptr<const Version> version = tree_.version();
-  const bool is_deep = lane != Lane::kFlush;
+  const bool is_deep = lane != kFlushLane;
   const LiveSnapshots readers = is_deep ? engine_.snapshots_.CurrentSnapshots() : LiveSnapshots{};
   if (is_deep) {
     if (auto forgotten = PickDeleteOnlyCompaction(*version, readers.retention, busy_)) {
@@ -311,7 +312,7 @@ std::optional<CompactionPlan> Compactor::PickDamaged(Lane lane) const {
     return std::nullopt;
   }
   const std::shared_ptr<const Version> version = tree_.version();
-  const bool is_deep = lane != Lane::kFlush;
+  const bool is_deep = lane != kFlushLane;
   for (int level = is_deep ? 1 : 0; level < (is_deep ? kLevelCount : 1); ++level) {
     for (const auto& table : version->tables(level)) {
       const auto found = damaged_.find(table->meta().name.number);
@@ -446,7 +447,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
   output.expiry_applied_to = now;
   output.range_deletes_applied_to = readers.SeenByAll(version->newest_range_tombstone());
   IdleThrottle throttle{.works_since = start};
-  const bool is_early = lane == Lane::kFlush && !IsLevel0Full();
+  const bool is_early = lane == kFlushLane && !IsLevel0Full();
   const auto install = [this, &readers](VersionEdit edit) {
     edit.readers = readers.SequencesOfRanges();
     return tree_.Install({.edit = std::move(edit), .oldest_readable = readers.latest()});
@@ -483,7 +484,7 @@ Result<CompactionResult> Compactor::Compact(CompactionPlan planned, Lane lane) {
   FIRN_TRY_ASSIGN(CompactionOutcome outcome, RunCompaction(std::move(plan), std::move(setup)));
   FIRN_TRY(install(std::move(outcome.edit)));
   engine_.controller_.NoteCompactionDone(
-      lane == Lane::kFlush ? DelayCause::kLevel0 : DelayCause::kDebt,
+      lane == kFlushLane ? DelayCause::kLevel0 : DelayCause::kDebt,
       {.bytes_read = outcome.result.bytes_read,
        .bytes_written = outcome.result.bytes_written,
        .took = setup_.Now() - start - throttle.rested});
@@ -578,7 +579,7 @@ Result<CompactionResult> Compactor::RunManualCompaction(CompactionPlan plan) {
   const int target_level = plan.target_level;
   if (!plan.meets_damage && setup_.FreeBytes() >= SpaceNeededFor(plan)) {
     const std::vector<TableNumber> inputs = NumbersOf(plan);
-    Result<CompactionResult> result = RunPlan(std::move(plan), Lane::kCompaction);
+    Result<CompactionResult> result = RunPlan(std::move(plan), kCompactionLane);
     if (result || result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs)) {
       return result;
     }
@@ -615,7 +616,7 @@ Result<CompactionResult> Compactor::RunInSteps(const KeyRange& range, int level,
 // Runs one step and salvages any damaged tables that it finds.
 Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
   const std::vector<TableNumber> inputs = NumbersOf(plan);
-  Result<CompactionResult> result = RunPlan(std::move(plan), Lane::kCompaction);
+  Result<CompactionResult> result = RunPlan(std::move(plan), kCompactionLane);
   if (!result && (result.error().code != ErrorCode::kCorruption || !NoteDamage(inputs))) {
     return std::move(result).error();
   }
@@ -633,13 +634,13 @@ Result<void> Compactor::RunStep(CompactionPlan plan, CompactionResult& sum) {
 
 // Requires exclusive access to the tree.
 Result<void> Compactor::RewriteDamaged() {
-  for (const Lane lane : {Lane::kFlush, Lane::kCompaction}) {
+  for (const Lane lane : {kFlushLane, kCompactionLane}) {
     const auto pick = [this, lane] {
       MutexLock lock(mutex_);
       return PickDamaged(lane);
     };
     while (std::optional<CompactionPlan> damaged = pick()) {
-      FIRN_TRY(RunPlan(*std::exchange(damaged, std::nullopt), Lane::kCompaction));
+      FIRN_TRY(RunPlan(*std::exchange(damaged, std::nullopt), kCompactionLane));
       DeleteInputs();
     }
   }
@@ -648,8 +649,8 @@ Result<void> Compactor::RewriteDamaged() {
 
 std::uint64_t Compactor::pending() const {
   MutexLock lock(mutex_);
-  const bool level0 = level0_.task.is_scheduled() || IsDue(Lane::kFlush);
-  const bool deep = deep_.task.is_scheduled() || IsDue(Lane::kCompaction);
+  const bool level0 = level0_.task.is_scheduled() || IsDue(kFlushLane);
+  const bool deep = deep_.task.is_scheduled() || IsDue(kCompactionLane);
   return (level0 ? 1u : 0u) + (deep ? 1u : 0u) + (manual_runs_ ? 1u : 0u);
 }
 
@@ -690,7 +691,7 @@ Result<void> Compactor::Pause(Lane lane, IdleThrottle* throttle) {
   if (cancel_requested_.load(std::memory_order_relaxed)) {
     return Error{ErrorCode::kClosed, "the database was closed during a compaction"};
   }
-  if (lane == Lane::kFlush) {
+  if (lane == kFlushLane) {
     engine_.flusher_
         .WritePending();  // Writers wait for flushes, which would otherwise queue behind us.
   }
@@ -711,7 +712,7 @@ void Compactor::ApplyRateLimit(Lane lane, std::uint64_t written, std::chrono::na
   while (setup_.Now() - since < due && !cancel_requested_.load(std::memory_order_relaxed) &&
          setup_.live->background_bytes_per_second == rate) {
     setup_.scheduler().Pause(std::min<std::chrono::nanoseconds>(kSleepStep, due));
-    if (lane == Lane::kFlush) {
+    if (lane == kFlushLane) {
       engine_.flusher_.WritePending();
     }
   }

@@ -19,6 +19,7 @@
 #include "db/background_error.h"
 #include "db/compaction/picker.h"
 #include "db/engine_setup.h"
+#include "db/lanes.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
@@ -105,15 +106,15 @@ class Compactor {
     RepeatingTask task;  // Runs one job, then requeues behind pending flushes.
     Backoff backoff{};   // For failed jobs.
   };
-  LaneState& StateOf(Lane lane) { return lane == Lane::kFlush ? level0_ : deep_; }
+  LaneState& StateOf(Lane lane) { return lane == kFlushLane ? level0_ : deep_; }
 
   Engine& engine_;
   const EngineSetup& setup_;
   Tree& tree_;
   std::atomic<bool> cancel_requested_{false};
-  LaneState level0_{{setup_.scheduler(), Lane::kFlush, [this] { RunLane(Lane::kFlush); },
+  LaneState level0_{{setup_.scheduler(), kFlushLane, [this] { RunLane(kFlushLane); },
                      RepeatingTask::Again::kBehindOthers}};
-  LaneState deep_{{setup_.scheduler(), Lane::kCompaction, [this] { RunLane(Lane::kCompaction); },
+  LaneState deep_{{setup_.scheduler(), kCompactionLane, [this] { RunLane(kCompactionLane); },
                    RepeatingTask::Again::kBehindOthers}};
   mutable Mutex mutex_;
   ConditionVariable changed_;

@@ -36,6 +36,7 @@
 #include "db/history_reclaimer.h"
 #include "db/iterator.h"
 #include "db/keyspaces.h"
+#include "db/lanes.h"
 #include "db/memory_budget.h"
 #include "db/read_path.h"
 #include "db/scrubber.h"
@@ -304,7 +305,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   mutable ReadCounters read_counters_;
   HistoryReclaimer reclaimer_{*this, setup_};
   Scrubber scrubber_{setup_, tree_, memory_->cache()};
-  RepeatingTask preparer_{setup_.scheduler(), Lane::kPrepare, [this] { PrepareMemory(); }};
+  RepeatingTask preparer_{setup_.scheduler(), kPrepareLane, [this] { PrepareMemory(); }};
 
   std::atomic<bool> is_open_{false};
   std::atomic<bool> history_trimmed_{false};

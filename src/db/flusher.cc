@@ -9,6 +9,7 @@
 #include "base/epoch.h"
 #include "db/compaction/version_filter.h"
 #include "db/engine.h"
+#include "db/lanes.h"
 #include "db/version/version_set.h"
 #include "format/entry.h"
 
@@ -63,7 +64,7 @@ void Flusher::WritePending() {
     // Tasks must be copyable, but Written is move-only.
     auto shared = std::make_shared<Written>(*std::move(written));
     setup_.scheduler().Submit(
-        Lane::kSync, [this, shared = std::move(shared)] { SyncAndInstall(std::move(*shared)); });
+        kSyncLane, [this, shared = std::move(shared)] { SyncAndInstall(std::move(*shared)); });
   }
 }
 

@@ -20,6 +20,7 @@
 #include "base/strong_id.h"
 #include "db/background_error.h"
 #include "db/engine_setup.h"
+#include "db/lanes.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
@@ -91,7 +92,7 @@ class Flusher {
   const EngineSetup& setup_;
   Tree& tree_;
   Backoff backoff_;
-  RepeatingTask task_{setup_.scheduler(), Lane::kFlush, [this] { WritePending(); }};
+  RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { WritePending(); }};
   std::chrono::nanoseconds last_install_{0};  // Only the sync lane touches it.
   mutable Mutex mutex_;
   ConditionVariable changed_;

@@ -15,6 +15,7 @@
 #include "base/mutex.h"
 #include "db/compaction/version_filter.h"
 #include "db/engine_setup.h"
+#include "db/lanes.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
@@ -59,7 +60,7 @@ class HistoryReclaimer {
   Engine& engine_;
   const EngineSetup& setup_;
   // The compaction lane has low priority and would fall behind a busy writer.
-  RepeatingTask task_{setup_.scheduler(), Lane::kFlush, [this] { Run(); },
+  RepeatingTask task_{setup_.scheduler(), kFlushLane, [this] { Run(); },
                       RepeatingTask::Again::kBehindOthers};
 
   // Accessed only by the task. The next scan waits for this time or this many written bytes.

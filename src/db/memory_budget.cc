@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "db/lanes.h"
 #include "sstable/block_memory.h"
 
 namespace firn {
@@ -29,7 +30,7 @@ std::size_t CacheMin(std::size_t budget) { return budget / 8; }
 MemoryBudget::MemoryBudget(const Options& options, Scheduler& scheduler)
     : budget_(BudgetOf(options.memory_budget_bytes, options.memtable_bytes)),
       cache_preparer_(
-          std::make_shared<RepeatingTask>(scheduler, Lane::kPrepare, block_memory::Prepare)),
+          std::make_shared<RepeatingTask>(scheduler, kPrepareLane, block_memory::Prepare)),
       cache_(std::make_shared<BlockCache>(budget() - options.memtable_bytes,
                                           [preparer = cache_preparer_] { preparer->Schedule(); })),
       chunks_(std::make_shared<ChunkPool>(options.memtable_bytes)),

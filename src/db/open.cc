@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "db/change_log.h"
 #include "db/directory.h"
+#include "db/lanes.h"
 #include "db/leveldb_guard.h"
 #include "db/version/manifest.h"
 #include "memtable/memtable.h"
@@ -610,7 +611,7 @@ Result<std::shared_ptr<Engine>> Engine::Open(Environment environment, const std:
   FIRN_TRY(CheckOptions(options));
   const std::string path = environment.files->CanonicalPath(directory);
   // Writers depend on these lanes.
-  constexpr std::array kLanes = {Lane::kFlush, Lane::kSync, Lane::kCompaction, Lane::kPrepare};
+  constexpr std::array kLanes = {kFlushLane, kSyncLane, kCompactionLane, kPrepareLane};
   FIRN_TRY(environment.scheduler->Start(kLanes));
   if (environment.copies == nullptr) {
     environment.copies = environment.files;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "db/directory.h"
+#include "db/lanes.h"
 
 namespace firn {
 namespace {
@@ -58,7 +59,7 @@ Result<void> Scrubber::Configure(const ScrubOptions& options) {
   MutexLock lock(mutex_);
   options_ = options;
   if (options.bytes_per_second > 0 && !timer_ && !is_stopped_) {
-    FIRN_TRY(setup_.scheduler().Start(std::array{Lane::kScrub}));
+    FIRN_TRY(setup_.scheduler().Start(std::array{kScrubLane}));
     timer_ = setup_.scheduler().Every(kScrubTick, [this] { task_.Schedule(); });
     task_.Schedule();
   }

@@ -19,6 +19,7 @@
 #include "base/mutex.h"
 #include "base/strong_id.h"
 #include "db/engine_setup.h"
+#include "db/lanes.h"
 #include "db/tree.h"
 #include "env/repeating_task.h"
 #include "env/scheduler.h"
@@ -68,7 +69,7 @@ class Scrubber {
   const std::shared_ptr<BlockCache> cache_;
   std::atomic<std::uint64_t> passes_{0};
   std::atomic<std::uint64_t> bytes_read_{0};
-  RepeatingTask task_{setup_.scheduler(), Lane::kScrub, [this] { Run(); },
+  RepeatingTask task_{setup_.scheduler(), kScrubLane, [this] { Run(); },
                       RepeatingTask::Again::kBehindOthers};
 
   Mutex mutex_;

@@ -12,11 +12,13 @@
 namespace firn::repeating_task_test {
 namespace {
 
+constexpr Lane kLane{"test"};
+
 class RepeatingTaskThatCounts : public testing::Test {
  protected:
   SteppedScheduler scheduler_{1};
   int ran_ = 0;
-  RepeatingTask task_{scheduler_, Lane::kPrepare, [this] { ++ran_; }};
+  RepeatingTask task_{scheduler_, kLane, [this] { ++ran_; }};
 };
 
 TEST_F(RepeatingTaskThatCounts, CoalescesScheduleCalls) {
@@ -43,7 +45,7 @@ TEST(RepeatingTask, RerunsIfScheduledWhileRunning) {
   SteppedScheduler scheduler(1);
   int ran = 0;
   std::function<void()> schedule;
-  RepeatingTask task(scheduler, Lane::kPrepare, [&] {
+  RepeatingTask task(scheduler, kLane, [&] {
     if (++ran < 3) {
       schedule();
     }
@@ -59,10 +61,10 @@ TEST(RepeatingTask, YieldsItsLaneBeforeRerunning) {
   std::string order;
   std::function<void()> schedule;
   RepeatingTask task(
-      scheduler, Lane::kFlush,
+      scheduler, kLane,
       [&] {
         if (order.empty()) {
-          scheduler.Submit(Lane::kFlush, [&order] { order += " other"; });
+          scheduler.Submit(kLane, [&order] { order += " other"; });
           schedule();
         }
         order += " task";

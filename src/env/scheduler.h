@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -17,20 +18,22 @@
 
 namespace firn {
 
-enum class Lane : std::uint8_t {
-  kFlush,       // Flushes and level 0: writers wait for it.
-  kCompaction,  // Deeper levels: runs at low priority.
-  kRaftLog,     // Writes and syncs of a replica's log: acknowledgements wait for it.
-  kReplica,     // A replica's main loop: one task for its whole lifetime.
-  kTransfer,    // Whole-store work: checkpoint transfers and consistency checks.
-  kPrepare,     // Prepares memory ahead of writers and readers: 1 ms per task at most.
-  kSync,        // Syncs flushed tables and publishes them.
-  kWatch,       // Delivers new events to etcd watchers.
-  kCatchUp,     // Delivers missed events to lagging watchers.
-  kLogSync,     // Periodic syncs of a replica's log at process durability.
-  kScrub,       // Rereads stored files in short steps: runs at low priority.
+// A queue whose tasks run one after another. Each part defines the lanes that it needs.
+struct Lane {
+  // Decides the priority of the lane, and which lanes may share threads.
+  enum class Work : std::uint8_t {
+    kShort,       // Tasks that end soon.
+    kLong,        // Long tasks that someone waits for.
+    kBackground,  // Long tasks at low priority.
+    kOptional,    // Like kBackground, but never takes a thread from those.
+  };
+
+  // Identifies the lane and names its thread. A literal of at most 15 bytes, the kernel's limit.
+  std::string_view name;
+  Work work = Work::kShort;
+
+  friend bool operator==(const Lane&, const Lane&) = default;
 };
-inline constexpr int kLaneCount = 11;
 
 using TimerId = std::uint64_t;
 

@@ -23,6 +23,9 @@
 namespace firn::scheduler_test {
 namespace {
 
+constexpr Lane kFirstLane{"first", Lane::Work::kLong};
+constexpr Lane kSecondLane{"second", Lane::Work::kBackground};
+
 using std::chrono::hours;
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
@@ -52,7 +55,7 @@ TEST(ThreadScheduler, RunsTheTasksOfALaneInOrder) {
   std::vector<int> order;
   auto scheduler = MakeThreadScheduler();
   for (int i = 0; i < 100; ++i) {
-    scheduler->Submit(Lane::kFlush, [&order, i] { order.push_back(i); });
+    scheduler->Submit(kFirstLane, [&order, i] { order.push_back(i); });
   }
   scheduler.reset();
   ASSERT_EQ(order.size(), 100u);
@@ -65,11 +68,11 @@ TEST(ThreadScheduler, DestructorDrainsNestedTasks) {
   std::atomic<int> ran{0};
   auto scheduler = MakeThreadScheduler();
   Scheduler* raw = scheduler.get();
-  raw->Submit(Lane::kFlush, [&, raw] {
+  raw->Submit(kFirstLane, [&, raw] {
     ++ran;
-    raw->Submit(Lane::kCompaction, [&, raw] {
+    raw->Submit(kSecondLane, [&, raw] {
       ++ran;
-      raw->Submit(Lane::kFlush, [&] { ++ran; });
+      raw->Submit(kFirstLane, [&] { ++ran; });
     });
   });
   scheduler.reset();
@@ -83,9 +86,10 @@ TEST(ThreadScheduler, LanesHaveNamesPrioritiesAndNoSignals) {
     int priority;
     sigset_t blocked;
   };
-  Seen seen[kLaneCount];
-  for (int lane = 0; lane < kLaneCount; ++lane) {
-    scheduler->Submit(static_cast<Lane>(lane), [&seen, lane] {
+  const Lane lanes[] = {kFirstLane, kSecondLane, {"short"}, {"optional", Lane::Work::kOptional}};
+  Seen seen[std::size(lanes)];
+  for (std::size_t lane = 0; lane < std::size(lanes); ++lane) {
+    scheduler->Submit(lanes[lane], [&seen, lane] {
       pthread_getname_np(pthread_self(), seen[lane].name, sizeof seen[lane].name);
       seen[lane].priority = getpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)));
       pthread_sigmask(SIG_SETMASK, nullptr, &seen[lane].blocked);
@@ -93,15 +97,10 @@ TEST(ThreadScheduler, LanesHaveNamesPrioritiesAndNoSignals) {
   }
   const int own_priority = getpriority(PRIO_PROCESS, 0);
   scheduler.reset();
-  const char* names[kLaneCount] = {"firn-flush",    "firn-compact",  "firn-raft-log",
-                                   "firn-replica",  "firn-transfer", "firn-prepare",
-                                   "firn-sync",     "firn-watch",    "firn-catch-up",
-                                   "firn-log-sync", "firn-scrub"};
-  for (int lane = 0; lane < kLaneCount; ++lane) {
-    EXPECT_STREQ(seen[lane].name, names[lane]);
+  for (std::size_t lane = 0; lane < std::size(lanes); ++lane) {
+    EXPECT_EQ(seen[lane].name, lanes[lane].name);
+    EXPECT_EQ(seen[lane].priority, lane % 2 == 0 ? own_priority : std::max(own_priority, 10));
   }
-  EXPECT_EQ(seen[0].priority, own_priority);
-  EXPECT_EQ(seen[1].priority, std::max(own_priority, 10));
   for (const Seen& lane : seen) {
     EXPECT_TRUE(sigismember(&lane.blocked, SIGTERM) && sigismember(&lane.blocked, SIGUSR1));
     EXPECT_FALSE(sigismember(&lane.blocked, SIGSEGV));
@@ -112,7 +111,7 @@ TEST(ThreadScheduler, WaitsEndOnEventOrTimeout) {
   auto scheduler = MakeThreadScheduler();
   Event event;
   EXPECT_FALSE(event.WaitIn(*scheduler, milliseconds(1)));
-  scheduler->Submit(Lane::kFlush, [&] { event.Happen(); });
+  scheduler->Submit(kFirstLane, [&] { event.Happen(); });
   event.WaitIn(*scheduler);
   EXPECT_TRUE(event.WaitIn(*scheduler, hours(1)));
 }
@@ -158,8 +157,8 @@ std::string RunOf(std::uint64_t seed) {
   SteppedScheduler scheduler(seed);
   std::string run;
   for (int i = 0; i < 6; ++i) {
-    scheduler.Submit(Lane::kFlush, [&run, i] { run += static_cast<char>('a' + i); });
-    scheduler.Submit(Lane::kCompaction, [&run, i] { run += static_cast<char>('A' + i); });
+    scheduler.Submit(kFirstLane, [&run, i] { run += static_cast<char>('a' + i); });
+    scheduler.Submit(kSecondLane, [&run, i] { run += static_cast<char>('A' + i); });
   }
   scheduler.RunUntilIdle();
   return run;
@@ -181,13 +180,13 @@ TEST(SteppedScheduler, ATaskThatWaitsLetsOtherLanesRunButNotItsOwn) {
   SteppedScheduler scheduler(1);
   std::string run;
   Event event;
-  scheduler.Submit(Lane::kFlush, [&] {
+  scheduler.Submit(kFirstLane, [&] {
     run += "(";
     event.WaitIn(scheduler);
     run += ")";
   });
-  scheduler.Submit(Lane::kFlush, [&] { run += "f"; });
-  scheduler.Submit(Lane::kCompaction, [&] {
+  scheduler.Submit(kFirstLane, [&] { run += "f"; });
+  scheduler.Submit(kSecondLane, [&] {
     run += "c";
     event.Happen();
   });

@@ -8,10 +8,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <ctime>
 #include <deque>
 #include <map>
+#include <string>
+#include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -72,29 +73,24 @@ using std::chrono::nanoseconds;
 
 // Threads that serve one queue.
 struct ThreadGroup {
-  const char* name;  // The kernel truncates it to 15 bytes.
+  std::string_view name;
   std::size_t threads = 1;
   bool low_priority = false;
 };
 
-// Indexed by lane.
-constexpr ThreadGroup kPrivateGroups[kLaneCount] = {
-    {"firn-flush"},    {"firn-compact", 1, true}, {"firn-raft-log"},      {"firn-replica"},
-    {"firn-transfer"}, {"firn-prepare"},          {"firn-sync"},          {"firn-watch"},
-    {"firn-catch-up"}, {"firn-log-sync"},         {"firn-scrub", 1, true}};
-
-// Lanes with similar task durations share threads.
-constexpr ThreadGroup kSharedGroups[] = {
-    {"firn-flushes", 4}, {"firn-merges", 2, true}, {"firn-short", 2}, {"firn-scrubs", 1, true}};
-
-constexpr std::size_t SharedGroupOf(Lane lane) {
-  switch (lane) {
-    case Lane::kFlush: return 0;
-    case Lane::kCompaction:
-    case Lane::kTransfer: return 1;
-    case Lane::kScrub: return 3;
-    default: return 2;
+// In a shared pool, lanes with similar tasks share threads.
+constexpr ThreadGroup SharedGroupOf(Lane::Work work) {
+  switch (work) {
+    case Lane::Work::kLong: return {"firn-flushes", 4};
+    case Lane::Work::kBackground: return {"firn-merges", 2, true};
+    case Lane::Work::kOptional: return {"firn-scrubs", 1, true};
+    case Lane::Work::kShort: break;
   }
+  return {"firn-short", 2};
+}
+
+constexpr ThreadGroup PrivateGroupOf(Lane lane) {
+  return {lane.name, 1, SharedGroupOf(lane.work).low_priority};
 }
 
 // Unlike CLOCK_MONOTONIC, keeps running during suspend, so that staleness bounds and deadlines
@@ -120,6 +116,8 @@ struct Strand {
   bool is_active = false;  // Running or queued.
 };
 
+using Strands = std::map<std::string_view, Strand>;  // By lane.
+
 class ThreadPool final : public SharedThreads {
  public:
   explicit ThreadPool(bool is_shared) : is_shared_(is_shared) {}
@@ -127,9 +125,9 @@ class ThreadPool final : public SharedThreads {
   std::shared_ptr<Scheduler> MakeScheduler() override;
 
   Result<void> Start(std::span<const Lane> lanes);
-  void Submit(Strand& strand, Lane lane, std::function<void()> task);
+  void Submit(Strands& strands, Lane lane, std::function<void()> task);
   // Drains a scheduler's tasks, including those submitted by other tasks.
-  void Drain(std::span<const Strand> strands);
+  void Drain(const Strands& strands);
   TimerId Every(nanoseconds interval, std::function<void()> task);
   void Cancel(TimerId timer);
   const Clock& clock() const { return clock_; }
@@ -146,8 +144,11 @@ class ThreadPool final : public SharedThreads {
     std::function<void()> task;
   };
 
+  ThreadGroup GroupOf(Lane lane) const {
+    return is_shared_ ? SharedGroupOf(lane.work) : PrivateGroupOf(lane);
+  }
   // After a failure, the next call starts the missing threads.
-  Result<Queue*> StartLane(Lane lane) FIRN_REQUIRES(mutex_);
+  Result<Queue*> StartGroup(const ThreadGroup& group) FIRN_REQUIRES(mutex_);
   Result<void> StartTimers() FIRN_REQUIRES(mutex_) {
     return StartThread(timer_thread_, [this] { RunTimers(); });
   }
@@ -158,7 +159,7 @@ class ThreadPool final : public SharedThreads {
   const bool is_shared_;
   const BootTimeClock clock_{};
   Mutex mutex_;
-  std::array<Queue, kLaneCount> queues_ FIRN_GUARDED_BY(mutex_);
+  std::map<std::string_view, Queue> queues_ FIRN_GUARDED_BY(mutex_);  // By thread group.
   ConditionVariable task_ended_;
   bool stopping_ FIRN_GUARDED_BY(mutex_) = false;
   std::vector<std::thread> threads_ FIRN_GUARDED_BY(mutex_);
@@ -176,7 +177,7 @@ ThreadPool::~ThreadPool() {
   {
     MutexLock lock(mutex_);
     stopping_ = true;
-    for (Queue& queue : queues_) {
+    for (auto& [name, queue] : queues_) {
       queue.changed.NotifyAll();
     }
     threads = std::move(threads_);
@@ -199,59 +200,58 @@ void ThreadPool::StopTimers() {
   }
 }
 
-void ThreadPool::Drain(std::span<const Strand> strands) {
+void ThreadPool::Drain(const Strands& strands) {
   if (!is_shared_) {
     StopTimers();  // They might submit more.
   }
   MutexLock lock(mutex_);
-  while (std::ranges::any_of(strands, &Strand::is_active)) {  // A task may submit to any lane.
+  const auto is_active = [](const auto& entry) { return entry.second.is_active; };
+  while (std::ranges::any_of(strands, is_active)) {  // A task may submit to any lane.
     task_ended_.Wait(mutex_);
   }
 }
 
 // A shared pool starts the threads that every database needs, whichever lanes are requested.
 Result<void> ThreadPool::Start(std::span<const Lane> lanes) {
-  static constexpr Lane kLanePerSharedGroup[] = {Lane::kFlush, Lane::kCompaction, Lane::kSync};
   MutexLock lock(mutex_);
   if (is_shared_) {
-    for (const Lane lane : kLanePerSharedGroup) {
-      FIRN_TRY(StartLane(lane));
+    for (const Lane::Work work : {Lane::Work::kLong, Lane::Work::kBackground, Lane::Work::kShort}) {
+      FIRN_TRY(StartGroup(SharedGroupOf(work)));
     }
   }
   for (const Lane lane : lanes) {
-    FIRN_TRY(StartLane(lane));
+    FIRN_TRY(StartGroup(GroupOf(lane)));
   }
   return StartTimers();
 }
 
-Result<ThreadPool::Queue*> ThreadPool::StartLane(Lane lane) {
-  const std::size_t index = is_shared_ ? SharedGroupOf(lane) : static_cast<std::size_t>(lane);
-  const ThreadGroup* group = is_shared_ ? &kSharedGroups[index] : &kPrivateGroups[index];
-  Queue* queue = &queues_[index];
-  for (; queue->threads < group->threads; ++queue->threads) {
+Result<ThreadPool::Queue*> ThreadPool::StartGroup(const ThreadGroup& group) {
+  Queue* queue = &queues_[group.name];
+  for (; queue->threads < group.threads; ++queue->threads) {
     std::thread thread;
-    FIRN_TRY(StartThread(thread, [this, group, queue] { RunTasks(*group, *queue); }));
+    FIRN_TRY(StartThread(thread, [this, group, queue] { RunTasks(group, *queue); }));
     threads_.push_back(std::move(thread));
   }
   return queue;
 }
 
-void ThreadPool::Submit(Strand& strand, Lane lane, std::function<void()> task) {
+void ThreadPool::Submit(Strands& strands, Lane lane, std::function<void()> task) {
   Queue* queue = nullptr;
   {
     MutexLock lock(mutex_);
+    Strand& strand = strands[lane.name];
     strand.tasks.push_back(std::move(task));
     if (std::exchange(strand.is_active, true)) {
       return;
     }
-    queue = StartLane(lane).value();
+    queue = StartGroup(GroupOf(lane)).value();
     queue->ready.push_back(&strand);
   }
   queue->changed.NotifyOne();  // Outside the mutex, so that the woken thread does not block on it.
 }
 
 void ThreadPool::RunTasks(const ThreadGroup& group, Queue& queue) {
-  pthread_setname_np(pthread_self(), group.name);
+  pthread_setname_np(pthread_self(), std::string(group.name).c_str());
   if (group.low_priority) {
     // On Linux, priority is per thread. Failure only affects performance.
     setpriority(PRIO_PROCESS, static_cast<id_t>(::syscall(SYS_gettid)), kLowPriority);
@@ -336,7 +336,7 @@ class ThreadScheduler final : public Scheduler {
 
   Result<void> Start(std::span<const Lane> lanes) override { return pool_->Start(lanes); }
   void Submit(Lane lane, std::function<void()> task) override {
-    pool_->Submit(strands_[static_cast<std::size_t>(lane)], lane, std::move(task));
+    pool_->Submit(strands_, lane, std::move(task));
   }
   TimerId Every(nanoseconds interval, std::function<void()> task) override {
     return pool_->Every(interval, std::move(task));
@@ -365,7 +365,7 @@ class ThreadScheduler final : public Scheduler {
 
  private:
   const std::shared_ptr<ThreadPool> pool_;
-  std::array<Strand, kLaneCount> strands_;  // Guarded by the pool's mutex.
+  Strands strands_;  // Guarded by the pool's mutex.
 };
 
 std::shared_ptr<Scheduler> ThreadPool::MakeScheduler() {

@@ -266,8 +266,10 @@ class WatchHub {
   std::vector<ProgressRequest> progress_requests_ FIRN_GUARDED_BY(mutex_);
   bool has_removed_ FIRN_GUARDED_BY(mutex_) = false;
 
-  RepeatingTask feed_{*setup_.scheduler, Lane::kWatch, [this] { Feed(); }};
-  RepeatingTask catch_up_{*setup_.scheduler, Lane::kCatchUp, [this] { CatchUp(); },
+  static constexpr Lane kWatchLane{"firn-watch"};       // Delivers new events.
+  static constexpr Lane kCatchUpLane{"firn-catch-up"};  // Delivers missed events.
+  RepeatingTask feed_{*setup_.scheduler, kWatchLane, [this] { Feed(); }};
+  RepeatingTask catch_up_{*setup_.scheduler, kCatchUpLane, [this] { CatchUp(); },
                           RepeatingTask::Again::kBehindOthers};
   TimerId timer_ = 0;
 };

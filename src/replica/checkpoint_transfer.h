@@ -16,6 +16,7 @@
 #include "firn/result.h"
 #include "raft/raft.h"
 #include "replica/driver_context.h"
+#include "replica/lanes.h"
 #include "replica/node_directory.h"
 #include "replica/requests.h"
 
@@ -157,9 +158,9 @@ class CheckpointSource {
   std::map<NodeId, Transfer> transfers_;
   std::deque<QueuedRequest> requests_;
   NodeId requester_;  // Sender of the request being served.
-  LaneTask<Result<Checkpoint>> creating_{context_, Lane::kTransfer};
-  LaneTask<Chunk> reading_{context_, Lane::kTransfer};
-  LaneTask<bool> verifying_{context_, Lane::kTransfer};
+  LaneTask<Result<Checkpoint>> creating_{context_, kTransferLane};
+  LaneTask<Chunk> reading_{context_, kTransferLane};
+  LaneTask<bool> verifying_{context_, kTransferLane};
 };
 
 // --- Fetching.
@@ -233,9 +234,9 @@ class CheckpointFetcher {
   std::vector<std::uint64_t> leftover_stores_;
   std::uint64_t unneeded_ticks_ = 0;  // Since a fetch was last active.
   bool lacks_space_ = false;
-  LaneTask<ReusableFiles> scanning_{context_, Lane::kTransfer};
-  LaneTask<Result<void>> writing_{context_, Lane::kTransfer};
-  LaneTask<Result<std::unique_ptr<StateMachine>>> preparing_{context_, Lane::kTransfer};
+  LaneTask<ReusableFiles> scanning_{context_, kTransferLane};
+  LaneTask<Result<void>> writing_{context_, kTransferLane};
+  LaneTask<Result<std::unique_ptr<StateMachine>>> preparing_{context_, kTransferLane};
 };
 
 }  // namespace firn

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "replica/driver_context.h"
+#include "replica/lanes.h"
 #include "replica/requests.h"
 #include "replica/state_machine.h"
 
@@ -62,7 +63,7 @@ class ConsistencyChecker {
   std::map<Key, std::map<NodeId, std::uint64_t>> sums_;  // By node; recent indexes only.
   LogIndex hashing_;
   bool has_new_sums_ = false;
-  LaneTask<Result<std::uint64_t>> hash_{context_, Lane::kTransfer};
+  LaneTask<Result<std::uint64_t>> hash_{context_, kTransferLane};
 };
 
 }  // namespace firn

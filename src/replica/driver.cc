@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/descriptor_shortage.h"
+#include "replica/lanes.h"
 #include "replica/membership_rules.h"
 #include "wal/operations.h"
 
@@ -113,7 +114,7 @@ Driver::~Driver() {
   proposals_.AbortPending();
   FinishChange(CommandStatus::kUnknown);
   // The lane is FIFO, so this waits until stores have been closed and removed.
-  LaneTask<bool>(context_, Lane::kTransfer).Start([] { return true; });
+  LaneTask<bool>(context_, kTransferLane).Start([] { return true; });
 }
 
 // --- Inputs.
@@ -852,7 +853,7 @@ void Driver::DropFetched() {
 void Driver::SweepRetired() {
   for (RetiredStore& store : std::exchange(retired_, {})) {
     if (store.to_close != nullptr) {
-      context_.scheduler.Submit(Lane::kTransfer, [engine = std::move(store.to_close)] {
+      context_.scheduler.Submit(kTransferLane, [engine = std::move(store.to_close)] {
         static_cast<void>(engine->Close());
       });
     }

@@ -26,12 +26,14 @@
 
 #include "base/planted_defect.h"
 #include "db/engine.h"
+#include "db/lanes.h"
 #include "firn/result.h"
 #include "raft/raft.h"
 #include "replica/checkpoint_transfer.h"
 #include "replica/consistency_checker.h"
 #include "replica/driver_context.h"
 #include "replica/forwarder.h"
+#include "replica/lanes.h"
 #include "replica/log_scrubber.h"
 #include "replica/node_opener.h"
 #include "replica/proposals.h"
@@ -256,11 +258,11 @@ class Driver final : private RaftHost {
   StoreRepair repair_{context_};
   LogScrubber scrubber_{context_, node_};
   // Declared last: their destructors wait for tasks that use the members above.
-  LaneTask<Result<RaftLog::Places>> write_{context_, Lane::kRaftLog};
-  LaneTask<Result<bool>> switch_{context_, Lane::kRaftLog};  // To the replacement store.
-  LaneTask<bool> refill_{context_, Lane::kRaftLog};
-  LaneTask<Result<void>> release_{context_, Lane::kFlush};
-  LaneTask<Result<void>> sync_{context_, Lane::kLogSync};
+  LaneTask<Result<RaftLog::Places>> write_{context_, kRaftLogLane};
+  LaneTask<Result<bool>> switch_{context_, kRaftLogLane};  // To the replacement store.
+  LaneTask<bool> refill_{context_, kRaftLogLane};
+  LaneTask<Result<void>> release_{context_, kFlushLane};
+  LaneTask<Result<void>> sync_{context_, kLogSyncLane};
 };
 
 }  // namespace firn

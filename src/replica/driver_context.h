@@ -13,6 +13,7 @@
 #include "base/mutex.h"
 #include "base/planted_defect.h"
 #include "env/scheduler.h"
+#include "replica/lanes.h"
 #include "replica/node_directory.h"
 #include "replica/requests.h"
 #include "replica/timings.h"
@@ -63,7 +64,7 @@ struct DriverContext {
 
   // Runs after the transfer jobs already queued. If it fails, a restart cleans up.
   void RemoveInBackground(const std::string& path) const {
-    scheduler.Submit(Lane::kTransfer,
+    scheduler.Submit(kTransferLane,
                      [this, path] { static_cast<void>(RemoveDirectory(files, path)); });
   }
 };

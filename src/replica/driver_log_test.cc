@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/client_testing.h"
+#include "replica/lanes.h"
 
 namespace firn::driver_log_test {
 namespace {
@@ -164,7 +165,7 @@ TEST(DriverLog, ProcessDurabilitySyncsTheLogDuringALongTransfer) {
     syncs += operation.kind == OperationKind::kSync && operation.path.ends_with(".wal") ? 1 : 0;
   });
   int syncs_during_transfer = 0;
-  node.scheduler().Submit(Lane::kTransfer, [&] {  // Occupies the lane while the cluster runs.
+  node.scheduler().Submit(kTransferLane, [&] {  // Occupies the lane while the cluster runs.
     Client().Put(node, "key", "value");
     cluster.Steps(15);
     syncs_during_transfer = syncs;

@@ -10,6 +10,7 @@
 
 #include "firn/result.h"
 #include "replica/driver_context.h"
+#include "replica/lanes.h"
 #include "replica/node_directory.h"
 
 namespace firn {
@@ -40,8 +41,8 @@ class LogScrubber {
   std::uint64_t ticks_to_round_ = context_.config.scrub_round_ticks;
   std::uint64_t rounds_to_reread_ = context_.config.scrub_rounds_per_reread;
   std::optional<Error> damage_;
-  LaneTask<Result<LogMark>> checking_{context_, Lane::kRaftLog};
-  LaneTask<std::optional<Error>> rereading_{context_, Lane::kTransfer};
+  LaneTask<Result<LogMark>> checking_{context_, kRaftLogLane};
+  LaneTask<std::optional<Error>> rereading_{context_, kTransferLane};
 };
 
 }  // namespace firn

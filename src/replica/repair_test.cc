@@ -3,6 +3,7 @@
 // (docs/internals/repair.md).
 #include <gtest/gtest.h>
 
+#include "db/lanes.h"
 #include "replica/client_testing.h"
 #include "replica/damage_testing.h"
 #include "replica/etcd_rows.h"
@@ -231,7 +232,7 @@ TEST_F(RepairTest, ALeaderFindsItsDamageWhenAFollowerRejectsItsSnapshot) {
 
 TEST_F(RepairTest, ALeaderWhoseFlushesHangHandsOverAndRevokesNoLease) {
   ExecuteEtcd(cluster_, a_, etcd::Grant{.lease = 7, .seconds = 2});
-  a_.scheduler().HoldLane(Lane::kFlush, true);
+  a_.scheduler().HoldLane(kFlushLane, true);
   Client client;
   for (int i = 0; i < 100 && a_.machine().HasRoom(); ++i) {
     client.Put(a_, "key" + std::to_string(i), std::string(20'000, 'v'));
@@ -242,7 +243,7 @@ TEST_F(RepairTest, ALeaderWhoseFlushesHangHandsOverAndRevokesNoLease) {
   ASSERT_TRUE(cluster_.StepUntil([&] { return cluster_.Leader() && cluster_.Leader() != &a_; }));
   Put("precious", kPrecious);
   EXPECT_TRUE(OpenRows(cluster_.Leader()->machine().engine(), etcd::LeaseRows())->valid());
-  a_.scheduler().HoldLane(Lane::kFlush, false);
+  a_.scheduler().HoldLane(kFlushLane, false);
   ExpectHealed();
 }
 

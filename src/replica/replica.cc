@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "replica/lanes.h"
 
 namespace firn {
 
@@ -68,7 +69,7 @@ Result<std::unique_ptr<Replica>> Replica::Start(ReplicaSetup setup) {
     const MutexLock lock(replica->mutex_);
     replica->has_ended_ = false;  // Only now is there a task for the destructor to wait for.
   }
-  own.node.environment.scheduler->Submit(Lane::kReplica, [self = replica.get()] { self->Run(); });
+  own.node.environment.scheduler->Submit(kReplicaLane, [self = replica.get()] { self->Run(); });
   return replica;
 }
 

@@ -2,6 +2,7 @@
 #include "env/testing/stepped_scheduler.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "base/check.h"
 
@@ -18,17 +19,16 @@ constexpr nanoseconds kDeadlockAfter = std::chrono::hours(1);
 SteppedScheduler::~SteppedScheduler() { RunUntilIdle(); }
 
 bool SteppedScheduler::RunOne() {
-  std::array<LaneState*, kLaneCount> runnable{};
-  std::size_t count = 0;
-  for (LaneState& lane : lanes_) {
+  std::vector<LaneState*> runnable;
+  for (auto& [name, lane] : lanes_) {
     if (!lane.running && !lane.tasks.empty()) {
-      runnable[count++] = &lane;
+      runnable.push_back(&lane);
     }
   }
-  if (count == 0) {
+  if (runnable.empty()) {
     return false;
   }
-  LaneState& lane = *runnable[random_.Below(count)];
+  LaneState& lane = *runnable[random_.Below(runnable.size())];
   const std::function<void()> task = std::move(lane.tasks.front());
   lane.tasks.pop_front();
   lane.running = true;
@@ -44,14 +44,14 @@ void SteppedScheduler::RunUntilIdle() {
 
 std::size_t SteppedScheduler::pending() const {
   std::size_t count = 0;
-  for (const LaneState& lane : lanes_) {
+  for (const auto& [name, lane] : lanes_) {
     count += lane.tasks.size();
   }
   return count;
 }
 
 void SteppedScheduler::Submit(Lane lane, std::function<void()> task) {
-  lanes_[static_cast<std::size_t>(lane)].tasks.push_back(std::move(task));
+  lanes_[lane.name].tasks.push_back(std::move(task));
 }
 
 TimerId SteppedScheduler::Every(nanoseconds interval, std::function<void()> task) {

@@ -7,11 +7,11 @@
 // Aborts if the code under test deadlocks. Not thread-safe.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
+#include <string_view>
 
 #include "base/random.h"
 #include "env/scheduler.h"
@@ -32,9 +32,7 @@ class SteppedScheduler final : public Scheduler {
   // Sets how far the wall clock is ahead of the right time.
   void SetWallClockError(std::chrono::milliseconds error) { clock_.error = error; }
   // While a lane is held its tasks wait, as behind one that hangs.
-  void HoldLane(Lane lane, bool is_held) {
-    lanes_[static_cast<std::size_t>(lane)].running = is_held;
-  }
+  void HoldLane(Lane lane, bool is_held) { lanes_[lane.name].running = is_held; }
 
   void Submit(Lane lane, std::function<void()> task) override;
   TimerId Every(std::chrono::nanoseconds interval, std::function<void()> task) override;
@@ -72,7 +70,7 @@ class SteppedScheduler final : public Scheduler {
 
   Random random_;
   SkewedClock clock_;
-  std::array<LaneState, kLaneCount> lanes_;
+  std::map<std::string_view, LaneState> lanes_;  // By name.
   std::map<TimerId, Timer> timers_;
   TimerId last_timer_ = 0;
   bool timer_running_ = false;

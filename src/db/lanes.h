@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The lanes of the engine's background work.
+#pragma once
+
+#include "env/scheduler.h"
+
+namespace firn {
+
+// Flushes and level 0: writers wait for it.
+inline constexpr Lane kFlushLane{"firn-flush", Lane::Work::kLong};
+// Compactions of the deeper levels.
+inline constexpr Lane kCompactionLane{"firn-compact", Lane::Work::kBackground};
+// Prepares memory ahead of writers and readers: 1 ms per task at most.
+inline constexpr Lane kPrepareLane{"firn-prepare"};
+// Syncs flushed tables and publishes them.
+inline constexpr Lane kSyncLane{"firn-sync"};
+// Rereads stored files in short steps.
+inline constexpr Lane kScrubLane{"firn-scrub", Lane::Work::kOptional};
+
+}  // namespace firn

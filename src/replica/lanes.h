@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The lanes of a replica's work.
+#pragma once
+
+#include "env/scheduler.h"
+
+namespace firn {
+
+// The main loop: one task for the replica's whole lifetime.
+inline constexpr Lane kReplicaLane{"firn-replica", Lane::Work::kLong};
+// Writes and syncs of the log: acknowledgements wait for it.
+inline constexpr Lane kRaftLogLane{"firn-raft-log"};
+// Periodic syncs of the log at process durability.
+inline constexpr Lane kLogSyncLane{"firn-log-sync"};
+// Whole-store work: checkpoint transfers and consistency checks.
+inline constexpr Lane kTransferLane{"firn-transfer", Lane::Work::kLong};
+
+}  // namespace firn
