@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config.h"
 
-#include "base/edit_distance.h"
-
 #define TOML_EXCEPTIONS 0
 #include <regex.h>
 #include <toml++/toml.h>
@@ -12,8 +10,8 @@
 #include <array>
 
 #include "base/check.h"
+#include "base/edit_distance.h"
 #include "base/saved_text.h"
-#include "base/text.h"
 #include "db/open.h"
 #include "env/posix_file_system.h"
 #include "firn/limits.h"
