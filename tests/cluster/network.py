@@ -142,7 +142,7 @@ def move_into_a_network():
         if shutil.which(program) is None:
             raise Unavailable(f"there is no {program}: install iproute2 and util-linux")
     if len(os.listdir("/proc/self/task")) != 1:
-        raise Unavailable("this process has threads by now: run this file of tests alone")
+        raise RuntimeError("this process has threads by now: run this file of tests alone")
     try:
         _call(_LIBC.unshare, CLONE_NEWNET)
     except OSError as error:

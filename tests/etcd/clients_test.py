@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs third-party etcd clients against Firn, installed from their registries. A test is skipped if
-its client cannot be installed."""
+"""Runs third-party etcd clients against Firn, installed from their registries."""
 import os
 import pathlib
 import shutil
@@ -17,11 +16,10 @@ TALK_SECONDS_MAX = 60
 
 
 def installed(*words, directory):
-    """Runs an install command, and skips the test if it fails."""
+    """Runs an install command that must succeed."""
     done = subprocess.run(words, cwd=directory, capture_output=True, text=True,
                           timeout=INSTALL_SECONDS_MAX, check=False)
-    if done.returncode != 0:
-        pytest.skip(f"{' '.join(map(str, words))}: {done.stderr[-300:]}")
+    assert done.returncode == 0, f"{words}: {done.stdout[-2000:]}{done.stderr[-2000:]}"
 
 
 def talk(*words, scheme="", **environment):

@@ -19,7 +19,7 @@ SUITES = ("common", "e2e")
 
 
 class Unavailable(Exception):
-    """etcd cannot be built here; the message says why."""
+    """This machine lacks a program or a right. A step that fails is an error instead."""
 
 
 def find_go(minimum=GO_VERSION_MIN):
@@ -66,7 +66,7 @@ class EtcdRelease:
             self._run("get", "-t", *(f"{package}@v{VERSION}" for package in packages))
         except subprocess.CalledProcessError:
             module.unlink()
-            raise Unavailable("`go get` failed: it needs Go's module proxy") from None
+            raise
 
     @property
     def etcd(self):

@@ -21,6 +21,5 @@ def find_kubernetes(*programs: str) -> pathlib.Path:
         done = subprocess.run(["micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge",
                                "kubernetes-server", "kubernetes-client"],
                               capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            pytest.skip(f"micromamba cannot install kubernetes-server: {done.stderr[-500:]}")
+        assert done.returncode == 0, f"cannot install kubernetes-server: {done.stderr[-3000:]}"
     return prefix / "bin"

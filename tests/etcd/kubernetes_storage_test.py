@@ -31,10 +31,7 @@ def build(folder: pathlib.Path) -> pathlib.Path:
     (folder / "testserver").mkdir(parents=True, exist_ok=True)
     if not (folder / "go.mod").exists():
         go("mod", "init", MODULE)
-    try:
-        go("get", "-t", f"{PACKAGE}@{RELEASE}")
-    except subprocess.CalledProcessError:
-        raise Unavailable("`go get` failed: it needs Go's module proxy") from None
+    go("get", "-t", f"{PACKAGE}@{RELEASE}")
     for source in pathlib.Path(go("list", "-f", "{{.Dir}}", PACKAGE).strip()).glob("*.go"):
         (folder / source.name).write_text(
             source.read_text().replace(f'"{PACKAGE}/testserver"', f'"{MODULE}/testserver"'))

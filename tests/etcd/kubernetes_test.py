@@ -30,8 +30,7 @@ def test_kubernetes_integration_tests_pass(tmp_path):
     for words in (["get", "-t", f"{tests}@{RELEASE}"], ["test", "-c", "-o", SUITE, tests]):
         done = subprocess.run([go, *words], cwd=tmp_path, env=environment, capture_output=True,
                               text=True, timeout=BUILD_SECONDS_MAX, check=False)
-        if done.returncode != 0:
-            pytest.skip(f"go {' '.join(words)}: {done.stderr[-500:]}")
+        assert done.returncode == 0, f"go {' '.join(words)}: {done.stderr[-3000:]}"
     with Firn() as server:
         environment["KUBE_INTEGRATION_ETCD_URL"] = f"http://{server.address}"
         done = subprocess.run([tmp_path / SUITE, "-test.v"], cwd=tmp_path, env=environment,

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs Patroni's behave suite, with Firn coordinating PostgreSQL failover. The suite is not
-packaged, so FIRN_PATRONI must point to Patroni's sources."""
+"""Runs Patroni's behave suite, with Firn coordinating PostgreSQL failover. The suite is only in
+Patroni's sources: those in FIRN_PATRONI, or else those that ./dev soak downloads."""
 import os
 import pathlib
 import re
@@ -13,6 +13,8 @@ import pytest
 
 from servers import PROGRAM, in_network_namespace
 
+SOURCES = pathlib.Path(os.environ.get("FIRN_PATRONI")
+                       or pathlib.Path(__file__).parents[2] / "build/patroni/source")
 POSTGRES = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
 CLIENT = ("behave", "coverage", "psycopg[binary]", "psutil", "setuptools")
 SECONDS_MAX = 5400
@@ -23,23 +25,19 @@ EXCLUDED = ("citus", "ignored_slots")
 @pytest.fixture(name="suite")
 def _suite():
     """Yields the suite's directory and an environment for the postgres user."""
-    sources = os.environ.get("FIRN_PATRONI")
-    if not sources:
-        pytest.skip("FIRN_PATRONI does not point to Patroni's sources")
+    if not (SOURCES / "features").is_dir():
+        pytest.skip(f"{SOURCES} does not hold Patroni's sources: set FIRN_PATRONI")
     if not POSTGRES:
         pytest.skip("PostgreSQL is not installed: apt-get install postgresql")
     if os.getuid() != 0:
         pytest.skip("needs root to create a network namespace")
     home = pathlib.Path(tempfile.mkdtemp(prefix="firn-patroni-"))  # Shared with postgres.
     folder = home / "patroni"
-    shutil.copytree(sources, folder)
+    shutil.copytree(SOURCES, folder)
     python = home / "python"
     subprocess.run([sys.executable, "-m", "venv", python], check=True)
-    installed = subprocess.run(
-        [python / "bin/pip", "install", "-q", *CLIENT, "-r", folder / "requirements.txt"],
-        capture_output=True, text=True, check=False)
-    if installed.returncode != 0:
-        pytest.skip(installed.stderr[-500:])
+    subprocess.run([python / "bin/pip", "install", "-q", *CLIENT, "-r", folder / "requirements.txt"],
+                   check=True)
     programs = home / "bin"
     programs.mkdir()
     shutil.copy(PROGRAM, programs / "etcd")

@@ -14,10 +14,7 @@ firn_install_test(fetching outside fetching_test.py ${PROJECT_SOURCE_DIR}
 foreach(way git sdist)
   firn_install_test(python_${way} outside python_package_test.py ${PROJECT_SOURCE_DIR} ${way})
 endforeach()
-find_program(NPM npm)
-if(NPM)
-  firn_install_test(node outside node_package_test.py ${PROJECT_SOURCE_DIR})
-endif()
+firn_install_test(node outside node_package_test.py ${PROJECT_SOURCE_DIR})
 if(FIRN_SERVER)
   firn_install_test(packages quick packages_test.py ${PROJECT_BINARY_DIR})
   # Installs the packages built by `./dev package`.

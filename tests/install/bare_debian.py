@@ -57,12 +57,7 @@ class BareDebian:
     @classmethod
     def make(cls, root):
         check_available()
-        source = mirror()
-        done = subprocess.run(["debootstrap", "--variant=minbase", SUITE, root, source], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
-                              timeout=SECONDS_MAX)
-        if done.returncode != 0:
-            raise Unavailable(f"debootstrap failed: {done.stdout[-400:]}")
+        run("debootstrap", "--variant=minbase", SUITE, root, mirror())
         return cls(root)
 
     def copy(self, root):

@@ -48,7 +48,7 @@ def has_wheel(pip, requirement, version):
 
 
 class Requirements(unittest.TestCase):
-    @unittest.skipIf(sys.argv[2] == "git", "slow: ./dev soak asks the package index")
+    @unittest.skipIf(sys.argv[2] == "git", "install.python_sdist asks the package index")
     def test_grpcio_tools_have_a_wheel_for_every_python_that_grpcio_has_one_for(self):
         project = tomllib.loads((SOURCE / "pyproject.toml").read_text("utf-8"))
         tools = [each for each in map(Requirement, project["build-system"]["requires"])
@@ -91,4 +91,4 @@ class Installed(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[:1], verbosity=2)
