@@ -1,13 +1,33 @@
 # SPDX-License-Identifier: Apache-2.0
-# One libFuzzer program for each parser; the seeds of NAME_fuzz are in corpus/NAME_fuzz.
-add_custom_target(fuzz_targets)
+# One target for each parser; the seeds of NAME_fuzz are in corpus/NAME_fuzz. With FIRN_FUZZ each is
+# a libFuzzer program. Otherwise one test includes them all, so their file-local names must differ.
+if(FIRN_FUZZ)
+  add_custom_target(fuzz_targets)
+else()
+  firn_test(fuzz_corpus_test SOURCES corpus_test.cc LINKS firn_server)
+  target_include_directories(fuzz_corpus_test PRIVATE . ${CMAKE_CURRENT_BINARY_DIR})
+  file(GENERATE OUTPUT targets.inc CONTENT "$<TARGET_PROPERTY:fuzz_corpus_test,FIRN_INCLUDES>
+#define FIRN_TARGETS $<TARGET_PROPERTY:fuzz_corpus_test,FIRN_TARGETS>\n")
+endif()
+
+# firn_fuzz(SOURCE LIBRARY…)
 function(firn_fuzz source)
   cmake_path(GET source STEM name)
-  add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE firn_build_flags firn_env_testing ${ARGN})
-  target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
-  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  add_dependencies(fuzz_targets ${name})
+  if(FIRN_FUZZ)
+    add_executable(${name} ${source})
+    target_link_libraries(${name} PRIVATE firn_build_flags firn_env_testing ${ARGN})
+    target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+    target_compile_options(${name} PRIVATE -fsanitize=fuzzer-no-link)
+    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+    add_dependencies(fuzz_targets ${name})
+  else()
+    target_link_libraries(fuzz_corpus_test PRIVATE ${ARGN})
+    set(entry LLVMFuzzerTestOneInput)
+    set_property(TARGET fuzz_corpus_test APPEND_STRING PROPERTY FIRN_INCLUDES
+      "#define ${entry} ${name}\n#include \"${source}\"\n#undef ${entry}\n")
+    set_property(TARGET fuzz_corpus_test APPEND_STRING PROPERTY FIRN_TARGETS
+      "{\"${name}\", ${name}}, ")
+  endif()
 endfunction()
 
 firn_fuzz(operations_fuzz.cc firn_wal)
@@ -23,13 +43,13 @@ if(FIRN_SERVER)
   firn_fuzz(json_line_fuzz.cc firn_node)
   firn_fuzz(peer_fuzz.cc firn_peer)
   firn_fuzz(raft_fuzz.cc firn_raft)
-  target_include_directories(raft_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   firn_fuzz(replica_fuzz.cc firn_replica)
-  # Only the sources that validate requests, instrumented for the fuzzer.
   find_package(GTest REQUIRED)
   find_package(OpenSSL REQUIRED)
   firn_fuzz(request_fuzz.cc firn_messages firn_replica OpenSSL::Crypto GTest::gtest)
-  target_include_directories(request_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+endif()
+if(FIRN_SERVER AND FIRN_FUZZ)
+  # Only the sources that validate requests, instrumented for the fuzzer.
   foreach(name page rpc_error validation)
     target_sources(request_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/server/services/${name}.cc)
   endforeach()

@@ -43,7 +43,7 @@ Outcome DecodeInPieces(std::string_view stream, std::size_t payload_max, std::si
 }
 
 // Splits the input into frames with valid checksums, which random input rarely has.
-std::string Sealed(std::string_view input) {
+std::string SealedFrames(std::string_view input) {
   std::string stream;
   while (input.size() > 2) {
     const std::size_t length =
@@ -84,7 +84,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const auto knob = static_cast<std::uint8_t>(input.front());
   input.remove_prefix(1);
-  for (const std::string& stream : {std::string(input), Sealed(input)}) {
+  for (const std::string& stream : {std::string(input), SealedFrames(input)}) {
     const Outcome whole = DecodeInPieces(stream, knob * std::size_t{16}, stream.size());
     FIRN_CHECK(DecodeInPieces(stream, knob * std::size_t{16}, 1 + knob % 13) == whole);
   }
