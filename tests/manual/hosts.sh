@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
 # Simulates machines for deploy_test.py, and replaces ssh, systemctl and docker. A host has its own
 # network, name and mounts, and runs one daemon.
 
@@ -61,8 +62,8 @@ attach() { on "$1" mount --bind --mkdir -o "${4:-rw}" "$2" "$3"; }
 
 # start_daemon HOST COMMAND...
 start_daemon() {
-  on "$1" sh -c 'echo $$ >"$0"; cd /var/lib/firn; exec env -i PATH=/usr/bin "$@"' \
-    "/run/$1.pid" "${@:2}" &>>"$HOME/$1.log" &
+  on "$1" sh -c "echo \$\$ >/run/$1.pid; cd /var/lib/firn; exec env -i PATH=/usr/bin \"\$@\"" \
+    - "${@:2}" &>>"$HOME/$1.log" &
 }
 
 # stop_daemon HOST SIGNAL
@@ -76,13 +77,14 @@ ssh() { on "${1#root@}" bash -euo pipefail -c "${*:2}"; }
 unit() { sed -n "s/^$1=//p" /etc/systemd/system/firn.service; }
 
 systemctl() {
-  local host
+  local host command
   host=$(hostname)
   case $* in
     "start firn" | "enable --now firn")
       rm -f "/run/$host.ready"
+      read -ra command < <(unit ExecStart)
       start_daemon "$host" "FIRN_READY_FILE=/run/$host.ready" \
-        setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups $(unit ExecStart)
+        setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups "${command[@]}"
       until [ -e "/run/$host.ready" ]; do kill -0 $!; sleep 0.1; done
       ;;
     "stop firn") stop_daemon "$host" TERM ;;
@@ -102,7 +104,7 @@ docker_run() {
       --name) host=$2; add_host "$host" ;;
       --hostname) [ "$2" = "$host" ] ;;
       -e) variables+=("$2") ;;
-      --env-file) variables+=($(<"$2")) ;;
+      --env-file) mapfile -t -O "${#variables[@]}" variables < <(grep . "$2") ;;
       --group-add) groups+=,$2 ;;
       -v)
         IFS=: read -r source target mode <<<"$2"
@@ -117,14 +119,19 @@ docker_run() {
     esac
     shift 2
   done
-  echo "${variables[@]}" setpriv --reuid firn --regid firn --groups "$groups" >"/run/$host.exec"
-  start_daemon "$host" $(<"/run/$host.exec") "${image_command[@]}"
+  local prefix=("${variables[@]}" setpriv --reuid firn --regid firn --groups "$groups")
+  printf '%s\n' "${prefix[@]}" >"/run/$host.exec"
+  start_daemon "$host" "${prefix[@]}" "${image_command[@]:?}"
 }
 
 docker() {
+  local prefix
   case "$1 $2" in
     "run -d") docker_run "${@:3}" ;;
-    exec\ *) on "$2" env -i PATH=/usr/bin $(<"/run/$2.exec") "${@:3}" ;;
+    exec\ *)
+      mapfile -t prefix <"/run/$2.exec"
+      on "$2" env -i PATH=/usr/bin "${prefix[@]}" "${@:3}"
+      ;;
     "network create") ;;
     *) return 2 ;;
   esac
