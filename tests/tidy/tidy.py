@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks what no compiler can: the glossary, dependencies, and the links and commands in the docs.
+"""Checks what no compiler can: the glossary, dependencies, what tests read, and links in the docs.
 
 `tidy.py [ROOT]` prints "path:line: rule: what to do" for each finding, and fails if there is one.
 """
@@ -47,6 +47,7 @@ GUARDED_HEADERS = [
                   "fuzz/request_fuzz.cc")),
     ("toml++/", ("src/server/config.cc",)),
 ]
+TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
 FOR_TESTS = re.compile(r"(env/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")
 # Time, randomness and threads go through interfaces, so that tests can control them.
 # Each row: pattern, what to use instead, places that are exempt.
@@ -65,6 +66,13 @@ INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 INVARIANT = re.compile(r"\bI-[A-Z]\d+\b")
 METHOD = re.compile(r"`([A-Z]\w+)::(\w+)`")
+FRIEND = re.compile(r"\bfriend\s+(?:class\s+|struct\s+)?(?:\w+::)*(\w+)(?:<.*>)?;")
+# A relative path that climbs, after a name for the root of the repository if there is one.
+CLIMB = re.compile(r"""(\b(?:\w*ROOT|SOURCE|(?:PROJECT|CMAKE)_SOURCE_DIR)\b[}\s/+,]*)?"""
+                   r"""["']?((?:/?(?<![\w.])\.\.(?![\w.]))+)""")
+PYTHON_CLIMB = re.compile(r"\b(__file__|ROOT|SOURCE)\b\)?(?:\.resolve\(\))?"
+                          r"((?:\.parents\[\d+\]|\.parent\b)+)")
+HOME_FOLDER = re.compile(r"""["'](~|/home|/root)/|Path\.home\(|expanduser\(|homedir\(""")
 
 
 def is_test(path: str) -> bool:
@@ -154,6 +162,34 @@ def check_dependencies(tree: Tree, path: str, number: int, line: str) -> None:
             tree.report(path, number, "determinism", f"use {instead}")
 
 
+def check_friend(tree: Tree, path: str, number: int, name: str) -> None:
+    """A friend is a part of its class if the same header or its source defines it."""
+    stem = posixpath.splitext(path)[0]
+    definition = rf"\b(?:class|struct)\s[^;{{(]*?\b{name}(?:\s+final)?\s*(?::[^:;][^;]*?)?{{"
+    if not any(tree.matches(stem + suffix, definition) for suffix in (".h", ".cc")):
+        tree.report(path, number, "friend", f"hand {name} what it uses")
+
+
+def leaves_repository(path: str, line: str) -> bool:
+    """Whether a path in this line of a test starts in a home folder or climbs above the root."""
+    depth = path.count("/")
+    for root, steps in CLIMB.findall(line):
+        if steps.count("..") > (0 if root else depth):
+            return True
+    for start, steps in PYTHON_CLIMB.findall(line):
+        climbed = steps.count(".parent") + sum(map(int, re.findall(r"\d+", steps)))
+        if climbed > (depth + 1 if start == "__file__" else 0):
+            return True
+    return HOME_FOLDER.search(line) is not None
+
+
+def check_is_built(tree: Tree, path: str) -> None:
+    """A test that no CMake file names never runs."""
+    folder, name = posixpath.split(path)
+    if name not in tree.matches(f"{folder}/CMakeLists.txt", r"[\w.]+"):
+        tree.report(path, 1, "unbuilt", f"add it to {folder}/CMakeLists.txt")
+
+
 def check_link(tree: Tree, path: str, number: int, target: str, anchor: str) -> None:
     linked = posixpath.join(posixpath.dirname(path), target) if target else path
     if not (tree.root / linked).exists():
@@ -196,6 +232,12 @@ def check(root: str) -> list[tuple[str, int, str, str]]:
                 tree.report(path, number, "invariant", f"{name} is not in docs/invariants.md")
             if path.endswith((".cc", ".h")):
                 check_dependencies(tree, path, number, line)
+            if path.startswith("src/") and (friend := FRIEND.search(line.split("//")[0])):
+                check_friend(tree, path, number, friend[1])
+            if TEST_CODE.search(path) and leaves_repository(path, line):
+                tree.report(path, number, "outside", "a test reads only files of the repository")
+        if path.endswith(("_test.cc", "_fuzz.cc")):
+            check_is_built(tree, path)
         if path.endswith(".md"):
             check_document(tree, path)
     return sorted(tree.findings)
