@@ -7,6 +7,9 @@
 #   concurrent  ./dev soak, under ThreadSanitizer
 #   timed       ./dev soak: runs for FIRN_SOAK_MINUTES
 #   outside     ./dev soak: other projects' suites, packages, upgrades
+#
+# Register a test even if it needs a program that may be missing. It then skips with a reason, which
+# ./dev lists (tests/skips).
 enable_testing()
 find_package(GTest REQUIRED)
 include(GoogleTest)

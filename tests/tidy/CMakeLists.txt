@@ -1,2 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_python_test(tidy.rules quick SCRIPT tidy_test.py)
+firn_python_test(tidy.clang_tidy quick PYTEST clang_tidy_test.py)

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""clang-tidy over every source file but the tests, skipping what passed as it stands.
+"""Runs clang-tidy on every file that changed since it last passed. Tests are not checked.
+
+RECORD is committed, so that a clean clone knows what passed. It has a digest for each source and
+header, of the file, the .clang-tidy files above it and the version of clang-tidy.
 
 Most of the time goes into other projects' headers, so the sources of a target are checked as the
-unit that CMake joins them into. What passed is remembered in BUILD/clang-tidy.json as a
-hash of all that the verdict depends on: the file, the project's headers that it includes, directly
-or not, .clang-tidy, the compile command and the version of clang-tidy. System headers are not in
-the hash: after an upgrade of theirs use --fresh.
+unit that CMake joins them into. A changed header is checked in one unit that includes it. What it
+causes in files that did not change is only found by --all.
 """
 
 import argparse
@@ -19,144 +20,149 @@ import re
 import subprocess
 import sys
 
+RECORD = "tests/tidy/clang_tidy_passed.txt"
+RECORD_TITLE = "# The files that clang-tidy has passed. ./dev lint writes this file; commit it."
 INCLUDE = re.compile(r'^\s*#\s*include\s+["<]([^">]+)[">]', re.MULTILINE)
 INCLUDE_ROOTS = ("src", "include", "tests", "bench")
+SOURCE_SUFFIXES = (".cc", ".c")
+SETTINGS = ".clang-tidy"
 PROGRAM = "clang-tidy-19"
 
 
 class Checker:
-    def __init__(self, root, build, program):
+    """All paths are relative to the root."""
+
+    def __init__(self, root: pathlib.Path, build: pathlib.Path, program: str) -> None:
         self.root = root
         self.build = build
         self.program = program
-        self.notes = build / "clang-tidy.json"  # File to the hash with which it passed.
-        self.texts = {}
-        self.includes = {}  # By file: what it may include, as paths.
-        self.parts = {}  # By file: as made_of has them.
-        settings = (root / ".clang-tidy", *sorted((root / "src").rglob(".clang-tidy")))
-        self.rules = b"".join(path.read_bytes() for path in settings) + subprocess.run(
-            [program, "--version"], check=True, capture_output=True).stdout
-        for path in settings[1:]:  # clang-tidy looks for them above the joined unit.
-            mirror = build / path.relative_to(root)
-            mirror.parent.mkdir(parents=True, exist_ok=True)
-            mirror.write_bytes(path.read_bytes())
-        self.commands = {}
+        self.texts: dict[str, bytes | None] = {}
+        self.includes: dict[str, list[str]] = {}
+        about = subprocess.run([program, "--version"], check=True, capture_output=True).stdout
+        self.version = re.findall(rb"version (\S+)", about)[0]  # The rest describes the machine.
+        self.units: dict[str, set[str]] = {}  # The project's files in each unit.
         for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-            path = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
-            self.commands.setdefault(path, []).append(entry["command"])
+            unit = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
+            files = self.files_of(unit)
+            if not any(file.endswith("_test.cc") for file in files):
+                self.units[unit] = files
 
-    def text(self, path):
+    def text(self, path: str) -> bytes | None:
         if path not in self.texts:
             full = self.root / path
             self.texts[path] = full.read_bytes() if full.is_file() else None
         return self.texts[path]
 
-    def included_by(self, path):
-        """Where the headers may be that a file includes itself."""
+    def included_by(self, path: str) -> list[str]:
+        """The files that a file includes directly, under any of the include roots."""
         if path not in self.includes:
-            places = (os.path.dirname(path), *INCLUDE_ROOTS)
-            self.includes[path] = [
-                os.path.relpath(self.root / place / name, self.root)
-                for name in INCLUDE.findall(self.text(path).decode(errors="replace"))
-                for place in places]
+            names = INCLUDE.findall((self.text(path) or b"").decode(errors="replace"))
+            candidates = (os.path.relpath(self.root / place / name, self.root)
+                          for name in names for place in (os.path.dirname(path), *INCLUDE_ROOTS))
+            self.includes[path] = [each for each in candidates if self.text(each) is not None]
         return self.includes[path]
 
-    def made_of(self, path):
-        """The file and every file of the project that it includes."""
-        if path not in self.parts:
-            found, ahead = set(), [path]
-            while ahead:
-                here = ahead.pop()
-                if here not in found and self.text(here) is not None:
-                    found.add(here)
-                    ahead += self.included_by(here)
-            self.parts[path] = sorted(found)
-        return self.parts[path]
+    def files_of(self, unit: str) -> set[str]:
+        """The project's files that a unit consists of, without generated ones."""
+        found, ahead = set(), [unit]
+        while ahead:
+            path = ahead.pop()
+            if path not in found:
+                found.add(path)
+                ahead += self.included_by(path)
+        foreign = ("..", os.path.relpath(self.build, self.root) + "/", "build/")
+        return {path for path in found if not path.startswith(foreign)}
 
-    def sources_of(self, path: str) -> list[str]:
-        """The project's sources in a unit, without generated ones."""
-        return [part for part in self.made_of(path)
-                if part.endswith((".cc", ".c")) and not part.startswith(("..", "build/"))]
+    def sources_of(self, unit: str) -> set[str]:
+        return {path for path in self.units[unit] if path.endswith(SOURCE_SUFFIXES)}
 
-    def is_checked(self, path: str) -> bool:
-        sources = self.sources_of(path)
-        return bool(sources) and not any(part.endswith("_test.cc") for part in sources)
+    def record_line(self, path: str) -> str:
+        settings = (str(folder / SETTINGS) for folder in pathlib.PurePath(path).parents)
+        digest = hashlib.sha256(self.version)
+        for text in filter(None, map(self.text, (path, *settings))):
+            digest.update(hashlib.sha256(text).digest())
+        return f"{path} {digest.hexdigest()[:16]}"
 
-    def digest(self, path):
-        state = hashlib.sha256(self.rules)
-        state.update("\n".join(self.commands[path]).encode())
-        for part in self.made_of(path):
-            state.update(f"\n{part} {len(self.text(part))}\n".encode() + self.text(part))
-        return state.hexdigest()
+    def choose_units(self, changed: set[str]) -> list[str]:
+        """The units of the changed sources, and enough others to cover the changed headers."""
+        chosen = {unit for unit in self.units if self.sources_of(unit) & changed}
+        covered = {path for unit in chosen for path in self.units[unit]}
+        for header in sorted(changed):
+            if header not in covered:
+                unit = self.best_unit_for(header)
+                chosen.add(unit)
+                covered |= self.units[unit]
+        # The largest start first, so that none of them runs alone at the end.
+        return sorted(chosen, key=lambda unit: (-len(self.units[unit]), unit))
 
-    def passes(self, path):
-        done = subprocess.run([self.program, "-p", self.build, "--quiet", self.root / path],
-                              check=False, text=True, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE)
-        if done.returncode != 0:
-            print(done.stdout + done.stderr, flush=True)
-        else:
-            print(done.stdout, end="", flush=True)  # Advice.
+    def best_unit_for(self, header: str) -> str:
+        """That of its own source, or else the smallest with any source. The header alone comes
+        last, because nothing instantiates its templates there."""
+        own_source = header.removesuffix(".h") + ".cc"
+        return min((unit for unit, files in self.units.items() if header in files),
+                   key=lambda unit: (own_source not in self.units[unit], not self.sources_of(unit),
+                                     len(self.units[unit]), unit))
+
+    def mirror_settings(self) -> None:
+        """clang-tidy looks for its settings above the joined unit, which is in the build."""
+        for stale in list((self.build / "src").rglob(SETTINGS)):
+            stale.unlink()
+        for path in (self.root / "src").rglob(SETTINGS):
+            mirror = self.build / path.relative_to(self.root)
+            mirror.parent.mkdir(parents=True, exist_ok=True)
+            mirror.write_bytes(path.read_bytes())
+
+    def passes(self, unit: str) -> bool:
+        done = subprocess.run([self.program, "-p", self.build, "--quiet", self.root / unit],
+                              check=False, text=True, capture_output=True)
+        # A unit that passes may still have advice.
+        print(done.stdout + (done.stderr if done.returncode else ""), end="", flush=True)
         return done.returncode == 0
 
-    def changed_since(self, revision):
-        """The files that differ from the revision, or None when git does not know it."""
-        done = subprocess.run(
-            ["git", "-C", self.root, "diff", "--name-only", "--relative", revision],
-            check=False, text=True, capture_output=True)
-        return set(done.stdout.splitlines()) if done.returncode == 0 else None
+    def write_record(self, lines: list[str]) -> None:
+        draft = self.root / f"{RECORD}.draft"
+        draft.write_text("\n".join([RECORD_TITLE, *sorted(lines), ""]), encoding="utf-8")
+        draft.replace(self.root / RECORD)
 
-    def that_show(self, changed, paths):
-        """Of the paths those that changed, and for each changed header that none of them includes
-        the one that includes least beside it: a header says the same in all."""
-        chosen = {path for path in paths if changed.intersection(self.sources_of(path))}
-        seen = {part for path in chosen for part in self.made_of(path)}
-        for header in sorted(changed):
-            if header in seen:
-                continue
-            users = [path for path in paths if header in self.made_of(path)]
-            if users:
-                chosen.add(min(users, key=lambda path: len(self.made_of(path))))
-                seen.add(header)
-        return chosen
-
-    def run(self, fresh, jobs, since=None):
-        """Returns the files that were checked and those of them that failed. With a revision, only
-        as many files are looked at as show all that differs from it."""
-        known = {}
-        if self.notes.exists() and not fresh:
-            known = json.loads(self.notes.read_text(encoding="utf-8"))
-        wanted = {path: self.digest(path) for path in sorted(self.commands)
-                  if self.is_checked(path)}
-        passed = {path: digest for path, digest in wanted.items() if known.get(path) == digest}
-        changed = self.changed_since(since) if since else None
-        shown = wanted if changed is None else self.that_show(changed, list(wanted))
-        ahead = [path for path in wanted if path not in passed and path in shown]
-        failed = []
+    def run(self, check_all: bool, jobs: int) -> tuple[list[str], list[str]]:
+        """Returns the units that were checked, and those of them that failed."""
+        lines = {path: self.record_line(path) for path in set().union(*self.units.values())}
+        recorded = set((self.text(RECORD) or b"").decode().splitlines())
+        passed = {path for path, line in lines.items() if line in recorded}
+        units = self.choose_units(set(lines) if check_all else set(lines) - passed)
+        failed: list[str] = []
+        rejected: set[str] = set()  # Leaving these out of the record brings their units back.
+        self.mirror_settings()
+        self.write_record([lines[path] for path in passed])  # Drops files that are gone.
         pool = concurrent.futures.ThreadPoolExecutor(jobs)
         try:
-            for path, passes in zip(ahead, pool.map(self.passes, ahead)):
-                if passes:
-                    passed[path] = wanted[path]
+            checks = {pool.submit(self.passes, unit): unit for unit in units}
+            for check in concurrent.futures.as_completed(checks):
+                unit = checks[check]
+                if check.result():
+                    passed |= self.units[unit]
                 else:
-                    failed.append(path)
-        finally:  # An interrupted run keeps what it has.
+                    failed.append(unit)
+                    rejected |= self.sources_of(unit) or self.units[unit]
+                # After each unit, so that an interrupted run keeps what passed.
+                self.write_record([lines[path] for path in passed - rejected])
+        finally:
             pool.shutdown(cancel_futures=True)
-            self.notes.write_text(json.dumps(passed, indent=0), encoding="utf-8")
-        return ahead, failed
+        return sorted(units), sorted(failed)
 
 
-def main():
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("build", type=pathlib.Path, help="folder with compile_commands.json")
     parser.add_argument("--root", type=pathlib.Path, default=pathlib.Path("."))
     parser.add_argument("--program", default=PROGRAM)
-    parser.add_argument("--since", metavar="REV", help="look at what differs from it alone")
-    parser.add_argument("--fresh", action="store_true", help="forget what passed before")
+    parser.add_argument("--all", action="store_true", help="also check what passed before")
     options = parser.parse_args()
     checker = Checker(options.root.resolve(), options.build.resolve(), options.program)
-    checked, failed = checker.run(options.fresh, os.cpu_count(), options.since)
-    print(f"{len(checked)} files checked, {len(failed)} with findings")
+    checked, failed = checker.run(options.all, len(os.sched_getaffinity(0)))
+    print(f"{len(checked)} units checked, {len(failed)} with findings")
+    if checked:
+        print(f"commit {RECORD} with your change, or CI checks them again")
     return 1 if failed else 0
 
 
