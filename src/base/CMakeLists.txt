@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 firn_part(base
-  SOURCES crc.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc striped_counters.cc
+  SOURCES crc.cc duration.cc epoch.cc fork.cc hash.cc page.cc random.cc result.cc
+    striped_counters.cc
   LINKS PkgConfig::xxhash Threads::Threads)
 if(FIRN_TESTS)
   firn_test(base_test
-    SOURCES coding_test.cc crc_test.cc epoch_test.cc key_head_test.cc random_test.cc result_test.cc
-      striped_counters_test.cc
+    SOURCES coding_test.cc crc_test.cc duration_test.cc epoch_test.cc key_head_test.cc
+      random_test.cc result_test.cc striped_counters_test.cc
     LINKS firn_base
     CONCURRENT *)
 endif()

@@ -7,13 +7,14 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/duration.h"
 
 namespace firn::cli {
 namespace {
 
 using Action = DemoStep::Action;
 
-constexpr std::int64_t kWaitMsMax = 3'600'000;
+constexpr std::chrono::hours kWaitMax{1};
 
 std::string_view TakeWord(std::string_view& text) {
   constexpr std::string_view kBlanks = " \t\n";
@@ -56,16 +57,6 @@ std::optional<int> ParseTarget(Action action, std::string_view word, int nodes) 
   return is_node ? std::optional(node) : std::nullopt;
 }
 
-std::optional<std::chrono::milliseconds> ParseDuration(std::string_view word) {
-  double seconds = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), seconds);
-  if (error != std::errc() || end != word.data() + word.size() ||
-      !(seconds >= 0 && seconds * 1000 <= static_cast<double>(kWaitMsMax))) {
-    return std::nullopt;
-  }
-  return std::chrono::milliseconds(static_cast<std::int64_t>(seconds * 1000));
-}
-
 Result<DemoStep> ParseStep(std::string_view text, int nodes) {
   const auto bad = [text](const char* why) {
     return Error{ErrorCode::kInvalidArgument, "step '" + std::string(text) + "': " + why};
@@ -77,7 +68,7 @@ Result<DemoStep> ParseStep(std::string_view text, int nodes) {
     return bad("expected kill TARGET, pause TARGET, restart [NODE] or wait SECONDS");
   }
   if (*action == Action::kWait) {
-    const std::optional<std::chrono::milliseconds> duration = ParseDuration(argument);
+    const auto duration = ParseDuration(argument, DurationSyntax::kSeconds, kWaitMax);
     return duration ? Result<DemoStep>({.action = Action::kWait, .duration = *duration})
                     : bad("expected a duration of 0 to 3600 seconds");
   }

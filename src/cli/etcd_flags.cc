@@ -7,7 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
+#include <chrono>
 #include <cstdlib>
 #include <map>
 #include <memory>
@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/duration.h"
 #include "env/posix_file_system.h"
 #include "net/socket.h"
 #include "net/tls/certificates.h"
@@ -49,26 +50,11 @@ Result<std::int64_t> ParseGoInteger(const std::string& text) {
 
 // Parses "1h30m" or "1.5s" into milliseconds.
 Result<std::int64_t> ParseGoDuration(const std::string& text) {
-  static const std::map<std::string_view, double> units = {
-      {"ns", 1e-6}, {"us", 1e-3}, {"µs", 1e-3}, {"ms", 1}, {"s", 1e3}, {"m", 60e3}, {"h", 3600e3}};
-  constexpr double kMillisecondsMax = 9e12;  // Fits in 64 bits as nanoseconds.
-  double total = 0;
-  for (std::string_view rest = text; !rest.empty() && text != "0";) {
-    double number = -1;
-    const char* end =
-        std::from_chars(rest.data(), rest.data() + rest.size(), number, std::chars_format::fixed)
-            .ptr;
-    rest.remove_prefix(static_cast<std::size_t>(end - rest.data()));
-    const auto unit = units.find(rest.substr(0, rest.find_first_of(".0123456789")));
-    const bool is_valid =
-        unit != units.end() && number >= 0 && total + number * unit->second < kMillisecondsMax;
-    if (!is_valid) {
-      return BadFlag("'" + text + "' is not a duration: use a value like 500ms, 5s or 1h30m");
-    }
-    total += number * unit->second;
-    rest.remove_prefix(unit->first.size());
+  constexpr std::chrono::milliseconds kMax{8'999'999'999'999};  // Fits in 64 bits as nanoseconds.
+  if (const auto duration = ParseDuration(text, DurationSyntax::kGo, kMax)) {
+    return duration->count();
   }
-  return static_cast<std::int64_t>(total);
+  return BadFlag("'" + text + "' is not a duration: use a value like 500ms, 5s or 1h30m");
 }
 
 // Each of these converts a flag's value into a setting's, or into "" to keep the default.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server/config.h"
 
+#include "base/duration.h"
+
 #define TOML_EXCEPTIONS 0
 #include <regex.h>
 #include <toml++/toml.h>

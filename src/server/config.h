@@ -124,8 +124,7 @@ Result<std::size_t> ParseBytes(std::string_view text);
 std::string FormatBytes(std::size_t bytes);
 
 // "250ms", "10s", "5m", "1h".
-Result<std::chrono::milliseconds> ParseDuration(std::string_view text);
-std::string FormatDuration(std::chrono::milliseconds duration);
+Result<std::chrono::milliseconds> ParseTime(std::string_view text);
 
 Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max);
 

@@ -239,9 +239,9 @@ TEST(SettingText, RejectsMalformedAndOutOfRangeValues) {
   EXPECT_FALSE(ParseBytes("99999999999GiB").has_value());
   EXPECT_FALSE(ParseBytes("-1").has_value());
   EXPECT_FALSE(ParseBytes("").has_value());
-  EXPECT_EQ(ParseDuration("5m").value(), std::chrono::minutes(5));
-  EXPECT_EQ(ParseDuration("1h").value(), std::chrono::hours(1));
-  EXPECT_FALSE(ParseDuration("5 m").has_value());
+  EXPECT_EQ(ParseTime("5m").value(), std::chrono::minutes(5));
+  EXPECT_EQ(ParseTime("1h").value(), std::chrono::hours(1));
+  EXPECT_FALSE(ParseTime("5 m").has_value());
   EXPECT_FALSE(ParseCount("11", 10).has_value());
   EXPECT_TRUE(CheckAddress("[::1]:0").has_value());
   EXPECT_FALSE(CheckAddress("::1:0").has_value());

@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "base/check.h"
+#include "base/duration.h"
 #include "net/socket.h"
 #include "server/bootstrap.h"
 #include "server/config.h"
@@ -27,37 +28,24 @@ struct Unit {
 constexpr std::array kByteUnits = {Unit{"GiB", std::uint64_t{1} << 30},
                                    Unit{"MiB", std::uint64_t{1} << 20},
                                    Unit{"KiB", std::uint64_t{1} << 10}};
-constexpr std::array kTimeUnits = {Unit{"ms", 1}, Unit{"s", 1'000}, Unit{"m", 60'000},
-                                   Unit{"h", 3'600'000}};
 
 Error InvalidInput(std::string_view text, std::string_view wanted) {
   return {ErrorCode::kInvalidArgument, "'" + std::string(text) + "' is not " + std::string(wanted)};
 }
 
-// Parses an integer and a unit, which is optional unless `unit_is_needed`.
-template <std::size_t N>
-Result<std::uint64_t> ParseWithUnit(std::string_view text, const std::array<Unit, N>& units,
-                                    bool unit_is_needed, std::string_view wanted) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const std::string_view unit(end, static_cast<std::size_t>(text.data() + text.size() - end));
-  const auto found = std::find_if(units.begin(), units.end(),
-                                  [unit](const Unit& known) { return known.name == unit; });
-  if (error != std::errc() || (found == units.end() && (unit_is_needed || !unit.empty()))) {
-    return InvalidInput(text, wanted);
-  }
-  const std::uint64_t factor = found == units.end() ? 1 : found->factor;
-  if (number > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max()) / factor) {
-    return InvalidInput(text, wanted);
-  }
-  return number * factor;
-}
-
 }  // namespace
 
 Result<std::size_t> ParseBytes(std::string_view text) {
-  return ParseWithUnit(text, kByteUnits, false,
-                       "a size: use a byte count or a value like 16KiB, 64MiB or 1GiB");
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
+  const auto found = std::ranges::find(kByteUnits, unit, &Unit::name);
+  const std::uint64_t factor = found == kByteUnits.end() ? 1 : found->factor;
+  if (error != std::errc() || (found == kByteUnits.end() && !unit.empty()) ||
+      number > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max()) / factor) {
+    return InvalidInput(text, "a size: use a byte count or a value like 16KiB, 64MiB or 1GiB");
+  }
+  return number * factor;
 }
 
 std::string FormatBytes(std::size_t bytes) {
@@ -69,21 +57,11 @@ std::string FormatBytes(std::size_t bytes) {
   return std::to_string(bytes);
 }
 
-Result<std::chrono::milliseconds> ParseDuration(std::string_view text) {
-  FIRN_TRY_ASSIGN(
-      const std::uint64_t milliseconds,
-      ParseWithUnit(text, kTimeUnits, true, "a duration: use a value like 250ms, 10s, 5m or 1h"));
-  return std::chrono::milliseconds(static_cast<std::int64_t>(milliseconds));
-}
-
-std::string FormatDuration(std::chrono::milliseconds duration) {
-  const auto count = static_cast<std::uint64_t>(duration.count());
-  for (auto unit = kTimeUnits.rbegin(); unit != kTimeUnits.rend(); ++unit) {
-    if (count >= unit->factor && count % unit->factor == 0) {
-      return std::to_string(count / unit->factor) + std::string(unit->name);
-    }
+Result<std::chrono::milliseconds> ParseTime(std::string_view text) {
+  if (const auto duration = ParseDuration(text, DurationSyntax::kOneUnit)) {
+    return *duration;
   }
-  return std::to_string(count) + "ms";
+  return InvalidInput(text, "a duration: use a value like 250ms, 10s, 5m or 1h");
 }
 
 Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max) {
@@ -169,7 +147,7 @@ Result<EtcdRetention> ParseRetention(std::string_view text) {
   constexpr std::uint64_t kRevisionsMax = 1'000'000'000'000;
   EtcdRetention retention;
   if (text.find_first_not_of("0123456789") != std::string_view::npos) {
-    FIRN_TRY_ASSIGN(retention.time, ParseDuration(text));
+    FIRN_TRY_ASSIGN(retention.time, ParseTime(text));
   } else if (!text.empty()) {
     FIRN_TRY_ASSIGN(retention.revisions, ParseCount(text, kRevisionsMax));
   }
@@ -202,7 +180,7 @@ constexpr ValueType<std::string> kEndpoints{"HOST:PORT,…", ParseEndpoints, For
 constexpr ValueType<std::string> kNameList{"NAME,…", ParseText, FormatText};
 constexpr ValueType<std::string> kMetricsUrls{"URL,…", ParseMetricsUrls, FormatText};
 constexpr ValueType<std::size_t> kBytes{"BYTES", ParseBytes, FormatBytes};
-constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseDuration, FormatDuration};
+constexpr ValueType<std::chrono::milliseconds> kDuration{"TIME", ParseTime, FormatDuration};
 constexpr ValueType<EtcdRetention> kRetention{"AMOUNT", ParseRetention, FormatRetention};
 constexpr ValueType<bool> kSwitch{"", ParseBoolean,
                                   [](bool on) { return std::string(on ? "true" : "false"); }};

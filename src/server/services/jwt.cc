@@ -6,14 +6,14 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/check.h"
+#include "base/duration.h"
 #include "env/posix_file_system.h"
 #include "net/tls/openssl.h"
 
@@ -138,24 +138,9 @@ Result<JwtOptions> ParseJwtOptions(std::string_view text) {
 
 // Go's syntax, such as "90s" or "1h30m0s".
 Result<std::chrono::milliseconds> ParseJwtTtl(const std::string& text) {
-  const std::map<std::string_view, double> units = {
-      {"ms", 1}, {"s", 1e3}, {"m", 6e4}, {"h", 3.6e6}};
-  double total = 0;
-  const char* at = text.data();
-  const char* const end = at + text.size();
-  while (at != end) {
-    double number = 0;
-    const auto parsed = std::from_chars(at, end, number, std::chars_format::fixed);
-    const char* next = std::find_if(parsed.ptr, end, [](char c) { return c < 'a'; });
-    const auto unit = units.find(std::string_view(parsed.ptr, next));
-    if (parsed.ec != std::errc() || unit == units.end() || number < 0) {
-      break;
-    }
-    total += number * unit->second;
-    at = next;
-  }
-  if (at == end && total >= 1 && total < 1e13) {
-    return std::chrono::milliseconds(static_cast<std::int64_t>(total));
+  constexpr std::chrono::milliseconds kTtlMax{9'999'999'999'999};
+  if (const auto ttl = ParseDuration(text, DurationSyntax::kGo, kTtlMax); ttl && ttl->count() > 0) {
+    return *ttl;
   }
   return BadTokenSetting("ttl '" + text +
                          "' is not a positive duration: use a value like 90s or 5m");
