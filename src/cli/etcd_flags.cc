@@ -21,7 +21,8 @@
 #include "env/posix_file_system.h"
 #include "net/socket.h"
 #include "net/tls/certificates.h"
-#include "server/config.h"
+#include "server/setting_values.h"
+#include "server/settings.h"
 
 namespace firn::cli {
 namespace {

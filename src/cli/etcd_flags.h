@@ -11,7 +11,7 @@
 
 #include "env/posix_descriptor.h"
 #include "firn/result.h"
-#include "server/config.h"
+#include "server/config_loader.h"
 
 namespace firn::cli {
 

@@ -20,7 +20,7 @@
 #include "cli/path_kind.h"
 #include "env/posix_file_system.h"
 #include "env/thread_scheduler.h"
-#include "server/process.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

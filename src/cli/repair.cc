@@ -17,7 +17,7 @@
 #include "cli/path_kind.h"
 #include "cli/paths.h"
 #include "env/posix_file_system.h"
-#include "server/process.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

@@ -23,7 +23,7 @@
 #include "env/thread_scheduler.h"
 #include "replica/backup.h"
 #include "replica/recovery.h"
-#include "server/process.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 namespace {

@@ -28,8 +28,11 @@
 #include "server/bootstrap.h"
 #include "server/config.h"
 #include "server/etcd/etcd_node.h"
-#include "server/process.h"
+#include "server/process_limits.h"
 #include "server/server.h"
+#include "server/service_manager.h"
+#include "server/settings.h"
+#include "server/stop_signals.h"
 
 namespace firn::cli {
 

@@ -1,14 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 # Configuration, startup and shutdown of a node.
 firn_part(server
-  SOURCES bootstrap.cc cluster_client.cc config.cc membership_reconciler.cc peer_calls.cc
-    process.cc server.cc settings.cc
+  SOURCES addresses_file.cc bootstrap.cc claims.cc cluster_client.cc config_loader.cc
+    config_validation.cc exposed_ports.cc founding_rules.cc initial_cluster.cc join_completion.cc
+    join_file.cc membership_reconciler.cc peer_calls.cc pre_join_service.cc process_limits.cc
+    rpc_options.cc server.cc server_addresses.cc service_manager.cc setting_values.cc settings.cc
+    stop_signals.cc
   USES client etcd_api services rpc status http peer net tls replica db env base PRECOMPILED rpc)
+set_target_properties(firn_server PROPERTIES UNITY_BUILD_BATCH_SIZE 0)  # Parses gRPC once.
 target_compile_definitions(firn_server PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 if(FIRN_TESTS)
   firn_test(server_test
-    SOURCES config_test.cc connection_flood_test.cc founding_rules_test.cc server_test.cc
-      service_notice_test.cc
+    SOURCES config_loader_test.cc connection_flood_test.cc founding_rules_test.cc
+      initial_cluster_test.cc server_test.cc service_manager_test.cc setting_values_test.cc
+      settings_test.cc
     LINKS firn_server
     CONCURRENT *)
 endif()

@@ -2,234 +2,30 @@
 #include "server/bootstrap.h"
 
 #include <algorithm>
-#include <atomic>
-#include <charconv>
-#include <map>
 #include <optional>
-#include <set>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/mutex.h"
-#include "base/printable.h"
-#include "env/posix_file_system.h"
 #include "firn/v1/cluster.pb.h"
 #include "net/log.h"
 #include "replica/identity.h"
+#include "replica/membership_rules.h"
 #include "replica/node_directory.h"
+#include "server/claims.h"
+#include "server/cluster_client.h"
+#include "server/founding_rules.h"
+#include "server/initial_cluster.h"
+#include "server/join_file.h"
 #include "server/peer_calls.h"
-#include "server/process.h"
+#include "server/pre_join_service.h"
 #include "server/services/client_port.h"
-#include "server/services/rpc_counts.h"
-#include "server/services/rpc_error.h"
 
 namespace firn::server {
 
-// --- Founding rules.
-
-// --- Founding rules.
-
 namespace {
-
-using Kind = ProbeResult::Kind;
-
-// Whether `other` is first in its own list, which must then differ from ours.
-bool IsFirstInOwnList(const ProbeResult& other) {
-  return !other.awaited_addresses.empty() && other.awaited_addresses.front() == other.address;
-}
-
-}  // namespace
-
-BootstrapDecision Decide(const std::vector<ProbeResult>& probes, const std::string& directory,
-                         bool has_timed_out) {
-  const auto any = [&](const auto& holds) { return std::ranges::any_of(probes, holds); };
-  if (any([](const ProbeResult& other) { return other.kind == Kind::kMember; })) {
-    return BootstrapDecision::kJoin;
-  }
-  if (probes.empty() || probes.front().kind != Kind::kSelf) {
-    return BootstrapDecision::kWait;
-  }
-  // If two nodes each head their own list, the smaller directory id founds and the other joins.
-  if (any([&](const ProbeResult& other) {
-        return other.kind == Kind::kWaiting && IsFirstInOwnList(other) &&
-               other.directory < directory;
-      })) {
-    return BootstrapDecision::kWait;
-  }
-  const bool all_wait =
-      !any([](const ProbeResult& other) { return other.kind == Kind::kUnreachable; });
-  return all_wait || has_timed_out ? BootstrapDecision::kCreate : BootstrapDecision::kWait;
-}
-
-// --- Founding from --initial-cluster.
-
-Result<std::vector<Member>> ParseInitialCluster(const std::string& text) {
-  std::vector<Member> members;
-  for (const std::string& entry : SplitAddresses(text)) {
-    const std::size_t equals = entry.find('=');
-    const std::string name = entry.substr(0, equals);
-    const std::string url = equals == std::string::npos ? "" : entry.substr(equals + 1);
-    const std::vector<std::string> address = AddressesOfUrls(url);
-    if (address.empty() || name.find('\n') != std::string::npos) {
-      return Error{ErrorCode::kInvalidArgument, "--initial-cluster: write '" + Printable(entry) +
-                                                    "' as name=http(s)://host:port"};
-    }
-    const auto is_taken = [&](const Member& other) {
-      return other.name != name && IsAtAnyOf(other, url);
-    };
-    if (std::ranges::any_of(members, is_taken)) {
-      return Error{ErrorCode::kInvalidArgument,
-                   "--initial-cluster has the duplicate url " + url + ": give each member its own"};
-    }
-    const auto known = std::ranges::lower_bound(members, name, {}, &Member::name);
-    if (known != members.end() && known->name == name) {
-      known->peer_urls += "," + url;
-    } else {
-      members.insert(known, {.directory = {},
-                             .peer_address = address.front(),
-                             .client_address = {},
-                             .peer_urls = url,
-                             .name = name,
-                             .wants_vote = true});
-    }
-  }
-  return members;
-}
-
-bool MayFound(const std::string& name, const Deferrals& waiting, std::size_t cluster_size) {
-  std::set<std::string> supporters;
-  for (const auto& [other, defers_to] : waiting) {  // Smaller names come first.
-    if (other == name ? defers_to.empty() : supporters.contains(defers_to)) {
-      supporters.insert(other);
-    }
-  }
-  return 2 * supporters.size() > cluster_size;
-}
-
-// --- The JOIN and ADDRESSES files.
-
-namespace {
-
-constexpr std::string_view kAddressesFileName = "ADDRESSES";
-
-// Skips lines without a value.
-std::map<std::string, std::string> ParseLines(std::string_view text) {
-  std::map<std::string, std::string> values;
-  while (!text.empty()) {
-    const std::size_t end = text.find('\n');
-    const std::string_view line = text.substr(0, end);
-    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
-    if (const std::size_t blank = line.find(' '); blank != std::string_view::npos) {
-      values[std::string(line.substr(0, blank))] = line.substr(blank + 1);
-    }
-  }
-  return values;
-}
-
-}  // namespace
-
-Result<std::optional<JoinAttempt>> ReadJoinFile(const std::string& directory) {
-  const std::string path = JoinPath(directory, kJoinFileName);
-  const Result<std::string> text = ReadWholeFile(*PosixFileSystem(), path);
-  if (!text) {
-    if (text.error().code == ErrorCode::kNotFound) {
-      return std::optional<JoinAttempt>();
-    }
-    return text.error();
-  }
-  auto values = ParseLines(*text);
-  JoinAttempt attempt{.directory = 0,
-                      .join_list = values["through"],
-                      .client_address = values["client"],
-                      .peer_address = values["peer"],
-                      .defers_to = values["defers-to"]};
-  const std::string& id = values["directory"];
-  const auto [end, error] =
-      std::from_chars(id.data(), id.data() + id.size(), attempt.directory, 16);
-  if (error != std::errc() || end != id.data() + id.size() || attempt.directory == 0 ||
-      attempt.join_list.empty() || attempt.client_address.empty() || attempt.peer_address.empty()) {
-    return Error{ErrorCode::kCorruption,
-                 path + ": invalid join state; delete the data directory and join again"};
-  }
-  return std::optional(std::move(attempt));
-}
-
-Result<void> WriteJoinFile(const std::string& directory, const JoinAttempt& attempt) {
-  Result<void> made = PosixFileSystem()->CreateDirectory(directory);
-  if (!made && made.error().code != ErrorCode::kAlreadyExists) {
-    return made;
-  }
-  return ReplaceFile(JoinPath(directory, kJoinFileName),
-                     "directory " + FormatId(attempt.directory) + "\nthrough " + attempt.join_list +
-                         "\nclient " + attempt.client_address + "\npeer " + attempt.peer_address +
-                         (attempt.defers_to.empty() ? "" : "\ndefers-to " + attempt.defers_to) +
-                         "\n");
-}
-
-Result<void> DeleteJoinFile(const std::string& directory) {
-  Result<void> deleted = PosixFileSystem()->Delete(JoinPath(directory, kJoinFileName));
-  if (!deleted && deleted.error().code == ErrorCode::kNotFound) {
-    return {};
-  }
-  return deleted;
-}
-
-Result<ServerAddresses> FormerAddresses(const std::string& directory) {
-  const auto text = ReadWholeFile(*PosixFileSystem(), JoinPath(directory, kAddressesFileName));
-  auto values = ParseLines(text ? *text : "");
-  ServerAddresses former{values["client"], values["peer"], values["http"], values["etcd"]};
-  if (former.client.empty()) {
-    FIRN_TRY_ASSIGN(const std::optional<JoinAttempt> attempt, ReadJoinFile(directory));
-    if (attempt) {
-      former.client = attempt->client_address;
-      former.peer = attempt->peer_address;
-    }
-  }
-  return former;
-}
-
-Result<void> WriteAddressesFile(const std::string& directory, const ServerAddresses& addresses) {
-  const std::string path = JoinPath(directory, kAddressesFileName);
-  const std::string text = "client " + addresses.client + "\npeer " + addresses.peer + "\nhttp " +
-                           addresses.http + "\netcd " + addresses.etcd + "\n";
-  // A restart on a full disk must need no space for this.
-  const Result<std::string> stored = ReadWholeFile(*PosixFileSystem(), path);
-  return stored && *stored == text ? Result<void>() : ReplaceFile(path, text);
-}
-
-std::string WithFormerPort(const std::string& address, const std::string& bound) {
-  const std::size_t colon = address.rfind(':');
-  const std::size_t former = bound.rfind(':');
-  if (colon == std::string::npos || former == std::string::npos || address.substr(colon) != ":0") {
-    return address;
-  }
-  return address.substr(0, colon) + bound.substr(former);
-}
-
-std::string AdvertisedOr(const std::string& advertised, const std::string& bound) {
-  return advertised.empty() ? bound : WithFormerPort(advertised, bound);
-}
-
-// --- Bootstrap.
-
-namespace {
-
-// Ignores its request. The method map owns the reply and outlives all calls.
-class FixedReply final : public ServerCall {
- public:
-  FixedReply(const RpcStatus& outcome, const v1::GetStatusResponse& response)
-      : ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
-
- private:
-  void OnMessage(std::string_view) override { Respond(outcome_, response_); }
-  void OnLargeMessage() override { OnMessage({}); }
-
-  const RpcStatus& outcome_;
-  const v1::GetStatusResponse& response_;
-};
 
 constexpr NodeId kFirstNode{1};
 // Every cluster's log starts here, as if an earlier entry had created the membership.
@@ -237,39 +33,9 @@ constexpr LogIndex kFirstIndex{1};
 constexpr Term kFirstTerm{1};
 // How long the first listed node waits for unreachable nodes before founding without them.
 constexpr std::chrono::milliseconds kDiscoveryTimeout{5'000};
-constexpr std::chrono::milliseconds kStopPollInterval{10};
-// How long a node listens for former peers. The short time covers two connect intervals and a
-// handshake; the long one also covers older releases, which redial once a second.
-constexpr std::chrono::milliseconds kShortListen{150};
-constexpr std::chrono::milliseconds kLongListen{1'500};
 constexpr std::chrono::milliseconds kPeerProbeInterval{50};
 // These bits of an initial cluster's id come from its token. The others are random.
 constexpr std::uint64_t kTokenBits = 0xFFFF;
-constexpr std::string_view kClaimFileName = "CLAIMED";
-
-// Members redial each other constantly. Returns the first peer that dials this node as a member of
-// its cluster, or "" if none does in time.
-Result<std::string> ListenForCallers(const LocalNode& node, PeerTransportConfig peer_config,
-                                     std::chrono::milliseconds duration) {
-  const Clock& clock = node.scheduler.clock();
-  const std::chrono::nanoseconds deadline = clock.Now() + duration;
-  std::atomic<bool> is_claimed = false;
-  std::string caller;  // Owned by the transport's thread until Stop.
-  const auto on_claim = [&](const std::string& by) {
-    if (!is_claimed.exchange(true)) {
-      caller = by;
-    }
-  };
-  FIRN_TRY_ASSIGN(const auto transport, PeerTransport::Listen(std::move(peer_config)));
-  transport->Start({.receive = [](NodeId, PeerMessageKind, const std::string&) {},
-                    .unreachable = [](NodeId) {},
-                    .claimed = on_claim});
-  while (!is_claimed && clock.Now() < deadline && !node.is_stopping()) {
-    node.scheduler.Pause(kStopPollInterval);
-  }
-  transport->Stop();
-  return caller;
-}
 
 // "a:7101 is unreachable, b:7101 is also waiting"
 std::string Describe(const std::vector<ProbeResult>& probes) {
@@ -681,31 +447,17 @@ Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::stri
   return BootstrapResult{.identity = identity, .arrival = Arrival::kJoined};
 }
 
-// Serves the client port until the node is in a cluster. GetStatus reports cluster 0, so waiting
-// nodes can discover each other. All other calls fail with advice to try another node.
 Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
   setup_.on_wait(why);
   if (port_ != nullptr) {
     return {};
   }
-  v1::GetStatusResponse status;
-  status.set_directory_id(FormatId(attempt_.directory));
-  status.set_peer_address(setup_.advertised.peer);
-  for (const std::string& address : list_) {
-    status.add_awaited_addresses(address);
-  }
-  status.set_version(FIRN_VERSION);
-  status.set_failure("not in a cluster yet: " + why);
-  const auto reply = [&status](const RpcStatus& outcome) {
-    return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
-  };
-  const MethodMap methods = {{PathOf(Method::kGetStatus), reply({})},
-                             {"", reply(StatusOf(NotJoinedYet(why)))}};
-  FIRN_TRY_ASSIGN(port_, ClientPort::Create(
-                             {.listener = std::move(setup_.listener),
-                              .server = RpcOptionsOf(config_, scheduler_.clock(), budget_, methods),
-                              .reflection = config_.reflection}));
-  port_->Listen(config_.limits);
+  FIRN_TRY_ASSIGN(port_, ServePreJoin(config_, scheduler_.clock(), budget_,
+                                      {.listener = std::move(setup_.listener),
+                                       .directory = attempt_.directory,
+                                       .peer_address = setup_.advertised.peer,
+                                       .awaited_addresses = list_,
+                                       .why = why}));
   return {};
 }
 
@@ -713,50 +465,6 @@ Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {
 
 Result<BootstrapResult> Bootstrap(const BootstrapOptions& setup) {
   return Bootstrapper(setup).Run();
-}
-
-RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
-                                MethodMap methods) {
-  // When a loop saturates a CPU, its calls cause about as much work in the rest of the node.
-  constexpr std::size_t kProcessorsPerLoop = 4;
-  return {.clock = clock,
-          .budget = budget,
-          .session = SessionOptionsFor(config.limits, std::move(methods)),
-          .loops = std::max<std::size_t>(1, ProcessorCount() / kProcessorsPerLoop),
-          .tls = config.tls,
-          .client_certificates = config.client_certificates};
-}
-
-void RecordClaim(const std::string& data, const std::string& by, Availability& availability) {
-  if (ReadWholeFile(*PosixFileSystem(), JoinPath(data, kRecoveredFileName))) {
-    return;  // The node was recovered from that cluster, which still has live members.
-  }
-  if (!availability.Claim(by)) {
-    return;
-  }
-  Log(LogLevel::kError, "rejecting all requests",
-      {{"why",
-        by + " considers this node a member: if this node lost its disk, stop it, empty " + data +
-            " and start it with --join; otherwise remove it from that cluster and restart it"}});
-  if (const Result<void> noted = ReplaceFile(JoinPath(data, kClaimFileName), by); !noted) {
-    Log(LogLevel::kWarning, "cannot persist the claim for the next startup",
-        {{"why", noted.error().context}});
-  }
-}
-
-Result<void> RecheckClaim(const LocalNode& node, PeerTransportConfig peer_config,
-                          Availability& availability) {
-  const std::string path = JoinPath(node.config.data, kClaimFileName);
-  if (!ReadWholeFile(*PosixFileSystem(), path)) {
-    return {};
-  }
-  FIRN_TRY_ASSIGN(const std::string by,
-                  ListenForCallers(node, std::move(peer_config), kLongListen));
-  if (by.empty()) {
-    return PosixFileSystem()->Delete(path);
-  }
-  RecordClaim(node.config.data, by, availability);
-  return {};
 }
 
 }  // namespace firn::server

@@ -5,43 +5,24 @@
 // (server/services/node_key.h). All calls block.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/client.h"
-#include "env/scheduler.h"
 #include "firn/result.h"
 #include "firn/v1/cluster.pb.h"
 #include "raft/types.h"
-#include "replica/peer/peer_transport.h"
-#include "replica/replica.h"
 #include "replica/requests.h"
-#include "server/config.h"
+#include "server/local_node.h"
 #include "server/services/node_key.h"
 
 namespace grpc {
-
 class ChannelCredentials;
 }  // namespace grpc
 
 namespace firn::server {
-
-// The node that makes the requests. The referenced objects must outlive its clients.
-struct LocalNode {
-  const Config& config;
-  Scheduler& scheduler;
-  std::function<bool()> is_stopping;  // Polled while waiting.
-  // These are null until the node is a member.
-  Replica* replica = nullptr;
-  const NodeProofs* proofs = nullptr;
-  const PeerTransport* peers = nullptr;
-
-  // Whether the node reaches the others through their peer ports alone (peer_calls.h).
-  bool uses_peer_urls() const { return !config.initial_cluster.empty() && config.join.empty(); }
-};
 
 class ClusterClient {
  public:

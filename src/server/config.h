@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Server configuration. In order of precedence: flags, the environment (FIRN_ plus the upper-case
-// name, with _ for -), a TOML file, defaults. One table of settings drives these, --help and `firn
-// config show`. Errors for unknown or invalid settings name the setting, its source and the closest
-// known name. A variable that resembles no setting causes only a warning, and none if Kubernetes
-// sets it for a Service named firn*.
+// The configuration of a server. settings.h names its fields for users.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
-#include <span>
 #include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "firn/options.h"
 #include "firn/result.h"
@@ -79,56 +69,6 @@ struct Config {
   bool acts_as_etcd = false;
 };
 
-struct Setting {
-  std::string_view name;         // "peer-listen"
-  std::string_view placeholder;  // Stands for the value in --help: "HOST:PORT".
-  std::string_view about;
-  // Returns kInvalidArgument with a description of the valid values.
-  std::function<Result<void>(Config& config, std::string_view text)> set;
-  std::function<std::string(const Config& config)> get;
-  // Secrets are never displayed and cannot be flags, which other local users can see.
-  bool is_secret = false;
-};
-// In display order.
-std::span<const Setting> Settings();
-
-using Assignments = std::vector<std::pair<std::string, std::string>>;  // Name and text.
-
-// In order of precedence, highest first.
-struct ConfigSources {
-  Assignments flags{};        // Keyed by setting name.
-  Assignments environment{};  // The variables that begin with FIRN_.
-  std::string file{};         // If empty, FIRN_CONFIG is used if set.
-};
-
-struct LoadedConfig {
-  Config config;
-  // By setting; "flag --data", "environment FIRN_DATA", "/etc/firn.toml", "default".
-  std::map<std::string, std::string, std::less<>> origins;
-  // Reports exposed ports, and ignored variables that may have been meant as settings.
-  std::vector<std::string> warnings;
-};
-Result<LoadedConfig> LoadConfig(const ConfigSources& sources);
-
-// The variables of this process that begin with `prefix`.
-Assignments FirnEnvironment(std::string_view prefix = "FIRN_");
-// Converts "FIRN_PEER_LISTEN" to "peer-listen", whatever the first word is.
-std::string SettingName(std::string_view variable);
-
-// --- Setting values.
-//
-// Parses and formats setting values. settings.cc also defines the table of settings.
-
-// "67108864", "64MiB", "16KiB", "1GiB".
-Result<std::size_t> ParseBytes(std::string_view text);
-std::string FormatBytes(std::size_t bytes);
-
-// "250ms", "10s", "5m", "1h".
-Result<std::chrono::milliseconds> ParseTime(std::string_view text);
-
-Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max);
-
-// "host:port", with port 0 to 65535 and an IPv6 host in brackets.
-Result<void> CheckAddress(std::string_view text);
+inline Error InvalidConfig(const std::string& what) { return {ErrorCode::kInvalidArgument, what}; }
 
 }  // namespace firn::server

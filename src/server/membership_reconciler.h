@@ -12,8 +12,8 @@
 #include "firn/result.h"
 #include "net/worker_pool.h"
 #include "replica/peer/peer_transport.h"
-#include "server/bootstrap.h"
 #include "server/cluster_client.h"
+#include "server/server_addresses.h"
 
 namespace firn::server {
 
@@ -42,12 +42,5 @@ class MembershipReconciler {
   const std::vector<std::string> join_list_;  // Probed for members that have moved.
   WorkerPool thread_{"firn-join", 1};
 };
-
-// Blocks until a node that has taken an announced place has caught up and has the vote it was
-// announced with, and in a new cluster until a majority has. Returns at once for any other node.
-Result<void> FinishJoining(LocalNode node, std::function<bool()> is_stopping);
-
-// Waits briefly for a new member's name and client URLs to appear in etcd's member list.
-void AwaitPublication(const LocalNode& node);
 
 }  // namespace firn::server

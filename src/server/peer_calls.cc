@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/mutex.h"
+#include "server/cluster_client.h"
 #include "server/services/cluster_level.h"
 #include "server/services/service_context.h"
 

@@ -12,7 +12,8 @@
 #include "firn/result.h"
 #include "replica/peer/peer_transport.h"
 #include "replica/replica.h"
-#include "server/cluster_client.h"
+#include "server/config.h"
+#include "server/local_node.h"
 
 namespace firn::server {
 
@@ -29,7 +30,7 @@ struct PeerReply {
   LogIndex applied{};
   std::map<NodeId, Member> members{};
   MembershipReply change{};
-  // Set by a waiting node: a hash of its initial cluster and token, and see bootstrap.h.
+  // Set by a waiting node: a hash of its initial cluster and token, and see initial_cluster.h.
   std::uint64_t settings_hash = 0;
   std::string defers_to{};
 };

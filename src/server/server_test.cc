@@ -8,6 +8,7 @@
 #include <future>
 
 #include "server/bootstrap.h"
+#include "server/join_file.h"
 #include "server/server_testing.h"
 
 namespace firn::server::server_test {

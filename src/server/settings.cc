@@ -1,97 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The table of settings and the parsers for their values.
+#include "server/settings.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <limits>
 #include <type_traits>
 
 #include "base/check.h"
 #include "base/duration.h"
 #include "net/socket.h"
-#include "server/bootstrap.h"
+#include "replica/membership_rules.h"
+#include "replica/requests.h"
 #include "server/config.h"
+#include "server/setting_values.h"
 
 namespace firn::server {
-
-// --- Parsing and formatting.
-
-namespace {
-
-struct Unit {
-  std::string_view name;
-  std::uint64_t factor;
-};
-
-constexpr std::array kByteUnits = {Unit{"GiB", std::uint64_t{1} << 30},
-                                   Unit{"MiB", std::uint64_t{1} << 20},
-                                   Unit{"KiB", std::uint64_t{1} << 10}};
-
-Error InvalidInput(std::string_view text, std::string_view wanted) {
-  return {ErrorCode::kInvalidArgument, "'" + std::string(text) + "' is not " + std::string(wanted)};
-}
-
-}  // namespace
-
-Result<std::size_t> ParseBytes(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
-  const auto found = std::ranges::find(kByteUnits, unit, &Unit::name);
-  const std::uint64_t factor = found == kByteUnits.end() ? 1 : found->factor;
-  if (error != std::errc() || (found == kByteUnits.end() && !unit.empty()) ||
-      number > static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max()) / factor) {
-    return InvalidInput(text, "a size: use a byte count or a value like 16KiB, 64MiB or 1GiB");
-  }
-  return number * factor;
-}
-
-std::string FormatBytes(std::size_t bytes) {
-  for (const Unit& unit : kByteUnits) {
-    if (bytes >= unit.factor && bytes % unit.factor == 0) {
-      return std::to_string(bytes / unit.factor) + std::string(unit.name);
-    }
-  }
-  return std::to_string(bytes);
-}
-
-Result<std::chrono::milliseconds> ParseTime(std::string_view text) {
-  if (const auto duration = ParseDuration(text, DurationSyntax::kOneUnit)) {
-    return *duration;
-  }
-  return InvalidInput(text, "a duration: use a value like 250ms, 10s, 5m or 1h");
-}
-
-Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max) {
-  std::uint64_t count = 0;
-  const char* const text_end = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), text_end, count);
-  if (error != std::errc() || end != text_end || count > max) {
-    return InvalidInput(text, "a number from 0 to " + std::to_string(max));
-  }
-  return count;
-}
-
-Result<void> CheckAddress(std::string_view text) {
-  constexpr std::string_view kWanted = "an address: use host:port or [ipv6]:port";
-  const std::size_t colon = text.rfind(':');
-  if (colon == std::string_view::npos || colon == 0) {
-    return InvalidInput(text, kWanted);
-  }
-  const std::string_view host = text.substr(0, colon);
-  const bool is_bracketed = host.front() == '[' && host.back() == ']' && host.size() > 2;
-  if (!is_bracketed && host.find_first_of(":[] /") != std::string_view::npos) {
-    return InvalidInput(text, kWanted);
-  }
-  if (!ParseCount(text.substr(colon + 1), std::numeric_limits<std::uint16_t>::max())) {
-    return InvalidInput(text, kWanted);
-  }
-  return {};
-}
-
-// --- The table of settings.
 
 namespace {
 

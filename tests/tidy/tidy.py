@@ -45,7 +45,7 @@ GUARDED_HEADERS = [
     ("google/protobuf", ("src/rpc/", *SERVICES, "src/client/", "src/cli/", "bench/cluster/")),
     ("firn/v1/", (*SERVICES, "src/client/", "src/cli/", "bench/cluster/",
                   "fuzz/request_fuzz.cc")),
-    ("toml++/", ("src/server/config.cc",)),
+    ("toml++/", ("src/server/config_loader.cc",)),
 ]
 TEST_CODE = re.compile(r"(^fuzz/|tests?/|_test|testing).*\.(cc|h|py|js)$|CMakeLists\.txt$")
 FOR_TESTS = re.compile(r"(env/testing/|golden/|(^|/)testing_|_testing\.h$|^gtest/)")

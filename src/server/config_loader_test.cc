@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/config.h"
+#include "server/config_loader.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include "base/edit_distance.h"
 #include "env/testing/temporary_directory.h"
 
-namespace firn::server::config_test {
+namespace firn::server::config_loader_test {
 namespace {
 
 std::string ErrorOf(const ConfigSources& sources) {
@@ -216,36 +216,13 @@ TEST_F(ConfigTest, SmallMemoryShrinksDefaultsButNotExplicitValues) {
             std::string::npos);
 }
 
-TEST(Settings, DefaultsRoundTripThroughText) {
-  const Config defaults;
-  for (const Setting& setting : Settings()) {
-    Config config;
-    ASSERT_TRUE(setting.set(config, setting.get(defaults)).has_value()) << setting.name;
-    EXPECT_EQ(setting.get(config), setting.get(defaults)) << setting.name;
-    EXPECT_FALSE(setting.about.empty());
-    EXPECT_FALSE(setting.about.ends_with("."));
-  }
-}
-
-TEST(SettingText, ComputesEditDistance) {
+TEST(EditDistance, CountsSingleLetterChanges) {
   EXPECT_EQ(EditDistance("", "abc"), 3U);
   EXPECT_EQ(EditDistance("listen", "lisen"), 1U);
   EXPECT_EQ(EditDistance("abc", "abc"), 0U);
   EXPECT_EQ(EditDistance("kitten", "sitting"), 3U);
 }
 
-TEST(SettingText, RejectsMalformedAndOutOfRangeValues) {
-  EXPECT_EQ(ParseBytes("17KiB").value(), std::size_t{17} << 10);
-  EXPECT_FALSE(ParseBytes("99999999999GiB").has_value());
-  EXPECT_FALSE(ParseBytes("-1").has_value());
-  EXPECT_FALSE(ParseBytes("").has_value());
-  EXPECT_EQ(ParseTime("5m").value(), std::chrono::minutes(5));
-  EXPECT_EQ(ParseTime("1h").value(), std::chrono::hours(1));
-  EXPECT_FALSE(ParseTime("5 m").has_value());
-  EXPECT_FALSE(ParseCount("11", 10).has_value());
-  EXPECT_TRUE(CheckAddress("[::1]:0").has_value());
-  EXPECT_FALSE(CheckAddress("::1:0").has_value());
-}
-
 }  // namespace
-}  // namespace firn::server::config_test
+
+}  // namespace firn::server::config_loader_test

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "server/process.h"
+#include "server/service_manager.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -12,10 +12,10 @@
 #include "env/posix_descriptor.h"
 #include "env/testing/temporary_directory.h"
 
-namespace firn::server::service_notice_test {
+namespace firn::server::service_manager_test {
 namespace {
 
-TEST(ServiceNotice, WaitsWhileManagerQueueIsFull) {
+TEST(ServiceManager, WaitsWhileManagerQueueIsFull) {
   const TemporaryDirectory directory;
   const std::string path = directory / "notify";
   sockaddr_un address{};
@@ -28,7 +28,7 @@ TEST(ServiceNotice, WaitsWhileManagerQueueIsFull) {
   while (::sendto(others.get(), "other", 5, 0, at, sizeof address) > 0) {
   }
   ASSERT_EQ(::setenv("NOTIFY_SOCKET", path.c_str(), 1), 0);
-  const auto advertised =
+  const auto notified =
       std::async(std::launch::async, [] { return NotifyServiceManager("READY=1").has_value(); });
   std::array<char, 16> text{};
   std::string last;
@@ -40,4 +40,4 @@ TEST(ServiceNotice, WaitsWhileManagerQueueIsFull) {
 }
 
 }  // namespace
-}  // namespace firn::server::service_notice_test
+}  // namespace firn::server::service_manager_test

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/exposed_ports.h"
+
+#include "base/check.h"
+#include "net/socket.h"
+#include "replica/membership_rules.h"
+#include "server/config.h"
+
+namespace firn::server {
+
+namespace {
+
+struct Listener {
+  std::string_view setting;
+  std::string address;
+  bool has_tls;
+  // False for the status pages: they never had TLS or auth, and existing setups must still start.
+  bool requires_insecure;
+  std::string_view risk;
+};
+
+bool IsLoopback(std::string_view address) {
+  const std::string_view host = address.substr(0, address.rfind(':'));
+  return host == "localhost" || host == "[::1]" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
+}
+
+// Returns the first address of the listener that other machines can reach without TLS, or "".
+std::string ExposedAddress(const Listener& listener) {
+  for (const std::string& address : ListItems(listener.address)) {
+    if ((!listener.has_tls || address.starts_with("http://")) &&
+        !IsLoopback(StripHttpScheme(address))) {
+      return address;
+    }
+  }
+  return "";
+}
+
+Result<void> CheckMetricsUrls(const Config& config, std::vector<std::string>& warnings) {
+  for (const std::string& url : SplitAddresses(config.etcd_metrics_listen)) {
+    const std::string setting = "etcd-metrics-listen " + url;
+    const bool has_tls = url.starts_with("https:");
+    if (config.etcd_listen.empty()) {
+      return InvalidConfig(setting + " requires the etcd API: set etcd-listen");
+    }
+    if (has_tls && !config.tls.is_on()) {
+      return InvalidConfig(setting + " requires TLS: set tls-certificate and tls-key, or use http");
+    }
+    if (!has_tls && !IsLoopback(url.substr(url.rfind('/') + 1))) {
+      warnings.push_back(setting + " exposes metrics to other machines without authentication");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> CheckExposure(const Config& config, std::vector<std::string>& warnings) {
+  FIRN_TRY(CheckMetricsUrls(config, warnings));
+  constexpr std::string_view kClients =
+      "without TLS: passwords, tokens and data are sent in plain text, and unless auth is enabled, "
+      "anyone can read and write all keys";
+  const Listener listeners[] = {
+      {"listen", config.listen, config.tls.is_on(), true, kClients},
+      {"etcd-listen", config.etcd_listen, config.tls.is_on(), true, kClients},
+      {"etcd-http-listen", config.etcd_http_listen, config.tls.is_on(), true, kClients},
+      {"peer-listen", config.peer_listen,
+       config.peer_tls.is_on() && !config.peer_tls.policy.trusts_any_issuer, true,
+       "without peer certificates: anyone can impersonate a member and read or change all data, "
+       "even with auth enabled"},
+      {"http-listen", config.http_listen, false, false,
+       "without authentication: its pages expose metrics and the addresses of all members"}};
+  for (const Listener& listener : listeners) {
+    const std::string address = ExposedAddress(listener);
+    if (address.empty()) {
+      continue;
+    }
+    const std::string exposed =
+        std::string(listener.setting) + " " + address + " can be reached from other machines ";
+    if (listener.requires_insecure && !config.insecure) {
+      return InvalidConfig(
+          exposed + "without TLS: configure certificates, or pass --insecure on a trusted network");
+    }
+    warnings.push_back(exposed + std::string(listener.risk));
+  }
+  return {};
+}
+
+}  // namespace firn::server

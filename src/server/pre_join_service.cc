@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/pre_join_service.h"
+
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "firn/v1/cluster.pb.h"
+#include "replica/identity.h"
+#include "server/rpc_options.h"
+#include "server/services/client_port.h"
+#include "server/services/rpc_counts.h"
+#include "server/services/rpc_error.h"
+
+namespace firn::server {
+
+namespace {
+
+// Ignores its request. The method map owns the reply and outlives all calls.
+class FixedReply final : public ServerCall {
+ public:
+  FixedReply(const RpcStatus& outcome, const v1::GetStatusResponse& response)
+      : ServerCall(Shape::kUnary), outcome_(outcome), response_(response) {}
+
+ private:
+  void OnMessage(std::string_view) override { Respond(outcome_, response_); }
+  void OnLargeMessage() override { OnMessage({}); }
+
+  const RpcStatus& outcome_;
+  const v1::GetStatusResponse& response_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<ClientPort>> ServePreJoin(const Config& config, const Clock& clock,
+                                                 RequestBudget& budget, WaitingNode node) {
+  v1::GetStatusResponse status;
+  status.set_directory_id(FormatId(node.directory));
+  status.set_peer_address(node.peer_address);
+  for (const std::string& address : node.awaited_addresses) {
+    status.add_awaited_addresses(address);
+  }
+  status.set_version(FIRN_VERSION);
+  status.set_failure("not in a cluster yet: " + node.why);
+  const auto reply = [&status](const RpcStatus& outcome) {
+    return [outcome, status] { return std::make_shared<FixedReply>(outcome, status); };
+  };
+  const MethodMap methods = {{PathOf(Method::kGetStatus), reply({})},
+                             {"", reply(StatusOf(NotJoinedYet(node.why)))}};
+  FIRN_TRY_ASSIGN(std::unique_ptr<ClientPort> port,
+                  ClientPort::Create({.listener = std::move(node.listener),
+                                      .server = RpcOptionsOf(config, clock, budget, methods),
+                                      .reflection = config.reflection}));
+  port->Listen(config.limits);
+  return port;
+}
+
+}  // namespace firn::server

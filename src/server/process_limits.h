@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The resources that the system grants this process.
+#pragma once
+
+#include <cstddef>
+
+namespace firn::server {
+
+// Returns the number of CPUs this process may run on, at least 1.
+std::size_t ProcessorCount();
+
+// Returns the open-file limit in effect.
+std::size_t DescriptorLimit();
+// Raises the open-file limit to the hard limit and returns the limit in effect.
+std::size_t RaiseDescriptorLimit();
+
+}  // namespace firn::server

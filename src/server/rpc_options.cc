@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/rpc_options.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/process_limits.h"
+#include "server/services/client_port.h"
+
+namespace firn::server {
+
+RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
+                                MethodMap methods) {
+  // When a loop saturates a CPU, its calls cause about as much work in the rest of the node.
+  constexpr std::size_t kProcessorsPerLoop = 4;
+  return {.clock = clock,
+          .budget = budget,
+          .session = SessionOptionsFor(config.limits, std::move(methods)),
+          .loops = std::max<std::size_t>(1, ProcessorCount() / kProcessorsPerLoop),
+          .tls = config.tls,
+          .client_certificates = config.client_certificates};
+}
+
+}  // namespace firn::server

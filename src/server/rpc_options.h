@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Derives the options of an RPC server from the configuration.
+#pragma once
+
+#include "rpc/rpc_server.h"
+#include "server/config.h"
+
+namespace firn::server {
+
+// Options for a client port, before or after joining. `clock` and `budget` outlive the server.
+RpcServer::Options RpcOptionsOf(const Config& config, const Clock& clock, RequestBudget& budget,
+                                MethodMap methods);
+
+}  // namespace firn::server

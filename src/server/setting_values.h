@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Converts between the values of settings and their text. Errors are kInvalidArgument, with a
+// description of the valid values.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "firn/result.h"
+
+namespace firn::server {
+
+// "'5' is not " followed by `wanted`.
+Error InvalidInput(std::string_view text, std::string_view wanted);
+
+// "67108864", "64MiB", "16KiB", "1GiB".
+Result<std::size_t> ParseBytes(std::string_view text);
+std::string FormatBytes(std::size_t bytes);
+
+// "250ms", "10s", "5m", "1h".
+Result<std::chrono::milliseconds> ParseTime(std::string_view text);
+
+Result<std::uint64_t> ParseCount(std::string_view text, std::uint64_t max);
+
+// "host:port", with port 0 to 65535 and an IPv6 host in brackets.
+Result<void> CheckAddress(std::string_view text);
+
+}  // namespace firn::server
