@@ -107,11 +107,11 @@ class FatalError {
   std::optional<Error> error_ FIRN_GUARDED_BY(mutex_);
 };
 
-const char* Describe(server::Arrival arrival) {
-  switch (arrival) {
-    case server::Arrival::kReturned: return "is back";
-    case server::Arrival::kFounded: return "is the first of a new cluster";
-    case server::Arrival::kJoined: return "has joined its cluster";
+const char* Describe(server::StartKind start_kind) {
+  switch (start_kind) {
+    case server::StartKind::kRestarted: return "is back";
+    case server::StartKind::kFounded: return "is the first of a new cluster";
+    case server::StartKind::kJoined: return "has joined its cluster";
   }
   return "";
 }
@@ -149,8 +149,8 @@ void PrintBanner(const server::Server& node, const server::Config& config) {
   const server::ServerAddresses& addresses = node.addresses();
   const std::string cluster = FormatId(node.identity().cluster);
   std::printf("node %llu %s, cluster %s, data in %s\n",
-              static_cast<unsigned long long>(node.identity().node.value), Describe(node.arrival()),
-              cluster.c_str(), config.data.c_str());
+              static_cast<unsigned long long>(node.identity().node.value),
+              Describe(node.start_kind()), cluster.c_str(), config.data.c_str());
   std::printf("  clients  %s%s\n", addresses.client.c_str(), config.tls.is_on() ? "  (TLS)" : "");
   std::printf("  peers    %s%s\n", addresses.peer.c_str(),
               config.peer_tls.is_on() ? "  (TLS)" : "");

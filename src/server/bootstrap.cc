@@ -104,7 +104,7 @@ class Bootstrapper {
 Result<BootstrapResult> Bootstrapper::Run() {
   Result<Identity> known = IdentifyNode(setup_.node);
   if (known) {
-    return BootstrapResult{.identity = *known, .arrival = Arrival::kReturned};
+    return BootstrapResult{.identity = *known, .start_kind = StartKind::kRestarted};
   }
   if (known.error().code != ErrorCode::kNotFound) {
     return known.error();
@@ -170,7 +170,7 @@ Result<BootstrapResult> Bootstrapper::CreateCluster(std::uint64_t directory) {
   self.client_address = setup_.advertised.client;
   initial.largest_node = initial.members.rbegin()->first;
   FIRN_TRY(CreateNode(setup_.node, identity, initial));
-  return BootstrapResult{.identity = identity, .arrival = Arrival::kFounded};
+  return BootstrapResult{.identity = identity, .start_kind = StartKind::kFounded};
 }
 
 Error Bootstrapper::RejectUntilStopped(const std::string& caller) {
@@ -272,7 +272,7 @@ Result<BootstrapResult> Bootstrapper::Join(const ClusterClient& members, std::ui
                                            .client_address = member.client_address()};
   }
   FIRN_TRY(CreateNode(setup_.node, identity, initial));
-  return BootstrapResult{.identity = identity, .arrival = Arrival::kJoined};
+  return BootstrapResult{.identity = identity, .start_kind = StartKind::kJoined};
 }
 
 Result<void> Bootstrapper::ReadInitialCluster() {
@@ -444,7 +444,7 @@ Result<BootstrapResult> Bootstrapper::TakePlace(const PeerReply& seen, std::stri
   ReplicaState initial;  // As in Join.
   initial.members = reply->members;
   FIRN_TRY(CreateNode(setup_.node, identity, initial));
-  return BootstrapResult{.identity = identity, .arrival = Arrival::kJoined};
+  return BootstrapResult{.identity = identity, .start_kind = StartKind::kJoined};
 }
 
 Result<void> Bootstrapper::StartPreJoinService(const std::string& why) {

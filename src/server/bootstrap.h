@@ -20,11 +20,11 @@
 
 namespace firn::server {
 
-enum class Arrival : std::uint8_t { kReturned, kFounded, kJoined };
+enum class StartKind : std::uint8_t { kRestarted, kFounded, kJoined };
 
 struct BootstrapResult {
   Identity identity;
-  Arrival arrival = Arrival::kReturned;
+  StartKind start_kind = StartKind::kRestarted;
 };
 
 struct BootstrapOptions {

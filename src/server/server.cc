@@ -230,7 +230,7 @@ Result<void> Server::Open() {
   SetStartupStatus("catching up with the other members");
   FIRN_TRY(FinishJoining(AsMember(), events_.is_stopping));
   FIRN_TRY(StartEtcd(std::move(etcd_listener)));
-  if (arrival() != Arrival::kReturned) {
+  if (start_kind() != StartKind::kRestarted) {
     AwaitPublication(AsMember());
   }
   SetStartupStatus("");

@@ -49,7 +49,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   const Identity& identity() const { return bootstrap_.identity; }
-  Arrival arrival() const { return bootstrap_.arrival; }
+  StartKind start_kind() const { return bootstrap_.start_kind; }
   const ServerAddresses& addresses() const { return addresses_; }
 
   // Reloads the certificates that new peer connections present and verify against. Client ports

@@ -54,7 +54,7 @@ class WholeServerTest : public ServerTest {
 
 TEST_F(WholeServerTest, NewDirectoryFoundsSingleNodeCluster) {
   Start();
-  EXPECT_EQ(server_->arrival(), Arrival::kFounded);
+  EXPECT_EQ(server_->start_kind(), StartKind::kFounded);
   Put("k", "v");
   const v1::GetStatusResponse status = Status();
   EXPECT_EQ(status.node_id(), 1U);
@@ -70,10 +70,10 @@ TEST_F(WholeServerTest, TreatsFileSystemRootAsEmptyDirectory) {
   std::filesystem::create_directories(std::filesystem::path(config_.data) / "lost+found");
   std::ofstream(config_.data + "/.keep") << "";
   Start();
-  EXPECT_EQ(server_->arrival(), Arrival::kFounded);
+  EXPECT_EQ(server_->start_kind(), StartKind::kFounded);
   server_.reset();
   Start();
-  EXPECT_EQ(server_->arrival(), Arrival::kReturned);
+  EXPECT_EQ(server_->start_kind(), StartKind::kRestarted);
   server_.reset();
   EXPECT_TRUE(std::filesystem::exists(config_.data + "/lost+found"));
 }
@@ -85,7 +85,7 @@ TEST_F(WholeServerTest, RestartKeepsIdentityAndPorts) {
   const ServerAddresses addresses = server_->addresses();
   server_.reset();
   Start();
-  EXPECT_EQ(server_->arrival(), Arrival::kReturned);
+  EXPECT_EQ(server_->start_kind(), StartKind::kRestarted);
   EXPECT_EQ(server_->identity(), identity);
   EXPECT_EQ(server_->addresses().client, addresses.client);
   EXPECT_EQ(server_->addresses().peer, addresses.peer);
@@ -115,7 +115,7 @@ TEST_F(WholeServerTest, JoinedNodesBecomeVotersServeReadsAndForwardWrites) {
   Put("k", "v");
   const std::unique_ptr<Server> second = Join("second");
   const std::unique_ptr<Server> third = Join("third");
-  EXPECT_EQ(second->arrival(), Arrival::kJoined);
+  EXPECT_EQ(second->start_kind(), StartKind::kJoined);
   EXPECT_EQ(second->identity().cluster, server_->identity().cluster);
   EXPECT_NE(second->identity().node, third->identity().node);
   AwaitVoters(3);

@@ -23,7 +23,7 @@ GLOSSARY = {
     "PastRows": "HistoricalReader", "ServingNode": "ServiceContext", "Vacancy": "AddressConflict",
     "WaitingRoom": "PreJoinService", "MembershipCare": "MembershipReconciler",
     "Encounter": "ProbeResult", "CausesOfSlowness": "DiagnoseLatency",
-    "ProtocolSorter": "ConnectionMux", "DraftFile": "AtomicFile",
+    "ProtocolSorter": "ConnectionMux", "DraftFile": "AtomicFile", "Arrival": "StartKind",
     "Refusal": "RpcError, HandshakeError, TxnError or MembershipError",
 }
 FORMER_NAME = re.compile(rf"\b({'|'.join(GLOSSARY)})\b")
