@@ -115,12 +115,11 @@ function(firn_part name)
   set_target_properties(firn_${name} PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
 endfunction()
 
-# firn_literal(FILE SOURCE): generates FILE.inc for SOURCE, with FILE's text as a C++ literal.
-function(firn_literal file source)
+# firn_literal(FILE TARGET): generates FILE.inc for TARGET, with FILE's text as a C++ literal.
+function(firn_literal file target)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
   file(READ ${file} text)
-  set(literal ${CMAKE_CURRENT_BINARY_DIR}/${file}.inc)
-  file(GENERATE OUTPUT ${literal} CONTENT "R\"page(${text})page\"")
-  set_source_files_properties(${source} PROPERTIES
-    INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR} OBJECT_DEPENDS ${literal})
+  file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${file}.inc CONTENT "R\"page(${text})page\"")
+  # As a property of one source, this would take that source out of the unity build.
+  target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 endfunction()

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
+# What the commands share; commands/ adds their sources to these two targets. The library has what
+# tests and the cluster benchmark link, the program the rest.
 find_package(CLI11 REQUIRED)
+find_package(nlohmann_json REQUIRED)
 firn_part(client_verbs
-  SOURCES atomic_file.cc child_process.cc client_command.cc cluster_commands.cc command_line.cc
-    demo_load.cc demo_play.cc demo_script.cc input.cc key_commands.cc levels_command.cc notation.cc
-    output.cc path_kind.cc paths.cc storage_commands.cc
-  USES client backup node replica db tls env base
-  LINKS CLI11::CLI11 PRECOMPILED rpc)
-firn_literal(levels_page.html levels_command.cc)
+  SOURCES atomic_file.cc batch_lines.cc byte_count.cc child_process.cc client_command.cc
+    command_line.cc demo_load.cc demo_script.cc error_report.cc file_owner.cc input.cc
+    json_output.cc notation.cc path_kind.cc paths.cc private_files.cc text_table.cc
+  USES client backup replica db tls env base
+  LINKS CLI11::CLI11 nlohmann_json::nlohmann_json PRECOMPILED rpc)
 if(FIRN_TESTS)
   firn_test(cli_test
     SOURCES atomic_file_test.cc batch_lines_test.cc client_against_server_test.cc
@@ -20,15 +22,17 @@ find_library(SNAPPY_LIBRARY snappy REQUIRED)
 pkg_check_modules(editline REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(yaml REQUIRED IMPORTED_TARGET yaml-0.1)
 add_executable(firn_cli
-  cert_command.cc etcd_commands.cc etcd_flags.cc import_leveldb.cc inspect.cc leveldb_reader.cc
-  main.cc open_command.cc repair.cc restore.cc server_commands.cc)
+  etcd_config_file.cc etcd_connection.cc etcd_flag_table.cc etcd_flags.cc go_flag_values.cc
+  leveldb_reader.cc new_cluster.cc setting_flags.cc)
+# Each unit of a unity build parses CLI11 and gRPC, which takes longer than the code in it.
+set_target_properties(firn_client_verbs firn_cli PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 set_source_files_properties(leveldb_reader.cc PROPERTIES
   COMPILE_OPTIONS -fno-rtti SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 set_target_properties(firn_cli PROPERTIES
   OUTPUT_NAME firn RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 target_compile_definitions(firn_cli PRIVATE FIRN_VERSION="${PROJECT_VERSION}")
 target_link_libraries(firn_cli PRIVATE
-  firn_build_flags firn_client_verbs firn_server firn_etcd firn_etcd_messages firn_tls firn_node firn_db CLI11::CLI11
+  firn_build_flags firn_client_verbs firn_server firn_etcd_messages firn_tls firn_db CLI11::CLI11
   PkgConfig::editline PkgConfig::yaml ${LEVELDB_ARCHIVE} ${SNAPPY_LIBRARY})
 if(NOT FIRN_SANITIZE)
   # RPCs allocate and free in batches that overflow glibc's thread cache, which costs a fifth of a

@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Atomic creation of large files, and helpers that keep files private to their owner.
-//
 // AtomicFile renames a file into place once it is complete and synced. Until then the file has no
 // name, so even kill -9 leaves nothing behind. Without O_TMPFILE it is a ".part" file, which the
 // destructor, SIGINT, SIGTERM and SIGHUP remove. Pipes and tapes are written directly. Only one
 // instance may exist per process. Not thread-safe.
 #pragma once
 
-#include <sys/types.h>
-
-#include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,24 +42,5 @@ class AtomicFile {
   bool is_unnamed_ = false;  // Finish has yet to link the file to `temp_path_`.
   posix::Descriptor file_;
 };
-
-// --- Private files.
-//
-// Cluster data includes every key, plus secrets and password hashes, so only its owner may read it,
-// regardless of the shell's umask. This does not apply to embedded databases, which are often
-// shared with other users on purpose.
-
-// Limits new files to 0600 and new directories to 0700. Returns the previous umask. Call it before
-// starting threads.
-mode_t KeepNewFilesPrivate();
-
-// The same, but only if `directory` is itself inaccessible to other users.
-void KeepNewFilesAsPrivateAs(const std::string& directory);
-
-// Recursively removes group and other permissions, and returns the number of entries changed. Skips
-// hidden files, lost+found and the files of other users. Keeps group permissions if the directory
-// is setgid, like Kubernetes volumes with an fsGroup. A missing directory is not an error. If an
-// entry cannot be changed, processes the rest and then returns kIo.
-Result<std::size_t> RestrictToOwner(const std::string& directory);
 
 }  // namespace firn::cli

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/input.h"
+#include "cli/batch_lines.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
 #include "base/random.h"
+#include "cli/input.h"
 
 namespace firn::cli::batch_lines_test {
 namespace {

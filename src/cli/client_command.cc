@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/saved_text.h"
@@ -14,6 +15,7 @@
 #include "net/tls/certificates.h"
 
 namespace firn::cli {
+
 namespace {
 
 using client::FailureKind;
@@ -204,17 +206,17 @@ void ClientCommand::Run(std::function<Outcome(const ClientContext&)> action) con
   });
 }
 
-void AddClientCommands(const ClientRoot& root) {
-  AddKeyCommands(root);
-  AddClusterCommands(root);
-  AddLevelsCommand(root);
-  AddStorageCommands(root);
-}
-
 std::string ClusterName(std::uint64_t cluster_id) {
   char text[17];
   std::snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(cluster_id));
   return text;
 }
+
+int PrintRevision(const ClientContext& context, std::uint64_t revision) {
+  return context.PrintResult({{"revision", revision}},
+                             "revision " + std::to_string(revision) + "\n");
+}
+
+std::string NodeName(std::uint64_t id) { return "node " + std::to_string(id); }
 
 }  // namespace firn::cli

@@ -4,25 +4,22 @@
 // docs/protocol/cli.md documents their output, and a test checks it.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "cli/command_line.h"
+#include "cli/exit_code.h"
+#include "cli/json_output.h"
 #include "cli/notation.h"
-#include "cli/output.h"
 #include "client/client.h"
 
 namespace firn::cli {
-
-// Exit codes besides kOk and kUsage.
-inline constexpr int kNotFoundOrMismatch = 1;  // Key not found, or condition failed.
-inline constexpr int kUnavailable = 3;         // Not applied. Retry later.
-inline constexpr int kRefused = 4;             // Not applied. The message says why.
-inline constexpr int kOutcomeUnknown = 5;      // May or may not have been applied.
-inline constexpr int kOtherFailure = 6;
 
 struct Streams {
   std::FILE* in = stdin;
@@ -89,14 +86,18 @@ class ClientCommand : public Command {
   Flags& flags_;
 };
 
-void AddKeyCommands(const ClientRoot& root);
-void AddClusterCommands(const ClientRoot& root);
-void AddLevelsCommand(const ClientRoot& root);
-void AddStorageCommands(const ClientRoot& root);
-// Adds all of the above.
-void AddClientCommands(const ClientRoot& root);
-
 // Formats the id as in node logs. As a number, it would overflow some JSON parsers.
 std::string ClusterName(std::uint64_t cluster_id);
+
+std::string NodeName(std::uint64_t id);
+
+// Prints the result of a write. Returns kOk.
+int PrintRevision(const ClientContext& context, std::uint64_t revision);
+
+inline constexpr const char* kStaleHelp =
+    "Allow data up to this many milliseconds old (0: any age)";
+
+// Timeout for the status of each node after the first, so that dead nodes do not hold up a table.
+inline constexpr std::chrono::milliseconds kStatusTimeout{1'000};
 
 }  // namespace firn::cli

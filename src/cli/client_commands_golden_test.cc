@@ -9,12 +9,13 @@
 #include <google/protobuf/message.h>
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
-
 #include <CLI/CLI.hpp>
+
 #include <cstdlib>
 #include <sstream>
 
 #include "cli/client_command.h"
+#include "cli/commands/commands.h"
 #include "client/testing_transport.h"
 #include "golden/golden.h"
 #include "replica/backup/backup_format.h"

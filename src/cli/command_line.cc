@@ -4,14 +4,16 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdio>
 #include <cstdlib>
 #include <string_view>
+#include <utility>
 
 #include "base/check.h"
 #include "base/edit_distance.h"
+#include "cli/error_report.h"
 
 namespace firn::cli {
+
 namespace {
 
 // Commands whose arguments are arbitrary text.
@@ -165,65 +167,7 @@ Result<const CLI::App*> FindCommand(const CLI::App& app, const std::string& word
                     (nearest.empty() ? "" : "; did you mean '" + nearest + "'?"));
 }
 
-const char* RestoreAdvice(ErrorCode code) {
-  switch (code) {
-    case ErrorCode::kCorruption:
-      return "nothing was restored; download the backup again, or use another one";
-    case ErrorCode::kAlreadyExists: return "specify a new or empty directory";
-    case ErrorCode::kNoSpace: return "nothing was restored; free disk space, or use another disk";
-    case ErrorCode::kIo: return "nothing was restored; resolve the problem above and retry";
-    case ErrorCode::kUnsupported: return "upgrade firn to the version that wrote the backup";
-    default: return nullptr;
-  }
-}
-
-const char* AdviceFor(const std::string& command, ErrorCode code) {
-  if (const char* advice = command == "restore" ? RestoreAdvice(code) : nullptr) {
-    return advice;
-  }
-  if (command.starts_with("etcd ") && code == ErrorCode::kIo) {
-    return "resolve the problem above and retry";
-  }
-  if (command == "import leveldb" && code == ErrorCode::kCorruption) {
-    return "restore the LevelDB database from a backup, or run LevelDB's RepairDB on a copy";
-  }
-  if (command == "serve" && code == ErrorCode::kCorruption) {
-    // Restoring an older copy would lose writes that this node has acknowledged.
-    return "if the cluster has other voters, remove this member ('firn remove-member') and rejoin "
-           "with an empty data directory; if not, keep the directory";
-  }
-  switch (code) {
-    case ErrorCode::kInvalidArgument: return "correct the command and retry";
-    case ErrorCode::kNotFound: return "check the path";
-    case ErrorCode::kAlreadyExists: return "choose another path";
-    case ErrorCode::kBusy: return "stop the process that is using it, or use another directory";
-    case ErrorCode::kCorruption:
-      return "restore the file from a checkpoint or backup, or salvage the data with 'firn repair'";
-    case ErrorCode::kIo: return "check the system log for device errors, then retry";
-    case ErrorCode::kNoSpace: return "free disk space and retry";
-    case ErrorCode::kReadOnly: return "fix the original failure, then restart";
-    case ErrorCode::kUnsupported: return "use the version of firn that wrote the file";
-    case ErrorCode::kClosed:
-    case ErrorCode::kConflict: return "retry the command";
-  }
-  return "";
-}
-
 }  // namespace
-
-int Fail(const std::string& what, const Error& error) {
-  std::fprintf(stderr, "firn %s: %s\nfirn %s: %s\n", what.c_str(), error.Describe().c_str(),
-               what.c_str(), AdviceFor(what, error.code));
-  return kFailed;
-}
-
-FilePath SplitPath(const std::string& path) {
-  const std::size_t slash = path.rfind('/');
-  if (slash == std::string::npos) {
-    return {.directory = ".", .name = path};
-  }
-  return {.directory = slash == 0 ? "/" : path.substr(0, slash), .name = path.substr(slash + 1)};
-}
 
 Result<int> CommandLine::Run(std::vector<std::string> arguments) {
   if (!arguments.empty() && !arguments.front().empty() && !arguments.front().starts_with('-')) {
@@ -267,6 +211,13 @@ void DefaultFromEnvironment(const char* variable, std::string& value) {
   if (const char* text = std::getenv(variable); text != nullptr && *text != '\0') {
     value = text;
   }
+}
+
+const std::uint64_t& UnsignedOption(const Command& command, const char* name, const char* help) {
+  const auto check = [](const std::string& text) {
+    return text.starts_with('-') ? "must not be negative, got " + text : "";
+  };
+  return command.Option<std::uint64_t>(name, help, 0, CLI::Validator(check, ""));
 }
 
 }  // namespace firn::cli

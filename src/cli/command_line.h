@@ -10,20 +10,17 @@
 
 #include <CLI/CLI.hpp>
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "cli/exit_code.h"
 #include "firn/result.h"
 
 namespace firn::cli {
-
-// Exit codes.
-inline constexpr int kOk = 0;
-inline constexpr int kFailed = 1;  // The command failed; standard error says why.
-inline constexpr int kUsage = 2;   // Invalid command line.
 
 struct CommandLine {
   // Parses the arguments after the program name, runs the command and returns its exit code. Fails
@@ -86,45 +83,11 @@ class Command {
   std::string name_;
 };
 
+// Declares an option that rejects negative numbers. CLI11 would parse -1 as the largest value.
+const std::uint64_t& UnsignedOption(const Command& command, const char* name, const char* help);
+
 // Makes a non-empty environment variable the default of an option. CLI11's own support would apply
 // it to commands that were not invoked, too.
 void DefaultFromEnvironment(const char* variable, std::string& value);
-
-// --- Commands.
-//
-// Entry points and error reporting for the local commands of `firn`. Results go to standard output,
-// everything else to standard error. Every command returns the process exit code.
-
-// Each adds subcommands to the program. client_command.h has those that talk to a cluster.
-void AddServerCommands(const Command& firn);  // serve, config show
-void AddOpenCommand(const Command& firn);
-void AddImportCommand(const Command& firn);
-void AddRecoverCommand(const Command& firn);
-void AddRestoreCommand(const Command& firn);
-void AddCertCommand(const Command& firn);
-void AddEtcdCommands(const Command& firn);
-void AddDemoCommand(const Command& firn);
-
-// Verifies every table of a database that is not in use.
-int Verify(const std::string& directory);
-
-// Salvages a corrupt database into a new one, leaving the original unchanged. Returns 3 if data was
-// lost.
-int Repair(const std::string& from, const std::string& to);
-
-// Dump one file. They report any corruption and fail.
-int InspectWal(const std::string& path);
-int InspectTable(const std::string& path);
-int InspectManifest(const std::string& path);
-
-// Prints the error and a suggested fix to standard error. Returns kFailed.
-int Fail(const std::string& what, const Error& error);
-
-// Splits "a/b.wal" into the directory "a" and the name "b.wal".
-struct FilePath {
-  std::string directory;
-  std::string name;
-};
-FilePath SplitPath(const std::string& path);
 
 }  // namespace firn::cli

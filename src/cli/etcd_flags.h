@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,10 +27,5 @@ struct EtcdInvocation {
 // and if the data directory holds etcd's own data. Writes nothing to disk.
 Result<EtcdInvocation> TranslateEtcdFlags(const std::vector<std::string>& arguments,
                                           const server::Assignments& environment);
-
-// Runs `firn etcd serve` and returns its exit code, if the program's name or arguments ask for it.
-// CLI11 cannot parse Go's syntax, so only a request for help is rewritten and left to the caller.
-// Defined in server_commands.cc.
-std::optional<int> RunIfEtcdServe(const std::string& program, std::vector<std::string>& arguments);
 
 }  // namespace firn::cli

@@ -1,15 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Path resolution and ownership for directories named on the command line.
+// Operations on paths that are named on the command line.
 #pragma once
 
-#include <sys/types.h>
-
 #include <filesystem>
-#include <optional>
 #include <string>
-
-#include "firn/result.h"
 
 namespace firn::cli {
 
@@ -18,25 +13,11 @@ std::filesystem::path ResolvePath(const std::string& path);
 
 bool IsWithin(const std::filesystem::path& inner, const std::filesystem::path& outer);
 
-// --- Ownership.
-//
-// Operators restore, recover, repair and import as root, but the service that opens the result runs
-// as another user.
-
-struct FileOwner {
-  uid_t user = 0;
-  gid_t group = 0;
+// Splits "a/b.wal" into the directory "a" and the name "b.wal".
+struct FilePath {
+  std::string directory;
+  std::string name;
 };
-
-// Picks the owner for a data directory that root is about to fill. This is the first non-root owner
-// of the directory itself, or of its source `original` (its parent if there is no source). Returns
-// nullopt unless running as root.
-std::optional<FileOwner> IntendedOwner(const std::string& directory,
-                                       const std::string& original = {});
-
-// Chowns the directory and root's files in it to `owner`, if set. Skips links, hidden files and
-// lost+found. Resolve `directory` (ResolvePath) before filling it. The error says how to finish by
-// hand.
-Result<void> TransferOwnership(const std::string& directory, const std::optional<FileOwner>& owner);
+FilePath SplitPath(const std::string& path);
 
 }  // namespace firn::cli

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/atomic_file.h"
+#include "cli/private_files.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

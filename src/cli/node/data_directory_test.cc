@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/node/node.h"
+#include "cli/node/data_directory.h"
 
 #include <gtest/gtest.h>
 

@@ -13,14 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
 #include "base/printable.h"
 #include "base/utf8.h"
-#include "firn/limits.h"
 
 namespace firn::node {
-
-// --- Parsing and serialization.
 
 namespace {
 
@@ -132,9 +128,13 @@ class TreeBuilder {
 
 Error Unanswerable(std::string reason) { return {ErrorCode::kInvalidArgument, std::move(reason)}; }
 
+}  // namespace
+
 const char* TypeName(const JsonValue& value) {
   return value.is_number_integer() ? "integer" : value.type_name();
 }
+
+namespace {
 
 Result<JsonMessage> UnwrapEnvelope(JsonValue& root, const std::optional<std::string>& fault) {
   if (!root.is_object()) {
@@ -193,36 +193,6 @@ std::string RepairUnicode(std::string_view line, std::optional<std::string>& fau
   return repaired;
 }
 
-// The protocol differs from dump() in two details: DEL is not escaped, and every byte of invalid
-// UTF-8, which other programs may have stored, becomes its own U+FFFD.
-void AppendString(std::string& out, std::string_view text) {
-  const auto append_escaped = [&out](std::string_view run) {
-    if (!run.empty()) {
-      const std::string quoted = Reply(run).dump(-1, ' ', /*ensure_ascii=*/true);
-      out.append(quoted, 1, quoted.size() - 2);
-    }
-  };
-  out += '"';
-  // Most strings need no escaping, and copying is much cheaper than dump().
-  std::size_t start = 0;
-  for (const char c : text) {
-    if (c < ' ' || c > '~' || c == '"' || c == '\\') {
-      break;
-    }
-    ++start;
-  }
-  out += text.substr(0, start);
-  for (std::size_t at = start; at < text.size();) {
-    if (const auto point = TakeCodePoint(text, at); !point || *point == 0x7F) {
-      append_escaped(text.substr(start, at - 1 - start));
-      out += point ? "\x7F" : "\\ufffd";
-      start = at;
-    }
-  }
-  append_escaped(text.substr(start));
-  out += '"';
-}
-
 }  // namespace
 
 Result<JsonMessage> ParseMessage(std::string_view line) {
@@ -241,113 +211,6 @@ Result<JsonMessage> ParseMessage(std::string_view line) {
     return Unanswerable(tree.syntax_error);
   }
   return UnwrapEnvelope(root, retry.fault);
-}
-
-void AppendJson(std::string& out, const Reply& value) {
-  if (value.is_string()) {
-    AppendString(out, value.get_ref<const std::string&>());
-  } else if (value.is_binary()) {
-    out.append(reinterpret_cast<const char*>(value.get_binary().data()), value.get_binary().size());
-  } else if (value.is_structured()) {
-    out += value.is_object() ? '{' : '[';
-    for (auto member = value.begin(); member != value.end(); ++member) {
-      out += member == value.begin() ? "" : ", ";
-      if (value.is_object()) {
-        AppendString(out, member.key());
-        out += ": ";
-      }
-      AppendJson(out, *member);
-    }
-    out += value.is_object() ? '}' : ']';
-  } else {
-    out += value.dump();
-  }
-}
-
-// --- Error codes.
-
-ReplyCode ReplyCodeOf(ErrorCode code) {
-  switch (code) {
-    case ErrorCode::kInvalidArgument: return ReplyCode::kMalformed;
-    case ErrorCode::kNotFound: return ReplyCode::kDoesNotExist;
-    case ErrorCode::kAlreadyExists: return ReplyCode::kAlreadyExists;
-    case ErrorCode::kUnsupported: return ReplyCode::kNotSupported;
-    case ErrorCode::kBusy:
-    case ErrorCode::kNoSpace:
-    case ErrorCode::kReadOnly:
-    case ErrorCode::kConflict:
-    case ErrorCode::kClosed: return ReplyCode::kTemporarilyUnavailable;
-    case ErrorCode::kCorruption:
-    case ErrorCode::kIo: return ReplyCode::kCrash;
-  }
-  return ReplyCode::kCrash;
-}
-
-// --- Field access.
-
-namespace {
-
-Error Malformed(std::string_view field, const std::string& why) {
-  return {ErrorCode::kInvalidArgument, "field " + std::string(field) + " " + why};
-}
-
-Error WrongType(std::string_view field, const JsonValue& value, std::string_view expected) {
-  return Malformed(
-      field, std::string("has type ") + TypeName(value) + ", expected " + std::string(expected));
-}
-
-}  // namespace
-
-bool Request::Has(std::string_view name) const {
-  const auto field = fields_.find(name);
-  return field != fields_.end() && !field->is_null();
-}
-
-Result<const JsonValue*> Request::Field(std::string_view name, std::string_view type) const {
-  if (!Has(name)) {
-    return Malformed(name, "is missing");
-  }
-  const JsonValue& value = *fields_.find(name);
-  if (TypeName(value) != type) {
-    return WrongType(name, value, type);
-  }
-  return &value;
-}
-
-Result<const JsonValue*> Request::Array(std::string_view name,
-                                        std::string_view element_type) const {
-  FIRN_TRY_ASSIGN(const JsonValue* array, Field(name, "array"));
-  for (const JsonValue& element : *array) {
-    if (TypeName(element) != element_type) {
-      return WrongType(std::string(name) + " element", element, element_type);
-    }
-  }
-  return array;
-}
-
-Result<std::string_view> Request::Text(std::string_view name) const {
-  FIRN_TRY_ASSIGN(const JsonValue* value, Field(name, "string"));
-  return std::string_view(value->get_ref<const std::string&>());
-}
-
-Result<std::string_view> Request::Key() const {
-  FIRN_TRY_ASSIGN(const std::string_view key, Text("key"));
-  if (key.empty() || key.size() > kKeyBytesMax) {
-    return Malformed("key", "has " + std::to_string(key.size()) + " bytes, expected 1 to " +
-                                std::to_string(kKeyBytesMax));
-  }
-  return key;
-}
-
-Result<std::uint64_t> Request::Integer(std::string_view name, std::int64_t min,
-                                       std::int64_t max) const {
-  FIRN_TRY_ASSIGN(const JsonValue* field, Field(name, "integer"));
-  const auto value = field->get<std::int64_t>();
-  if (value < min || value > max) {
-    return Malformed(name, "is " + std::to_string(value) + ", expected " + std::to_string(min) +
-                               " to " + std::to_string(max));
-  }
-  return static_cast<std::uint64_t>(value);
 }
 
 }  // namespace firn::node

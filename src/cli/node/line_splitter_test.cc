@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "cli/node/stdio_loop.h"
+#include "cli/node/line_splitter.h"
 
 #include <gtest/gtest.h>
 

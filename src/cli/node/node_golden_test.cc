@@ -11,6 +11,7 @@
 //   codes              the table from the engine's errors to codes
 #include <gtest/gtest.h>
 
+#include "cli/node/reply_code.h"
 #include "cli/node/testing_node.h"
 #include "golden/golden.h"
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "cli/node/handlers.h"
 #include "cli/node/node.h"
 #include "env/testing/faulty_file_system.h"
 #include "env/testing/memory_file_system.h"

@@ -7,7 +7,7 @@ firn_part(status
   SOURCES node_pages.cc node_report.cc
   USES http rpc peer net tls replica env base
   LINKS nlohmann_json::nlohmann_json PkgConfig::prometheus)
-firn_literal(node_page.html node_pages.cc)
+firn_literal(node_page.html firn_status)
 if(FIRN_TESTS)
   firn_test(status_test
     SOURCES node_pages_test.cc slowness_test.cc

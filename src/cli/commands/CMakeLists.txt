@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: Apache-2.0
+# One file a command. A target of their own would parse CLI11 and gRPC once more.
+target_sources(firn_client_verbs PRIVATE
+  add_member.cc backup.cc batch.cc cas.cc compact.cc del.cc demo.cc flush.cc get.cc levels.cc
+  members.cc promote.cc put.cc remove_member.cc scan.cc stats.cc status.cc transfer.cc
+  PUBLIC FILE_SET HEADERS FILES commands.h config_show.h serve.h)
+firn_literal(levels_page.html firn_client_verbs)
+target_sources(firn_cli PRIVATE
+  bench.cc cert.cc config_show.cc etcd.cc etcd_export.cc etcd_import.cc etcd_serve.cc etcd_token.cc
+  import.cc inspect.cc main.cc node.cc open.cc recover.cc repair.cc restore.cc serve.cc verify.cc)
+target_link_libraries(firn_cli PRIVATE firn_client_verbs firn_node firn_etcd)

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn bench` execs the benchmark program next to this executable.
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "base/check.h"
+#include "cli/child_process.h"
+#include "cli/commands/commands.h"
+#include "cli/paths.h"
+#include "env/posix_descriptor.h"
+
+namespace firn::cli {
+
+void AddBenchCommand(const Command& firn) {
+  const Command bench =
+      firn.Add("bench", "Benchmark against RocksDB and LevelDB, or etcd ('bench cluster')");
+  bench.app().prefix_command()->set_help_flag();
+  bench.Run([bench]() -> Result<int> {
+    FIRN_TRY_ASSIGN(const std::string self, OwnProgram());
+    std::string program = SplitPath(self).directory + "/firn-bench";
+    std::vector<std::string> arguments = bench.app().remaining();
+    if (!arguments.empty() && arguments.front() == "cluster") {
+      program += "-cluster";
+      arguments.erase(arguments.begin());
+    }
+    arguments.insert(arguments.begin(), "firn bench");
+    ::execv(program.c_str(), MakeArgv(arguments).data());
+    Error error = posix::SystemError("run", program, errno);
+    error.context += " (build it with ./dev build release)";
+    return error;
+  });
+}
+
+}  // namespace firn::cli

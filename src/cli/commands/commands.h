@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The commands of `firn`. Each function declares one, and is defined in the file of the command's
+// name. Results go to standard output, everything else to standard error.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/client_command.h"
+#include "cli/command_line.h"
+
+namespace firn::cli {
+
+void AddBenchCommand(const Command& firn);
+void AddCertCommand(const Command& firn);
+void AddConfigCommand(const Command& firn);
+void AddDemoCommand(const Command& firn);
+void AddEtcdCommand(const Command& firn);
+void AddImportCommand(const Command& firn);
+void AddInspectCommand(const Command& firn);
+void AddNodeCommand(const Command& firn);
+void AddOpenCommand(const Command& firn);
+void AddRecoverCommand(const Command& firn);
+void AddRepairCommand(const Command& firn);
+void AddRestoreCommand(const Command& firn);
+void AddServeCommand(const Command& firn);
+void AddVerifyCommand(const Command& firn);
+
+void AddEtcdExportCommand(const Command& parent);
+void AddEtcdImportCommand(const Command& parent);
+void AddEtcdServeCommand(const Command& parent);
+void AddEtcdTokenCommand(const Command& parent);
+
+// Runs `firn etcd serve` and returns its exit code, if the program's name or arguments ask for it.
+// CLI11 cannot parse Go's syntax, so only a request for help is rewritten and left to the caller.
+std::optional<int> RunIfEtcdServe(const std::string& program, std::vector<std::string>& arguments);
+
+// The commands that talk to a cluster.
+void AddAddMemberCommand(const ClientRoot& root);
+void AddBackupCommand(const ClientRoot& root);
+void AddBatchCommand(const ClientRoot& root);
+void AddCasCommand(const ClientRoot& root);
+void AddCompactCommand(const ClientRoot& root);
+void AddDelCommand(const ClientRoot& root);
+void AddFlushCommand(const ClientRoot& root);
+void AddGetCommand(const ClientRoot& root);
+void AddLevelsCommand(const ClientRoot& root);
+void AddMembersCommand(const ClientRoot& root);
+void AddPromoteCommand(const ClientRoot& root);
+void AddPutCommand(const ClientRoot& root);
+void AddRemoveMemberCommand(const ClientRoot& root);
+void AddScanCommand(const ClientRoot& root);
+void AddStatsCommand(const ClientRoot& root);
+void AddStatusCommand(const ClientRoot& root);
+void AddTransferCommand(const ClientRoot& root);
+
+// In the order of --help.
+inline void AddClientCommands(const ClientRoot& root) {
+  AddGetCommand(root);
+  AddPutCommand(root);
+  AddDelCommand(root);
+  AddCasCommand(root);
+  AddScanCommand(root);
+  AddBatchCommand(root);
+  AddStatusCommand(root);
+  AddMembersCommand(root);
+  AddTransferCommand(root);
+  AddAddMemberCommand(root);
+  AddPromoteCommand(root);
+  AddRemoveMemberCommand(root);
+  AddLevelsCommand(root);
+  AddStatsCommand(root);
+  AddFlushCommand(root);
+  AddCompactCommand(root);
+  AddBackupCommand(root);
+}
+
+}  // namespace firn::cli

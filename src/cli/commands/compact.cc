@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn compact` compacts a node's tables.
+#include "base/check.h"
+#include "cli/byte_count.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+
+namespace firn::cli {
+
+void AddCompactCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "compact", "Compact a level of a node into the next level",
+                              "  firn compact\n  firn compact --level 1\n  firn compact --all\n");
+  const auto& level = command.Option("--level", "Level to compact [0]", 0U, CLI::Range(0, 5));
+  const bool& all = command.Flag("--all", "Compact all levels");
+  command.app().get_option("--all")->excludes("--level");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    v1::TriggerCompactionRequest request;
+    request.set_level(level);
+    request.set_all(all);
+    FIRN_TRY_ASSIGN(const auto result, context.Call(request));
+    return context.PrintResult({{"tables_read", result.tables_read()},
+                                {"tables_written", result.tables_written()},
+                                {"bytes_read", result.bytes_read()},
+                                {"bytes_written", result.bytes_written()}},
+                               std::to_string(result.tables_read()) + " tables (" +
+                                   Bytes(result.bytes_read()) + ") became " +
+                                   std::to_string(result.tables_written()) + " (" +
+                                   Bytes(result.bytes_written()) + ")\n");
+  });
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn etcd export` saves a snapshot that etcd can restore.
+#include <cstdio>
+
+#include "base/check.h"
+#include "cli/atomic_file.h"
+#include "cli/command_line.h"
+#include "cli/commands/commands.h"
+#include "cli/etcd_connection.h"
+#include "etcd/rpc.pb.h"
+#include "firn/result.h"
+
+namespace firn::cli {
+
+void AddEtcdExportCommand(const Command& parent) {
+  const Command command = parent.Add("export", "Save a snapshot that etcd can restore");
+  const auto& path = command.Required("FILE", "Output file");
+  const bool& force = command.Flag("--force", "Overwrite an existing file");
+  RunConnected(command, [&](EtcdConnection& connection) -> Result<int> {
+    FIRN_TRY_ASSIGN(AtomicFile file, AtomicFile::Begin(path, force));
+    etcdserverpb::SnapshotResponse response;
+    FIRN_TRY(connection.Call("/etcdserverpb.Maintenance/Snapshot", etcdserverpb::SnapshotRequest(),
+                             response, [&] { return file.Append(response.blob()); }));
+    FIRN_TRY(file.Finish());
+    std::printf("%s: revision %lld\n", path.c_str(),
+                static_cast<long long>(response.header().revision()));
+    return kOk;
+  });
+}
+
+}  // namespace firn::cli

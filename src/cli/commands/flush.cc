@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn flush` writes a node's memtables to tables.
+#include "base/check.h"
+#include "cli/byte_count.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+
+namespace firn::cli {
+
+void AddFlushCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "flush", "Flush a node's memtables", "  firn flush\n");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const auto table, context.Call(v1::FlushMemTableRequest()));
+    const std::string text = table.sstable() + ": " + std::to_string(table.entries()) +
+                             " entries, " + Bytes(table.size_bytes()) + "\n";
+    return context.PrintResult({{"sstable", table.sstable()},
+                                {"entries", table.entries()},
+                                {"size_bytes", table.size_bytes()}},
+                               table.sstable().empty() ? "nothing to flush\n" : text);
+  });
+}
+
+}  // namespace firn::cli

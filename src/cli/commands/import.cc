@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn import leveldb` migrates a LevelDB database to Firn. The new database replaces the old one
+// only once it is complete, and the old one is kept next to it.
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/command_line.h"
+#include "cli/commands/commands.h"
+#include "cli/file_owner.h"
+#include "cli/leveldb_reader.h"
+#include "cli/path_kind.h"
+#include "cli/paths.h"
+#include "db/directory_format.h"
+#include "db/leveldb_guard.h"
+#include "db/version/manifest.h"
+#include "env/posix_descriptor.h"
+#include "env/posix_file_system.h"
+#include "firn/database.h"
+
+namespace firn::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+Result<std::uint64_t> Fill(Database& database, LevelDBReader& old) {
+  FIRN_TRY_ASSIGN(BulkLoad load, database.BeginBulkLoad());
+  std::uint64_t count = 0;
+  FIRN_TRY(old.ForEach([&](std::string_view key, std::string_view value) {
+    ++count;
+    return load.Put(key, value);
+  }));
+  FIRN_TRY(load.Finish());
+  FIRN_TRY(database.Close());
+  return count;
+}
+
+// A failed copy removes the files it created.
+Result<std::uint64_t> Copy(LevelDBReader& old, const std::string& from, const std::string& to) {
+  FIRN_TRY(RequireTarget(to));
+  const std::string resolved = ResolvePath(to).string();
+  const auto owner = IntendedOwner(resolved, from);
+  Result<std::uint64_t> copied = 0;
+  {
+    FIRN_TRY_ASSIGN(Database database, Database::Open(to, {.error_if_exists = true}));
+    copied = Fill(database, old);
+  }
+  const Result<void> guarded = copied ? LockOutLevelDB(*PosixFileSystem(), to) : copied.error();
+  if (!guarded) {
+    static_cast<void>(Database::Destroy(to).has_value());
+    return guarded.error();
+  }
+  FIRN_TRY(TransferOwnership(resolved, owner));
+  return copied;
+}
+
+// Returns an entry of the directory that LevelDB has not written, or "".
+Result<std::string> FindOtherFile(const std::string& directory) {
+  FIRN_TRY_ASSIGN(const std::vector<std::string> names, PosixFileSystem()->List(directory));
+  const auto other = std::ranges::find_if_not(names, [](const std::string& name) {
+    return IsLevelDBDataFile(name) || ParseManifestName(name) || name == kCurrentFileName ||
+           name == "LOCK" || name == "LOG" || name == "LOG.old" || name == "lost";
+  });
+  return other == names.end() ? "" : *other;
+}
+
+Result<int> ImportInPlace(LevelDBReader& old, const std::string& directory) {
+  const std::string kept = directory + ".leveldb";
+  const std::string staging = directory + ".importing";
+  std::error_code error;
+  if (fs::exists(kept, error)) {
+    return Error{ErrorCode::kAlreadyExists, kept + ": this path is needed for the old database"};
+  }
+  FIRN_TRY_ASSIGN(const std::string other, FindOtherFile(directory));
+  FIRN_TRY_ASSIGN(const PathKind leftover, RecognizePath(staging));
+  if (leftover == PathKind::kDatabase) {  // From an interrupted import.
+    FIRN_TRY(PosixFileSystem()->OpenSlotted(JoinPath(staging, kSuperFileName)));  // For Destroy.
+    FIRN_TRY(Database::Destroy(staging));
+  }
+  FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, staging));
+  fs::rename(directory, kept, error);
+  if (!error) {
+    fs::rename(staging, directory, error);
+  }
+  if (error) {
+    return Error{ErrorCode::kIo, "replace " + directory + ": " + error.message() +
+                                     "; the new database is in " + staging};
+  }
+  // Otherwise a power loss could undo the renames, and with them all later writes.
+  FIRN_TRY(posix::SyncDirectoryAt(posix::ParentOf(directory)));
+  const std::string advice = other.empty() ? "delete them when all is well"
+                                           : "along with other files such as " + other +
+                                                 ": move back those that the program needs";
+  std::printf("%llu keys are in %s; LevelDB's files are in %s, %s\n", keys, directory.c_str(),
+              kept.c_str(), advice.c_str());
+  return kOk;
+}
+
+}  // namespace
+
+void AddImportCommand(const Command& firn) {
+  const Command parent = firn.Add("import", "Migrate a database from another engine", R"(Examples:
+  firn import leveldb /var/lib/app/db
+  firn import leveldb /var/lib/app/db --to /var/lib/app/new
+
+Copies all keys and values into a Firn database. Without --to, the new database replaces DIR and the
+old one is kept as DIR.leveldb. Stop the application first. Afterwards, start it with
+LD_PRELOAD=libfirn-leveldb.so to use Firn without code changes.)");
+  const Command command = parent.Add("leveldb", "Migrate a LevelDB database");
+  const auto& from = command.Required("DIR", "LevelDB directory");
+  const auto& to = command.Option("--to", "Directory for the new database");
+  command.Run([&]() -> Result<int> {
+    std::error_code error;
+    // Canonicalize: "." cannot be renamed, and "x/" cannot take a suffix.
+    const std::string directory = fs::weakly_canonical(from, error).string();
+    if (error || directory.empty()) {
+      return Error{ErrorCode::kInvalidArgument,
+                   "\"" + from + "\": " + (error ? error.message() : "empty path")};
+    }
+    FIRN_TRY(RequireSource(directory, PathKind::kLevelDB));
+    LevelDBReader old;
+    FIRN_TRY(old.Open(directory));
+    if (to.empty()) {
+      return ImportInPlace(old, directory);
+    }
+    FIRN_TRY_ASSIGN(const unsigned long long keys, Copy(old, directory, to));
+    std::printf("%llu keys are in %s\n", keys, to.c_str());
+    return kOk;
+  });
+}
+
+}  // namespace firn::cli

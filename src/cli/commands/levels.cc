@@ -1,0 +1,281 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn levels` lists a node's tables, or renders a database's levels from its manifest, as text or
+// as an HTML page that animates their history. The database may be in use.
+#include <algorithm>
+#include <cmath>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/byte_count.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+#include "cli/path_kind.h"
+#include "cli/text_table.h"
+#include "db/directory_format.h"
+#include "db/version/key_scale.h"
+#include "db/version/manifest.h"
+#include "env/posix_file_system.h"
+
+namespace firn::cli {
+
+namespace {
+
+struct LevelShape {
+  std::vector<KeyScale::Range> tables;
+  std::uint64_t bytes = 0;
+};
+using Shapes = std::map<int, LevelShape>;
+
+// Marks the cells that the spans cover, at least one for each.
+std::string BarOf(const std::vector<KeyScale::Span>& spans, long cells) {
+  std::string bar(static_cast<std::size_t>(cells), '.');
+  for (const KeyScale::Span& span : spans) {
+    const long begin = std::min(std::lround(span.left * static_cast<double>(cells)), cells - 1);
+    const long end = std::max(std::lround(span.right * static_cast<double>(cells)), begin + 1);
+    std::fill(bar.begin() + begin, bar.begin() + end, '#');
+  }
+  return bar;
+}
+
+std::vector<TextRow> SummaryRows(const Shapes& levels) {
+  std::vector<KeyScale::Range> tables;
+  double total_bytes = 0;
+  for (const auto& [number, level] : levels) {
+    tables.insert(tables.end(), level.tables.begin(), level.tables.end());
+    total_bytes += static_cast<double>(level.bytes);
+  }
+  const KeyScale scale(tables);
+  std::vector<TextRow> rows{{"LEVEL", "TABLES", "SIZE", "SHARE OF BYTES", "KEY COVERAGE"}};
+  for (const auto& [number, level] : levels) {
+    std::vector<KeyScale::Span> bytes;
+    if (level.bytes > 0) {
+      bytes.push_back({0, static_cast<double>(level.bytes) / total_bytes});
+    }
+    std::vector<KeyScale::Span> keys;
+    for (const KeyScale::Range& table : level.tables) {
+      if (table.entries > 0) {
+        keys.push_back(scale.SpanOf(table.first, table.last));
+      }
+    }
+    rows.push_back({std::to_string(number), std::to_string(level.tables.size()), Bytes(level.bytes),
+                    BarOf(bytes, 16), BarOf(keys, 40)});
+  }
+  return rows;
+}
+
+// Retries, because a writer may replace the manifest concurrently.
+Result<ManifestContent> ReadCurrentManifest(const std::string& directory) {
+  const std::shared_ptr<FileSystem> files = PosixFileSystem();
+  for (int tries_left = 10;; --tries_left) {
+    const Result<SuperSlot> super = Superblock::Read(*files, directory);
+    if (!super) {
+      return super.error().code == ErrorCode::kNotFound
+                 ? Error{ErrorCode::kNotFound, directory + ": no database found"}
+                 : super.error();
+    }
+    Result<ManifestContent> content = ReadManifest(*files, directory, super->durable);
+    if (content || content.error().code != ErrorCode::kNotFound || tries_left == 0) {
+      return content;
+    }
+  }
+}
+
+using Edits = std::vector<VersionEdit>;
+using Tables = std::map<std::pair<int, std::string>, TableMeta>;  // By level and name.
+
+Tables LiveTables(const Edits& edits) {
+  Tables tables;
+  for (const VersionEdit& edit : edits) {
+    for (const VersionEdit::Removed& removed : edit.removed) {
+      tables.erase({removed.level, Describe(removed.table)});
+    }
+    for (const VersionEdit::Added& added : edit.added) {
+      tables.insert_or_assign({added.level, Describe(added.table.name)}, added.table);
+    }
+  }
+  return tables;
+}
+
+KeyScale::Range KeysOf(const TableMeta& table) {
+  return {table.smallest_key(), table.largest_key(), table.properties.entry_count};
+}
+
+// All steps share the axis of the live tables, so that a table never moves sideways. Deleted tables
+// count only if no others are left.
+KeyScale ScaleOfHistory(const Edits& edits, const Tables& live) {
+  std::vector<KeyScale::Range> ranges;
+  for (const auto& [id, table] : live) {
+    ranges.push_back(KeysOf(table));
+  }
+  for (const VersionEdit& edit : edits) {
+    for (const VersionEdit::Added& added : edit.added) {
+      ranges.push_back(KeysOf(added.table));
+      if (!live.empty()) {
+        ranges.back().entries = 0;
+      }
+    }
+  }
+  return KeyScale(ranges);
+}
+
+std::string TextOf(const Tables& live) {
+  Shapes levels;
+  std::vector<TextRow> rows{
+      {"LEVEL", "TABLE", "SIZE", "ENTRIES", "TOMBSTONES", "SEQUENCES", "KEY RANGE"}};
+  for (const auto& [id, table] : live) {
+    levels[id.first].tables.push_back(KeysOf(table));
+    levels[id.first].bytes += table.bytes();
+    const TableProperties& properties = table.properties;
+    rows.push_back({std::to_string(id.first), id.second, Bytes(table.bytes()),
+                    std::to_string(properties.entry_count),
+                    std::to_string(properties.tombstone_count),
+                    std::to_string(properties.smallest_sequence.value) + " to " +
+                        std::to_string(properties.largest_sequence.value),
+                    Write(Notation::kEscaped, table.smallest_key()) + " to " +
+                        Write(Notation::kEscaped, table.largest_key())});
+  }
+  return levels.empty() ? "no tables: any data is still in the write-ahead log\n"
+                        : TextTable(SummaryRows(levels)) + "\n" + TextTable(rows);
+}
+
+Json StepsOf(const Edits& edits) {
+  const Tables live = LiveTables(edits);
+  const KeyScale scale = ScaleOfHistory(edits, live);
+  Json steps = Json::array();
+  for (const VersionEdit& edit : edits) {
+    Json removed = Json::array();
+    for (const VersionEdit::Removed& each : edit.removed) {
+      removed.push_back(Describe(each.table));
+    }
+    Json added = Json::array();
+    for (const auto& [level, table] : edit.added) {
+      const TableProperties& properties = table.properties;
+      const KeyScale::Span span = scale.SpanOf(table.smallest_key(), table.largest_key());
+      added.push_back({{"name", Describe(table.name)},
+                       {"level", level},
+                       {"bytes", table.bytes()},
+                       {"entries", properties.entry_count},
+                       {"deletes", properties.tombstone_count},
+                       {"oldest", properties.smallest_sequence.value},
+                       {"newest", properties.largest_sequence.value},
+                       {"from", Write(Notation::kEscaped, table.smallest_key())},
+                       {"to", Write(Notation::kEscaped, table.largest_key())},
+                       {"left", span.left},
+                       {"right", span.right}});
+    }
+    if (!removed.empty() || !added.empty()) {
+      steps.push_back({{"removed", removed}, {"added", added}});
+    }
+  }
+  return steps;
+}
+
+constexpr std::string_view kPage =
+#include "levels_page.html.inc"
+    ;
+constexpr std::string_view kMark = "/* steps */";
+
+// Fills in the page template. Escapes < in the JSON, so that a key cannot close the script element.
+Result<void> WritePage(const std::string& path, const Json& steps) {
+  std::error_code missing;
+  if (std::filesystem::file_size(path, missing) > 0 && !missing &&
+      !FileStartsWith(*PosixFileSystem(), path, kPage.substr(0, kPage.find("<html")))) {
+    return Error{ErrorCode::kAlreadyExists,
+                 path + " is not a page of 'firn levels'; choose another file"};
+  }
+  std::ofstream file(path, std::ios::binary | std::ios::trunc);
+  const std::size_t mark = kPage.find(kMark);
+  file << kPage.substr(0, mark);
+  for (const char byte : steps.dump()) {
+    file << (byte == '<' ? "\\u003c" : std::string_view(&byte, 1));
+  }
+  file << kPage.substr(mark + kMark.size());
+  file.close();
+  return file ? Result<void>() : Error{ErrorCode::kIo, "cannot write " + path};
+}
+
+Result<void> DrawLevels(const ClientContext& context, const std::string& directory,
+                        const std::string& page) {
+  if (directory.empty()) {
+    return Error{ErrorCode::kInvalidArgument, "--html requires a database directory"};
+  }
+  FIRN_TRY(RequireSource(directory, PathKind::kDatabase));
+  FIRN_TRY_ASSIGN(const ManifestContent manifest, ReadCurrentManifest(directory));
+  if (!page.empty()) {
+    return WritePage(page, StepsOf(manifest.edits));
+  }
+  context.Print(context.is_json ? JsonLine({{"steps", StepsOf(manifest.edits)}})
+                                : TextOf(LiveTables(manifest.edits)));
+  return {};
+}
+
+Json ToJson(const ClientContext& context, const v1::Level& level) {
+  Json tables = Json::array();
+  for (const v1::SSTable& table : level.sstables()) {
+    Json json{
+        {"name", table.name()}, {"size_bytes", table.size_bytes()}, {"entries", table.entries()}};
+    AddBytes(json, "min_key", table.min_key(), context.notation);
+    AddBytes(json, "max_key", table.max_key(), context.notation);
+    tables.push_back(std::move(json));
+  }
+  return {{"level", level.level()},
+          {"sorted", level.sorted()},
+          {"total_bytes", level.total_bytes()},
+          {"max_bytes", level.max_bytes()},
+          {"sstables", tables}};
+}
+
+std::string LevelsText(const ClientContext& context, const v1::GetLevelsResponse& response) {
+  Shapes shapes;
+  std::map<std::string, std::string> limits{{"LEVEL", "LIMIT"}};  // By the first cell of a row.
+  std::vector<TextRow> tables{{"LEVEL", "TABLE", "SIZE", "ENTRIES", "FROM", "TO"}};
+  for (const v1::Level& level : response.levels()) {
+    LevelShape& shape = shapes[static_cast<int>(level.level())];
+    shape.bytes = level.total_bytes();
+    limits[std::to_string(level.level())] = Bytes(level.max_bytes());
+    for (const v1::SSTable& table : level.sstables()) {
+      shape.tables.push_back({table.min_key(), table.max_key(), table.entries()});
+      tables.push_back({std::to_string(level.level()), table.name(), Bytes(table.size_bytes()),
+                        std::to_string(table.entries()), context.Encode(table.min_key()),
+                        context.Encode(table.max_key())});
+    }
+  }
+  std::vector<TextRow> levels = SummaryRows(shapes);
+  for (TextRow& row : levels) {
+    row.insert(row.end() - 2, limits[row.front()]);  // Before the two bars.
+  }
+  return TextTable(levels) + (tables.size() > 1 ? "\n" + TextTable(tables) : "");
+}
+
+}  // namespace
+
+void AddLevelsCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "levels", "Show the LSM levels of a node or a local database",
+                              "  firn levels\n  firn levels --node 127.0.0.1:7102 --json\n"
+                              "  firn levels /var/lib/app --html levels.html\n");
+  const auto& directory = command.Option("DIR", "Read this database instead of querying a node");
+  const auto& page = command.Option("--html", "Write an HTML animation of the history of DIR");
+  command.app().get_option("--html")->type_name("FILE");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    if (!directory.empty() || !page.empty()) {
+      const Result<void> drawn = DrawLevels(context, directory, page);
+      if (!drawn) {
+        context.Warn(drawn.error().Describe());
+      }
+      return drawn ? kOk : kFailed;
+    }
+    FIRN_TRY_ASSIGN(const auto response, context.Call(v1::GetLevelsRequest()));
+    Json levels = Json::array();
+    for (const v1::Level& level : response.levels()) {
+      levels.push_back(ToJson(context, level));
+    }
+    return context.PrintResult({{"levels", levels}}, LevelsText(context, response));
+  });
+}
+
+}  // namespace firn::cli

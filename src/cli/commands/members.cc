@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn members` shows the leader's view of the membership.
+#include <vector>
+
+#include "base/check.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+#include "cli/text_table.h"
+
+namespace firn::cli {
+
+namespace {
+
+Json ToJson(const v1::Member& member) {
+  return {{"node_id", member.node_id()},
+          {"learner", member.is_learner()},
+          {"peer_address", member.peer_address()},
+          {"client_address", member.client_address()},
+          {"directory_id", member.directory_id()},
+          {"match_index", member.match_index()},
+          {"lag", member.lag()},
+          {"active", member.is_active()},
+          {"gets_snapshot", member.gets_snapshot()}};
+}
+
+// Only the leader knows each member's replication progress.
+std::string MembersText(const ClientContext& context, const v1::GetStatusResponse& status) {
+  if (context.is_json) {
+    Json json = Json::array();
+    for (const v1::Member& member : status.members()) {
+      json.push_back(ToJson(member));
+    }
+    return JsonLine({{"leader_id", status.leader_id()}, {"members", json}});
+  }
+  const bool is_leader = status.leader_id() != 0 && status.node_id() == status.leader_id();
+  std::vector<TextRow> rows{
+      {"NODE", "MEMBER", "CLIENTS", "PEERS", "MATCH", "LAG", "STATE", "DIRECTORY"}};
+  for (const v1::Member& member : status.members()) {
+    const char* state = member.node_id() == status.leader_id() ? "leads"
+                        : !is_leader                           ? "unknown"
+                        : member.gets_snapshot()               ? "gets snapshot"
+                        : member.is_active()                   ? "active"
+                                                               : "silent";
+    rows.push_back({std::to_string(member.node_id()), member.is_learner() ? "learner" : "voter",
+                    member.client_address(), member.peer_address(),
+                    is_leader ? std::to_string(member.match_index()) : "",
+                    is_leader ? std::to_string(member.lag()) : "", state, member.directory_id()});
+  }
+  return TextTable(rows);
+}
+
+}  // namespace
+
+void AddMembersCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "members", "List the members and their replication progress",
+                              "  firn members\n");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(auto status, context.Call(v1::GetStatusRequest()));
+    if (context.options.endpoint.empty() && !status.leader_address().empty() &&
+        status.leader_id() != status.node_id()) {
+      client::Reply<v1::GetStatusResponse> leader = context.client->Call(
+          v1::GetStatusRequest(), {.timeout = kStatusTimeout, .endpoint = status.leader_address()});
+      if (leader) {
+        status = std::move(*leader);
+      }
+    }
+    context.Print(MembersText(context, status));
+    if (status.leader_id() == 0) {
+      context.Warn("no leader is known, so progress is unavailable; try 'firn status'");
+    }
+    return kOk;
+  });
+}
+
+}  // namespace firn::cli

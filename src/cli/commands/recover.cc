@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn recover` creates a new cluster from a surviving node.
+#include <unistd.h>
+
+#include <cstdio>
+#include <iostream>
+#include <string>
+
+#include "base/check.h"
+#include "cli/command_line.h"
+#include "cli/commands/commands.h"
+#include "cli/file_owner.h"
+#include "cli/new_cluster.h"
+#include "cli/path_kind.h"
+#include "cli/paths.h"
+#include "cli/private_files.h"
+#include "replica/recovery.h"
+
+namespace firn::cli {
+
+namespace {
+
+void WarnOfDataLoss(const std::string& from, const Recovery& recovery) {
+  std::fprintf(
+      stderr,
+      "%s: node %llu of cluster %s\n"
+      "last entry: term %llu, index %llu\n"
+      "Writes that never reached this node will be lost. Compare all survivors and choose the\n"
+      "one with the highest term, then the highest index. Never restart any of the old nodes.\n",
+      from.c_str(), static_cast<unsigned long long>(recovery.former().node.value),
+      FormatId(recovery.former().cluster).c_str(),
+      static_cast<unsigned long long>(recovery.last().term.value),
+      static_cast<unsigned long long>(recovery.last().index.value));
+  if (!recovery.damage().empty()) {
+    std::fprintf(stderr, "This node is damaged, so its log may have gone further: %s\n",
+                 recovery.damage().c_str());
+  }
+}
+
+bool Confirm(const std::string& to) {
+  std::fprintf(stderr, "Create a new cluster in %s? Type yes: ", to.c_str());
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "yes";
+}
+
+}  // namespace
+
+void AddRecoverCommand(const Command& firn) {
+  const Command command =
+      firn.Add("recover", "Create a new cluster from a survivor of quorum loss", R"(Examples:
+  firn recover /var/lib/firn --to /var/lib/firn.new
+
+Use this when a majority of the voters is permanently lost. Creates the first node of a new cluster
+from one survivor's values, revisions and sessions, after reporting what may be lost and asking for
+confirmation. DIR is not modified, and its node must be stopped. The target must be missing or
+empty, and needs about as much space as DIR.
+
+Exit codes: 0 success, 1 failure, 2 usage error or not confirmed.)");
+  const auto& from = command.Required("DIR", "Data directory of the surviving node");
+  const auto& to = command.Required("--to", "Data directory of the new node");
+  const bool& yes = command.Flag("--yes", "Do not ask for confirmation");
+  command.Run([&]() -> Result<int> {
+    KeepNewFilesPrivate();
+    if (!yes && ::isatty(STDIN_FILENO) == 0) {
+      std::fputs("firn recover: standard input is not a terminal; use --yes to confirm\n", stderr);
+      return kUsage;
+    }
+    const std::string source = ResolvePath(from).string();
+    const std::string target = ResolvePath(to).string();
+    if (IsWithin(target, source)) {
+      return Error{ErrorCode::kInvalidArgument, to + ": the target must be outside " + from};
+    }
+    FIRN_TRY(RequireSource(from, PathKind::kNode));
+    FIRN_TRY(RequireTarget(to, {PathKind::kUnfinishedNode}));
+    const auto owner = IntendedOwner(to, from);
+    FIRN_TRY_ASSIGN(const auto recovery, Recovery::Begin(NewNodeSetup(target), source));
+    WarnOfDataLoss(from, *recovery);
+    if (!yes && !Confirm(to)) {
+      std::fputs("firn recover: aborted; nothing was changed\n", stderr);
+      return kUsage;
+    }
+    FIRN_TRY_ASSIGN(const Identity identity, recovery->Finish());
+    FIRN_TRY(TransferOwnership(target, owner));
+    PrintNewCluster(to, identity, "");
+    return kOk;
+  });
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn remove-member` removes a node from its cluster.
+#include "base/check.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+
+namespace firn::cli {
+
+void AddRemoveMemberCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "remove-member", "Permanently remove a member from the cluster",
+                              "  firn remove-member 4\n");
+  const auto& id = command.Required<std::uint64_t>("NODE", "Node ID");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    v1::RemoveMemberRequest request;
+    request.set_node_id(id);
+    FIRN_TRY(context.Call(request));
+    return context.PrintResult({{"node_id", id}}, NodeName(id) + " is no member any more\n");
+  });
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn repair` salvages a corrupt database into a new one, leaving the original unchanged. A
+// signal aborts it like any other failure: partial output is removed first.
+#include <unistd.h>
+
+#include <cinttypes>
+#include <cstdio>
+#include <filesystem>
+
+#include "base/random.h"
+#include "cli/byte_count.h"
+#include "cli/command_line.h"
+#include "cli/commands/commands.h"
+#include "cli/error_report.h"
+#include "cli/file_owner.h"
+#include "cli/path_kind.h"
+#include "cli/paths.h"
+#include "cli/private_files.h"
+#include "db/repair.h"
+#include "env/posix_file_system.h"
+#include "server/stop_signals.h"
+
+namespace firn::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr int kWithLosses = 3;
+constexpr const char* kRepairVerb = "repair";
+
+int RefuseNode(const std::string& directory) {
+  std::fprintf(stderr,
+               "firn repair: %s is the data directory of a node, which gets its data from its "
+               "cluster\n"
+               "firn repair: start the node, and the other members repair it. "
+               "If it was the only node, repair the database in it, "
+               "such as %s/store-1, to recover the keys as an embedded database\n",
+               directory.c_str(), directory.c_str());
+  return kFailed;
+}
+
+class Progress {
+ public:
+  explicit Progress(const server::StopSignals& signals) : signals_(signals) {}
+
+  Result<void> operator()(std::uint64_t read, std::uint64_t all) {
+    if (signals_.HasReason()) {
+      return Error{ErrorCode::kClosed, "interrupted"};
+    }
+    if (is_terminal_ && read - shown_ >= kShownEvery) {
+      shown_ = read;
+      std::fprintf(stderr, "\r%s of %s ", Bytes(read).c_str(), Bytes(all).c_str());
+    }
+    return {};
+  }
+  void End() const {
+    if (shown_ > 0) {
+      std::fputs("\r\033[K", stderr);
+    }
+  }
+
+ private:
+  static constexpr std::uint64_t kShownEvery = std::uint64_t{64} << 20;
+  const server::StopSignals& signals_;
+  const bool is_terminal_ = ::isatty(STDERR_FILENO) == 1;
+  std::uint64_t shown_ = 0;
+};
+
+int Report(const std::string& to, const RepairReport& report) {
+  for (const std::string& note : report.notes) {
+    std::printf("note: %s\n", note.c_str());
+  }
+  for (const std::string& loss : report.losses) {
+    std::printf("lost: %s\n", loss.c_str());
+  }
+  if (report.losses_not_listed > 0) {
+    std::printf("lost: data in %" PRIu64 " more places\n", report.losses_not_listed);
+  }
+  std::printf("%s: %" PRIu64 " entries in %" PRIu64 " tables, ", to.c_str(), report.entries,
+              report.tables);
+  if (report.is_whole()) {
+    std::puts("nothing is lost");
+    return kOk;
+  }
+  if (report.entries_lost > 0) {
+    std::printf("about %" PRIu64 " are lost\n", report.entries_lost);
+  } else {
+    std::puts("some are lost");
+  }
+  return kWithLosses;
+}
+
+int RunRepair(const std::string& from, const std::string& to) {
+  const fs::path original = ResolvePath(from);
+  if (RequireSource(from, PathKind::kNode)) {
+    return RefuseNode(from);
+  }
+  for (const Result<void>& fit : {RequireSource(from, PathKind::kDatabase), RequireTarget(to)}) {
+    if (!fit) {
+      return Fail(kRepairVerb, fit.error());
+    }
+  }
+  if (IsWithin(ResolvePath(to), original)) {
+    return Fail(kRepairVerb, {ErrorCode::kInvalidArgument,
+                              to + ": is inside " + from +
+                                  ", which repair never modifies; choose another directory"});
+  }
+  KeepNewFilesAsPrivateAs(original.string());
+  const Result<server::StopSignals> signals = server::StopSignals::Install();
+  if (!signals) {
+    return Fail(kRepairVerb, signals.error());
+  }
+  const std::string target = ResolvePath(to).string();
+  const auto owner = IntendedOwner(to, from);
+  Progress progress(*signals);
+  const Result<RepairReport> report = Repair(RepairRequest{.files = PosixFileSystem(),
+                                                           .from = original.string(),
+                                                           .to = target,
+                                                           .seed = EntropySeed(),
+                                                           .on_progress = std::ref(progress)});
+  progress.End();
+  if (report) {
+    const int exit_code = Report(to, *report);
+    const Result<void> transferred = TransferOwnership(target, owner);
+    return transferred ? exit_code : Fail(kRepairVerb, transferred.error());
+  }
+  if (report.error().code == ErrorCode::kClosed) {
+    std::fprintf(stderr, "firn repair: interrupted; removed the partial output in %s\n",
+                 to.c_str());
+    return kFailed;
+  }
+  return Fail(kRepairVerb, report.error());
+}
+
+}  // namespace
+
+void AddRepairCommand(const Command& firn) {
+  const Command repair =
+      firn.Add("repair", "Salvage a corrupt database into a new one", R"(Examples:
+  firn repair /var/lib/app --to /var/lib/app.new
+
+Use this when a database fails to open or reads report corruption. Copies intact tables, the
+readable blocks of corrupt ones, and all readable log records. Tolerates a missing SUPER file,
+manifest, table or log segment. Reports each loss by file, offset and key range. DIR is not modified
+and must not be in use. The target must be missing or empty, and needs about as much space as DIR.
+
+Exit codes: 0 no data lost, 3 repaired with the listed losses, 1 failure (output removed).)");
+  const auto& from = repair.Required("DIR", "Directory of the corrupt database");
+  const auto& to = repair.Required("--to", "Directory for the new database");
+  repair.Run([&] { return RunRepair(from, to); });
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn stats` shows the counters of a node's store.
+#include <vector>
+
+#include "base/check.h"
+#include "cli/byte_count.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+#include "cli/text_table.h"
+
+namespace firn::cli {
+
+namespace {
+
+std::string Fixed(double number) {
+  char text[32];
+  std::snprintf(text, sizeof text, "%.2f", number);
+  return text;
+}
+
+Json ToJson(const v1::GetStorageStatsResponse& stats) {
+  Json stalls = Json::array();
+  for (const v1::Stall& stall : stats.stalls()) {
+    stalls.push_back(
+        {{"cause", stall.cause()}, {"count", stall.count()}, {"duration_us", stall.duration_us()}});
+  }
+  Json timings = Json::array();
+  for (const v1::Timing& timing : stats.timings()) {
+    timings.push_back({{"what", timing.what()},
+                       {"count", timing.count()},
+                       {"total_us", timing.total_us()},
+                       {"median_us", timing.median_us()},
+                       {"p99_us", timing.p99_us()},
+                       {"recent_median_us", timing.recent_median_us()}});
+  }
+  return {{"read_amplification", stats.read_amplification()},
+          {"write_amplification", stats.write_amplification()},
+          {"space_amplification", stats.space_amplification()},
+          {"point_reads", stats.point_reads()},
+          {"blocks_consulted", stats.blocks_consulted()},
+          {"filter_checks", stats.filter_checks()},
+          {"filter_rejections", stats.filter_rejections()},
+          {"filter_false_positives", stats.filter_false_positives()},
+          {"cache_hits", stats.cache_hits()},
+          {"cache_misses", stats.cache_misses()},
+          {"memory_bytes", stats.memory_bytes()},
+          {"memory_budget", stats.memory_budget()},
+          {"stalls", stalls},
+          {"timings", timings},
+          {"slow_because", stats.slow_because()}};
+}
+
+// "0.35 ms"
+std::string Milliseconds(std::uint64_t microseconds) {
+  return Fixed(static_cast<double>(microseconds) / 1000) + " ms";
+}
+
+std::string TimingsText(const v1::GetStorageStatsResponse& stats) {
+  std::vector<TextRow> rows{{"LATENCY", "COUNT", "MEDIAN", "P99", "RECENT"}};
+  for (const v1::Timing& timing : stats.timings()) {
+    rows.push_back({timing.what(), std::to_string(timing.count()), Milliseconds(timing.median_us()),
+                    Milliseconds(timing.p99_us()), Milliseconds(timing.recent_median_us())});
+  }
+  std::string text = rows.size() > 1 ? "\n" + TextTable(rows) : "";
+  for (const std::string& cause : stats.slow_because()) {
+    text += "\ncurrently slow: " + cause;
+  }
+  return stats.slow_because().empty() ? text : text + "\n";
+}
+
+std::string StatsText(const v1::GetStorageStatsResponse& stats) {
+  const auto number = [](std::uint64_t value) { return std::to_string(value); };
+  std::vector<TextRow> rows{
+      {"WHAT", "VALUE", "MEANING"},
+      {"read amplification", Fixed(stats.read_amplification()), "blocks consulted per point read"},
+      {"write amplification", Fixed(stats.write_amplification()), "bytes written per byte flushed"},
+      {"space amplification", Fixed(stats.space_amplification()),
+       "bytes on disk per byte of live data"},
+      {"point reads", number(stats.point_reads()), ""},
+      {"filter checks", number(stats.filter_checks()), ""},
+      {"filter rejections", number(stats.filter_rejections()), "table reads avoided"},
+      {"filter false positives", number(stats.filter_false_positives()), "unnecessary table reads"},
+      {"cache hits", number(stats.cache_hits()), ""},
+      {"cache misses", number(stats.cache_misses()), ""},
+      {"memory", Bytes(stats.memory_bytes()), "of " + Bytes(stats.memory_budget())}};
+  for (const v1::Stall& stall : stats.stalls()) {
+    rows.push_back({"stalls: " + stall.cause(), number(stall.count()),
+                    Milliseconds(stall.duration_us()) + " total"});
+  }
+  return TextTable(rows) + TimingsText(stats);
+}
+
+}  // namespace
+
+void AddStatsCommand(const ClientRoot& root) {
+  const ClientCommand command(root, "stats", "Show a node's storage statistics and latencies",
+                              "  firn stats\n");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const auto stats, context.Call(v1::GetStorageStatsRequest()));
+    return context.PrintResult(ToJson(stats), StatsText(stats));
+  });
+}
+
+}  // namespace firn::cli

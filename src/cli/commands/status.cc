@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `firn status` asks every member for its state.
+#include <algorithm>
+#include <vector>
+
+#include "base/check.h"
+#include "cli/client_command.h"
+#include "cli/commands/commands.h"
+#include "cli/text_table.h"
+
+namespace firn::cli {
+
+namespace {
+
+std::string RoleName(v1::Role role) {
+  switch (role) {
+    case v1::ROLE_FOLLOWER: return "follower";
+    case v1::ROLE_CANDIDATE: return "candidate";
+    case v1::ROLE_LEADER: return "leader";
+    case v1::ROLE_LEARNER: return "learner";
+    default: return "unknown";
+  }
+}
+
+std::string Uptime(std::uint64_t milliseconds) {
+  const std::uint64_t seconds = milliseconds / 1000;
+  if (seconds < 60) {
+    return std::to_string(seconds) + "s";
+  }
+  if (seconds < 3600) {
+    return std::to_string(seconds / 60) + "m" + std::to_string(seconds % 60) + "s";
+  }
+  return std::to_string(seconds / 3600) + "h" + std::to_string(seconds / 60 % 60) + "m";
+}
+
+struct NodeStatus {
+  std::uint64_t node = 0;
+  std::string address;
+  client::Reply<v1::GetStatusResponse> status;
+};
+
+// Returns the status of every member listed in `first`, sorted by id.
+std::vector<NodeStatus> QueryMembers(const ClientContext& context,
+                                     const v1::GetStatusResponse& first) {
+  std::vector<NodeStatus> nodes;
+  for (const v1::Member& member : first.members()) {
+    if (member.directory_id().empty() && member.client_address().empty()) {  // Not started yet.
+      continue;
+    }
+    if (member.node_id() == first.node_id()) {
+      nodes.push_back({member.node_id(), member.client_address(), first});
+      continue;
+    }
+    nodes.push_back(
+        {member.node_id(), member.client_address(),
+         context.client->Call(v1::GetStatusRequest(),
+                              {.timeout = kStatusTimeout, .endpoint = member.client_address()})});
+  }
+  std::sort(nodes.begin(), nodes.end(),
+            [](const NodeStatus& a, const NodeStatus& b) { return a.node < b.node; });
+  return nodes;
+}
+
+TextRow RowOf(const NodeStatus& node) {
+  TextRow row{std::to_string(node.node), node.address};
+  if (!node.status) {
+    row.insert(row.end(), {"unreachable", "", "", "", "", ""});
+    return row;
+  }
+  const v1::GetStatusResponse& status = *node.status;
+  row.insert(row.end(), {status.failure().empty() ? RoleName(status.role()) : "stopped",
+                         std::to_string(status.term()), std::to_string(status.commit_index()),
+                         std::to_string(status.applied_index()),
+                         std::to_string(status.durable_index()), Uptime(status.uptime_ms())});
+  return row;
+}
+
+Json ToJson(const NodeStatus& node) {
+  Json json{
+      {"node_id", node.node}, {"address", node.address}, {"reachable", node.status.has_value()}};
+  if (!node.status) {
+    json["error"] = node.status.error().Describe();
+    return json;
+  }
+  const v1::GetStatusResponse& status = *node.status;
+  json["role"] = RoleName(status.role());
+  json["term"] = status.term();
+  json["leader_id"] = status.leader_id();
+  json["commit_index"] = status.commit_index();
+  json["applied_index"] = status.applied_index();
+  json["durable_index"] = status.durable_index();
+  json["durability"] = status.durability();
+  json["version"] = status.version();
+  json["uptime_ms"] = status.uptime_ms();
+  json["failure"] = status.failure();
+  return json;
+}
+
+std::string StatusText(const v1::GetStatusResponse& first, const std::vector<NodeStatus>& nodes) {
+  std::string text = "cluster " + ClusterName(first.cluster_id()) + ", " +
+                     (first.leader_id() == 0 ? std::string("no leader is known")
+                                             : "led by node " + std::to_string(first.leader_id())) +
+                     ", acknowledges at durability '" + first.durability() + "', version " +
+                     first.version() + "\n";
+  std::vector<TextRow> rows{
+      {"NODE", "ADDRESS", "ROLE", "TERM", "COMMIT", "APPLIED", "DURABLE", "UP"}};
+  for (const NodeStatus& node : nodes) {
+    rows.push_back(RowOf(node));
+  }
+  text += TextTable(rows);
+  for (const NodeStatus& node : nodes) {
+    if (!node.status) {
+      text += "node " + std::to_string(node.node) + ": " + node.status.error().Describe() + "\n";
+    } else if (!node.status->failure().empty()) {
+      text += "node " + std::to_string(node.node) + " stopped: " + node.status->failure() + "\n";
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+void AddStatusCommand(const ClientRoot& root) {
+  const ClientCommand command(
+      root, "status", "Show each node's role and log position",
+      "  firn status\n  firn status --json --endpoints 10.0.0.1:7101,10.0.0.2:7101\n");
+  command.Run([&](const ClientContext& context) -> Outcome {
+    FIRN_TRY_ASSIGN(const auto first, context.Call(v1::GetStatusRequest()));
+    const std::vector<NodeStatus> nodes = QueryMembers(context, first);
+    Json list = Json::array();
+    for (const NodeStatus& node : nodes) {
+      list.push_back(ToJson(node));
+    }
+    return context.PrintResult({{"cluster_id", ClusterName(first.cluster_id())},
+                                {"leader_id", first.leader_id()},
+                                {"leader_address", first.leader_address()},
+                                {"nodes", list}},
+                               StatusText(first, nodes));
+  });
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/error_report.h"
+
+#include <cstdio>
+
+#include "cli/exit_code.h"
+
+namespace firn::cli {
+
+namespace {
+
+const char* RestoreAdvice(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::kCorruption:
+      return "nothing was restored; download the backup again, or use another one";
+    case ErrorCode::kAlreadyExists: return "specify a new or empty directory";
+    case ErrorCode::kNoSpace: return "nothing was restored; free disk space, or use another disk";
+    case ErrorCode::kIo: return "nothing was restored; resolve the problem above and retry";
+    case ErrorCode::kUnsupported: return "upgrade firn to the version that wrote the backup";
+    default: return nullptr;
+  }
+}
+
+const char* AdviceFor(const std::string& command, ErrorCode code) {
+  if (const char* advice = command == "restore" ? RestoreAdvice(code) : nullptr) {
+    return advice;
+  }
+  if (command.starts_with("etcd ") && code == ErrorCode::kIo) {
+    return "resolve the problem above and retry";
+  }
+  if (command == "import leveldb" && code == ErrorCode::kCorruption) {
+    return "restore the LevelDB database from a backup, or run LevelDB's RepairDB on a copy";
+  }
+  if (command == "serve" && code == ErrorCode::kCorruption) {
+    // Restoring an older copy would lose writes that this node has acknowledged.
+    return "if the cluster has other voters, remove this member ('firn remove-member') and rejoin "
+           "with an empty data directory; if not, keep the directory";
+  }
+  switch (code) {
+    case ErrorCode::kInvalidArgument: return "correct the command and retry";
+    case ErrorCode::kNotFound: return "check the path";
+    case ErrorCode::kAlreadyExists: return "choose another path";
+    case ErrorCode::kBusy: return "stop the process that is using it, or use another directory";
+    case ErrorCode::kCorruption:
+      return "restore the file from a checkpoint or backup, or salvage the data with 'firn repair'";
+    case ErrorCode::kIo: return "check the system log for device errors, then retry";
+    case ErrorCode::kNoSpace: return "free disk space and retry";
+    case ErrorCode::kReadOnly: return "fix the original failure, then restart";
+    case ErrorCode::kUnsupported: return "use the version of firn that wrote the file";
+    case ErrorCode::kClosed:
+    case ErrorCode::kConflict: return "retry the command";
+  }
+  return "";
+}
+
+}  // namespace
+
+int Fail(const std::string& what, const Error& error) {
+  std::fprintf(stderr, "firn %s: %s\nfirn %s: %s\n", what.c_str(), error.Describe().c_str(),
+               what.c_str(), AdviceFor(what, error.code));
+  return kFailed;
+}
+
+}  // namespace firn::cli

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads etcd's YAML configuration file.
+#pragma once
+
+#include <string>
+
+#include "firn/result.h"
+#include "server/config_loader.h"
+
+namespace firn::cli {
+
+// Returns its values under the names of their flags.
+Result<server::Assignments> ReadYamlFlags(const std::string& path);
+
+}  // namespace firn::cli

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// For the commands that create the first node of a new cluster: `firn restore` and `firn recover`.
+#pragma once
+
+#include <string>
+
+#include "replica/identity.h"
+#include "replica/node_directory.h"
+
+namespace firn::cli {
+
+NodeSetup NewNodeSetup(const std::string& directory);
+
+// Says how to start the cluster. `details` ends the first line.
+void PrintNewCluster(const std::string& directory, const Identity& identity,
+                     const std::string& details);
+
+}  // namespace firn::cli
