@@ -12,7 +12,8 @@ firn_part(client_verbs
 if(FIRN_TESTS)
   firn_test(cli_test
     SOURCES atomic_file_test.cc batch_lines_test.cc client_against_server_test.cc
-    client_commands_golden_test.cc demo_script_test.cc notation_test.cc private_files_test.cc
+      client_commands_golden_test.cc demo_script_test.cc error_report_test.cc notation_test.cc
+      private_files_test.cc
     LINKS firn_client_verbs firn_server
     CONCURRENT *)
 endif()

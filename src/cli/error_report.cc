@@ -3,6 +3,7 @@
 
 #include <cstdio>
 
+#include "base/descriptor_shortage.h"
 #include "cli/exit_code.h"
 
 namespace firn::cli {
@@ -21,7 +22,7 @@ const char* RestoreAdvice(ErrorCode code) {
   }
 }
 
-const char* AdviceFor(const std::string& command, ErrorCode code) {
+const char* AdviceForCode(const std::string& command, ErrorCode code) {
   if (const char* advice = command == "restore" ? RestoreAdvice(code) : nullptr) {
     return advice;
   }
@@ -55,9 +56,16 @@ const char* AdviceFor(const std::string& command, ErrorCode code) {
 
 }  // namespace
 
+std::string AdviceFor(const std::string& command, const Error& error) {
+  if (IsOutOfDescriptors(error)) {
+    return std::string(command == "restore" ? "nothing was restored; " : "") + kDescriptorShortage;
+  }
+  return AdviceForCode(command, error.code);
+}
+
 int Fail(const std::string& what, const Error& error) {
   std::fprintf(stderr, "firn %s: %s\nfirn %s: %s\n", what.c_str(), error.Describe().c_str(),
-               what.c_str(), AdviceFor(what, error.code));
+               what.c_str(), AdviceFor(what, error).c_str());
   return kFailed;
 }
 

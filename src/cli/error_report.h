@@ -9,6 +9,9 @@
 
 namespace firn::cli {
 
+// What to do about an error of `command`, such as "etcd import".
+std::string AdviceFor(const std::string& command, const Error& error);
+
 // Prints the error and a suggested fix to standard error. Returns kFailed.
 int Fail(const std::string& what, const Error& error);
 
