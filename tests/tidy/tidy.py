@@ -111,6 +111,9 @@ class Tree:
         self.findings: list[tuple[str, int, str, str]] = []
         self.parts = read_parts(self)
         self.invariants = self.matches("docs/invariants.md", r"\*\*(I-[A-Z]\d+)\b")
+        self.built = {posixpath.normpath(posixpath.join(posixpath.dirname(path), name))
+                      for path in self.paths if path.endswith("CMakeLists.txt")
+                      for name in self.matches(path, r"[\w./]+\.cc")}
         self.dev_commands = self.matches("dev", r"(?m)^cmd_(\w+)\(")
         self.identifiers = {name for path in self.paths if path.endswith((".cc", ".h"))
                             for name in self.matches(path, r"\w+")}
@@ -185,9 +188,8 @@ def leaves_repository(path: str, line: str) -> bool:
 
 def check_is_built(tree: Tree, path: str) -> None:
     """A test that no CMake file names never runs."""
-    folder, name = posixpath.split(path)
-    if name not in tree.matches(f"{folder}/CMakeLists.txt", r"[\w.]+"):
-        tree.report(path, 1, "unbuilt", f"add it to {folder}/CMakeLists.txt")
+    if path not in tree.built:
+        tree.report(path, 1, "unbuilt", f"add it to {posixpath.dirname(path)}/CMakeLists.txt")
 
 
 def check_link(tree: Tree, path: str, number: int, target: str, anchor: str) -> None:
